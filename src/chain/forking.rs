@@ -32,6 +32,7 @@ use alloy::{
     primitives::{Address, B256, Bytes, KECCAK256_EMPTY, U256, address, keccak256, map::HashMap},
 };
 use alloy_hardforks::EthereumHardfork;
+use alloy_rlp::Decodable as _;
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -97,6 +98,16 @@ impl ForkBase {
             number: self.header.number,
             hash: self.hash,
         }
+    }
+
+    /// Returns whether the headers are the same after they were encoded. An entry of the log that cannot be decoded would
+    /// stop all members.
+    pub fn is_encodable(&self) -> bool {
+        let replayed = self.replay.iter().map(|block| &block.header);
+        replayed.chain([&self.header]).all(|header| {
+            let bytes = alloy_rlp::encode(header);
+            Header::decode(&mut &bytes[..]).is_ok_and(|decoded| decoded == *header)
+        })
     }
 
     /// Returns the rules of the fork of a chain with these ones.

@@ -2,7 +2,8 @@
 
 use super::rpc::{Endpoint, RpcCall, read};
 use alloy::{
-    eips::eip4895::Withdrawals,
+    consensus::{self, constants::EMPTY_WITHDRAWALS},
+    eips::{eip4895::Withdrawals, eip7685::EMPTY_REQUESTS_HASH},
     primitives::{Address, B256, U64},
     rpc::types::Header,
 };
@@ -56,8 +57,28 @@ async fn base(endpoint: &Endpoint, target: ForkTarget) -> Result<ForkBase, Upstr
         shown: shown.get().to_owned(),
         keeps_delegations: target.keeps_delegations,
         replay,
-        header,
+        header: without_gaps(header),
     })
+}
+
+/// Fills gaps between the optional fields. Their order tells which ones an encoded header has, so none before the last
+/// one may be missing. Avalanche has fields of Cancun without those of Shanghai.
+fn without_gaps(mut header: consensus::Header) -> consensus::Header {
+    fn fill<T>(field: &mut Option<T>, empty: T, is_followed: &mut bool) {
+        if *is_followed {
+            field.get_or_insert(empty);
+        }
+        *is_followed |= field.is_some();
+    }
+    let later = &mut header.slot_number.is_some();
+    fill(&mut header.block_access_list_hash, B256::ZERO, later);
+    fill(&mut header.requests_hash, EMPTY_REQUESTS_HASH, later);
+    fill(&mut header.parent_beacon_block_root, B256::ZERO, later);
+    fill(&mut header.excess_blob_gas, 0, later);
+    fill(&mut header.blob_gas_used, 0, later);
+    fill(&mut header.withdrawals_root, EMPTY_WITHDRAWALS, later);
+    fill(&mut header.base_fee_per_gas, 0, later);
+    header
 }
 
 /// Reads the chain id, unless it is given, and a block, with the hashes of its transactions.
@@ -171,7 +192,7 @@ async fn replay(endpoint: &Endpoint, hash: B256) -> Result<ImportedBlock, Upstre
         withdrawals: header.withdrawals_root.map(|_| Withdrawals::default()),
         ommers: Vec::new(),
         transactions: replayed,
-        header,
+        header: without_gaps(header),
     })
 }
 

@@ -1,5 +1,7 @@
 #![allow(clippy::unwrap_used)]
 
+mod headers;
+
 use super::{BadUrl, CacheUse, Client, Options, UpstreamUrl};
 use alloy::primitives::{Address, B256, U256};
 use praline_chain::{ForkPoint, facts::FactKey};

@@ -72,11 +72,17 @@ pub(super) async fn begin(
         match begun {
             Ok(()) => return Ok(backend.local()),
             Err(WriteError::Unavailable(_)) => tokio::time::sleep(RETRY_PAUSE).await,
-            // Another member may have created the fork. A list that the chain refuses would be refused again.
-            Err(_) if backend.local().fork().is_some() && !backend.local().lacks_replay() => {
-                return Ok(backend.local());
+            Err(error) => {
+                // Another member may have created the fork, and this one may not have applied it yet.
+                let now = wait_for_chain(backend).await;
+                let now = now.map_err(|error| failed(error.to_string()))?;
+                match now.fork() {
+                    // A list that the chain refuses would be refused again.
+                    Some(_) if !now.lacks_replay() => return Ok(now),
+                    Some(_) if chain.fork().is_none() => {}
+                    _ => return Err(failed(error.to_string())),
+                }
             }
-            Err(error) => return Err(failed(error.to_string())),
         }
     }
 }

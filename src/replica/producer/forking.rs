@@ -106,6 +106,14 @@ impl Producer {
         if !self.settle().await {
             return refuse_unproposed(vec![submission.reply]);
         }
+        if !base.is_encodable() {
+            let number = base.header.number;
+            let reason =
+                format!("block {number} of the network has a header that no Ethereum block has");
+            let rejection = Rejection::InvalidValue(reason);
+            submission.reply.send(Submitted::Rejected(rejection));
+            return;
+        }
         if only_new && self.tip_chain().is_some_and(|chain| chain.version() > 0) {
             let reason = "the chain has begun; fork a live network with `anvil_reset`".to_owned();
             let rejection = Rejection::InvalidValue(reason);
