@@ -199,8 +199,11 @@ impl Chain {
             ))
         };
         let settings = &self.settings;
-        if seconds > 0 && settings.block_timestamp_interval.is_some() {
-            // With a fixed interval the clock does not matter, only the next block's own timestamp.
+        let fixed = settings
+            .next_block_timestamp
+            .or(settings.block_timestamp_interval);
+        if seconds > 0 && fixed.is_some() {
+            // With a fixed time or interval the clock does not matter, only the next block's own timestamp.
             let newest = self.head.header.timestamp;
             let start = settings.next_block_timestamp.unwrap_or(newest);
             let timestamp = u64::try_from(seconds)

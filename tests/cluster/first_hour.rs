@@ -86,7 +86,7 @@ async fn status_counts_all_members_and_names_the_flag_for_another_port() {
     cluster.nodes[0].launch();
     cluster.nodes[0].until_listening().await;
     let ended = run(cluster.folder(), status).await;
-    assert_refused(&ended, 1, &["1 of 3 nodes answer and 2 are needed"]);
+    assert_refused(&ended, 1, &["1 of 3 nodes answer and 3 are needed"]);
 }
 
 #[tokio::test]

@@ -122,6 +122,17 @@ pub fn fill(
 ) -> Result<TypedTransaction, Rejection> {
     check(&request, defaults.chain_id)?;
     let tx_type = transaction_type(&request, defaults.fork);
+    // ethers leaves the blobs out of a request that the node signs.
+    let missing = match request.transaction_type {
+        Some(3) if tx_type != TxType::Eip4844 => Some("3 needs `blobs`"),
+        Some(4) if tx_type != TxType::Eip7702 => Some("4 needs `authorizationList`"),
+        _ => None,
+    };
+    if let Some(missing) = missing {
+        return Err(Rejection::InvalidTransaction(format!(
+            "a transaction of type {missing}"
+        )));
+    }
     let common = Common::new(&request, defaults)?;
     Ok(match tx_type {
         TxType::Legacy => TypedTransaction::Legacy(TxLegacy {

@@ -237,7 +237,12 @@ fn check_agreement(rows: &[Row]) -> Result<(), StatusError> {
         .max()
         .unwrap_or(0)
         .max(answers);
-    let quorum = praline_types::majority(all);
+    // A new cluster starts with all its members.
+    let quorum = if has_voters {
+        praline_types::majority(all)
+    } else {
+        all
+    };
     if up.len() < quorum && up.len() < answers || up.is_empty() {
         return Err(StatusError::NoQuorum {
             up: up.len(),

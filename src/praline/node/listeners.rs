@@ -4,7 +4,10 @@
 
 use super::NodeError;
 use crate::config::{ClusterConfig, MemberConfig};
-use std::net::{SocketAddr, TcpListener};
+use std::{
+    collections::HashSet,
+    net::{SocketAddr, TcpListener},
+};
 
 const PEER_ADVICE: &str = "give this member another `peer` address in the config";
 
@@ -59,7 +62,14 @@ impl Listeners {
             })
         };
         let (rpc, rpc_address) = open(config.rpc_bind(member), "clients", choice.advice())?;
-        let more_hosts = config.server.host.iter().skip(1);
+        // `localhost` and `127.0.0.1` are one address.
+        let mut bound = HashSet::from([rpc_address.ip()]);
+        let more_hosts = config
+            .server
+            .host
+            .iter()
+            .skip(1)
+            .filter(|host| bound.insert(**host));
         let more_rpc = more_hosts.map(|host| {
             let address = SocketAddr::new(*host, rpc_address.port());
             Ok(open(address, "clients", choice.advice())?.0)

@@ -264,13 +264,16 @@ fn prove_known(
 
 /// Implements geth's and anvil's `eth_getAccount`.
 async fn account(call: Call, address: Address, block: Option<BlockId>) -> Answer {
-    let proof = prove(&call, block, address, Vec::new()).await?;
-    let Some(account) = proof.account else {
+    let read = move |view: &View| {
+        let (_, state) = view.block_and_base(block.unwrap_or_default())?;
+        Ok((state.account(address)?, state.storage_root(address)))
+    };
+    let (Some(account), storage_root) = call.run_on_view(read).await? else {
         return Ok(Json::null());
     };
     Ok(Json::object(|o| {
         o.data("codeHash", account.code_hash);
-        o.data("storageRoot", proof.storage_root);
+        o.data("storageRoot", storage_root);
         o.quantity("balance", account.balance);
         o.quantity("nonce", account.nonce);
     }))

@@ -110,6 +110,8 @@ async fn a_cheat_stays_in_the_history_of_its_block() {
         let simulation = json!([{"blockStateCalls": [{"calls": [call]}]}, "0x1"]);
         let simulated = servers.call(node, "eth_simulateV1", simulation).await;
         assert_eq!(simulated[0]["calls"][0]["returnData"], word);
+        let whole = servers.call(node, "eth_getAccount", json!([early, "0x0"]));
+        assert_eq!(whole.await["balance"], "0x7");
         // A proof belongs to the root that the block has.
         let proof = servers
             .call(node, "eth_getProof", json!([account, [], "0x1"]))
@@ -191,6 +193,42 @@ async fn an_estimate_uses_the_price_of_its_transaction() {
     let poor =
         json!([{"from": EMPTY_ACCOUNT, "to": servers.account(0), "value": "0xde0b6b3a7640000"}]);
     assert_eq!(servers.call(1, "eth_estimateGas", poor).await, "0x5208");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_estimate_with_a_fee_cap_alone_has_the_suggested_tip() {
+    let servers = Servers::start().await;
+    // Reverts where GASPRICE is BASEFEE.
+    let code = json!([EMPTY_ACCOUNT, "0x483a036009575f5ffd5b00"]);
+    servers.call(1, "anvil_setCode", code).await;
+    let mut request =
+        json!([{"from": servers.account(0), "to": EMPTY_ACCOUNT, "maxFeePerGas": "0x174876e800"}]);
+    servers.call(1, "eth_estimateGas", request.clone()).await;
+    request[0]["maxPriorityFeePerGas"] = json!("0x0");
+    let (_, sentence) = servers.error(1, "eth_estimateGas", request).await;
+    assert!(sentence.contains("reverted"), "{sentence}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_type_without_its_fields_does_not_become_a_plain_transaction() {
+    let servers = Servers::start().await;
+    for (kind, field) in [("0x3", "blobs"), ("0x4", "authorizationList")] {
+        let request = json!([{"from": servers.account(0), "to": EMPTY_ACCOUNT, "gas": "0x5208", "type": kind}]);
+        let (_, sentence) = servers.error(2, "eth_sendTransaction", request).await;
+        assert!(sentence.contains(field), "{sentence}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_increase_moves_the_time_that_was_set_for_the_next_block() {
+    let servers = Servers::start().await;
+    let named = timestamp(&servers, 1, "latest").await + 5;
+    servers
+        .call(1, "evm_setNextBlockTimestamp", json!([named]))
+        .await;
+    servers.call(2, "evm_increaseTime", json!([100])).await;
+    servers.call(3, "evm_mine", json!([])).await;
+    assert_eq!(timestamp(&servers, 1, "latest").await, named + 100);
 }
 
 /// Hardhat and ganache answer `data: "0x"` where the EVM halts.

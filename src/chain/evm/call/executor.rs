@@ -16,6 +16,7 @@ use super::{
     reason::revert_reason,
     request::{self, Limits},
 };
+use crate::transaction::fill;
 use alloy::{
     eips::eip4844::DATA_GAS_PER_BLOB,
     primitives::{Address, U256},
@@ -124,22 +125,27 @@ impl<'a> CallExecutor<'a> {
         }
     }
 
-    /// Sets the gas price of a call without a fee cap to that of its later transaction, so that contracts read the same
-    /// GASPRICE and BASEFEE. The sender need not have the fee.
+    /// Sets the missing price or tip of a call to that of its later transaction, so that contracts read the same
+    /// GASPRICE and BASEFEE. Without a fee cap, the sender need not have the fee.
     pub(super) fn apply_default_price(
         &mut self,
         context: &CallContext<'a>,
         request: &TransactionRequest,
         overrides: Option<&BlockOverrides>,
     ) -> Result<(), CallError> {
-        if request.fee_cap().is_some() {
-            return Ok(());
-        }
         let named = overrides.and_then(|overrides| overrides.base_fee);
         let base_fee = match named {
             Some(base_fee) => base_fee.saturating_to(),
             None => context.header.base_fee_per_gas.unwrap_or_default(),
         };
+        if let (Some(cap), None) = (request.max_fee_per_gas, request.max_priority_fee_per_gas) {
+            let tip = context.spec.dev.suggested_tip;
+            let tip = fill::suggested_tip(tip, context.min_gas_price, base_fee).min(cap);
+            self.transaction.gas_priority_fee = self.transaction.gas_priority_fee.map(|_| tip);
+        }
+        if request.fee_cap().is_some() {
+            return Ok(());
+        }
         self.environment.block_env.basefee = base_fee;
         let price = request::default_price(context, request, base_fee);
         self.transaction.gas_price = price;
