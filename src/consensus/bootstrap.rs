@@ -5,7 +5,7 @@
 //! Each initial member stores the id before it votes, and the first of them starts an election. A missing member may be
 //! the only one that belongs to an older cluster, so the start waits for it, unless the user accepts a majority.
 //!
-//! *Recovery.* If there has been a leader, the member recovers its log from one. Before it has everything that this
+//! *Recovery.* If there has been a leader, the member recovers its log from one. Before its disk has everything that this
 //! leader had, it neither votes nor starts elections: it could contradict a vote that its lost log held.
 //!
 //! *Disks lost at the start.* Each initial member has the id on its disk before there is a first leader. A member with
@@ -25,6 +25,8 @@
 //!
 //! *Limit.* The loss of a majority of the logs cannot be detected.
 
+mod probes;
+
 use super::{
     adapter::StateMachine,
     failure::Failure,
@@ -34,14 +36,13 @@ use super::{
     message::{ANSWER_TIMEOUT, Probe, Request, encode},
     peers::{MessageKind, Transport},
     prior_state::PriorState,
-    progress::Progress,
     recovery_marker::RecoveryMarker,
     restored::{is_restored_entry, is_unused_copy},
     type_config::{LeaderId, TypeConfig},
     voting::{Follows, VotingState},
     waiting::{Waiting, WaitingFor},
 };
-use futures::{StreamExt as _, future::join_all, stream::FuturesUnordered};
+use futures::future::join_all;
 use openraft::{
     AsyncRuntime, Instant as _, Raft,
     async_runtime::WatchReceiver,
@@ -51,6 +52,7 @@ use parking_lot::Mutex;
 use praline_types::{
     LogIndex, Member, MemberId, Term,
     failpoint::{self, Failpoint},
+    task::block_in_place,
 };
 use std::{
     cmp::Reverse,
@@ -93,7 +95,6 @@ pub(super) struct Bootstrap<RT: AsyncRuntime> {
     /// The members of the config.
     pub(super) members: BTreeMap<MemberId, Member>,
     pub(super) marker: Arc<dyn RecoveryMarker>,
-    pub(super) progress: Progress,
     pub(super) voting: VotingState,
     pub(super) failure: Failure,
     pub(super) identity: Identity,
@@ -439,8 +440,10 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
     /// openraft has stopped.
     async fn store(&self, what: &str, write: impl Fn() -> io::Result<()>) -> bool {
         let mut is_reported = false;
-        while let Err(error) = write() {
-            if !std::mem::replace(&mut is_reported, true) {
+        while let Err(error) = block_in_place(&write) {
+            // The program reports a removed folder itself, and ends.
+            let is_removed = error.kind() == io::ErrorKind::NotFound;
+            if !is_removed && !std::mem::replace(&mut is_reported, true) {
                 tracing::error!("voting stays disabled: cannot store {what}: {error}");
             }
             if self.raft.is_initialized().await.is_err() {
@@ -531,83 +534,19 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
         }
     }
 
+    /// Returns whether the log is applied and durable up to `target` in time. Entries are applied before they are synced.
     async fn catches_up(&self, target: LogIndex) -> bool {
-        let applied = self.progress.wait(target);
-        matches!(RT::timeout(CATCH_UP_TIMEOUT, applied).await, Ok(Ok(())))
-    }
-
-    /// Asks a member, and repeats the request while there is no connection.
-    async fn probe(&self, id: MemberId) -> Option<Probe> {
-        let start = RT::Instant::now();
-        loop {
-            let answer = Probe::request::<RT>(&*self.transport, id).await;
-            if answer.is_some() || start.elapsed() >= ANSWER_TIMEOUT {
-                return answer;
-            }
-            RT::sleep(ROUND_PAUSE).await;
-        }
-    }
-
-    /// Asks all other members and returns their answers. The wait ends as soon as `is_enough` holds, so a silent member
-    /// delays nothing.
-    async fn probe_all(
-        &self,
-        is_enough: impl Fn(&[(MemberId, Probe)]) -> bool,
-    ) -> Vec<(MemberId, Probe)> {
-        // A membership in the log may have ended the connections to members that it does not name yet.
-        let named_members = self.named_members.lock().clone();
-        if named_members
-            .keys()
-            .any(|id| !self.transport.reachable(*id))
-        {
-            self.transport.connect_members(&named_members);
-        }
-        let answers = self.others().into_iter().map(async |id| {
-            let answer = self.probe(id).await;
-            answer.map(|probe| (id, probe))
-        });
-        let mut answers: FuturesUnordered<_> = answers.collect();
-        let mut peers = Vec::new();
-        while (!is_enough(&peers) || failpoint::is_enabled(Failpoint::SilentMembersAwaited))
-            && let Some(answer) = answers.next().await
-        {
-            if let Some((_, probe)) = &answer {
-                self.add_named(probe);
-            }
-            peers.extend(answer);
-        }
-        peers
-    }
-
-    /// Stores and connects the members that a peer names. They may have votes, and one of them may lead.
-    fn add_named(&self, probe: &Probe) {
-        let Some(details) = &probe.details else {
-            return;
+        let caught_up = async {
+            let mut applied = self.raft.watch_apply_progress();
+            let applied = applied.wait_until(|it| it.is_some_and(|id| id.index >= target));
+            let applied = applied.await.ok()?;
+            let mut synced = self.raft.watch_log_progress();
+            let synced = synced.wait_until(|point| {
+                point.as_ref().is_some_and(|it| it.last_log_id >= applied)
+                    || failpoint::is_enabled(Failpoint::RecoveryNotSynced)
+            });
+            synced.await.ok()
         };
-        if failpoint::is_enabled(Failpoint::ConfigOnlyAsked) {
-            return;
-        }
-        let mut named_members = self.named_members.lock();
-        for (id, member) in &details.members {
-            if *id != self.id {
-                named_members.insert(*id, member.clone());
-            }
-        }
-        self.transport.connect_members(&named_members);
-    }
-
-    /// Returns all other members: those of the log, or of the config if the log has none, and those that peers have
-    /// named.
-    fn others(&self) -> BTreeSet<MemberId> {
-        let metrics = self.raft.server_metrics();
-        let metrics = metrics.borrow_watched();
-        let mut all: BTreeSet<MemberId> =
-            metrics.membership_config.nodes().map(|it| *it.0).collect();
-        if all.is_empty() {
-            all.extend(self.members.keys());
-        }
-        all.extend(self.named_members.lock().keys());
-        all.remove(&self.id);
-        all
+        matches!(RT::timeout(CATCH_UP_TIMEOUT, caught_up).await, Ok(Some(_)))
     }
 }

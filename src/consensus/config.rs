@@ -80,11 +80,15 @@ impl ConsensusConfig {
     /// timeout. Raft's election timeout, as configured here, is the sum of both. So the lease is half of the configured
     /// maximum, and the random part fills the rest. The minimum may come out higher, because openraft requires a random
     /// part above one heartbeat.
-    pub(super) fn engine(&self) -> Result<Config, openraft::ConfigError> {
+    ///
+    /// The least random part is also the time limit of a vote, which takes two round trips with more than three
+    /// `members` (see `network::election`).
+    pub(super) fn engine(&self, members: usize) -> Result<Config, openraft::ConfigError> {
         let lease = self.lease_ms();
         let random = self
             .election_timeout_min_ms
             .saturating_sub(lease)
+            .max(if members > 3 { lease / 4 * 3 } else { 0 })
             .clamp(self.heartbeat_ms + 1, lease - 1);
         Config {
             cluster_name: self.cluster_name.clone(),

@@ -3,6 +3,7 @@
 //! *Invariants.* Appends to a peer are sent in order, without waiting for answers (see `pipeline`); heartbeats have
 //! their own stream. An unreachable peer gives an error at once, never a vote.
 
+mod election;
 mod heartbeat;
 mod pipeline;
 
@@ -19,6 +20,7 @@ use super::{
     workers::Workers,
 };
 use alloy::primitives::Bytes;
+use election::Election;
 use futures::{
     FutureExt, Stream, StreamExt,
     future::{BoxFuture, ready},
@@ -35,6 +37,7 @@ use openraft::{
     },
     storage::Snapshot,
 };
+use parking_lot::Mutex;
 use pipeline::Pipeline;
 use praline_types::{Member, MemberId, task::yield_now};
 use std::{
@@ -72,6 +75,7 @@ pub(super) struct Outgoing<RT: AsyncRuntime> {
 pub(super) struct Peers<RT: AsyncRuntime> {
     outgoing: Arc<Outgoing<RT>>,
     transfers: Arc<AtomicU64>,
+    election: Arc<Mutex<Option<Election>>>,
 }
 
 impl<RT: AsyncRuntime> Peers<RT> {
@@ -79,6 +83,7 @@ impl<RT: AsyncRuntime> Peers<RT> {
         Self {
             outgoing: Arc::new(outgoing),
             transfers: Arc::default(),
+            election: Arc::default(),
         }
     }
 
@@ -87,6 +92,7 @@ impl<RT: AsyncRuntime> Peers<RT> {
             outgoing: Arc::clone(&self.outgoing),
             target,
             transfers: Arc::clone(&self.transfers),
+            election: Arc::clone(&self.election),
             sends_heartbeats: false,
             heartbeats: Heartbeats::default(),
         }
@@ -113,12 +119,23 @@ pub(super) struct Peer<RT: AsyncRuntime> {
     outgoing: Arc<Outgoing<RT>>,
     target: MemberId,
     transfers: Arc<AtomicU64>,
+    election: Arc<Mutex<Option<Election>>>,
     /// Whether this client sends only heartbeats.
     sends_heartbeats: bool,
     heartbeats: Heartbeats<RT>,
 }
 
 impl<RT: AsyncRuntime> Peer<RT> {
+    /// Returns another client of this member.
+    fn client(&self, target: MemberId) -> Self {
+        let peers = Peers {
+            outgoing: Arc::clone(&self.outgoing),
+            transfers: Arc::clone(&self.transfers),
+            election: Arc::clone(&self.election),
+        };
+        peers.client(target)
+    }
+
     fn send(
         &self,
         kind: MessageKind,
@@ -169,12 +186,9 @@ impl<RT: AsyncRuntime> Peer<RT> {
     async fn request_vote(
         &self,
         request: Request<RT>,
-        option: RPCOption,
+        timeout: Duration,
     ) -> Rpc<RT, VoteResponse<TypeConfig<RT>>> {
-        match self
-            .request(request, RPCTypes::Vote, option.hard_ttl())
-            .await?
-        {
+        match self.request(request, RPCTypes::Vote, timeout).await? {
             Response::Vote(response) => Ok(response),
             _ => Self::unexpected(),
         }
@@ -341,7 +355,7 @@ impl<RT: AsyncRuntime> RaftNetworkV2<TypeConfig<RT>> for Peer<RT> {
         rpc: VoteRequest<TypeConfig<RT>>,
         option: RPCOption,
     ) -> Rpc<RT, VoteResponse<TypeConfig<RT>>> {
-        self.request_vote(Request::Vote(rpc), option).await
+        self.confirmed_vote(rpc, option.hard_ttl()).await
     }
 
     async fn pre_vote(
@@ -349,7 +363,8 @@ impl<RT: AsyncRuntime> RaftNetworkV2<TypeConfig<RT>> for Peer<RT> {
         rpc: VoteRequest<TypeConfig<RT>>,
         option: RPCOption,
     ) -> Rpc<RT, VoteResponse<TypeConfig<RT>>> {
-        self.request_vote(Request::PreVote(rpc), option).await
+        self.request_vote(Request::PreVote(rpc), option.hard_ttl())
+            .await
     }
 
     async fn full_snapshot(
@@ -359,13 +374,7 @@ impl<RT: AsyncRuntime> RaftNetworkV2<TypeConfig<RT>> for Peer<RT> {
         cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
         _option: RPCOption,
     ) -> Result<SnapshotResponse<TypeConfig<RT>>, StreamingError<TypeConfig<RT>>> {
-        let peer = Peer {
-            outgoing: Arc::clone(&self.outgoing),
-            target: self.target,
-            transfers: Arc::clone(&self.transfers),
-            sends_heartbeats: false,
-            heartbeats: Heartbeats::default(),
-        };
+        let peer = self.client(self.target);
         let sending = async move { peer.send_snapshot(vote, snapshot).await };
         let sending = self.outgoing.workers.run(sending).boxed();
         match futures::future::select(Box::pin(cancel), sending).await {

@@ -10,7 +10,7 @@ use super::{
     identity::ClusterId,
     recovery_marker::RecoveryMarker,
     restored::{init_log_at, is_restored_entry, is_unused_copy, restored_vote},
-    type_config::{LogId, TypeConfig, Vote},
+    type_config::{TypeConfig, Vote},
 };
 use openraft::{
     AsyncRuntime,
@@ -133,7 +133,7 @@ pub fn is_mixed(cluster: Option<ClusterId>, stored: &AppliedState) -> bool {
     cluster.is_some() && in_chain.is_some() && in_chain != cluster
 }
 
-/// Removes entries of an earlier leader where the application has those of a later one. A member applies what a majority
+/// Removes entries of one leader where the application has those of another one. A member applies what a majority
 /// has committed, even before its own log is durable, so the application can be ahead after a crash.
 async fn remove_replaced_entries<RT, L>(log: &mut L, stored: &AppliedState) -> io::Result<()>
 where
@@ -146,21 +146,26 @@ where
     let (applied, _) = decode_record(&stored.record).map_err(io::Error::other)?;
     let state = log.get_log_state().await?;
     let purged = state.last_purged_log_id;
-    let is_in_log = |it: &LogId| {
-        Some(it.index) > purged.map(|purged| purged.index)
-            && Some(it.index) <= state.last_log_id.map(|last| last.index)
-    };
-    let Some(applied) = applied.filter(is_in_log) else {
+    let (Some(applied), Some(last)) = (applied, state.last_log_id) else {
         return Ok(());
     };
     let mut reader = log.get_log_reader().await;
-    let first = applied.index.saturating_sub(1);
-    let entries = reader.try_get_log_entries(first..=applied.index).await?;
-    let at = |index: u64| entries.iter().find(|entry| entry.log_id.index == index);
-    if at(applied.index).is_some_and(|entry| entry.log_id != applied) {
-        let before = at(first).filter(|_| first < applied.index);
-        log.truncate_after(before.map(|entry| entry.log_id).or(purged))
-            .await?;
+    let mut kept = purged;
+    // Entries of a later term can be replaced, too. openraft compares terms first, and would miss the gap behind them.
+    for index in (purged.map_or(0, |it| it.index + 1)..=applied.index.min(last.index)).rev() {
+        let entry = reader.try_get_log_entries(index..=index).await?.pop();
+        let id = entry.map(|entry| entry.log_id);
+        if id == Some(applied) {
+            return Ok(());
+        }
+        if index < applied.index && id < Some(applied) {
+            kept = id;
+            break;
+        }
+    }
+    let is_purged = purged.is_some_and(|it| it.index >= applied.index);
+    if !is_purged && kept != Some(last) {
+        log.truncate_after(kept).await?;
     }
     Ok(())
 }

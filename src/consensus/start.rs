@@ -76,7 +76,7 @@ impl<L> ConsensusParts<L> {
         if !self.members.contains_key(&self.id) {
             return Err(ConsensusError::NotAMember(self.id));
         }
-        let engine = self.config.engine();
+        let engine = self.config.engine(self.members.len());
         engine.map_err(|error| ConsensusError::Config(error.to_string()))
     }
 }
@@ -173,7 +173,6 @@ impl<RT: AsyncRuntime> Consensus<RT> {
             id: self.id,
             members,
             marker,
-            progress: self.progress.clone(),
             voting: self.voting.clone(),
             failure: self.failure.clone(),
             identity,

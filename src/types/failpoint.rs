@@ -26,6 +26,8 @@ pub enum Failpoint {
     VoterSetsMerged,
     /// Keeps no marker on disk while a member recovers, so that a crash ends the recovery.
     RecoveryNotMarked,
+    /// Ends a recovery when its entries are applied, before they are on disk.
+    RecoveryNotSynced,
     /// Reads without waiting for the read index.
     ReadWithoutReadIndex,
     /// Reads at a leader whose lease may have expired.

@@ -95,10 +95,17 @@ pub(super) fn replay(
             ));
         }
     }
-    match current {
-        Some((segment, end)) => reader.finish(segment, end),
-        None => Err(LogError::damaged(folder.path(), "it has no segment")),
+    let (segment, end) =
+        current.ok_or_else(|| LogError::damaged(folder.path(), "it has no segment"))?;
+    if access == Access::Write {
+        // A killed process may have left its last frame in the system's cache. openraft acknowledges entries that it
+        // finds in the log without another write.
+        segment.sync()?;
+        folder
+            .sync()
+            .map_err(|error| LogError::io(folder.path(), error))?;
     }
+    reader.finish(segment, end)
 }
 
 struct Reader {

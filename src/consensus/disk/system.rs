@@ -36,7 +36,7 @@ fn lock_folder(folder: &Path) -> Result<File, LogError> {
             _ => {}
         }
         if let Some(parent) = folder.parent() {
-            File::open(parent)?.sync_all()?;
+            sync_folder(parent)?;
         }
         File::options()
             .create(true)
@@ -109,8 +109,16 @@ impl Folder for SystemFolder {
     }
 
     fn sync(&self) -> io::Result<()> {
-        File::open(&self.0)?.sync_all()
+        sync_folder(&self.0)
     }
+}
+
+/// Makes the names in a folder durable. Windows cannot open a folder as a file.
+fn sync_folder(folder: &Path) -> io::Result<()> {
+    if cfg!(unix) {
+        File::open(folder)?.sync_all()?;
+    }
+    Ok(())
 }
 
 impl LogFile for File {

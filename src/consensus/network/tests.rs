@@ -28,10 +28,13 @@ impl Manual {
     }
 
     fn answer(&self, place: usize, response: AppendEntriesResponse<Config>) {
+        self.respond(place, &Response::Append(response));
+    }
+
+    fn respond(&self, place: usize, response: &Response<Tokio>) {
         let answer = self.sent.lock().unwrap()[place].1.take().unwrap();
-        let response = Response::<Tokio>::Append(response);
         // The receiver may be gone.
-        let _ = answer.send(Ok(encode(&response, SMALL_MESSAGE_BYTES)));
+        let _ = answer.send(Ok(encode(response, SMALL_MESSAGE_BYTES)));
     }
 }
 
@@ -250,4 +253,32 @@ async fn answers_beyond_the_election_timeout_do_not_count() {
             .is_err()
     );
     assert!(!acks.is_recent(LEADER, 2, timeout));
+}
+
+/// Member 2 votes, and may lose its disk before member 3 votes.
+#[tokio::test]
+async fn a_vote_that_was_lost_meanwhile_completes_no_majority() {
+    let (vote, limit) = (Vote::new(5, 1), Duration::from_mins(1));
+    let granted = Response::Vote(VoteResponse::new(vote, None, true));
+    let recovering = Response::Failed("vote state lost".into());
+    for (second_answer, is_counted) in [(&granted, true), (&recovering, false)] {
+        let transport = Arc::new(Manual::default());
+        let (peers, _) = peers(&transport, limit);
+        let mut answers = [&granted, &granted, second_answer, &granted]
+            .into_iter()
+            .enumerate();
+        for (voter, expected) in [(2, true), (3, is_counted)] {
+            let mut peer = peers.client(voter);
+            let mut asked =
+                Box::pin(peer.vote(VoteRequest::new(vote, None), RPCOption::new(limit)));
+            let response = loop {
+                if let Some(response) = asked.as_mut().now_or_never() {
+                    break response.unwrap();
+                }
+                let (place, answer) = answers.next().unwrap();
+                transport.respond(place, answer);
+            };
+            assert_eq!(response.vote_granted, expected, "member {voter}");
+        }
+    }
 }

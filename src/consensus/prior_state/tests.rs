@@ -5,7 +5,7 @@
 use super::*;
 use crate::{
     MemoryLog, restored_record,
-    type_config::{Entry, LeaderId, StoredMembership},
+    type_config::{Entry, LeaderId, LogId, StoredMembership},
 };
 use openraft::{async_runtime::Oneshot, entry::RaftEntry, storage::IOFlushed};
 use openraft_rt_tokio::TokioRuntime as Tokio;
@@ -91,6 +91,22 @@ async fn a_crash_may_leave_entries_that_were_replaced() {
         assert_eq!(prior.unwrap(), PriorState::Complete);
     }
     assert_eq!(last_of(&mut log).await, Some(log_id(5, 11)));
+}
+
+/// This member led term 3 alone. The leader of term 4 has committed its own entries of term 2 in their place.
+#[tokio::test]
+async fn a_crash_may_leave_replaced_entries_of_a_later_term() {
+    for last in [5, 10, 12] {
+        let mut log = MemoryLog::default();
+        let entries = (0..=last).map(|at| Entry::new_blank(log_id(if at < 5 { 1 } else { 3 }, at)));
+        let flushed = IOFlushed::<TypeConfig<Tokio>>::noop();
+        log.append(entries, flushed).await.unwrap();
+        let stored = applied(log_id(2, 10));
+        remove_replaced_entries::<Tokio, _>(&mut log, &stored)
+            .await
+            .unwrap();
+        assert_eq!(last_of(&mut log).await, Some(log_id(1, 4)));
+    }
 }
 
 /// Regression (the simulator's seed 401697): openraft stops if a restored entry meets the cluster's at the same place.

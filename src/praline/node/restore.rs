@@ -339,7 +339,7 @@ async fn fill(
         let path = folder.path().join(FILE_NAME);
         let copy = || -> io::Result<()> {
             fs::copy(&written, &path)?;
-            File::open(&path)?.sync_all()
+            File::options().write(true).open(&path)?.sync_all()
         };
         copy().map_err(|source| RestoreError::Io {
             path: path.clone(),

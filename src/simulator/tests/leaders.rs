@@ -269,3 +269,21 @@ fn a_rebuilt_member_does_not_wait_for_silent_ones() {
     let report = run_with(Failpoint::SilentMembersAwaited, silent_member);
     assert!(!goes_on(&report, 5), "{report}");
 }
+
+/// A vote among five takes two round trips. The timeouts are the program's defaults.
+#[test]
+fn five_voters_elect_a_leader_over_round_trips_of_60_ms() {
+    let consensus = ConsensusConfig {
+        election_timeout_min_ms: 300,
+        election_timeout_max_ms: 400,
+        ..ConsensusConfig::default()
+    };
+    let mut steps: Vec<_> = writes(2, (3_000..5_000).step_by(200)).collect();
+    for (from, to) in (2..=5).flat_map(|from| (2..=5).map(move |to| (from, to))) {
+        steps.extend((from != to).then(|| fault(900, Fault::Slow(from, to, 30_000, 9_000))));
+    }
+    steps.extend([fault(1_000, Fault::Kill(1, 9_000)), (9_000, Step::Nothing)]);
+    let report = run_plan(&Settings::new(0, 0), plan(5, consensus, steps));
+    assert_eq!(report.violation, None, "{report}");
+    assert_eq!(report.operations.0, report.operations.1, "{report}");
+}

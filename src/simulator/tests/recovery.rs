@@ -56,8 +56,8 @@ fn plan(power_fails_at_ms: u64) -> Plan {
     steps.extend([
         fault(710, Fault::Cut(1, 3, AWAY_MS)),
         fault(710, Fault::Cut(3, 1, AWAY_MS)),
-        // Slow writes prolong the recovery.
-        fault(WIPED_AT_MS, Fault::SlowDisk(2, 15_000, AWAY_MS)),
+        // Slow writes of the new disk prolong the recovery.
+        fault(WIPED_AT_MS + 1, Fault::SlowDisk(2, 15_000, AWAY_MS)),
         fault(WIPED_AT_MS, Fault::Wipe(2, 20)),
         fault(power_fails_at_ms, Fault::PowerLoss(2, 20)),
         fault(power_fails_at_ms, Fault::Isolate(1, AWAY_MS)),
@@ -125,6 +125,30 @@ fn a_recovery_without_its_marker_is_found() {
     });
     let (moment_ms, violation) = found.unwrap();
     println!("{moment_ms} ms after the wiping: {violation}");
+}
+
+/// Node 2 recovers by entries instead of a snapshot, and applies them while its disk is still writing.
+#[test]
+fn a_recovery_ends_only_when_its_entries_are_synced() {
+    let violation = |moment_ms| {
+        let mut plan = plan(WIPED_AT_MS + moment_ms);
+        plan.config.consensus = ConsensusConfig::default();
+        for (_, step) in &mut plan.steps {
+            if let Step::Fault(Fault::SlowDisk(_, delay_us, _)) = step {
+                *delay_us = 80_000;
+            }
+        }
+        run_plan(&Settings::new(0, 0), plan).violation
+    };
+    let found: Vec<u64> = run_with(Failpoint::RecoveryNotSynced, || {
+        let moments = (20..600).step_by(10);
+        let found = moments.filter(|moment_ms| violation(*moment_ms).is_some());
+        found.take(3).collect()
+    });
+    assert!(!found.is_empty());
+    for moment_ms in found {
+        assert_eq!(violation(moment_ms), None, "after {moment_ms} ms");
+    }
 }
 
 /// A majority of the new voters is none of the old ones, so no write succeeds before node 2 is back.
