@@ -22,7 +22,8 @@ pub struct Session {
 /// The outcomes of the newest requests, as a persistent value.
 #[derive(Clone, Debug, Default)]
 pub struct Sessions {
-    by_request: imbl::HashMap<RequestId, (u64, Session)>,
+    /// Ordered, because the ids of one node are consecutive: the requests of a block then change one path of the tree.
+    by_request: imbl::OrdMap<RequestId, (u64, Session)>,
     by_age: imbl::OrdMap<u64, RequestId>,
     next_age: u64,
 }

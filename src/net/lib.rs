@@ -29,6 +29,8 @@ mod runtime;
 mod spool;
 mod stream;
 #[cfg(feature = "tcp")]
+mod task_group;
+#[cfg(feature = "tcp")]
 pub mod tcp;
 
 pub use circuits::{Circuits, RelayEvent, RelaySocket};
@@ -41,6 +43,7 @@ pub use stream::{Connector, Stream, StreamWriter};
 pub use {
     runtime::{Sleep, Tokio},
     spool::FileSpool,
+    task_group::TaskGroup,
     tcp::{Listener, start},
 };
 

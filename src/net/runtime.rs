@@ -1,9 +1,12 @@
 //! Runs openraft on tokio.
 //!
-//! *Invariant.* [`Tokio`] differs from openraft's own binding in one point: a sleep of less than [`SHORT`] only yields
+//! *Invariant.* [`Tokio`] differs from openraft's own binding in two points. A task joins the
+//! [`TaskGroup`](crate::TaskGroup) of its creator, if there is one. And a sleep of less than [`SHORT`] only yields
 //! to other tasks. openraft sleeps for one microsecond in every commit to gather flushes. Because tokio's timer has a
 //! resolution of a millisecond, a real sleep would add that to each commit.
 
+use crate::task_group;
+use futures::{FutureExt as _, channel::oneshot};
 use openraft::{AsyncRuntime, OptionalSend};
 use openraft_rt_tokio::TokioRuntime;
 use std::{
@@ -50,8 +53,8 @@ impl Future for Sleep {
 }
 
 impl AsyncRuntime for Tokio {
-    type JoinError = <Inner as AsyncRuntime>::JoinError;
-    type JoinHandle<T: OptionalSend + 'static> = <Inner as AsyncRuntime>::JoinHandle<T>;
+    type JoinError = oneshot::Canceled;
+    type JoinHandle<T: OptionalSend + 'static> = oneshot::Receiver<T>;
     type Sleep = Sleep;
     type Instant = <Inner as AsyncRuntime>::Instant;
     type TimeoutError = <Inner as AsyncRuntime>::TimeoutError;
@@ -67,7 +70,10 @@ impl AsyncRuntime for Tokio {
         T: Future + OptionalSend + 'static,
         T::Output: OptionalSend + 'static,
     {
-        Inner::spawn(future)
+        let (sender, output) = oneshot::channel();
+        // Most tasks are not awaited.
+        task_group::spawn(future.map(|output| drop(sender.send(output))).boxed());
+        output
     }
 
     fn sleep(duration: Duration) -> Sleep {
@@ -102,8 +108,9 @@ impl AsyncRuntime for Tokio {
         Inner::timeout_at(deadline, future)
     }
 
-    fn is_panic(join_error: &Self::JoinError) -> bool {
-        Inner::is_panic(join_error)
+    fn is_panic(_: &Self::JoinError) -> bool {
+        // Nothing aborts a task, and a runtime ends after its members.
+        true
     }
 
     fn thread_rng() -> Self::ThreadLocalRng {

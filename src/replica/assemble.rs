@@ -16,7 +16,7 @@ use super::{
 };
 use alloy::primitives::Bytes;
 use futures::future::BoxFuture;
-use openraft::{AsyncRuntime, storage::RaftLogStorage};
+use openraft::AsyncRuntime;
 use praline_chain::{
     archive::{Archive, Store},
     spec::ChainSpec,
@@ -24,8 +24,8 @@ use praline_chain::{
 use praline_consensus::{
     Application, BACKUP_SUPERSEDED, ClusterId, ClusterRecord, Consensus, ConsensusConfig,
     ConsensusError, ConsensusParts, MemoryLog, MessageKind, PeerService, PriorState,
-    RecoveryMarker, SnapshotSpool, TimedCalls, Transport, TypeConfig, Workers,
-    disk::{DiskLog, LogError},
+    RecoveryMarker, SnapshotSpool, TimedCalls, Transport, Workers,
+    disk::{AnyLog, DiskLog, LogError},
     is_cut_off, is_mixed, is_superseded, recreate_restored_log,
 };
 use praline_types::{Member, MemberId};
@@ -165,6 +165,11 @@ impl<RT: AsyncRuntime> OpenedMember<RT> {
         &self.prepared
     }
 
+    /// Returns the log; `None`: it is in memory.
+    pub fn log(&self) -> Option<&DiskLog<RT>> {
+        self.log.as_ref()
+    }
+
     /// Returns whether the member has taken part in its cluster before.
     pub fn is_member(&self) -> bool {
         self.prior.is_member()
@@ -177,12 +182,20 @@ impl<RT: AsyncRuntime> OpenedMember<RT> {
         application: Box<dyn Application>,
     ) -> Result<StartedMember<RT>, AssembleError> {
         let transport = Arc::clone(&setup.transport);
-        let spool = self.storage.spool()?;
-        let marker = self.storage.mark();
-        let consensus = match self.log.clone() {
-            Some(log) => start(setup, application, log, spool, marker).await?,
-            None => start(setup, application, MemoryLog::default(), spool, marker).await?,
+        let in_memory = || AnyLog::Memory(MemoryLog::default());
+        let parts = ConsensusParts {
+            config: setup.config,
+            id: setup.id,
+            members: setup.members,
+            log: self.log.clone().map_or_else(in_memory, AnyLog::Disk),
+            transport: setup.transport,
+            spool: self.storage.spool()?,
+            marker: self.storage.mark(),
+            cluster: setup.cluster,
+            application,
+            workers: setup.workers,
         };
+        let consensus = Consensus::start(parts).await?;
         Ok(StartedMember {
             consensus,
             log: self.log,
@@ -191,28 +204,6 @@ impl<RT: AsyncRuntime> OpenedMember<RT> {
             transport,
         })
     }
-}
-
-async fn start<RT: AsyncRuntime, L: RaftLogStorage<TypeConfig<RT>>>(
-    setup: ConsensusSetup,
-    application: Box<dyn Application>,
-    log: L,
-    spool: Arc<dyn SnapshotSpool>,
-    marker: Arc<dyn RecoveryMarker>,
-) -> Result<Consensus<RT>, ConsensusError> {
-    Consensus::start(ConsensusParts {
-        config: setup.config,
-        id: setup.id,
-        members: setup.members,
-        log,
-        transport: setup.transport,
-        spool,
-        marker,
-        cluster: setup.cluster,
-        application,
-        workers: setup.workers,
-    })
-    .await
 }
 
 impl<RT: AsyncRuntime> StartedMember<RT> {

@@ -16,6 +16,18 @@ pub trait Environment: Send + Sync + fmt::Debug + 'static {
     fn sleep(&self, duration: Duration) -> BoxFuture<'static, ()>;
     /// Spawns a task.
     fn spawn(&self, task: BoxFuture<'static, ()>);
+    /// Spawns the producer's task.
+    fn spawn_producer(&self, task: BoxFuture<'static, ()>) {
+        self.spawn(task);
+    }
+    /// Returns whether the log makes no progress while the producer computes.
+    fn producer_blocks_log(&self) -> bool {
+        false
+    }
+    /// Waits until this thread has read the requests that have arrived.
+    fn yield_to_requests(&self) -> BoxFuture<'static, ()> {
+        Box::pin(std::future::ready(()))
+    }
     /// Runs a long computation without delaying other tasks.
     fn compute(&self, work: Box<dyn FnOnce() + Send>) -> BoxFuture<'static, ()> {
         work();

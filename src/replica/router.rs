@@ -1,6 +1,8 @@
 //! Sends writes to the leader. A write is sent again after a change of the leader, until it is applied here or its time
 //! is over. The request id makes all attempts one write.
 
+mod peers;
+
 use super::{
     api::{ReadError, Unavailable, Unfinished, WriteError},
     certify::Certifier,
@@ -11,11 +13,11 @@ use super::{
     older::{downgraded, is_new},
     prepare::prepare,
     producer::{Submissions, too_large},
-    read_index::{ReadIndex, ask, by_lease, unavailable},
+    read_index::{ReadIndex, ask, unavailable},
     shared::Shared,
     upstream::{self, ForkTarget, Upstreams},
 };
-use alloy::{consensus::Transaction as _, primitives::Bytes};
+use alloy::consensus::Transaction as _;
 use futures::{
     FutureExt as _,
     channel::oneshot,
@@ -30,7 +32,7 @@ use praline_chain::{
 };
 use praline_consensus::{LeaderView, MAX_ENTRY_BYTES};
 use praline_types::{
-    ByteBudget, LogIndex, MemberId, RequestId,
+    ByteBudget, MemberId, RequestId,
     failpoint::{self, Failpoint},
 };
 use std::{
@@ -51,8 +53,6 @@ const RETRY_MS: u64 = 10;
 const FORWARDED_BYTES_MAX: usize = 2 * MAX_ENTRY_BYTES + (64 << 10);
 /// The memory for large writes of other nodes, bytes.
 pub(super) const FORWARDED_TOTAL_MAX: usize = 256 << 20;
-/// The size up to which a write of another node is not counted.
-const UNCOUNTED: usize = 64 << 10;
 /// The time in which a leader must confirm its leadership, before a client gets the error that its write is unfinished.
 const LEADER_CHECK: Duration = Duration::from_millis(300);
 /// The longest execution time of a transaction, whatever its gas limit.
@@ -496,86 +496,6 @@ impl Router {
             changed.await;
         }
     }
-
-    /// Passes a peer's write to the producer for as long as the peer waits. Afterwards the write must not be proposed,
-    /// because the client's error excludes it.
-    async fn submit_within(
-        &self,
-        request: RequestId,
-        write: Arc<Write>,
-        limit_ms: u64,
-    ) -> Submitted {
-        tracing::debug!(?request, "received a write from a peer");
-        let view = self.log.view();
-        if !view.leads() {
-            return Submitted::NotLeader {
-                leader: view.leader.filter(|leader| *leader != self.log.id()),
-                may_happen: false,
-            };
-        }
-        let submitted = self.submissions.submit(request, write);
-        let time_is_over = self.environment.sleep(Duration::from_millis(limit_ms));
-        // The next leader may refuse the write.
-        let lost = Box::pin(self.wait_leader_lost(self.log.id(), view.term));
-        match select(Box::pin(submitted), select(time_is_over, lost)).await {
-            Either::Left((submitted, _)) => submitted,
-            Either::Right(_) => Submitted::NotLeader {
-                leader: None,
-                may_happen: true,
-            },
-        }
-    }
-
-    /// Returns the leader's read index for a peer, or the leader's id.
-    async fn read_index(&self) -> Result<LogIndex, Option<MemberId>> {
-        if let Some(index) = by_lease(&*self.log, &self.shared) {
-            return Ok(index);
-        }
-        let asked = self.log.read_index().await;
-        asked.map_err(|_| self.log.view().leader)
-    }
-
-    /// Answers a peer's request.
-    pub(super) async fn serve(&self, question: &[u8]) -> Bytes {
-        let response = match message::decode(question) {
-            Ok(Request::Write {
-                request,
-                write,
-                limit_ms,
-            }) => {
-                let large = question.len().saturating_sub(UNCOUNTED);
-                let submitted = match self.forwarded.reserve(large) {
-                    Some(_room) => self.submit_within(request, write, limit_ms).await,
-                    // The peer tries again.
-                    None => Submitted::NotLeader {
-                        leader: None,
-                        may_happen: false,
-                    },
-                };
-                Response::Write(submitted)
-            }
-            Ok(Request::ReadIndex) => {
-                let applied = self.shared.last_point();
-                let response = Response::ReadIndex(self.read_index().await);
-                return message::encode(&(response, applied)).unwrap_or_default();
-            }
-            Ok(Request::Sign { number, hash }) => {
-                let archive = &self.shared.archive;
-                Response::Signed(self.certifier.sign(archive, number, hash))
-            }
-            Ok(Request::ChangeMembers { change, again }) => {
-                Response::ChangeMembers(self.log.change_members(change, again).await)
-            }
-            Ok(Request::Upstream(question)) => {
-                Response::Upstream(self.upstreams.answer(question).await)
-            }
-            Err(error) => {
-                tracing::warn!(%error, "refused a peer's message");
-                Response::ReadIndex(Err(None))
-            }
-        };
-        message::encode(&response).unwrap_or_default()
-    }
 }
 
 fn lacks_facts(error: &WriteError) -> bool {
@@ -636,7 +556,9 @@ fn mining_ms(write: &Write) -> u64 {
     let execution = |gas: u64| (gas / GAS_PER_MS_LEAST).min(EXECUTION_MS_MAX);
     match write {
         Write::Transaction(transaction) => execution(transaction.envelope.gas_limit()),
-        Write::Unsigned(request) => execution(request.gas.unwrap_or_default()),
+        Write::Unsigned(request) | Write::Permitted { request, .. } => {
+            execution(request.gas.unwrap_or_default())
+        }
         Write::Mine { count, .. } => count.saturating_mul(MINING_MS_PER_BLOCK),
         Write::Import(blocks) => {
             // The headers come from outside and have not been checked.

@@ -4,7 +4,7 @@
 //! So a task woken by a long one would wait for the end of it. Long work therefore yields ([`yield_now`]), and work of
 //! more than some milliseconds lets another thread take over the other tasks ([`block_in_place`]).
 //!
-//! The consensus needs neither: in a cluster of several members it has its own threads (`node::engine`).
+//! The consensus needs neither: in a cluster of several members it has its own thread (`node::engine`).
 
 use std::{future::poll_fn, sync::OnceLock, task::Poll};
 

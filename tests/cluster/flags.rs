@@ -427,7 +427,7 @@ async fn traces_come_without_the_log_of_the_nodes() {
 #[cfg(target_os = "linux")]
 #[tokio::test]
 async fn a_node_listens_at_every_host() {
-    let (_program, _folder, port) = single(&["--host", "127.0.0.1,127.0.0.2"], &[]).await;
+    let (_program, _folder, port) = single(&["--host", "localhost,127.0.0.1,127.0.0.2"], &[]).await;
     let mut node = node_at(&port);
     for host in ["127.0.0.1", "127.0.0.2"] {
         node.reach(format!("{host}:{port}").parse().unwrap());
@@ -443,4 +443,14 @@ async fn a_state_file_in_a_missing_folder_ends_the_start() {
         let flags = ["--nodes", "1", "--port", "0", "--ephemeral", flag, file];
         assert_refused(&run(folder.path(), flags).await, 1, &["make the folder"]);
     }
+}
+
+#[tokio::test]
+async fn a_reset_starts_the_clock_at_the_given_timestamp_again() {
+    let (_program, _folder, port) = single(&["--timestamp", "1000"], &[]).await;
+    let node = node_at(&port);
+    node.ask("evm_increaseTime", json!([5_000])).await;
+    node.ask("anvil_reset", json!([])).await;
+    node.ask("evm_mine", json!([])).await;
+    assert!((1_001..1_100).contains(&timestamp(&node).await));
 }

@@ -43,7 +43,7 @@ const FORMAT: u32 = 1;
 const FORMAT_TABLE: TableDefinition<'_, &str, u32> = TableDefinition::new("praline_chain");
 const FORMAT_KEY: &str = "format";
 /// The memory for pages. redb's default is up to 1 GiB.
-const CACHE_BYTES: usize = 32 << 20;
+const CACHE_BYTES: usize = 16 << 20;
 
 type Bytes = &'static [u8];
 type Opener = Box<dyn Fn() -> Result<Database, DatabaseError> + Send + Sync>;

@@ -1,7 +1,7 @@
 //! A thread that writes the log when the disk is slow, because a runtime with few threads has other work than waiting.
 //!
 //! On a fast disk the runtime's own thread writes: it is awake already, and to wake another one takes longer than the
-//! write.
+//! write. A member with peers always uses this thread, because the runtime's only one must send heartbeats.
 
 use parking_lot::Mutex;
 use std::{

@@ -17,6 +17,7 @@
 //!
 //! Source: openraft's `RaftLogStorage`; T. Pillai et al., *All File Systems Are Not Created Equal* (OSDI 2014).
 
+mod any_log;
 mod codec;
 #[cfg(any(unix, windows))]
 mod direct;
@@ -36,6 +37,7 @@ mod segment;
 mod system;
 mod writer;
 
+pub use any_log::AnyLog;
 pub use error::LogError;
 pub use folder::{Folder, LogFile};
 #[cfg(any(unix, windows))]
@@ -52,7 +54,7 @@ use openraft::{
 use parking_lot::Mutex;
 use praline_types::{
     failpoint::{self, Failpoint},
-    task::yield_now,
+    task::{block_in_place, yield_now},
 };
 use segment::Access;
 use std::{
@@ -113,6 +115,8 @@ struct Queue<RT: AsyncRuntime> {
     ops: VecDeque<Op<RT>>,
     /// Whether a task is about to write them.
     has_writer: bool,
+    /// Whether the helper writes them, however fast the disk is.
+    uses_helper: bool,
     closed: bool,
 }
 
@@ -174,6 +178,7 @@ impl<RT: AsyncRuntime> DiskLog<RT> {
             queue: Mutex::new(Queue {
                 ops: VecDeque::new(),
                 has_writer: false,
+                uses_helper: false,
                 closed: false,
             }),
             writer: Mutex::new(Some(writer)),
@@ -193,6 +198,11 @@ impl<RT: AsyncRuntime> DiskLog<RT> {
         self.0.lock.lock().take();
     }
 
+    /// Leaves all further writes to a thread of the log, so that no sync delays a task of the runtime.
+    pub fn write_on_own_thread(&self) {
+        self.0.queue.lock().uses_helper = true;
+    }
+
     /// Returns the error after which nothing is written.
     pub fn failure(&self) -> Option<Arc<LogError>> {
         self.0.state.lock().failed.clone()
@@ -205,12 +215,20 @@ impl<RT: AsyncRuntime> DiskLog<RT> {
             if queue.closed {
                 return Err(io::Error::other("the log is closed"));
             }
+            // The commit index is written with the next frame.
+            let can_wait = matches!(op, Op::Committed(_));
             queue.ops.push_back(op);
+            if queue.uses_helper
+                && queue.ops.len() < QUEUE_LIMIT
+                && (can_wait || self.0.helper.wake(&self.0, Shared::write_queue))
+            {
+                return Ok(());
+            }
             let has_writer = std::mem::replace(&mut queue.has_writer, true);
             (has_writer, queue.ops.len() >= QUEUE_LIMIT)
         };
         if full {
-            self.0.write_queue();
+            block_in_place(|| self.0.write_queue());
         } else if !has_writer {
             // openraft can notify followers and add writes for the same fsync meanwhile. A task starts faster than a
             // thread, because the runtime is awake.

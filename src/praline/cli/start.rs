@@ -142,7 +142,7 @@ where
     let _ = rlimit::increase_nofile_limit(rlimit::INFINITY);
     let cores = std::thread::available_parallelism().map_or(2, usize::from);
     let threads = match threads {
-        // There are more threads than cores, so that a long EVM run does not delay heartbeats.
+        // There are more threads than cores, so that a sync or a short EVM run delays no other request.
         None => cores.max(2) * 2,
         Some(0) => cores,
         Some(threads) => threads.min(THREADS_MAX),

@@ -28,19 +28,23 @@ use praline_consensus::{
     BACKUP_SUPERSEDED, ClusterId, ClusterRecord as _, Consensus, ConsensusConfig, MembershipError,
     Transport, Workers, disk::DiskLog, member_in,
 };
-use praline_net::{Executor, LocalPeers, Net, NetConfig, Tokio};
+use praline_net::{Executor, LocalPeers, Net, NetConfig, TaskGroup, Tokio};
 use praline_replica::{
     EventSink, MembersChange, Prepared, Replica, ReplicaConfig, Sign,
     api::{Backend, ChainEvent},
-    assemble::{AssembleError, ConsensusSetup, OpenedMember, RunningMember},
+    assemble::{AssembleError, ConsensusSetup, OpenedMember},
     environment::Environment,
-    faults::{self, Control, Faults, FaultyTransport, LaggingBackend},
+    faults::{Control, Faults, FaultyTransport, LaggingBackend, LaggingEvents},
     follow_members,
     upstream::Upstream,
 };
 use praline_rpc::{Restart, RpcServer};
 use praline_types::{MemberId, RequestId};
-use std::{path::Path, sync::Arc, time::Duration};
+use std::{
+    path::Path,
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
 use tokio::{
     runtime::Handle,
     sync::{broadcast, oneshot},
@@ -65,6 +69,7 @@ pub struct Member {
     log: Option<DiskLog<Tokio>>,
     flusher: Flusher,
     events: broadcast::Sender<ChainEvent>,
+    shown_events: ShownEvents,
     failure: Option<oneshot::Receiver<String>>,
     killed: Option<oneshot::Receiver<()>>,
     request: RequestId,
@@ -105,10 +110,11 @@ pub async fn start_member(
         source,
     };
     let (events, _) = broadcast::channel(EVENTS_MAX);
+    let shown_events = ShownEvents::default();
     let opened = OpenedMember::open(
         Arc::new(NodeStorage::new(&data)),
         config.rules(),
-        event_sink(&events, data.path()),
+        event_sink(&events, &shown_events, data.path()),
         config.members.len() == 1,
     );
     let opened = opened.await.map_err(|error| refused(&name, error))?;
@@ -117,7 +123,8 @@ pub async fn start_member(
     let known = record.cluster().filter(|_| opened.is_member());
     let net = start_net(config, me, listeners.peer, process, known).map_err(failed)?;
     record.connect(net.as_ref());
-    let environment: Arc<dyn Environment> = Arc::new(SystemEnvironment::new()?);
+    let group = assign_threads(&opened, process.engine);
+    let environment: Arc<dyn Environment> = Arc::new(SystemEnvironment::new(group.clone())?);
     let (killed, faults, transport) = start_transport(config, member, net.as_ref(), &environment);
     let setup = ConsensusSetup {
         config: consensus_config(config),
@@ -128,22 +135,19 @@ pub async fn start_member(
         workers: workers(process.engine),
     };
     let application = Box::new(opened.prepared().applier());
-    let starting = within(process.engine, opened.start_consensus(setup, application));
-    let started = starting.await.map_err(|error| failed(error.into()))?;
+    let starting = opened.start_consensus(setup, application);
+    let started = within(process.engine, group, starting).await;
+    let started = started.map_err(|error| failed(error.into()))?;
     let replica_config = replica_config(config, member);
     let on_change = connection_updates(faults.clone(), net.clone());
     let members = replica_config.clone();
     follow_members(started.consensus(), members, &environment, on_change);
-    let RunningMember {
-        replica,
-        consensus,
-        log,
-        archive,
-    } = started.run(replica_config, &environment);
+    let running = started.run(replica_config, &environment);
+    let (replica, consensus) = (running.replica, running.consensus);
     let key = signer(config, me).map_err(failed)?;
     replica.equip((config.cluster_id(), key), Arc::clone(process.upstream));
     let (flusher, flush_failure) =
-        Flusher::start(archive).map_err(|error| failed(Box::new(error)))?;
+        Flusher::start(running.archive).map_err(|error| failed(Box::new(error)))?;
     let output = NodeOutput::new(config, &name, process.printer, process.output);
     let mut rpc_parts = rpc_setup(config, me, (listeners.rpc, listeners.more_rpc), &output);
     rpc_parts.config.faults = faults;
@@ -157,9 +161,10 @@ pub async fn start_member(
         rpc: None,
         consensus,
         net,
-        log,
+        log: running.log,
         flusher,
         events,
+        shown_events,
         failure: Some(failure),
         killed: Some(killed),
         request: environment.request_id(),
@@ -227,13 +232,23 @@ fn find(config: &ClusterConfig, member: MemberId) -> Result<&MemberConfig, NodeE
 
 type StartFailure = Box<dyn std::error::Error + Send + Sync>;
 
+/// The events for clients of a cluster with fault injection.
+type ShownEvents = Arc<OnceLock<Arc<LaggingEvents>>>;
+
 /// Returns the function that publishes changes of the chain. A divergence is stored in `folder`.
-fn event_sink(events: &broadcast::Sender<ChainEvent>, folder: Option<&Path>) -> EventSink {
-    let sender = events.clone();
+fn event_sink(
+    events: &broadcast::Sender<ChainEvent>,
+    shown: &ShownEvents,
+    folder: Option<&Path>,
+) -> EventSink {
+    let (sender, shown) = (events.clone(), Arc::clone(shown));
     let folder = folder.map(Path::to_owned);
     Box::new(move |event| {
         if let (ChainEvent::Diverged(divergence), Some(folder)) = (&event, &folder) {
             write_divergence(divergence, folder);
+        }
+        if let Some(shown) = shown.get() {
+            shown.publish(event.clone());
         }
         // There may be no subscribers.
         let _ = sender.send(event);
@@ -353,6 +368,14 @@ fn check_key(
     }
 }
 
+/// Keeps syncs off the thread of the consensus. Without that thread, returns the group for the tasks of a write.
+fn assign_threads(opened: &OpenedMember<Tokio>, engine: Option<&Handle>) -> Option<TaskGroup> {
+    if let Some(log) = engine.and(opened.log()) {
+        log.write_on_own_thread();
+    }
+    engine.is_none().then(TaskGroup::default)
+}
+
 /// Returns the threads for other work, if the consensus has its own.
 fn workers(engine: Option<&Handle>) -> Workers {
     let Some(_) = engine else {
@@ -387,12 +410,11 @@ impl Member {
         if let Some(control) = &rpc_parts.config.faults {
             let lagging = LaggingBackend::new(backend, control.faults().clone());
             (events, _) = broadcast::channel(EVENTS_MAX);
-            tokio::spawn(faults::relay(
-                Arc::downgrade(&lagging),
-                control.faults().clone(),
-                self.events.subscribe(),
-                events.clone(),
-            ));
+            let shown = LaggingEvents::new(control.faults().clone(), events.clone());
+            let following = Arc::clone(&shown);
+            tokio::spawn(following.follow(Arc::downgrade(&lagging), self.events.subscribe()));
+            // A member serves once.
+            let _ = self.shown_events.set(shown);
             backend = lagging;
         }
         let server = praline_rpc::serve(rpc_parts.config, backend, events, rpc_parts.on_request);

@@ -2,6 +2,7 @@
 
 use super::NodeError;
 use futures::future::BoxFuture;
+use praline_net::TaskGroup;
 use praline_replica::environment::Environment;
 use praline_types::RequestId;
 use std::{
@@ -51,12 +52,15 @@ pub struct SystemEnvironment {
     next_request: AtomicU64,
     /// One permit per core for long computations.
     computing: Arc<Semaphore>,
+    /// The tasks of the consensus, if the producer runs among them.
+    group: Option<TaskGroup>,
 }
 
 impl SystemEnvironment {
     /// Draws the prefix of this process's request ids.
-    pub fn new() -> Result<Self, NodeError> {
+    pub fn new(group: Option<TaskGroup>) -> Result<Self, NodeError> {
         Ok(Self {
+            group,
             started: Instant::now(),
             prefix: random_bytes()?,
             next_request: AtomicU64::new(u64::from_le_bytes(random_bytes()?)),
@@ -90,6 +94,21 @@ impl Environment for SystemEnvironment {
 
     fn spawn(&self, task: BoxFuture<'static, ()>) {
         tokio::spawn(task);
+    }
+
+    fn spawn_producer(&self, task: BoxFuture<'static, ()>) {
+        match &self.group {
+            Some(group) => group.spawn(task),
+            None => self.spawn(task),
+        }
+    }
+
+    fn producer_blocks_log(&self) -> bool {
+        self.group.is_some()
+    }
+
+    fn yield_to_requests(&self) -> BoxFuture<'static, ()> {
+        Box::pin(tokio::task::yield_now())
     }
 
     fn compute(&self, work: Box<dyn FnOnce() + Send>) -> BoxFuture<'static, ()> {

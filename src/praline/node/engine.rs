@@ -1,31 +1,27 @@
-//! Runs the consensus and the peers' connections on threads of their own.
+//! Runs the consensus and the peers' connections on a thread of their own.
 //!
 //! A leader without messages for some hundred milliseconds is replaced. Clients' requests, the EVM, the chain and the
-//! archive may occupy a thread for longer, so they run elsewhere.
+//! archive may occupy a thread for longer, so they run elsewhere, as do the log's writes. The rest is
+//! short steps that wake each other, and a second thread would cost more in wakeups than it saves.
 
-use std::{
-    io,
-    pin::Pin,
-    task::{Context, Poll},
-};
+use futures::future::Either;
+use praline_net::TaskGroup;
+use std::{future::poll_fn, io};
 use tokio::runtime::{Builder, Handle, Runtime, RuntimeFlavor};
 
-/// The smallest number of threads. One may wait for the disk while another one reads from peers.
-const THREADS_MIN: usize = 2;
-
-/// The threads, which end on drop.
+/// The thread, which ends on drop.
 #[derive(Debug)]
-pub(super) struct EngineThreads(Option<Runtime>);
+pub(super) struct EngineThread(Option<Runtime>);
 
-impl EngineThreads {
-    /// Starts threads for `members` members of this process. Without `peers` there are no elections, so the consensus
+impl EngineThread {
+    /// Starts the thread for all members of this process. Without `peers` there are no elections, so the consensus
     /// shares the caller's threads, which is faster.
-    pub(super) fn start(members: usize, peers: bool) -> io::Result<Self> {
+    pub(super) fn start(peers: bool) -> io::Result<Self> {
         if !peers {
             return Ok(Self(None));
         }
         let runtime = Builder::new_multi_thread()
-            .worker_threads(members.max(THREADS_MIN))
+            .worker_threads(1)
             .enable_all()
             .thread_name("consensus")
             .build()?;
@@ -38,7 +34,7 @@ impl EngineThreads {
     }
 }
 
-impl Drop for EngineThreads {
+impl Drop for EngineThread {
     fn drop(&mut self) {
         if let Some(runtime) = self.0.take() {
             runtime.shutdown_background();
@@ -46,30 +42,20 @@ impl Drop for EngineThreads {
     }
 }
 
-/// Polls a future whose tasks, timers and sockets belong to another runtime.
-struct Within<F> {
-    runtime: Option<Handle>,
-    future: Pin<Box<F>>,
-}
-
-impl<F: Future> Future for Within<F> {
-    type Output = F::Output;
-
-    fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<F::Output> {
-        let this = &mut *self;
-        let _entered = this.runtime.as_ref().map(Handle::enter);
-        this.future.as_mut().poll(context)
-    }
-}
-
-/// Awaits `future`. Its tasks run on `runtime`.
+/// Awaits `future`. Its tasks, timers and sockets belong to `runtime`, and its tasks to `group`.
 pub(super) fn within<F: Future>(
     runtime: Option<&Handle>,
+    group: Option<TaskGroup>,
     future: F,
 ) -> impl Future<Output = F::Output> + use<F> {
-    Within {
-        runtime: runtime.cloned(),
-        future: Box::pin(future),
+    let (runtime, mut future) = (runtime.cloned(), Box::pin(future));
+    let entered = poll_fn(move |context| {
+        let _entered = runtime.as_ref().map(Handle::enter);
+        future.as_mut().poll(context)
+    });
+    match group {
+        Some(group) => Either::Left(group.scope(entered)),
+        None => Either::Right(entered),
     }
 }
 

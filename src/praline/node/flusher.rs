@@ -12,6 +12,10 @@ use tokio::sync::oneshot;
 
 /// The interval between writes.
 const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
+/// The interval at which the unwritten data is measured.
+const CHECK_INTERVAL: Duration = Duration::from_millis(250);
+/// The size from which it is written early. A write needs several times as much memory.
+const EARLY_BYTES: usize = 8 << 20;
 
 /// The thread, which ends with a last write in [`Flusher::stop`].
 #[derive(Debug)]
@@ -49,10 +53,11 @@ impl Flusher {
 fn run(archive: &Archive, stopped: &mpsc::Receiver<()>) -> Result<(), StoreError> {
     let mut last = Instant::now();
     loop {
-        if stopped.recv_timeout(FLUSH_INTERVAL) != Err(mpsc::RecvTimeoutError::Timeout) {
+        if stopped.recv_timeout(CHECK_INTERVAL) != Err(mpsc::RecvTimeoutError::Timeout) {
             return archive.flush();
         }
-        if archive.flush_if_due(last.elapsed())? {
+        let is_due = last.elapsed() >= FLUSH_INTERVAL || archive.pending_bytes() >= EARLY_BYTES;
+        if is_due && archive.flush_if_due(last.elapsed())? {
             last = Instant::now();
         }
     }

@@ -7,7 +7,7 @@ use super::{
     clock,
     data_dir::{DataLocation, DataRoot, TemporaryRoot},
     dump_file::{DumpFiles, FirstDump},
-    engine::{EngineThreads, run_long},
+    engine::{EngineThread, run_long},
     forking,
     generated::store_keys,
     identity,
@@ -316,7 +316,7 @@ async fn run_opened(
     let has_chain = changes.is_some();
     set_blocking_runner(run_long);
     let has_peers = opened.iter().any(|(_, _, it)| it.peer.is_some());
-    let engine = EngineThreads::start(opened.len(), has_peers).map_err(NodeError::Threads)?;
+    let engine = EngineThread::start(has_peers).map_err(NodeError::Threads)?;
     let local_peers = LocalPeers::default();
     let upstream = forking::upstream(&config.fork);
     let process = Process {

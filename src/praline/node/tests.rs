@@ -278,8 +278,8 @@ fn a_pipe_in_the_place_of_a_lock_holds_no_start_up() {
 #[test]
 fn request_ids_never_repeat() {
     let (one, two) = (
-        clock::SystemEnvironment::new().unwrap(),
-        clock::SystemEnvironment::new().unwrap(),
+        clock::SystemEnvironment::new(None).unwrap(),
+        clock::SystemEnvironment::new(None).unwrap(),
     );
     let ids: BTreeSet<_> = (0..1000)
         .flat_map(|_| [one.request_id(), two.request_id()])

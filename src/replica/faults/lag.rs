@@ -26,6 +26,7 @@ use std::{
     collections::VecDeque,
     pin::pin,
     sync::{Arc, Weak},
+    time::Duration,
 };
 use tokio::sync::broadcast::{self, error::RecvError};
 
@@ -167,9 +168,10 @@ impl Held {
         self.events.push_back(event);
     }
 
-    /// Returns the next event that clients may see.
-    fn pop(&mut self, lag: u64) -> Option<ChainEvent> {
-        if self.blocks <= lag && self.events.len() <= EVENTS_MAX {
+    /// Returns the next event that clients may see; all of them without a lag.
+    fn pop(&mut self, lag: Option<u64>) -> Option<ChainEvent> {
+        let is_seen = |lag| self.blocks > lag || self.events.len() > EVENTS_MAX;
+        if !lag.is_none_or(is_seen) {
             return None;
         }
         let event = self.events.pop_front()?;
@@ -178,50 +180,66 @@ impl Held {
     }
 }
 
-/// Delivers the chain's events when clients see their blocks. The task ends with the node and has a weak reference to
-/// it, because the node owns `from`.
-pub async fn relay(
-    backend: Weak<LaggingBackend>,
+/// Publishes the chain's events when clients see their blocks. Without a lag this is at once, so that the events of a
+/// write precede its answer.
+#[derive(derive_more::Debug)]
+#[debug("LaggingEvents")]
+pub struct LaggingEvents {
     faults: Faults,
-    mut from: broadcast::Receiver<ChainEvent>,
+    held: Mutex<Held>,
     to: broadcast::Sender<ChainEvent>,
-) {
-    let mut held = Held::default();
-    loop {
-        let (changed, event) = (pin!(faults.changes()), pin!(from.recv()));
-        // The fault may end by itself.
-        let tick = if held.events.is_empty() {
-            pending().boxed()
-        } else {
-            faults.environment().sleep(RELAY_TICK)
-        };
-        match select(select(changed, event), tick).await {
-            Either::Left((Either::Right((Ok(event), _)), _)) => held.push(event),
-            Either::Left((Either::Right((Err(RecvError::Closed), _)), _)) => return,
-            // A gap ends the subscriptions of this relay's clients, too.
-            Either::Left((Either::Right((Err(RecvError::Lagged(_)), _)), _)) => {
-                held.push(ChainEvent::Replaced);
-            }
-            _ => {}
-        }
-        // The lag also needs the heads while no client reads.
-        let Some(shown) = backend.upgrade().map(|backend| backend.local()) else {
-            return;
-        };
-        drop(shown);
-        let Some(lag) = faults.lag() else {
-            for event in held.events.drain(..) {
-                let _ = to.send(event);
-            }
-            held.blocks = 0;
-            continue;
-        };
-        while let Some(event) = held.pop(lag) {
+}
+
+impl LaggingEvents {
+    /// Publishes to the subscribers of `to`.
+    pub fn new(faults: Faults, to: broadcast::Sender<ChainEvent>) -> Arc<Self> {
+        let held = Mutex::default();
+        Arc::new(Self { faults, held, to })
+    }
+
+    /// Publishes an event, or keeps it during a lag.
+    pub fn publish(&self, event: ChainEvent) {
+        let mut held = self.held.lock();
+        held.push(event);
+        self.deliver(&mut held);
+    }
+
+    fn deliver(&self, held: &mut Held) {
+        while let Some(event) = held.pop(self.faults.lag()) {
             // There may be no subscribers.
-            let _ = to.send(event);
+            let _ = self.to.send(event);
+        }
+    }
+
+    /// Publishes what is kept when a lag ends. `from`: the events of the chain. The task ends with the node and has a
+    /// weak reference to it, because the node owns `from`.
+    pub async fn follow(
+        self: Arc<Self>,
+        backend: Weak<LaggingBackend>,
+        mut from: broadcast::Receiver<ChainEvent>,
+    ) {
+        loop {
+            let (changed, event) = (pin!(self.faults.changes()), pin!(from.recv()));
+            // The fault may end by itself.
+            let tick = if self.held.lock().events.is_empty() {
+                pending().boxed()
+            } else {
+                self.faults.environment().sleep(TICK)
+            };
+            if let Either::Left((Either::Right((Err(RecvError::Closed), _)), _)) =
+                select(select(changed, event), tick).await
+            {
+                return;
+            }
+            // The lag also needs the heads while no client reads.
+            let Some(shown) = backend.upgrade().map(|backend| backend.local()) else {
+                return;
+            };
+            drop(shown);
+            self.deliver(&mut self.held.lock());
         }
     }
 }
 
 /// The interval at which delayed events are checked for the end of the fault.
-const RELAY_TICK: std::time::Duration = std::time::Duration::from_millis(50);
+const TICK: Duration = Duration::from_millis(50);

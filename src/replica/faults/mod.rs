@@ -22,7 +22,7 @@ mod transport;
 
 pub use command::{DEFAULT_LIMIT, EdgeFault, FaultCommand, FaultError, MAX_DELAY_MS, MAX_LIMIT};
 pub use control::{Control, OnKill, Report};
-pub use lag::{LaggingBackend, relay};
+pub use lag::{LaggingBackend, LaggingEvents};
 pub use table::Faults;
 pub use transport::FaultyTransport;
 

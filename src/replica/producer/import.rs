@@ -14,6 +14,7 @@ impl Producer {
     /// Imports the blocks before the first one that is not valid, or as many as the time to build a block allows.
     /// Clients send the others again. A follower that refuses one of the blocks has another chain.
     pub(super) async fn import(&mut self, submission: Submission, blocks: &[Arc<ImportedBlock>]) {
+        self.take_finished().await;
         let now_ms = self.environment.now_ms();
         let Some(mut chain) = self.tip_chain().cloned() else {
             return;

@@ -136,7 +136,7 @@ impl Producer {
         let mut first = already == 0;
         let mut has_mined = false;
         while left > 0 {
-            self.take_finished();
+            self.take_finished().await;
             self.wait_for_slot(ENTRIES_MAX).await;
             let is_over = self.environment.monotonic_ms() >= end_ms;
             if has_mined && is_over && submission.is_some() {

@@ -9,30 +9,24 @@ mod forking;
 mod import;
 mod kv;
 mod mine;
+mod propose;
 mod refusals;
 mod rewind;
 mod submission;
 mod tip;
 mod transactions;
 
-use super::{
-    environment::Environment,
-    log::ReplicatedLog,
-    message::Submitted,
-    shared::{Built, Shared},
-};
-use alloy::primitives::{Bytes, keccak256};
+use super::{environment::Environment, log::ReplicatedLog, message::Submitted, shared::Shared};
 use futures::{FutureExt, StreamExt, future::BoxFuture, stream::FuturesUnordered};
 use praline_chain::{
     Chain, Rejection,
-    command::{Answer, Body, Cheat, Entry, Outcome, Write},
+    command::{Answer, Body, Cheat, Outcome, Write},
     facts::FactKey,
 };
 use praline_consensus::{MAX_ENTRY_BYTES, ProposeError};
 use praline_types::{
-    LogPosition, MemberId, Payload, RequestId, Term,
+    RequestId, Term,
     failpoint::{self, Failpoint},
-    task::{block_in_place_if, yield_now},
 };
 use refusals::Refusals;
 use std::{
@@ -48,10 +42,6 @@ pub(super) use submission::Submissions;
 
 /// The number of entries in flight before writes have to wait.
 const PIPELINE_MAX: usize = 4;
-/// The number of small writes to the key-value store in flight.
-const KV_WRITES_MAX: usize = 256;
-/// The size of a small value with its key.
-const KV_WRITE_BYTES_MAX: usize = 4096;
 /// The number of writes that are processed together.
 const BATCH_MAX: usize = 4096;
 /// The largest age of a majority's confirmation. Without it, an isolated leader could accept writes that take effect
@@ -93,7 +83,7 @@ pub(super) fn start(
         refused: Vec::new(),
         postponed: VecDeque::new(),
     };
-    environment.spawn(Box::pin(producer.run(queue)));
+    environment.spawn_producer(Box::pin(producer.run(queue)));
     (submissions, missing_lists)
 }
 
@@ -124,19 +114,9 @@ struct Producer {
     postponed: VecDeque<Submission>,
 }
 
-/// Returns how many entries may be in flight before one with this body.
-fn in_flight_max(body: &Body) -> usize {
-    match body {
-        // Small values have a limit of their own, because they are not combined.
-        Body::KvPut { key, value } if key.len() + value.len() <= KV_WRITE_BYTES_MAX => {
-            KV_WRITES_MAX
-        }
-        _ => PIPELINE_MAX * 4,
-    }
-}
-
 impl Producer {
     async fn run(mut self, mut queue: Queue) {
+        let mut was_busy = false;
         loop {
             let changed = self.log.changed();
             self.follow_leadership().await;
@@ -166,6 +146,10 @@ impl Producer {
                     () = changed.fuse() => {}
                 }
             }
+            if was_busy && !batch.is_empty() {
+                // Several clients write. A block costs more than a transfer, so their writes should share one.
+                self.environment.yield_to_requests().await;
+            }
             if !batch.is_empty() || !self.postponed.is_empty() {
                 while batch.len() < BATCH_MAX
                     && let Some(submission) = queue.try_next()
@@ -174,6 +158,7 @@ impl Producer {
                 }
             }
             if !batch.is_empty() {
+                was_busy = batch.len() > 1;
                 self.process(batch).await;
             }
             self.resume_mining().await;
@@ -291,6 +276,7 @@ impl Producer {
                 self.transactions(vec![submission]).await;
             }
             Write::Cheat(Cheat::Rollback { depth }) => self.roll_back(submission, *depth).await,
+            Write::Cheat(Cheat::Reset) => self.reset(submission).await,
             Write::Cheat(cheat) => self.cheat(submission, cheat.clone()).await,
             Write::Mine {
                 count,
@@ -388,6 +374,41 @@ impl Producer {
         .await;
     }
 
+    /// Resets the chain. With `--timestamp` a second entry sets the clock, because the first one must have the same
+    /// effect as in version 0.1.0.
+    async fn reset(&mut self, mut submission: Submission) {
+        let Some(chain) = self.tip_chain() else {
+            return;
+        };
+        let (spec, request) = (chain.configured_spec(), submission.request);
+        if !spec.dev.clock_from_genesis {
+            return self.cheat(submission, Cheat::Reset).await;
+        }
+        let timestamp = spec.genesis.timestamp;
+        let answers = |complete| {
+            let outcome = Some(Outcome::Done);
+            vec![Answer {
+                request,
+                outcome,
+                complete,
+            }]
+        };
+        // An earlier leader may have committed the first entry.
+        if chain.sessions().get(&request).is_none() {
+            if !self.settle().await {
+                return refuse_unproposed(vec![submission.reply]);
+            }
+            let body = Body::Cheat(Cheat::Reset);
+            self.propose(answers(false), body, Vec::new(), Vec::new())
+                .await;
+        }
+        submission.reply.has_begun = true;
+        let now_ms = self.environment.now_ms();
+        let body = Body::Cheat(Cheat::SetTime { timestamp, now_ms });
+        self.propose(answers(true), body, Vec::new(), vec![submission.reply])
+            .await;
+    }
+
     /// Waits until less than `most` entries are in flight.
     async fn wait_for_slot(&mut self, most: usize) {
         while self.in_flight.len() >= most
@@ -397,110 +418,6 @@ impl Producer {
         }
     }
 
-    /// Answers before a majority has the entry (a failpoint).
-    fn answer_early(&self, request: Option<RequestId>) {
-        let sessions = self.tip.as_ref().map(|tip| tip.chain().sessions());
-        if let (Some(request), Some(sessions)) = (request, sessions)
-            && let Some(session) = sessions.get(&request)
-        {
-            let early = vec![(request, session.outcome.clone())];
-            self.shared.outcomes.resolve(early);
-        }
-    }
-
-    /// Executes an entry on the tip and proposes it, after waiting for room.
-    async fn propose(
-        &mut self,
-        answers: Vec<Answer>,
-        body: Body,
-        built: Vec<praline_chain::BuiltBlock>,
-        replies: Vec<Reply>,
-    ) {
-        self.wait_for_slot(in_flight_max(&body)).await;
-        let continues = continues(&answers, built.len());
-        let Some(tip) = &mut self.tip else {
-            return refuse_without_leader(replies, continues);
-        };
-        let proposed_at_ms = tip.chain().real_time(self.environment.now_ms());
-        let first = answers
-            .first()
-            .map(|answer| (answer.request, answer.complete));
-        for answer in &answers {
-            tracing::debug!(request = ?answer.request, "proposed a write");
-        }
-        let entry = Entry {
-            base: tip.chain().position(),
-            proposed_at_ms,
-            answers,
-            body,
-            applied: self.shared.last_point(),
-        };
-        let is_long = entry.body.is_long();
-        let Ok(bytes) = block_in_place_if(is_long, || entry.encode()) else {
-            return refuse_without_leader(replies, continues);
-        };
-        if bytes.len() > MAX_ENTRY_BYTES {
-            return refuse(replies, &too_large(bytes.len()));
-        }
-        let history = &*self.shared.archive;
-        let (digest, advanced) = block_in_place_if(is_long, || {
-            let digest = keccak256(&bytes);
-            (digest, tip.advance(&entry, &built, digest, history))
-        });
-        let next = match advanced {
-            Ok(next) => next,
-            Err(error) => {
-                tracing::error!(%error, "cannot execute an entry on the leader's own chain");
-                self.tip = None;
-                return refuse_without_leader(replies, continues);
-            }
-        };
-        let payload = Payload(Bytes::from(bytes));
-        if !built.is_empty() {
-            self.shared.put_built(Built {
-                payload: payload.clone(),
-                digest,
-                entry,
-                blocks: built,
-                next,
-            });
-        }
-        let committed = self.log.propose(payload);
-        if failpoint::is_enabled(Failpoint::AnsweredBeforeCommit) {
-            self.answer_early(first.map(|(request, _)| request));
-        }
-        self.wait_for(committed, first, replies, continues);
-        // openraft accepts the entry before the next write is processed.
-        yield_now().await;
-    }
-
-    /// Answers the requests of an entry when it is decided. `first` is the first of them, and whether it is complete.
-    fn wait_for(
-        &mut self,
-        committed: BoxFuture<'static, Result<LogPosition, ProposeError>>,
-        first: Option<(RequestId, bool)>,
-        replies: Vec<Reply>,
-        continues: bool,
-    ) {
-        let (shared, id) = (Arc::clone(&self.shared), self.log.id());
-        let refusals = self.refusals.clone();
-        let number = refusals.proposed();
-        self.in_flight.push(Box::pin(async move {
-            let mut result = committed.await.map(|_| ());
-            // If the leadership was lost and won again meanwhile, all nodes skip the entry. Then the tip is wrong, and
-            // the request must be sent again.
-            if let Some((request, complete)) = first
-                && result.is_ok()
-                && !is_applied(&shared.head(), &request, complete)
-            {
-                result = Err(skipped(continues, id));
-            }
-            answer_all(replies, &result);
-            refusals.decided(number, result.is_ok());
-            result
-        }));
-    }
-
     /// Starts the time limit for a block; the closure returns whether it is over.
     fn time_to_build(&self) -> impl Fn() -> bool + use<> {
         let environment = Arc::clone(&self.environment);
@@ -508,11 +425,19 @@ impl Producer {
         move || environment.monotonic_ms() >= end_ms
     }
 
-    /// Takes the results of decided entries, for which refused writes wait.
-    fn take_finished(&mut self) {
+    /// Takes the results of decided entries before an execution, which would delay their answers.
+    async fn take_finished(&mut self) {
+        if self.environment.producer_blocks_log() {
+            self.wait_for_slot(1).await;
+        }
         while let Some(Some(done)) = self.in_flight.next().now_or_never() {
             self.finished(&done);
         }
+    }
+
+    /// Returns the chain on which the producer works.
+    fn tip_chain(&self) -> Option<&Chain> {
+        self.tip.as_ref().map(Tip::chain)
     }
 
     fn finished(&mut self, result: &Result<(), ProposeError>) {
@@ -561,30 +486,6 @@ pub(super) fn too_large(bytes: usize) -> Rejection {
     ))
 }
 
-fn refuse(replies: Vec<Reply>, rejection: &Rejection) {
-    if replies.is_empty() {
-        tracing::error!(%rejection, "cannot propose an internal entry");
-    }
-    for reply in replies {
-        reply.send(Submitted::Rejected(rejection.clone()));
-    }
-}
-
-/// Returns whether the chain has an entry that answers `request`. A request of several entries has a session from the
-/// first one on, so the last entry requires a complete session.
-fn is_applied(chain: &Chain, request: &RequestId, complete: bool) -> bool {
-    let session = chain.sessions().get(request);
-    session.is_some_and(|it| it.complete || !complete)
-}
-
-/// Returns whether an entry continues a request whose earlier entries have mined a part of its blocks.
-fn continues(answers: &[Answer], blocks: usize) -> bool {
-    let outcomes = answers.iter().filter_map(|answer| answer.outcome.as_ref());
-    outcomes.into_iter().any(|outcome| {
-        matches!(outcome, Outcome::Mined { first, last } if last + 1 - first > blocks as u64)
-    })
-}
-
 /// Refuses requests whose entry was not proposed.
 fn refuse_unproposed(replies: Vec<Reply>) {
     refuse_without_leader(replies, false);
@@ -597,33 +498,5 @@ fn refuse_without_leader(replies: Vec<Reply>, may_happen: bool) {
             leader: None,
             may_happen,
         });
-    }
-}
-
-/// Returns the error of an entry that all nodes skipped.
-fn skipped(may_happen: bool, id: MemberId) -> ProposeError {
-    let leader = Some(id);
-    if may_happen {
-        ProposeError::Unknown { leader }
-    } else {
-        ProposeError::NotLeader { leader }
-    }
-}
-
-fn answer_all(replies: Vec<Reply>, result: &Result<(), ProposeError>) {
-    for reply in replies {
-        let answer = match result {
-            Ok(()) => Submitted::Done,
-            Err(error) => error.clone().into(),
-        };
-        // The forwarding node may have disconnected. It sends the same request id again.
-        reply.send(answer);
-    }
-}
-
-/// The chain on which the producer works.
-impl Producer {
-    fn tip_chain(&self) -> Option<&Chain> {
-        self.tip.as_ref().map(Tip::chain)
     }
 }

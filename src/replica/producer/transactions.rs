@@ -113,7 +113,7 @@ impl Producer {
         let most_gas = taken_gas.fold(0, u64::saturating_add);
         let may_be_long = accepted.is_empty() || most_gas > SHORT_GAS;
         loop {
-            self.take_finished();
+            self.take_finished().await;
             // Their clients have errors that exclude them.
             accepted.retain(|hash, (_, submission)| {
                 let is_awaited = !submission.reply.is_canceled();

@@ -21,18 +21,29 @@ use std::{
 struct Slow {
     folder: SystemFolder,
     ends: Arc<Mutex<Option<mpsc::Receiver<()>>>>,
+    synced: Arc<Mutex<Vec<&'static str>>>,
 }
 
 #[derive(Debug)]
 struct SlowFile {
     file: Arc<dyn LogFile>,
     ends: Arc<Mutex<Option<mpsc::Receiver<()>>>>,
+    synced: Arc<Mutex<Vec<&'static str>>>,
 }
 
 impl Slow {
+    fn new(path: &Path) -> Arc<Self> {
+        Arc::new(Self {
+            folder: SystemFolder(path.to_owned()),
+            ends: Arc::default(),
+            synced: Arc::default(),
+        })
+    }
+
     fn slow(&self, file: Arc<dyn LogFile>) -> Arc<dyn LogFile> {
         let ends = Arc::clone(&self.ends);
-        Arc::new(SlowFile { file, ends })
+        let synced = Arc::clone(&self.synced);
+        Arc::new(SlowFile { file, ends, synced })
     }
 }
 
@@ -56,6 +67,7 @@ impl Folder for Slow {
         self.folder.remove(name)
     }
     fn sync(&self) -> io::Result<()> {
+        self.synced.lock().push("folder");
         self.folder.sync()
     }
 }
@@ -71,6 +83,7 @@ impl LogFile for SlowFile {
         self.file.write_at(bytes, at)
     }
     fn sync(&self) -> io::Result<()> {
+        self.synced.lock().push("file");
         self.file.sync()
     }
     fn sync_all(&self) -> io::Result<()> {
@@ -87,16 +100,22 @@ impl LogFile for SlowFile {
     }
 }
 
-/// The test has one thread: the second write would never end if it ran there.
 #[tokio::test]
 async fn a_slow_disk_holds_up_nothing_else() {
+    write_beside_other_work(async |log| log.save_vote(&Vote::new(1, 1)).await.unwrap()).await;
+}
+
+#[tokio::test]
+async fn a_log_with_its_own_thread_uses_it_from_the_first_write() {
+    write_beside_other_work(async |log| log.write_on_own_thread()).await;
+}
+
+/// Saves a vote. The test has one thread: the write would never end if it ran there.
+async fn write_beside_other_work(prepare: impl AsyncFnOnce(&mut DiskLog<Tokio>)) {
     let path = tempfile::tempdir().unwrap();
-    let folder = Arc::new(Slow {
-        folder: SystemFolder(path.path().to_owned()),
-        ends: Arc::default(),
-    });
+    let folder = Slow::new(path.path());
     let mut log = DiskLog::<Tokio>::open_on(folder.clone(), Sizes::default()).unwrap();
-    log.save_vote(&Vote::new(1, 1)).await.unwrap();
+    prepare(&mut log).await;
     let (end, ends) = mpsc::channel();
     *folder.ends.lock() = Some(ends);
     let vote = Vote::new(2, 1);
@@ -113,4 +132,16 @@ async fn a_slow_disk_holds_up_nothing_else() {
         Some(vote)
     );
     log.close();
+}
+
+/// The process before may have been killed between a write and its sync.
+#[tokio::test]
+async fn a_log_is_synced_when_it_is_opened() {
+    let path = tempfile::tempdir().unwrap();
+    let mut log = DiskLog::<Tokio>::open_on(Slow::new(path.path()), Sizes::default()).unwrap();
+    log.save_vote(&Vote::new(1, 1)).await.unwrap();
+    log.close();
+    let folder = Slow::new(path.path());
+    DiskLog::<Tokio>::open_on(folder.clone(), Sizes::default()).unwrap();
+    assert_eq!(*folder.synced.lock(), ["file", "folder"]);
 }

@@ -1,0 +1,177 @@
+//! Proposes entries, and answers their requests when they are decided.
+
+use super::{PIPELINE_MAX, Producer, Reply, refuse_without_leader, too_large};
+use crate::{message::Submitted, shared::Built};
+use alloy::primitives::{Bytes, keccak256};
+use futures::future::BoxFuture;
+use praline_chain::{
+    Chain, Rejection,
+    command::{Answer, Body, Entry, Outcome},
+};
+use praline_consensus::{MAX_ENTRY_BYTES, ProposeError};
+use praline_types::{
+    LogPosition, Payload, RequestId,
+    failpoint::{self, Failpoint},
+    task::{block_in_place_if, yield_now},
+};
+use std::sync::Arc;
+
+/// The number of small writes to the key-value store in flight.
+const KV_WRITES_MAX: usize = 256;
+/// The size of a small value with its key.
+const KV_WRITE_BYTES_MAX: usize = 4096;
+
+impl Producer {
+    /// Answers before a majority has the entry (a failpoint).
+    fn answer_early(&self, request: Option<RequestId>) {
+        let sessions = self.tip.as_ref().map(|tip| tip.chain().sessions());
+        if let (Some(request), Some(sessions)) = (request, sessions)
+            && let Some(session) = sessions.get(&request)
+        {
+            let early = vec![(request, session.outcome.clone())];
+            self.shared.outcomes.resolve(early);
+        }
+    }
+
+    /// Executes an entry on the tip and proposes it, after waiting for room.
+    pub(super) async fn propose(
+        &mut self,
+        answers: Vec<Answer>,
+        body: Body,
+        built: Vec<praline_chain::BuiltBlock>,
+        replies: Vec<Reply>,
+    ) {
+        self.wait_for_slot(in_flight_max(&body)).await;
+        let continues = continues(&answers, built.len()) || replies.iter().any(|it| it.has_begun);
+        let Some(tip) = &mut self.tip else {
+            return refuse_without_leader(replies, continues);
+        };
+        let proposed_at_ms = tip.chain().real_time(self.environment.now_ms());
+        let first = answers
+            .first()
+            .map(|answer| (answer.request, answer.complete));
+        for answer in &answers {
+            tracing::debug!(request = ?answer.request, "proposed a write");
+        }
+        let entry = Entry {
+            base: tip.chain().position(),
+            proposed_at_ms,
+            answers,
+            body,
+            applied: self.shared.last_point(),
+        };
+        let is_long = entry.body.is_long();
+        let Ok(bytes) = block_in_place_if(is_long, || entry.encode()) else {
+            return refuse_without_leader(replies, continues);
+        };
+        if bytes.len() > MAX_ENTRY_BYTES {
+            return refuse(replies, &too_large(bytes.len()));
+        }
+        let history = &*self.shared.archive;
+        let (digest, advanced) = block_in_place_if(is_long, || {
+            let digest = keccak256(&bytes);
+            (digest, tip.advance(&entry, &built, digest, history))
+        });
+        let next = match advanced {
+            Ok(next) => next,
+            Err(error) => {
+                tracing::error!(%error, "cannot execute an entry on the leader's own chain");
+                self.tip = None;
+                return refuse_without_leader(replies, continues);
+            }
+        };
+        let payload = Payload(Bytes::from(bytes));
+        if !built.is_empty() {
+            self.shared.put_built(Built {
+                payload: payload.clone(),
+                digest,
+                entry,
+                blocks: built,
+                next,
+            });
+        }
+        let committed = self.log.propose(payload);
+        if failpoint::is_enabled(Failpoint::AnsweredBeforeCommit) {
+            self.answer_early(first.map(|(request, _)| request));
+        }
+        self.wait_for(committed, first, replies, continues);
+        // openraft accepts the entry before the next write is processed.
+        yield_now().await;
+    }
+
+    /// Answers the requests of an entry when it is decided. `first` is the first of them, and whether it is complete.
+    fn wait_for(
+        &mut self,
+        committed: BoxFuture<'static, Result<LogPosition, ProposeError>>,
+        first: Option<(RequestId, bool)>,
+        replies: Vec<Reply>,
+        continues: bool,
+    ) {
+        let (shared, id) = (Arc::clone(&self.shared), self.log.id());
+        let refusals = self.refusals.clone();
+        let number = refusals.proposed();
+        self.in_flight.push(Box::pin(async move {
+            let mut result = committed.await.map(|_| ());
+            // If the leadership was lost and won again meanwhile, all nodes skip the entry. Then the tip is wrong, and
+            // the request must be sent again.
+            if let Some((request, complete)) = first
+                && result.is_ok()
+                && !is_applied(&shared.head(), &request, complete)
+            {
+                result = Err(ProposeError::NotLeader { leader: Some(id) });
+            }
+            if let (true, Err(ProposeError::NotLeader { leader })) = (continues, &result) {
+                result = Err(ProposeError::Unknown { leader: *leader });
+            }
+            answer_all(replies, &result);
+            refusals.decided(number, result.is_ok());
+            result
+        }));
+    }
+}
+
+/// Returns how many entries may be in flight before one with this body.
+fn in_flight_max(body: &Body) -> usize {
+    match body {
+        // Small values have a limit of their own, because they are not combined.
+        Body::KvPut { key, value } if key.len() + value.len() <= KV_WRITE_BYTES_MAX => {
+            KV_WRITES_MAX
+        }
+        _ => PIPELINE_MAX * 4,
+    }
+}
+
+fn refuse(replies: Vec<Reply>, rejection: &Rejection) {
+    if replies.is_empty() {
+        tracing::error!(%rejection, "cannot propose an internal entry");
+    }
+    for reply in replies {
+        reply.send(Submitted::Rejected(rejection.clone()));
+    }
+}
+
+/// Returns whether the chain has an entry that answers `request`. A request of several entries has a session from the
+/// first one on, so the last entry requires a complete session.
+fn is_applied(chain: &Chain, request: &RequestId, complete: bool) -> bool {
+    let session = chain.sessions().get(request);
+    session.is_some_and(|it| it.complete || !complete)
+}
+
+/// Returns whether an entry continues a request whose earlier entries have mined a part of its blocks.
+fn continues(answers: &[Answer], blocks: usize) -> bool {
+    let outcomes = answers.iter().filter_map(|answer| answer.outcome.as_ref());
+    outcomes.into_iter().any(|outcome| {
+        matches!(outcome, Outcome::Mined { first, last } if last + 1 - first > blocks as u64)
+    })
+}
+
+fn answer_all(replies: Vec<Reply>, result: &Result<(), ProposeError>) {
+    for reply in replies {
+        let answer = match result {
+            Ok(()) => Submitted::Done,
+            Err(error) => error.clone().into(),
+        };
+        // The forwarding node may have disconnected. It sends the same request id again.
+        reply.send(answer);
+    }
+}

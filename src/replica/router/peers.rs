@@ -1,0 +1,97 @@
+//! Answers the requests of other members: forwarded writes, read indexes, signatures and changes of the members.
+
+use super::Router;
+use crate::{
+    message::{self, Request, Response, Submitted},
+    read_index::by_lease,
+};
+use alloy::primitives::Bytes;
+use futures::future::{Either, select};
+use praline_chain::command::Write;
+use praline_types::{LogIndex, MemberId, RequestId};
+use std::{sync::Arc, time::Duration};
+
+/// The size up to which a write of another node is not counted.
+const UNCOUNTED: usize = 64 << 10;
+
+impl Router {
+    /// Passes a peer's write to the producer for as long as the peer waits. Afterwards the write must not be proposed,
+    /// because the client's error excludes it.
+    async fn submit_within(
+        &self,
+        request: RequestId,
+        write: Arc<Write>,
+        limit_ms: u64,
+    ) -> Submitted {
+        tracing::debug!(?request, "received a write from a peer");
+        let view = self.log.view();
+        if !view.leads() {
+            return Submitted::NotLeader {
+                leader: view.leader.filter(|leader| *leader != self.log.id()),
+                may_happen: false,
+            };
+        }
+        let submitted = self.submissions.submit(request, write);
+        let time_is_over = self.environment.sleep(Duration::from_millis(limit_ms));
+        // The next leader may refuse the write.
+        let lost = Box::pin(self.wait_leader_lost(self.log.id(), view.term));
+        match select(Box::pin(submitted), select(time_is_over, lost)).await {
+            Either::Left((submitted, _)) => submitted,
+            Either::Right(_) => Submitted::NotLeader {
+                leader: None,
+                may_happen: true,
+            },
+        }
+    }
+
+    /// Returns the leader's read index for a peer, or the leader's id.
+    async fn read_index(&self) -> Result<LogIndex, Option<MemberId>> {
+        if let Some(index) = by_lease(&*self.log, &self.shared) {
+            return Ok(index);
+        }
+        let asked = self.log.read_index().await;
+        asked.map_err(|_| self.log.view().leader)
+    }
+
+    /// Answers a peer's request.
+    pub(crate) async fn serve(&self, question: &[u8]) -> Bytes {
+        let response = match message::decode(question) {
+            Ok(Request::Write {
+                request,
+                write,
+                limit_ms,
+            }) => {
+                let large = question.len().saturating_sub(UNCOUNTED);
+                let submitted = match self.forwarded.reserve(large) {
+                    Some(_room) => self.submit_within(request, write, limit_ms).await,
+                    // The peer tries again.
+                    None => Submitted::NotLeader {
+                        leader: None,
+                        may_happen: false,
+                    },
+                };
+                Response::Write(submitted)
+            }
+            Ok(Request::ReadIndex) => {
+                let applied = self.shared.last_point();
+                let response = Response::ReadIndex(self.read_index().await);
+                return message::encode(&(response, applied)).unwrap_or_default();
+            }
+            Ok(Request::Sign { number, hash }) => {
+                let archive = &self.shared.archive;
+                Response::Signed(self.certifier.sign(archive, number, hash))
+            }
+            Ok(Request::ChangeMembers { change, again }) => {
+                Response::ChangeMembers(self.log.change_members(change, again).await)
+            }
+            Ok(Request::Upstream(question)) => {
+                Response::Upstream(self.upstreams.answer(question).await)
+            }
+            Err(error) => {
+                tracing::warn!(%error, "refused a peer's message");
+                Response::ReadIndex(Err(None))
+            }
+        };
+        message::encode(&response).unwrap_or_default()
+    }
+}
