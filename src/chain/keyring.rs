@@ -57,8 +57,11 @@ impl Entry {
         self.form == Form::Removed
     }
 
-    /// Locks the account and encrypts its key with its passphrase. For an account of the config, the key is dropped.
+    /// Locks the account and encrypts its key with its passphrase. The key of a removed or configured one is dropped.
     fn encrypt(&mut self, address: Address) {
+        if self.is_removed() {
+            self.passphrase = None;
+        }
         let Some(passphrase) = self.passphrase else {
             self.key = None;
             return;

@@ -8,6 +8,8 @@ use std::{borrow::Cow, sync::Arc};
 
 /// The size up to which a message's answers are not counted. Most answers are smaller.
 const UNCOUNTED: usize = 64 * 1024;
+/// The size of a response with a refusal, without its id. A response that is no longer is never refused.
+const SHORT_BYTES: usize = 256;
 /// The size up to which short texts are combined.
 const PIECE_BYTES: usize = 64 * 1024;
 /// The capacity of the first piece. Most answers are a number or a hash.
@@ -61,6 +63,18 @@ impl<'a> AnswerMemory<'a> {
         }
     }
 
+    /// Creates the room for a batch, with a short response for each call. A failure precedes all calls.
+    pub(crate) fn for_batch(
+        budget: &'a ByteBudget,
+        limit: usize,
+        id_bytes: impl Iterator<Item = usize>,
+    ) -> Result<Self, RpcError> {
+        let counted = count_unfinished(budget, id_bytes.map(|id| id + SHORT_BYTES).sum())?;
+        let mut memory = Self::new(budget, limit);
+        memory.used.get_mut().counted = Some(counted);
+        Ok(memory)
+    }
+
     /// Reserves memory for an answer. On failure, the client gets the error instead.
     pub(crate) fn take(&self, bytes: usize) -> Result<(), RpcError> {
         let mut used = self.used.lock();
@@ -111,6 +125,11 @@ impl Outcome {
     /// Returns the result or the error as JSON.
     pub(crate) fn json(&self) -> Cow<'_, str> {
         String::from_utf8_lossy(&self.json)
+    }
+
+    /// Returns whether a refusal would take as much memory. The outcomes of most writes are this short.
+    pub(crate) fn is_short(&self) -> bool {
+        self.response_bytes("") <= SHORT_BYTES
     }
 
     /// Returns the size of the response with this id.

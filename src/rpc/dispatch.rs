@@ -22,7 +22,6 @@ use futures::{
 };
 use praline_replica::faults::{Control, EdgeFault, Faults};
 use praline_types::task::yield_now;
-use serde_json::value::RawValue;
 use std::{
     collections::HashMap,
     panic::AssertUnwindSafe,
@@ -135,7 +134,12 @@ impl Dispatcher {
                 Some(Reply::to_call(id, outcome).holding(memory))
             }
             Ok(Message::Batch(requests)) => {
-                let memory = AnswerMemory::new(budget, limits.response_bytes);
+                let requests: Vec<_> = requests.into_iter().map(jsonrpc::entry).collect();
+                let ids = requests.iter().map(id_bytes);
+                let memory = match AnswerMemory::for_batch(budget, limits.response_bytes, ids) {
+                    Ok(memory) => memory,
+                    Err(error) => return Some(Reply::to_call("null", self.refusal(error))),
+                };
                 let reply = self.answer_batch(requests, connection, &memory).await?;
                 Some(reply.holding(memory))
             }
@@ -153,13 +157,15 @@ impl Dispatcher {
             Ok(request) => request,
             Err(malformed) => {
                 let id = malformed.id.unwrap_or("null");
-                return Some(self.answered(id, self.refusal(malformed.error), memory));
+                return Some((id, self.refusal(malformed.error)));
             }
         };
         let (outcome, was_long) = self
             .step_by_step(pin!(self.call(&request, connection)))
             .await;
-        let answered = request.id.map(|id| self.answered(id, outcome, memory));
+        let answered = request
+            .id
+            .map(|id| (id, self.counted(&request, outcome, memory)));
         // The calls of a batch are often ready at once, so without pauses a batch would keep the thread to its end. The
         // memory is taken before the pause, for it belongs to the first calls of a batch. No pause follows
         // `eth_subscribe`, whose answer must precede its first event.
@@ -170,21 +176,24 @@ impl Dispatcher {
     }
 
     /// Takes the memory of an answer, or replaces the answer by a refusal.
-    fn answered<'a>(
+    fn counted(
         &self,
-        id: &'a str,
+        request: &Request<'_>,
         outcome: Outcome,
         memory: &AnswerMemory<'_>,
-    ) -> Answered<'a> {
-        match memory.take(outcome.response_bytes(id)) {
-            Ok(()) => (id, outcome),
-            Err(error) => (id, self.refusal(error)),
+    ) -> Outcome {
+        match memory.take(outcome.response_bytes(request.id.unwrap_or_default())) {
+            Err(error) if !outcome.is_short() => {
+                methods::answer_dropped(&self.context, request);
+                self.refusal(error)
+            }
+            _ => outcome,
         }
     }
 
     async fn answer_batch<'a>(
         &'a self,
-        requests: Vec<&'a RawValue>,
+        requests: Vec<Entry<'a>>,
         connection: Connection<'a>,
         memory: &'a AnswerMemory<'a>,
     ) -> Option<Reply> {
@@ -208,7 +217,7 @@ impl Dispatcher {
             })
         };
         let mut reply = Reply::default();
-        let mut waiting = requests.into_iter().map(jsonrpc::entry).peekable();
+        let mut waiting = requests.into_iter().peekable();
         while let Some(first) = waiting.next() {
             let concurrency = self.concurrency(first.as_ref().ok());
             let mut running = FuturesOrdered::new();
@@ -364,6 +373,11 @@ impl Dispatcher {
             None => {}
         }
     }
+}
+
+fn id_bytes(entry: &Entry<'_>) -> usize {
+    let (Ok(Request { id, .. }) | Err(Malformed { id, .. })) = entry;
+    id.map_or(0, str::len)
 }
 
 /// The length to which an unknown method's name is shortened, characters.

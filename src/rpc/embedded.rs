@@ -88,8 +88,10 @@ impl Notifications {
             };
             let messages = match event {
                 None => self.cluster_messages(),
+                Some(Ok(ChainEvent::Replaced) | Err(RecvError::Lagged(_))) => {
+                    self.session.end_with_gap()
+                }
                 Some(Ok(event)) => self.messages(&event),
-                Some(Err(RecvError::Lagged(_))) => Vec::new(),
                 Some(Err(RecvError::Closed)) => return None,
             };
             if !messages.is_empty() {
@@ -148,6 +150,22 @@ mod tests {
         );
         let notification = br#"{"jsonrpc":"2.0","method":"evm_mine"}"#;
         assert_eq!(rpc.answer(notification).await, None);
+    }
+
+    #[tokio::test]
+    async fn a_subscription_ends_when_events_are_lost() {
+        let (_cluster, rpc) = rpc();
+        let mut notifications = rpc.notifications();
+        let subscribe = br#"{"id":1,"method":"eth_subscribe","params":["newHeads"]}"#;
+        let answer = rpc.answer(subscribe).await.unwrap();
+        let answer: serde_json::Value = serde_json::from_slice(&answer).unwrap();
+        let events = rpc.dispatcher.context().events.clone();
+        events.send(ChainEvent::Replaced).unwrap();
+        let messages = notifications.next().await.unwrap();
+        let message: serde_json::Value = serde_json::from_slice(&messages[0]).unwrap();
+        assert_eq!(message["params"]["subscription"], answer["result"]);
+        assert_eq!(message["params"]["result"], serde_json::Value::Null);
+        assert!(!rpc.session.is_subscribed());
     }
 
     #[tokio::test]

@@ -433,13 +433,13 @@ impl Changes {
 
     fn add_logs(&mut self, criteria: &FilterCriteria, block: &BlockRecord, removed: bool) {
         if covers(criteria.range, block) {
-            logs::scan(block, &criteria.filter, removed, |entry, place| {
+            for (entry, place) in logs::matching(block, &criteria.filter, removed) {
                 // The rest of the block only needs to show that the limit is exceeded.
                 if self.out.len() > self.max_bytes {
                     return;
                 }
                 self.add(|out| log(out, entry, &place));
-            });
+            }
         }
     }
 

@@ -11,6 +11,9 @@ use serde::{
 use serde_json::{error::Category, value::RawValue};
 use std::{borrow::Cow, cell::Cell, fmt};
 
+/// The size of an id as JSON text, bytes. Each answer repeats it, also one that is refused for its size.
+const ID_BYTES_MAX: usize = 1024;
+
 /// A call, borrowed from its message.
 #[derive(Debug)]
 pub(crate) struct Request<'a> {
@@ -157,6 +160,12 @@ fn parse_request(text: &str) -> Result<Request<'_>, Malformed<'_>> {
         return Err(invalid(
             None,
             "invalid request: the id must be a string, a number or null",
+        ));
+    }
+    if id.is_some_and(|id| id.len() > ID_BYTES_MAX) {
+        return Err(invalid(
+            None,
+            "invalid request: the id must have at most 1024 bytes",
         ));
     }
     if envelope.jsonrpc.is_some_and(|v| v.get() != r#""2.0""#) {

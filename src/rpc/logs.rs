@@ -19,47 +19,28 @@ const SHORT_RANGE: u64 = 16;
 /// The number of blocks after which a search yields to other work.
 const STEP_BLOCKS: u64 = 4096;
 
-/// Calls `found` with each log of a block that matches the filter.
-pub(crate) fn scan<'a>(
+/// Returns the logs of a block that match the filter.
+pub(crate) fn matching<'a>(
     block: &'a BlockRecord,
-    filter: &LogFilter,
+    filter: &'a LogFilter,
     removed: bool,
-    mut found: impl FnMut(&'a Log, LogPlace<'a>),
-) {
-    if !filter.may_match(&block.header.logs_bloom) {
-        return;
-    }
-    for transaction in 0..block.transactions.len() {
-        scan_transaction(block, transaction, filter, removed, &mut found);
-    }
-}
-
-/// Does the same for one transaction.
-pub(crate) fn scan_transaction<'a>(
-    block: &'a BlockRecord,
-    transaction_index: usize,
-    filter: &LogFilter,
-    removed: bool,
-    mut found: impl FnMut(&'a Log, LogPlace<'a>),
-) {
-    let (Some(record), Some(tx)) = (
-        block.receipts.get(transaction_index),
-        block.transactions.get(transaction_index),
-    ) else {
-        return;
-    };
-    for (log_index, entry) in (record.first_log_index..).zip(record.receipt.logs()) {
-        if filter.matches(entry) {
-            let place = LogPlace {
-                block,
-                transaction_hash: tx.envelope.hash(),
-                transaction_index,
-                log_index,
-                removed,
-            };
-            found(entry, place);
-        }
-    }
+) -> impl Iterator<Item = (&'a Log, LogPlace<'a>)> {
+    let may_match = filter.may_match(&block.header.logs_bloom);
+    let receipts = if may_match { &block.receipts[..] } else { &[] };
+    let executed = receipts.iter().zip(&block.transactions).enumerate();
+    executed.flat_map(move |(transaction_index, (record, transaction))| {
+        let place = move |log_index| LogPlace {
+            block,
+            transaction_hash: transaction.envelope.hash(),
+            transaction_index,
+            log_index,
+            removed,
+        };
+        (record.first_log_index..)
+            .zip(record.receipt.logs())
+            .filter(|(_, entry)| filter.matches(entry))
+            .map(move |(log_index, entry)| (entry, place(log_index)))
+    })
 }
 
 /// The blocks of a filter, after validation.
@@ -192,20 +173,14 @@ impl Search {
     }
 
     fn add(&mut self, block: &BlockRecord) -> Result<(), RpcError> {
-        let found = &mut self.found;
-        let max_bytes = self.max_bytes;
-        scan(block, &self.filter, false, |entry, place| {
-            // The rest of the block only needs to show that the limit is exceeded.
-            if found.len() > max_bytes {
-                return;
+        for (entry, place) in matching(block, &self.filter, false) {
+            if self.found.len() > 1 {
+                self.found.push(b',');
             }
-            if found.len() > 1 {
-                found.push(b',');
+            log(&mut self.found, entry, &place);
+            if self.found.len() > self.max_bytes {
+                return Err(too_large(self.max_bytes));
             }
-            log(found, entry, &place);
-        });
-        if found.len() > self.max_bytes {
-            return Err(too_large(self.max_bytes));
         }
         Ok(())
     }

@@ -12,6 +12,7 @@ use super::{
     request_log::OnRequest,
     server::{self, RpcServer, Tokio},
 };
+use futures::{FutureExt as _, future::BoxFuture};
 use praline_replica::api::{Backend, ChainEvent};
 use std::{io, sync::Arc};
 use tokio::sync::broadcast;
@@ -23,13 +24,14 @@ use tokio::sync::broadcast;
 ///
 /// # Errors
 /// The address cannot be bound.
-pub async fn serve(
+#[inline(never)] // With the box, this compiles the server here instead of in each caller.
+pub fn serve(
     config: RpcConfig,
     backend: Arc<dyn Backend>,
     events: broadcast::Sender<ChainEvent>,
     on_request: OnRequest,
-) -> io::Result<RpcServer> {
-    serve_where(config, backend, events, on_request, server::is_local).await
+) -> BoxFuture<'static, io::Result<RpcServer>> {
+    serve_where(config, backend, events, on_request, server::is_local).boxed()
 }
 
 /// Does the same as [`serve`], with another test for local clients.

@@ -113,6 +113,17 @@ impl Session {
         subscriptions.len() < before
     }
 
+    /// Ends the subscriptions that follow the chain, because events are lost. Returns a last message for each: `null`.
+    pub(crate) fn end_with_gap(&self) -> Vec<Vec<u8>> {
+        let mut subscriptions = self.subscriptions.lock();
+        let (kept, ended): (Vec<_>, Vec<_>) = subscriptions
+            .iter()
+            .cloned()
+            .partition(|one| matches!(one.topic, Topic::Cluster(_) | Topic::Syncing));
+        *subscriptions = Arc::new(kept);
+        ended.iter().map(|it| it.message(&Json::null())).collect()
+    }
+
     /// Returns whether there are subscriptions.
     pub(crate) fn is_subscribed(&self) -> bool {
         !self.subscriptions.lock().is_empty()
@@ -177,27 +188,15 @@ impl Subscription {
         }
     }
 
-    /// Returns the logs of one transaction at a time.
+    /// Returns a message for each log. A transaction may have 60,000 of them, so each is written when it is sent.
     fn logs<'a>(
         &'a self,
         filter: &'a LogFilter,
         block: &'a BlockRecord,
         removed: bool,
     ) -> impl Iterator<Item = Vec<u8>> + Send + 'a {
-        let may_match = filter.may_match(&block.header.logs_bloom);
-        let count = if may_match {
-            block.transactions.len()
-        } else {
-            0
-        };
-        (0..count).flat_map(move |transaction| {
-            let mut messages = Vec::new();
-            logs::scan_transaction(block, transaction, filter, removed, |entry, place| {
-                let json = Json::build(|out| format::log(out, entry, &place));
-                messages.push(self.message(&json));
-            });
-            messages
-        })
+        logs::matching(block, filter, removed)
+            .map(|(entry, place)| self.message(&Json::build(|out| format::log(out, entry, &place))))
     }
 }
 

@@ -182,6 +182,19 @@ impl Workers {
         cancel: &CancelFlag,
         work: impl FnOnce() -> Result<T, RpcError> + Send + 'static,
     ) -> Result<T, RpcError> {
+        let (sender, result) = oneshot::channel();
+        let work = Box::new(move || drop(sender.send(work())));
+        self.run_boxed(share, cancel, work).await?;
+        result.await.map_err(|_| failed())?
+    }
+
+    /// Does the part of [`Self::run`] that is the same for all methods, and so is compiled once.
+    async fn run_boxed(
+        &self,
+        share: &Share,
+        cancel: &CancelFlag,
+        work: Box<dyn FnOnce() + Send>,
+    ) -> Result<(), RpcError> {
         let (answer, answered) = oneshot::channel();
         let running = run(
             Arc::clone(&self.host),
@@ -210,14 +223,18 @@ impl Workers {
     }
 }
 
-async fn run<T: Send + 'static>(
+fn failed() -> RpcError {
+    RpcError::internal("the call failed inside the node")
+}
+
+async fn run(
     host: Arc<dyn Host>,
     permits: Arc<Semaphore>,
     share: Share,
     cancel: CancelFlag,
     limit: Duration,
-    work: impl FnOnce() -> Result<T, RpcError> + Send + 'static,
-) -> (Result<T, RpcError>, Option<Arc<OwnedSemaphorePermit>>) {
+    work: Box<dyn FnOnce() + Send>,
+) -> (Result<(), RpcError>, Option<Arc<OwnedSemaphorePermit>>) {
     let stopping = || Err(RpcError::internal("the server is stopping"));
     let Ok(own) = share.threads.acquire_owned().await else {
         return (stopping(), None);
@@ -231,11 +248,11 @@ async fn run<T: Send + 'static>(
     let (done, result) = oneshot::channel();
     host.spawn_blocking(Box::new(move || {
         let _permits = permits;
-        let _ = done.send(work());
+        work();
+        let _ = done.send(());
     }));
     let result = match select(result, host.sleep(limit)).await {
-        Either::Left((Ok(result), _)) => result,
-        Either::Left((Err(_), _)) => Err(RpcError::internal("the call failed inside the node")),
+        Either::Left((done, _)) => done.map_err(|_| failed()),
         Either::Right(_) => {
             cancel.cancel();
             Err(RpcError::server(format!(

@@ -2,7 +2,7 @@
 //! buffer exceeds them.
 
 use crate::harness::{Cluster, Connection, Node, Options};
-use futures::SinkExt as _;
+use futures::{SinkExt as _, StreamExt as _};
 use serde_json::{Value, json};
 use std::{fmt::Write as _, time::Duration};
 use tokio::{io::AsyncWriteExt as _, net::TcpStream, time::timeout};
@@ -157,4 +157,28 @@ async fn calls_that_wait_are_bounded() {
     assert_eq!(node.ask("eth_chainId", json!([])).await, "0x7a69");
     assert_peak(node, 600);
     drop(flood);
+}
+
+#[tokio::test]
+async fn subscribers_do_not_keep_the_logs_of_a_whole_transaction() {
+    let cluster = one_node().await;
+    let node = &cluster.nodes[0];
+    let subscribe = call("eth_subscribe", &json!(["logs", {}]));
+    let mut sockets = Vec::new();
+    for _ in 0..20 {
+        let stream = TcpStream::connect(node.rpc).await.unwrap();
+        let (mut socket, _) = client_async("ws://localhost/", stream).await.unwrap();
+        socket.send(Message::text(&subscribe)).await.unwrap();
+        socket.next().await.unwrap().unwrap();
+        sockets.push(socket);
+    }
+    let account = node.ask("eth_accounts", json!([])).await[0].clone();
+    // 60,000 times an empty LOG0.
+    let code = "0x61ea605b5f5fa0600190038060035700";
+    let send = json!([{"from": account, "data": code, "gas": "0x1c9c380"}]);
+    node.ask("eth_sendTransaction", send).await;
+    for socket in &mut sockets {
+        assert!(socket.next().await.unwrap().unwrap().is_text());
+    }
+    assert_peak(node, 300);
 }

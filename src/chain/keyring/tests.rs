@@ -98,3 +98,16 @@ fn an_account_of_the_config_can_be_locked_and_removed() {
     node.cheat(Cheat::Reset);
     assert_eq!(node.chain.accounts().len(), 3);
 }
+
+#[test]
+fn a_backup_has_no_secret_of_a_removed_account() {
+    let mut entry = Entry {
+        key: Some(B256::repeat_byte(7)),
+        passphrase: Some(passphrase_hash("secret")),
+        unlocked_until_ms: 0,
+        form: Form::Removed,
+    };
+    entry.encrypt(ADDED);
+    assert_eq!((entry.key, entry.passphrase), (None, None));
+    assert!(entry.is_removed());
+}

@@ -117,6 +117,10 @@ impl Printer {
     /// Prints output of `console.log` as anvil and Hardhat do.
     pub fn console(&self, node: Option<&str>, line: &str) {
         match self.format() {
+            // Programs that start a node read its address from such a line.
+            Format::Text if line.starts_with("Listening on") => {
+                self.text(format!(" {}", quoted(line)));
+            }
             Format::Text => self.text(quoted(line)),
             Format::Json => {
                 self.json(&json!({ "event": "console", "node": node, "line": line }));

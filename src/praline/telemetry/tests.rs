@@ -348,6 +348,7 @@ fn text_of_contracts_and_clients_is_escaped() {
             log,
         );
         printer.console(None, evil);
+        printer.console(None, "Listening on 127.0.0.1:9");
         printer.failed_request(None, "eth_call", evil, evil);
         printer.bodies(None, "eth_call", evil, evil);
         printer.error(evil);

@@ -159,17 +159,22 @@ async fn an_answer_beyond_the_limit_is_an_error_that_names_it() {
 #[tokio::test]
 async fn a_batch_that_grows_too_large_keeps_its_ids() {
     let limits = Limits {
-        response_bytes: 200,
+        response_bytes: 3_000,
         ..Limits::default()
     };
     let (_cluster, context) = context(limits);
     let dispatcher = Dispatcher::new(context);
-    let calls: Vec<_> = (1..=5)
-        .map(|id| format!(r#"{{"id":{id},"method":"web3_sha3","params":["0x"]}}"#))
+    let mut calls: Vec<_> = (1..=5)
+        .map(|id| {
+            format!(r#"{{"id":{id},"method":"eth_getBlockByNumber","params":["0x0",false]}}"#)
+        })
         .collect();
+    // The outcome of a write must not be replaced by a refusal, which is no shorter.
+    calls.extend(vec![r#"{"id":6,"method":"evm_snapshot"}"#.to_owned(); 75]);
     let answers = answer(&dispatcher, &format!("[{}]", calls.join(","))).await;
     let answers: Vec<serde_json::Value> = serde_json::from_str(&answers).unwrap();
-    assert!(answers[0]["result"].is_string());
+    assert!(answers[..5].iter().any(|it| it["result"].is_object()));
+    assert!(answers[5..].iter().all(|it| it["result"].is_string()));
     assert_eq!(answers[4]["id"], 5);
     assert_eq!(answers[4]["error"]["code"], -32000);
 }
@@ -213,4 +218,36 @@ async fn a_batch_ends_with_its_time() {
 fn names_of_clients_do_not_reach_a_terminal_raw() {
     assert_eq!(printable("eth_\u{1b}[2J\nx"), "eth_?[2J?x");
     assert_eq!(printable(&"x".repeat(1000)).len(), MAX_SHOWN_NAME);
+}
+
+#[tokio::test]
+async fn a_long_id_is_not_repeated() {
+    let (_cluster, context) = context(Limits::default());
+    let call = format!(r#"{{"id":"{}","method":"eth_chainId"}}"#, "a".repeat(2000));
+    let refusal = answer(&Dispatcher::new(context), &call).await;
+    assert!(
+        refusal.contains("-32600") && refusal.len() < 200,
+        "{refusal}"
+    );
+}
+
+#[tokio::test]
+async fn a_batch_without_memory_for_its_refusals_is_refused_as_a_whole() {
+    let (_cluster, context) = context(Limits::default());
+    let budget = context.workers.own().memory.answers.clone();
+    let _unread = budget.reserve(budget.limit()).unwrap();
+    let dispatcher = Dispatcher::new(context);
+    let batch = |count| {
+        format!(
+            "[{}]",
+            vec![r#"{"id":1,"method":"eth_chainId"}"#; count].join(",")
+        )
+    };
+    let refusal = answer(&dispatcher, &batch(10_000)).await;
+    assert!(
+        refusal.contains("-32005") && refusal.len() < 256,
+        "{refusal}"
+    );
+    let answers = answer(&dispatcher, &batch(100)).await;
+    assert_eq!(answers.matches("0x7a69").count(), 100);
 }

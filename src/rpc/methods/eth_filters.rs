@@ -2,12 +2,14 @@
 
 use crate::{
     call::{Answer, Call},
+    context::Context,
     filters::FilterKind,
     forked::{
         joined,
         logs::{Earlier, earlier},
     },
     format::Json,
+    jsonrpc::Request,
     logs::{Search, Step},
     method::{Method, methods},
     params::{Anything, FilterCriteria},
@@ -80,6 +82,17 @@ async fn filter_changes(call: Call, id: String) -> Answer {
     let (is_long, context) = (call.filters.is_long(&id), Arc::clone(&call.context));
     call.run_if(is_long, move || context.filters.changes(&id))
         .await
+}
+
+/// Removes a filter whose changes were read but cannot be sent, because a filter must have no gap.
+pub(crate) fn answer_dropped(context: &Context, request: &Request<'_>) {
+    if request.method == "eth_getFilterChanges"
+        && let Some(params) = request.params
+        && let Ok(params) = serde_json::from_str::<Vec<Option<String>>>(params)
+        && let Some(Some(id)) = params.first()
+    {
+        context.filters.remove(id);
+    }
 }
 
 async fn filter_logs(call: Call, id: String) -> Answer {

@@ -51,8 +51,10 @@ use std::collections::HashMap;
 pub(crate) use cluster::status_json;
 #[cfg(feature = "server")]
 pub(crate) use debug_trace::Deadline;
+pub(crate) use eth_filters::answer_dropped;
 
-const TABLES: &[&[Method]] = &[
+/// All tables. A constant would compile every method again in each crate that lists them.
+static TABLES: &[&[Method]] = &[
     anvil::METHODS,
     artifacts::METHODS,
     blobs::METHODS,

@@ -61,7 +61,10 @@ pub(super) async fn respond(
     // A page with a rebound name sends no `Origin` here.
     let is_named = is_own_name(host, &shared.hosts);
     let policy = shared.dispatcher.context().policy;
-    if !policy.lets_administer(client) || !is_named {
+    // Nor does a page that reads a plain http address of another machine, but no page can hide its browser.
+    let agent = headers.get(header::USER_AGENT);
+    let is_browser = agent.is_some_and(|agent| agent.as_bytes().starts_with(b"Mozilla/"));
+    if !policy.lets_administer(client) || is_browser || !is_named {
         let sentence = if is_named {
             "A backup is for programs on the node's own machine: run `praline backup` there, or start the node with \
              `--allow-remote-admin`."

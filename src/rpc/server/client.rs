@@ -9,7 +9,11 @@ use hyper::{
     HeaderMap,
     header::{self, HeaderValue},
 };
-use std::net::{IpAddr, SocketAddr};
+use std::{
+    net::{IpAddr, SocketAddr},
+    path::Path,
+    sync::LazyLock,
+};
 
 /// Headers of proxies. A proxy may forward clients from anywhere, wherever the proxy itself runs.
 const OF_PROXIES: [&str; 4] = ["forwarded", "via", "x-forwarded-for", "x-real-ip"];
@@ -30,10 +34,21 @@ pub(super) struct Sender {
     pub(super) is_foreign: bool,
 }
 
+/// The files that Docker and Podman create in containers.
+const OF_CONTAINERS: [&str; 2] = ["/.dockerenv", "/run/.containerenv"];
+
 /// Returns whether both ends of a connection are on this machine.
 pub(crate) fn is_local(caller: SocketAddr, own: Option<SocketAddr>) -> bool {
+    static IN_CONTAINER: LazyLock<bool> =
+        LazyLock::new(|| OF_CONTAINERS.iter().any(|file| Path::new(file).exists()));
+    is_local_where(*IN_CONTAINER, caller, own)
+}
+
+/// In a container without root, clients of a published port have the container's own address, wherever they are.
+fn is_local_where(in_container: bool, caller: SocketAddr, own: Option<SocketAddr>) -> bool {
     let caller = caller.ip().to_canonical();
-    caller.is_loopback() || own.is_some_and(|own| own.ip().to_canonical() == caller)
+    let has_own_address = || own.is_some_and(|own| own.ip().to_canonical() == caller);
+    caller.is_loopback() || (!in_container && has_own_address())
 }
 
 /// Returns the sender of a request with these headers. `is_own_page` is the result of [`is_own_page`].

@@ -5,7 +5,12 @@
 //! disconnected, because a subscription must have no gap. All connections share the blocks, so together they keep no
 //! more than the slowest one.
 
-use super::super::{filters::block_bytes, limits::Limits, session::Session};
+use super::super::{
+    answers::{AnswerMemory, Reply},
+    filters::block_bytes,
+    limits::Limits,
+    session::Session,
+};
 use praline_replica::api::ChainEvent;
 use praline_types::{ByteBudget, Reservation};
 use std::{collections::VecDeque, pin::pin, sync::Arc, time::Duration};
@@ -69,6 +74,13 @@ impl Events {
             }
             None => self.queue.recv().await,
         }
+    }
+
+    /// Reserves the memory of a notification until it is sent. One log may have megabytes.
+    pub(super) fn counted(&self, text: Vec<u8>) -> Result<Reply, Unread> {
+        let memory = AnswerMemory::new(&self.budget, usize::MAX);
+        memory.take(text.len()).map_err(|_| Unread)?;
+        Ok(Reply::text(text).holding(memory))
     }
 
     /// Waits until a message is sent, and takes events meanwhile.

@@ -153,7 +153,7 @@ async fn route(
     let is_call = *request.method() == Method::POST || is_upgrade;
     let is_allowed =
         client::page_is_allowed(request.headers(), &shared.origins, sender.is_own_page);
-    if (is_call || page.is_some()) && !is_allowed {
+    if (is_call || page.is_some() || path.starts_with(beacon::PREFIX)) && !is_allowed {
         return text(
             StatusCode::FORBIDDEN,
             "This Origin is not allowed; name it with `--allow-origin` or in the config.\n",

@@ -73,13 +73,13 @@ pub(super) async fn accept(
             Ok((stream, _)) => stream,
             Err(error) => {
                 // Clients of the addresses may have all file handles.
-                let evicted = !is_of_client(&error) && shared.limiter.evict_oldest();
+                let evicted = !is_of_client(&error) && shared.evict_oldest();
                 tracing::warn!(%error, evicted, "cannot accept a connection to the socket file");
                 tokio::time::sleep(ACCEPT_PAUSE).await;
                 continue;
             }
         };
-        let Some(permit) = admit(&connections, &limiter).await else {
+        let Some(permit) = admit(&connections, || limiter.evict_oldest()).await else {
             return;
         };
         let slot = limiter.register();
@@ -222,9 +222,9 @@ async fn send_all(
     Ok(())
 }
 
-async fn send(to: &mut OwnedWriteHalf, events: &mut Events, mut text: Vec<u8>) -> Result<(), Gone> {
-    text.push(b'\n');
-    Ok(events.while_sending(to.write_all(&text)).await?)
+async fn send(to: &mut OwnedWriteHalf, events: &mut Events, text: Vec<u8>) -> Result<(), Gone> {
+    let reply = events.counted(text)?;
+    send_reply(to, events, reply).await
 }
 
 /// Splits a stream of bytes into JSON values.

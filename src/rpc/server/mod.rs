@@ -4,6 +4,7 @@
 
 mod backup;
 mod beacon;
+mod calls;
 mod client;
 mod events;
 mod host;
@@ -22,7 +23,8 @@ use futures::future::join;
 use hyper::{server::conn::http1, service::service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use outgoing::TimeLimitedWrites;
-use shared::{ACCEPT_PAUSE, Link, Shared, SocketFile, admit, is_of_client, stopped};
+use praline_net::TaskGroup;
+use shared::{ACCEPT_PAUSE, EVICTION_TIME, Link, Shared, SocketFile, admit, is_of_client, stopped};
 use std::{
     io,
     net::SocketAddr,
@@ -34,7 +36,7 @@ use std::{
 use tokio::{
     io::{AsyncRead, AsyncWrite},
     net::{TcpListener, TcpStream},
-    sync::{OwnedSemaphorePermit, Semaphore, watch},
+    sync::{Semaphore, watch},
     task::JoinHandle,
     time::{MissedTickBehavior, timeout},
 };
@@ -231,47 +233,62 @@ async fn accept(listener: TcpListener, shared: Arc<Shared>, connections: Arc<Sem
         let (stream, caller) = match accepted {
             Ok(accepted) => accepted,
             Err(error) => {
-                let evicted = !is_of_client(&error) && shared.limiter.evict_oldest();
+                let evicted = !is_of_client(&error) && shared.evict_oldest();
                 tracing::warn!(%error, evicted, "cannot accept a connection");
                 tokio::time::sleep(ACCEPT_PAUSE).await;
                 continue;
             }
         };
+        // Otherwise an answer may wait up to 40 ms for the client's delayed acknowledgement (Nagle).
+        let _ = stream.set_nodelay(true);
+        if !(shared.is_local)(caller, stream.local_addr().ok()) {
+            accept_remote(stream, &shared, &connections);
+            continue;
+        }
         let permit = tokio::select! {
             () = stopped(&mut stop) => return,
-            permit = admit(&connections, &shared.limiter) => permit,
+            permit = admit(&connections, || shared.evict_oldest()) => permit,
         };
         let Some(permit) = permit else { return };
-        tokio::spawn(connection(stream, caller, Arc::clone(&shared), permit));
+        let link = Link::new(&shared, permit, None);
+        let serving = serve_http(stream, Arc::clone(&shared), link);
+        tokio::spawn(TaskGroup::run_alone(Box::pin(serving)));
     }
 }
 
-async fn connection(
-    stream: TcpStream,
-    caller: SocketAddr,
-    shared: Arc<Shared>,
-    permit: OwnedSemaphorePermit,
-) {
-    // Otherwise an answer may wait up to 40 ms for the client's delayed acknowledgement (Nagle).
-    let _ = stream.set_nodelay(true);
-    let is_local = (shared.is_local)(caller, stream.local_addr().ok());
-    serve_http(stream, is_local, shared, permit).await;
+/// Serves a connection of another machine, without delaying the next one. At their limit it replaces an idle one of
+/// them, or is closed.
+fn accept_remote(stream: TcpStream, shared: &Arc<Shared>, connections: &Arc<Semaphore>) {
+    let permits = Arc::clone(&shared.remote_permits);
+    let free = Arc::clone(&permits).try_acquire_owned();
+    if free.is_err() && !shared.remote_idle.evict_oldest() {
+        return tracing::debug!("closed a connection: other machines have too many");
+    }
+    let (shared, connections) = (Arc::clone(shared), Arc::clone(connections));
+    tokio::spawn(async move {
+        let remote_permit = match free {
+            Ok(permit) => permit,
+            Err(_) => match timeout(EVICTION_TIME, Arc::clone(&permits).acquire_owned()).await {
+                Ok(permit) => permit.ok()?,
+                Err(_) => admit(&permits, || shared.remote_idle.evict_oldest()).await?,
+            },
+        };
+        let permit = admit(&connections, || shared.evict_oldest()).await?;
+        let link = Link::new(&shared, permit, Some(remote_permit));
+        TaskGroup::run_alone(Box::pin(serve_http(stream, shared, link))).await;
+        Some(())
+    });
 }
 
 /// Answers the requests of a connection until its end.
-async fn serve_http<S>(stream: S, is_local: bool, shared: Arc<Shared>, permit: OwnedSemaphorePermit)
+async fn serve_http<S>(stream: S, shared: Arc<Shared>, link: Link)
 where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
 {
     let mut stop = shared.stop.clone();
     let context = Arc::clone(shared.dispatcher.context());
     let limits = &context.limits;
-    let link = Arc::new(Link {
-        is_local,
-        slot: shared.limiter.register(),
-        share: context.workers.share(is_local),
-        _permit: permit,
-    });
+    let link = Arc::new(link);
     let stream = TimeLimitedWrites::new(stream, limits.send);
     let own = Arc::clone(&link);
     let service = service_fn(move |request| {

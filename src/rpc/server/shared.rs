@@ -40,8 +40,12 @@ pub(super) struct Shared {
     /// Whether browsers get the page.
     pub(super) page: bool,
     pub(super) stop: watch::Receiver<bool>,
-    /// The connections without a complete request.
-    pub(super) limiter: ConnectionLimiter,
+    /// The idle connections of this machine.
+    pub(super) local_idle: ConnectionLimiter,
+    /// The idle connections of other machines.
+    pub(super) remote_idle: ConnectionLimiter,
+    /// The connections that other machines may still open. Half of all are left to this machine.
+    pub(super) remote_permits: Arc<Semaphore>,
     /// The permits for backups.
     pub(super) backups: Arc<Semaphore>,
     /// The memory for large requests of this machine's programs.
@@ -73,12 +77,20 @@ impl Shared {
             websockets: config.websockets,
             page: config.page,
             stop,
-            limiter: ConnectionLimiter::default(),
+            local_idle: ConnectionLimiter::default(),
+            remote_idle: ConnectionLimiter::default(),
+            remote_permits: Arc::new(Semaphore::new((context.limits.connections / 2).max(1))),
             backups: Arc::new(Semaphore::new(BACKUPS_MAX)),
             incoming: Incoming::new(&of_programs),
             incoming_from_others: Incoming::new(&context.limits),
             incoming_from_pages: Incoming::new(&context.limits),
         })
+    }
+
+    /// Evicts the oldest idle connection of the side that has more, and returns whether there was one.
+    pub(super) fn evict_oldest(&self) -> bool {
+        let (local, remote) = (&self.local_idle, &self.remote_idle);
+        std::cmp::max_by_key(local, remote, |idle| idle.idle_count()).evict_oldest()
     }
 }
 
@@ -91,10 +103,31 @@ pub(super) struct Link {
     pub(super) slot: IdleSlot,
     /// The share of the threads for long work.
     pub(super) share: Share,
-    pub(super) _permit: OwnedSemaphorePermit,
+    /// Held until the connection ends, also as a WebSocket.
+    _permits: (OwnedSemaphorePermit, Option<OwnedSemaphorePermit>),
 }
 
 impl Link {
+    /// Registers a new connection. One of another machine has a second permit.
+    pub(super) fn new(
+        shared: &Shared,
+        permit: OwnedSemaphorePermit,
+        remote_permit: Option<OwnedSemaphorePermit>,
+    ) -> Self {
+        let is_local = remote_permit.is_none();
+        let idle = if is_local {
+            &shared.local_idle
+        } else {
+            &shared.remote_idle
+        };
+        Self {
+            is_local,
+            slot: idle.register(),
+            share: shared.dispatcher.context().workers.share(is_local),
+            _permits: (permit, remote_permit),
+        }
+    }
+
     /// Returns the share for the calls of a sender. All pages of other sites have one together.
     pub(super) fn share_of<'a>(&'a self, sender: Sender, workers: &'a Workers) -> &'a Share {
         if sender.is_foreign {
@@ -137,11 +170,11 @@ pub(super) async fn stopped(stop: &mut watch::Receiver<bool>) {
 /// Waits for the permit of a new connection. While there is none, connections without a running call are evicted.
 pub(super) async fn admit(
     connections: &Arc<Semaphore>,
-    limiter: &ConnectionLimiter,
+    evict: impl Fn() -> bool,
 ) -> Option<OwnedSemaphorePermit> {
     loop {
         if connections.available_permits() == 0 {
-            limiter.evict_oldest();
+            evict();
         }
         let permit = Arc::clone(connections).acquire_owned();
         if let Ok(permit) = timeout(EVICTION_TIME, permit).await {

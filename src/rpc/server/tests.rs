@@ -99,7 +99,8 @@ where
     let config = RpcConfig::new(Listen::Address(([127, 0, 0, 1], 0).into()));
     let shared = Shared::new(&config, &context, client::is_local, stopped);
     let permit = Arc::new(Semaphore::new(1)).try_acquire_owned().unwrap();
-    runtime.spawn(serve_http(stream, true, shared, permit));
+    let link = Link::new(&shared, permit, None);
+    runtime.spawn(serve_http(stream, shared, link));
     (cluster, stop)
 }
 
@@ -168,12 +169,8 @@ async fn pages_of_other_sites_leave_memory_for_large_requests_to_other_machines(
     let (_stop, stopped) = watch::channel(false);
     let config = RpcConfig::new(Listen::Address(([127, 0, 0, 1], 0).into()));
     let shared = Shared::new(&config, &context, client::is_local, stopped);
-    let link = Link {
-        is_local: false,
-        slot: shared.limiter.register(),
-        share: context.workers.share(false),
-        _permit: Arc::new(Semaphore::new(1)).try_acquire_owned().unwrap(),
-    };
+    let permit = || Arc::new(Semaphore::new(1)).try_acquire_owned().unwrap();
+    let link = Link::new(&shared, permit(), Some(permit()));
     let [page, program] = [Client::Page, Client::Remote].map(|client| Sender {
         client,
         is_own_page: false,

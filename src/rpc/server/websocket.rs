@@ -7,13 +7,14 @@ use super::{
     super::{
         answers::Reply, call::Connection, context::Context, dispatch::Dispatcher, session::Session,
     },
+    calls::Calls,
     client::Sender,
     events::{Events, Unread},
     incoming::{Counted, Unfinished},
     parts::Parts,
     shared::{EVICTION_TIME, Link, Shared, stopped},
 };
-use futures::{SinkExt as _, StreamExt as _, future::BoxFuture, stream::FuturesUnordered};
+use futures::{SinkExt as _, StreamExt as _};
 use hyper::{
     HeaderMap, Request, Response, StatusCode,
     body::{Bytes, Incoming},
@@ -24,7 +25,7 @@ use hyper_util::rt::TokioIo;
 use praline_replica::api::ChainEvent;
 use praline_types::Reservation;
 use std::{io::ErrorKind, sync::Arc};
-use tokio::sync::{OwnedSemaphorePermit, broadcast::error::RecvError};
+use tokio::sync::broadcast::error::RecvError;
 use tokio_tungstenite::{
     WebSocketStream,
     tungstenite::{
@@ -79,6 +80,7 @@ pub(super) fn upgrade(
         .and_then(|accept| HeaderValue::try_from(accept).ok());
     let mut response = Response::new(Parts::default());
     let Some(accept) = accept else {
+        link.slot.park();
         *response.status_mut() = StatusCode::BAD_REQUEST;
         return response;
     };
@@ -151,7 +153,7 @@ async fn serve_messages(
     let queue = context.events.subscribe();
     let mut events = Events::new(queue, &session, &share.memory.events, &context.limits);
     let mut states = context.cluster.states();
-    let mut calls: FuturesUnordered<BoxFuture<'_, Option<Reply>>> = FuturesUnordered::new();
+    let mut calls = Calls::default();
     let mut ping = tokio::time::interval(context.limits.ping);
     ping.reset();
     let closed_by_fault = async {
@@ -172,7 +174,7 @@ async fn serve_messages(
     let mut next = None;
     loop {
         let can_read = next.is_none() && calls.len() < context.limits.calls_per_connection;
-        let is_first = calls.is_empty();
+        let is_first = calls.len() == 0;
         // A connection without a running call may be evicted.
         if is_first && next.is_none() {
             link.slot.park_as(session.is_subscribed());
@@ -188,19 +190,20 @@ async fn serve_messages(
             () = link.slot.evicted() => Err(End::CROWDED),
             permit = share.extra(is_first), if next.is_some() => {
                 if let Some(text) = next.take() {
-                    calls.push(Box::pin(answer(dispatcher, text, permit, connection)));
+                    calls.push(answer(dispatcher, text, connection), permit);
                 }
                 Ok(())
             }
-            Some(answer) = calls.next(), if !calls.is_empty() => match answer {
-                Some(reply) => send_reply(&mut socket, &mut events, reply).await,
+            answer = calls.next(), if !is_first => match answer {
+                Some(reply) => calls.during(send_reply(&mut socket, &mut events, reply)).await,
                 None => Ok(()),
             },
             state = states.next(), if wants_cluster => {
-                send_all(&mut socket, &mut events, session.cluster_messages(&state)).await
+                let messages = session.cluster_messages(&state);
+                calls.during(send_all(&mut socket, &mut events, messages)).await
             }
             event = events.next() => {
-                notify(&mut socket, (context, &session), &mut events, event).await
+                calls.during(notify(&mut socket, (context, &session), &mut events, event)).await
             }
             message = socket.next(), if can_read => {
                 is_alive = true;
@@ -211,7 +214,7 @@ async fn serve_messages(
                         next = text;
                         if is_large {
                             // The old codec may still have the answer to a ping.
-                            let flushed = events.while_sending(socket.flush()).await;
+                            let flushed = calls.during(events.while_sending(socket.flush())).await;
                             socket = with_new_buffer(socket).await;
                             flushed.map_err(End::from)
                         } else {
@@ -223,10 +226,11 @@ async fn serve_messages(
             }
             _ = ping.tick() => {
                 let is_late = socket.get_ref().message.is_overdue();
-                if is_late || (!std::mem::take(&mut is_alive) && calls.is_empty()) {
+                if is_late || (!std::mem::take(&mut is_alive) && is_first) {
                     Err(End::Gone)
                 } else {
-                    send_message(&mut socket, &mut events, Message::Ping(Bytes::new())).await
+                    let sending = events.while_sending(socket.send(Message::Ping(Bytes::new())));
+                    calls.during(sending).await.map_err(End::from)
                 }
             }
         };
@@ -251,7 +255,6 @@ async fn with_new_buffer(socket: Socket) -> Socket {
 async fn answer(
     dispatcher: &Dispatcher,
     (text, _room): Received,
-    _permit: Option<OwnedSemaphorePermit>,
     connection: Connection<'_>,
 ) -> Option<Reply> {
     dispatcher.answer_client(&text, connection).await
@@ -364,14 +367,7 @@ async fn send_all(
 
 /// Sends a JSON message of the server.
 async fn send(socket: &mut Socket, events: &mut Events, text: Vec<u8>) -> Result<(), End> {
-    let frame = Frame::message(text, OpCode::Data(Data::Text), true);
-    send_message(socket, events, Message::Frame(frame)).await
-}
-
-async fn send_message(
-    socket: &mut Socket,
-    events: &mut Events,
-    message: Message,
-) -> Result<(), End> {
-    Ok(events.while_sending(socket.send(message)).await?)
+    let busy = End::Close(CloseCode::Again, "too many large events are unread");
+    let reply = events.counted(text).map_err(|Unread| busy)?;
+    send_reply(socket, events, reply).await
 }

@@ -3,7 +3,10 @@
 use crate::{Allowed, CallGas, Limits, testing::Servers};
 use futures::{SinkExt as _, StreamExt as _};
 use serde_json::{Value, json};
-use std::time::Duration;
+use std::{
+    sync::atomic::{AtomicBool, Ordering},
+    time::Duration,
+};
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
     net::TcpStream,
@@ -216,6 +219,64 @@ async fn subscribers_give_way_if_no_other_connection_is_idle() {
     let end = timeout(PATIENCE, subscribed[0].next()).await.unwrap();
     let is_told = matches!(&end, Some(Ok(Message::Close(Some(it)))) if it.code == CloseCode::Again);
     assert!(is_told, "{end:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_connection_is_idle_after_a_failed_upgrade() {
+    let limits = Limits {
+        connections: 1,
+        ..Limits::default()
+    };
+    let servers = Servers::with(limits, Allowed::Any).await;
+    let mut client = servers.connect(1).await;
+    let upgrade = "GET / HTTP/1.1\r\nhost: x\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n";
+    client.write_all(upgrade.as_bytes()).await.unwrap();
+    client.read_u8().await.unwrap();
+    served(&servers).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn websockets_of_other_machines_evict_only_each_other() {
+    static IS_LOCAL: AtomicBool = AtomicBool::new(true);
+    let is_first = |_, _| IS_LOCAL.swap(false, Ordering::SeqCst);
+    let servers = Servers::for_clients(is_first, |config, _| config.limits.connections = 4).await;
+    let mut sockets = Vec::new();
+    for _ in 0..8 {
+        let mut socket = servers.websocket(1).await;
+        socket.send(Message::text(CALL)).await.unwrap();
+        socket.next().await.unwrap().unwrap();
+        sockets.push(socket);
+    }
+    for evicted in &mut sockets[1..5] {
+        let end = timeout(PATIENCE, evicted.next()).await.unwrap();
+        assert!(matches!(end, Some(Ok(Message::Close(_)))), "{end:?}");
+    }
+    sockets[0].send(Message::text(CALL)).await.unwrap();
+    assert!(sockets[0].next().await.unwrap().unwrap().is_text());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_filter_is_removed_when_its_changes_are_refused() {
+    let limits = Limits {
+        response_bytes: 1_000,
+        ..Limits::default()
+    };
+    let servers = Servers::with(limits, Allowed::Any).await;
+    let create = async || json!([servers.call(1, "eth_newBlockFilter", json!([])).await]);
+    let filters = [create().await, create().await];
+    servers.call(1, "anvil_mine", json!([10])).await;
+    let polls = filters
+        .each_ref()
+        .map(|id| request("eth_getFilterChanges", id));
+    let answers = servers.post(1, &format!("[{}]", polls.join(","))).await;
+    assert_eq!(answers.matches("too large").count(), 1, "{answers}");
+    assert!(servers.post(1, &polls[0]).await.contains(r#""result":[]"#));
+    assert!(
+        servers
+            .post(1, &polls[1])
+            .await
+            .contains("filter not found")
+    );
 }
 
 /// Reads what there still is; whether the server has closed the connection.

@@ -357,3 +357,22 @@ async fn a_transaction_that_needs_permission_is_one_write_and_opens_no_account()
         -32602
     );
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_page_gets_neither_a_backup_nor_blobs_with_a_plain_get() {
+    let servers = Servers::configured(|config, _| config.origins = Allowed::Only(Vec::new())).await;
+    for (path, line, expected) in [
+        ("/backup", "user-agent: Mozilla/5.0", 403),
+        (
+            "/eth/v1/beacon/genesis",
+            "origin: https://evil.example",
+            403,
+        ),
+        ("/eth/v1/beacon/genesis", "user-agent: curl", 200),
+    ] {
+        let request = format!(
+            "GET {path} HTTP/1.1\r\nhost: 127.0.0.1\r\nconnection: close\r\n{line}\r\n\r\n"
+        );
+        assert_eq!(servers.http(1, &request).await.0, expected, "{path} {line}");
+    }
+}

@@ -139,7 +139,11 @@ fn this_machine_is_known_by_each_of_its_addresses() {
         ("192.168.0.8:5000", lan, false),
         ("192.168.0.7:5000", None, false),
     ] {
-        assert_eq!(is_local(address(caller), own), expected, "{caller} {own:?}");
+        assert_eq!(
+            is_local_where(false, address(caller), own),
+            expected,
+            "{caller} {own:?}"
+        );
     }
 }
 
@@ -217,4 +221,14 @@ fn the_page_of_another_member_is_an_own_one() {
         let is_own = is_own_page(&headers, &Allowed::Any, members);
         assert_eq!(is_own, expected, "{origin}");
     }
+}
+
+#[test]
+fn only_loopback_addresses_are_local_in_a_container() {
+    let address = |text: &str| text.parse::<SocketAddr>().unwrap();
+    let own = Some(address("10.0.2.100:8545"));
+    let (same, loopback) = (address("10.0.2.100:40000"), address("127.0.0.1:40000"));
+    assert!(is_local_where(false, same, own));
+    assert!(!is_local_where(true, same, own));
+    assert!(is_local_where(true, loopback, own));
 }

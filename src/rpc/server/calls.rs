@@ -1,0 +1,57 @@
+//! Runs the calls of a WebSocket, also while its client does not read.
+//!
+//! *Invariant.* A finished call is polled at once, because only then is its answer counted or refused. The answer keeps
+//! the call's permit until it is taken, which limits the number of small ones.
+
+use crate::answers::Reply;
+use futures::{FutureExt as _, StreamExt as _, future::BoxFuture, stream::FuturesUnordered};
+use std::{collections::VecDeque, pin::pin};
+use tokio::sync::OwnedSemaphorePermit;
+
+type Finished = (Option<Reply>, Option<OwnedSemaphorePermit>);
+
+/// The calls whose answers are not sent yet.
+#[derive(Default)]
+pub(super) struct Calls<'a> {
+    running: FuturesUnordered<BoxFuture<'a, Finished>>,
+    finished: VecDeque<Finished>,
+}
+
+impl<'a> Calls<'a> {
+    /// Adds a call.
+    pub(super) fn push(
+        &mut self,
+        call: impl Future<Output = Option<Reply>> + Send + 'a,
+        permit: Option<OwnedSemaphorePermit>,
+    ) {
+        self.running.push(call.map(|reply| (reply, permit)).boxed());
+    }
+
+    /// Returns the number of calls.
+    pub(super) fn len(&self) -> usize {
+        self.running.len() + self.finished.len()
+    }
+
+    /// Waits for the end of a call, and returns its answer; `None` for a notification, and without calls.
+    pub(super) async fn next(&mut self) -> Option<Reply> {
+        match self.finished.pop_front() {
+            Some((reply, _)) => reply,
+            None => self.running.next().await?.0,
+        }
+    }
+
+    /// Awaits `sending` while the calls continue.
+    pub(super) async fn during<T>(&mut self, sending: impl Future<Output = T>) -> T {
+        let mut sending = pin!(sending);
+        loop {
+            tokio::select! {
+                biased;
+                sent = &mut sending => return sent,
+                Some(finished) = self.running.next() => self.finished.push_back(finished),
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;
