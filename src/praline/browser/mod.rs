@@ -29,6 +29,7 @@ use relay::Relay;
 use serde_json::json;
 use sockets::RelayPort;
 use std::{
+    collections::BTreeMap,
     io,
     net::{IpAddr, Ipv6Addr, SocketAddr},
     path::PathBuf,
@@ -184,7 +185,15 @@ pub async fn run_browser(run: RunBrowser, printer: &Printer) -> Result<(), Brows
     let cluster = cluster_configs(&run, address)?;
     let query = cluster.token.as_ref();
     let query = query.map_or_else(String::new, |token| format!("?token={token}"));
-    let pages = Pages::new(&built::read()?, cluster);
+    let relay = Relay::default();
+    let registered = relay.clone();
+    let tabs = run.config.members.iter().filter(|it| it.is_tab());
+    let ids: BTreeMap<_, _> = tabs.map(|it| (it.member.public_key, it.id)).collect();
+    let running = move || {
+        let keys = registered.keys().into_iter();
+        keys.filter_map(|key| ids.get(&key).copied()).collect()
+    };
+    let pages = Pages::new(&built::read()?, cluster, Box::new(running));
     let RunBrowser {
         config,
         port,
@@ -195,13 +204,13 @@ pub async fn run_browser(run: RunBrowser, printer: &Printer) -> Result<(), Brows
         let native = (!it.is_tab()).then(|| it.member.peer_address.clone());
         (it.member.public_key, native)
     });
-    let relay = RelayPort {
-        relay: Relay::default(),
+    let port_of_relay = RelayPort {
+        relay,
         cluster: config.cluster_id().0,
         members: members.collect(),
         printer: printer.clone(),
     };
-    tokio::spawn(sockets::serve(relay_listener, Arc::new(relay)));
+    tokio::spawn(sockets::serve(relay_listener, Arc::new(port_of_relay)));
     tokio::spawn(pages::serve(page_listener, Arc::new(pages)));
     let tabs = config.members.iter().filter(|it| it.is_tab());
     let links: Vec<String> = tabs

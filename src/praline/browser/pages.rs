@@ -14,6 +14,7 @@ use hyper::{
     service::service_fn,
 };
 use hyper_util::rt::{TokioIo, TokioTimer};
+use praline_types::MemberId;
 use std::{
     collections::{BTreeMap, HashMap},
     convert::Infallible,
@@ -69,13 +70,18 @@ impl ClusterConfigs {
 }
 
 /// The files of the page.
-#[derive(Debug)]
+#[derive(derive_more::Debug)]
 pub(super) struct Pages {
     /// The files by their names behind the digest.
     assets: HashMap<String, Asset>,
     digest: String,
     cluster: ClusterConfigs,
+    #[debug(skip)]
+    running: RunningTabs,
 }
+
+/// Returns the ids of the members that are registered at the relay.
+pub(super) type RunningTabs = Box<dyn Fn() -> Vec<MemberId> + Send + Sync>;
 
 fn kind_of(name: &str) -> &'static str {
     match name.rsplit_once('.') {
@@ -131,7 +137,11 @@ impl Asset {
 
 impl Pages {
     /// Creates the pages. `built`: the node for tabs.
-    pub(super) fn new(built: &BTreeMap<String, Bytes>, cluster: ClusterConfigs) -> Self {
+    pub(super) fn new(
+        built: &BTreeMap<String, Bytes>,
+        cluster: ClusterConfigs,
+        running: RunningTabs,
+    ) -> Self {
         let mut assets = BTreeMap::new();
         for file in praline_rpc::page_files() {
             let asset = Asset::plain(file.name(), file.text().into());
@@ -165,6 +175,7 @@ impl Pages {
             assets: assets.into_iter().collect(),
             digest,
             cluster,
+            running,
         }
     }
 
@@ -206,13 +217,10 @@ impl Pages {
                 redirect(response, &place)
             }
             ("/cluster.json", _) => {
-                let kind = HeaderValue::from_static("application/json");
-                headers.insert(header::CONTENT_TYPE, kind);
-                headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
                 let config = self.cluster.answer(uri.query().unwrap_or_default());
-                *response.body_mut() = Full::new(config.to_owned().into());
-                response
+                json(response, config.to_owned())
             }
+            ("/running.json", _) => json(response, format!("{:?}", (self.running)())),
             (path, _) => self.send_file(path, request.headers(), response),
         }
     }
@@ -250,6 +258,15 @@ impl Pages {
         *response.body_mut() = Full::new(body);
         response
     }
+}
+
+fn json(mut response: Response<Full<Bytes>>, text: String) -> Response<Full<Bytes>> {
+    let headers = response.headers_mut();
+    let kind = HeaderValue::from_static("application/json");
+    headers.insert(header::CONTENT_TYPE, kind);
+    headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    *response.body_mut() = Full::new(text.into());
+    response
 }
 
 fn redirect(mut response: Response<Full<Bytes>>, to: &str) -> Response<Full<Bytes>> {

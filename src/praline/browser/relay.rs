@@ -242,7 +242,6 @@ impl Relay {
     }
 
     /// Returns the keys of the registered members.
-    #[cfg(test)]
     pub(super) fn keys(&self) -> Vec<PublicKey> {
         self.0.lock().keys.keys().copied().collect()
     }

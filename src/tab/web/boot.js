@@ -46,7 +46,7 @@ function mokkaOf(member) {
     logApi: { push: (key, value = null) => member.request('cluster_push', [key, value]) },
     on(name, listener) {
       if (name !== 'log') throw new Error(`there is no event “${name}”; “log” tells of each entry`);
-      member.subscribe('entries', (entry) => entry && listener(entry.index));
+      member.follow(['entries'], ({ index }) => listener(index)).catch(() => {});
     },
     getDb: () => ({ getState: () => ({ getInfo }) }),
   };
@@ -95,7 +95,7 @@ async function startNode() {
   window.mokka = mokkaOf(member);
   window.praline = member;
   window.ethereum ??= member.provider;
-  member.subscribe('entries', (entry) => entry && console.log(entry));
+  member.follow(['entries'], (entry) => console.log(entry)).catch(() => {});
   watchRelay(member);
   attach(home, member);
   meetNeighbours(member);

@@ -44,9 +44,11 @@ const hold = (name) =>
       .catch(() => resolve(true));
   });
 
+/** Returns the slots that no page and no other browser runs. */
 async function freeSlots(config) {
   const held = new Set((await navigator.locks?.query())?.held.map(({ name }) => name));
-  return config.tabs.flatMap((tab, slot) => (held.has(lockName(config, tab)) ? [] : [slot]));
+  const running = await fetch(new URL('running.json', server)).then((it) => (it.ok ? it.json() : []), () => []);
+  return config.tabs.flatMap((tab, slot) => (held.has(lockName(config, tab)) || running.includes(tab.member) ? [] : [slot]));
 }
 
 /** Returns the cluster's config; with the tabs' keys, if those are published ones or the token is right. */
@@ -58,9 +60,9 @@ async function readConfig(token) {
 
 /** Locks the given slot, or any free one. */
 async function takeSlot(config, wanted) {
-  const slots = wanted === undefined ? config.tabs.map((_, slot) => slot) : [wanted];
   // A reloaded page releases its own lock a moment later.
   for (let tries = 0; tries < 5; tries++) {
+    const slots = wanted === undefined ? await freeSlots(config) : [wanted];
     for (const slot of slots) if (config.tabs[slot] && (await hold(lockName(config, config.tabs[slot])))) return slot;
     await new Promise((resolve) => setTimeout(resolve, 100));
   }
@@ -106,6 +108,7 @@ export class Member extends EventTarget {
     if (name === 'notification') {
       const { subscription, result } = JSON.parse(text).params;
       const listener = this.#listeners.get(subscription);
+      if (result === null) this.#listeners.delete(subscription); // the node has skipped events
       if (listener) listener(result, subscription);
       else if (this.#early.push([subscription, result]) > EARLY_MAX) this.#early.shift();
       return;
@@ -137,7 +140,10 @@ export class Member extends EventTarget {
     return result;
   }
 
-  /** Begins a subscription, and resolves to its id. `listener` gets each event with the id, and `null` once if the node ends. */
+  /**
+   * Begins a subscription, and resolves to its id. `listener` gets each event with the id, and `null` once when it is over:
+   * the node has ended, or has skipped events because this tab was away.
+   */
   async listen(topic, listener) {
     const id = await this.request('eth_subscribe', topic);
     this.#listeners.set(id, listener);
@@ -153,7 +159,13 @@ export class Member extends EventTarget {
     return this.request('eth_unsubscribe', [id]);
   }
 
-  /** Calls `listener` with each event, and once with `null` when the node ends. Returns a function that ends it. */
+  /** Calls `listener` with each event, also across gaps, until the node ends. */
+  async follow(topic, listener) {
+    const hear = (event) => (event === null ? this.#end || this.follow(topic, listener).catch(() => {}) : listener(event));
+    await this.listen(topic, hear);
+  }
+
+  /** Calls `listener` with each event, and once with `null` when it is over. Returns a function that ends it. */
   subscribe(topic, listener) {
     let isOver = false;
     const begun = this.listen([topic].flat(), (event) => isOver || listener(event));
@@ -172,6 +184,8 @@ class Provider {
   #listeners = new Map();
   /** The id that the page knows. */
   #chainId;
+  /** The node's ids of subscriptions that were renewed, as promises, by the ids that the page knows. */
+  #renewed = new Map();
 
   constructor(member) {
     this.#member = member;
@@ -179,9 +193,8 @@ class Provider {
   }
 
   async request({ method, params = [] }) {
-    const tell = (result, subscription) => result !== null && this.#emit('message', { type: 'eth_subscription', data: { subscription, result } });
-    if (method === 'eth_subscribe') return this.#member.listen(params, tell);
-    if (method === 'eth_unsubscribe') return this.#member.unlisten(params[0]);
+    if (method === 'eth_subscribe') return this.#subscribe(params);
+    if (method === 'eth_unsubscribe') return this.#unsubscribe(params[0]);
     const answer = await this.#member.request(method, params);
     if (method === 'eth_chainId') this.#chainId ??= answer;
     return answer;
@@ -198,6 +211,22 @@ class Provider {
     return this;
   }
 
+  /** Subscribes. Dapps do not subscribe again after a gap, so the subscription continues under its first id. */
+  #subscribe(topic, knownId) {
+    return this.#member.listen(topic, (result, id) => {
+      const subscription = knownId ?? id;
+      if (result !== null) this.#emit('message', { type: 'eth_subscription', data: { subscription, result } });
+      // This fails if the node has ended.
+      else this.#renewed.set(subscription, this.#subscribe(topic, subscription).catch(() => id));
+    });
+  }
+
+  async #unsubscribe(id) {
+    const renewed = this.#renewed.get(id);
+    this.#renewed.delete(id);
+    return this.#member.unlisten((await renewed) ?? id);
+  }
+
   /** Reads the chain's id after each log entry, because a cheat can change it. */
   async #watchChainId() {
     await this.request({ method: 'eth_chainId' });
@@ -207,7 +236,7 @@ class Provider {
       this.#chainId = id;
       this.#emit('chainChanged', id);
     };
-    await this.#member.listen(['entries'], (entry) => entry && compare());
+    await this.#member.follow(['entries'], compare);
     // It may have changed before the first event.
     await compare();
   }

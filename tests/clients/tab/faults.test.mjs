@@ -35,10 +35,19 @@ test('a busy tab is shown as late', async () => {
   await rpc(viewer, 'evm_setBlockGasLimit', '0x11e1a300'); // a call may use as much: 300 million
   await viewer.show(); // hidden pages do not draw
   const calls = tabs[busy].evaluate(async () => {
-    const params = [{ data: '0x5b600056' }, 'latest']; // JUMPDEST PUSH1 0 JUMP
-    for (const end = performance.now() + 8000; performance.now() < end; ) await window.ethereum.request({ method: 'eth_call', params }).catch(() => {});
+    // Each call takes half a second or more on any machine, and far less than the silence of a closed tab.
+    for (let gas = 1e6; !window.isSeen; ) {
+      const params = [{ data: '0x5b600056', gas: `0x${gas.toString(16)}` }, 'latest']; // JUMPDEST PUSH1 0 JUMP
+      const start = performance.now();
+      await window.ethereum.request({ method: 'eth_call', params }).catch(() => {});
+      if (performance.now() - start < 500) gas = Math.min(2 * gas, 300e6);
+    }
   });
-  await viewer.until(() => /late by \d+ ms/.test(document.body.innerText));
+  try {
+    await viewer.until(() => /late by \d+ ms/.test(document.body.innerText));
+  } finally {
+    await tabs[busy].evaluate(() => (window.isSeen = true));
+  }
   await calls;
 });
 
