@@ -29,7 +29,7 @@ counts="$log/counts" # a line for each runner: NAME PASSED FAILED SKIPPED
 step() {
     local name=$1
     shift
-    echo "=== $name"
+    echo "=== $name (after $SECONDS s)"
     "$@" || {
         echo "$name 0 1 0" >>"$counts"
         return 1
