@@ -1,7 +1,7 @@
 //! Starts a member of the consensus.
 
 use super::{
-    adapter::{StateMachine, cluster_in},
+    adapter::{StateMachine, cluster_in, decode_record},
     application::{Application, AppliedState},
     bootstrap::Bootstrap,
     compaction,
@@ -76,7 +76,10 @@ impl<L> ConsensusParts<L> {
         if !self.members.contains_key(&self.id) {
             return Err(ConsensusError::NotAMember(self.id));
         }
-        let engine = self.config.engine(self.members.len());
+        // The cluster may have grown beyond its config.
+        let stored = decode_record(&self.application.applied_state().record);
+        let stored = stored.map_or(0, |(_, members)| members.membership().nodes().count());
+        let engine = self.config.engine(self.members.len().max(stored));
         engine.map_err(|error| ConsensusError::Config(error.to_string()))
     }
 }

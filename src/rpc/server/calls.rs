@@ -1,4 +1,4 @@
-//! Runs the calls of a WebSocket, also while its client does not read.
+//! Runs the calls of a WebSocket or of the socket file, also while its client does not read.
 //!
 //! *Invariant.* A finished call is polled at once, because only then is its answer counted or refused. The answer keeps
 //! the call's permit until it is taken, which limits the number of small ones.

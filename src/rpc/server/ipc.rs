@@ -6,11 +6,11 @@
 
 use super::{
     super::{access::Client, answers::Reply, call::Connection, context::Context, session::Session},
+    calls::Calls,
     events::{Events, Unread},
     incoming::Unfinished,
     shared::{ACCEPT_PAUSE, Shared, SocketFile, admit, is_of_client, stopped},
 };
-use futures::{StreamExt as _, future::BoxFuture, stream::FuturesUnordered};
 use praline_net::limiter::{ConnectionLimiter, IdleSlot};
 use praline_replica::api::ChainEvent;
 use praline_types::Reservation;
@@ -123,7 +123,7 @@ async fn connection(
         session: Some(&session),
         share: Some(&share),
     };
-    let mut calls: FuturesUnordered<BoxFuture<'_, Option<Reply>>> = FuturesUnordered::new();
+    let mut calls = Calls::default();
     // The last message, until it may begin. Meanwhile no other one is read.
     let mut next = None;
     loop {
@@ -131,7 +131,7 @@ async fn connection(
         if has_room && next.is_none() {
             next = values.next().map(|message| (message, values.take_room()));
         }
-        let is_first = calls.is_empty();
+        let is_first = calls.len() == 0;
         // A connection without a running call may be evicted.
         if is_first && next.is_none() {
             slot.park_as(session.is_subscribed());
@@ -148,21 +148,24 @@ async fn connection(
             () = slot.evicted() => Err(Gone),
             permit = share.extra(is_first), if next.is_some() => {
                 if let Some((message, room)) = next.take() {
-                    calls.push(Box::pin(async move {
-                        let _held = (room, permit);
+                    let call = async move {
+                        let _room = room;
                         dispatcher.answer(&message, connection).await
-                    }));
+                    };
+                    calls.push(call, permit);
                 }
                 Ok(())
             }
-            Some(answer) = calls.next(), if !calls.is_empty() => match answer {
-                Some(reply) => send_reply(&mut to, &mut events, reply).await,
+            answer = calls.next(), if !is_first => match answer {
+                Some(reply) => calls.during(send_reply(&mut to, &mut events, reply)).await,
                 None => Ok(()),
             },
             state = states.next(), if wants_cluster => {
-                send_all(&mut to, &mut events, session.cluster_messages(&state)).await
+                calls.during(send_all(&mut to, &mut events, session.cluster_messages(&state))).await
             }
-            event = events.next() => notify(&mut to, (context, &session), &mut events, event).await,
+            event = events.next() => {
+                calls.during(notify(&mut to, (context, &session), &mut events, event)).await
+            }
             read = values.read(&mut from), if has_room && next.is_none() => read,
         };
         if step.is_err() {
