@@ -22,6 +22,7 @@ use futures::{
 };
 use praline_replica::faults::{Control, EdgeFault, Faults};
 use praline_types::task::yield_now;
+use serde_json::value::RawValue;
 use std::{
     collections::HashMap,
     panic::AssertUnwindSafe,
@@ -134,8 +135,7 @@ impl Dispatcher {
                 Some(Reply::to_call(id, outcome).holding(memory))
             }
             Ok(Message::Batch(requests)) => {
-                let requests: Vec<_> = requests.into_iter().map(jsonrpc::entry).collect();
-                let ids = requests.iter().map(id_bytes);
+                let ids = requests.iter().copied().map(id_bytes);
                 let memory = match AnswerMemory::for_batch(budget, limits.response_bytes, ids) {
                     Ok(memory) => memory,
                     Err(error) => return Some(Reply::to_call("null", self.refusal(error))),
@@ -193,7 +193,7 @@ impl Dispatcher {
 
     async fn answer_batch<'a>(
         &'a self,
-        requests: Vec<Entry<'a>>,
+        requests: Vec<&'a RawValue>,
         connection: Connection<'a>,
         memory: &'a AnswerMemory<'a>,
     ) -> Option<Reply> {
@@ -217,7 +217,7 @@ impl Dispatcher {
             })
         };
         let mut reply = Reply::default();
-        let mut waiting = requests.into_iter().peekable();
+        let mut waiting = requests.into_iter().map(jsonrpc::entry).peekable();
         while let Some(first) = waiting.next() {
             let concurrency = self.concurrency(first.as_ref().ok());
             let mut running = FuturesOrdered::new();
@@ -375,8 +375,9 @@ impl Dispatcher {
     }
 }
 
-fn id_bytes(entry: &Entry<'_>) -> usize {
-    let (Ok(Request { id, .. }) | Err(Malformed { id, .. })) = entry;
+/// Returns the size of a call's id. The parsed call is dropped, because a batch may wait for long.
+fn id_bytes(call: &RawValue) -> usize {
+    let (Ok(Request { id, .. }) | Err(Malformed { id, .. })) = jsonrpc::entry(call);
     id.map_or(0, str::len)
 }
 
