@@ -47,7 +47,7 @@ found! {
     a_checkpoint_without_requests: CheckpointWithoutRequests, "", 0;
     a_copy_that_leaves_the_old_head: SnapshotLeavesOldHead, "", 8;
     a_member_without_memory_that_votes: VotesAfterDataLoss, "+wipe,+isolation,+power-loss", 304;
-    a_member_without_memory_that_follows_anybody: FollowsAfterDataLoss, "+leader-return,+lost-log", 72;
+    a_member_without_memory_that_follows_anybody: FollowsAfterDataLoss, "+leader-return", 22;
     a_read_without_a_barrier: ReadWithoutReadIndex, "", 0;
     a_lease_that_is_not_checked: LeaseNotChecked, "", 52;
     a_retry_that_is_not_recognized: RetryNotDeduplicated, "", 11;

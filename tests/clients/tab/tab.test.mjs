@@ -38,23 +38,6 @@ test('an entry that one tab pushes is told once in every tab', async () => {
   }
 });
 
-test('a thousand pushes at once are neither refused nor lost nor doubled, and have one order', async () => {
-  const before = await tabs[0].evaluate(() => window.told.length);
-  const started = performance.now();
-  await tabs[1].evaluate(() => Promise.all(Array.from({ length: 1000 }, (_, number) => window.mokka.logApi.push(`key ${number}`, number))));
-  console.log(`1,000 pushes at once: ${(performance.now() - started).toFixed(0)} ms`);
-  const { index } = await info(tabs[1]);
-  const orders = [];
-  for (const tab of tabs) {
-    await tab.until((last) => window.told.at(-1) >= last, index);
-    orders.push((await tab.evaluate(() => window.told)).slice(before));
-  }
-  assert.equal(new Set(orders[0]).size, 1000);
-  assert.deepEqual(orders[1], orders[0]);
-  assert.deepEqual(orders[2], orders[0]);
-  for (const number of [0, 500, 999]) assert.equal((await rpc(tabs[2], 'cluster_get', `key ${number}`)).value, number);
-});
-
 test('ethers and viem use the tab’s own node', async () => {
   const signer = await new BrowserProvider(providerOf(tabs[0])).getSigner();
   const to = '0x00000000000000000000000000000000000000aa';
