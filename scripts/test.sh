@@ -97,6 +97,12 @@ if [[ -x "$target_folder/debug/praline" && -d tests/clients/node_modules ]]; the
     fi
 fi
 
+# The reasons come last, because viewers of long logs show the end.
+if grep -qs 'panicked at' "$log/cargo"; then
+    echo
+    echo "=== why Rust tests failed"
+    grep -A8 'panicked at' "$log/cargo" | cut -c1-300 | head -80
+fi
 echo
 echo "=== passed, failed, skipped"
 column -t "$counts" 2>/dev/null || cat "$counts"

@@ -151,7 +151,7 @@ async fn run_loop(node: &Node, gas: u64) -> Result<Value, crate::harness::CallEr
 
 /// Sends a transaction whose execution takes about `wanted`, on any machine and in any build, and returns its hash.
 async fn long_block(node: &Node, wanted: Duration) -> Value {
-    let mut gas = 40_000_000;
+    let mut gas = 2_000_000;
     loop {
         let start = Instant::now();
         let hash = run_loop(node, gas).await.expect("a block within the limit");
