@@ -53,6 +53,8 @@ type RaftSnapshot = Snapshot<super::LeaderId, MemberId, Member, SnapshotData>;
 
 /// The approximate size of a message without entries, bytes.
 const SMALL_MESSAGE_BYTES: usize = 128;
+/// The interval at which a leader checks whether a peer that needs a snapshot is back.
+const RETURN_CHECK_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The parts that the clients of all peers share.
 pub(super) struct Outgoing<RT: AsyncRuntime> {
@@ -69,30 +71,27 @@ pub(super) struct Outgoing<RT: AsyncRuntime> {
     pub(super) acks: Acks<RT>,
     /// The threads that read snapshots.
     pub(super) workers: Workers,
+    /// The number of snapshots that were begun.
+    pub(super) transfers: AtomicU64,
+    /// The votes of this member's newest election.
+    pub(super) election: Mutex<Option<Election>>,
 }
 
 /// Creates a client for each peer.
-pub(super) struct Peers<RT: AsyncRuntime> {
-    outgoing: Arc<Outgoing<RT>>,
-    transfers: Arc<AtomicU64>,
-    election: Arc<Mutex<Option<Election>>>,
-}
+pub(super) struct Peers<RT: AsyncRuntime>(Arc<Outgoing<RT>>);
 
 impl<RT: AsyncRuntime> Peers<RT> {
     pub(super) fn new(outgoing: Outgoing<RT>) -> Self {
-        Self {
-            outgoing: Arc::new(outgoing),
-            transfers: Arc::default(),
-            election: Arc::default(),
-        }
+        Self(Arc::new(outgoing))
     }
+}
 
-    fn client(&self, target: MemberId) -> Peer<RT> {
+impl<RT: AsyncRuntime> Outgoing<RT> {
+    /// Returns a new client for a peer.
+    fn client(self: &Arc<Self>, target: MemberId) -> Peer<RT> {
         Peer {
-            outgoing: Arc::clone(&self.outgoing),
+            outgoing: Arc::clone(self),
             target,
-            transfers: Arc::clone(&self.transfers),
-            election: Arc::clone(&self.election),
             sends_heartbeats: false,
             heartbeats: Heartbeats::default(),
         }
@@ -103,13 +102,13 @@ impl<RT: AsyncRuntime> RaftNetworkFactory<TypeConfig<RT>> for Peers<RT> {
     type Network = Peer<RT>;
 
     async fn new_client(&mut self, target: MemberId, _node: &Member) -> Peer<RT> {
-        self.client(target)
+        self.0.client(target)
     }
 
     async fn new_heartbeat_client(&mut self, target: MemberId, _node: &Member) -> Peer<RT> {
         Peer {
             sends_heartbeats: true,
-            ..self.client(target)
+            ..self.0.client(target)
         }
     }
 }
@@ -118,24 +117,12 @@ impl<RT: AsyncRuntime> RaftNetworkFactory<TypeConfig<RT>> for Peers<RT> {
 pub(super) struct Peer<RT: AsyncRuntime> {
     outgoing: Arc<Outgoing<RT>>,
     target: MemberId,
-    transfers: Arc<AtomicU64>,
-    election: Arc<Mutex<Option<Election>>>,
     /// Whether this client sends only heartbeats.
     sends_heartbeats: bool,
     heartbeats: Heartbeats<RT>,
 }
 
 impl<RT: AsyncRuntime> Peer<RT> {
-    /// Returns another client of this member.
-    fn client(&self, target: MemberId) -> Self {
-        let peers = Peers {
-            outgoing: Arc::clone(&self.outgoing),
-            transfers: Arc::clone(&self.transfers),
-            election: Arc::clone(&self.election),
-        };
-        peers.client(target)
-    }
-
     fn send(
         &self,
         kind: MessageKind,
@@ -233,13 +220,24 @@ impl<RT: AsyncRuntime> Peer<RT> {
         )))
     }
 
+    /// Waits until the peer is reachable, and returns the error after which openraft takes a new snapshot at once. After
+    /// other errors it takes one for each attempt, and each makes the application write all its changes.
+    async fn wait_for_return(&self) -> RPCError<TypeConfig<RT>> {
+        let mut waited = Duration::ZERO;
+        while !self.outgoing.transport.reachable(self.target) {
+            RT::sleep(RETURN_CHECK_INTERVAL).await;
+            waited += RETURN_CHECK_INTERVAL;
+        }
+        self.timed_out(RPCTypes::InstallSnapshot, waited)
+    }
+
     /// Sends a snapshot in chunks, some ahead of the answers, and waits for the installation.
     async fn send_snapshot(
         &self,
         vote: Vote,
         snapshot: RaftSnapshot,
     ) -> Result<SnapshotResponse<TypeConfig<RT>>, StreamingError<TypeConfig<RT>>> {
-        let transfer = self.transfers.fetch_add(1, Ordering::Relaxed);
+        let transfer = self.outgoing.transfers.fetch_add(1, Ordering::Relaxed);
         let mut end = SnapshotEnd {
             transfer,
             chunks: 0,
@@ -374,9 +372,15 @@ impl<RT: AsyncRuntime> RaftNetworkV2<TypeConfig<RT>> for Peer<RT> {
         cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
         _option: RPCOption,
     ) -> Result<SnapshotResponse<TypeConfig<RT>>, StreamingError<TypeConfig<RT>>> {
-        let peer = self.client(self.target);
-        let sending = async move { peer.send_snapshot(vote, snapshot).await };
-        let sending = self.outgoing.workers.run(sending).boxed();
+        let peer = self.outgoing.client(self.target);
+        let sending = if self.outgoing.transport.reachable(self.target) {
+            let sending = async move { peer.send_snapshot(vote, snapshot).await };
+            self.outgoing.workers.run(sending).boxed()
+        } else {
+            // A snapshot keeps the disk space of all data that is replaced meanwhile.
+            drop(snapshot);
+            async move { Ok(Err(peer.wait_for_return().await.into())) }.boxed()
+        };
         match futures::future::select(Box::pin(cancel), sending).await {
             futures::future::Either::Left((closed, _)) => Err(StreamingError::Closed(closed)),
             futures::future::Either::Right((sent, _)) => {

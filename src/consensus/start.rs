@@ -104,13 +104,11 @@ impl<RT: AsyncRuntime> Consensus<RT> {
             applied,
         )
         .map_err(|error| ConsensusError::Record(error.to_string()))?;
-        let mut log = parts.log;
         let is_alone = parts.members.len() == 1 && machine.has_only_voter(parts.id);
-        let own = (parts.id, is_alone);
+        let (mut log, own) = (parts.log, (parts.id, is_alone));
         let prior = restore(&mut log, &stored, &*parts.marker, &identity, own).await?;
         let transport = Stamped::wrap(parts.transport, &identity);
-        let lease = Lease::new(parts.config.read_lease());
-        let acks = Acks::default();
+        let (lease, acks) = (Lease::new(parts.config.read_lease()), Acks::default());
         let peers = Peers::<RT>::new(Outgoing {
             transport: Arc::clone(&transport),
             id: parts.id,
@@ -119,6 +117,8 @@ impl<RT: AsyncRuntime> Consensus<RT> {
             advertised: lease.advertised(),
             acks: acks.clone(),
             workers: parts.workers,
+            transfers: 0.into(),
+            election: None.into(),
         });
         let term = supported_term(&mut log).await?;
         let raft = Raft::new(parts.id, Arc::new(engine), peers, log, machine)

@@ -1,7 +1,7 @@
 //! Translates redb's errors into messages for operators, which name the file and the remedy.
 
 use crate::store::StoreError;
-use redb::{CommitError, Error, StorageError, TableError, TransactionError};
+use redb::{CommitError, CursorError, Error, StorageError, TableError, TransactionError};
 use std::{
     io,
     panic::{AssertUnwindSafe, catch_unwind},
@@ -77,6 +77,7 @@ macro_rules! failure_from {
 failure_from!(
     Error,
     CommitError,
+    CursorError,
     StorageError,
     TableError,
     TransactionError

@@ -24,8 +24,8 @@ use crate::{
 use errors::{Failure, guarded, is_io, open_error, store_error};
 use parking_lot::{RwLock, RwLockWriteGuard};
 use redb::{
-    Builder, Database, DatabaseError, Error, ReadTransaction, ReadableDatabase, ReadableTable as _,
-    TableDefinition, TableHandle, WriteTransaction,
+    Builder, CursorError, Database, DatabaseError, Error, ReadTransaction, ReadableDatabase,
+    ReadableTable as _, TableDefinition, TableHandle, WriteTransaction,
 };
 use std::{
     fs::OpenOptions,
@@ -235,6 +235,59 @@ fn write_durably(
     Ok(transaction.commit()?)
 }
 
+/// Writes the changes of one table. Keys above all stored ones, such as the numbers of new blocks, are appended through
+/// a cursor, which is three times as fast.
+fn write_changes(
+    transaction: &WriteTransaction,
+    table: Table,
+    batch: &Batch,
+) -> Result<(), Failure> {
+    let mut changes = batch.changes(table).peekable();
+    if changes.peek().is_none() {
+        return Ok(());
+    }
+    let mut stored = transaction.open_table(definition(table))?;
+    let last = stored.last()?.map(|(key, _)| key.value().to_vec());
+    while let Some((key, value)) = changes.next_if(|(key, _)| Some(*key) <= last.as_deref()) {
+        match value {
+            Some(value) => stored.insert(key, value)?,
+            None => stored.remove(key)?,
+        };
+    }
+    let mut end = stored.upper_bound_mut(Bound::<&[u8]>::Unbounded)?;
+    for (key, value) in changes {
+        if let Some(value) = value {
+            end.insert_before(key, value)?;
+        }
+    }
+    Ok(end.close()?)
+}
+
+/// Writes entries in any order. Runs of ascending keys of one table, as in a peer's snapshot, go through a cursor.
+fn write_entries(
+    transaction: &WriteTransaction,
+    entries: &mut dyn Iterator<Item = Result<Entry, StoreError>>,
+) -> Result<(), Failure> {
+    let mut entries = entries.peekable();
+    while let Some(entry) = entries.next() {
+        let (table, key, value) = entry?;
+        let mut stored = transaction.open_table(definition(table))?;
+        stored.insert(&key[..], &value[..])?;
+        let mut end = stored.upper_bound_mut(Bound::<&[u8]>::Unbounded)?;
+        while let Some(Ok((next_table, key, value))) = entries.peek()
+            && *next_table == table
+        {
+            match end.insert_before(&key[..], &value[..]) {
+                Err(CursorError::UnorderedKey) => break,
+                inserted => inserted?,
+            }
+            entries.next();
+        }
+        end.close()?;
+    }
+    Ok(())
+}
+
 /// Removes the next entries of a removal, and returns whether there were any.
 fn remove_some(transaction: &WriteTransaction, removal: &Removal) -> Result<bool, Failure> {
     let (mut keys, mut dependents) = (Vec::new(), Vec::new());
@@ -313,13 +366,7 @@ impl Store for ChainStore {
                     while remove_some(transaction, removal)? {}
                 }
                 for table in Table::ALL {
-                    let mut stored = transaction.open_table(definition(table))?;
-                    for (key, value) in batch.changes(table) {
-                        match value {
-                            Some(value) => stored.insert(key, value)?,
-                            None => stored.remove(key)?,
-                        };
-                    }
+                    write_changes(transaction, table, batch)?;
                 }
                 Ok(())
             })
@@ -344,25 +391,7 @@ impl Store for ChainStore {
                     transaction.delete_table(definition(table))?;
                     transaction.open_table(definition(table))?;
                 }
-                // The entries are grouped by table.
-                let mut entries = entries.peekable();
-                while let Some(entry) = entries.next() {
-                    let (current, mut key, mut value) = entry?;
-                    let mut stored = transaction.open_table(definition(current))?;
-                    loop {
-                        stored.insert(&key[..], &value[..])?;
-                        let same = |next: &Result<Entry, _>| {
-                            next.as_ref().is_ok_and(|(table, ..)| *table == current)
-                        };
-                        match entries.next_if(same) {
-                            Some(Ok((_, next_key, next_value))) => {
-                                (key, value) = (next_key, next_value);
-                            }
-                            _ => break,
-                        }
-                    }
-                }
-                Ok(())
+                write_entries(transaction, entries)
             })
         })
     }

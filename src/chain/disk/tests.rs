@@ -160,6 +160,38 @@ fn a_failed_snapshot_leaves_the_old_store() {
 }
 
 #[test]
+fn keys_below_and_above_the_stored_ones_are_written_in_any_order() {
+    let dir = TempDir::new().unwrap();
+    let store = open(&dir);
+    let entries = [3, 5, 7, 1, 6, 7, 9].into_iter().zip(0..);
+    let mut entries = entries.map(|(key, value)| Ok((Table::Meta, vec![key], vec![value])));
+    store.replace_all(&mut entries).unwrap();
+    let mut batch = Batch::default();
+    for key in [2, 9, 10, 12] {
+        batch.put(Table::Meta, &[key], vec![99]);
+    }
+    for key in [5, 11] {
+        batch.delete(Table::Meta, &[key]);
+    }
+    store.write(&batch).unwrap();
+    let stored = store.snapshot().unwrap().entries().unwrap();
+    let stored: Vec<_> = stored
+        .map(|entry| entry.map(|(_, key, value)| (key[0], value[0])).unwrap())
+        .collect();
+    let expected = [
+        (1, 3),
+        (2, 99),
+        (3, 0),
+        (6, 4),
+        (7, 5),
+        (9, 99),
+        (10, 99),
+        (12, 99),
+    ];
+    assert_eq!(stored, expected);
+}
+
+#[test]
 fn a_snapshot_shows_the_store_as_it_was() {
     let dir = TempDir::new().unwrap();
     let store = open(&dir);

@@ -21,7 +21,7 @@ use praline_types::MemberId;
 use std::time::Duration;
 
 /// The newest election in which a peer has voted for this member.
-pub(super) struct Election {
+pub(in super::super) struct Election {
     vote: Vote,
     voters: Vec<MemberId>,
     /// The number of this member's appends at the first vote. Further ones show that it is elected.
@@ -37,7 +37,7 @@ impl<RT: AsyncRuntime> Peer<RT> {
     ) -> Rpc<RT, VoteResponse<TypeConfig<RT>>> {
         let request = &request;
         let ask = |voter| async move {
-            let peer = self.client(voter);
+            let peer = self.outgoing.client(voter);
             peer.request_vote(Request::Vote(request.clone()), timeout)
                 .await
         };
@@ -58,7 +58,7 @@ impl<RT: AsyncRuntime> Peer<RT> {
     /// Records the peer's vote, and returns all peers that have voted; `None` if the election is over.
     fn add_vote(&self, vote: Vote) -> Option<Vec<MemberId>> {
         let appends = self.outgoing.acks.last_sent();
-        let mut election = self.election.lock();
+        let mut election = self.outgoing.election.lock();
         election.take_if(|it| it.vote < vote);
         let election = election.get_or_insert(Election {
             vote,

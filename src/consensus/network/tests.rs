@@ -1,10 +1,14 @@
 #![allow(clippy::unwrap_used)]
 use super::*;
-use crate::{Entry, EntryContent, LeaderId, LogId, PeerService, config::MAX_APPEND_BYTES};
-use futures::{channel::oneshot, stream};
+use crate::{
+    Entry, EntryContent, LeaderId, LogId, MemorySpool, PeerService, SnapshotSpool as _,
+    config::MAX_APPEND_BYTES,
+};
+use futures::{channel::oneshot, future, stream};
+use openraft::storage::SnapshotMeta;
 use openraft_rt_tokio::TokioRuntime as Tokio;
 use praline_types::Payload;
-use std::sync::Mutex;
+use std::sync::{Mutex, atomic::AtomicBool};
 
 type Config = TypeConfig<Tokio>;
 type Answer = Result<Bytes, PeerError>;
@@ -20,6 +24,7 @@ struct Manual {
     sent: Mutex<Vec<(MessageKind, Option<oneshot::Sender<Answer>>)>>,
     /// Whether the peer accepts everything at once.
     agrees: bool,
+    is_away: AtomicBool,
 }
 
 impl Manual {
@@ -53,7 +58,7 @@ impl Transport for Manual {
     }
 
     fn reachable(&self, _id: MemberId) -> bool {
-        true
+        !self.is_away.load(Ordering::Relaxed)
     }
 
     fn serve(&self, _kind: MessageKind, _service: Option<Arc<dyn PeerService>>) {}
@@ -70,6 +75,8 @@ fn peers(transport: &Arc<Manual>, append_timeout: Duration) -> (Peers<Tokio>, Ac
         advertised: AdvertisedCommit::default(),
         acks: acks.clone(),
         workers: Workers::default(),
+        transfers: 0.into(),
+        election: None.into(),
     });
     (peers, acks)
 }
@@ -268,7 +275,7 @@ async fn a_vote_that_was_lost_meanwhile_completes_no_majority() {
             .into_iter()
             .enumerate();
         for (voter, expected) in [(2, true), (3, is_counted)] {
-            let mut peer = peers.client(voter);
+            let mut peer = peers.0.client(voter);
             let mut asked =
                 Box::pin(peer.vote(VoteRequest::new(vote, None), RPCOption::new(limit)));
             let response = loop {
@@ -281,4 +288,29 @@ async fn a_vote_that_was_lost_meanwhile_completes_no_majority() {
             assert_eq!(response.vote_granted, expected, "member {voter}");
         }
     }
+}
+
+/// Regression: the leader took and read a new snapshot twelve times a second while a member was down.
+#[tokio::test(start_paused = true)]
+async fn a_snapshot_is_neither_read_nor_kept_while_its_peer_is_away() {
+    let transport = Arc::new(Manual {
+        is_away: true.into(),
+        ..Manual::default()
+    });
+    let (mut peers, _) = peers(&transport, Duration::from_secs(1));
+    let mut peer = peers.new_client(2, &member()).await;
+    let source = MemorySpool.create().unwrap().finish().unwrap();
+    let kept = Arc::downgrade(&source);
+    let snapshot = Snapshot {
+        meta: SnapshotMeta::default(),
+        snapshot: SnapshotData(source),
+    };
+    let (vote, option) = (Vote::new_committed(1, 1), RPCOption::new(Duration::ZERO));
+    let mut sending = Box::pin(peer.full_snapshot(vote, snapshot, future::pending(), option));
+    let early = tokio::time::timeout(Duration::from_mins(1), &mut sending).await;
+    assert!(early.is_err());
+    assert!(kept.upgrade().is_none());
+    transport.is_away.store(false, Ordering::Relaxed);
+    assert!(matches!(sending.await, Err(StreamingError::Timeout(_))));
+    assert_eq!(transport.kinds(), []);
 }
