@@ -184,7 +184,10 @@ impl Dispatcher {
     ) -> Outcome {
         match memory.take(outcome.response_bytes(request.id.unwrap_or_default())) {
             Err(error) if !outcome.is_short() => {
-                methods::answer_dropped(&self.context, request);
+                let method = self.methods.get(&*request.method);
+                if method.is_some_and(|method| method.drains_filter) {
+                    methods::remove_drained_filter(&self.context, request);
+                }
                 self.refusal(error)
             }
             _ => outcome,

@@ -69,7 +69,7 @@ pub struct Limits {
     /// the pages of other sites have this number each.
     pub answer_bytes: usize,
     /// Concurrent EVM runs and searches. Further ones wait. One connection has at most half of them, and so have the
-    /// pages of other sites together.
+    /// pages of other sites together. These pages and other machines leave one to the programs of this machine.
     pub evm_runs: usize,
     /// The time limit of an EVM run or search, and of all traces of a request together. No call of a batch begins later.
     pub run: Duration,

@@ -60,6 +60,8 @@ pub(crate) struct Method {
     pub(crate) concurrency: Concurrency,
     /// Whether a parameter may be a passphrase or private key. Such parameters are never shown.
     pub(crate) has_secrets: bool,
+    /// Whether it takes the changes out of the filter that its first parameter names.
+    pub(crate) drains_filter: bool,
     /// Whether an object in place of the parameter list is the first parameter.
     takes_object: bool,
     /// The parameters.
@@ -84,6 +86,7 @@ impl Method {
             access: Access::Read,
             concurrency: Concurrency::Reads,
             has_secrets: false,
+            drains_filter: false,
             takes_object: false,
             parameters,
             start,
@@ -138,6 +141,12 @@ impl Method {
     /// Marks a method whose parameters may be secret.
     pub(crate) const fn secret(mut self) -> Self {
         self.has_secrets = true;
+        self
+    }
+
+    /// Marks a method that takes the changes out of a filter.
+    pub(crate) const fn drains(mut self) -> Self {
+        self.drains_filter = true;
         self
     }
 

@@ -3,7 +3,8 @@
 //!
 //! *Invariants.* A permit belongs to the work and is released with its thread, also if the client leaves earlier. One
 //! connection has at most half of the permits. All pages of other sites together have at most half, because a page can
-//! open many connections, and under many names. Work is cancelled when its client leaves or its time is over.
+//! open many connections, and under many names. Other machines and these pages together leave one permit to the programs
+//! of this machine. Work is cancelled when its client leaves or its time is over.
 //!
 //! Calls that wait for a permit take memory, so their number is limited, too (`extra_calls` in [`Limits`]). Other
 //! machines, and pages of other sites, have numbers of their own, so that they do not stop the programs of this one.
@@ -11,7 +12,7 @@
 use super::{Host, error::RpcError, limits::Limits};
 use futures::{
     channel::oneshot,
-    future::{AbortHandle, Either, abortable, select},
+    future::{AbortHandle, Either, OptionFuture, abortable, select},
 };
 use praline_chain::cancel::CancelFlag;
 use praline_types::ByteBudget;
@@ -61,6 +62,8 @@ pub(crate) struct Share {
 pub(crate) struct Workers {
     host: Arc<dyn Host>,
     permits: Arc<Semaphore>,
+    /// Limits the permits that other machines and the pages of other sites have together.
+    outside: Arc<Semaphore>,
     limits: Limits,
     /// The share of the node's own work. The programs of this machine have its extra calls in common.
     own: Share,
@@ -139,6 +142,7 @@ impl Workers {
         Self {
             host,
             permits: Arc::new(Semaphore::new(limits.evm_runs.max(1))),
+            outside: Arc::new(Semaphore::new(limits.evm_runs.saturating_sub(1).max(1))),
             limits: limits.clone(),
             own: Share::new(limits, limits.extra_calls, Group::Local),
             remote: Share::new(limits, limits.extra_calls, Group::Remote),
@@ -199,6 +203,7 @@ impl Workers {
         let running = run(
             Arc::clone(&self.host),
             Arc::clone(&self.permits),
+            (share.group != Group::Local).then(|| Arc::clone(&self.outside)),
             share.clone(),
             cancel.clone(),
             self.limits.run,
@@ -230,6 +235,7 @@ fn failed() -> RpcError {
 async fn run(
     host: Arc<dyn Host>,
     permits: Arc<Semaphore>,
+    outside: Option<Arc<Semaphore>>,
     share: Share,
     cancel: CancelFlag,
     limit: Duration,
@@ -239,12 +245,16 @@ async fn run(
     let Ok(own) = share.threads.acquire_owned().await else {
         return (stopping(), None);
     };
+    let outside = OptionFuture::from(outside.map(Semaphore::acquire_owned));
+    let Ok(outside) = outside.await.transpose() else {
+        return (stopping(), None);
+    };
     let Ok(permit) = permits.acquire_owned().await else {
         return (stopping(), None);
     };
     // The work may go on after its client has left.
     let own = Arc::new(own);
-    let permits = (permit, Arc::clone(&own));
+    let permits = (permit, outside, Arc::clone(&own));
     let (done, result) = oneshot::channel();
     host.spawn_blocking(Box::new(move || {
         let _permits = permits;

@@ -1,7 +1,9 @@
 //! Implements revm's database over any [`StateRead`], for runs whose changes are discarded.
 //!
 //! The database caches reads, because the runs of one request (an estimate) read the same. It also holds the caller's
-//! overrides and the changes of replayed transactions. Its size is bounded by the gas of one request.
+//! overrides and the changes of replayed transactions. Gas bounds only what one run adds to it, so a sequence of
+//! calls or transactions checks [`StateDatabase::memory_bytes`] after each one.
+//!
 //! *Invariant.* The state below is never written.
 
 use super::{
@@ -23,6 +25,11 @@ use revm::{
 };
 use std::collections::BTreeMap;
 
+/// The approximate memory of an account in a table, or of the table for an account's slots, bytes.
+const ACCOUNT_BYTES: usize = 256;
+/// The approximate memory of a slot, a hash or a reference to a code in a table, bytes.
+const WORD_BYTES: usize = 128;
+
 /// A read-only state with a cache and overrides on top.
 #[derive(derive_more::Debug)]
 #[debug("StateDatabase")]
@@ -32,7 +39,11 @@ pub(super) struct StateDatabase<'a> {
     cancel: &'a CancelFlag,
     accounts: AddressMap<Option<RevmAccountInfo>>,
     slots: AddressMap<HashMap<U256, U256>>,
+    /// The number of slots of all accounts in `slots`.
+    slot_count: usize,
     codes: B256Map<Bytecode>,
+    /// The size of the codes that were overridden or created. Those that were read belong to the state.
+    code_bytes: usize,
     /// Accounts whose storage was replaced: slots that are not in `slots` are zero.
     emptied: AddressSet,
     /// The hashes of blocks that were overridden or read.
@@ -56,7 +67,9 @@ impl<'a> StateDatabase<'a> {
             cancel,
             accounts: AddressMap::default(),
             slots: AddressMap::default(),
+            slot_count: 0,
             codes: B256Map::default(),
+            code_bytes: 0,
             emptied: AddressSet::default(),
             block_hashes: BTreeMap::new(),
             keeps_empty: false,
@@ -79,23 +92,35 @@ impl<'a> StateDatabase<'a> {
         Self::new(self.state, self.hash_of_block, self.cancel)
     }
 
+    /// Returns the approximate memory of all that was read or written, bytes.
+    pub(super) fn memory_bytes(&self) -> usize {
+        let accounts = self.accounts.len() + self.slots.len();
+        let words =
+            self.slot_count + self.codes.len() + self.emptied.len() + self.block_hashes.len();
+        ACCOUNT_BYTES * accounts + WORD_BYTES * words + self.code_bytes
+    }
+
     /// Overrides an account, with its code if `info` has it.
     pub(super) fn override_account(&mut self, address: Address, mut info: RevmAccountInfo) {
         if let Some(code) = info.code.take() {
-            self.codes.insert(info.code_hash, code);
+            let bytes = code.len();
+            if self.codes.insert(info.code_hash, code).is_none() {
+                self.code_bytes += bytes;
+            }
         }
         self.accounts.insert(address, Some(info));
     }
 
     /// Overrides a storage slot.
     pub(super) fn override_slot(&mut self, address: Address, slot: U256, value: U256) {
-        self.slots.entry(address).or_default().insert(slot, value);
+        let before = self.slots.entry(address).or_default().insert(slot, value);
+        self.slot_count += usize::from(before.is_none());
     }
 
     /// Sets all storage slots of the account to zero.
     pub(super) fn empty_storage(&mut self, address: Address) {
         self.emptied.insert(address);
-        self.slots.remove(&address);
+        self.slot_count -= self.slots.remove(&address).map_or(0, |slots| slots.len());
     }
 
     /// Returns whether all slots of the account are zero, except for [`Self::known_slots`].
@@ -235,3 +260,6 @@ impl DatabaseCommit for StateDatabase<'_> {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -97,9 +97,10 @@ impl StateOverlay {
         Ok(guess)
     }
 
-    /// Returns the approximate memory of the accounts and slots that were touched, bytes.
+    /// Returns the approximate memory of the accounts and slots that were touched, and of the new codes, bytes.
     pub(crate) fn memory_bytes(&self) -> usize {
-        (self.accounts.len() + self.slots.len()) * TOUCHED_BYTES
+        let codes: usize = self.codes.iter().map(|(_, code)| code.len()).sum();
+        (self.accounts.len() + self.slots.len()) * TOUCHED_BYTES + codes
     }
 
     /// Returns the state with the changes so far.

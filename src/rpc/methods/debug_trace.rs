@@ -18,7 +18,7 @@ use alloy::{
     eips::{BlockId, BlockNumberOrTag},
     primitives::{B256, Bytes},
 };
-use alloy_rlp::Decodable as _;
+use alloy_rlp::{Decodable as _, Header};
 use praline_chain::{
     block::BlockRecord,
     cancel::CancelFlag,
@@ -36,6 +36,9 @@ pub(super) const METHODS: &[Method] = methods![
     read "debug_traceBlockByHash" => trace_block::<B256>;
     read "debug_traceBlock" => trace_raw_block;
 ];
+
+/// The number of transactions in a block from a client: more transfers than a billion gas pays for.
+const MAX_TRANSACTIONS: usize = 50_000;
 
 /// The time limits of traces.
 #[derive(Debug)]
@@ -220,6 +223,7 @@ async fn trace_raw_block(call: Call, bytes: Bytes, config: Option<TraceConfig>) 
         let undecodable =
             |problem: String| RpcError::server(format!("could not decode block: {problem}"));
         let mut rest = bytes.as_ref();
+        refuse_long_block(count_transactions(rest).unwrap_or_default())?;
         let block = Block::<Envelope>::decode(&mut rest)
             .map_err(|problem| undecodable(problem.to_string()))?;
         if !rest.is_empty() {
@@ -243,7 +247,7 @@ async fn trace_raw_block(call: Call, bytes: Bytes, config: Option<TraceConfig>) 
         let most = server.call_gas.cap(at.header.gas_limit);
         let mut transactions = block.body.transactions.iter();
         transactions.try_for_each(|it| refuse_gas_above(most, it))?;
-        let record = external_block(block, hash)?;
+        let record = external_block(view, block, hash)?;
         on_state(view, &record, Some(hash), state.as_ref(), traced)
     })
     .await
@@ -261,15 +265,53 @@ pub(super) fn refuse_gas_above(most: u64, transaction: &Envelope) -> Result<(), 
     )))
 }
 
+/// Returns an error if a block from outside has too many transactions.
+pub(super) fn refuse_long_block(count: usize) -> Result<(), RpcError> {
+    if count <= MAX_TRANSACTIONS {
+        return Ok(());
+    }
+    Err(RpcError::invalid_params(format!(
+        "{count} transactions; a block in a request has at most {MAX_TRANSACTIONS}, so send fewer"
+    )))
+}
+
+/// Counts the transactions in the RLP of a block, up to the first broken one. Decoded, a dozen bytes may take hundreds.
+fn count_transactions(mut block: &[u8]) -> alloy_rlp::Result<usize> {
+    let mut fields = Header::decode_bytes(&mut block, true)?;
+    let _header = Header::decode_bytes(&mut fields, true)?;
+    let mut list = Header::decode_bytes(&mut fields, true)?;
+    let skip = || {
+        let length = Header::decode(&mut list).ok()?.payload_length;
+        list = list.get(length..)?;
+        Some(())
+    };
+    Ok(std::iter::from_fn(skip).count())
+}
+
+/// Recovers the senders of transactions from outside. That may take seconds, so it ends with the request.
+pub(super) fn recover_all<T, E: Into<RpcError>>(
+    view: &View,
+    given: Vec<T>,
+    recover: impl Fn(T) -> Result<SignedTransaction, E>,
+) -> Result<Vec<Arc<SignedTransaction>>, RpcError> {
+    let one = |transaction| -> Result<_, RpcError> {
+        if view.cancel_flag().is_cancelled() {
+            return Err(TraceError::Timeout.into());
+        }
+        recover(transaction).map(Arc::new).map_err(Into::into)
+    };
+    given.into_iter().map(one).collect()
+}
+
 /// Converts a block from outside, with its senders.
-fn external_block(block: Block<Envelope>, hash: B256) -> Result<BlockRecord, RpcError> {
-    let transactions = block.body.transactions.into_iter().map(|envelope| {
-        SignedTransaction::recover(envelope, None)
-            .map(Arc::new)
-            .map_err(RpcError::from)
-    });
+fn external_block(
+    view: &View,
+    block: Block<Envelope>,
+    hash: B256,
+) -> Result<BlockRecord, RpcError> {
+    let recover = |envelope| SignedTransaction::recover(envelope, None);
     Ok(BlockRecord {
-        transactions: transactions.collect::<Result<_, _>>()?,
+        transactions: recover_all(view, block.body.transactions, recover)?,
         ommers: block.body.ommers,
         withdrawals: block.body.withdrawals,
         header: block.header,

@@ -22,7 +22,7 @@ pub(super) const METHODS: &[Method] = methods![
     read alone "eth_newFilter" => new_filter;
     read alone "eth_newBlockFilter" => new_block_filter;
     read alone "eth_newPendingTransactionFilter" => new_transaction_filter;
-    read alone "eth_getFilterChanges" => filter_changes;
+    read alone drains "eth_getFilterChanges" => filter_changes;
     read "eth_getFilterLogs" => filter_logs;
     read alone "eth_uninstallFilter" => uninstall_filter;
 ];
@@ -85,9 +85,8 @@ async fn filter_changes(call: Call, id: String) -> Answer {
 }
 
 /// Removes a filter whose changes were read but cannot be sent, because a filter must have no gap.
-pub(crate) fn answer_dropped(context: &Context, request: &Request<'_>) {
-    if request.method == "eth_getFilterChanges"
-        && let Some(params) = request.params
+pub(crate) fn remove_drained_filter(context: &Context, request: &Request<'_>) {
+    if let Some(params) = request.params
         && let Ok(params) = serde_json::from_str::<Vec<Option<String>>>(params)
         && let Some(Some(id)) = params.first()
     {

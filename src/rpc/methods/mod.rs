@@ -51,7 +51,7 @@ use std::collections::HashMap;
 pub(crate) use cluster::status_json;
 #[cfg(feature = "server")]
 pub(crate) use debug_trace::Deadline;
-pub(crate) use eth_filters::answer_dropped;
+pub(crate) use eth_filters::remove_drained_filter;
 
 /// All tables. A constant would compile every method again in each crate that lists them.
 static TABLES: &[&[Method]] = &[

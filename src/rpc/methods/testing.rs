@@ -1,5 +1,6 @@
 //! `testing_*` of execution-apis: builds blocks without adding them.
 
+use super::debug_trace::{recover_all, refuse_long_block};
 use crate::{
     call::{Answer, Call},
     error::RpcError,
@@ -44,6 +45,7 @@ async fn build_block(
             ),
         ));
     }
+    refuse_long_block(raw.as_ref().map_or(0, Vec::len))?;
     let view = call.view().await?;
     let chain = view.chain();
     let head = chain.head();
@@ -60,13 +62,8 @@ async fn build_block(
 }
 
 fn build(view: &View, attributes: &PayloadAttributes, raw: Option<Vec<Bytes>>) -> Answer {
-    let transactions = raw
-        .map(|raw| {
-            raw.iter()
-                .map(|tx| decode(tx))
-                .collect::<Result<Vec<_>, _>>()
-        })
-        .transpose()?;
+    let decode = |raw: Bytes| SignedTransaction::decode_network(&raw);
+    let transactions = raw.map(|raw| recover_all(view, raw, decode)).transpose()?;
     let payload = view
         .chain()
         .build_payload(
@@ -83,10 +80,6 @@ fn build(view: &View, attributes: &PayloadAttributes, raw: Option<Vec<Bytes>>) -
             RpcError::server(reason)
         })?;
     Ok(answer(&payload, |hash| sidecar(view.chain(), hash)))
-}
-
-fn decode(raw: &[u8]) -> Result<Arc<SignedTransaction>, RpcError> {
-    Ok(Arc::new(SignedTransaction::decode_network(raw)?))
 }
 
 fn sidecar(chain: &Chain, hash: &B256) -> Option<Arc<BlobTransactionSidecarVariant>> {

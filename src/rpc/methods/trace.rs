@@ -151,6 +151,8 @@ async fn filter(call: Call, criteria: TraceCriteria) -> Answer {
                 if found.len() > limits.bytes {
                     return Err(too_large(limits.bytes));
                 }
+                // The answer so far takes memory that other traces lack.
+                limits.check(found.len())?;
             }
         }
         found.push(b']');

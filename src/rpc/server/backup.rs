@@ -6,7 +6,12 @@
 //!
 //! *Invariant.* Memory holds a few chunks of at most 1 MiB, independent of the chain's size and the client's speed.
 
-use super::{super::access::Client, client::is_own_name, parts::Parts, shared::Shared};
+use super::{
+    super::access::Client,
+    client::{is_browser, is_own_name},
+    parts::Parts,
+    shared::Shared,
+};
 use http_body_util::Either;
 use hyper::{
     HeaderMap, Response, StatusCode,
@@ -62,9 +67,7 @@ pub(super) async fn respond(
     let is_named = is_own_name(host, &shared.hosts);
     let policy = shared.dispatcher.context().policy;
     // Nor does a page that reads a plain http address of another machine, but no page can hide its browser.
-    let agent = headers.get(header::USER_AGENT);
-    let is_browser = agent.is_some_and(|agent| agent.as_bytes().starts_with(b"Mozilla/"));
-    if !policy.lets_administer(client) || is_browser || !is_named {
+    if !policy.lets_administer(client) || is_browser(headers) || !is_named {
         let sentence = if is_named {
             "A backup is for programs on the node's own machine: run `praline backup` there, or start the node with \
              `--allow-remote-admin`."

@@ -140,6 +140,23 @@ pub(super) fn page_is_allowed(headers: &HeaderMap, origins: &Allowed, is_own_pag
     list.iter().any(|one| one.as_bytes() == origin) || is_extension(origin) || is_own_page
 }
 
+/// Returns whether a browser sent the request. A page may send no `Origin`, but it cannot hide its browser.
+pub(super) fn is_browser(headers: &HeaderMap) -> bool {
+    let agent = headers.get(header::USER_AGENT);
+    agent.is_some_and(|agent| agent.as_bytes().starts_with(b"Mozilla/"))
+}
+
+/// Returns whether a `GET` may come from a page that is not allowed, and whose name was rebound to this server. Such a
+/// page sends no `Origin`, and CORS hides nothing from it.
+pub(super) fn may_be_rebound(headers: &HeaderMap, origins: &Allowed, hosts: &Allowed) -> bool {
+    let host = headers.get(header::HOST);
+    let host = host.and_then(|host| host.to_str().ok()).unwrap_or_default();
+    matches!(origins, Allowed::Only(_))
+        && !headers.contains_key(header::ORIGIN)
+        && is_browser(headers)
+        && !is_own_name(host, hosts)
+}
+
 /// Returns the name in `name:port` or `[address]:port`.
 pub(super) fn host_name(host: &str) -> &str {
     if let Some(rest) = host.strip_prefix('[') {

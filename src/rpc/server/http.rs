@@ -35,6 +35,8 @@ const PREFLIGHT_SECONDS: HeaderValue = HeaderValue::from_static("600");
 /// The path for load balancers.
 const HEALTH: &str = "/healthz";
 const JSON: HeaderValue = HeaderValue::from_static("application/json");
+/// The path for Prometheus.
+const METRICS: &str = "/metrics";
 const OPENMETRICS: HeaderValue =
     HeaderValue::from_static("application/openmetrics-text; version=1.0.0; charset=utf-8");
 /// The number of entries that a ready node may be behind.
@@ -128,36 +130,53 @@ fn is_path_of_backup(path: &str, shared: &Shared) -> bool {
     before.is_some_and(|before| shared.endpoint.as_ref().is_none_or(|own| own == before))
 }
 
+/// Returns the response to a request that the config does not allow. `is_page`: it asks for a file of the page.
+fn refusal(
+    request: &Request<Incoming>,
+    sender: Sender,
+    is_page: bool,
+    shared: &Shared,
+) -> Option<Response<Parts>> {
+    let (path, headers) = (request.uri().path(), request.headers());
+    let is_beacon = path.starts_with(beacon::PREFIX);
+    let is_rebound = (is_beacon || path == METRICS)
+        && client::may_be_rebound(headers, &shared.origins, &shared.hosts);
+    if is_rebound || !host_is_allowed(request, &shared.hosts) {
+        return Some(text(
+            StatusCode::FORBIDDEN,
+            "This Host is not allowed; add its name with `--allowed-hosts` or in the config.\n",
+        ));
+    }
+    let is_elsewhere = shared.endpoint.as_ref().is_some_and(|one| one != path);
+    if is_elsewhere && path != HEALTH && !is_page {
+        return Some(text(
+            StatusCode::NOT_FOUND,
+            "There is no resource at this path.\n",
+        ));
+    }
+    let is_call = *request.method() == Method::POST || opens_websocket(request, shared);
+    let is_allowed = client::page_is_allowed(headers, &shared.origins, sender.is_own_page);
+    ((is_call || is_page || is_beacon) && !is_allowed).then(|| {
+        text(
+            StatusCode::FORBIDDEN,
+            "This Origin is not allowed; name it with `--allow-origin` or in the config.\n",
+        )
+    })
+}
+
+fn opens_websocket(request: &Request<Incoming>, shared: &Shared) -> bool {
+    shared.websockets && websocket::is_upgrade(request)
+}
+
 async fn route(
     request: Request<Incoming>,
     sender: Sender,
     shared: &Arc<Shared>,
     link: &Arc<Link>,
 ) -> Response<Parts> {
-    if !host_is_allowed(&request, &shared.hosts) {
-        return text(
-            StatusCode::FORBIDDEN,
-            "This Host is not allowed; add its name with `--allowed-hosts` or in the config.\n",
-        );
-    }
-    let path = request.uri().path();
     let page = page::find(&request, shared);
-    let is_elsewhere = shared.endpoint.as_ref().is_some_and(|one| one != path);
-    if is_elsewhere && path != HEALTH && page.is_none() {
-        return text(
-            StatusCode::NOT_FOUND,
-            "There is no resource at this path.\n",
-        );
-    }
-    let is_upgrade = shared.websockets && websocket::is_upgrade(&request);
-    let is_call = *request.method() == Method::POST || is_upgrade;
-    let is_allowed =
-        client::page_is_allowed(request.headers(), &shared.origins, sender.is_own_page);
-    if (is_call || page.is_some() || path.starts_with(beacon::PREFIX)) && !is_allowed {
-        return text(
-            StatusCode::FORBIDDEN,
-            "This Origin is not allowed; name it with `--allow-origin` or in the config.\n",
-        );
+    if let Some(response) = refusal(&request, sender, page.is_some(), shared) {
+        return response;
     }
     if let Some(file) = page {
         return page::answer(file, request.headers());
@@ -165,7 +184,7 @@ async fn route(
     match *request.method() {
         Method::POST => call(request, sender, shared, link).await,
         Method::OPTIONS => plain(StatusCode::OK, Bytes::new(), None),
-        Method::GET if is_upgrade => {
+        Method::GET if opens_websocket(&request, shared) => {
             let edge = shared.dispatcher.faults().and_then(Faults::edge);
             if edge == Some(EdgeFault::CloseWebSockets) {
                 return text(
@@ -182,11 +201,13 @@ async fn route(
             text(StatusCode::OK, "ok\n")
         }
         Method::GET | Method::HEAD if request.uri().path() == "/readyz" => ready(shared),
-        Method::GET | Method::HEAD if request.uri().path() == "/metrics" => metrics(shared),
+        Method::GET | Method::HEAD if request.uri().path() == METRICS => metrics(shared),
         Method::GET | Method::HEAD if request.uri().path().starts_with(beacon::PREFIX) => {
             let share = link.share_of(sender, &shared.dispatcher.context().workers);
             answer_beacon(&request, shared, share).await
         }
+        // Tools that wait for a server ask like this.
+        Method::HEAD if request.uri().path() == shared.rpc_path() => text(StatusCode::OK, "ok\n"),
         Method::GET | Method::HEAD => text(
             StatusCode::BAD_REQUEST,
             "This is a JSON-RPC endpoint: POST a request, or open a WebSocket.\n",

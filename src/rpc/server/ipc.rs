@@ -5,32 +5,33 @@
 //! break, which clients that read lines need.
 
 use super::{
-    super::{access::Client, answers::Reply, call::Connection, context::Context, session::Session},
+    super::{access::Client, answers::Reply, call::Connection, session::Session},
     calls::Calls,
     events::{Events, Unread},
     incoming::Unfinished,
+    outlet::{Outlet, notify, send_all},
     shared::{ACCEPT_PAUSE, Shared, SocketFile, admit, is_of_client, stopped},
 };
 use praline_net::limiter::{ConnectionLimiter, IdleSlot};
-use praline_replica::api::ChainEvent;
 use praline_types::Reservation;
 use std::{
     fs, io,
     os::unix::fs::{FileTypeExt as _, PermissionsExt as _},
     path::Path,
     sync::Arc,
+    time::Duration,
 };
 use tokio::{
-    io::{AsyncReadExt as _, AsyncWriteExt as _},
-    net::{
-        UnixListener, UnixStream,
-        unix::{OwnedReadHalf, OwnedWriteHalf},
-    },
-    sync::{OwnedSemaphorePermit, Semaphore, broadcast::error::RecvError},
+    io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _},
+    net::{UnixListener, UnixStream, unix::OwnedWriteHalf},
+    sync::{OwnedSemaphorePermit, Semaphore},
+    time::timeout,
 };
 
 /// The size of a read, bytes.
 const READ_BYTES: usize = 16 * 1024;
+/// The interval at which the unfinished value of a silent client is checked.
+const CHECK_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Binds the file. An unused socket of a crashed process is replaced. A socket in use, or another kind of file, is an
 /// error.
@@ -89,12 +90,6 @@ pub(super) async fn accept(
 
 /// The error of an ended connection.
 struct Gone;
-
-impl From<Unread> for Gone {
-    fn from(_: Unread) -> Self {
-        Self
-    }
-}
 
 async fn connection(
     stream: UnixStream,
@@ -157,14 +152,15 @@ async fn connection(
                 Ok(())
             }
             answer = calls.next(), if !is_first => match answer {
-                Some(reply) => calls.during(send_reply(&mut to, &mut events, reply)).await,
+                Some(reply) => calls.during(to.send_reply(&mut events, reply)).await.or(Err(Gone)),
                 None => Ok(()),
             },
             state = states.next(), if wants_cluster => {
-                calls.during(send_all(&mut to, &mut events, session.cluster_messages(&state))).await
+                let messages = session.cluster_messages(&state);
+                calls.during(send_all(&mut to, &mut events, messages)).await.or(Err(Gone))
             }
             event = events.next() => {
-                calls.during(notify(&mut to, (context, &session), &mut events, event)).await
+                calls.during(notify(&mut to, (context, &session), &mut events, event)).await.or(Err(Gone))
             }
             read = values.read(&mut from), if has_room && next.is_none() => read,
         };
@@ -174,60 +170,17 @@ async fn connection(
     }
 }
 
-async fn notify(
-    to: &mut OwnedWriteHalf,
-    (context, session): (&Context, &Session),
-    events: &mut Events,
-    event: Result<ChainEvent, RecvError>,
-) -> Result<(), Gone> {
-    match event {
-        // A subscription must not have a gap. After a disconnect, the client can read the state again.
-        Ok(ChainEvent::Replaced) | Err(RecvError::Lagged(_)) if session.is_subscribed() => {
-            Err(Gone)
-        }
-        Ok(event) if session.is_subscribed() => {
-            for subscription in session.subscriptions().iter() {
-                for message in subscription.messages(&event, context) {
-                    send(to, events, message).await?;
-                }
-                tokio::task::yield_now().await;
+impl Outlet for OwnedWriteHalf {
+    async fn send_reply(&mut self, events: &mut Events, mut reply: Reply) -> Result<(), Unread> {
+        reply.write(b"\n");
+        let sending = async {
+            for piece in reply.into_pieces() {
+                self.write_all(piece.as_ref()).await?;
             }
-            Ok(())
-        }
-        Ok(_) | Err(RecvError::Lagged(_)) => Ok(()),
-        Err(RecvError::Closed) => Err(Gone),
+            io::Result::Ok(())
+        };
+        events.while_sending(sending).await
     }
-}
-
-async fn send_reply(
-    to: &mut OwnedWriteHalf,
-    events: &mut Events,
-    mut reply: Reply,
-) -> Result<(), Gone> {
-    reply.write(b"\n");
-    let sending = async {
-        for piece in reply.into_pieces() {
-            to.write_all(piece.as_ref()).await?;
-        }
-        io::Result::Ok(())
-    };
-    Ok(events.while_sending(sending).await?)
-}
-
-async fn send_all(
-    to: &mut OwnedWriteHalf,
-    events: &mut Events,
-    messages: Vec<Vec<u8>>,
-) -> Result<(), Gone> {
-    for message in messages {
-        send(to, events, message).await?;
-    }
-    Ok(())
-}
-
-async fn send(to: &mut OwnedWriteHalf, events: &mut Events, text: Vec<u8>) -> Result<(), Gone> {
-    let reply = events.counted(text)?;
-    send_reply(to, events, reply).await
 }
 
 /// Splits a stream of bytes into JSON values.
@@ -256,23 +209,25 @@ impl Values {
         }
     }
 
-    /// Returns the reserved memory of the last value.
+    /// Returns the reserved memory of the last value, and counts the bytes behind it.
     fn take_room(&mut self) -> Option<Reservation> {
         let room = self.counted.finish();
         self.counted.add(self.buffer.len());
         room
     }
 
-    async fn read(&mut self, from: &mut OwnedReadHalf) -> Result<(), Gone> {
-        if self.buffer.len() > self.limit {
-            return Err(Gone);
-        }
+    /// Reads a further part. A value that is too large, or slow while others wait for its memory, is an error.
+    async fn read(&mut self, from: &mut (impl AsyncRead + Unpin)) -> Result<(), Gone> {
         self.buffer.reserve(READ_BYTES);
-        match from.read_buf(&mut self.buffer).await {
-            Ok(0) | Err(_) => Err(Gone),
-            Ok(read) if !self.counted.add(read) => Err(Gone),
-            Ok(_) => Ok(()),
+        // The bytes behind a value are copied at its end, so there must be few.
+        let mut from = from.take(READ_BYTES as u64);
+        while self.buffer.len() <= self.limit && !self.counted.is_overdue() {
+            if let Ok(read) = timeout(CHECK_INTERVAL, from.read_buf(&mut self.buffer)).await {
+                let is_counted = read.is_ok_and(|read| read > 0 && self.counted.add(read));
+                return is_counted.then_some(()).ok_or(Gone);
+            }
         }
+        Err(Gone)
     }
 
     /// Returns the next complete value. A value that is no object or array ends with its line.
@@ -281,6 +236,8 @@ impl Values {
             let blank = self.buffer.iter().take_while(|b| b.is_ascii_whitespace());
             let blank = blank.count();
             self.buffer.drain(..blank);
+            // White space between values takes no memory, and does not start the time of the next one.
+            drop(self.take_room());
         }
         while let Some(byte) = self.buffer.get(self.seen).copied() {
             self.seen += 1;

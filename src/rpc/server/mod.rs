@@ -13,6 +13,7 @@ mod incoming;
 #[cfg(unix)]
 mod ipc;
 mod outgoing;
+mod outlet;
 mod page;
 mod parts;
 mod shared;

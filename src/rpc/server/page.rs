@@ -69,7 +69,7 @@ pub(super) fn find(request: &Request<Incoming>, shared: &Shared) -> Option<&'sta
         return None;
     }
     let path = request.uri().path();
-    if path == shared.endpoint.as_deref().unwrap_or("/") {
+    if path == shared.rpc_path() {
         // Tools that wait for a server send `HEAD` and accept any type.
         let is_wanted = is_head || names(request.headers(), &header::ACCEPT, "text/html");
         return FILES.iter().find(|file| is_wanted && file.name == INDEX);

@@ -87,6 +87,11 @@ impl Shared {
         })
     }
 
+    /// Returns the path in the server's URL.
+    pub(super) fn rpc_path(&self) -> &str {
+        self.endpoint.as_deref().unwrap_or("/")
+    }
+
     /// Evicts the oldest idle connection of the side that has more, and returns whether there was one.
     pub(super) fn evict_oldest(&self) -> bool {
         let (local, remote) = (&self.local_idle, &self.remote_idle);

@@ -4,13 +4,12 @@
 //! precedes its first event. A client that does not read is disconnected.
 
 use super::{
-    super::{
-        answers::Reply, call::Connection, context::Context, dispatch::Dispatcher, session::Session,
-    },
+    super::{answers::Reply, call::Connection, dispatch::Dispatcher, session::Session},
     calls::Calls,
     client::Sender,
     events::{Events, Unread},
     incoming::{Counted, Unfinished},
+    outlet::{Interrupted, Outlet, notify, send_all},
     parts::Parts,
     shared::{EVICTION_TIME, Link, Shared, stopped},
 };
@@ -22,10 +21,8 @@ use hyper::{
     upgrade::{OnUpgrade, Upgraded},
 };
 use hyper_util::rt::TokioIo;
-use praline_replica::api::ChainEvent;
 use praline_types::Reservation;
 use std::{io::ErrorKind, sync::Arc};
-use tokio::sync::broadcast::error::RecvError;
 use tokio_tungstenite::{
     WebSocketStream,
     tungstenite::{
@@ -185,8 +182,8 @@ async fn serve_messages(
         }
         let step = tokio::select! {
             biased;
-            () = stopped(&mut stopping) => End::close_for_restart(),
-            () = &mut closed_by_fault => End::close_for_restart(),
+            () = stopped(&mut stopping) => Err(End::STOPPING),
+            () = &mut closed_by_fault => Err(End::STOPPING),
             () = link.slot.evicted() => Err(End::CROWDED),
             permit = share.extra(is_first), if next.is_some() => {
                 if let Some(text) = next.take() {
@@ -195,15 +192,16 @@ async fn serve_messages(
                 Ok(())
             }
             answer = calls.next(), if !is_first => match answer {
-                Some(reply) => calls.during(send_reply(&mut socket, &mut events, reply)).await,
+                Some(reply) => calls.during(socket.send_reply(&mut events, reply)).await.map_err(End::from),
                 None => Ok(()),
             },
             state = states.next(), if wants_cluster => {
                 let messages = session.cluster_messages(&state);
-                calls.during(send_all(&mut socket, &mut events, messages)).await
+                calls.during(send_all(&mut socket, &mut events, messages)).await.map_err(End::from)
             }
             event = events.next() => {
-                calls.during(notify(&mut socket, (context, &session), &mut events, event)).await
+                let sending = notify(&mut socket, (context, &session), &mut events, event);
+                calls.during(sending).await.map_err(End::from)
             }
             message = socket.next(), if can_read => {
                 is_alive = true;
@@ -268,9 +266,23 @@ impl From<Unread> for End {
 
 impl End {
     const CROWDED: Self = Self::Close(CloseCode::Again, "there are too many connections");
+    const STOPPING: Self = Self::Close(CloseCode::Away, "the node is stopping");
+}
 
-    fn close_for_restart() -> Result<(), Self> {
-        Err(Self::Close(CloseCode::Away, "the node is stopping"))
+impl From<Interrupted> for End {
+    fn from(reason: Interrupted) -> Self {
+        match reason {
+            Interrupted::Unread => Self::Gone,
+            Interrupted::Busy => Self::Close(CloseCode::Again, "too many large events are unread"),
+            Interrupted::Skipped => Self::Close(
+                CloseCode::Again,
+                "this node has skipped events: subscribe again",
+            ),
+            Interrupted::Lagged => {
+                Self::Close(CloseCode::Policy, "the client reads its events too slowly")
+            }
+            Interrupted::Stopping => Self::STOPPING,
+        }
     }
 }
 
@@ -301,73 +313,24 @@ fn read(
     }
 }
 
-async fn notify(
-    socket: &mut Socket,
-    (context, session): (&Context, &Session),
-    events: &mut Events,
-    event: Result<ChainEvent, RecvError>,
-) -> Result<(), End> {
-    match event {
-        Ok(ChainEvent::Replaced) if session.is_subscribed() => Err(End::Close(
-            CloseCode::Again,
-            "this node has skipped events: subscribe again",
-        )),
-        Ok(event) => {
-            if session.is_subscribed() {
-                for subscription in session.subscriptions().iter() {
-                    for message in subscription.messages(&event, context) {
-                        send(socket, events, message).await?;
-                    }
-                    // Matching a block with many logs takes time, even without a result.
-                    tokio::task::yield_now().await;
+impl Outlet for Socket {
+    /// Sends an answer in frames, so that a long one is never copied as a whole.
+    async fn send_reply(&mut self, events: &mut Events, reply: Reply) -> Result<(), Unread> {
+        let sending = async {
+            let mut pieces = reply.into_pieces().peekable();
+            let mut kind = Data::Text;
+            while let Some(piece) = pieces.next() {
+                let mut rest = Bytes::from_owner(piece);
+                while !rest.is_empty() {
+                    let part = rest.split_to(rest.len().min(FRAME_BYTES));
+                    let is_last = rest.is_empty() && pieces.peek().is_none();
+                    let frame = Frame::message(part, OpCode::Data(kind), is_last);
+                    self.send(Message::Frame(frame)).await?;
+                    kind = Data::Continue;
                 }
             }
-            Ok(())
-        }
-        // A subscription must not have a gap. After a disconnect, the client can read the state again.
-        Err(RecvError::Lagged(_)) if session.is_subscribed() => Err(End::Close(
-            CloseCode::Policy,
-            "the client reads its events too slowly",
-        )),
-        Err(RecvError::Lagged(_)) => Ok(()),
-        Err(RecvError::Closed) => End::close_for_restart(),
+            Result::<(), tungstenite::Error>::Ok(())
+        };
+        events.while_sending(sending).await
     }
-}
-
-/// Sends an answer in frames, so that a long one is never copied as a whole.
-async fn send_reply(socket: &mut Socket, events: &mut Events, reply: Reply) -> Result<(), End> {
-    let sending = async {
-        let mut pieces = reply.into_pieces().peekable();
-        let mut kind = Data::Text;
-        while let Some(piece) = pieces.next() {
-            let mut rest = Bytes::from_owner(piece);
-            while !rest.is_empty() {
-                let part = rest.split_to(rest.len().min(FRAME_BYTES));
-                let is_last = rest.is_empty() && pieces.peek().is_none();
-                let frame = Frame::message(part, OpCode::Data(kind), is_last);
-                socket.send(Message::Frame(frame)).await?;
-                kind = Data::Continue;
-            }
-        }
-        Result::<(), tungstenite::Error>::Ok(())
-    };
-    Ok(events.while_sending(sending).await?)
-}
-
-async fn send_all(
-    socket: &mut Socket,
-    events: &mut Events,
-    messages: Vec<Vec<u8>>,
-) -> Result<(), End> {
-    for message in messages {
-        send(socket, events, message).await?;
-    }
-    Ok(())
-}
-
-/// Sends a JSON message of the server.
-async fn send(socket: &mut Socket, events: &mut Events, text: Vec<u8>) -> Result<(), End> {
-    let busy = End::Close(CloseCode::Again, "too many large events are unread");
-    let reply = events.counted(text).map_err(|Unread| busy)?;
-    send_reply(socket, events, reply).await
 }

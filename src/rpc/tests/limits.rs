@@ -396,3 +396,13 @@ async fn a_small_dump_that_unfolds_to_a_gigabyte_is_refused() {
     assert_eq!(code, -32602);
     assert!(sentence.contains("--load-state"), "{sentence}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_transactions_of_a_given_block_are_counted_before_they_are_decoded() {
+    let servers = Servers::start().await;
+    // An empty list as the header, and 50,001 of them as the transactions.
+    let block = format!("0xf9c355c0f9c351{}", "c0".repeat(50_001));
+    let (code, sentence) = servers.error(1, "debug_traceBlock", json!([block])).await;
+    assert_eq!(code, -32602);
+    assert!(sentence.contains("50001 transactions"), "{sentence}");
+}

@@ -135,8 +135,19 @@ async fn the_page_is_guarded_as_the_rpc_is_and_can_be_taken_away() {
         let (got, _, body) = servers.http(node, &get("GET", path, headers)).await;
         assert_eq!(got, status, "{node} {path} {headers}{body}");
     }
-    let (status, ..) = servers.http(2, &get("HEAD", "/", "")).await;
-    assert_eq!(status, 400);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn tools_that_wait_find_a_server_without_the_page() {
+    let servers = Servers::configured(|config, node| {
+        config.page = false;
+        config.endpoint = (node == 2).then(|| "/rpc".to_owned());
+    })
+    .await;
+    for (node, path, status) in [(1, "/", 200), (2, "/rpc", 200), (2, "/", 404)] {
+        let (got, ..) = servers.http(node, &get("HEAD", path, "")).await;
+        assert_eq!(got, status, "{node} {path}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -376,3 +376,27 @@ async fn a_page_gets_neither_a_backup_nor_blobs_with_a_plain_get() {
         assert_eq!(servers.http(1, &request).await.0, expected, "{path} {line}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_page_with_a_rebound_name_reads_neither_metrics_nor_blobs() {
+    let servers = Servers::configured(|config, node| {
+        if node == 1 {
+            config.origins = Allowed::Only(Vec::new());
+        }
+    })
+    .await;
+    for path in ["/metrics", "/eth/v1/beacon/genesis"] {
+        for (node, host, agent, expected) in [
+            (1, "evil.example", "Mozilla/5.0", 403),
+            (1, "node1.lab", "Prometheus/3.5.0", 200),
+            (1, "192.168.0.7", "Mozilla/5.0", 200),
+            // Here all pages are allowed.
+            (2, "evil.example", "Mozilla/5.0", 200),
+        ] {
+            let request = format!(
+                "GET {path} HTTP/1.1\r\nhost: {host}:8545\r\nconnection: close\r\nuser-agent: {agent}\r\n\r\n"
+            );
+            assert_eq!(servers.http(node, &request).await.0, expected, "{request}");
+        }
+    }
+}

@@ -105,6 +105,35 @@ async fn one_connection_leaves_half_of_the_permits_to_others() {
     assert_eq!(load.most.load(Ordering::SeqCst), 2);
 }
 
+#[tokio::test]
+async fn other_machines_and_pages_together_leave_a_permit_to_this_machine() {
+    let workers = workers(4, LONG);
+    let (load, guard) = (Arc::new(Load::default()), CancelOnDrop(CancelFlag::new()));
+    let (begun, mut begins) = mpsc::unbounded_channel();
+    let mut shares: Vec<_> = (0..4).map(|_| workers.share(false)).collect();
+    shares.insert(0, workers.foreign_pages().clone());
+    let mut calls = Box::pin(join_all(shares.iter().map(|share| {
+        let (load, cancel, begun) = (Arc::clone(&load), guard.0.clone(), begun.clone());
+        workers.run(share, &guard.0, move || {
+            begun.send(()).unwrap();
+            until_cancelled(&load, &cancel);
+            Ok(())
+        })
+    })));
+    // The runtime has one thread, so all calls ask for their permits before this task goes on.
+    assert!(calls.as_mut().now_or_never().is_none());
+    for _ in 0..3 {
+        begins.recv().await.unwrap();
+    }
+    assert_eq!(workers.permits.available_permits(), 1);
+    let local = workers.share(true);
+    let call = workers.run(&local, &NEVER_CANCELLED, || Ok(7));
+    assert_eq!(call.await.unwrap(), 7);
+    guard.0.cancel();
+    assert!(calls.await.iter().all(Result::is_ok));
+    assert!(load.most.load(Ordering::SeqCst) <= 3);
+}
+
 /// A WebSocket's calls are not polled while it sends: no other call may wait for that.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_call_that_is_not_polled_takes_no_permit() {

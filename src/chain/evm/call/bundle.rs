@@ -4,7 +4,7 @@
 use super::{
     CallContext, CallError,
     executor::MEMORY_LIMIT_BYTES,
-    reason::revert_reason,
+    reason::{revert_bytes, revert_reason},
     request::{Limits, refusal},
 };
 use crate::{
@@ -97,6 +97,7 @@ pub fn call_bundle(
             return Err(TraceError::Timeout);
         }
         evm.db_mut().commit(outcome.state);
+        limits.check_state(evm.db_mut())?;
         let now = balance(evm.db_mut())?;
         let gas_used = outcome.result.tx_gas_used();
         let tip = envelope.effective_tip_per_gas(base_fee).unwrap_or_default();
@@ -109,9 +110,10 @@ pub fn call_bundle(
             }
         };
         bytes += 512
-            + 2 * outcome
-                .as_ref()
-                .map_or_else(|(_, data)| data.len(), |data| data.len());
+            + match &outcome {
+                Ok(output) => 2 * output.len(),
+                Err((_, data)) => revert_bytes(data),
+            };
         limits.check(bytes)?;
         results.push(BundleTransactionResult {
             hash: *envelope.hash(),

@@ -1,7 +1,7 @@
 //! Implements `eth_callMany` (Erigon's method, in reth's form): runs calls one after the other, each on the changes of
 //! those before it.
 
-use super::{CallContext, CallError, executor::CallExecutor, request};
+use super::{CallContext, CallError, executor::CallExecutor, reason::revert_bytes, request};
 use crate::evm::{
     database::StateDatabase,
     trace::{TraceError, TraceLimits, TracedBlock, replay_to},
@@ -66,9 +66,10 @@ pub fn call_many(
             if let Some(changes) = changes {
                 database.commit(changes);
             }
+            limits.check_state(&database)?;
             bytes += match &result {
                 Ok(output) => 2 * output.len(),
-                Err(CallError::Reverted { data, .. }) => 4 * data.len(),
+                Err(CallError::Reverted { data, .. }) => revert_bytes(data),
                 Err(_) => 0,
             };
             limits.check(bytes)?;

@@ -12,7 +12,10 @@ use super::{
 use crate::{
     block::ReceiptRecord,
     evm::{
-        call::{halt::halt_message, reason::revert_reason},
+        call::{
+            halt::halt_message,
+            reason::{revert_bytes, revert_reason},
+        },
         cancel::cancellable,
         overlay_database::{DatabaseError, OverlayDatabase},
     },
@@ -152,6 +155,7 @@ impl Simulation<'_> {
         let (output, logs, failure) = match result {
             ExecutionResult::Success { output, logs, .. } => (output.into_data(), logs, None),
             ExecutionResult::Revert { output, .. } => {
+                self.answer_bytes += revert_bytes(&output);
                 let reason = revert_reason(&output);
                 let failure = CallFailure::Reverted {
                     reason,

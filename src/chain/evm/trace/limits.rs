@@ -1,6 +1,10 @@
 //! Limits the time and the size of a trace.
 
-use super::{super::time_limit::JOURNAL_MAX, TraceError, tracer::Tracer};
+use super::{
+    super::{database::StateDatabase, time_limit::JOURNAL_MAX},
+    TraceError,
+    tracer::Tracer,
+};
 use crate::cancel::CancelFlag;
 use alloy::primitives::{Address, Bytes, Log, U256};
 use praline_types::{ByteBudget, Reservation};
@@ -53,11 +57,16 @@ pub struct TraceLimits<'a> {
 }
 
 /// The memory of a response while it is made, as a part of a common budget.
+///
+/// The state that its runs keep may take half of the budget. It does not count as a part of the response, because a
+/// short trace may need the replay of a full block.
 #[derive(Debug)]
 pub struct TraceMemory {
     budget: ByteBudget,
     /// Its size, which is read at each instruction.
     bytes: Cell<usize>,
+    /// The size of the state in it.
+    state_bytes: Cell<usize>,
     reservation: RefCell<Option<Reservation>>,
 }
 
@@ -67,13 +76,14 @@ impl TraceMemory {
         Self {
             budget,
             bytes: Cell::new(0),
+            state_bytes: Cell::new(0),
             reservation: RefCell::default(),
         }
     }
 
-    /// Lets the part have at least `bytes`; returns `false` if other responses use them.
+    /// Lets the part have at least `bytes` beside the state; returns `false` if other responses use them.
     fn grow_to(&self, bytes: usize) -> bool {
-        let has = self.bytes.get();
+        let (bytes, has) = (bytes + self.state_bytes.get(), self.bytes.get());
         if bytes <= has {
             return true;
         }
@@ -103,7 +113,7 @@ impl TraceLimits<'_> {
     }
 
     /// Returns an error if a response of this many bytes is too large, or has no room beside the others.
-    pub(in crate::evm) fn check(&self, bytes: usize) -> Result<(), TraceError> {
+    pub fn check(&self, bytes: usize) -> Result<(), TraceError> {
         if bytes > self.bytes {
             return Err(TraceError::TooLarge { limit: self.bytes });
         }
@@ -111,6 +121,22 @@ impl TraceLimits<'_> {
             return Err(TraceError::Busy);
         }
         Ok(())
+    }
+
+    /// Returns an error if the state that the runs so far keep is too large, or has no room beside other responses.
+    pub(in crate::evm) fn check_state(
+        &self,
+        database: &StateDatabase<'_>,
+    ) -> Result<(), TraceError> {
+        let Some(memory) = self.memory else {
+            return Ok(());
+        };
+        let (bytes, limit) = (database.memory_bytes(), memory.budget.limit() / 2);
+        if bytes > limit {
+            return Err(TraceError::TooMuchState { limit });
+        }
+        memory.state_bytes.set(bytes);
+        self.check(0)
     }
 }
 
@@ -138,7 +164,7 @@ struct Destruction {
 pub(super) struct LimitedInspector<'a, T> {
     pub(super) tracer: T,
     pub(super) stopped: Option<LimitReached>,
-    limits: TraceLimits<'a>,
+    pub(super) limits: TraceLimits<'a>,
     /// Bytes of the response before this trace.
     bytes_before: usize,
     steps: usize,

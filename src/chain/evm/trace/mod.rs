@@ -87,6 +87,14 @@ pub enum TraceError {
         /// The limit, bytes.
         limit: usize,
     },
+    /// The calls or transactions of a request together read or write too many accounts and slots.
+    #[error(
+        "the accounts and slots of this request take more than {limit} bytes; run fewer calls at once, or raise `response_bytes_max`"
+    )]
+    TooMuchState {
+        /// The limit, bytes.
+        limit: usize,
+    },
     /// Other traces use the memory for traces.
     #[error("other traces take the memory of this node: repeat the request later, or ask for less")]
     Busy,

@@ -236,6 +236,7 @@ pub fn calls(
             .into_trace_results_with_state(&outcome, types, &after)
             .map_err(|error| TraceError::State(error.0))?;
         after.commit(outcome.state);
+        limits.check_state(&after)?;
         database = Some(after);
         all.push(results);
     }

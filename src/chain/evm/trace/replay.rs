@@ -95,6 +95,7 @@ impl<'a> Replay<'a> {
             }
             limits.stopwatch.restart();
             self.run(transaction)?;
+            limits.check_state(&self.database)?;
         }
         Ok(())
     }
@@ -119,6 +120,7 @@ impl<'a> Replay<'a> {
         if let Some(error) = inspector.error() {
             return Err(error);
         }
+        inspector.limits.check_state(&self.database)?;
         Ok((outcome.map_err(failed)?, inspector))
     }
 

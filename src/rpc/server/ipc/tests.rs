@@ -1,9 +1,10 @@
 #![allow(clippy::unwrap_used)]
 
-use super::*;
+use super::{super::incoming::Incoming, *};
+use crate::Limits;
 
 fn cut(pieces: &[&str]) -> Vec<String> {
-    let incoming = super::super::incoming::Incoming::new(&crate::Limits::default());
+    let incoming = Incoming::new(&Limits::default());
     let mut values = Values::new(1_000, incoming.message());
     let mut found = Vec::new();
     for piece in pieces {
@@ -58,4 +59,38 @@ async fn a_file_left_by_a_crash_is_replaced_and_no_other() {
         io::ErrorKind::AlreadyExists
     );
     assert_eq!(fs::read_to_string(&path).unwrap(), "precious");
+}
+
+fn small_memory() -> Incoming {
+    Incoming::new(&Limits {
+        incoming_bytes: 4 * READ_BYTES,
+        request_bytes: 0,
+        ..Limits::default()
+    })
+}
+
+#[tokio::test]
+async fn white_space_between_values_keeps_no_memory() {
+    let mut values = Values::new(usize::MAX, small_memory().message());
+    let mut blank = tokio::io::repeat(b' ');
+    for _ in 0..10 {
+        assert!(values.read(&mut blank).await.is_ok());
+        assert_eq!(values.buffer.len(), READ_BYTES);
+        assert!(values.next().is_none());
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_unfinished_value_gives_way_to_others() {
+    let incoming = small_memory();
+    let mut values = Values::new(usize::MAX, incoming.message());
+    for _ in 0..2 {
+        assert!(values.read(&mut tokio::io::repeat(b'[')).await.is_ok());
+    }
+    let (_client, mut silent) = tokio::io::duplex(1);
+    let patience = 4 * CHECK_INTERVAL;
+    assert!(timeout(patience, values.read(&mut silent)).await.is_err());
+    assert!(!incoming.message().add(3 * READ_BYTES));
+    let read = timeout(patience, values.read(&mut silent)).await;
+    assert!(matches!(read, Ok(Err(Gone))));
 }

@@ -183,20 +183,26 @@ fn slots_that_are_written_by_system_contracts_have_a_limit() {
 }
 
 #[test]
-fn outputs_are_counted_while_the_calls_run() {
-    let account = AccountOverride {
-        // PUSH3 100,000 PUSH0 RETURN
-        code: Some(hex!("620186a05ff3").into()),
-        ..AccountOverride::default()
-    };
-    let request = blocks(vec![BlockStateCalls {
-        state: [(CONTRACT, account)].into_iter().collect(),
-        calls: vec![call(ALICE, CONTRACT); 100],
-        ..BlockStateCalls::default()
-    }]);
-    let error = simulate_on(&chain(), &request).unwrap_err();
-    assert!(
-        matches!(error, SimulateError::Limit(TraceError::TooLarge { .. })),
-        "{error}"
-    );
+fn outputs_and_revert_data_are_counted_while_the_calls_run() {
+    // PUSH3 100,000 PUSH0, and RETURN or REVERT
+    for ending in [hex!("620186a05ff3"), hex!("620186a05ffd")] {
+        let request = blocks(vec![BlockStateCalls {
+            state: state([(CONTRACT, code(&ending))]),
+            calls: vec![call(ALICE, CONTRACT); 100],
+            ..BlockStateCalls::default()
+        }]);
+        let error = simulate_on(&chain(), &request).unwrap_err();
+        assert!(
+            matches!(error, SimulateError::Limit(TraceError::TooLarge { .. })),
+            "{error}"
+        );
+    }
+}
+
+/// System contracts with other code can create them, and their gas is not that of the calls.
+#[test]
+fn new_codes_count_as_memory_of_a_simulation() {
+    let mut overlay = StateOverlay::new(State::default());
+    overlay.add_code(vec![0; 5_000].into());
+    assert_eq!(overlay.memory_bytes(), 5_000);
 }
