@@ -1,7 +1,7 @@
 //! Outcomes of clients' requests, which make a retried request take effect once.
 //!
-//! They are a part of the replicated chain. Only the newest [`SESSIONS_MAX`] are kept: a retry comes within seconds,
-//! and no node writes as many entries in that time.
+//! They are a part of the replicated chain. Only the newest [`SESSIONS_MAX`] are kept. A retry may come later than that,
+//! from a node that was paused or cut off, so it names an [`Anchor`].
 
 use super::command::Outcome;
 use praline_types::RequestId;
@@ -18,6 +18,11 @@ pub struct Session {
     /// Whether the request is finished.
     pub complete: bool,
 }
+
+/// The newest finished request of a chain, taken before another request is sent. The later request's outcome is kept
+/// at least as long as the anchor's.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Anchor(Option<RequestId>);
 
 /// The outcomes of the newest requests, as a persistent value.
 #[derive(Clone, Debug, Default)]
@@ -43,6 +48,19 @@ impl Sessions {
     /// Returns the newest request, finished or not.
     pub fn newest(&self) -> Option<RequestId> {
         self.by_age.get_max().map(|(_, request)| *request)
+    }
+
+    /// Returns the anchor for a request that has not been sent yet. An unfinished request is none, because its next
+    /// entry renews its age.
+    pub fn anchor(&self) -> Anchor {
+        let mut newest_first = self.by_age.values().rev().copied();
+        Anchor(newest_first.find(|request| self.outcome(request).is_some()))
+    }
+
+    /// Returns whether the outcomes of all requests since the anchor are kept. Only then a request without an outcome
+    /// has not happened.
+    pub fn has_all_since(&self, Anchor(anchor): Anchor) -> bool {
+        self.by_age.len() < SESSIONS_MAX || anchor.is_some_and(|it| self.get(&it).is_some())
     }
 
     /// Returns the ids of all requests, oldest first.

@@ -17,7 +17,7 @@ pub(super) struct MessageError(String);
 /// A request to another member, in most cases the leader.
 #[derive(Serialize, Deserialize)]
 pub(super) enum Request {
-    /// Commits a write.
+    /// Commits a write. An `Option<Anchor>` follows, which keeps a late retry from taking effect again.
     Write {
         /// The request id, equal for all retries.
         request: RequestId,
@@ -123,7 +123,7 @@ fn unreadable(error: impl std::fmt::Display) -> MessageError {
 #[cfg(any(test, feature = "fuzzing"))]
 #[allow(clippy::missing_panics_doc)]
 pub fn fuzz_messages(data: &[u8]) {
-    drop(decode::<Request>(data));
+    drop(decode_with::<Request, Option<praline_chain::session::Anchor>>(data));
     drop(decode::<Response>(data));
     if let Ok(entry) = praline_chain::command::Entry::decode(data) {
         let again = praline_chain::command::Entry::decode(&entry.encode().unwrap_or_default());

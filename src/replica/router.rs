@@ -1,6 +1,7 @@
 //! Sends writes to the leader. A write is sent again after a change of the leader, until it is applied here or its time
 //! is over. The request id makes all attempts one write.
 
+mod attempts;
 mod peers;
 
 use super::{
@@ -18,6 +19,7 @@ use super::{
     upstream::{self, ForkTarget, Upstreams},
 };
 use alloy::consensus::Transaction as _;
+use attempts::Attempts;
 use futures::{
     FutureExt as _,
     channel::oneshot,
@@ -29,19 +31,14 @@ use praline_chain::{
     command::{Outcome, Write},
     facts::{FactKey, MissingFacts},
     load::LoadStep,
+    session::Anchor,
 };
 use praline_consensus::{LeaderView, MAX_ENTRY_BYTES};
 use praline_types::{
     ByteBudget, MemberId, RequestId,
     failpoint::{self, Failpoint},
 };
-use std::{
-    sync::{
-        Arc,
-        atomic::{AtomicBool, Ordering},
-    },
-    time::Duration,
-};
+use std::{sync::Arc, time::Duration};
 use tracing::Instrument as _;
 
 /// The number of times that a write may request further facts of a live network.
@@ -110,14 +107,14 @@ impl Router {
             .fork_point()
             .and_then(|_| upstream::call_of(&write));
         // A late copy of an earlier attempt may find the facts, so all attempts are one request.
-        let request = self.environment.request_id();
-        let may_happen = AtomicBool::new(false);
+        let attempts = Attempts::new(self.environment.request_id());
+        let may_happen = || attempts.may_happen() || self.has_begun(&attempts.request);
         for _ in 0..ROUNDS_MAX {
-            match self.attempt(request, &write, &may_happen).await {
+            match self.attempt(&attempts, &write).await {
                 Err(WriteError::Rejected(Rejection::MissingFacts(keys))) => {
                     let fetched = self.fetch_facts(keys, call.take()).await;
-                    may_happen.fetch_or(self.has_begun(&request), Ordering::Relaxed);
-                    if fetched.is_err() && may_happen.load(Ordering::Relaxed) {
+                    attempts.set_may_happen(may_happen());
+                    if fetched.is_err() && attempts.may_happen() {
                         return Err(self.unknown_outcome());
                     }
                     fetched.map_err(nothing_done)?;
@@ -125,9 +122,8 @@ impl Router {
                 result => return result,
             }
         }
-        let last = self.attempt(request, &write, &may_happen).await;
-        let has_begun = may_happen.load(Ordering::Relaxed) || self.has_begun(&request);
-        if last.as_ref().is_err_and(lacks_facts) && has_begun {
+        let last = self.attempt(&attempts, &write).await;
+        if last.as_ref().is_err_and(lacks_facts) && may_happen() {
             return Err(self.unknown_outcome());
         }
         last
@@ -193,10 +189,10 @@ impl Router {
         let goes_on = base.replay.is_some();
         // The URL must belong to the chain, also if the client leaves.
         let (router, (sender, forked)) = (self.clone(), oneshot::channel());
-        let (request, point) = (self.environment.request_id(), base.point());
+        let point = base.point();
         let write = Write::Fork { base, only_new };
         self.environment.spawn(Box::pin(async move {
-            let forked = router.fork_with(request, write).await;
+            let forked = router.fork_with(write).await;
             if forked.is_err() && has_url && router.upstreams.fork_point() != Some(point) {
                 router.upstreams.undo_base(point);
             }
@@ -211,8 +207,8 @@ impl Router {
     }
 
     /// Commits a fork. After an error, this node's chain tells whether it happened, unless there is no leader.
-    async fn fork_with(&self, request: RequestId, write: Write) -> Result<(), WriteError> {
-        let forked = self.attempt(request, &write, &AtomicBool::new(false)).await;
+    async fn fork_with(&self, write: Write) -> Result<(), WriteError> {
+        let forked = self.write_once(write).await;
         if matches!(&forked, Err(WriteError::Unavailable(it)) if it.may_happen) {
             let _ = self.caught_up().await;
         }
@@ -220,23 +216,18 @@ impl Router {
     }
 
     async fn write_once(&self, write: Write) -> Result<Outcome, WriteError> {
-        let request = self.environment.request_id();
-        self.attempt(request, &write, &AtomicBool::new(false)).await
+        let attempts = Attempts::new(self.environment.request_id());
+        self.attempt(&attempts, &write).await
     }
 
-    /// Prepares a write and sends it to the leader. `may_happen` tells whether a copy without an answer may still reach a
-    /// leader, also one of an earlier attempt.
-    async fn attempt(
-        &self,
-        request: RequestId,
-        write: &Write,
-        may_happen: &AtomicBool,
-    ) -> Result<Outcome, WriteError> {
+    /// Prepares a write and sends it to the leader.
+    async fn attempt(&self, attempts: &Attempts, write: &Write) -> Result<Outcome, WriteError> {
+        let request = attempts.request;
         let now_ms = self.environment.monotonic_ms();
         let write = match self.prepared(write).await {
             Ok(write) => Arc::new(write),
             // The write itself may be why it cannot be prepared again.
-            Err(error) if may_happen.load(Ordering::Relaxed) && !lacks_facts(&error) => {
+            Err(error) if attempts.may_happen() && !lacks_facts(&error) => {
                 let outcome = self.shared.head().sessions().outcome(&request).cloned();
                 return outcome.ok_or_else(|| self.unknown_outcome());
             }
@@ -245,19 +236,19 @@ impl Router {
         let timeout_ms = self.timeout_ms.saturating_add(mining_ms(&write));
         let deadline = now_ms.saturating_add(timeout_ms);
         let span = tracing::debug_span!("write", ?request);
-        self.write_prepared(request, write, (now_ms, deadline), may_happen)
+        self.write_prepared(attempts, write, (now_ms, deadline))
             .instrument(span)
             .await
     }
 
     async fn write_prepared(
         &self,
-        request: RequestId,
+        attempts: &Attempts,
         write: Arc<Write>,
         (began_ms, deadline): (u64, u64),
-        may_happen: &AtomicBool,
     ) -> Result<Outcome, WriteError> {
         tracing::debug!("received a write");
+        let request = attempts.request;
         let applied = self.shared.outcomes.register(request);
         let _registered = Registered {
             shared: &self.shared,
@@ -267,16 +258,16 @@ impl Router {
         if let Some(outcome) = self.shared.head().sessions().outcome(&request) {
             return Ok(outcome.clone());
         }
-        let time_is_over = Box::pin(self.time_is_over(began_ms, deadline, may_happen));
-        let submission = Box::pin(self.submit(request, &write, deadline, may_happen));
+        let time_is_over = Box::pin(self.time_is_over(began_ms, deadline, attempts));
+        let submission = Box::pin(self.submit(attempts, &write, deadline));
         let answer = Box::pin(answer(applied, submission));
         let waiting = match select(answer, time_is_over).await {
             Either::Left((Some(answer), _)) => return answer,
             Either::Left((None, _)) => None,
             Either::Right(((), answer)) => Some(answer),
         };
-        let may_happen = may_happen.load(Ordering::Relaxed)
-            && !failpoint::is_enabled(Failpoint::UnknownOutcomeDenied);
+        let may_happen =
+            attempts.may_happen() && !failpoint::is_enabled(Failpoint::UnknownOutcomeDenied);
         let fault = unavailable(&*self.log, &self.shared, may_happen);
         let waited_ms = self.environment.monotonic_ms().saturating_sub(began_ms);
         let mut unfinished = None;
@@ -302,11 +293,11 @@ impl Router {
 
     /// Waits until the deadline. Without a leader that has the write, the wait ends earlier by the time for the
     /// execution.
-    async fn time_is_over(&self, began_ms: u64, deadline_ms: u64, is_handed_over: &AtomicBool) {
+    async fn time_is_over(&self, began_ms: u64, deadline_ms: u64, attempts: &Attempts) {
         for end_ms in [began_ms.saturating_add(self.timeout_ms), deadline_ms] {
             let left_ms = end_ms.saturating_sub(self.environment.monotonic_ms());
             self.environment.sleep(Duration::from_millis(left_ms)).await;
-            if !is_handed_over.load(Ordering::Relaxed) {
+            if !attempts.may_happen() {
                 return;
             }
         }
@@ -391,10 +382,9 @@ impl Router {
     /// Resolves when the leader has committed or refused the write. Other leaders are tried in turn.
     async fn submit(
         &self,
-        request: RequestId,
+        attempts: &Attempts,
         write: &Arc<Write>,
         deadline_ms: u64,
-        may_happen: &AtomicBool,
     ) -> Result<(), WriteError> {
         let mut hint = None;
         loop {
@@ -402,19 +392,24 @@ impl Router {
             let left = deadline_ms.saturating_sub(self.environment.monotonic_ms());
             let mut view = self.log.view();
             view.leader = view.leader.or(hint.take());
+            let request = (
+                attempts.request,
+                attempts.anchor(self.shared.head().sessions()),
+            );
+            let knew = attempts.may_happen();
             // From here on, a cancelled request has an unknown outcome.
-            let knew = may_happen.fetch_or(view.leader.is_some(), Ordering::Relaxed);
+            attempts.set_may_happen(knew || view.leader.is_some());
             match self.try_leader(request, write, view, left).await {
                 Submitted::Done => return Ok(()),
                 Submitted::Rejected(rejection) => {
-                    may_happen.store(knew, Ordering::Relaxed);
+                    attempts.set_may_happen(knew);
                     return Err(rejection.into());
                 }
                 Submitted::NotLeader {
                     leader,
                     may_happen: maybe,
                 } => {
-                    may_happen.store(knew || maybe, Ordering::Relaxed);
+                    attempts.set_may_happen(knew || maybe);
                     if !knew && !maybe && self.shared.outage().is_some() {
                         let fault = unavailable(&*self.log, &self.shared, false);
                         return Err(WriteError::Unavailable(fault));
@@ -429,15 +424,17 @@ impl Router {
 
     async fn try_leader(
         &self,
-        request: RequestId,
+        (request, anchor): (RequestId, Anchor),
         write: &Arc<Write>,
         view: LeaderView,
         left_ms: u64,
     ) -> Submitted {
         if view.leads() {
-            let submitted = Box::pin(self.submissions.submit(request, write.clone()));
+            let submitted = self
+                .submissions
+                .submit(request, Some(anchor), write.clone());
             let lost = Box::pin(self.wait_leader_lost(self.log.id(), view.term));
-            return match select(submitted, lost).await {
+            return match select(Box::pin(submitted), lost).await {
                 Either::Left((submitted, _)) => submitted,
                 Either::Right(_) => Submitted::NotLeader {
                     leader: None,
@@ -457,11 +454,12 @@ impl Router {
             Write::Mine { .. } => left_ms.min(self.timeout_ms),
             _ => left_ms,
         };
-        let Ok(question) = message::encode(&Request::Write {
+        let question = Request::Write {
             request,
             write: Arc::clone(write),
             limit_ms: left_ms,
-        }) else {
+        };
+        let Ok(question) = message::encode(&(question, Some(anchor))) else {
             return nowhere;
         };
         if question.len() > FORWARDED_BYTES_MAX {

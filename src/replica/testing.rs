@@ -14,7 +14,8 @@ use alloy::primitives::Bytes;
 use futures::future::{BoxFuture, FutureExt};
 use praline_chain::{
     archive::{Archive, MemoryStore},
-    command::{Body, Entry},
+    command::{Answer, Body, Entry, Outcome},
+    session::SESSIONS_MAX,
     spec::ChainSpec,
     testing::{NOW_MS, entry},
 };
@@ -98,6 +99,8 @@ pub enum Fault {
     Lose(MemberId),
     /// The entry is committed without an answer, and node `.0` becomes the leader.
     CommitAndMove(MemberId),
+    /// Does what `CommitAndMove` does, and so many requests follow that the entry's outcome is dropped.
+    CommitAndForget(MemberId),
     /// The entry is never committed.
     Stall,
     /// Another entry precedes the next one that completes a request.
@@ -131,14 +134,21 @@ impl Hub {
         position
     }
 
-    /// Appends an entry behind the producer's back.
-    fn overtake(&self, term: u64) {
+    /// Appends an entry that the producer has not proposed, with the outcomes of so many requests.
+    fn overtake(&self, term: u64, requests: usize) {
         let chain = self.appliers.lock().unwrap()[&1].0.chain();
         let note = Body::KvPut {
             key: "other".to_owned(),
             value: "1".to_owned(),
         };
-        let (entry, _) = entry(&chain, note);
+        let (mut entry, _) = entry(&chain, note);
+        entry
+            .answers
+            .extend((0..requests as u128).map(|number| Answer {
+                request: RequestId((u128::MAX - number).to_be_bytes()),
+                outcome: Some(Outcome::Done),
+                complete: true,
+            }));
         self.append(Payload(entry.encode().unwrap().into()), term);
     }
 
@@ -174,15 +184,18 @@ impl ReplicatedLog for FakeLog {
             match fault {
                 None => Ok(hub.append(payload, term)),
                 Some(Fault::Overtake) => {
-                    hub.overtake(term);
+                    hub.overtake(term, 0);
                     Ok(hub.append(payload, term))
                 }
                 Some(Fault::Lose(to)) => {
                     hub.move_leader(Some(to));
                     Err(ProposeError::Unknown { leader: Some(to) })
                 }
-                Some(Fault::CommitAndMove(to)) => {
+                Some(fault @ (Fault::CommitAndMove(to) | Fault::CommitAndForget(to))) => {
                     hub.append(payload, term);
+                    if matches!(fault, Fault::CommitAndForget(_)) {
+                        hub.overtake(term, SESSIONS_MAX);
+                    }
                     hub.move_leader(Some(to));
                     Err(ProposeError::Unknown { leader: Some(to) })
                 }

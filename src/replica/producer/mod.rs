@@ -323,13 +323,14 @@ impl Producer {
         Some(submission)
     }
 
-    /// Answers the retry of a completed request, and returns any other request.
+    /// Answers the retry of a request that is completed, or too old to tell, and returns any other request.
     fn skip_completed(&mut self, submission: Submission) -> Option<Submission> {
         let tip = self.tip.as_ref()?;
         if failpoint::is_enabled(Failpoint::RetryNotDeduplicated) {
             return Some(submission);
         }
-        match tip.chain().sessions().get(&submission.request) {
+        let sessions = tip.chain().sessions();
+        match sessions.get(&submission.request) {
             Some(session) if session.complete => {
                 let applied = self.shared.head();
                 let settled = applied.sessions().outcome(&submission.request).is_some();
@@ -342,6 +343,14 @@ impl Producer {
                     }
                 };
                 submission.reply.send(answer);
+                None
+            }
+            None if submission
+                .anchor
+                .is_some_and(|it| !sessions.has_all_since(it)) =>
+            {
+                // An earlier copy may have happened. The sender knows whether there was one, and otherwise sends a newer anchor.
+                refuse_unproposed(vec![submission.reply]);
                 None
             }
             _ => Some(submission),

@@ -5,7 +5,7 @@
 use super::refusals::Refusals;
 use crate::message::Submitted;
 use futures::channel::oneshot;
-use praline_chain::{Rejection, command::Write};
+use praline_chain::{Rejection, command::Write, session::Anchor};
 use praline_types::RequestId;
 use std::sync::{Arc, Weak};
 use tokio::sync::mpsc;
@@ -16,6 +16,8 @@ const QUEUE_MAX: usize = 65_536;
 /// A write for the producer.
 pub(super) struct Submission {
     pub(super) request: RequestId,
+    /// `None`: the sender runs version 0.1.0.
+    pub(super) anchor: Option<Anchor>,
     pub(super) write: Arc<Write>,
     pub(super) reply: Reply,
 }
@@ -52,6 +54,7 @@ impl Reply {
 /// A write that waits for the producer.
 struct Queued {
     request: RequestId,
+    anchor: Option<Anchor>,
     write: Weak<Write>,
     reply: Reply,
 }
@@ -62,6 +65,7 @@ impl Queued {
         Some(Submission {
             write: self.write.upgrade()?,
             request: self.request,
+            anchor: self.anchor,
             reply: self.reply,
         })
     }
@@ -114,6 +118,7 @@ impl Submissions {
     pub(in super::super) async fn submit(
         &self,
         request: RequestId,
+        anchor: Option<Anchor>,
         write: Arc<Write>,
     ) -> Submitted {
         let (sender, receiver) = oneshot::channel();
@@ -125,6 +130,7 @@ impl Submissions {
         };
         let queued = Queued {
             request,
+            anchor,
             write: Arc::downgrade(&write),
             reply,
         };
@@ -159,7 +165,7 @@ mod tests {
         let (submissions, mut queue) = Submissions::new();
         let write = write();
         let kept = Arc::downgrade(&write);
-        let mut submitted = Box::pin(submissions.submit(RequestId([1; 16]), write));
+        let mut submitted = Box::pin(submissions.submit(RequestId([1; 16]), None, write));
         assert!((&mut submitted).now_or_never().is_none());
         assert!(kept.upgrade().is_some());
         drop(submitted);
@@ -170,7 +176,7 @@ mod tests {
     #[test]
     fn a_full_queue_takes_no_further_write() {
         let (submissions, mut queue) = Submissions::new();
-        let submit = || Box::pin(submissions.submit(RequestId([1; 16]), write()));
+        let submit = || Box::pin(submissions.submit(RequestId([1; 16]), None, write()));
         let mut waiting = Vec::new();
         for _ in 0..QUEUE_MAX {
             let mut submitted = submit();

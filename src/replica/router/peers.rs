@@ -7,7 +7,7 @@ use crate::{
 };
 use alloy::primitives::Bytes;
 use futures::future::{Either, select};
-use praline_chain::command::Write;
+use praline_chain::{command::Write, session::Anchor};
 use praline_types::{LogIndex, MemberId, RequestId};
 use std::{sync::Arc, time::Duration};
 
@@ -19,7 +19,7 @@ impl Router {
     /// because the client's error excludes it.
     async fn submit_within(
         &self,
-        request: RequestId,
+        (request, anchor): (RequestId, Option<Anchor>),
         write: Arc<Write>,
         limit_ms: u64,
     ) -> Submitted {
@@ -31,7 +31,7 @@ impl Router {
                 may_happen: false,
             };
         }
-        let submitted = self.submissions.submit(request, write);
+        let submitted = self.submissions.submit(request, anchor, write);
         let time_is_over = self.environment.sleep(Duration::from_millis(limit_ms));
         // The next leader may refuse the write.
         let lost = Box::pin(self.wait_leader_lost(self.log.id(), view.term));
@@ -55,15 +55,18 @@ impl Router {
 
     /// Answers a peer's request.
     pub(crate) async fn serve(&self, question: &[u8]) -> Bytes {
-        let response = match message::decode(question) {
-            Ok(Request::Write {
-                request,
-                write,
-                limit_ms,
-            }) => {
+        let response = match message::decode_with(question) {
+            Ok((
+                Request::Write {
+                    request,
+                    write,
+                    limit_ms,
+                },
+                anchor,
+            )) => {
                 let large = question.len().saturating_sub(UNCOUNTED);
                 let submitted = match self.forwarded.reserve(large) {
-                    Some(_room) => self.submit_within(request, write, limit_ms).await,
+                    Some(_room) => self.submit_within((request, anchor), write, limit_ms).await,
                     // The peer tries again.
                     None => Submitted::NotLeader {
                         leader: None,
@@ -72,19 +75,19 @@ impl Router {
                 };
                 Response::Write(submitted)
             }
-            Ok(Request::ReadIndex) => {
+            Ok((Request::ReadIndex, _)) => {
                 let applied = self.shared.last_point();
                 let response = Response::ReadIndex(self.read_index().await);
                 return message::encode(&(response, applied)).unwrap_or_default();
             }
-            Ok(Request::Sign { number, hash }) => {
+            Ok((Request::Sign { number, hash }, _)) => {
                 let archive = &self.shared.archive;
                 Response::Signed(self.certifier.sign(archive, number, hash))
             }
-            Ok(Request::ChangeMembers { change, again }) => {
+            Ok((Request::ChangeMembers { change, again }, _)) => {
                 Response::ChangeMembers(self.log.change_members(change, again).await)
             }
-            Ok(Request::Upstream(question)) => {
+            Ok((Request::Upstream(question), _)) => {
                 Response::Upstream(self.upstreams.answer(question).await)
             }
             Err(error) => {

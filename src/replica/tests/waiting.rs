@@ -1,6 +1,7 @@
 //! Tests clients whose time limit has passed.
 
 use super::*;
+use std::time::Duration;
 
 /// Regression (simulator): a write was applied while the leader was asked for it.
 #[tokio::test]
@@ -44,4 +45,30 @@ async fn a_leader_that_confirms_nothing_in_time_is_not_denied() {
         );
         assert!(sentence.ends_with(end), "{sentence}");
     }
+}
+
+/// The sender is paused after its first copy, while the others serve more requests than they keep outcomes.
+#[tokio::test(start_paused = true)]
+async fn a_retry_whose_outcome_was_dropped_does_not_happen_again() {
+    let cluster = Arc::new(cluster());
+    let add = || {
+        let (address, amount) = (to(), U256::ONE);
+        Write::Cheat(Cheat::AddBalance { address, amount })
+    };
+    cluster.node(3).write(add()).await.unwrap();
+    cluster.halt(3);
+    cluster.break_next(Fault::CommitAndForget(2));
+    let error = cluster.node(3).write(add()).await.unwrap_err();
+    assert!(
+        matches!(&error, WriteError::Unavailable(it) if it.may_happen),
+        "{error}"
+    );
+    assert_eq!(received(&cluster, 2), U256::from(2));
+    // A new write of that member waits until it has caught up.
+    let mut new = Box::pin(cluster.node(3).write(add()));
+    let early = tokio::time::timeout(Duration::from_millis(100), &mut new).await;
+    assert!(early.is_err());
+    cluster.copy(2, 3);
+    new.await.unwrap();
+    assert_eq!(received(&cluster, 3), U256::from(3));
 }

@@ -1,0 +1,47 @@
+//! Tracks the copies of one write that a node sends to leaders.
+
+use parking_lot::Mutex;
+use praline_chain::session::{Anchor, Sessions};
+use praline_types::RequestId;
+
+/// The attempts of one write.
+#[derive(Debug)]
+pub(super) struct Attempts {
+    /// The id that makes them one write.
+    pub(super) request: RequestId,
+    state: Mutex<State>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    may_happen: bool,
+    anchor: Anchor,
+}
+
+impl Attempts {
+    pub(super) fn new(request: RequestId) -> Self {
+        Self {
+            request,
+            state: Mutex::default(),
+        }
+    }
+
+    /// Returns whether a copy without an answer may have reached a leader, or may still reach one.
+    pub(super) fn may_happen(&self) -> bool {
+        self.state.lock().may_happen
+    }
+
+    pub(super) fn set_may_happen(&self, may_happen: bool) {
+        self.state.lock().may_happen = may_happen;
+    }
+
+    /// Returns the anchor of the next copy. It follows this node's chain until a copy may have happened, because the
+    /// node may be far behind.
+    pub(super) fn anchor(&self, applied: &Sessions) -> Anchor {
+        let mut state = self.state.lock();
+        if !state.may_happen {
+            state.anchor = applied.anchor();
+        }
+        state.anchor
+    }
+}
