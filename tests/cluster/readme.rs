@@ -33,7 +33,12 @@ fn runs(script: &str) {
         .args(["-rn", "ip", "link", "set", "lo", "up"])
         .status()
         .is_ok_and(|status| status.success());
-    if !tools.join("cast").exists() || !has_namespaces {
+    let has_cast = tools.join("cast").exists();
+    assert!(
+        has_cast || std::env::var_os("CI").is_none_or(|value| value.is_empty()),
+        "cast is missing, and with `CI` set this test must run: `npm ci --prefix tests/clients`"
+    );
+    if !has_cast || !has_namespaces {
         eprintln!("skipped: needs cast (`npm ci --prefix tests/clients`) and network namespaces");
         return;
     }

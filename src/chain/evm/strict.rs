@@ -8,7 +8,8 @@
 //! - A system call has 30,000,000 gas. revm adds Amsterdam's gas for state on every fork.
 //!
 //! Blocks that a dev chain builds itself run without these rules, so that a log of version 0.1.0 gives the same blocks.
-//! For the same reason [`check_prague`] runs once, before a block goes into the log.
+//! For the same reason [`check_prague`] runs once, before a block goes into the log. Traces run without them, too:
+//! a stored block does not say whether it was imported.
 
 use super::{
     environment::ValidationMode, overlay_database::OverlayDatabase, system_calls,
@@ -26,17 +27,22 @@ use alloy::{
     },
     primitives::{Address, B256, Bytes, KECCAK256_EMPTY, Log, U256, b256, map::AddressSet},
 };
-use alloy_evm::{Evm, EvmEnv, eth::EthEvm, precompiles::PrecompilesMap};
+use alloy_evm::{
+    Evm, EvmEnv,
+    eth::{EthEvm, EthEvmBuilder},
+    precompiles::PrecompilesMap,
+};
 use revm::{
-    Inspector,
+    ExecuteEvm as _, Inspector,
     bytecode::opcode::SSTORE,
     context::{
         BlockEnv, CfgEnv, ContextTr, JournalTr as _, TxEnv,
-        result::{EVMError, ExecutionResult, HaltReason, OutOfGasError, ResultAndState},
+        result::{EVMError, HaltReason, ResultAndState},
     },
     context_interface::{
         cfg::gas_params::GasId, journaled_state::account::JournaledAccountTr as _,
     },
+    handler::{Handler as _, MainnetHandler, SystemCallTx as _},
     interpreter::{
         CreateInputs, CreateOutcome, Gas, Host, Instruction, InstructionContext,
         InstructionExecResult, InstructionResult, InterpreterResult, InterpreterTypes,
@@ -245,19 +251,20 @@ impl<'a, 'w> Evm for BlockEvm<'a, 'w> {
             return Ok(outcome);
         }
         work::count(Work::SystemCall);
-        let outcome = self.inner.transact_system_call(caller, contract, data)?;
-        let gas = *outcome.result.gas();
-        if !self.is_strict || gas.total_gas_spent() <= SYSTEM_CALL_GAS {
-            return Ok(outcome);
+        if !self.is_strict {
+            return self.inner.transact_system_call(caller, contract, data);
         }
-        Ok(ResultAndState {
-            result: ExecutionResult::Halt {
-                reason: HaltReason::OutOfGas(OutOfGasError::Basic),
-                gas,
-                logs: Vec::new(),
-            },
-            state: revm::state::EvmState::default(),
-        })
+        // These are revm's steps with another limit. alloy-evm does not lend its EVM, so they run on a second one.
+        let environment = EvmEnv::new(self.inner.cfg_env().clone(), self.inner.block().clone());
+        let mut evm = EthEvmBuilder::new(self.inner.db_mut(), environment)
+            .build()
+            .into_inner();
+        evm.ctx.tx = TxEnv {
+            gas_limit: SYSTEM_CALL_GAS,
+            ..TxEnv::new_system_tx_with_caller(caller, contract, data)
+        };
+        let result = MainnetHandler::<_, Self::Error, _>::default().run_system_call(&mut evm)?;
+        Ok(ResultAndState::new(result, evm.finalize()))
     }
 
     fn finish(self) -> (Self::DB, EvmEnv<SpecId>) {

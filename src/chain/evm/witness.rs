@@ -47,7 +47,7 @@ pub fn witness(
     limit: TimeLimit<'_>,
 ) -> Result<Witness, ExecutionError> {
     let mut signed_for = block.transactions.iter();
-    let input = BlockInput {
+    let mut input = BlockInput {
         spec,
         chain_id: signed_for
             .find_map(|transaction| transaction.envelope.chain_id())
@@ -60,6 +60,19 @@ pub fn witness(
         limit: Some(limit),
         signatures,
     };
+    // A stored block does not say whether it was imported, but its state root shows which rules it had.
+    replay(&input, block, before).or_else(|error| {
+        input.validation = ValidationMode::Ethereum;
+        replay(&input, block, before).map_err(|_| error)
+    })
+}
+
+/// Replays a block by the rules of `input`, and returns its witness.
+fn replay(
+    input: &BlockInput<'_>,
+    block: &BlockRecord,
+    before: &State,
+) -> Result<Witness, ExecutionError> {
     let mut accesses = AccessRecord {
         touched: Touched::default(),
         codes: BTreeSet::new(),
@@ -67,7 +80,7 @@ pub fn witness(
     };
     let mut overlay = StateOverlay::new(before.clone());
     let mut source = GivenTransactions(block.transactions.iter());
-    execute_recording(&input, &mut overlay, &mut source, Some(&mut accesses))?;
+    execute_recording(input, &mut overlay, &mut source, Some(&mut accesses))?;
     let (after, diff) = overlay.finish();
     if after.root() != block.header.state_root {
         return Err(ExecutionError::Block(format!(

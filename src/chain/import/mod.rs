@@ -62,8 +62,14 @@ impl Chain {
                 ));
             }
         }
-        let built = self.import_block_within(block, limit)?;
         let rules = self.next_rules(header.timestamp);
+        if rules.is_active(Hardfork::Amsterdam) {
+            let got =
+                "amsterdam, whose access lists and slot numbers (EIP-7928, 7843) cannot be checked";
+            let wanted = "one before amsterdam".to_owned();
+            return Err(bad(number, "hardfork", wanted, got.to_owned()));
+        }
+        let built = self.import_block_within(block, limit)?;
         let receipts = built.block.receipts.iter();
         let logs = receipts.flat_map(|record| record.receipt.logs());
         check_prague(&rules, &built.state, logs)

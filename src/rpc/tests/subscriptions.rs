@@ -189,6 +189,26 @@ async fn pending_transactions_as_hashes_and_in_full() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_subscription_announces_a_transaction_when_its_gap_closes() {
+    let servers = Servers::start().await;
+    servers.call(1, "miner_stop", json!([])).await;
+    let mut socket = Socket::open(&servers, 2).await;
+    let id = socket
+        .call("eth_subscribe", json!(["newPendingTransactions"]))
+        .await;
+    let send = |nonce: &str| {
+        let request = json!([{"from": servers.account(0), "to": CONTRACT, "nonce": nonce}]);
+        servers.call(3, "eth_sendTransaction", request)
+    };
+    let second = send("0x1").await;
+    let first = send("0x0").await;
+    let third = send("0x2").await;
+    for hash in [first, second, third] {
+        assert_eq!(socket.event(&id).await, hash);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_batched_eth_subscribe_is_answered_once() {
     let servers = Servers::start().await;
     let mut socket = Socket::open(&servers, 1).await;

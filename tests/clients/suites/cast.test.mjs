@@ -17,7 +17,8 @@ const folder = mkdtempSync(join(tmpdir(), 'praline-cast-'));
 after(() => rmSync(folder, { recursive: true }));
 
 async function cast(url, ...args) {
-  const env = { ...process.env, ETH_RPC_URL: url, NO_COLOR: '1', FOUNDRY_DISABLE_NIGHTLY_WARNING: '1' };
+  // Without FOUNDRY_OFFLINE, `cast run` asks a public service for the names of selectors.
+  const env = { ...process.env, ETH_RPC_URL: url, NO_COLOR: '1', FOUNDRY_OFFLINE: 'true', FOUNDRY_DISABLE_NIGHTLY_WARNING: '1' };
   const { stdout } = await run(program, args.map(String), { cwd: folder, env, timeout: 60_000 });
   return stdout.trim();
 }
@@ -128,6 +129,14 @@ for (const [node, url] of urls.entries()) {
       const signature = await cast(url, 'wallet', 'sign', ...key, '0x68656c6c6f');
       assert.equal(await rpc(url, 'eth_sign', [sender.address, '0x68656c6c6f']), signature);
       assert.equal(JSON.parse(await cast(url, 'rpc', 'personal_sign', '0x68656c6c6f', sender.address)), signature);
+    });
+
+    test('run replays a transaction with the gas of its receipt', async () => {
+      const address = await deploy(url, Counter, 'constructor(uint256)', 3);
+      const sent = await castJson(url, 'send', ...key, address, 'setNumber(uint256)', 12);
+      const trace = await cast(other(node), 'run', sent.transactionHash);
+      assert.match(trace, /Transaction successfully executed/);
+      assert.match(trace, new RegExp(`Gas used: ${Number(sent.gasUsed)}$`));
     });
 
     test('tx-pool', async () => {

@@ -26,7 +26,8 @@ import { generatePrivateKey, privateKeyToAccount } from 'viem/accounts';
 import { foundry } from 'viem/chains';
 import { blobs } from '../lib/blobs.mjs';
 import { Counter, Environment, Reverter, Token } from '../lib/contracts.mjs';
-import { accounts, agree, event, restoreMining, urls, webSocketUrls, wrongInAnvil } from '../lib/nodes.mjs';
+import { accounts, agree, event, pralineOnly, restoreMining, rpc, urls, webSocketUrls, wrongInAnvil } from '../lib/nodes.mjs';
+import { serve } from '../lib/serve.mjs';
 
 const to = '0x00000000000000000000000000000000000f1e3a';
 const account = privateKeyToAccount(accounts[3].privateKey);
@@ -149,6 +150,29 @@ describe('viem: contracts and transactions', () => {
   test('a fallback transport over all nodes', async () => {
     const client = createPublicClient({ chain: foundry, transport: fallback(urls.map((url) => http(url))) });
     assert.equal(await client.getChainId(), 31337);
+  });
+
+  // It kills a node, so it has a cluster of its own, and runs for one target only.
+  test('a fallback transport sends through the kill of the leader', { skip: pralineOnly || urls.length !== 3 }, async () => {
+    const cluster = await serve('three');
+    try {
+      const over = (nodes) =>
+        createWalletClient({ account, chain: foundry, transport: fallback(nodes.map((url) => http(url, { timeout: 60_000 }))), pollingInterval: 25, cacheTime: 0 })
+          .extend(publicActions);
+      const send = async (client) => client.waitForTransactionReceipt({ hash: await client.sendTransaction({ to, value: 1n }) });
+      await send(over(cluster.urls));
+      const { leader: name } = await rpc(cluster.urls[0], 'cluster_status');
+      const leader = ['node1', 'node2', 'node3'].indexOf(name);
+      const client = over([cluster.urls[leader], ...cluster.urls.toSpliced(leader, 1)]);
+      await send(client);
+      cluster.programs[leader].child.kill('SIGKILL');
+      await cluster.programs[leader].ended;
+      for (let step = 0; step < 2; step += 1) assert.equal((await send(client)).status, 'success');
+      assert.equal(await client.getBalance({ address: to }), 4n);
+      assert.equal(await client.getTransactionCount({ address: account.address }), 4);
+    } finally {
+      await cluster.stop();
+    }
   });
 
   test('an access list is made, and pays', async () => {

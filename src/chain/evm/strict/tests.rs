@@ -71,6 +71,16 @@ fn a_creation_at_an_address_with_storage_collides() {
     assert_eq!(built.state.account(sender).unwrap().unwrap().nonce, 1);
     assert_eq!(built.state.storage_of(created).count(), 1);
     chain.import_new_block(&imported(&built), None).unwrap();
+    let witness = crate::evm::witness::witness(
+        chain.spec(),
+        chain.settings().chain_id,
+        &chain.settings().signatures,
+        &built.block,
+        chain.state(),
+        &|number| Ok(chain.recent_hash(number)),
+        crate::evm::time_limit::TimeLimit::new(&|| false),
+    );
+    witness.unwrap();
     let (_, free) = run([], TxKind::Create, input);
     assert!(free.block.receipts[0].receipt.is_success());
 }
@@ -113,12 +123,26 @@ fn constantinople_before_petersburg_pays_for_what_changes_in_the_end() {
 
 #[test]
 fn a_system_call_has_30_million_gas() {
-    // Loops until less than 256 gas are left: `JUMPDEST PUSH2 256 GAS GT PUSH0 JUMPI STOP`. It succeeds with any
-    // gas, so the test checks that it has no more than 30 million.
-    let burner = code(bytes!("5b6101005a115f5700"));
+    // `GAS PUSH0 SSTORE`; the first instruction costs 2.
+    let contract = WITHDRAWAL_REQUEST_PREDEPLOY_ADDRESS;
+    let accounts = [(contract, code(bytes!("5a5f55")))];
+    let (_, built) = run(
+        accounts,
+        TxKind::Call(Address::repeat_byte(9)),
+        Bytes::new(),
+    );
+    let seen = built.state.storage(contract, U256::ZERO).unwrap();
+    assert_eq!(seen, U256::from(30_000_000 - 2));
+}
+
+#[test]
+fn a_system_call_that_needs_more_gas_fails_its_block() {
+    // `PUSH3 0x3c8000 MLOAD`: 123,905 words of memory cost 30,356,967 gas, which is within revm's own limit.
     let mut spec = (*spec(Hardfork::Prague)).clone();
     let contract = WITHDRAWAL_REQUEST_PREDEPLOY_ADDRESS;
-    spec.genesis.alloc.insert(contract, burner);
+    spec.genesis
+        .alloc
+        .insert(contract, code(bytes!("623c800051")));
     let chain = Chain::genesis(Arc::new(spec)).0;
     let header = chain.next_header(chain.head().header.timestamp + 1);
     let template = Template {
@@ -133,6 +157,14 @@ fn a_system_call_has_30_million_gas() {
         .run_block(template, &mut GivenTransactions([].iter()))
         .unwrap_err();
     assert!(error.to_string().contains("halted"), "{error}");
+}
+
+#[test]
+fn a_block_of_amsterdam_is_not_imported() {
+    let chain = Chain::genesis(spec(Hardfork::Amsterdam)).0;
+    let built = crate::testing::block(&chain, &[]).2;
+    let bad = chain.import_new_block(&imported(&built), None).unwrap_err();
+    assert!(bad.got.contains("EIP-7928"), "{bad}");
 }
 
 #[test]
