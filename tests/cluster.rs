@@ -68,6 +68,8 @@ mod properties;
 mod readme;
 #[path = "cluster/replay.rs"]
 mod replay;
+#[path = "cluster/rules.rs"]
+mod rules;
 #[path = "cluster/secrets.rs"]
 mod secrets;
 #[path = "cluster/transfer.rs"]

@@ -389,6 +389,7 @@ impl Chain {
             total_difficulty: before.saturating_add(header.difficulty),
             ancestors: self.head.ancestors.with(block.hash, header, &block.ommers),
             built_at_ms,
+            increased_to: None,
         });
     }
 

@@ -113,6 +113,7 @@ impl Chain {
             | Cheat::SetStorageAt { .. } => return self.change_state(cheat, changes),
             Cheat::DropTransaction { .. }
             | Cheat::DropAllTransactions
+            | Cheat::SetPriceBump { .. }
             | Cheat::DropTransactionsOf { .. } => return Ok(self.change_pool(cheat)),
             Cheat::AddAccount { .. }
             | Cheat::RemoveAccount { .. }
@@ -148,7 +149,10 @@ impl Chain {
         self.hashes = snapshot.hashes;
         self.state = snapshot.state.informed_by(&self.state);
         self.state.settle();
+        // The price bump is a setting, which a revert leaves alone.
+        let price_bump = self.pool.changed_price_bump;
         self.pool = snapshot.pool;
+        self.pool.changed_price_bump = price_bump;
         snapshot.next_block.restore(&mut self.settings);
         Outcome::Flag(true)
     }
@@ -208,6 +212,10 @@ impl Chain {
                 self.pool.remove_sender(*address);
                 Outcome::Done
             }
+            Cheat::SetPriceBump { percent } => {
+                self.pool.changed_price_bump = Some(*percent);
+                Outcome::Done
+            }
             _ => {
                 self.pool.clear();
                 Outcome::Done
@@ -236,15 +244,13 @@ impl Chain {
     fn change_settings(&mut self, cheat: &Cheat) -> Outcome {
         let settings = &mut self.settings;
         match cheat {
-            Cheat::IncreaseTime { seconds } => {
-                settings.time_offset_seconds =
-                    settings.time_offset_seconds.saturating_add(*seconds);
-                return Outcome::Seconds(settings.time_offset_seconds);
-            }
+            Cheat::IncreaseTime { seconds } => return self.increase_time(*seconds),
             Cheat::SetTime { timestamp, now_ms } => {
                 let before = settings.time_offset_seconds;
-                settings.time_offset_seconds = offset(*timestamp, *now_ms);
-                return Outcome::Seconds(settings.time_offset_seconds.saturating_sub(before));
+                let after = offset(*timestamp, *now_ms);
+                settings.time_offset_seconds = after;
+                self.limit_increase(*timestamp);
+                return Outcome::Seconds(after.saturating_sub(before));
             }
             Cheat::SetNextBlockTimestamp { timestamp } => {
                 settings.next_block_timestamp = Some(*timestamp);
@@ -265,6 +271,9 @@ impl Chain {
                 if *interval_ms > 0 {
                     settings.automine = false;
                 }
+            }
+            Cheat::SetMixedMining { interval_ms } => {
+                (settings.automine, settings.interval_mining_ms) = (true, *interval_ms);
             }
             Cheat::Impersonate { address } => {
                 settings.impersonated.insert(*address);

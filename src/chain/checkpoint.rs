@@ -81,6 +81,9 @@ struct WireHead {
     total_difficulty: U256,
     ancestors: RecentAncestors,
     built_at_ms: u64,
+    /// Stored behind all other parts, where older versions do not read.
+    #[serde(skip)]
+    increased_to: Option<u64>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -167,25 +170,42 @@ impl Sessions {
 }
 
 fn encode(wire: &WireChain, fork: Option<&Arc<ForkBase>>) -> Result<Vec<u8>, postcard::Error> {
-    let Some(base) = fork else {
-        return postcard::to_extend(wire, vec![FORMAT]);
+    let bytes = match fork {
+        None => postcard::to_extend(wire, vec![FORMAT])?,
+        Some(base) => postcard::to_extend(base, postcard::to_extend(wire, vec![FORK_FORMAT])?)?,
     };
-    let bytes = postcard::to_extend(wire, vec![FORK_FORMAT])?;
-    postcard::to_extend(base, bytes)
+    let of_snapshots = wire.snapshots.iter().map(|(_, snapshot)| &snapshot.head);
+    let heads = std::iter::once(&wire.head).chain(of_snapshots);
+    let increases: Vec<_> = heads.map(|head| head.increased_to).collect();
+    if increases.iter().all(Option::is_none) {
+        return Ok(bytes);
+    }
+    postcard::to_extend(&increases, bytes)
 }
 
 fn decode(checkpoint: &[u8]) -> Result<(WireChain, Option<Arc<ForkBase>>), CheckpointError> {
     let (format, rest) = checkpoint
         .split_first()
         .ok_or_else(|| malformed("the checkpoint is empty"))?;
-    match *format {
-        FORMAT => Ok((postcard::from_bytes(rest).map_err(malformed)?, None)),
-        FORK_FORMAT => {
-            let (wire, rest) = postcard::take_from_bytes(rest).map_err(malformed)?;
-            Ok((wire, Some(postcard::from_bytes(rest).map_err(malformed)?)))
-        }
-        other => Err(CheckpointError::Format(other)),
+    if ![FORMAT, FORK_FORMAT].contains(format) {
+        return Err(CheckpointError::Format(*format));
     }
+    let (mut wire, rest) = postcard::take_from_bytes::<WireChain>(rest).map_err(malformed)?;
+    let (fork, rest) = if *format == FORK_FORMAT {
+        let (base, rest) = postcard::take_from_bytes(rest).map_err(malformed)?;
+        (Some(base), rest)
+    } else {
+        (None, rest)
+    };
+    if !rest.is_empty() {
+        let increases: Vec<Option<u64>> = postcard::from_bytes(rest).map_err(malformed)?;
+        let of_snapshots = wire.snapshots.iter_mut().map(|(_, one)| &mut one.head);
+        let heads = std::iter::once(&mut wire.head).chain(of_snapshots);
+        for (head, increased_to) in heads.zip(increases) {
+            head.increased_to = increased_to;
+        }
+    }
+    Ok((wire, fork))
 }
 
 impl Chain {
@@ -280,6 +300,7 @@ fn wire_head(head: &Head) -> WireHead {
         total_difficulty: head.total_difficulty,
         ancestors: head.ancestors.clone(),
         built_at_ms: head.built_at_ms,
+        increased_to: head.increased_to,
     }
 }
 
@@ -294,6 +315,7 @@ fn head(wire: &WireHead, fork: Option<&ForkBase>) -> Result<Arc<Head>, Checkpoin
         total_difficulty: wire.total_difficulty,
         ancestors: wire.ancestors.clone(),
         built_at_ms: wire.built_at_ms,
+        increased_to: wire.increased_to,
     }))
 }
 

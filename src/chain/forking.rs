@@ -365,6 +365,7 @@ impl Chain {
                 total_difficulty: header.difficulty,
                 ancestors: RecentAncestors::default().with(base.hash, header, &[]),
                 built_at_ms: 0,
+                increased_to: None,
             }),
             hashes: parent
                 .into_iter()

@@ -148,7 +148,8 @@ impl Chain {
             return changed.cloned();
         };
         Some(Entry {
-            key: Some(account.key),
+            // Zero stands for the key of a first account that the config no longer has.
+            key: Some(account.key).filter(|key| !key.is_zero()),
             passphrase: None,
             unlocked_until_ms: changed.map_or(FOREVER, |entry| entry.unlocked_until_ms),
             form: Form::Plain,

@@ -105,6 +105,9 @@ pub struct Head {
     pub ancestors: block::RecentAncestors,
     /// Unix milliseconds at the leader when it proposed the block; 0 if unknown, as after a rollback or a load.
     pub built_at_ms: u64,
+    /// The time to which `evm_increaseTime` has moved the clock since this block. Unlike the clock, it tells an increase
+    /// from time that has passed, so a fixed interval and a dump can keep it.
+    pub increased_to: Option<u64>,
 }
 
 impl Chain {
@@ -121,6 +124,7 @@ impl Chain {
                 total_difficulty: block.header.difficulty,
                 ancestors: block::RecentAncestors::default().with(block.hash, &block.header, &[]),
                 built_at_ms: 0,
+                increased_to: None,
             }),
             state,
             pool: pool::Pool::default().with_price_bump(spec.dev.price_bump_percent),

@@ -47,7 +47,7 @@ impl Chain {
                     step.size()
                 ));
             }
-            if let LoadStep::Resume { number, .. } = step
+            if let LoadStep::Resume { number, .. } | LoadStep::ResumeAt { number, .. } = step
                 && *number >= u64::MAX - 1
             {
                 return refuse(format!("no block can follow block {number} of the dump"));
@@ -146,19 +146,36 @@ impl Chain {
                 } => {
                     self.next_version(pending.take(), changes);
                     resumed_at = *timestamp;
+                    let later = self.head.header.timestamp.saturating_add(1);
+                    self.resume(*number, later.max(*timestamp), *base_fee, changes);
+                }
+                LoadStep::ResumeAt {
+                    number,
+                    timestamp,
+                    base_fee,
+                } => {
+                    self.next_version(pending.take(), changes);
+                    resumed_at = *timestamp;
                     self.resume(*number, *timestamp, *base_fee, changes);
+                }
+                LoadStep::IncreaseTo { timestamp } => {
+                    resumed_at = resumed_at.max(*timestamp);
+                    self.record_increase(*timestamp);
                 }
                 LoadStep::Aliases(aliases) => changes.aliases.extend_from_slice(aliases),
             }
         }
         self.next_version(pending, changes);
-        // The chain's clock must not be behind the newest block.
-        let timestamp = self.head.header.timestamp.max(resumed_at);
-        let clock = self.settings.clock(proposed_at_ms);
-        if clock.is_some_and(|clock| clock < timestamp) {
-            self.settings.time_offset_seconds = offset(timestamp, proposed_at_ms);
-        }
+        self.advance_clock(self.head.header.timestamp.max(resumed_at), proposed_at_ms);
         Ok(())
+    }
+
+    /// Moves the clock to `timestamp` if it is behind.
+    fn advance_clock(&mut self, timestamp: u64, now_ms: u64) {
+        let clock = self.settings.clock(now_ms);
+        if clock.is_some_and(|clock| clock < timestamp) {
+            self.settings.time_offset_seconds = offset(timestamp, now_ms);
+        }
     }
 
     /// Removes the blocks from `number` on, but not their states. The dump is applied to the newest state, of version
@@ -206,7 +223,6 @@ impl Chain {
             return;
         }
         self.snapshots.remove_after(0);
-        let timestamp = timestamp.max(newest.timestamp.saturating_add(1));
         let header = Header {
             number,
             state_root: self.state.root(),

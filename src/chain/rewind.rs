@@ -148,6 +148,7 @@ impl Chain {
             total_difficulty: self.total_difficulty_at(block, history)?,
             ancestors: ancestors_at(block, history)?,
             built_at_ms: 0,
+            increased_to: None,
         });
         self.cut_hashes(history)
     }

@@ -7,13 +7,14 @@
 //! The clock can move anywhere, also back (a negative `evm_increaseTime`). Until it has caught up, each block is one
 //! second after its parent. Blocks that follow each other within a second run ahead of the clock, which does not follow
 //! them, so nothing drifts. An increase counts from the newest block if that is ahead of the clock. Only the leader has
-//! the real time, so it writes the sum into the log entry ([`Chain::resolve_cheat`]).
+//! the real time, so it writes the sum into the log entry ([`Chain::resolve_cheat`]). Until a block has used an
+//! increase, the head records it: a fixed interval and a restart from a dump do not take it back.
 //!
 //! Times go up to 2^64 - 1. An increase or a block beyond that is rejected, never truncated.
 //!
 //! `evm_revert` restores the clock's *offset*, so the clock shows the time as if nothing had happened meanwhile. A
 //! rollback and a reorg do not change the clock. A reset removes the offset. A loaded dump moves the clock forward to
-//! its newest block, never back.
+//! its newest block or its unused increase, never back.
 //!
 //! With `clock = "genesis"` in the config (anvil's `--timestamp`), the clock starts at the genesis block's time with
 //! the first log entry.
@@ -26,6 +27,7 @@ use super::{
     command::{Cheat, Outcome},
     settings::Settings,
 };
+use std::sync::Arc;
 
 /// The largest distance, in milliseconds, by which a new leader's clock may be behind the last entry and be corrected.
 /// Beyond it, one of the two clocks is wrong.
@@ -65,14 +67,56 @@ impl Chain {
         }
     }
 
-    /// Returns the time from which an interval counts: the newest block's if it is ahead of the clock, or if blocks
-    /// have a fixed interval.
+    /// Returns the time from which an interval counts: the newest block's if it is ahead of the clock. If blocks have a
+    /// fixed interval, only increases move it.
     fn time(&self, now_ms: u64) -> Option<u64> {
         let newest = self.head.header.timestamp;
         if self.settings.block_timestamp_interval.is_some() {
-            Some(newest)
+            Some(self.increased_time())
         } else {
             Some(self.clock(now_ms)?.max(newest))
+        }
+    }
+
+    /// Returns the newest block's time with the increases since.
+    fn increased_time(&self) -> u64 {
+        let newest = self.head.header.timestamp;
+        self.head.increased_to.unwrap_or_default().max(newest)
+    }
+
+    /// Returns the earliest time that cheats have set for the next block, if they have.
+    pub(super) fn earliest_next_timestamp(&self) -> Option<u64> {
+        let earliest = self
+            .settings
+            .next_block_timestamp
+            .or(self.head.increased_to);
+        earliest.filter(|time| *time > self.head.header.timestamp)
+    }
+
+    /// Applies an increase of the log.
+    pub(super) fn increase_time(&mut self, seconds: i128) -> Outcome {
+        let offset = self.settings.time_offset_seconds.saturating_add(seconds);
+        self.settings.time_offset_seconds = offset;
+        let clock = self.settings.clock(self.last_entry.created_at_ms);
+        let clock = clock.unwrap_or(u64::MAX);
+        if seconds > 0 {
+            self.record_increase(clock);
+        } else {
+            self.limit_increase(clock);
+        }
+        Outcome::Seconds(offset)
+    }
+
+    /// Records that the next block is at `timestamp` or later.
+    pub(super) fn record_increase(&mut self, timestamp: u64) {
+        let head = Arc::make_mut(&mut self.head);
+        head.increased_to = head.increased_to.max(Some(timestamp));
+    }
+
+    /// Takes back the part of an unused increase that lies after `timestamp`, to which the clock was set.
+    pub(super) fn limit_increase(&mut self, timestamp: u64) {
+        if self.head.increased_to > Some(timestamp) {
+            Arc::make_mut(&mut self.head).increased_to = Some(timestamp);
         }
     }
 
@@ -131,7 +175,7 @@ impl Chain {
             settings.block_timestamp_interval,
         ) {
             (Some(timestamp), _) => timestamp,
-            (None, Some(seconds)) => newest.checked_add(seconds)?,
+            (None, Some(seconds)) => newest.checked_add(seconds)?.max(self.increased_time()),
             (None, None) => self.clock(now_ms)?,
         };
         Some(wanted.max(newest.checked_add(1)?))
@@ -204,12 +248,15 @@ impl Chain {
             .or(settings.block_timestamp_interval);
         if seconds > 0 && fixed.is_some() {
             // With a fixed time or interval the clock does not matter, only the next block's own timestamp.
-            let newest = self.head.header.timestamp;
-            let start = settings.next_block_timestamp.unwrap_or(newest);
+            let start = settings
+                .next_block_timestamp
+                .unwrap_or_else(|| self.increased_time());
             let timestamp = u64::try_from(seconds)
                 .ok()
                 .and_then(|seconds| start.checked_add(seconds))
                 .ok_or_else(refuse)?;
+            // An increase below the interval must not make the block earlier.
+            let timestamp = timestamp.max(self.next_timestamp(now_ms));
             let ahead = offset(timestamp, self.real_time(now_ms));
             let cheat = Cheat::SetNextBlockTimestamp { timestamp };
             return Ok((cheat, Some(Outcome::Seconds(ahead))));

@@ -59,7 +59,11 @@ impl fmt::Display for Refusal {
                     "it has version {theirs} of the peers' protocol, and this node version {ours}"
                 );
             }
-            Self::Cluster => "it belongs to another cluster: compare the members of both configs",
+            Self::Cluster => {
+                "it has other rules or initial members: compare both configs. If settings have changed since the chain \
+                 began, a member without data needs the first ones: beside its data folder, make a folder with the name \
+                 of another member, copy that member's `*.json` files into it, and start the node again"
+            }
             Self::OtherStart => {
                 "it belongs to another cluster, which was started separately with the same config. To run both, give one of \
                  them another config (`praline --nodes N` makes one) or other ports. To join them, stop the node whose chain \

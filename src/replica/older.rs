@@ -14,18 +14,32 @@ use std::sync::Arc;
 pub(super) fn is_new(write: &Write) -> bool {
     match write {
         Write::Permitted { .. }
-        | Write::Cheat(Cheat::ImpersonateSigner { .. })
         | Write::Fork { .. }
         | Write::Facts(_)
         | Write::Replay
         | Write::LoadFirst { .. } => true,
+        Write::Cheat(cheat) => is_new_cheat(cheat),
         Write::Load(part) => part.steps.iter().any(is_new_step),
         _ => false,
     }
 }
 
+/// Returns whether version 0.1.0 cannot decode the cheat.
+pub(super) fn is_new_cheat(cheat: &Cheat) -> bool {
+    matches!(
+        cheat,
+        Cheat::ImpersonateSigner { .. } | Cheat::SetMixedMining { .. } | Cheat::SetPriceBump { .. }
+    )
+}
+
 fn is_new_step(step: &LoadStep) -> bool {
-    matches!(step, LoadStep::Resume { .. } | LoadStep::Aliases(_))
+    matches!(
+        step,
+        LoadStep::Resume { .. }
+            | LoadStep::Aliases(_)
+            | LoadStep::ResumeAt { .. }
+            | LoadStep::IncreaseTo { .. }
+    )
 }
 
 /// Returns the write in the form of version 0.1.0. `outdated` has the names of the members that run it.
@@ -41,6 +55,12 @@ pub(super) fn downgraded(write: Write, outdated: &[String]) -> Result<Write, Rej
         Write::Fork { .. } | Write::Facts(_) | Write::Replay => {
             return Err(Rejection::InvalidValue(format!(
                 "{} runs version 0.1.0, which cannot fork a live network: upgrade all members first",
+                outdated.join(" and ")
+            )));
+        }
+        Write::Cheat(Cheat::SetMixedMining { .. } | Cheat::SetPriceBump { .. }) => {
+            return Err(Rejection::InvalidValue(format!(
+                "{} runs version 0.1.0, which cannot change `--mixed-mining` or `--price-bump`: upgrade all members first",
                 outdated.join(" and ")
             )));
         }

@@ -5,7 +5,8 @@ use alloy::primitives::B256;
 use parking_lot::{Mutex, RwLock, RwLockReadGuard};
 use praline_chain::{
     AdvancedChain, BuiltBlock, Chain, ChainPoint, Difference, Divergence, Positions,
-    archive::Archive, command::Entry,
+    archive::Archive,
+    command::{Cheat, Entry},
 };
 use praline_consensus::Progress;
 use praline_types::{
@@ -16,7 +17,7 @@ use std::{
     collections::VecDeque,
     fmt,
     sync::{
-        Arc,
+        Arc, OnceLock,
         atomic::{AtomicBool, Ordering},
     },
 };
@@ -60,6 +61,8 @@ pub(super) struct Shared {
     outage: Mutex<Option<String>>,
     /// Whether the chain gets its first blocks from elsewhere, so that none is mined at intervals.
     is_filling: AtomicBool,
+    /// The cheats that follow a reset while this node leads.
+    pub(super) after_reset: OnceLock<Vec<Cheat>>,
 }
 
 impl fmt::Debug for Shared {
@@ -92,6 +95,7 @@ impl Shared {
             events,
             outage: Mutex::default(),
             is_filling: AtomicBool::new(false),
+            after_reset: OnceLock::new(),
         }
     }
 

@@ -21,7 +21,7 @@ use praline_chain::{
     Chain, Positions,
     archive::Archive,
     block::BlockRecord,
-    command::{Outcome, Write},
+    command::{Cheat, Outcome, Write},
     facts::FactKey,
     spec::ChainSpec,
 };
@@ -249,6 +249,13 @@ impl Replica {
     pub fn set_upstream(&self, upstream: Arc<dyn Upstream>) {
         // A second call has no effect.
         let _ = self.0.router.upstreams.own.set(upstream);
+    }
+
+    /// Sets the cheats that lead from the chain's first settings to those of the config, once. They follow each reset
+    /// while this node leads, and must be harmless when repeated.
+    pub fn set_after_reset(&self, cheats: Vec<Cheat>) {
+        // A second call has no effect.
+        let _ = self.0.shared.after_reset.set(cheats);
     }
 
     /// Lets requests fail at once with this reason; `None`: they wait for a leader.

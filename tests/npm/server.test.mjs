@@ -230,3 +230,13 @@ test('a chain in `database.dbPath` survives, with its accounts (wish 11: ganache
     await withServer(options, async (ask) => assert.deepEqual(await everything(ask), before));
   }
 });
+
+test('a chain in `database.dbPath` goes on with another `miner.blockTime`', async () => {
+  const options = { database: { dbPath: join(project, 'kept-block-time') }, wallet: { deterministic: true } };
+  await withServer(options, (ask) => ask('evm_mine'));
+  await withServer({ ...options, miner: { blockTime: 3600 } }, async (ask) => {
+    assert.equal(await ask('eth_blockNumber'), '0x1');
+    assert.equal(await ask('anvil_getAutomine'), false);
+    assert.equal(await ask('anvil_getIntervalMining'), 3600);
+  });
+});

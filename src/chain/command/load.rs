@@ -35,7 +35,8 @@ pub enum LoadStep {
         /// The beneficiary of blocks from now on.
         coinbase: Option<Address>,
     },
-    /// Continues the chain of a dump without blocks.
+    /// Continues the chain of a dump without blocks, with a block that is later than the newest one. Dumps that name
+    /// their time use [`LoadStep::ResumeAt`].
     Resume {
         /// The number of the dump's newest block.
         number: u64,
@@ -46,6 +47,20 @@ pub enum LoadStep {
     },
     /// Adds hashes that also identify transactions, each with the transaction's own hash.
     Aliases(Vec<(B256, B256)>),
+    /// Continues the chain of a dump without blocks, with a block of exactly this time.
+    ResumeAt {
+        /// The number of the dump's newest block.
+        number: u64,
+        /// The timestamp of that block.
+        timestamp: u64,
+        /// The base fee of the next block.
+        base_fee: Option<u64>,
+    },
+    /// Restores an increase of time that no block has used.
+    IncreaseTo {
+        /// The earliest timestamp of the next block.
+        timestamp: u64,
+    },
 }
 
 /// A change of one account.
@@ -81,7 +96,10 @@ impl LoadStep {
         match self {
             Self::Accounts(changes) => changes.iter().map(AccountChange::size).sum(),
             Self::Block { record, .. } => record.len(),
-            Self::Finish { .. } | Self::Resume { .. } => 32,
+            Self::Finish { .. }
+            | Self::Resume { .. }
+            | Self::ResumeAt { .. }
+            | Self::IncreaseTo { .. } => 32,
             Self::Aliases(aliases) => aliases.len() * 64,
         }
     }

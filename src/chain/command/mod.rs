@@ -222,6 +222,16 @@ pub enum Cheat {
         /// The address that `ecrecover` returns for it, and the authority of an EIP-7702 authorization with it.
         address: Address,
     },
+    /// Mines for each transaction and at intervals (`--mixed-mining`).
+    SetMixedMining {
+        /// Milliseconds between blocks.
+        interval_ms: u64,
+    },
+    /// Sets the price of a replacement in the pool (`--price-bump`).
+    SetPriceBump {
+        /// The percentage by which a replacement must raise each fee.
+        percent: u64,
+    },
 }
 
 impl Cheat {

@@ -4,7 +4,8 @@
 //! handle files and compression.
 //!
 //! The format is the serialization of `SerializableState` in anvil 1.7.1. Older forms of transactions and numbers are
-//! accepted, too. All nodes write the same bytes, because accounts, slots and blocks are sorted.
+//! accepted, too. All nodes write the same bytes, because accounts, slots and blocks are sorted. One field is
+//! added, which anvil ignores: `earliest_next_timestamp`, if a cheat has moved the time since the newest block.
 //!
 //! *Limits of the format.* A mined transaction has no call traces. An impersonated account's transaction has the hash
 //! of its bytes here (EIP-2718), while anvil derives another one. After a load, both hashes identify the transaction.
@@ -55,6 +56,8 @@ pub struct Dump {
     accounts: BTreeMap<Address, DumpedAccount>,
     #[serde(default, deserialize_with = "optional_number")]
     best_block_number: Option<u64>,
+    #[serde(default, deserialize_with = "optional_number")]
+    earliest_next_timestamp: Option<u64>,
     #[serde(default)]
     blocks: Vec<DumpedBlock>,
     #[serde(default)]

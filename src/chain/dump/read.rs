@@ -4,7 +4,7 @@
 //! come first, with unknown states. The accounts and the head come last. A dump without blocks, as older versions of
 //! anvil wrote it, still contains the number, time and base fee with which the chain continues.
 
-use super::{Dump, DumpError, DumpedBlock, HistoricalState, MinedTransaction, bytecode};
+use super::{BlockEnv, Dump, DumpError, DumpedBlock, HistoricalState, MinedTransaction, bytecode};
 use crate::{
     block::{BlockRecord, ReceiptRecord},
     command::load::{AccountChange, LoadStep},
@@ -90,18 +90,34 @@ impl Dump {
         );
         if let Some(block) = &self.block {
             if chain.is_empty() {
-                steps.push(LoadStep::Resume {
-                    number: self.best_block_number.or(block.number).unwrap_or_default(),
-                    timestamp: block.timestamp.unwrap_or_default(),
-                    base_fee: block.basefee,
-                });
+                steps.push(self.resume_step(block));
             }
             steps.push(LoadStep::Finish {
                 gas_limit: block.gas_limit.filter(|limit| *limit > 0),
                 coinbase: block.beneficiary,
             });
         }
+        let earliest = self.earliest_next_timestamp;
+        steps.extend(earliest.map(|timestamp| LoadStep::IncreaseTo { timestamp }));
         Ok(steps)
+    }
+
+    /// Returns the step that takes the place of the blocks in a dump without any.
+    fn resume_step(&self, block: &BlockEnv) -> LoadStep {
+        let number = self.best_block_number.or(block.number).unwrap_or_default();
+        let base_fee = block.basefee;
+        match block.timestamp {
+            Some(timestamp) => LoadStep::ResumeAt {
+                number,
+                timestamp,
+                base_fee,
+            },
+            None => LoadStep::Resume {
+                number,
+                timestamp: 0,
+                base_fee,
+            },
+        }
     }
 
     /// Returns the canonical blocks by number, following the parents from the best block.

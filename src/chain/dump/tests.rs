@@ -8,7 +8,7 @@ use crate::{
 use crate::{
     command::{Body, Cheat},
     spec::Hardfork,
-    testing::{TestNode, assert_same, spec, transaction},
+    testing::{NOW_MS, TestNode, assert_same, spec, transaction},
 };
 use alloy::primitives::{TxKind, address, b256, bytes};
 use std::sync::Arc;
@@ -207,6 +207,36 @@ fn older_forms_are_read() {
     for wrong in ["", "{}", "[1]", r#"{"accounts": {"0x1": 2}}"#] {
         assert!(Dump::parse(wrong.as_bytes()).is_err(), "{wrong}");
     }
+}
+
+#[test]
+fn a_dump_without_blocks_keeps_a_time_before_the_genesis_block() {
+    let old = br#"{"block": {"number": 2, "timestamp": 1600000000}, "accounts": {}}"#;
+    let mut node = TestNode::new(spec(Hardfork::LATEST));
+    load(&mut node, old);
+    let head = &node.chain.head().header;
+    assert_eq!((head.number, head.timestamp), (2, 1_600_000_000));
+    node.mine(&[]);
+    assert_eq!(node.chain.head().header.timestamp, NOW_MS / 1000);
+    let resumed = audit_block(&node.archive, &node.chain, 2, None).unwrap();
+    audit_block(&node.archive, &node.chain, 3, Some(&resumed)).unwrap();
+    audit_states(&node.chain, &node.archive, |_| ()).unwrap();
+}
+
+#[test]
+fn a_dump_keeps_an_increase_that_no_block_has_used() {
+    let mut source = TestNode::new(spec(Hardfork::LATEST));
+    source.mine(&[]);
+    source.cheat(Cheat::IncreaseTime { seconds: 86_400 });
+    let json = dumped(&source, false);
+    assert!(dumped(&source.restarted(), false) == json);
+    let mut node = TestNode::new(spec(Hardfork::LATEST));
+    load(&mut node, &json);
+    assert!(dumped(&node, false) == json);
+    node.mine(&[]);
+    assert_eq!(node.chain.head().header.timestamp, NOW_MS / 1000 + 86_400);
+    let used = Dump::parse(&dumped(&node, false)).unwrap();
+    assert_eq!(used.earliest_next_timestamp, None);
 }
 
 #[test]

@@ -34,6 +34,9 @@ pub fn write(
     out.write_all(b",\"accounts\":{")?;
     accounts(chain.state(), out)?;
     write!(out, "}},\"best_block_number\":{}", head.header.number)?;
+    if let Some(timestamp) = chain.earliest_next_timestamp() {
+        write!(out, ",\"earliest_next_timestamp\":{timestamp}")?;
+    }
     out.write_all(b",\"blocks\":[")?;
     each_block(chain, archive, out, |block, list, out| {
         list.next(out)?;

@@ -111,3 +111,13 @@ fn a_backup_has_no_secret_of_a_removed_account() {
     assert_eq!((entry.key, entry.passphrase), (None, None));
     assert!(entry.is_removed());
 }
+
+#[test]
+fn a_first_account_that_the_config_no_longer_has_signs_with_no_key() {
+    let mut rules = (*spec(Hardfork::LATEST)).clone();
+    rules.accounts[0].key = B256::ZERO;
+    let address = rules.accounts[0].address;
+    let node = TestNode::new(std::sync::Arc::new(rules));
+    assert!(node.chain.can_send(address, NOW_MS).is_ok());
+    assert!(node.chain.signing_key(address, None, NOW_MS).is_none());
+}

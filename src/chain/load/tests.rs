@@ -262,3 +262,17 @@ fn a_large_dump_goes_in_parts() {
     let refused = super::parts([huge]).unwrap_err().to_string();
     assert!(refused.contains("11534337 bytes"), "{refused}");
 }
+
+/// Existing logs have this step, and their later blocks name the hash of its block.
+#[test]
+fn the_first_form_of_resuming_stays_later_than_the_newest_block() {
+    let mut node = TestNode::new(spec(Hardfork::LATEST));
+    let genesis = node.chain.head().header.timestamp;
+    let resume = LoadStep::Resume {
+        number: 2,
+        timestamp: 5,
+        base_fee: None,
+    };
+    load(&mut node, vec![resume]);
+    assert_eq!(node.chain.head().header.timestamp, genesis + 1);
+}

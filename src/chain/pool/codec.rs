@@ -35,7 +35,12 @@ impl Pool {
             transactions,
         };
         // Writing into memory cannot fail. `decode` would reject the empty result.
-        postcard::to_extend(&stored, vec![FORMAT]).unwrap_or_default()
+        let mut bytes = postcard::to_extend(&stored, vec![FORMAT]).unwrap_or_default();
+        // Only a changed price bump follows, so that other pools keep the bytes that version 0.1.0 reads.
+        if let Some(percent) = self.changed_price_bump {
+            bytes.extend(percent.to_be_bytes());
+        }
+        bytes
     }
 
     /// Decodes the bytes of [`Pool::encode`].
@@ -44,11 +49,13 @@ impl Pool {
             return Err(PoolDecodeError("unknown format".into()));
         };
         let (stored, rest): (StoredPool, _) = postcard::take_from_bytes(rest).map_err(corrupt)?;
-        if !rest.is_empty() {
+        let changed_price_bump = rest.try_into().ok().map(u64::from_be_bytes);
+        if changed_price_bump.is_none() && !rest.is_empty() {
             return Err(PoolDecodeError("bytes after its end".into()));
         }
         let mut pool = Self {
             next_arrival: stored.next_arrival,
+            changed_price_bump,
             ..Self::default()
         };
         for (arrival, bytes) in stored.transactions {

@@ -52,6 +52,8 @@ pub struct Pool {
     /// The percentage by which a replacement must raise each fee; `None`: geth's 10. The config sets it, and it is not
     /// stored.
     price_bump_percent: Option<u64>,
+    /// The percentage that a log entry has set in its place. This one is stored.
+    pub(crate) changed_price_bump: Option<u64>,
 }
 
 /// The transactions of one sender, by nonce.
@@ -175,6 +177,7 @@ impl Pool {
         *self = Self {
             next_arrival: self.next_arrival,
             price_bump_percent: self.price_bump_percent,
+            changed_price_bump: self.changed_price_bump,
             ..Self::default()
         };
     }
@@ -317,7 +320,8 @@ impl Pool {
         let percent = if new.is_blob() || old.is_blob() {
             BLOB_PRICE_BUMP_PERCENT
         } else {
-            u128::from(self.price_bump_percent.unwrap_or(PRICE_BUMP_PERCENT))
+            let percent = self.changed_price_bump.or(self.price_bump_percent);
+            u128::from(percent.unwrap_or(PRICE_BUMP_PERCENT))
         };
         let enough =
             |new: u128, old: u128| new > old && new >= old.saturating_add(bump(old, percent));

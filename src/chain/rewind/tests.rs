@@ -339,3 +339,29 @@ fn an_installed_chain_has_all_snapshots_and_can_go_back() {
     }
     assert_same(&copy.chain, &node.chain);
 }
+
+#[test]
+fn a_changed_price_bump_holds_through_a_revert_and_a_restart() {
+    let mut node = TestNode::new(spec(Hardfork::LATEST));
+    let Outcome::Snapshot(id) = node.cheat(Cheat::Snapshot) else {
+        panic!("no snapshot");
+    };
+    node.cheat(Cheat::SetPriceBump { percent: 50 });
+    node.cheat(Cheat::Revert { id });
+    node.cheat(Cheat::DropAllTransactions);
+    let bid = |fee: u128| {
+        let transaction = TypedTransaction::Eip1559(TxEip1559 {
+            max_fee_per_gas: fee,
+            max_priority_fee_per_gas: fee,
+            ..TxEip1559::default()
+        });
+        let account = &node.chain.spec().accounts[0];
+        Arc::new(account.sign_transaction(transaction).unwrap())
+    };
+    for chain in [&node.chain, &node.restarted().chain] {
+        let mut pool = chain.pool().clone();
+        pool.insert(bid(1000), 0).unwrap();
+        assert!(pool.insert(bid(1499), 0).is_err());
+        assert!(pool.insert(bid(1500), 0).is_ok());
+    }
+}

@@ -69,6 +69,35 @@ fn an_increase_moves_the_next_block_also_where_blocks_have_a_fixed_interval() {
 }
 
 #[test]
+fn an_increase_below_the_fixed_interval_makes_no_block_earlier() {
+    let mut node = node();
+    node.mine(&[]);
+    node.cheat(Cheat::SetBlockTimestampInterval { seconds: Some(12) });
+    node.settle(Cheat::IncreaseTime { seconds: 5 }, NOW_MS);
+    assert_eq!(node.chain.next_timestamp(NOW_MS), NOW + 12);
+}
+
+#[test]
+fn a_fixed_interval_keeps_an_increase_that_no_block_has_used() {
+    let mut node = node();
+    node.mine(&[]);
+    node.settle(Cheat::IncreaseTime { seconds: 100 }, NOW_MS);
+    node.cheat(Cheat::Snapshot);
+    node.settle(Cheat::IncreaseTime { seconds: -30 }, NOW_MS);
+    for node in [&mut node.copied(), &mut node.restarted(), &mut node] {
+        node.cheat(Cheat::SetBlockTimestampInterval { seconds: Some(12) });
+        assert_eq!(node.chain.next_timestamp(NOW_MS), NOW + 70);
+        node.cheat(Cheat::Revert { id: 1 });
+        assert_eq!(node.chain.next_timestamp(NOW_MS), NOW + 100);
+        node.settle(Cheat::IncreaseTime { seconds: 5 }, NOW_MS);
+        node.mine(&[]);
+        assert_eq!(node.newest(), NOW + 105);
+        // Time that only passes does not count.
+        assert_eq!(node.chain.next_timestamp(NOW_MS + 60_000), NOW + 117);
+    }
+}
+
+#[test]
 fn a_new_leader_with_a_slower_clock_takes_nothing_of_an_increase() {
     let mut node = node();
     node.mine(&[]);

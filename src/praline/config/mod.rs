@@ -39,7 +39,7 @@ pub use process::{ColorChoice, DisplayConfig, FilesConfig, ProcessConfig};
 pub use settings::Settings;
 
 use alloy::primitives::{B256, keccak256};
-use praline_chain::spec::ChainSpec;
+use praline_chain::spec::{ChainSpec, Hardfork};
 use praline_rpc::{Listen, RpcConfig};
 use praline_types::{Member, MemberId, PublicKey, is_loopback, majority, split_address};
 use std::{
@@ -281,10 +281,13 @@ impl ClusterConfig {
     /// initial members, in order. Nodes with different digests refuse each other. Addresses, timing and server limits
     /// may differ. Later members are in the log, not in the digest.
     pub fn cluster_id(&self) -> B256 {
-        self.resumed.as_ref().map_or_else(
-            || digest(&("praline cluster 2", &self.chain, self.founders_digest())),
-            |resumed| resumed.config_id,
-        )
+        let resumed = self.resumed.as_ref();
+        resumed.map_or_else(|| self.digest_with(&self.chain), |it| it.config_id)
+    }
+
+    /// Returns the [`ClusterConfig::cluster_id`] of these members for a chain that begins with `rules`.
+    pub fn digest_with(&self, rules: &ChainSpec) -> B256 {
+        digest(&("praline cluster 2", rules, self.founders_digest()))
     }
 
     /// Returns the rules for executing log entries.
@@ -328,6 +331,14 @@ impl ClusterConfig {
                 self.name(),
                 self.peer_host,
             ));
+        }
+        // It is not refused, because chains of version 0.1.0 with this fork must go on.
+        if self.chain.forks.activation(Hardfork::Amsterdam).is_some() {
+            warnings.push(
+                "hardfork `amsterdam` is incomplete: its blocks lack the access list and the slot number (EIP-7928, 7843), \
+                 and none can be imported; choose `latest` for blocks that other clients accept"
+                    .to_owned(),
+            );
         }
         warnings
     }

@@ -14,7 +14,7 @@ use praline_consensus::is_initial_member;
 use praline_rpc::parse_host;
 use std::path::Path;
 
-const SNAPSHOT_INTERVAL_DEFAULT: u64 = 10_000;
+const SNAPSHOT_INTERVAL_DEFAULT: u64 = 16_000;
 
 /// Checks a file with its flags.
 pub(super) fn resolve(

@@ -439,6 +439,13 @@ fn ether_is_read_exactly_or_not_at_all() {
 }
 
 #[test]
+fn amsterdam_is_called_incomplete() {
+    let mut config = parse(&two_members()).unwrap();
+    config.chain.forks.activate(Hardfork::Amsterdam, 0);
+    assert!(config.warnings().concat().contains("EIP-7928"));
+}
+
+#[test]
 fn members_elsewhere_need_an_open_host() {
     let text = two_members().replace("127.0.0.1:3001", "10.0.0.2:3001");
     let config = parse(&text).unwrap();

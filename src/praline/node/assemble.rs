@@ -3,7 +3,7 @@
 use super::{
     DataLocation, NodeError, Output,
     clock::SystemEnvironment,
-    data_dir::add_key,
+    data_dir::{add_key, write_divergence},
     engine::within,
     flusher::Flusher,
     identity::FolderRecord,
@@ -11,6 +11,7 @@ use super::{
     metrics::NodeCollector,
     no_peers::NoPeers,
     output::NodeOutput,
+    resume::after_reset,
     rpc_setup::{RpcSetup, rpc_setup},
     storage::NodeStorage,
     watch::{ClusterWatch, watch_failures},
@@ -23,7 +24,6 @@ use alloy::primitives::B512;
 use ed25519_dalek::Signer as _;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
-use praline_chain::Divergence;
 use praline_consensus::{
     BACKUP_SUPERSEDED, ClusterId, ClusterRecord as _, Consensus, ConsensusConfig, MembershipError,
     Transport, Workers, disk::DiskLog, member_in,
@@ -52,8 +52,8 @@ use tokio::{
 
 /// The number of events that a subscriber may be behind.
 const EVENTS_MAX: usize = 16_384;
-/// The number of log entries behind a checkpoint, for peers that were away for a short time.
-const KEPT_ENTRIES: u64 = 1000;
+/// The number of log entries behind a checkpoint on a node without peers, for `praline replay`.
+const KEPT_ENTRIES_ALONE: u64 = 1000;
 /// The time limit for a transfer of the leadership, which usually takes some milliseconds.
 const TRANSFER_LIMIT: Duration = Duration::from_millis(300);
 
@@ -144,6 +144,7 @@ pub async fn start_member(
     follow_members(started.consensus(), members, &environment, on_change);
     let running = started.run(replica_config, &environment);
     let (replica, consensus) = (running.replica, running.consensus);
+    replica.set_after_reset(after_reset(config));
     let key = signer(config, me).map_err(failed)?;
     replica.equip((config.cluster_id(), key), Arc::clone(process.upstream));
     let (flusher, flush_failure) =
@@ -253,15 +254,6 @@ fn event_sink(
         // There may be no subscribers.
         let _ = sender.send(event);
     })
-}
-
-/// Stores both blocks of a divergence for a bug report.
-fn write_divergence(divergence: &Divergence, folder: &Path) {
-    let path = folder.join(format!("divergence-{}.json", divergence.number));
-    match std::fs::write(&path, &divergence.report) {
-        Ok(()) => tracing::error!("stored both blocks in {}", path.display()),
-        Err(error) => tracing::error!("cannot store both blocks in {}: {error}", path.display()),
-    }
 }
 
 /// Starts fault injection if the config allows it. The receiver resolves when a client kills this member.
@@ -386,13 +378,18 @@ fn workers(engine: Option<&Handle>) -> Workers {
 }
 
 fn consensus_config(config: &ClusterConfig) -> ConsensusConfig {
+    let interval = config.storage.snapshot_interval_entries;
     ConsensusConfig {
         cluster_name: config.name(),
         heartbeat_ms: config.timing.heartbeat_interval_ms,
         election_timeout_min_ms: config.timing.election_timeout_min_ms,
         election_timeout_max_ms: config.timing.election_timeout_max_ms,
-        checkpoint_every_entries: config.storage.snapshot_interval_entries,
-        keep_entries: KEPT_ENTRIES.min(config.storage.snapshot_interval_entries),
+        checkpoint_every_entries: interval,
+        // The time of a snapshot grows with the whole chain, that of entries only with what a peer has missed.
+        keep_entries: match config.members.len() {
+            1 => interval.min(KEPT_ENTRIES_ALONE),
+            _ => interval,
+        },
         shared_clock: config.is_on_one_machine(),
         bootstrap_majority: config.bootstrap_majority,
         ..ConsensusConfig::default()

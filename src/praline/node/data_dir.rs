@@ -21,6 +21,7 @@
 use super::{NodeError, clock};
 use crate::config::{ClusterConfig, sync_name};
 use alloy::primitives::{B256, hex};
+use praline_chain::Divergence;
 use praline_consensus::ClusterId;
 use praline_replica::backup::public_rules;
 use praline_types::PublicKey;
@@ -40,6 +41,8 @@ const LEFTOVER_AGE: Duration = Duration::from_mins(1);
 /// The format of a whole folder. Any change that an older program must not touch raises it, and is written afterwards.
 const IDENTITY_FORMAT: u32 = 2;
 const IDENTITY_FILE: &str = "cluster.json";
+/// The settings of the last start.
+pub(super) const SETTINGS_FILE: &str = "settings.json";
 /// The file whose lock a working process holds.
 pub(super) const LOCK_FILE: &str = "lock";
 /// The chain's rules as JSON.
@@ -86,6 +89,12 @@ pub struct Identity {
     /// The public key of the folder's member. Version 0.1.0 does not store it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub member_key: Option<B256>,
+    /// See [`ClusterConfig::founders_digest`]. Version 0.1.0 does not store it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub founders: Option<B256>,
+    /// Whether the folder began with a backup.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_restored: bool,
     /// Unix seconds.
     pub genesis_timestamp: u64,
 }
@@ -99,6 +108,11 @@ struct Format {
 impl Identity {
     pub(super) fn config_id(&self) -> Option<B256> {
         self.config_id.or(self.cluster_id)
+    }
+
+    /// Returns whether the folder's rules are those of a chain, and not just of a start that met no other member.
+    pub(super) fn has_chain(&self) -> bool {
+        self.cluster_id.is_some() || self.is_restored
     }
 
     /// Stores it in a folder.
@@ -168,6 +182,15 @@ pub(super) fn join(folder: &Path, cluster: ClusterId) -> Result<(), NodeError> {
         }
         .write(folder),
         _ => Ok(()),
+    }
+}
+
+/// Stores both blocks of a divergence for a bug report.
+pub(super) fn write_divergence(divergence: &Divergence, folder: &Path) {
+    let path = folder.join(format!("divergence-{}.json", divergence.number));
+    match fs::write(&path, &divergence.report) {
+        Ok(()) => tracing::error!("stored both blocks in {}", path.display()),
+        Err(error) => tracing::error!("cannot store both blocks in {}: {error}", path.display()),
     }
 }
 
@@ -254,6 +277,8 @@ impl NodeDir {
                 cluster_id: cluster,
                 config_id: Some(wanted),
                 member_key,
+                founders: Some(config.founders_digest()),
+                is_restored: self.is_restoring(),
                 genesis_timestamp: config.chain.genesis.timestamp,
             }
             .write(&self.path)?,
@@ -312,10 +337,17 @@ impl NodeDir {
         if log.exists() {
             fs::remove_dir_all(&log).map_err(NodeError::io("remove", &log))?;
         }
-        for name in [IDENTITY_FILE, RULES_FILE, praline_chain::disk::FILE_NAME] {
+        self.remove_chain()
+    }
+
+    /// Removes the chain and its rules. The identity goes last, so that the next start repeats an interrupted removal.
+    pub(super) fn remove_chain(&self) -> Result<(), NodeError> {
+        let chain = praline_chain::disk::FILE_NAME;
+        for name in [chain, SETTINGS_FILE, RULES_FILE, IDENTITY_FILE] {
             let path = self.path.join(name);
             if path.exists() {
-                fs::remove_file(&path).map_err(NodeError::io("remove", &path))?;
+                let removed = fs::remove_file(&path).and_then(|()| sync_name(&path));
+                removed.map_err(NodeError::io("remove", &path))?;
             }
         }
         Ok(())
@@ -421,11 +453,21 @@ fn remove_leftovers(parent: &Path, own: &Path) {
             .starts_with(TEMPORARY_PREFIX);
         if is_ours && has_same_owner(&entry.path(), own) && is_old(&entry.path()) {
             let lock = open_leftover(&entry.path().join(LOCK_FILE));
-            if lock.is_ok_and(|lock| lock.try_lock().is_ok()) {
+            if lock.is_ok_and(|lock| lock.try_lock().is_ok()) && !has_running_member(&entry.path())
+            {
                 let _ = fs::remove_dir_all(entry.path());
             }
         }
     }
+}
+
+/// Returns whether a member works in a root. A start with `--data-dir` locks only the members' folders.
+fn has_running_member(root: &Path) -> bool {
+    let mut folders = fs::read_dir(root).into_iter().flatten().flatten();
+    folders.any(|folder| {
+        let lock = open_leftover(&folder.path().join(LOCK_FILE));
+        lock.is_ok_and(|lock| lock.try_lock().is_err())
+    })
 }
 
 #[cfg(unix)]

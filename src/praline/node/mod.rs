@@ -14,6 +14,7 @@ pub mod data_dir;
 mod dump_file;
 mod engine;
 mod error;
+mod first_rules;
 mod flusher;
 mod forking;
 mod generated;

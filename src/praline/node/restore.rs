@@ -15,7 +15,7 @@ use super::{
     NodeError,
     data_dir::NodeDir,
     generated::store_keys,
-    resume::{Difference, difference},
+    resume::{self, Difference, difference, follow_config},
 };
 use crate::{
     config::{ClusterConfig, Resumed},
@@ -291,10 +291,17 @@ fn adopt_rules(
             asked,
         });
     }
-    let rules = Arc::new(ChainSpec {
+    let mut rules = ChainSpec {
         accounts: config.chain.accounts.clone(),
         ..manifest.rules.clone()
-    });
+    };
+    follow_config(&mut rules, &config.chain);
+    if config.file.is_none() {
+        // Accounts that the backup does not know are new ones, which the first start adds and funds.
+        let funded = &manifest.rules.genesis.alloc;
+        rules.accounts.retain(|it| funded.contains_key(&it.address));
+    }
+    let rules = Arc::new(rules);
     // A config file names its first state, also for other members.
     let wanted = match config.file {
         Some(_) => Arc::new(config.chain.clone()),
@@ -311,7 +318,8 @@ fn adopt_rules(
         });
     }
     config.resumed = Some(Resumed {
-        config_id: config.cluster_id(),
+        // Members with equal digests must execute the log by equal rules.
+        config_id: config.digest_with(&rules),
         rules,
     });
     Ok(())
@@ -363,6 +371,8 @@ async fn fill(
             });
         }
         store_keys(config, folder)?;
+        let rules = config.rules();
+        resume::begin(&rules, &rules, folder.path());
         folder.claim(config, None)?;
     }
     progress.finish();

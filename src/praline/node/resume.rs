@@ -4,13 +4,14 @@
 //! began with (`rules.json`), also with another config. A config for another chain is refused with the difference.
 //! Mining, prices, accounts and unlocking may change from start to start: differences from the last start
 //! (`settings.json`) become entries of the log, which reach all members. A restart with the same config changes
-//! nothing, so settings that clients have made stay.
+//! nothing, so settings that clients have made stay. A reset restores the first settings, and is followed by the
+//! differences from those.
 //!
 //! Settings that only matter while a block is built or a transaction is filled follow the config of each node.
 
 use super::{
     NodeError,
-    data_dir::{NodeDir, write_durably},
+    data_dir::{Identity, RULES_FILE, SETTINGS_FILE, write_durably},
 };
 use crate::{
     config::{ClusterConfig, Resumed},
@@ -38,7 +39,6 @@ use std::{
     time::Duration,
 };
 
-const FILE: &str = "settings.json";
 /// The pause between attempts without a leader.
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 
@@ -58,7 +58,7 @@ impl Kept {
     /// Stores it for the next start. Without it, that start compares with the rules that the chain began with.
     fn store(&self, folder: &Path) {
         let text = serde_json::to_vec(self).unwrap_or_default();
-        if let Err(error) = write_durably(&folder.join(FILE), &text) {
+        if let Err(error) = write_durably(&folder.join(SETTINGS_FILE), &text) {
             tracing::warn!(%error, "cannot store the settings of this start");
         }
     }
@@ -67,7 +67,8 @@ impl Kept {
 /// The changes of the config since the last start.
 #[derive(Debug)]
 pub(super) struct Changes {
-    folder: PathBuf,
+    /// The folders that store the settings of this start.
+    pub(super) folders: Vec<PathBuf>,
     cheats: Vec<Cheat>,
     /// New accounts with their balances; those that exist keep theirs.
     funded: Vec<(Address, U256)>,
@@ -77,30 +78,31 @@ pub(super) struct Changes {
 /// Gives the config the rules of an existing chain, and returns the other changes.
 pub(super) fn resume(
     config: &mut ClusterConfig,
-    folder: &NodeDir,
+    folder: &Path,
 ) -> Result<Option<Changes>, NodeError> {
-    let (Some(identity), Some(text)) = (folder.identity()?, folder.rules()) else {
+    let text = fs::read_to_string(folder.join(RULES_FILE));
+    let (Some(identity), Ok(text)) = (Identity::read(folder)?, text) else {
         return Ok(None);
     };
     let asked = config.chain.clone();
     let mut rules = with_defaults(&text, &asked);
     if let Some(Difference { what, made, asked }) = difference(&rules, &asked) {
         return Err(NodeError::OtherChain {
-            path: folder.path().to_owned(),
+            path: folder.to_owned(),
             config: config.name(),
             what,
             made,
             asked,
         });
     }
-    let kept: Option<Kept> = fs::read(folder.path().join(FILE))
+    let kept: Option<Kept> = fs::read(folder.join(SETTINGS_FILE))
         .ok()
         .and_then(|bytes| serde_json::from_slice(&bytes).ok());
-    let addresses = || asked.accounts.iter().map(|one| one.address);
     let first_accounts = match &kept {
         Some(kept) => kept.first_accounts.clone(),
         // Version 0.1.0 stored none, so accounts with funds are used.
-        None => addresses()
+        None => addresses(&asked)
+            .into_iter()
             .filter(|address| rules.genesis.alloc.contains_key(address))
             .collect(),
     };
@@ -123,15 +125,31 @@ pub(super) fn resume(
         rules: Arc::new(rules),
     });
     Ok(Some(Changes {
-        folder: folder.path().to_owned(),
+        folders: vec![folder.to_owned()],
         cheats,
         funded,
         kept: Kept {
             first_accounts,
-            accounts: addresses().collect(),
+            accounts: addresses(&asked),
             rules: without_state(&asked),
         },
     }))
+}
+
+/// Returns the changes that lead from the chain's start to the config.
+pub(super) fn after_reset(config: &ClusterConfig) -> Vec<Cheat> {
+    let (first, asked) = (config.rules(), &config.chain);
+    let mut cheats = settings(&first, asked);
+    for (address, balance) in account_changes(&addresses(&first), asked, &mut cheats) {
+        if !first.genesis.alloc.contains_key(&address) {
+            cheats.push(Cheat::SetBalance { address, balance });
+        }
+    }
+    cheats
+}
+
+fn addresses(spec: &ChainSpec) -> Vec<Address> {
+    spec.accounts.iter().map(|one| one.address).collect()
 }
 
 /// Reads rules that another version may have written. The config provides missing values.
@@ -159,7 +177,7 @@ fn without_state(spec: &ChainSpec) -> Value {
     serde_json::to_value(spec).unwrap_or_default()
 }
 
-/// Returns an account of the first start, with its key if the config still has that.
+/// Returns an account of the first start, with its key if the config still has that, and otherwise with zero.
 fn account(address: &Address, config: &ChainSpec) -> DevAccount {
     let mut configured = config.accounts.iter();
     let found = configured.find(|one| one.address == *address).cloned();
@@ -190,13 +208,11 @@ fn facts(spec: &ChainSpec) -> Vec<(&'static str, String)> {
         genesis,
         limits,
         dev,
-        mining,
         ..
     } = spec;
     let is_contract = |it: &&GenesisAccount| it.nonce > 0 || !it.code.is_empty();
     let contracts = genesis.alloc.values().filter(is_contract);
     let contracts: Vec<&Bytes> = contracts.map(|it| &it.code).collect();
-    let is_mixed = mining.automine && mining.interval_ms > 0;
     let limit = |limit: Option<usize>| match limit {
         None => "the hardfork's".to_owned(),
         Some(usize::MAX) => "none".to_owned(),
@@ -233,13 +249,11 @@ fn facts(spec: &ChainSpec) -> Vec<(&'static str, String)> {
             "enforced block gas limit",
             limits.block_gas_limit.to_string(),
         ),
-        ("price bump percentage", dev.price_bump_percent.to_string()),
-        ("mixed mining", is_mixed.to_string()),
     ]
 }
 
 /// Takes settings from the config that do not affect log entries.
-fn follow_config(rules: &mut ChainSpec, config: &ChainSpec) {
+pub(super) fn follow_config(rules: &mut ChainSpec, config: &ChainSpec) {
     rules.network_id = config.network_id;
     rules.order = config.order;
     rules.limits.transactions_per_block = config.limits.transactions_per_block;
@@ -261,14 +275,24 @@ fn settings(last: &ChainSpec, asked: &ChainSpec) -> Vec<Cheat> {
     let (before, now) = (&last.mining, &asked.mining);
     let interval_ms = now.interval_ms;
     let is_other = before.automine != now.automine || before.interval_ms != interval_ms;
+    let is_mixed = now.automine && interval_ms > 0;
+    when(is_other && is_mixed, Cheat::SetMixedMining { interval_ms });
     // Each of the two modes switches the other one off.
-    when(is_other, Cheat::SetIntervalMining { interval_ms });
+    when(
+        is_other && !is_mixed,
+        Cheat::SetIntervalMining { interval_ms },
+    );
     let enabled = now.automine;
     when(is_other && interval_ms == 0, Cheat::SetAutomine { enabled });
     let mode = now.instamine;
     when(before.instamine != mode, Cheat::SetInstamine { mode });
     let price = asked.min_gas_price;
     when(last.min_gas_price != price, Cheat::SetMinGasPrice { price });
+    let percent = asked.dev.price_bump_percent;
+    when(
+        last.dev.price_bump_percent != percent,
+        Cheat::SetPriceBump { percent },
+    );
     let enabled = asked.auto_impersonate;
     when(
         last.auto_impersonate != enabled,
@@ -355,7 +379,9 @@ impl Changes {
                 change(&replica, Cheat::SetBalance { address, balance }, &printer).await;
             }
         }
-        self.kept.store(&self.folder);
+        for folder in &self.folders {
+            self.kept.store(folder);
+        }
     }
 }
 
@@ -371,14 +397,12 @@ async fn change(replica: &Replica, cheat: Cheat, printer: &Printer) {
     }
 }
 
-/// Stores the config of a new chain.
-pub(super) fn begin(config: &ClusterConfig, folder: &Path) {
-    let addresses = |chain: &ChainSpec| chain.accounts.iter().map(|it| it.address).collect();
+/// Stores the settings of a new folder. `first`: the rules that its chain began with; `last`: the settings that hold now.
+pub(super) fn begin(first: &ChainSpec, last: &ChainSpec, folder: &Path) {
     let kept = Kept {
-        // A member that lost its folder begins with the chain of the others.
-        first_accounts: addresses(&config.rules()),
-        accounts: addresses(&config.chain),
-        rules: without_state(&config.chain),
+        first_accounts: addresses(first),
+        accounts: addresses(last),
+        rules: without_state(last),
     };
     kept.store(folder);
 }

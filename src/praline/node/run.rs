@@ -8,6 +8,7 @@ use super::{
     data_dir::{DataLocation, DataRoot, TemporaryRoot},
     dump_file::{DumpFiles, FirstDump},
     engine::{EngineThread, run_long},
+    first_rules::{adopt_from_sibling, forget_unjoined},
     forking,
     generated::store_keys,
     identity,
@@ -98,6 +99,7 @@ pub async fn run_cluster(run: RunCluster, printer: &Printer) -> Result<(), NodeE
     let mut opened = Vec::with_capacity(config.members.len());
     for index in 0..config.members.len() {
         let data = root.member(&config.members[index].member.name)?;
+        forget_unjoined(&data)?;
         let listeners = Listeners::bind(&config, &config.members[index], PortChoice::Flag)?;
         listeners.settle(&mut config, index);
         opened.push((config.members[index].id, data, listeners));
@@ -157,12 +159,16 @@ pub async fn run_member(run: RunMember, printer: &Printer) -> Result<(), NodeErr
         exit_with_stdin: _,
     } = run;
     let slot = slot::take(&config, &data_root, node.as_deref())?;
+    forget_unjoined(&slot.data)?;
     let kept = kept_genesis_time([&slot.data])?;
     if let Some(seconds) = kept {
         // The folder may belong to a cluster in one process, with a genesis time of its own.
         config.settle_genesis_time(seconds);
     }
     let changes = resume_first(&mut config, [&slot.data])?;
+    if changes.is_none() {
+        adopt_from_sibling(&mut config, &data_root);
+    }
     let place = slot
         .data
         .path()
@@ -227,10 +233,10 @@ fn resume_first<'a>(
     config: &mut ClusterConfig,
     places: impl IntoIterator<Item = &'a DataLocation>,
 ) -> Result<Option<Changes>, NodeError> {
-    for place in places {
-        if let DataLocation::Disk(dir) = place
-            && let Some(changes) = resume(config, dir)?
-        {
+    let folders: Vec<&Path> = places.into_iter().filter_map(DataLocation::path).collect();
+    for folder in &folders {
+        if let Some(mut changes) = resume(config, folder)? {
+            changes.folders = folders.iter().map(PathBuf::from).collect();
             return Ok(Some(changes));
         }
     }
@@ -522,12 +528,12 @@ async fn start_members(
     for (id, data, listeners) in opened {
         if let DataLocation::Disk(dir) = &data {
             dir.end_restoration()?;
-            let is_new = !dir.is_used();
             store_keys(config, dir)?;
-            dir.claim(config, cluster)?;
-            if is_new {
-                resume::begin(config, dir.path());
+            if dir.identity()?.is_none() && dir.rules().is_none() {
+                // A member that lost its folder begins with the chain of the others.
+                resume::begin(&config.rules(), &config.chain, dir.path());
             }
+            dir.claim(config, cluster)?;
         }
         let name = config
             .member(id)

@@ -252,6 +252,19 @@ fn a_temporary_folder_goes_with_its_run_and_leftovers_with_the_next() {
     ));
 }
 
+#[test]
+fn a_leftover_stays_while_it_is_the_data_folder_of_a_run() {
+    let parent = tempfile::tempdir().unwrap();
+    let rescued = parent.path().join("praline-data-rescued");
+    let _member = NodeDir::open(&rescued, "node1").unwrap();
+    std::fs::File::create(rescued.join("lock")).unwrap();
+    let old = std::time::SystemTime::now() - std::time::Duration::from_hours(1);
+    let folder = std::fs::File::open(&rescued).unwrap();
+    folder.set_modified(old).unwrap();
+    let _root = TemporaryRoot::create_in(parent.path()).unwrap();
+    assert!(rescued.exists());
+}
+
 /// All users can write to the folder for temporary files.
 #[cfg(unix)]
 #[test]

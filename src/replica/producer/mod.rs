@@ -16,7 +16,10 @@ mod submission;
 mod tip;
 mod transactions;
 
-use super::{environment::Environment, log::ReplicatedLog, message::Submitted, shared::Shared};
+use super::{
+    environment::Environment, log::ReplicatedLog, message::Submitted, older::is_new_cheat,
+    shared::Shared,
+};
 use futures::{FutureExt, StreamExt, future::BoxFuture, stream::FuturesUnordered};
 use praline_chain::{
     Chain, Rejection,
@@ -383,17 +386,24 @@ impl Producer {
         .await;
     }
 
-    /// Resets the chain. With `--timestamp` a second entry sets the clock, because the first one must have the same
-    /// effect as in version 0.1.0.
+    /// Resets the chain. That entry must have the same effect on all members and in all versions, so it restores the
+    /// first settings. Further entries lead to those of this node's config, and set the clock of `--timestamp`.
     async fn reset(&mut self, mut submission: Submission) {
+        let mut cheats = self.shared.after_reset.get().cloned().unwrap_or_default();
+        if cheats.iter().any(is_new_cheat) && !self.log.older_members().await.is_empty() {
+            cheats.retain(|cheat| !is_new_cheat(cheat));
+        }
         let Some(chain) = self.tip_chain() else {
             return;
         };
         let (spec, request) = (chain.configured_spec(), submission.request);
-        if !spec.dev.clock_from_genesis {
-            return self.cheat(submission, Cheat::Reset).await;
+        if spec.dev.clock_from_genesis {
+            let (timestamp, now_ms) = (spec.genesis.timestamp, self.environment.now_ms());
+            cheats.push(Cheat::SetTime { timestamp, now_ms });
         }
-        let timestamp = spec.genesis.timestamp;
+        let Some(last) = cheats.pop() else {
+            return self.cheat(submission, Cheat::Reset).await;
+        };
         let answers = |complete| {
             let outcome = Some(Outcome::Done);
             vec![Answer {
@@ -412,10 +422,23 @@ impl Producer {
                 .await;
         }
         submission.reply.has_begun = true;
-        let now_ms = self.environment.now_ms();
-        let body = Body::Cheat(Cheat::SetTime { timestamp, now_ms });
+        for cheat in cheats {
+            let body = self.body_after_reset(cheat);
+            self.propose(answers(false), body, Vec::new(), Vec::new())
+                .await;
+        }
+        let body = self.body_after_reset(last);
         self.propose(answers(true), body, Vec::new(), vec![submission.reply])
             .await;
+    }
+
+    /// Returns the body for a cheat that follows a reset, or an empty one if the chain refuses the cheat. Other writes
+    /// may have come between, if an earlier leader began the reset.
+    fn body_after_reset(&self, cheat: Cheat) -> Body {
+        match self.tip_chain().map(|chain| chain.check_cheat(&cheat)) {
+            Some(Err(_)) => Body::Admit(Vec::new()),
+            _ => Body::Cheat(cheat),
+        }
     }
 
     /// Waits until less than `most` entries are in flight.

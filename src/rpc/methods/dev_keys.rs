@@ -16,7 +16,8 @@ pub(super) const METHODS: &[Method] = methods![
 async fn dev_keys(chain: Arc<Chain>) -> Answer {
     Ok(Json::build(|out| {
         List::write(out, |list| {
-            for account in &chain.spec().accounts {
+            // The config may no longer have the key of a first account.
+            for account in chain.spec().accounts.iter().filter(|it| !it.key.is_zero()) {
                 Object::write(list.next(), |o| {
                     o.data("address", account.address);
                     o.data("privateKey", account.key);

@@ -483,6 +483,10 @@ async fn a_balance_overflows_with_a_sentence_about_it() {
     let call = json!([{"from": servers.account(0), "to": EMPTY_ACCOUNT, "value": "0x1"}]);
     let (_, sentence) = servers.error(2, "eth_call", call).await;
     assert!(sentence.starts_with("balance overflow"), "{sentence}");
+    let more = json!([EMPTY_ACCOUNT, "0x1"]);
+    let (_, sentence) = servers.error(1, "anvil_addBalance", more).await;
+    let wanted = format!("balance of {EMPTY_ACCOUNT} would overflow 256 bits");
+    assert!(sentence.to_lowercase().contains(&wanted), "{sentence}");
     // An account with all ether can still send.
     let rich = json!([{"from": EMPTY_ACCOUNT, "to": servers.account(0), "value": "0x1"}]);
     assert_eq!(servers.call(3, "eth_estimateGas", rich).await, "0x5208");

@@ -40,6 +40,8 @@ fn number(cheat: &Cheat) -> u64 {
         Cheat::SetInstamine { .. } => 32,
         Cheat::ImpersonateSigner { .. } => 33,
         Cheat::Reset => RESET,
+        // Only a changed config sends these.
+        Cheat::SetMixedMining { .. } | Cheat::SetPriceBump { .. } => CHEATS,
     }
 }
 

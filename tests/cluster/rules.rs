@@ -1,0 +1,200 @@
+//! Tests that members execute the log by the rules that their chain began with, while the config changes.
+
+use crate::{
+    backup::{backup, twin},
+    damage::assert_refused,
+    flags::node_at,
+    golden::alone_with,
+    harness::{Cluster, Options, PATIENCE, Program, free_ports, quantity, run},
+};
+use serde_json::{Value, json};
+use std::{fs, time::Instant};
+
+const MANUAL_MINING: &str = "\n[mining]\nautomine = false\n";
+
+/// Changes the config for later starts.
+fn edit(cluster: &Cluster, change: impl FnOnce(String) -> String) {
+    let file = cluster.folder().join("cluster.toml");
+    fs::write(&file, change(fs::read_to_string(&file).unwrap())).unwrap();
+}
+
+async fn digest(cluster: &Cluster, node: usize) -> Value {
+    cluster.nodes[node].ask("cluster_identity", json!([])).await["clusterId"].clone()
+}
+
+async fn stop(program: Program) {
+    program.signal("TERM");
+    program.ended().await;
+}
+
+#[tokio::test]
+async fn a_cluster_restored_with_other_settings_has_the_digest_of_the_backups_rules() {
+    let first = Cluster::planned(&Options::default());
+    edit(&first, |text| text + MANUAL_MINING);
+    let first = first.started().await;
+    first.nodes[0].ask("evm_mine", json!([])).await;
+    let restored = twin();
+    let ended = backup(&first, 0, restored.folder(), "seed.backup").await;
+    assert!(ended.status.success(), "{}", ended.stderr);
+    let expected = digest(&first, 0).await;
+    drop(first);
+    let restore = ["restore", "seed.backup", "--config", "cluster.toml"];
+    let ended = run(restored.folder(), restore).await;
+    assert!(ended.status.success(), "{}", ended.stderr);
+    fs::remove_dir_all(restored.data(2)).unwrap();
+    let restored = restored.started().await;
+    restored.nodes[0].ask("anvil_reset", json!([])).await;
+    restored.agree().await;
+    for (index, node) in restored.nodes.iter().enumerate() {
+        assert_eq!(digest(&restored, index).await, expected);
+        assert_eq!(node.ask("anvil_getAutomine", json!([])).await, true);
+    }
+}
+
+#[tokio::test]
+async fn a_start_with_a_wrong_config_does_not_bind_a_member_that_joined_no_cluster() {
+    let mut cluster = Cluster::planned(&Options::default());
+    edit(&cluster, |text| text.replace("count = 10", "count = 3"));
+    cluster.nodes[2].restart().await;
+    cluster.nodes[2].kill().await;
+    edit(&cluster, |text| text.replace("count = 3", "count = 10"));
+    let cluster = cluster.started().await;
+    cluster.nodes[2].ask("evm_mine", json!([])).await;
+    assert_eq!(cluster.agree().await["number"], "0x1");
+}
+
+/// A member that has lost `cluster.json` makes it again without the id, and may end before it learns that.
+#[tokio::test]
+async fn a_folder_with_entries_and_without_the_id_of_its_cluster_stays_bound() {
+    for lost in ["log", "chain.redb"] {
+        let folder = tempfile::tempdir().unwrap();
+        let (program, node) = alone_with(&[], folder.path(), &[]).await;
+        node.call_until_leader("evm_mine", json!([])).await;
+        stop(program).await;
+        let data = folder.path().join("data/node1");
+        let file = data.join("cluster.json");
+        let mut identity: Value = serde_json::from_slice(&fs::read(&file).unwrap()).unwrap();
+        identity["clusterId"] = Value::Null;
+        fs::write(file, identity.to_string()).unwrap();
+        fs::rename(data.join(lost), folder.path().join("lost")).unwrap();
+        let other = ["--data-dir", "data", "--port", "0", "--chain-id", "5"];
+        let ended = run(folder.path(), other).await;
+        assert_refused(&ended, 1, &["was made with chain id 31337"]);
+    }
+}
+
+#[tokio::test]
+async fn a_wiped_member_returns_to_a_chain_that_began_in_one_process_with_other_settings() {
+    let mut cluster = Cluster::planned(&Options::default());
+    let args = ["--config", "cluster.toml", "--data-dir", ".praline"];
+    let mut program = Program::start(cluster.folder(), args);
+    program.until_printed("Listening on", 3).await;
+    let node = &cluster.nodes[0];
+    node.call_until_leader("evm_mine", json!([])).await;
+    for node in &cluster.nodes {
+        node.until_it_votes().await;
+        node.head().await;
+    }
+    stop(program).await;
+    edit(&cluster, |text| text.replace("count = 10", "count = 3"));
+    fs::remove_dir_all(cluster.data(0)).unwrap();
+    cluster = cluster.started().await;
+    assert_eq!(cluster.agree().await["number"], "0x1");
+}
+
+#[tokio::test]
+async fn the_refusal_of_a_wiped_member_on_another_machine_names_a_remedy_that_works() {
+    let mut cluster = Cluster::three().await;
+    cluster.nodes[0].ask("evm_mine", json!([])).await;
+    cluster.nodes[2].kill().await;
+    edit(&cluster, |text| text + MANUAL_MINING);
+    let elsewhere = ["--data-dir", "elsewhere"];
+    cluster.nodes[2].launch_with(&elsewhere);
+    cluster.nodes[2].until_listening().await;
+    let start = Instant::now();
+    while !cluster.printed().contains("member's `*.json` files") {
+        assert!(start.elapsed() < PATIENCE, "{}", cluster.printed());
+        assert_eq!(
+            cluster.nodes[2].ask("cluster_votes", json!([])).await,
+            false
+        );
+    }
+    cluster.nodes[2].kill().await;
+    let copy = cluster.folder().join("elsewhere/node1");
+    fs::create_dir(&copy).unwrap();
+    for name in ["cluster.json", "rules.json", "settings.json"] {
+        fs::copy(cluster.data(0).join(name), copy.join(name)).unwrap();
+    }
+    cluster.nodes[2].launch_with(&elsewhere);
+    cluster.nodes[2].until_listening().await;
+    cluster.nodes[2].until_it_votes().await;
+    assert_eq!(cluster.agree().await["number"], "0x1");
+}
+
+#[tokio::test]
+async fn a_reset_leads_to_the_settings_and_accounts_of_this_start() {
+    const PHRASE: &str = "abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon about";
+    let folder = tempfile::tempdir().unwrap();
+    let (program, _) = alone_with(&[], folder.path(), &["--no-mining", "-a", "2"]).await;
+    stop(program).await;
+    let flags = ["--mnemonic", PHRASE, "-a", "2"];
+    let (_program, node) = alone_with(&[], folder.path(), &flags).await;
+    let accounts = node.ask("eth_accounts", json!([])).await;
+    node.ask("anvil_reset", json!([])).await;
+    assert_eq!(node.ask("eth_accounts", json!([])).await, accounts);
+    let pay = json!([{"from": accounts[0], "to": accounts[1], "value": "0x1"}]);
+    node.ask("eth_sendTransaction", pay).await;
+    assert_eq!(node.head().await["number"], "0x1");
+}
+
+#[tokio::test]
+async fn mixed_mining_and_the_price_bump_may_change_from_start_to_start() {
+    let folder = tempfile::tempdir().unwrap();
+    let (program, _) = alone_with(&[], folder.path(), &[]).await;
+    stop(program).await;
+    let flags = ["-b", "3600", "--mixed-mining", "--price-bump", "50"];
+    let (_program, node) = alone_with(&[], folder.path(), &flags).await;
+    let accounts = node.ask("eth_accounts", json!([])).await;
+    // The gap in the nonces keeps the transaction in the pool.
+    let bid = |gwei: u64| {
+        let price = format!("{:#x}", gwei * 1_000_000_000);
+        json!([{"from": accounts[0], "to": accounts[1], "nonce": "0x1", "gas": "0x5208", "gasPrice": price}])
+    };
+    for _ in 0..2 {
+        assert_eq!(node.ask("anvil_getAutomine", json!([])).await, true);
+        assert_eq!(node.ask("anvil_getIntervalMining", json!([])).await, 3600);
+        node.ask("eth_sendTransaction", bid(100)).await;
+        let low = node.call("eth_sendTransaction", bid(149)).await;
+        assert!(low.unwrap_err().to_string().contains("underpriced"));
+        node.ask("eth_sendTransaction", bid(150)).await;
+        node.ask("anvil_reset", json!([])).await;
+    }
+}
+
+#[tokio::test]
+async fn each_folder_of_a_process_stores_the_settings_of_its_last_start() {
+    let folder = tempfile::tempdir().unwrap();
+    for count in ["1", "2"] {
+        let args = ["--data-dir", "data", "--port", "0", "-a", count];
+        let mut program = Program::start(folder.path(), args);
+        program.until_printed("Listening on", 3).await;
+        stop(program).await;
+    }
+    let settings = |name| fs::read(folder.path().join(format!("data/{name}/settings.json")));
+    assert_eq!(settings("node3").unwrap(), settings("node1").unwrap());
+}
+
+#[tokio::test]
+async fn one_generated_node_runs_the_chain_of_a_config_without_members() {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("two.toml"), "[chain]\nchain_id = 5\n").unwrap();
+    let port = free_ports(1).to_string();
+    let args = ["--nodes", "1", "--config", "two.toml", "--port", &port];
+    let mut program = Program::start(folder.path(), args);
+    program.until_printed("Listening on", 1).await;
+    let node = node_at(&port);
+    let chain_id = node.call_until_leader("eth_chainId", json!([])).await;
+    assert_eq!(quantity(&chain_id), 5);
+    let members = node.ask("cluster_members", json!([])).await;
+    assert_eq!(members.as_array().unwrap().len(), 1);
+}
