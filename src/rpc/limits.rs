@@ -5,6 +5,10 @@ use std::time::Duration;
 /// The gas that a large block gas limit gives to calls. They run for some seconds at most, so others need not wait long.
 const GAS_OF_BLOCK_MAX: u64 = 1_000_000_000;
 
+/// The least default of concurrent runs: one each for pages of other sites, other machines and this machine. With two,
+/// one page would stop all clients of a container.
+const EVM_RUNS_MIN: usize = 3;
+
 /// The gas limit of a call, as geth's `--rpc.gascap` and ganache's `miner.callGasLimit`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CallGas {
@@ -108,7 +112,7 @@ impl Default for Limits {
             filter_bytes: 128 * 1024 * 1024,
             incoming_bytes: 64 * 1024 * 1024,
             answer_bytes: 192 * 1024 * 1024,
-            evm_runs: cores.max(2),
+            evm_runs: cores.max(EVM_RUNS_MIN),
             run: Duration::from_mins(2),
             call_gas: CallGas::default(),
             trace_transaction: Duration::from_secs(5),

@@ -30,7 +30,7 @@ const TRACES_FREE_BYTES: usize = 32 << 20;
 pub(crate) enum Group {
     /// The programs of this machine.
     Local,
-    /// Other machines.
+    /// Other machines, and the clients of proxies.
     Remote,
     /// The pages of other sites.
     ForeignPages,
@@ -157,6 +157,14 @@ impl Workers {
         Share {
             threads: threads(&self.limits),
             ..group.clone()
+        }
+    }
+
+    /// Returns the share for the requests that a proxy forwards over the connection with this share.
+    pub(crate) fn forwarded(&self, connection: &Share) -> Share {
+        Share {
+            threads: Arc::clone(&connection.threads),
+            ..self.remote.clone()
         }
     }
 

@@ -66,7 +66,8 @@ pub(super) async fn respond(
     // A page with a rebound name sends no `Origin` here.
     let is_named = is_own_name(host, &shared.hosts);
     let policy = shared.dispatcher.context().policy;
-    // Nor does a page that reads a plain http address of another machine, but no page can hide its browser.
+    // A page that may read the answer is known by its `Origin` or that name. An image at a plain http address has
+    // neither: its page reads nothing but would start a backup, and cannot change the `User-Agent` of this request.
     if !policy.lets_administer(client) || is_browser(headers) || !is_named {
         let sentence = if is_named {
             "A backup is for programs on the node's own machine: run `praline backup` there, or start the node with \

@@ -32,6 +32,8 @@ pub(super) struct Sender {
     pub(super) is_own_page: bool,
     /// Whether a page of another site sent the request.
     pub(super) is_foreign: bool,
+    /// Whether a proxy forwarded the request.
+    pub(super) is_forwarded: bool,
 }
 
 /// The files that Docker and Podman create in containers.
@@ -55,11 +57,16 @@ fn is_local_where(in_container: bool, caller: SocketAddr, own: Option<SocketAddr
 pub(super) fn of(headers: &HeaderMap, is_local: bool, is_own_page: bool) -> Client {
     if is_from_page(headers, is_own_page) {
         Client::Page
-    } else if is_local && !OF_PROXIES.iter().any(|name| headers.contains_key(*name)) {
+    } else if is_local && !is_forwarded(headers) {
         Client::Local
     } else {
         Client::Remote
     }
+}
+
+/// Returns whether a proxy forwarded the request. Its client chooses `Origin`, but cannot remove these headers.
+pub(super) fn is_forwarded(headers: &HeaderMap) -> bool {
+    OF_PROXIES.iter().any(|name| headers.contains_key(*name))
 }
 
 /// Returns whether a page of another site sent the request of this client. Pages on this machine, such as a dapp in
@@ -140,21 +147,22 @@ pub(super) fn page_is_allowed(headers: &HeaderMap, origins: &Allowed, is_own_pag
     list.iter().any(|one| one.as_bytes() == origin) || is_extension(origin) || is_own_page
 }
 
-/// Returns whether a browser sent the request. A page may send no `Origin`, but it cannot hide its browser.
+/// Returns whether the request names a browser. A page can change this header where it may read the answer, so `false`
+/// does not prove that a program sent it.
 pub(super) fn is_browser(headers: &HeaderMap) -> bool {
     let agent = headers.get(header::USER_AGENT);
     agent.is_some_and(|agent| agent.as_bytes().starts_with(b"Mozilla/"))
 }
 
 /// Returns whether a `GET` may come from a page that is not allowed, and whose name was rebound to this server. Such a
-/// page sends no `Origin`, and CORS hides nothing from it.
+/// page sends no `Origin`, may set `User-Agent`, and CORS hides nothing from it. Only `Host` reveals it, so a program
+/// that uses an unlisted name looks the same.
 pub(super) fn may_be_rebound(headers: &HeaderMap, origins: &Allowed, hosts: &Allowed) -> bool {
     let host = headers.get(header::HOST);
-    let host = host.and_then(|host| host.to_str().ok()).unwrap_or_default();
+    let host = host.map(|host| host.to_str().unwrap_or_default());
     matches!(origins, Allowed::Only(_))
         && !headers.contains_key(header::ORIGIN)
-        && is_browser(headers)
-        && !is_own_name(host, hosts)
+        && host.is_some_and(|host| !is_own_name(host, hosts))
 }
 
 /// Returns the name in `name:port` or `[address]:port`.

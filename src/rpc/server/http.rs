@@ -55,6 +55,7 @@ pub(super) async fn respond(
         client,
         is_own_page,
         is_foreign: client::is_foreign(request.headers(), client),
+        is_forwarded: client::is_forwarded(request.headers()),
     };
     let origin = request.headers().get(header::ORIGIN).cloned();
     let preflight = *request.method() == Method::OPTIONS;
@@ -148,7 +149,10 @@ fn refusal(
         ));
     }
     let is_elsewhere = shared.endpoint.as_ref().is_some_and(|one| one != path);
-    if is_elsewhere && path != HEALTH && !is_page {
+    let is_health_check = path == HEALTH
+        && matches!(*request.method(), Method::GET | Method::HEAD)
+        && !websocket::is_upgrade(request);
+    if is_elsewhere && !is_health_check && !is_page {
         return Some(text(
             StatusCode::NOT_FOUND,
             "There is no resource at this path.\n",

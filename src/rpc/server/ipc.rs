@@ -23,7 +23,7 @@ use std::{
 };
 use tokio::{
     io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _},
-    net::{UnixListener, UnixStream, unix::OwnedWriteHalf},
+    net::{UnixListener, UnixSocket, UnixStream, unix::OwnedWriteHalf},
     sync::{OwnedSemaphorePermit, Semaphore},
     time::timeout,
 };
@@ -32,6 +32,8 @@ use tokio::{
 const READ_BYTES: usize = 16 * 1024;
 /// The interval at which the unfinished value of a silent client is checked.
 const CHECK_INTERVAL: Duration = Duration::from_secs(30);
+/// The number of connections that may wait to be accepted. The system may lower it.
+const BACKLOG: u32 = 4_096;
 
 /// Binds the file. An unused socket of a crashed process is replaced. A socket in use, or another kind of file, is an
 /// error.
@@ -51,10 +53,17 @@ pub(super) fn bind(path: &Path) -> io::Result<(UnixListener, SocketFile)> {
         }
         fs::remove_file(path)?;
     }
-    let listener = UnixListener::bind(path)?;
+    let (socket, file) = bind_private(path)?;
+    Ok((socket.listen(BACKLOG)?, file))
+}
+
+/// Creates the file with its permissions. The socket does not listen yet, so no other user can connect before they hold.
+fn bind_private(path: &Path) -> io::Result<(UnixSocket, SocketFile)> {
+    let socket = UnixSocket::new_stream()?;
+    socket.bind(path)?;
     let file = SocketFile(path.to_owned());
     fs::set_permissions(path, fs::Permissions::from_mode(0o600))?;
-    Ok((listener, file))
+    Ok((socket, file))
 }
 
 /// Accepts connections until the server stops.

@@ -107,7 +107,9 @@ pub(super) struct Link {
     /// Parked while the connection is idle.
     pub(super) slot: IdleSlot,
     /// The share of the threads for long work.
-    pub(super) share: Share,
+    share: Share,
+    /// The share for requests that a proxy forwards. Its clients count as other machines, wherever it runs.
+    forwarded: Share,
     /// Held until the connection ends, also as a WebSocket.
     _permits: (OwnedSemaphorePermit, Option<OwnedSemaphorePermit>),
 }
@@ -125,10 +127,13 @@ impl Link {
         } else {
             &shared.remote_idle
         };
+        let workers = &shared.dispatcher.context().workers;
+        let share = workers.share(is_local);
         Self {
             is_local,
             slot: idle.register(),
-            share: shared.dispatcher.context().workers.share(is_local),
+            forwarded: workers.forwarded(&share),
+            share,
             _permits: (permit, remote_permit),
         }
     }
@@ -137,6 +142,8 @@ impl Link {
     pub(super) fn share_of<'a>(&'a self, sender: Sender, workers: &'a Workers) -> &'a Share {
         if sender.is_foreign {
             workers.foreign_pages()
+        } else if sender.is_forwarded {
+            &self.forwarded
         } else {
             &self.share
         }

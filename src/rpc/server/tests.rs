@@ -175,6 +175,7 @@ async fn pages_of_other_sites_leave_memory_for_large_requests_to_other_machines(
         client,
         is_own_page: false,
         is_foreign: client == Client::Page,
+        is_forwarded: false,
     });
     let whole = context.limits.incoming_bytes;
     let mut of_page = link.incoming_of(page, &shared).message();

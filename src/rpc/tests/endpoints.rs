@@ -77,6 +77,30 @@ async fn a_path_of_its_own_is_the_only_one_and_websockets_can_be_off() {
     assert!(opened.is_err());
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn paths_beside_the_configured_one_take_no_calls() {
+    let servers =
+        Servers::configured(|config, _| config.endpoint = Some("/secret".to_owned())).await;
+    let get = |method: &str, path: &str| {
+        format!(
+            "{method} {path} HTTP/1.1\r\nhost: x\r\nconnection: close\r\naccept: text/html\r\n\r\n"
+        )
+    };
+    let (_, _, index) = servers.http(1, &get("GET", "/secret")).await;
+    let script = index.split('"').find(|part| part.ends_with("/app.js"));
+    let script = format!("/{}", script.unwrap());
+    for (path, takes_calls) in [("/secret", true), ("/healthz", false), (&script, false)] {
+        for method in ["GET", "HEAD"] {
+            assert_eq!(servers.http(1, &get(method, path)).await.0, 200, "{path}");
+        }
+        let (status, _, _) = servers.http(1, &post("x", path)).await;
+        assert_eq!(status, if takes_calls { 200 } else { 404 }, "{path}");
+        let (url, stream) = (format!("ws://localhost{path}"), servers.connect(1).await);
+        let opened = tokio_tungstenite::client_async(url, stream).await;
+        assert_eq!(opened.is_ok(), takes_calls, "{path}");
+    }
+}
+
 struct Ipc {
     lines: tokio::io::Lines<BufReader<tokio::net::unix::OwnedReadHalf>>,
     to: tokio::net::unix::OwnedWriteHalf,

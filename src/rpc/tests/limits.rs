@@ -12,7 +12,10 @@ use tokio::{
     net::TcpStream,
     time::timeout,
 };
-use tokio_tungstenite::tungstenite::{Message, protocol::frame::coding::CloseCode};
+use tokio_tungstenite::{
+    client_async,
+    tungstenite::{Message, client::IntoClientRequest as _, protocol::frame::coding::CloseCode},
+};
 
 const PATIENCE: Duration = Duration::from_mins(1);
 const CONTRACT: &str = "0x00000000000000000000000000000000000c0de0";
@@ -148,6 +151,36 @@ async fn pages_of_other_sites_leave_filters_to_others() {
     assert_eq!(answers.matches(r#""result""#).count(), 1, "{answers}");
     for _ in 0..4 {
         servers.call(1, "eth_newBlockFilter", json!([])).await;
+    }
+}
+
+/// Filters show the group of a client, which also determines its threads and memory.
+#[tokio::test(flavor = "multi_thread")]
+async fn clients_of_a_proxy_on_this_machine_have_the_share_of_other_machines() {
+    let limits = Limits {
+        filters: 4,
+        ..Limits::default()
+    };
+    let servers = Servers::with(limits, Allowed::Any).await;
+    let create = request("eth_newBlockFilter", &json!([]));
+    let batch = format!("[{}]", vec![create; 10].join(","));
+    for (node, origin) in [(1, ""), (2, "\r\norigin: http://localhost")] {
+        let head = format!("host: x\r\nconnection: close\r\nx-forwarded-for: 203.0.113.7{origin}");
+        let sent = post(&batch).replace("host: x", &head);
+        let (_, _, answers) = servers.http(node, &sent).await;
+        assert_eq!(answers.matches(r#""result""#).count(), 2, "{answers}");
+    }
+    let mut opening = "ws://localhost/".into_client_request().unwrap();
+    let client = "203.0.113.7".parse().unwrap();
+    opening.headers_mut().insert("x-forwarded-for", client);
+    let stream = servers.connect(3).await;
+    let (mut socket, _) = client_async(opening, stream).await.unwrap();
+    socket.send(Message::text(&batch)).await.unwrap();
+    let answers = socket.next().await.unwrap().unwrap().into_text().unwrap();
+    assert_eq!(answers.matches(r#""result""#).count(), 2, "{answers}");
+    for node in 1..=3 {
+        let answers = servers.post(node, &batch).await;
+        assert_eq!(answers.matches(r#""result""#).count(), 4, "{answers}");
     }
 }
 

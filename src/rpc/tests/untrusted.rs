@@ -378,17 +378,37 @@ async fn a_page_gets_neither_a_backup_nor_blobs_with_a_plain_get() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_page_that_sets_its_agent_gets_no_backup() {
+    let servers = Servers::start().await;
+    for (lines, expected) in [
+        ("host: evil.example:8545", 403),
+        ("host: 127.0.0.1\r\norigin: https://evil.example", 403),
+        ("host: 127.0.0.1", 200),
+    ] {
+        let request = format!(
+            "GET /backup HTTP/1.1\r\n{lines}\r\nconnection: close\r\nuser-agent: curl\r\n\r\n"
+        );
+        assert_eq!(servers.http(1, &request).await.0, expected, "{lines}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_page_with_a_rebound_name_reads_neither_metrics_nor_blobs() {
     let servers = Servers::configured(|config, node| {
-        if node == 1 {
+        if node != 2 {
             config.origins = Allowed::Only(Vec::new());
+        }
+        if node == 3 {
+            config.hosts = Allowed::Only(vec!["node3.lab".to_owned()]);
         }
     })
     .await;
     for path in ["/metrics", "/eth/v1/beacon/genesis"] {
         for (node, host, agent, expected) in [
             (1, "evil.example", "Mozilla/5.0", 403),
-            (1, "node1.lab", "Prometheus/3.5.0", 200),
+            // A page can set its agent.
+            (1, "evil.example", "Prometheus/3.5.0", 403),
+            (3, "node3.lab", "Prometheus/3.5.0", 200),
             (1, "192.168.0.7", "Mozilla/5.0", 200),
             // Here all pages are allowed.
             (2, "evil.example", "Mozilla/5.0", 200),

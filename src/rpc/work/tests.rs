@@ -134,6 +134,16 @@ async fn other_machines_and_pages_together_leave_a_permit_to_this_machine() {
     assert!(load.most.load(Ordering::SeqCst) <= 3);
 }
 
+/// All clients of a container are other machines.
+#[tokio::test]
+async fn by_default_pages_leave_a_permit_to_other_machines() {
+    let workers = Workers::new(host(), &Limits::default());
+    let of_pages = workers.foreign_pages().threads.available_permits();
+    let outside = workers.outside.available_permits();
+    assert!(of_pages < outside, "{of_pages} of {outside}");
+    assert!(outside < workers.permits.available_permits());
+}
+
 /// A WebSocket's calls are not polled while it sends: no other call may wait for that.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_call_that_is_not_polled_takes_no_permit() {

@@ -61,6 +61,17 @@ async fn a_file_left_by_a_crash_is_replaced_and_no_other() {
     assert_eq!(fs::read_to_string(&path).unwrap(), "precious");
 }
 
+#[tokio::test]
+async fn the_socket_takes_no_connection_before_its_file_is_private() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("one.ipc");
+    let _bound = bind_private(&path).unwrap();
+    let mode = fs::metadata(&path).unwrap().permissions().mode();
+    assert_eq!(mode & 0o777, 0o600);
+    let refused = UnixStream::connect(&path).await.unwrap_err();
+    assert_eq!(refused.kind(), io::ErrorKind::ConnectionRefused);
+}
+
 fn small_memory() -> Incoming {
     Incoming::new(&Limits {
         incoming_bytes: 4 * READ_BYTES,
