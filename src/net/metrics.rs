@@ -62,7 +62,8 @@ impl fmt::Display for Refusal {
             Self::Cluster => {
                 "it has other rules or initial members: compare both configs. If settings have changed since the chain \
                  began, a member without data needs the first ones: beside its data folder, make a folder with the name \
-                 of another member, copy that member's `*.json` files into it, and start the node again"
+                 of another member, copy that member's `*.json` files into it, and start the node again. If this node was just \
+                 restored beside a running cluster, remove its folder first"
             }
             Self::OtherStart => {
                 "it belongs to another cluster, which was started separately with the same config. To run both, give one of \

@@ -2,6 +2,7 @@
 //! is over. The request id makes all attempts one write.
 
 mod attempts;
+mod forking;
 mod peers;
 
 use super::{
@@ -16,7 +17,7 @@ use super::{
     producer::{Submissions, too_large},
     read_index::{ReadIndex, ask, unavailable},
     shared::Shared,
-    upstream::{self, ForkTarget, Upstreams},
+    upstream::{self, Upstreams},
 };
 use alloy::consensus::Transaction as _;
 use attempts::Attempts;
@@ -180,39 +181,6 @@ impl Router {
             self.write_once(write).await?;
         }
         Ok(())
-    }
-
-    /// Replaces the chain with a fork.
-    pub(super) async fn fork(&self, target: ForkTarget) -> Result<(), WriteError> {
-        let (only_new, has_url) = (target.only_new, target.url.is_some());
-        let base = self.upstreams.base(target).await?;
-        let goes_on = base.replay.is_some();
-        // The URL must belong to the chain, also if the client leaves.
-        let (router, (sender, forked)) = (self.clone(), oneshot::channel());
-        let point = base.point();
-        let write = Write::Fork { base, only_new };
-        self.environment.spawn(Box::pin(async move {
-            let forked = router.fork_with(write).await;
-            if forked.is_err() && has_url && router.upstreams.fork_point() != Some(point) {
-                router.upstreams.undo_base(point);
-            }
-            let _ = sender.send(forked);
-        }));
-        let stopped = |_| Err(self.unknown_outcome());
-        forked.await.unwrap_or_else(stopped)?;
-        if goes_on {
-            self.write(Write::Replay).await?;
-        }
-        Ok(())
-    }
-
-    /// Commits a fork. After an error, this node's chain tells whether it happened, unless there is no leader.
-    async fn fork_with(&self, write: Write) -> Result<(), WriteError> {
-        let forked = self.write_once(write).await;
-        if matches!(&forked, Err(WriteError::Unavailable(it)) if it.may_happen) {
-            let _ = self.caught_up().await;
-        }
-        forked.map(drop)
     }
 
     async fn write_once(&self, write: Write) -> Result<Outcome, WriteError> {

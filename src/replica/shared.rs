@@ -61,7 +61,7 @@ pub(super) struct Shared {
     outage: Mutex<Option<String>>,
     /// Whether the chain gets its first blocks from elsewhere, so that none is mined at intervals.
     is_filling: AtomicBool,
-    /// The cheats that follow a reset while this node leads.
+    /// The cheats that follow a reset; see [`crate::Replica::set_after_reset`].
     pub(super) after_reset: OnceLock<Vec<Cheat>>,
 }
 

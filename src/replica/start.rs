@@ -252,7 +252,7 @@ impl Replica {
     }
 
     /// Sets the cheats that lead from the chain's first settings to those of the config, once. They follow each reset
-    /// while this node leads, and must be harmless when repeated.
+    /// while this node leads, and each fork that a client asks of this node. They must be harmless when repeated.
     pub fn set_after_reset(&self, cheats: Vec<Cheat>) {
         // A second call has no effect.
         let _ = self.0.shared.after_reset.set(cheats);

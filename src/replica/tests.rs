@@ -3,6 +3,7 @@
 mod mining;
 mod older;
 mod past;
+mod reset;
 mod slow_transactions;
 mod waiting;
 mod work;

@@ -234,13 +234,10 @@ async fn a_cut_or_changed_file_and_a_wrong_config_are_refused_and_nothing_is_mad
     }
     let config = target.folder().join("cluster.toml");
     let text = fs::read_to_string(&config).unwrap();
-    let other = text.replace("balance_ether = 10000", "balance_ether = 10001");
+    let other = text.replace("chain_id = 31337", "chain_id = 5");
     assert_ne!(other, text);
     fs::write(&config, other).unwrap();
-    let words = [
-        "begins with block",
-        "restore it with the config it was made with",
-    ];
+    let words = ["was made with chain id 31337", "ask for the same"];
     assert_refused(&restore(&whole).await, 1, &words);
 }
 

@@ -86,16 +86,7 @@ async fn a_folder_with_entries_and_without_the_id_of_its_cluster_stays_bound() {
 #[tokio::test]
 async fn a_wiped_member_returns_to_a_chain_that_began_in_one_process_with_other_settings() {
     let mut cluster = Cluster::planned(&Options::default());
-    let args = ["--config", "cluster.toml", "--data-dir", ".praline"];
-    let mut program = Program::start(cluster.folder(), args);
-    program.until_printed("Listening on", 3).await;
-    let node = &cluster.nodes[0];
-    node.call_until_leader("evm_mine", json!([])).await;
-    for node in &cluster.nodes {
-        node.until_it_votes().await;
-        node.head().await;
-    }
-    stop(program).await;
+    stop(mining_in_one_process(&cluster, &[]).await).await;
     edit(&cluster, |text| text.replace("count = 10", "count = 3"));
     fs::remove_dir_all(cluster.data(0)).unwrap();
     cluster = cluster.started().await;
@@ -197,4 +188,98 @@ async fn one_generated_node_runs_the_chain_of_a_config_without_members() {
     assert_eq!(quantity(&chain_id), 5);
     let members = node.ask("cluster_members", json!([])).await;
     assert_eq!(members.as_array().unwrap().len(), 1);
+}
+
+/// Runs all members of a config in one process, until each has a new block.
+async fn mining_in_one_process(cluster: &Cluster, flags: &[&str]) -> Program {
+    let args = ["--config", "cluster.toml", "--data-dir", ".praline"];
+    let mut program = Program::start(cluster.folder(), args.iter().chain(flags));
+    program.until_printed("Listening on", 3).await;
+    let node = &cluster.nodes[0];
+    node.call_until_leader("evm_mine", json!([])).await;
+    for node in &cluster.nodes {
+        node.until_it_votes().await;
+        node.head().await;
+    }
+    program
+}
+
+#[tokio::test]
+async fn a_backup_that_the_other_members_would_refuse_is_named_and_they_are_not() {
+    let cluster = Cluster::planned(&Options::default());
+    let program = mining_in_one_process(&cluster, &["-a", "12"]).await;
+    let ended = backup(&cluster, 0, cluster.folder(), "old.backup").await;
+    assert!(ended.status.success(), "{}", ended.stderr);
+    stop(program).await;
+    fs::remove_dir_all(cluster.data(0)).unwrap();
+    let restore = async |root: &str| {
+        let config = ["restore", "old.backup", "--config", "cluster.toml"];
+        let place = ["--node", "node1", "--data-dir", root];
+        run(cluster.folder(), config.iter().chain(&place)).await
+    };
+    assert_refused(&restore(".praline").await, 1, &["without a backup"]);
+    assert!(!cluster.data(0).join("chain.redb").exists());
+
+    let ended = restore("elsewhere").await;
+    assert!(ended.status.success(), "{}", ended.stderr);
+    fs::remove_dir_all(cluster.data(0)).unwrap();
+    fs::rename(cluster.folder().join("elsewhere/node1"), cluster.data(0)).unwrap();
+    let start = ["--config", "cluster.toml", "--data-dir", ".praline"];
+    let ended = run(cluster.folder(), start).await;
+    assert_refused(&ended, 1, &["node1` was restored", "node1` and start"]);
+    fs::remove_dir_all(cluster.data(0)).unwrap();
+    let cluster = cluster.started().await;
+    assert_eq!(cluster.agree().await["number"], "0x1");
+}
+
+#[tokio::test]
+async fn a_backup_is_restored_with_more_accounts_and_another_gas_limit_than_its_chain_began_with() {
+    let options = Options {
+        nodes: 1,
+        ..Options::default()
+    };
+    let first = Cluster::start(&options).await;
+    first.nodes[0].ask("evm_mine", json!([])).await;
+    let restored = Cluster::planned(&options);
+    let ended = backup(&first, 0, restored.folder(), "seed.backup").await;
+    assert!(ended.status.success(), "{}", ended.stderr);
+    edit(&restored, |text| {
+        let text = text.replace("count = 10", "count = 11");
+        text.replace("[chain]\n", "[chain]\ngas_limit = 20_000_000\n")
+    });
+    let restore = ["restore", "seed.backup", "--config", "cluster.toml"];
+    let ended = run(restored.folder(), restore).await;
+    assert!(ended.status.success(), "{}", ended.stderr);
+    let restored = restored.started().await;
+    assert_eq!(digest(&restored, 0).await, digest(&first, 0).await);
+    assert_eq!(restored.agree().await["number"], "0x1");
+}
+
+#[tokio::test]
+async fn a_cut_file_of_rules_is_refused_and_its_remedy_works() {
+    let folder = tempfile::tempdir().unwrap();
+    let (program, node) = alone_with(&[], folder.path(), &[]).await;
+    node.call_until_leader("evm_mine", json!([])).await;
+    stop(program).await;
+    let file = folder.path().join("data/node1/rules.json");
+    let whole = fs::read(&file).unwrap();
+    fs::write(&file, &whole[..whole.len() / 2]).unwrap();
+    let ended = run(folder.path(), ["--data-dir", "data", "--port", "0"]).await;
+    assert_refused(&ended, 1, &["rules.json` is damaged", "remove it"]);
+    fs::remove_file(&file).unwrap();
+    let (_program, _) = alone_with(&[], folder.path(), &[]).await;
+    assert_eq!(fs::read(&file).unwrap(), whole);
+}
+
+#[tokio::test]
+async fn a_chain_keeps_its_first_rules_without_the_record_of_its_cluster() {
+    let folder = tempfile::tempdir().unwrap();
+    let (program, node) = alone_with(&[], folder.path(), &["-a", "2"]).await;
+    node.call_until_leader("evm_mine", json!([])).await;
+    stop(program).await;
+    fs::remove_file(folder.path().join("data/node1/cluster.json")).unwrap();
+    let (_program, node) = alone_with(&[], folder.path(), &["-a", "3"]).await;
+    let accounts = node.ask("eth_accounts", json!([])).await;
+    assert_eq!(accounts.as_array().unwrap().len(), 3);
+    assert_eq!(node.head().await["number"], "0x1");
 }

@@ -120,6 +120,18 @@ pub enum NodeError {
         /// The id that the folder names, shortened.
         found: String,
     },
+    /// A restored folder does not fit those of the cluster.
+    #[error(
+        "`{0}` was restored with other rules, accounts or members than the chain in `{1}` began with: remove `{0}` and \
+         start again, and its member gets everything from the others",
+        restored.display(), joined.display()
+    )]
+    OtherBackup {
+        /// The restored folder.
+        restored: PathBuf,
+        /// A folder of the cluster.
+        joined: PathBuf,
+    },
     /// The folder is a copy of another member's.
     #[error(
         "`{}` is a copy of the folder of {member}, with votes that this node never gave: remove it and start the node \

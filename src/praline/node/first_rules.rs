@@ -4,7 +4,8 @@
 //! [`super::resume`]). It needs them before it meets a peer, so it reads them in the folder of another member beside its
 //! own. On another machine, a copy of that folder's JSON files serves as well.
 //!
-//! *Invariant.* A start binds a folder to its config only when the member joins a cluster, or gets a backup.
+//! *Invariant.* A start binds a folder to its config only when the member joins a cluster, or gets a backup. A backup
+//! lacks the first accounts, so a restored folder may have another digest than the others; then it is the one to go.
 
 use super::{
     DataLocation, NodeError,
@@ -18,7 +19,10 @@ use praline_chain::{
 };
 use praline_consensus::disk::LogReader;
 use praline_replica::backup::stored_chain;
-use std::{path::Path, sync::Arc};
+use std::{
+    path::{Path, PathBuf},
+    sync::Arc,
+};
 
 /// Removes the rules and the genesis block of a start that joined no cluster, so that the config may be corrected.
 ///
@@ -53,13 +57,15 @@ fn has_empty_chain(dir: &NodeDir) -> bool {
     matches!(dir.path().join(FILE_NAME).try_exists(), Ok(false)) || is_empty() == Some(true)
 }
 
-/// Gives the config the rules of the chain that another of its members has in `root`, if there is one. Changed settings
-/// are left to the members that know the last start.
-pub(super) fn adopt_from_sibling(config: &mut ClusterConfig, root: &Path) {
+/// Gives the config the rules of the chain that another of its members has in `root`, and returns whether there is one.
+/// Changed settings are left to the members that know the last start.
+pub(super) fn adopt_from_sibling(config: &mut ClusterConfig, root: &Path) -> bool {
     let mut members = config.members.iter();
-    if let Some(adopted) = members.find_map(|sibling| with_rules_of(config, sibling, root)) {
-        *config = adopted;
-    }
+    let Some(adopted) = members.find_map(|sibling| with_rules_of(config, sibling, root)) else {
+        return false;
+    };
+    *config = adopted;
+    true
 }
 
 /// Returns the config with the rules in a member's folder, unless that is of other members or of another chain. The
@@ -81,4 +87,33 @@ fn with_rules_of(
     config.settle_genesis_time(identity.genesis_timestamp);
     resume(&mut config, &folder).ok()??;
     Some(config)
+}
+
+/// Returns the folder in `root` of a member that has a chain and would refuse one with the digest of this config.
+pub(super) fn sibling_with_other_digest(config: &ClusterConfig, root: &Path) -> Option<PathBuf> {
+    let is_other = |it: Identity| it.has_chain() && it.config_id() != Some(config.cluster_id());
+    let mut folders = config.members.iter().map(|it| root.join(&it.member.name));
+    folders.find(|it| is_used(it) && Identity::read(it).ok().flatten().is_some_and(is_other))
+}
+
+/// Refuses a restored folder with another digest than the folders of the cluster, which have the later writes.
+pub(super) fn refuse_other_backup<'a>(
+    places: impl IntoIterator<Item = &'a DataLocation>,
+) -> Result<(), NodeError> {
+    let mut folders = Vec::new();
+    for path in places.into_iter().filter_map(DataLocation::path) {
+        folders.extend(Identity::read(path)?.map(|identity| (identity, path)));
+    }
+    let joined = folders.iter().filter(|(it, _)| it.cluster_id.is_some());
+    let Some((cluster, joined)) = joined.min_by_key(|(it, _)| it.is_restored) else {
+        return Ok(());
+    };
+    let mut restored = folders.iter().filter(|(it, _)| it.is_restored);
+    match restored.find(|(it, _)| it.config_id() != cluster.config_id()) {
+        Some((_, restored)) => Err(NodeError::OtherBackup {
+            restored: PathBuf::from(restored),
+            joined: PathBuf::from(joined),
+        }),
+        None => Ok(()),
+    }
 }

@@ -14,6 +14,7 @@
 use super::{
     NodeError,
     data_dir::NodeDir,
+    first_rules::sibling_with_other_digest,
     generated::store_keys,
     resume::{self, Difference, difference, follow_config},
 };
@@ -23,7 +24,7 @@ use crate::{
 };
 use alloy::primitives::B256;
 use praline_chain::{
-    Chain,
+    accounts::DevAccount,
     archive::{Archive, StoreError},
     disk::{ChainStore, FILE_NAME, OpenError},
     spec::ChainSpec,
@@ -63,24 +64,6 @@ pub enum RestoreError {
         /// The reason.
         source: io::Error,
     },
-    /// The chain is not that of the config.
-    #[error(
-        "the chain in `{}` (chain id {chain_id}) begins with block {found}, but {config} makes {wanted}: restore it with \
-         the config it was made with",
-        path.display()
-    )]
-    OtherGenesis {
-        /// The file.
-        path: PathBuf,
-        /// The chain id in it.
-        chain_id: u64,
-        /// The genesis hash in it.
-        found: B256,
-        /// The config's name.
-        config: String,
-        /// The config's genesis hash.
-        wanted: B256,
-    },
     /// The config asks for another kind of chain.
     #[error(
         "the chain in `{}` was made with {what} {made}, and {config} asks for {asked}: ask for the same",
@@ -104,6 +87,13 @@ pub enum RestoreError {
         .0.display()
     )]
     Used(PathBuf),
+    /// The folder of another member, which would refuse the restored one.
+    #[error(
+        "the chain in `{}` began with other rules, accounts or members than the restored one would have: start the member \
+         without a backup, and it gets everything from the others; or choose another `--data-dir`",
+        .0.display()
+    )]
+    OtherSibling(PathBuf),
     /// The folder or the config.
     #[error(transparent)]
     Node(#[from] NodeError),
@@ -184,9 +174,8 @@ pub async fn restore(mut restore: Restore, printer: &Printer) -> Result<Restored
     let config = &mut restore.config;
     if config.file.is_none() {
         // Nothing asks for another chain.
-        let accounts = std::mem::take(&mut config.chain.accounts);
         config.chain = ChainSpec {
-            accounts,
+            accounts: first_accounts(&config.chain, &manifest),
             ..manifest.rules.clone()
         };
     }
@@ -215,6 +204,9 @@ pub async fn restore(mut restore: Restore, printer: &Printer) -> Result<Restored
             return Err(RestoreError::Used(folder.path().to_owned()));
         }
         folders.push(folder);
+    }
+    if let Some(sibling) = sibling_with_other_digest(config, &restore.data_root) {
+        return Err(RestoreError::OtherSibling(sibling));
     }
     let folders: Vec<&NodeDir> = folders.iter().collect();
     fill_or_clear(&restore.file, config, &folders, &manifest, printer).await?;
@@ -292,37 +284,25 @@ fn adopt_rules(
         });
     }
     let mut rules = ChainSpec {
-        accounts: config.chain.accounts.clone(),
+        accounts: first_accounts(&config.chain, manifest),
         ..manifest.rules.clone()
     };
     follow_config(&mut rules, &config.chain);
-    if config.file.is_none() {
-        // Accounts that the backup does not know are new ones, which the first start adds and funds.
-        let funded = &manifest.rules.genesis.alloc;
-        rules.accounts.retain(|it| funded.contains_key(&it.address));
-    }
-    let rules = Arc::new(rules);
-    // A config file names its first state, also for other members.
-    let wanted = match config.file {
-        Some(_) => Arc::new(config.chain.clone()),
-        None => Arc::clone(&rules),
-    };
-    let (chain, _) = Chain::genesis(wanted);
-    if chain.genesis_hash() != manifest.genesis_hash {
-        return Err(RestoreError::OtherGenesis {
-            path: path.to_owned(),
-            chain_id: manifest.rules.chain_id,
-            found: manifest.genesis_hash,
-            config: config.name(),
-            wanted: chain.genesis_hash(),
-        });
-    }
     config.resumed = Some(Resumed {
         // Members with equal digests must execute the log by equal rules.
         config_id: config.digest_with(&rules),
-        rules,
+        rules: Arc::new(rules),
     });
     Ok(())
+}
+
+/// Returns the accounts of a config without those that only the config funds: the first start adds and funds these.
+fn first_accounts(asked: &ChainSpec, manifest: &Manifest) -> Vec<DevAccount> {
+    let is_first = |it: &&DevAccount| {
+        let is_funded = |spec: &ChainSpec| spec.genesis.alloc.contains_key(&it.address);
+        is_funded(&manifest.rules) || !is_funded(asked)
+    };
+    asked.accounts.iter().filter(is_first).cloned().collect()
 }
 
 async fn fill(

@@ -30,7 +30,7 @@ use praline_replica::{
     api::{Backend as _, WriteError},
 };
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::{Map, Value};
 use std::{
     collections::BTreeSet,
     fs,
@@ -80,12 +80,35 @@ pub(super) fn resume(
     config: &mut ClusterConfig,
     folder: &Path,
 ) -> Result<Option<Changes>, NodeError> {
-    let text = fs::read_to_string(folder.join(RULES_FILE));
-    let (Some(identity), Ok(text)) = (Identity::read(folder)?, text) else {
+    match Identity::read(folder)? {
+        Some(identity) => resume_with(config, folder, identity.config_id()),
+        None => Ok(None),
+    }
+}
+
+/// Does the same in a folder that has lost `cluster.json`, and computes the digest again. That covers the keys of the
+/// first accounts, which the config may lack by now, so the digest in another member's folder counts more.
+pub(super) fn resume_without_digest(
+    config: &mut ClusterConfig,
+    folder: &Path,
+) -> Result<Option<Changes>, NodeError> {
+    resume_with(config, folder, None)
+}
+
+fn resume_with(
+    config: &mut ClusterConfig,
+    folder: &Path,
+    config_id: Option<B256>,
+) -> Result<Option<Changes>, NodeError> {
+    let path = folder.join(RULES_FILE);
+    let Ok(text) = fs::read_to_string(&path) else {
         return Ok(None);
     };
     let asked = config.chain.clone();
-    let mut rules = with_defaults(&text, &asked);
+    let mut rules = with_defaults(&text, &asked).map_err(|error| NodeError::Identity {
+        path,
+        reason: error.to_string(),
+    })?;
     if let Some(Difference { what, made, asked }) = difference(&rules, &asked) {
         return Err(NodeError::OtherChain {
             path: folder.to_owned(),
@@ -112,15 +135,16 @@ pub(super) fn resume(
         .collect();
     let (last, accounts) = match &kept {
         Some(kept) => (
-            with_defaults(&kept.rules.to_string(), &asked),
+            with_defaults(&kept.rules.to_string(), &asked).unwrap_or_else(|_| asked.clone()),
             kept.accounts.clone(),
         ),
         None => (rules.clone(), first_accounts.clone()),
     };
     let mut cheats = settings(&last, &asked);
     let funded = account_changes(&accounts, &asked, &mut cheats);
+    let config_id = config_id.unwrap_or_else(|| config.digest_with(&rules));
     follow_config(&mut rules, &asked);
-    config.resumed = identity.config_id().map(|config_id| Resumed {
+    config.resumed = Some(Resumed {
         config_id,
         rules: Arc::new(rules),
     });
@@ -153,22 +177,19 @@ fn addresses(spec: &ChainSpec) -> Vec<Address> {
 }
 
 /// Reads rules that another version may have written. The config provides missing values.
-fn with_defaults(text: &str, config: &ChainSpec) -> ChainSpec {
+fn with_defaults(text: &str, config: &ChainSpec) -> Result<ChainSpec, serde_json::Error> {
     if let Ok(rules) = serde_json::from_str(text) {
-        return rules;
+        return Ok(rules);
     }
-    let merged = || -> Result<ChainSpec, serde_json::Error> {
-        let mut all = serde_json::to_value(config)?;
-        let known: Value = serde_json::from_str(text)?;
-        for (section, value) in known.as_object().into_iter().flatten() {
-            match (all[section].as_object_mut(), value.as_object()) {
-                (Some(all), Some(known)) => all.extend(known.clone()),
-                _ => all[section] = value.clone(),
-            }
+    let known: Map<String, Value> = serde_json::from_str(text)?;
+    let mut all = serde_json::to_value(config)?;
+    for (section, value) in &known {
+        match (all[section].as_object_mut(), value.as_object()) {
+            (Some(all), Some(known)) => all.extend(known.clone()),
+            _ => all[section] = value.clone(),
         }
-        serde_json::from_value(all)
-    };
-    merged().unwrap_or_else(|_| config.clone())
+    }
+    serde_json::from_value(all)
 }
 
 fn without_state(spec: &ChainSpec) -> Value {
@@ -375,7 +396,8 @@ impl Changes {
         }
         for (address, balance) in self.funded {
             let chain = replica.local();
-            if matches!(chain.state().account(address), Ok(None)) {
+            // A fork that lacks the account's facts has not changed it.
+            if !matches!(chain.state().account(address), Ok(Some(_))) {
                 change(&replica, Cheat::SetBalance { address, balance }, &printer).await;
             }
         }

@@ -8,7 +8,7 @@ use super::{
     data_dir::{DataLocation, DataRoot, TemporaryRoot},
     dump_file::{DumpFiles, FirstDump},
     engine::{EngineThread, run_long},
-    first_rules::{adopt_from_sibling, forget_unjoined},
+    first_rules::{adopt_from_sibling, forget_unjoined, refuse_other_backup},
     forking,
     generated::store_keys,
     identity,
@@ -16,7 +16,7 @@ use super::{
     load_mark::LoadMark,
     restart::{self, Restarter},
     restore::restore_new,
-    resume::{self, Changes, resume},
+    resume::{self, Changes, resume, resume_without_digest},
     running::wait,
     signals::Signals,
     slot,
@@ -113,10 +113,15 @@ pub async fn run_cluster(run: RunCluster, printer: &Printer) -> Result<(), NodeE
         )
         .await?;
     }
-    let kept = kept_genesis_time(opened.iter().map(|(_, data, _)| data))?;
+    let places = || opened.iter().map(|(_, data, _)| data);
+    let kept = kept_genesis_time(places())?;
     config.settle_genesis_time(kept.unwrap_or_else(clock::now_seconds));
-    let cluster = common_cluster(opened.iter().map(|(_, data, _)| data))?;
-    let changes = resume_first(&mut config, opened.iter().map(|(_, data, _)| data))?;
+    let cluster = common_cluster(places())?;
+    refuse_other_backup(places())?;
+    let mut changes = resume_first(&mut config, places(), resume)?;
+    if changes.is_none() {
+        changes = resume_first(&mut config, places(), resume_without_digest)?;
+    }
     let place = place_of(&root);
     run_opened(
         (config, changes),
@@ -165,9 +170,9 @@ pub async fn run_member(run: RunMember, printer: &Printer) -> Result<(), NodeErr
         // The folder may belong to a cluster in one process, with a genesis time of its own.
         config.settle_genesis_time(seconds);
     }
-    let changes = resume_first(&mut config, [&slot.data])?;
-    if changes.is_none() {
-        adopt_from_sibling(&mut config, &data_root);
+    let mut changes = resume_first(&mut config, [&slot.data], resume)?;
+    if changes.is_none() && !adopt_from_sibling(&mut config, &data_root) {
+        changes = resume_first(&mut config, [&slot.data], resume_without_digest)?;
     }
     let place = slot
         .data
@@ -232,6 +237,7 @@ fn kept_genesis_time<'a>(
 fn resume_first<'a>(
     config: &mut ClusterConfig,
     places: impl IntoIterator<Item = &'a DataLocation>,
+    resume: fn(&mut ClusterConfig, &Path) -> Result<Option<Changes>, NodeError>,
 ) -> Result<Option<Changes>, NodeError> {
     let folders: Vec<&Path> = places.into_iter().filter_map(DataLocation::path).collect();
     for folder in &folders {

@@ -25,6 +25,7 @@ use praline_chain::{
     Chain, Rejection,
     command::{Answer, Body, Cheat, Outcome, Write},
     facts::FactKey,
+    state::StateRead as _,
 };
 use praline_consensus::{MAX_ENTRY_BYTES, ProposeError};
 use praline_types::{
@@ -401,9 +402,11 @@ impl Producer {
             let (timestamp, now_ms) = (spec.genesis.timestamp, self.environment.now_ms());
             cheats.push(Cheat::SetTime { timestamp, now_ms });
         }
-        let Some(last) = cheats.pop() else {
+        // An earlier leader, with other cheats, may have committed the first entry.
+        let has_begun = chain.sessions().get(&request).is_some();
+        if !has_begun && cheats.is_empty() {
             return self.cheat(submission, Cheat::Reset).await;
-        };
+        }
         let answers = |complete| {
             let outcome = Some(Outcome::Done);
             vec![Answer {
@@ -412,8 +415,7 @@ impl Producer {
                 complete,
             }]
         };
-        // An earlier leader may have committed the first entry.
-        if chain.sessions().get(&request).is_none() {
+        if !has_begun {
             if !self.settle().await {
                 return refuse_unproposed(vec![submission.reply]);
             }
@@ -422,22 +424,30 @@ impl Producer {
                 .await;
         }
         submission.reply.has_begun = true;
+        let last = cheats.pop();
         for cheat in cheats {
             let body = self.body_after_reset(cheat);
             self.propose(answers(false), body, Vec::new(), Vec::new())
                 .await;
         }
-        let body = self.body_after_reset(last);
+        let body = last.map_or(Body::Admit(Vec::new()), |it| self.body_after_reset(it));
         self.propose(answers(true), body, Vec::new(), vec![submission.reply])
             .await;
     }
 
-    /// Returns the body for a cheat that follows a reset, or an empty one if the chain refuses the cheat. Other writes
-    /// may have come between, if an earlier leader began the reset.
+    /// Returns the body for a cheat that follows a reset, or an empty one if the chain refuses the cheat, or has the
+    /// account that it would fund. Other writes may have come between, if an earlier leader began the reset.
     fn body_after_reset(&self, cheat: Cheat) -> Body {
-        match self.tip_chain().map(|chain| chain.check_cheat(&cheat)) {
-            Some(Err(_)) => Body::Admit(Vec::new()),
-            _ => Body::Cheat(cheat),
+        let is_due = |chain: &Chain| match &cheat {
+            Cheat::SetBalance { address, .. } => {
+                matches!(chain.state().account(*address), Ok(None))
+            }
+            _ => chain.check_cheat(&cheat).is_ok(),
+        };
+        if self.tip_chain().is_some_and(is_due) {
+            Body::Cheat(cheat)
+        } else {
+            Body::Admit(Vec::new())
         }
     }
 

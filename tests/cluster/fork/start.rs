@@ -300,3 +300,23 @@ async fn a_dump_is_read_before_the_network() {
     let sentence = "cannot read the dump `nothing`";
     assert!(ended.stderr.contains(sentence), "{}", ended.stderr);
 }
+
+#[tokio::test]
+async fn a_reset_to_a_fork_leads_to_the_settings_and_accounts_of_this_start() {
+    const PHRASE: &str = "abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon about";
+    let folder = tempfile::tempdir().unwrap();
+    let (_network, network_port) = program(folder.path(), "1", &["--ephemeral"]).await;
+    let url = format!("http://127.0.0.1:{network_port}");
+    let both = ["--data-dir", "data", "--fork-url", &url, "-a", "2"];
+    let flags = [&both[..], &["--no-mining"]].concat();
+    stop(program(folder.path(), "1", &flags).await.0).await;
+    let flags = [&both[..], &["--mnemonic", PHRASE]].concat();
+    let (_forked, port) = program(folder.path(), "1", &flags).await;
+    let mut chain = Chain::at(port).await;
+    let accounts = chain.call("eth_accounts", json!([])).await;
+    let pay = json!({"from": accounts[0], "to": accounts[1], "value": "0x1"});
+    chain.send(pay.clone()).await;
+    chain.call("anvil_reset", json!([{"forking": {}}])).await;
+    assert_eq!(chain.call("eth_accounts", json!([])).await, accounts);
+    chain.send(pay).await;
+}
