@@ -67,7 +67,7 @@ pub(crate) struct Workers {
     limits: Limits,
     /// The share of the node's own work. The programs of this machine have its extra calls in common.
     own: Share,
-    /// What all other machines have in common.
+    /// The limits that all other machines share.
     remote: Share,
     /// The share of all pages of other sites.
     foreign_pages: Share,
@@ -106,7 +106,7 @@ impl Share {
     }
 
     /// Waits for the permit of a message beside others of its connection. The first one (`is_first`) needs none, so
-    /// every connection goes on.
+    /// every connection makes progress.
     pub(crate) async fn extra(&self, is_first: bool) -> Option<OwnedSemaphorePermit> {
         if is_first {
             return None;
@@ -129,7 +129,7 @@ impl GroupMemory {
     fn new(limits: &Limits) -> Self {
         Self {
             answers: ByteBudget::new(limits.answer_bytes.max(limits.response_bytes)),
-            // Two of the largest traces.
+            // The largest trace, as records and as text.
             traces: ByteBudget::new(2 * limits.response_bytes + TRACES_FREE_BYTES),
             events: ByteBudget::new(limits.filter_bytes),
         }
@@ -260,7 +260,7 @@ async fn run(
     let Ok(permit) = permits.acquire_owned().await else {
         return (stopping(), None);
     };
-    // The work may go on after its client has left.
+    // The work may continue after its client has left.
     let own = Arc::new(own);
     let permits = (permit, outside, Arc::clone(&own));
     let (done, result) = oneshot::channel();

@@ -19,9 +19,9 @@ pub(in crate::evm) fn revert_reason(data: &[u8]) -> Option<String> {
     None
 }
 
-/// Returns the size of a REVERT's data in an answer: as hex, and again as the reason, in which JSON may escape each byte.
+/// Returns the size of a REVERT's data in an answer: as hex, and again as the reason, in which an invalid byte becomes three.
 pub(in crate::evm) fn revert_bytes(data: &[u8]) -> usize {
-    4 * data.len()
+    5 * data.len()
 }
 
 /// Returns the meaning of a panic code (Solidity documentation, "Panic via assert and Error via require").

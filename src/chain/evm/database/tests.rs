@@ -1,4 +1,4 @@
-//! Tests the limit of the state that a sequence of calls or transactions keeps.
+//! Tests the limits of the memory that a sequence of calls or transactions keeps.
 #![allow(clippy::unwrap_used)]
 
 use super::*;
@@ -9,7 +9,7 @@ use crate::{
         call::{CallBundle, CallContext, call_bundle, call_many},
         trace::{
             CallTracerOptions, TraceError, TraceLimits, TraceMemory, TracedBlock, TracedCall,
-            TracerOptions, parity, trace_block, trace_transaction,
+            TracerOptions, parity, trace_block, trace_call, trace_transaction,
         },
     },
     spec::Hardfork,
@@ -18,9 +18,11 @@ use crate::{
 };
 use alloy::{
     primitives::{Bytes, TxKind, bytes},
-    rpc::types::TransactionRequest,
+    rpc::types::{TransactionRequest, trace::parity::TraceType},
+    sol_types::{Revert, SolError as _},
 };
 use praline_types::ByteBudget;
+use revm::bytecode::opcode::{DUP1, DUP16, PUSH0, SWAP16};
 
 /// The common memory, of which the state of a request may take half.
 const BUDGET_BYTES: usize = 3 << 20;
@@ -93,6 +95,65 @@ fn what_a_sequence_of_calls_or_transactions_reads_has_one_limit() {
             assert!(matches!(error, TraceError::TooMuchState { .. }), "{error}");
         }
         assert!(trace_transaction(&block, COUNT / 2, &tracer, limits).is_ok());
+    });
+}
+
+#[test]
+fn the_init_codes_in_a_trace_are_counted() {
+    in_context(1 << 19, |context, limits| {
+        // Creates contracts from 48 KiB of zeros while its gas lasts: 28 of them for a million.
+        let creator = bytes!("5b61c0005f5ff0505f56");
+        let call = TracedCall {
+            request: TransactionRequest::default().input(creator.into()),
+            ..TracedCall::default()
+        };
+        for kind in [TraceType::Trace, TraceType::VmTrace] {
+            let calls = [(call.clone(), parity::TraceTypes::from_iter([kind]))];
+            let error = parity::calls(context, &calls, limits).unwrap_err();
+            assert!(matches!(error, TraceError::TooLarge { .. }), "{error}");
+        }
+    });
+}
+
+#[test]
+fn the_stack_words_in_a_trace_are_counted() {
+    in_context(1 << 19, |context, limits| {
+        let trace = |opcode: u8| {
+            let code = [vec![PUSH0; 17], vec![opcode; 500]].concat();
+            let call = TracedCall {
+                request: TransactionRequest::default().input(code.into()),
+                ..TracedCall::default()
+            };
+            let kinds = parity::TraceTypes::from_iter([TraceType::VmTrace]);
+            parity::calls(context, &[(call, kinds)], limits)
+        };
+        assert!(trace(DUP1).is_ok());
+        for opcode in [DUP16, SWAP16] {
+            assert!(matches!(trace(opcode), Err(TraceError::TooLarge { .. })));
+        }
+    });
+}
+
+#[test]
+fn the_revert_reasons_in_a_trace_are_counted() {
+    // Creates a contract whose init code is all that follows these 15 bytes, again and again while its gas lasts.
+    let creator = bytes!("38600f5f395b385f5ff05060055600");
+    // Reverts with all that follows these 8 bytes.
+    let reverter = bytes!("3860085f39385ffd");
+    in_context(1 << 18, |context, limits| {
+        let trace = |data: &[u8]| {
+            let code = [&creator[..], &reverter, data].concat();
+            let call = TracedCall {
+                request: TransactionRequest::default().input(code.into()),
+                ..TracedCall::default()
+            };
+            let tracer = TracerOptions::Call(CallTracerOptions::default());
+            trace_call(context, &call, None, &tracer, limits)
+        };
+        let mut reason = Revert::from("x".repeat(1_500)).abi_encode();
+        reason[68..].fill(0xff);
+        assert!(trace(&vec![0xff; reason.len()]).is_ok());
+        assert!(matches!(trace(&reason), Err(TraceError::TooLarge { .. })));
     });
 }
 

@@ -245,7 +245,7 @@ impl CallRecorder {
         } else {
             fail(frame, outcome, result);
         }
-        self.bytes += frame.output.len();
+        self.bytes += frame.output.len() + frame.revert_reason.as_ref().map_or(0, String::len);
     }
 
     /// Completes the frames with the transaction's result, and removes the logs of failed frames.

@@ -3,14 +3,13 @@
 use super::{
     super::{database::StateDatabase, time_limit::JOURNAL_MAX},
     TraceError,
-    tracer::Tracer,
 };
 use crate::cancel::CancelFlag;
 use alloy::primitives::{Address, Bytes, Log, U256};
 use praline_types::{ByteBudget, Reservation};
 use revm::{
     Inspector,
-    bytecode::opcode::{SELFDESTRUCT, SWAP1, SWAP16},
+    bytecode::opcode::{OpCode, SELFDESTRUCT},
     context::{ContextTr, JournalTr as _},
     context_interface::ContextError,
     inspector::JournalExt,
@@ -81,9 +80,10 @@ impl TraceMemory {
         }
     }
 
-    /// Lets the part have at least `bytes` beside the state; returns `false` if other responses use them.
+    /// Reserves the memory for a response of `bytes` beside the state; returns `false` if other responses use it.
     fn grow_to(&self, bytes: usize) -> bool {
-        let (bytes, has) = (bytes + self.state_bytes.get(), self.bytes.get());
+        // The records and the text that is made of them exist at the same time.
+        let (bytes, has) = (2 * bytes + self.state_bytes.get(), self.bytes.get());
         if bytes <= has {
             return true;
         }
@@ -168,7 +168,7 @@ pub(super) struct LimitedInspector<'a, T> {
     /// Bytes of the response before this trace.
     bytes_before: usize,
     steps: usize,
-    /// The size of the outputs of all frames.
+    /// The size of what the tracer keeps without counting it.
     output_bytes: usize,
     destruction: Option<Destruction>,
 }
@@ -181,7 +181,7 @@ pub(super) trait RecordedSize {
     fn step_bytes(&self) -> usize {
         0
     }
-    /// Returns whether the records have the outputs of frames, and [`Self::recorded_bytes`] does not count them.
+    /// Returns whether the records have the outputs and init codes of frames, and [`Self::recorded_bytes`] does not count them.
     fn has_uncounted_outputs(&self) -> bool {
         false
     }
@@ -237,24 +237,25 @@ impl<T: RecordedSize> LimitedInspector<'_, T> {
         self.tracer.recorded_bytes() + self.tracer.step_bytes() * self.steps + self.output_bytes
     }
 
-    fn count_output(&mut self, output: &[u8]) {
+    /// Counts data of a frame that the tracer keeps without counting it.
+    fn count_buffer(&mut self, bytes: usize) {
         if self.tracer.has_uncounted_outputs() {
-            self.output_bytes += output.len();
+            self.output_bytes += bytes;
         }
     }
 
-    /// Counts the words that SWAP1 to SWAP16 change, which are recorded and copied to the response.
-    fn count_swap(&mut self, opcode: u8) {
-        if (SWAP1..=SWAP16).contains(&opcode) && self.tracer.step_bytes() > 0 {
-            self.output_bytes += 2 * size_of::<U256>() * usize::from(opcode - SWAP1 + 2);
+    /// Counts the words that an instruction leaves on the stack, which are recorded and copied to the response. DUP16 and
+    /// SWAP16 have 17.
+    fn count_stack_words(&mut self, opcode: u8) {
+        if self.tracer.step_bytes() > 0 {
+            let words = OpCode::new(opcode).map_or(0, |opcode| opcode.outputs());
+            self.output_bytes += 2 * size_of::<U256>() * usize::from(words);
         }
     }
 
     /// Counts the position of a frame, which has a number for each frame around it.
     fn count_position<C: ContextTr<Journal: JournalExt>>(&mut self, context: &C) {
-        if self.tracer.has_uncounted_outputs() {
-            self.output_bytes += size_of::<usize>() * context.journal_ref().depth();
-        }
+        self.count_buffer(size_of::<usize>() * context.journal_ref().depth());
     }
 
     /// Returns whether a limit stops the run. The clock is read at calls, which may run a slow precompile, and otherwise
@@ -334,7 +335,7 @@ where
             halt(interpreter);
             return;
         }
-        self.count_swap(interpreter.bytecode.opcode());
+        self.count_stack_words(interpreter.bytecode.opcode());
         self.destruction = destruction(interpreter, context);
         self.tracer.step(interpreter, context);
     }
@@ -366,12 +367,14 @@ where
 
     fn call_end(&mut self, context: &mut C, inputs: &CallInputs, outcome: &mut CallOutcome) {
         self.report_destruction::<C>(outcome.result.result);
-        self.count_output(&outcome.result.output);
+        self.count_buffer(outcome.result.output.len());
         self.tracer.call_end(context, inputs, outcome);
     }
 
     fn create(&mut self, context: &mut C, inputs: &mut CreateInputs) -> Option<CreateOutcome> {
         self.count_position(context);
+        // A record keeps the init code, and `vmTrace` its analysed copy, too.
+        self.count_buffer(2 * inputs.init_code().len());
         let is_stopped = self.check(context, true);
         let outcome = self.tracer.create(context, inputs);
         if is_stopped {
@@ -382,19 +385,13 @@ where
 
     fn create_end(&mut self, context: &mut C, inputs: &CreateInputs, outcome: &mut CreateOutcome) {
         self.report_destruction::<C>(outcome.result.result);
-        self.count_output(&outcome.result.output);
+        self.count_buffer(outcome.result.output.len());
         self.tracer.create_end(context, inputs, outcome);
     }
 
     fn selfdestruct(&mut self, contract: Address, target: Address, value: U256) {
         self.destruction = None;
         <T as Inspector<C>>::selfdestruct(&mut self.tracer, contract, target, value);
-    }
-}
-
-impl RecordedSize for Tracer {
-    fn recorded_bytes(&self) -> usize {
-        Tracer::recorded_bytes(self)
     }
 }
 

@@ -6,7 +6,7 @@ use super::{
     calls::{CallRecorder, CallTracerOptions, FlatCallTracerOptions, TransactionPosition},
     erc7562::{Erc7562Options, Erc7562Recorder},
     keccak::KeccakRecorder,
-    limits::TraceLimits,
+    limits::{RecordedSize, TraceLimits},
     prestate::{self, PrestateTracerOptions},
     struct_log::{StructLogOptions, StructLogger},
 };
@@ -21,6 +21,9 @@ use revm::{
     interpreter::{CallInputs, CallOutcome, CreateInputs, CreateOutcome, Interpreter},
 };
 use revm_inspectors::tracing::FourByteInspector;
+
+/// The approximate memory of an entry of `4byteTracer`, bytes.
+const SELECTOR_BYTES: usize = 100;
 
 /// A tracer and its options.
 #[derive(Clone, Debug, PartialEq)]
@@ -130,6 +133,7 @@ impl Tracer {
             Self::Call(recorder) | Self::FlatCall(recorder, _) => recorder.recorded_bytes(),
             Self::Erc7562(recorder) => recorder.recorded_bytes(),
             Self::KeccakPreimages(recorder) => recorder.recorded_bytes(),
+            Self::FourByte(inspector) => SELECTOR_BYTES * inspector.inner().len(),
             Self::Mux(tracers) => tracers.iter().map(|(_, t)| t.recorded_bytes()).sum(),
             _ => 0,
         }
@@ -225,6 +229,12 @@ macro_rules! forward {
             Tracer::JavaScript($inspector) => $event,
         }
     };
+}
+
+impl RecordedSize for Tracer {
+    fn recorded_bytes(&self) -> usize {
+        Tracer::recorded_bytes(self)
+    }
 }
 
 /// No tracer changes the result of a call, so `muxTracer` can ignore what its tracers return.
