@@ -63,6 +63,17 @@ async fn a_start_with_a_wrong_config_does_not_bind_a_member_that_joined_no_clust
     assert_eq!(cluster.agree().await["number"], "0x1");
 }
 
+#[tokio::test]
+async fn a_backup_is_not_skipped_for_the_log_of_a_start_that_joined_no_cluster() {
+    let mut cluster = Cluster::planned(&Options::default());
+    cluster.nodes[0].restart().await;
+    cluster.nodes[0].kill().await;
+    let start = ["--config", "cluster.toml", "--data-dir", ".praline"];
+    let start = start.iter().chain(&["--restore", "seed.backup"]);
+    let ended = run(cluster.folder(), start).await;
+    assert_refused(&ended, 1, &["node1`", "remove that folder first"]);
+}
+
 /// A member that has lost `cluster.json` makes it again without the id, and may end before it learns that.
 #[tokio::test]
 async fn a_folder_with_entries_and_without_the_id_of_its_cluster_stays_bound() {

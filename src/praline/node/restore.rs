@@ -226,6 +226,11 @@ pub async fn restore_new(
     printer: &Printer,
 ) -> Result<(), RestoreError> {
     if let Some(used) = folders.iter().find(|folder| folder.is_used()) {
+        let has_chain = |folder: &&NodeDir| folder.path().join(FILE_NAME).exists();
+        if folders.iter().all(|it| it.rules().is_none()) && !folders.iter().any(has_chain) {
+            // A start that joined no cluster has left its log. There is no chain that could continue.
+            return Err(RestoreError::Used(used.path().to_owned()));
+        }
         printer.warning(&format!(
             "`{}` has a chain already, which continues: `{}` is not restored again",
             used.path().display(),
