@@ -78,7 +78,7 @@ async fn measure(work: Work, wanted: Duration) -> f64 {
     let mut longest: f64 = 0.0;
     for (place, node) in cluster.nodes.iter().enumerate() {
         if place != leader {
-            // A node without an answer is no quiet node.
+            // A node that does not answer must not count as one without delays.
             longest = longest.max(silence(node).await.unwrap_or(f64::INFINITY));
         }
     }

@@ -15,7 +15,7 @@ mod http;
 #[allow(dead_code)] // tests also let requests fail
 mod proxy;
 
-/// What the proxy needs of the tests' harness.
+/// The parts of the test harness that the proxy needs.
 mod harness {
     pub(crate) use crate::http::Connection;
 }
@@ -142,7 +142,7 @@ async fn network(home: &std::path::Path) -> (Child, u16) {
     (child, port)
 }
 
-/// What something cost: requests, waves, milliseconds.
+/// The cost of a step: requests, waves, milliseconds.
 #[derive(Clone, Copy, Debug, Default)]
 struct Cost(f64, f64, f64);
 

@@ -27,7 +27,7 @@ pub(crate) struct Report {
     rows: Vec<Row>,
 }
 
-/// What some work took.
+/// The cost of some work.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Cost {
     pub(crate) elapsed: Duration,

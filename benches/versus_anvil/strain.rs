@@ -1,4 +1,4 @@
-//! What stays quick while the machine is busy: reads beside a heavy block, the leader's messages, writes to a slow
+//! Measures latency on a busy machine: reads beside a heavy block, the leader's messages, writes to a slow
 //! disk.
 
 use crate::{
@@ -142,7 +142,7 @@ async fn slow_down(server: &Server) -> Option<Vec<Child>> {
         if !attached.contains("attached") {
             return None;
         }
-        // It stops when its output is not read.
+        // The process blocks if its output is not read.
         tokio::spawn(async move { while let Ok(Some(_)) = said.next_line().await {} });
         brakes.push(brake);
     }

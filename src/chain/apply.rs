@@ -8,7 +8,7 @@ use super::{
     evm::execute::ExecutionError,
     history::{History, NoHistory},
     kv::KvEntry,
-    rewind::{HASHES, LaterCheats},
+    rewind::{HASHES, LaterCheats, RewindError},
     session::Session,
     state::{StateError, StateRead as _},
 };
@@ -68,6 +68,16 @@ pub enum ApplyError {
         /// The reason.
         source: ExecutionError,
     },
+}
+
+impl From<RewindError> for ApplyError {
+    fn from(error: RewindError) -> Self {
+        match error {
+            // The leader checked this before it proposed the entry, so its chain differs from this one.
+            RewindError::Rejected(rejection) => Self::Refused(rejection),
+            RewindError::Store(error) => Self::Store(error),
+        }
+    }
 }
 
 impl StateChanges {

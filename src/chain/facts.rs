@@ -82,7 +82,7 @@ pub enum BadFacts {
     /// A contract has no code.
     #[error("the code of {0} is missing")]
     NoCode(Address),
-    /// They are too large for a log entry.
+    /// The facts are too large for a log entry.
     #[error("the values have {0} bytes, at most {FACTS_BYTES_MAX} fit into an entry of the log")]
     TooLarge(usize),
 }

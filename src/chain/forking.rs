@@ -5,7 +5,7 @@
 //! network, with these exceptions: dev accounts get their balance, and those whose keys are public lose a delegation
 //! (EIP-7702), which sweepers left there.
 //!
-//! *Invariant.* The entry holds all that an empty block needs, so that mining alone never asks for the network.
+//! *Invariant.* The entry holds all that an empty block needs, so that mining alone never needs the network.
 
 mod replay;
 #[cfg(test)]
@@ -131,12 +131,12 @@ impl ForkBase {
     }
 }
 
-/// What became of the dev accounts on a fork.
+/// The dev accounts that have code on the live network.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct DevAccountsOnFork {
-    /// They had a delegation (EIP-7702), which is gone.
+    /// Accounts whose delegation (EIP-7702) the fork has removed.
     pub undelegated: Vec<Address>,
-    /// They are contracts, which cannot send transactions (EIP-3607).
+    /// Accounts that are contracts, which cannot send transactions (EIP-3607).
     pub contracts: Vec<Address>,
 }
 

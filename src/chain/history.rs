@@ -3,7 +3,7 @@
 //! A rollback, a reorg and a reset need it, because they go back further than the chain's snapshots. The history is
 //! that of the chain to which the entry is applied, so the result is the same on every node.
 
-use super::{archive::Archive, block::BlockRecord, state::State};
+use super::{block::BlockRecord, state::State};
 use crate::store::{Order, StoreError};
 use std::{ops::RangeInclusive, sync::Arc};
 
@@ -17,20 +17,6 @@ pub trait History {
 
     /// Returns the whole state at a version; `head` is the newest state, of `head_version`.
     fn state(&self, head: &State, head_version: u64, version: u64) -> Result<State, StoreError>;
-}
-
-impl History for Archive {
-    fn block(&self, number: u64) -> Result<Option<Arc<BlockRecord>>, StoreError> {
-        self.block_by_number(number)
-    }
-
-    fn nearest_block(&self, number: u64, order: Order) -> Result<Option<u64>, StoreError> {
-        self.nearest(number, order)
-    }
-
-    fn state(&self, head: &State, head_version: u64, version: u64) -> Result<State, StoreError> {
-        self.rewind(head, head_version, version)
-    }
 }
 
 /// Returns the blocks with numbers in a range. A loaded dump may leave a gap of any length, which costs one search.

@@ -6,8 +6,8 @@
 //! unlocks it with its passphrase. Without a key (`evm_addAccount`) it behaves like an impersonated account.
 //!
 //! *Invariant.* Times and new keys are passed in, so there is no clock and no randomness. Passphrases are stored as
-//! their Keccak-256. A backup contains imported keys only encrypted with their passphrases, so they are as safe as
-//! those are hard to guess. It does not contain the keys of the config.
+//! their Keccak-256. A backup contains imported keys only encrypted with their passphrases, so a key is as safe as its
+//! passphrase. It does not contain the keys of the config.
 
 #[cfg(test)]
 mod tests;

@@ -3,7 +3,6 @@
 //! `rpc/error.rs` assigns the error codes.
 
 use super::{
-    evm::execute::ExecutionError,
     facts::{self, FactKey},
     state::{MissingValue, StateError},
 };
@@ -189,7 +188,7 @@ pub enum Rejection {
     },
     /// An imported block is invalid.
     #[error(transparent)]
-    BadBlock(#[from] Box<super::import::BadBlock>),
+    BadBlock(#[from] Box<super::block::BadBlock>),
     /// A cheat has an invalid value. The text has the details.
     #[error("{0}")]
     InvalidValue(String),
@@ -199,9 +198,9 @@ pub enum Rejection {
     /// The live network from which the chain forks did not answer.
     #[error("{}{reason}", facts::unread(.keys))]
     Upstream {
-        /// Why, with the network's host and a remedy.
+        /// The reason, with the network's host and a remedy.
         reason: String,
-        /// What was to be read.
+        /// The keys of the values to be read.
         keys: Vec<FactKey>,
     },
 }
@@ -211,15 +210,6 @@ impl From<StateError> for Rejection {
         match error {
             StateError::Missing(MissingValue::Fact(key)) => Self::MissingFacts(vec![key]),
             error => Self::InvalidValue(error.to_string()),
-        }
-    }
-}
-
-impl From<ExecutionError> for Rejection {
-    fn from(error: ExecutionError) -> Self {
-        match error {
-            ExecutionError::MissingFacts(keys) => Self::MissingFacts(keys),
-            error => Self::InvalidTransaction(error.to_string()),
         }
     }
 }

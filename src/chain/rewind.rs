@@ -14,7 +14,7 @@
 mod tests;
 
 use super::{
-    ApplyError, Chain, Head, Rejection,
+    Chain, Head, Rejection,
     archive::{RevertPoint, StateChanges},
     block::{BlockRecord, RecentAncestors},
     history::{History, blocks},
@@ -32,12 +32,12 @@ pub const REORG_DEPTH_MAX: u64 = 1024;
 /// The number of hashes that BLOCKHASH reaches.
 pub(super) const HASHES: u64 = 256;
 
-/// What a rollback does with the cheats between the block that stays and the next one.
+/// The effect of a rollback on the cheats between the block that stays and the next one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LaterCheats {
-    /// They stay, as in anvil.
+    /// The cheats stay, as in anvil.
     Kept,
-    /// They are removed, as in entries of version 0.1.0.
+    /// The cheats are removed, as in entries of version 0.1.0.
     Removed,
 }
 
@@ -50,16 +50,6 @@ pub enum RewindError {
     /// The archive failed.
     #[error(transparent)]
     Store(#[from] StoreError),
-}
-
-impl From<RewindError> for ApplyError {
-    fn from(error: RewindError) -> Self {
-        match error {
-            // The leader checked this before it proposed the entry, so its chain differs from this one.
-            RewindError::Rejected(rejection) => Self::Refused(rejection),
-            RewindError::Store(error) => Self::Store(error),
-        }
-    }
 }
 
 impl Chain {

@@ -36,7 +36,7 @@ type RaftSnapshot =
 /// The largest number of entries that the application gets at once.
 const BATCH_MAX: usize = 64;
 
-/// A complete copy of the application's state.
+/// A snapshot of the application's state.
 #[derive(Clone, Debug)]
 pub struct SnapshotData(pub Arc<dyn SnapshotSource>);
 

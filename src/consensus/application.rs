@@ -8,7 +8,7 @@ use std::{fmt, io, sync::Arc};
 #[error("{0}")]
 pub struct ApplicationError(pub String);
 
-/// A complete copy of the application's state. Each chunk has at most 1 MiB; the copy can be read repeatedly.
+/// A snapshot of the application's state. Each chunk has at most 1 MiB; the snapshot can be read repeatedly.
 pub trait SnapshotSource: Send + Sync + fmt::Debug {
     /// Returns the chunks in order.
     fn chunks(&self) -> io::Result<Box<dyn Iterator<Item = io::Result<Vec<u8>>> + Send>>;
@@ -23,7 +23,7 @@ pub struct AppliedState {
     pub record: Vec<u8>,
 }
 
-/// Applies committed entries in order, and creates and installs complete copies of its state.
+/// Applies committed entries in order, and creates and installs snapshots of its state.
 ///
 /// Its storage may lag behind the log: after a restart the entries after [`AppliedState::position`] are applied again.
 pub trait Application: Send + Sync + 'static {
@@ -39,11 +39,11 @@ pub trait Application: Send + Sync + 'static {
         payload: Option<&Payload>,
     ) -> Result<(), ApplicationError>;
 
-    /// Makes all applied entries durable and returns a copy of the state with its record. The log before it may then be
+    /// Makes all applied entries durable and returns a snapshot of the state with its record. The log before it may then be
     /// purged. The call is cheap: the bytes are read when a peer needs them.
     fn checkpoint(&self) -> Result<(AppliedState, Arc<dyn SnapshotSource>), ApplicationError>;
 
-    /// Replaces the state with a peer's copy.
+    /// Replaces the state with a peer's snapshot.
     fn install(
         &mut self,
         stored: AppliedState,

@@ -31,13 +31,13 @@ use super::{
     adapter::StateMachine,
     failure::Failure,
     identity::{ClusterId, Identity, is_same_cluster},
-    known_leaders::{best_informed, newest_leader, renumbered},
+    known_leaders::{newest_leader, renumbered, with_latest_membership},
     membership::is_initial_member,
     message::{ANSWER_TIMEOUT, Probe, Request, encode},
     peers::{MessageKind, Transport},
     prior_state::PriorState,
     recovery_marker::RecoveryMarker,
-    restored::{is_restored_entry, is_unused_copy},
+    restored::{is_restored_entry, is_unused_backup},
     type_config::{LeaderId, TypeConfig},
     voting::{Follows, VotingState},
     waiting::{Waiting, WaitingFor},
@@ -114,8 +114,8 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
     pub(super) async fn run(self) {
         self.raft.runtime_config().elect(false);
         // A restored cluster has all members of its config from the beginning.
-        let is_founder = is_initial_member(self.id) || self.is_restored();
-        let mut joins = self.prior == PriorState::Lost || !is_founder;
+        let may_bootstrap = is_initial_member(self.id) || self.is_restored();
+        let mut joins = self.prior == PriorState::Lost || !may_bootstrap;
         loop {
             let switches = if joins {
                 self.recover().await
@@ -134,11 +134,11 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
     async fn bootstrap(&self) -> bool {
         let start = RT::Instant::now();
         loop {
-            let peers = self.probe_all(|peers| self.is_to_join(peers)).await;
-            let Some(takes_part) = self.takes_part().await else {
+            let peers = self.probe_all(|peers| self.must_join(peers)).await;
+            let Some(has_participated) = self.has_participated().await else {
                 return false;
             };
-            if takes_part && self.voting.can_vote() {
+            if has_participated && self.voting.can_vote() {
                 // A leader or a candidate has already reached this member.
                 self.enable_elections();
                 return false;
@@ -148,7 +148,7 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
                 if !self.is_restored() {
                     return true;
                 }
-                if self.is_to_join(&peers) {
+                if self.must_join(&peers) {
                     self.remove_backup().await;
                     return false;
                 }
@@ -178,9 +178,9 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
         }
     }
 
-    /// Returns whether there is a cluster that this member has to join. A restored backup is kept until it is known that
-    /// a majority has something newer.
-    fn is_to_join(&self, peers: &[(MemberId, Probe)]) -> bool {
+    /// Returns whether there is a cluster that this member has to join. A restored backup is kept until a majority is
+    /// known to have something newer.
+    fn must_join(&self, peers: &[(MemberId, Probe)]) -> bool {
         if self.is_restored() {
             return self.newest_in_cluster(peers).is_some();
         }
@@ -203,11 +203,13 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
     }
 
     /// Returns whether this member has voted or received entries since it was new; `None` if openraft has stopped.
-    async fn takes_part(&self) -> Option<bool> {
+    async fn has_participated(&self) -> Option<bool> {
         let is_initialized = self.raft.is_initialized().await.ok()?;
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
-        Some(is_initialized && !is_unused_copy(Some(&metrics.vote), metrics.last_applied.as_ref()))
+        Some(
+            is_initialized && !is_unused_backup(Some(&metrics.vote), metrics.last_applied.as_ref()),
+        )
     }
 
     fn is_restored(&self) -> bool {
@@ -216,7 +218,7 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
         metrics.last_applied.as_ref().is_some_and(is_restored_entry)
     }
 
-    /// Stops a member whose backup is older than the running cluster. openraft cannot go back behind applied entries,
+    /// Stops a member whose backup is older than the running cluster. openraft cannot undo applied entries,
     /// so the next start removes the backup (see [`is_superseded`](super::is_superseded)).
     async fn remove_backup(&self) {
         if self.store_marker(true).await {
@@ -327,14 +329,14 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
 
     /// Starts the cluster. Several members may do so: their lists are the same, and one of them becomes the leader.
     async fn initialize(&self) {
-        self.voting.follow(Follows::Anybody);
-        let founders: BTreeMap<MemberId, Member> = self
+        self.voting.follow(Follows::AnyLeader);
+        let initial_members: BTreeMap<MemberId, Member> = self
             .members
             .iter()
             .filter(|(id, _)| is_initial_member(**id))
             .map(|(id, member)| (*id, member.clone()))
             .collect();
-        match self.raft.initialize(founders).await {
+        match self.raft.initialize(initial_members).await {
             Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => {
                 self.enable_elections();
             }
@@ -373,7 +375,7 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
         }
         self.voting
             .follow(if failpoint::is_enabled(Failpoint::FollowsAfterDataLoss) {
-                Follows::Anybody
+                Follows::AnyLeader
             } else {
                 Follows::From(floor)
             });
@@ -410,7 +412,7 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
             }
             RT::sleep(ROUND_PAUSE).await;
         }
-        // An earlier leader may rely on this member.
+        // An earlier leader may still hold a lease from this member.
         RT::sleep(self.lease.unwrap_or_default()).await;
         if self.store_marker(false).await {
             self.enable_elections();
@@ -505,18 +507,18 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
     /// Describes what this member waits for.
     fn lacking(&self, peers: &[(MemberId, Probe)]) -> Waiting {
         let peers = &self.renumbered(peers)[..];
-        let voters: BTreeSet<MemberId> = match best_informed(peers) {
+        let voters: BTreeSet<MemberId> = match with_latest_membership(peers) {
             Some(peer) if !peer.status.voters.is_empty() => peer.status.voters.clone(),
             _ => self.members.keys().copied().collect(),
         };
-        let remembers = |id: &MemberId| {
+        let has_vote_state = |id: &MemberId| {
             let mut peers = peers.iter();
             peers.any(|(peer, it)| peer == id && it.status.votes)
         };
         let missing: Vec<MemberId> = voters
             .iter()
             .copied()
-            .filter(|id| *id != self.id && !remembers(id))
+            .filter(|id| *id != self.id && !has_vote_state(id))
             .collect();
         let others = voters.iter().filter(|id| **id != self.id).count();
         let needed = voters.len().div_ceil(2);

@@ -1,11 +1,11 @@
-//! Log compaction by size. The engine takes a checkpoint after a number of entries, and keeps a number of them; but an
+//! Log compaction by size. openraft takes a checkpoint after a number of entries, and keeps a number of them; but an
 //! entry may have up to [`MAX_ENTRY_BYTES`](super::MAX_ENTRY_BYTES).
 //!
 //! The applied entries are divided into parts of [`ConsensusConfig::checkpoint_every_bytes`](super::ConsensusConfig).
 //! At the end of each part a checkpoint is taken, and the parts before this one are purged.
 //!
-//! *Invariant.* The log holds at most two parts, beside what is written while a checkpoint is taken. What an earlier run
-//! has left is purged at the end of the first part.
+//! *Invariant.* The log holds at most two parts, beside what is written while a checkpoint is taken. Entries of an
+//! earlier run are purged at the end of the first part.
 
 use super::type_config::TypeConfig;
 use futures::{
@@ -53,7 +53,7 @@ pub(super) async fn compact<RT, SM>(
     SM: RaftStateMachine<TypeConfig<RT>>,
 {
     while let Some(end) = ends.next().await {
-        // The checkpoint that was begun then has it. What has no checkpoint yet stays.
+        // The checkpoint at the end of the previous part covers `before`. openraft keeps entries that no checkpoint covers.
         if let Some(before) = before.replace(end)
             && raft.trigger().purge_log(before).await.is_err()
         {

@@ -43,7 +43,7 @@ pub struct ConsensusConfig {
     pub election_timeout_max_ms: u64,
     /// The number of entries between two checkpoints. The log before a checkpoint may be purged.
     pub checkpoint_every_entries: u64,
-    /// Bytes of entries after which the same happens, however few they are (see `compaction`).
+    /// The size of the entries between two checkpoints, bytes, however few they are (see `compaction`).
     pub checkpoint_every_bytes: u64,
     /// The number of entries kept behind a checkpoint, for peers that were away for a short time.
     pub keep_entries: u64,
@@ -126,8 +126,8 @@ impl ConsensusConfig {
         (self.election_timeout_max_ms / 2).max(self.heartbeat_ms + 2)
     }
 
-    /// Returns the time for which leaders may serve reads without a message, if they may. Other members may have shorter
-    /// timeouts than this one, so theirs are taken for the usual ones.
+    /// Returns the lease for reads; `None` disables leases. Other members may have shorter timeouts than this one, so the
+    /// lease is capped at that of the default timeouts.
     pub(super) fn read_lease(&self) -> Option<Duration> {
         let lease_ms = self.lease_ms().min(READ_LEASE_MAX_MS);
         self.shared_clock.then(|| Duration::from_millis(lease_ms))

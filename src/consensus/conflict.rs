@@ -2,7 +2,7 @@
 //!
 //! openraft relies on Leader Completeness: it assumes that the leader has every entry up to the commit index
 //! (`has_log_id`). A majority that lost its disks, or an older copy of a disk, breaks this property. The member would
-//! then continue behind entries that the leader never had. So the leader's log ids are compared here.
+//! then append after entries that the leader never had. So the leader's log ids are compared here.
 
 use super::{
     adapter::StateMachine,
@@ -59,7 +59,7 @@ pub(super) async fn find<RT: AsyncRuntime>(
 ) -> Option<Conflict> {
     // Entries of an earlier leader may never have been committed.
     if entries.is_empty()
-        || failpoint::is_enabled(Failpoint::OtherPastAccepted)
+        || failpoint::is_enabled(Failpoint::DivergedHistoryAccepted)
         || matches!(response, AppendEntriesResponse::HigherVote(_))
     {
         return None;

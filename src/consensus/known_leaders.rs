@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Returns the peer with the latest membership. An unused backup has that of a config, at the position of its last entry,
 /// so it counts only where no peer has had a leader. A leader that was cut off may have set its membership at a later
 /// entry of an older term.
-pub(super) fn best_informed(peers: &[(MemberId, Probe)]) -> Option<&Probe> {
+pub(super) fn with_latest_membership(peers: &[(MemberId, Probe)]) -> Option<&Probe> {
     let peers = || peers.iter().map(|(_, peer)| peer);
     // An older version does not send the term.
     let has_term =
@@ -30,8 +30,8 @@ pub(super) fn renumbered(
     peers: &[(MemberId, Probe)],
     keys: &BTreeMap<MemberId, PublicKey>,
 ) -> Vec<(MemberId, Probe)> {
-    let informed = best_informed(peers).and_then(|peer| peer.details.as_ref());
-    let members = informed.map(|details| &details.members);
+    let latest = with_latest_membership(peers).and_then(|peer| peer.details.as_ref());
+    let members = latest.map(|details| &details.members);
     let current = |asked: MemberId| {
         let (key, mut members) = (keys.get(&asked)?, members?.iter());
         let found = members.find(|(_, member)| member.public_key == *key)?;
@@ -57,8 +57,8 @@ fn leader_of(vote: &Vote) -> LeaderId {
 /// change alone.
 pub(super) fn newest_leader(peers: &[(MemberId, Probe)]) -> Option<LeaderId> {
     let status = || peers.iter().map(|(peer, it)| (peer, &it.status));
-    let informed = best_informed(peers)?;
-    if informed.status.voters.is_empty() {
+    let latest = with_latest_membership(peers)?;
+    if latest.status.voters.is_empty() {
         // No peer has a membership in its log.
         return None;
     }
@@ -68,15 +68,15 @@ pub(super) fn newest_leader(peers: &[(MemberId, Probe)]) -> Option<LeaderId> {
         let has_vote = |voter: &&MemberId| status().any(|(peer, it)| peer == *voter && it.votes);
         voters.iter().filter(has_vote).count()
     };
-    // Every majority contains one of so many others. So one of them also knows the next membership, if there is one: this
-    // member may have had a vote in it, although the voters that answered first do not name it.
-    let mut own = informed.voter_sets().into_iter();
+    // Half of the voters, rounded up, intersect every majority. So one of them has the next membership, if there is one.
+    // This member may be a voter there, although the first answers do not name it.
+    let mut own = latest.voter_sets().into_iter();
     let is_enough = own.all(|set| have_votes(set) >= set.len().div_ceil(2));
     if !is_enough && !failpoint::is_enabled(Failpoint::FollowsAfterDataLoss) {
         return None;
     }
     // A removed member may have voted for itself in a later term, which no leader will have.
-    let is_voter = |peer: &MemberId| informed.voter_sets().iter().any(|set| set.contains(peer));
+    let is_voter = |peer: &MemberId| latest.voter_sets().iter().any(|set| set.contains(peer));
     let votes = status().filter(|(peer, _)| is_voter(peer));
     votes.map(|(_, it)| leader_of(&it.vote)).max()
 }

@@ -1,7 +1,7 @@
 //! Runs a leader's tasks beside replication.
 //!
-//! *A leader without answers steps back* (etcd's `CheckQuorum`). Its heartbeats may reach the others and prevent an
-//! election, while their answers are lost. So it stops sending for a while. It does not resign, because it may be the
+//! *A leader without answers pauses* (etcd's `CheckQuorum`). Its heartbeats may reach the others and prevent an
+//! election, while their answers are lost. So it stops sending for a while. It does not step down, because it may be the
 //! only member with the whole log: later it sends again.
 //!
 //! *A leader completes changes of the voters.* Such a change takes two entries: the first has both sets of voters, the

@@ -74,7 +74,9 @@ pub use memory::{from_start, half_open};
 #[cfg(any(test, feature = "fuzzing"))]
 pub use message::fuzz_messages;
 pub use peers::{MessageKind, PeerCalls, PeerError, PeerService, TimedCalls, Transport};
-pub use prior_state::{PriorState, is_cut_off, is_mixed, is_superseded, recreate_restored_log};
+pub use prior_state::{
+    PriorState, has_gap_after_state, is_mixed, is_superseded, recreate_restored_log,
+};
 pub use progress::Progress;
 pub use proposals::{ProposalFuture, ProposeError};
 pub use recovery_marker::{NoMarker, RecoveryMarker};

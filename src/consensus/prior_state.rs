@@ -9,7 +9,7 @@ use super::{
     error::ConsensusError,
     identity::ClusterId,
     recovery_marker::RecoveryMarker,
-    restored::{init_log_at, is_restored_entry, is_unused_copy, restored_vote},
+    restored::{init_log_at, is_restored_entry, is_unused_backup, restored_vote},
     type_config::{TypeConfig, Vote},
 };
 use openraft::{
@@ -39,7 +39,7 @@ pub enum PriorState {
 ///
 /// # Errors
 /// The log cannot be read.
-pub async fn is_cut_off<RT, L>(log: &mut L, stored: &AppliedState) -> io::Result<bool>
+pub async fn has_gap_after_state<RT, L>(log: &mut L, stored: &AppliedState) -> io::Result<bool>
 where
     RT: AsyncRuntime,
     L: RaftLogStorage<TypeConfig<RT>>,
@@ -60,7 +60,7 @@ where
 {
     let vote = log.get_log_reader().await.read_vote().await?;
     let last = log.get_log_state().await?.last_log_id;
-    Ok(marker.is_set() && is_unused_copy(vote.as_ref(), last.as_ref()))
+    Ok(marker.is_set() && is_unused_backup(vote.as_ref(), last.as_ref()))
 }
 
 /// Creates the log of a restored backup again if it is lost; returns whether it was. Without it openraft would take the
@@ -115,12 +115,12 @@ impl PriorState {
         if marker.is_set() {
             return Ok(if is_unused { Self::New } else { Self::Lost });
         }
-        let is_unused_copy = is_unused_copy(vote.as_ref(), state.last_log_id.as_ref());
+        let is_unused_backup = is_unused_backup(vote.as_ref(), state.last_log_id.as_ref());
         Ok(match stored.position {
             Some(_) if is_empty && !failpoint::is_enabled(Failpoint::LostLogTrusted) => Self::Lost,
             None if is_unused => Self::Unused,
             None if is_empty => Self::New,
-            _ if is_unused_copy && !failpoint::is_enabled(Failpoint::BackupVotes) => Self::New,
+            _ if is_unused_backup && !failpoint::is_enabled(Failpoint::BackupVotes) => Self::New,
             _ => Self::Complete,
         })
     }

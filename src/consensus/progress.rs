@@ -29,7 +29,7 @@ impl Progress {
         self.0.lock().applied
     }
 
-    /// Records that `index` is applied, and wakes those that wait for it.
+    /// Records that `index` is applied, and wakes its waiters.
     pub fn advance(&self, index: LogIndex) {
         let mut inner = self.0.lock();
         inner.applied = inner.applied.max(Some(index));

@@ -1,4 +1,4 @@
-//! Starts a member from a copy of the application, such as a restored backup, with a log that is empty up to it.
+//! Starts a member from a snapshot of the application, such as a restored backup, with a log that is empty up to it.
 //!
 //! The member looks like one that has purged its log behind a checkpoint. Later members therefore get a snapshot, never
 //! a log without its beginning. All members of a restored cluster start like this, and elect a leader in the next term.
@@ -28,7 +28,7 @@ fn log_id(position: LogPosition) -> LogId {
     }
 }
 
-/// Returns the consensus' record for a copy that ends at `position`. All `members` are voters.
+/// Returns the consensus' record for a snapshot that ends at `position`. All `members` are voters.
 pub fn restored_record(
     position: LogPosition,
     members: &BTreeMap<MemberId, Member>,
@@ -40,7 +40,7 @@ pub fn restored_record(
     postcard::to_stdvec(&(Some(id), membership)).map_err(io::Error::other)
 }
 
-/// Returns the vote of a member whose copy ends at `position`.
+/// Returns the vote of a member whose snapshot ends at `position`.
 pub(super) fn restored_vote(position: LogPosition) -> Vote {
     Vote {
         leader_id: log_id(position).leader_id,
@@ -48,18 +48,18 @@ pub(super) fn restored_vote(position: LogPosition) -> Vote {
     }
 }
 
-/// Returns whether an entry belongs to a restored copy.
+/// Returns whether an entry belongs to a restored backup.
 pub(super) fn is_restored_entry(log_id: &LogId) -> bool {
     log_id.leader_id.node_id == NO_LEADER
 }
 
-/// Returns whether a vote was stored with a restored copy.
+/// Returns whether a vote was stored with a restored backup.
 pub(super) fn is_unused_vote(vote: &Vote) -> bool {
     vote.leader_id.node_id == NO_LEADER && !vote.committed
 }
 
 /// Returns whether a log is restored, and its member has neither voted nor followed a leader since.
-pub(super) fn is_unused_copy(vote: Option<&Vote>, last: Option<&LogId>) -> bool {
+pub(super) fn is_unused_backup(vote: Option<&Vote>, last: Option<&LogId>) -> bool {
     vote.is_some_and(is_unused_vote) && last.is_some_and(is_restored_entry)
 }
 

@@ -111,7 +111,7 @@ impl<RT: AsyncRuntime> RaftService<RT> {
                 return self.probe().encode::<RT>();
             }
             Ok((request, rest)) if is_same_cluster(self.identity.settled(), stamp_of(rest)) => {
-                self.carry_out(from, request).await
+                self.dispatch(from, request).await
             }
             Ok(_) => Response::Failed("this member belongs to another cluster".to_owned()),
             Err(error) => Response::Failed(format!("unreadable message: {error}")),
@@ -119,7 +119,7 @@ impl<RT: AsyncRuntime> RaftService<RT> {
         encode(&response, ANSWER_BYTES)
     }
 
-    async fn carry_out(self, from: MemberId, request: Request<RT>) -> Response<RT> {
+    async fn dispatch(self, from: MemberId, request: Request<RT>) -> Response<RT> {
         let raft = &self.raft;
         if let Some(reason) = self.ending.0.get() {
             // openraft is stopping and accepts no more requests.
@@ -141,12 +141,12 @@ impl<RT: AsyncRuntime> RaftService<RT> {
             Request::Vote(_) | Request::PreVote(_) if !self.voting.can_vote() => Response::Failed(
                 "rejecting RequestVote: vote state lost, recovery in progress".into(),
             ),
-            Request::Vote(vote) => said(raft.vote(vote).await, Response::Vote),
-            Request::PreVote(vote) => said(raft.pre_vote(vote).await, Response::Vote),
+            Request::Vote(vote) => to_response(raft.vote(vote).await, Response::Vote),
+            Request::PreVote(vote) => to_response(raft.pre_vote(vote).await, Response::Vote),
             Request::TransferLeader(_) if !self.voting.can_vote() => {
                 Response::Failed("a recovering member cannot lead".into())
             }
-            Request::TransferLeader(transfer) => said(
+            Request::TransferLeader(transfer) => to_response(
                 raft.handle_transfer_leader(transfer).await,
                 Response::TransferLeader,
             ),
@@ -200,7 +200,7 @@ impl<RT: AsyncRuntime> RaftService<RT> {
             conflict::stop(&self.raft, (failure, progress), conflict.to_string());
             return Response::Failed(conflict.to_string());
         }
-        said(result, Response::Append)
+        to_response(result, Response::Append)
     }
 
     fn status(&self) -> PeerStatus {
@@ -271,7 +271,7 @@ impl<RT: AsyncRuntime> RaftService<RT> {
 }
 
 /// Encodes openraft's answer, or the error if it has stopped.
-fn said<RT: AsyncRuntime, T, E: std::error::Error>(
+fn to_response<RT: AsyncRuntime, T, E: std::error::Error>(
     result: Result<T, E>,
     response: impl FnOnce(T) -> Response<RT>,
 ) -> Response<RT> {

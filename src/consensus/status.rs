@@ -87,7 +87,7 @@ impl ConsensusStatus {
         quorum_ack_age: Option<Duration>,
     ) -> Self {
         let membership = metrics.membership_config.membership();
-        let electorate: Vec<MemberId> = membership.voter_ids().collect();
+        let voter_ids: Vec<MemberId> = membership.voter_ids().collect();
         let members = membership
             .nodes()
             .map(|(id, member)| {
@@ -101,7 +101,7 @@ impl ConsensusStatus {
                 };
                 let progress = MemberProgress {
                     member: member.clone(),
-                    voter: electorate.contains(id),
+                    voter: voter_ids.contains(id),
                     matched,
                 };
                 (*id, progress)
@@ -116,7 +116,7 @@ impl ConsensusStatus {
                 metrics.current_leader,
                 metrics.current_term,
             ),
-            votes: votes && electorate.contains(&metrics.id),
+            votes: votes && voter_ids.contains(&metrics.id),
             committed_index: index(&metrics.cluster_committed).max(applied),
             applied_index: applied,
             last_log_index: metrics.last_log_index,

@@ -1,4 +1,4 @@
-//! Implements an application for tests: a list of payloads with a stored copy.
+//! Implements an application for tests: a list of payloads with a checkpoint.
 
 #![allow(clippy::unwrap_used)]
 
@@ -28,12 +28,12 @@ pub struct List {
 }
 
 impl List {
-    /// Returns what was applied.
+    /// Returns the applied payloads.
     pub fn items(&self) -> Vec<Vec<u8>> {
         self.now.lock().unwrap().items.clone()
     }
 
-    /// Counts what was applied.
+    /// Counts the applied payloads.
     pub fn len(&self) -> usize {
         self.now.lock().unwrap().items.len()
     }

@@ -23,14 +23,14 @@ pub(super) enum Follows {
     NoLeader,
     /// This leader and later ones.
     From(LeaderId),
-    Anybody,
+    AnyLeader,
 }
 
 impl VotingState {
     /// Returns the state of a member at its start. A member without its log follows no leader.
     pub(super) fn new(can_vote: bool, has_log: bool) -> Self {
         let follows = if has_log {
-            Follows::Anybody
+            Follows::AnyLeader
         } else {
             Follows::NoLeader
         };
@@ -47,7 +47,7 @@ impl VotingState {
 
     /// Enables voting. The member then follows any leader.
     pub(super) fn enable(&self) {
-        self.follow(Follows::Anybody);
+        self.follow(Follows::AnyLeader);
         self.0.can_vote.store(true, Ordering::Release);
     }
 
@@ -56,7 +56,7 @@ impl VotingState {
         match *self.0.follows.lock() {
             Follows::NoLeader => false,
             Follows::From(floor) => vote.leader_id >= floor,
-            Follows::Anybody => true,
+            Follows::AnyLeader => true,
         }
     }
 

@@ -95,7 +95,7 @@ impl SendHalf {
 /// Whether a flush wrote everything.
 enum Flush {
     Complete,
-    /// The socket takes no more at the moment, or the turn is over.
+    /// The socket takes no more at the moment, or [`WRITE_TURN_BYTES`] were written.
     Partial,
 }
 

@@ -32,7 +32,7 @@ pub(super) struct Peer {
     link: Mutex<Option<Arc<Link>>>,
     /// Ends the pause before the next attempt to connect.
     retry: Notify,
-    /// Whether it was removed from the cluster.
+    /// Whether the peer was removed from the cluster.
     removed: watch::Sender<bool>,
     /// Whether its last greeting was that of version 0.1.0.
     is_older: AtomicBool,
@@ -188,7 +188,8 @@ async fn connect(shared: &Arc<Shared>, peer: &Peer) -> Result<CloseReason, Hands
     Ok(ended)
 }
 
-/// Returns a random time between half of `pause` and all of it, so that two members do not dial each other in step.
+/// Returns a random time between half of `pause` and all of it, so that two members do not dial each other at the same
+/// time.
 fn jittered(pause: Duration) -> Duration {
     let random = getrandom::u32().unwrap_or(u32::MAX / 2);
     pause.mul_f64(0.5 + 0.5 * f64::from(random) / f64::from(u32::MAX))

@@ -108,8 +108,8 @@ pub struct NetConfig {
     pub message_limit_bytes: usize,
     /// The other members in this process.
     pub local_peers: LocalPeers,
-    /// Where large requests and parts of snapshots are served; `None`: where the connections run, which is always the
-    /// place for requests of the consensus.
+    /// The worker threads for large requests and snapshot chunks; `None`: the connections' tasks serve them, as they do
+    /// all other requests of the consensus.
     pub workers: Option<Arc<dyn Executor>>,
 }
 

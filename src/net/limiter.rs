@@ -2,7 +2,7 @@
 //!
 //! *Invariant.* An idle connection may be evicted at any time; one that is being served never is. One that only listens
 //! for events is evicted after all others. So a flood of silent connections costs honest clients nothing but their idle
-//! connections, and a new connection always finds a place.
+//! connections, and a new connection is always accepted.
 
 use parking_lot::Mutex;
 use std::{collections::BTreeMap, sync::Arc};

@@ -17,32 +17,32 @@ const LOGGED_LIMIT: usize = 256;
 /// The reason why a connection was refused or closed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Refusal {
-    /// Its first bytes are not those of Praline's peer protocol.
+    /// The peer's first bytes are not those of Praline's peer protocol.
     NotAPeer,
-    /// It uses another version of the protocol.
+    /// The peer uses another version of the protocol.
     Version {
         /// The peer's version.
         theirs: u8,
     },
-    /// Its config makes another chain, or has other initial members.
+    /// The peer's config makes another chain, or has other initial members.
     Cluster,
-    /// It belongs to a cluster that was started separately.
+    /// The peer belongs to a cluster that was started separately.
     OtherStart,
     /// The Noise handshake failed.
     Handshake,
-    /// Its session key is not signed by its identity key.
+    /// The peer's session key is not signed by its identity key.
     Signature,
-    /// Its key is not, or no longer, that of a member.
+    /// The peer's key is not, or no longer, that of a member.
     UnknownKey,
     /// Another member than the dialled one answered.
     WrongMember,
-    /// It neither sent nor accepted a byte for too long.
+    /// The peer neither sent nor accepted a byte for too long.
     Silent,
-    /// It sent bytes that are no valid frame.
+    /// The peer sent bytes that are no valid frame.
     BrokenFrame,
-    /// It sent a message above the limit.
+    /// The peer sent a message above the limit.
     Oversized,
-    /// It was evicted, because too many connections were in their handshake.
+    /// The connection was evicted, because too many were in their handshake.
     TooManyHandshakes,
     /// The peer refused this node; the peer's log has the reason.
     RefusedByPeer,

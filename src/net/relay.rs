@@ -1,8 +1,8 @@
 //! The messages between a relay and the members behind it.
 //!
-//! A relay forwards byte streams ("circuits") between members that cannot listen, such as browser tabs. Inside a
-//! circuit runs what runs over TCP elsewhere: an encrypted connection between two members. So a relay can drop and
-//! delay bytes, and neither read nor change them.
+//! A relay forwards byte streams ("circuits") between members that cannot listen, such as browser tabs. A circuit carries
+//! an encrypted connection between two members, as TCP does elsewhere. So a relay can drop and delay bytes, and neither
+//! read nor change them.
 //!
 //! ```text
 //! message = kind: u8, fields; numbers are little-endian
@@ -106,7 +106,7 @@ impl RelayMessage {
         }
     }
 
-    /// Decodes a message; `None`: the bytes are none.
+    /// Decodes a message; `None`: the bytes are not a valid message.
     pub fn decode(message: &[u8]) -> Option<Self> {
         let (kind, rest) = message.split_first()?;
         match kind {

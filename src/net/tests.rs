@@ -201,7 +201,7 @@ async fn a_restarted_peer_is_connected_again() {
 }
 
 #[tokio::test]
-async fn an_unknown_key_gets_nothing() {
+async fn a_peer_with_an_unknown_key_is_refused() {
     // The second node has another key than the one in the first one's config.
     let (first, second) = pair(|config| {
         config.identity = secret(77);
@@ -222,7 +222,7 @@ async fn an_unknown_key_gets_nothing() {
 async fn a_member_that_dials_while_a_node_starts_is_not_refused() {
     for _ in 0..50 {
         let (mut listeners, addresses) = bind(2).await;
-        // It dials at once; the connection waits at the first one's port.
+        // The second node dials at once; the connection waits at the first one's port.
         let second = start(listeners.pop().unwrap(), config(2, &addresses)).unwrap();
         tokio::task::yield_now().await;
         let first = start(listeners.pop().unwrap(), config(1, &addresses)).unwrap();
@@ -461,7 +461,7 @@ async fn new_members_are_connected_and_removed_ones_are_disconnected() {
             .all(|net| (1..=3).all(|id| net.reachable(id)))
     })
     .await;
-    // The same again changes nothing.
+    // Setting the same members again changes nothing.
     first.set_members(&all);
     assert!((1..=3).all(|id| first.reachable(id)));
 

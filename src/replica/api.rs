@@ -150,7 +150,7 @@ pub enum ChainEvent {
     Console(B256),
     /// This node's chain differs from the log, and the node is about to stop. Both sides are JSON.
     Diverged(Arc<praline_chain::Divergence>),
-    /// The chain was replaced by a copy of a newer one, or too many blocks left it, so events are missing.
+    /// The chain was replaced by a snapshot, or too many blocks were removed, so events are missing.
     Replaced,
 }
 
@@ -206,7 +206,7 @@ pub trait Backend: Send + Sync + fmt::Debug + 'static {
         drop((method, params));
         Box::pin(async { Err(UpstreamError::NoUrl) })
     }
-    /// Has all members read the live network at another URL.
+    /// Changes the URL of the live network on all members.
     fn set_upstream_url(&self, url: String) -> BoxFuture<'_, Result<(), UpstreamError>> {
         drop(url);
         Box::pin(async { Err(UpstreamError::NoUrl) })

@@ -59,7 +59,7 @@ impl Applier {
                 next,
                 ..
             } = built;
-            self.check_past(&entry)?;
+            self.check_history(&entry)?;
             match next {
                 Some(next) => chain.take_over(&entry, blocks, next),
                 None => chain.apply_built(&entry, blocks, digest).map_err(fatal)?,
@@ -67,7 +67,7 @@ impl Applier {
         } else {
             let digest = keccak256(&payload.0);
             let entry = Entry::decode(&payload.0).map_err(fatal)?;
-            self.check_past(&entry)?;
+            self.check_history(&entry)?;
             let history = &*self.shared.archive;
             let is_long = entry.body.is_long();
             block_in_place_if(is_long, || chain.apply_with(&entry, digest, at, history)).map_err(
@@ -88,10 +88,10 @@ impl Applier {
 
     /// Checks that the entry's leader had the chain of this node. An entry for another chain is skipped, which is right
     /// only if all members skip it.
-    fn check_past(&self, entry: &Entry) -> Result<(), ApplicationError> {
+    fn check_history(&self, entry: &Entry) -> Result<(), ApplicationError> {
         let leader = entry.applied.as_ref();
         leader.map_or(Ok(()), |leader| {
-            self.shared.check_past(leader).map_err(fatal)
+            self.shared.check_history(leader).map_err(fatal)
         })
     }
 
@@ -188,7 +188,7 @@ impl Applier {
     fn difference_from(&self, later: &Positions, sessions: &Sessions) -> Option<Difference> {
         let positions = self.shared.positions();
         let last = positions.last()?;
-        if failpoint::is_enabled(Failpoint::OtherPastAccepted) {
+        if failpoint::is_enabled(Failpoint::DivergedHistoryAccepted) {
             return None;
         }
         positions.difference_from(later).or_else(|| {

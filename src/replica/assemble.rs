@@ -26,7 +26,7 @@ use praline_consensus::{
     ConsensusError, ConsensusParts, MemoryLog, MessageKind, PeerService, PriorState,
     RecoveryMarker, SnapshotSpool, TimedCalls, Transport, Workers,
     disk::{AnyLog, DiskLog, LogError},
-    is_cut_off, is_mixed, is_superseded, recreate_restored_log,
+    has_gap_after_state, is_mixed, is_superseded, recreate_restored_log,
 };
 use praline_types::{Member, MemberId};
 use std::{collections::BTreeMap, error::Error, io, sync::Arc};
@@ -146,7 +146,7 @@ impl<RT: AsyncRuntime> OpenedMember<RT> {
         discard_backup(&*storage).await?;
         let archive = Arc::new(Archive::new(storage.open_chain()?));
         let prepared = prepare(rules, Arc::clone(&archive), events)?;
-        // Before the log is changed: it may be the right one.
+        // This check precedes any change of the log, which may belong to the right cluster.
         if is_mixed(storage.cluster()?, prepared.applied_state()) {
             return Err(ConsensusError::Mixed.into());
         }
@@ -263,7 +263,7 @@ async fn open_log<RT: AsyncRuntime>(
         return Ok((None, PriorState::New));
     };
     let (marker, stored) = (storage.mark(), prepared.applied_state());
-    if is_cut_off(&mut log, stored).await? {
+    if has_gap_after_state(&mut log, stored).await? {
         if is_alone {
             return Err(AssembleError::ChainMissing(storage.chain_name()));
         }

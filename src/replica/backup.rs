@@ -3,7 +3,7 @@
 //! ```text
 //! "PRALINE BACKUP 1\n"
 //! frame: the manifest, JSON on one line: the chain's rules, its head, the log index
-//! frames: the archive's canonical copy (see `chain::archive`), pieces of at most 1 MiB, each with its own checksum
+//! frames: the archive's canonical snapshot (see `chain::archive`), pieces of at most 1 MiB, each with its own checksum
 //! frame of length 0
 //! Keccak-256 of everything before it, 32 bytes: the backup's hash
 //!
@@ -183,7 +183,7 @@ pub struct BackupHasher {
     hasher: Keccak256,
     /// The last bytes so far, which may be the hash.
     tail: Vec<u8>,
-    begins_well: bool,
+    has_magic: bool,
     bytes: u64,
 }
 
@@ -192,7 +192,7 @@ impl Default for BackupHasher {
         Self {
             hasher: Keccak256::new(),
             tail: Vec::new(),
-            begins_well: true,
+            has_magic: true,
             bytes: 0,
         }
     }
@@ -204,7 +204,7 @@ impl BackupHasher {
         let already = usize::try_from(self.bytes).unwrap_or(usize::MAX);
         if let Some(due) = MAGIC.get(already..) {
             let common = due.len().min(bytes.len());
-            self.begins_well &= due[..common] == bytes[..common];
+            self.has_magic &= due[..common] == bytes[..common];
         }
         self.bytes += bytes.len() as u64;
         self.tail.extend_from_slice(bytes);
@@ -215,7 +215,7 @@ impl BackupHasher {
 
     /// Returns the hash of a complete backup.
     pub fn finish(self) -> Result<B256, BackupError> {
-        if !self.begins_well {
+        if !self.has_magic {
             return Err(BackupError::NotABackup);
         }
         let written = B256::try_from(&self.tail[..]).map_err(|_| BackupError::Truncated)?;

@@ -138,7 +138,7 @@ impl Task {
                 let timer = self.environment.sleep(Duration::from_millis(left));
                 let applied = Box::pin(self.shared.applied.wait(index));
                 if let Either::Left((Ok(()), _)) = select(applied, timer).await {
-                    let same = leader.map_or(Ok(()), |leader| self.shared.check_past(&leader));
+                    let same = leader.map_or(Ok(()), |leader| self.shared.check_history(&leader));
                     return same.map_err(|divergence| self.stop(&divergence));
                 }
             } else {
@@ -157,7 +157,7 @@ impl Task {
         let Some(here) = here.filter(|here| here.index > index) else {
             return Ok(());
         };
-        if failpoint::is_enabled(Failpoint::OtherPastAccepted) {
+        if failpoint::is_enabled(Failpoint::DivergedHistoryAccepted) {
             return Ok(());
         }
         Err(self.stop(&self.shared.diverged(&Difference {

@@ -107,7 +107,7 @@ impl Router {
             .upstreams
             .fork_point()
             .and_then(|_| upstream::call_of(&write));
-        // A late copy of an earlier attempt may find the facts, so all attempts are one request.
+        // A delayed earlier attempt may find the facts, so all attempts are one request.
         let attempts = Attempts::new(self.environment.request_id());
         let may_happen = || attempts.may_happen() || self.has_begun(&attempts.request);
         for _ in 0..ROUNDS_MAX {
@@ -147,7 +147,7 @@ impl Router {
     ) -> Result<(), WriteError> {
         // The leader may refuse a write for a fork that this node has not applied yet.
         self.caught_up().await?;
-        // A chain that forks no more lacks nothing.
+        // A chain that is no longer a fork needs no facts.
         let fork @ Some(_) = self.upstreams.fork_point() else {
             return Ok(());
         };
@@ -159,7 +159,7 @@ impl Router {
         let fetched = fetches.join(&*self.environment, asked, begin).await;
         if let Err(WriteError::Rejected(_)) = fetched {
             self.caught_up().await?;
-            // The chain was replaced, and what reads it next lacks other facts.
+            // The chain was replaced, so the next attempt needs other facts.
             if self.upstreams.fork_point() != fork {
                 return Ok(());
             }
@@ -194,7 +194,7 @@ impl Router {
         let now_ms = self.environment.monotonic_ms();
         let write = match self.prepared(write).await {
             Ok(write) => Arc::new(write),
-            // The write itself may be why it cannot be prepared again.
+            // An earlier attempt may have taken effect, and so caused this error.
             Err(error) if attempts.may_happen() && !lacks_facts(&error) => {
                 let outcome = self.shared.head().sessions().outcome(&request).cloned();
                 return outcome.ok_or_else(|| self.unknown_outcome());
@@ -364,21 +364,21 @@ impl Router {
                 attempts.request,
                 attempts.anchor(self.shared.head().sessions()),
             );
-            let knew = attempts.may_happen();
+            let was_uncertain = attempts.may_happen();
             // From here on, a cancelled request has an unknown outcome.
-            attempts.set_may_happen(knew || view.leader.is_some());
+            attempts.set_may_happen(was_uncertain || view.leader.is_some());
             match self.try_leader(request, write, view, left).await {
                 Submitted::Done => return Ok(()),
                 Submitted::Rejected(rejection) => {
-                    attempts.set_may_happen(knew);
+                    attempts.set_may_happen(was_uncertain);
                     return Err(rejection.into());
                 }
                 Submitted::NotLeader {
                     leader,
                     may_happen: maybe,
                 } => {
-                    attempts.set_may_happen(knew || maybe);
-                    if !knew && !maybe && self.shared.outage().is_some() {
+                    attempts.set_may_happen(was_uncertain || maybe);
+                    if !was_uncertain && !maybe && self.shared.outage().is_some() {
                         let fault = unavailable(&*self.log, &self.shared, false);
                         return Err(WriteError::Unavailable(fault));
                     }

@@ -39,7 +39,7 @@ pub(super) struct Built {
     pub(super) entry: Entry,
     /// Its blocks.
     pub(super) blocks: Vec<BuiltBlock>,
-    /// The chain after it, if it holds no unknown places in the log.
+    /// The chain after the entry, unless that chain holds log positions that are not known yet.
     pub(super) next: Option<AdvancedChain>,
 }
 
@@ -144,8 +144,8 @@ impl Shared {
     }
 
     /// Checks that this chain and the leader's were equal after an entry.
-    pub(super) fn check_past(&self, leader: &ChainPoint) -> Result<(), Arc<Divergence>> {
-        if failpoint::is_enabled(Failpoint::OtherPastAccepted) {
+    pub(super) fn check_history(&self, leader: &ChainPoint) -> Result<(), Arc<Divergence>> {
+        if failpoint::is_enabled(Failpoint::DivergedHistoryAccepted) {
             return Ok(());
         }
         let difference = self.applied().positions.difference_at(leader);

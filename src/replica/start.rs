@@ -240,7 +240,11 @@ impl Replica {
     }
 
     /// Sets the key for signing certificates and the connection to the live network, once.
-    pub fn equip(&self, (cluster_id, sign): (B256, Sign), upstream: Arc<dyn Upstream>) {
+    pub fn set_key_and_upstream(
+        &self,
+        (cluster_id, sign): (B256, Sign),
+        upstream: Arc<dyn Upstream>,
+    ) {
         self.set_key(cluster_id, sign);
         self.set_upstream(upstream);
     }
@@ -251,7 +255,7 @@ impl Replica {
         let _ = self.0.router.upstreams.own.set(upstream);
     }
 
-    /// Sets the cheats that lead from the chain's first settings to those of the config, once. They follow each reset
+    /// Sets the cheats that change the chain's first settings to those of the config, once. They follow each reset
     /// while this node leads, and each fork that a client asks of this node. They must be harmless when repeated.
     pub fn set_after_reset(&self, cheats: Vec<Cheat>) {
         // A second call has no effect.
@@ -263,7 +267,8 @@ impl Replica {
         self.0.shared.set_outage(outage);
     }
 
-    /// Stops mining at intervals while a fork, an import or a dump fills the chain: a block between its parts would end it.
+    /// Stops mining at intervals while a fork, an import or a dump fills the chain: a block between two parts would make
+    /// the rest fail.
     pub fn set_filling(&self, is_filling: bool) {
         self.0.shared.set_filling(is_filling);
     }

@@ -99,7 +99,7 @@ pub enum Fault {
     Lose(MemberId),
     /// The entry is committed without an answer, and node `.0` becomes the leader.
     CommitAndMove(MemberId),
-    /// Does what `CommitAndMove` does, and so many requests follow that the entry's outcome is dropped.
+    /// Like `CommitAndMove`, and so many requests follow that the entry's outcome is dropped.
     CommitAndForget(MemberId),
     /// The entry is never committed.
     Stall,
@@ -409,7 +409,7 @@ impl TestCluster {
     }
 
     /// Sets the members in the log.
-    pub fn set_roster(&self, membership: Membership) {
+    pub fn set_membership(&self, membership: Membership) {
         *self.hub.membership.lock().unwrap() = membership;
     }
 

@@ -1,8 +1,8 @@
 #![allow(clippy::unwrap_used)]
 
+mod divergence;
 mod mining;
 mod older;
-mod past;
 mod reset;
 mod slow_transactions;
 mod waiting;
@@ -201,7 +201,7 @@ async fn requests_fail_at_once_after_a_long_time_without_a_majority() {
 }
 
 #[tokio::test]
-async fn a_write_that_never_left_the_node_is_said_not_to_happen() {
+async fn a_write_that_never_left_the_node_fails_definitely() {
     let cluster = TestCluster::new(&spec(Hardfork::LATEST), 1000);
     // The write is created first, because a transaction without a nonce needs a read of the leader.
     let write = raw(&cluster, 0, 0);
@@ -235,7 +235,7 @@ async fn a_write_waits_for_a_leader() {
 }
 
 #[tokio::test]
-async fn refusals_come_back_through_the_leader_in_its_words() {
+async fn a_follower_returns_the_refusal_of_the_leader_unchanged() {
     let cluster = cluster();
     cluster.node(1).write(raw(&cluster, 0, 0)).await.unwrap();
     let again = cluster
@@ -350,7 +350,7 @@ async fn interval_mining_mines_on_the_leader_for_all() {
     assert_one_chain(&cluster);
 }
 
-/// Regression (simulator): a node with a broken connection sends a write again while the first copy still waits.
+/// Regression (simulator): a node with a broken connection sends a write again while the first attempt still waits.
 #[tokio::test]
 async fn a_request_that_comes_twice_at_once_happens_once() {
     let cluster = cluster();
@@ -392,7 +392,7 @@ async fn a_request_that_comes_twice_at_once_happens_once() {
 
 /// Regression (simulator): the node stopped, because it looked for the older snapshot's state under a wrong version.
 #[test]
-fn a_copy_of_a_chain_with_two_live_snapshots_can_be_taken() {
+fn a_snapshot_of_a_chain_with_two_evm_snapshots_can_be_installed() {
     let spec = spec(Hardfork::LATEST);
     let applier = || {
         let archive = Arc::new(Archive::new(Arc::new(MemoryStore::default())));
@@ -420,7 +420,7 @@ fn a_copy_of_a_chain_with_two_live_snapshots_can_be_taken() {
 }
 
 #[tokio::test]
-async fn a_write_that_is_not_finished_in_time_does_not_deny_the_leader() {
+async fn the_error_of_an_unfinished_write_names_the_leader() {
     let cluster = TestCluster::new(&spec(Hardfork::LATEST), 200);
     for node in [1, 3] {
         cluster.break_next(Fault::Stall);
@@ -443,7 +443,7 @@ async fn a_write_that_is_not_finished_in_time_does_not_deny_the_leader() {
 }
 
 #[tokio::test]
-async fn a_write_that_no_entry_can_hold_is_refused_with_a_sentence() {
+async fn a_write_above_the_entry_limit_is_refused() {
     let cluster = cluster();
     let set_code = |bytes: usize| {
         Write::Cheat(Cheat::SetCode {
@@ -469,7 +469,7 @@ async fn a_write_that_no_entry_can_hold_is_refused_with_a_sentence() {
 
 /// A halted node lacks entries that are purged from the log. The clients' outcomes are in the snapshot.
 #[tokio::test]
-async fn a_write_whose_entry_arrives_in_a_copy_is_answered() {
+async fn a_write_whose_entry_arrives_in_a_snapshot_is_answered() {
     let cluster = Arc::new(cluster());
     cluster.halt(3);
     let waiting = {
@@ -530,7 +530,7 @@ async fn a_certificate_is_made_anew_when_the_voters_have_changed() {
     let block = block.unwrap().unwrap();
     for voters in [1, 3, 1] {
         let keys: Vec<PublicKey> = (1..=voters).map(|id| member(id).public_key).collect();
-        cluster.set_roster(Membership {
+        cluster.set_membership(Membership {
             members: (1..=voters).map(|id| (id, member(id))).collect(),
             voters: (1..=voters).collect(),
             index: Some(1),
@@ -562,7 +562,7 @@ async fn the_first_part_of_a_dump_is_refused_after_another_request() {
     assert!(matches!(refused, WriteError::Rejected(_)), "{refused}");
 }
 
-/// A part may take longer to the leader than the interval.
+/// A part of the dump may take longer than the mining interval to reach the leader.
 #[tokio::test]
 async fn a_dump_is_loaded_while_blocks_are_mined_at_intervals() {
     let cluster = cluster();

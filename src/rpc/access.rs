@@ -1,4 +1,4 @@
-//! Defines who may call a method: each method needs an authority, and each request has one by its origin.
+//! Defines which clients may call a method: each method needs an authority, and each request has one by its origin.
 //!
 //! | method | a program on the node's machine | another machine | a web page |
 //! |---|---|---|---|

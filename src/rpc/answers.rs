@@ -8,7 +8,7 @@ use std::{borrow::Cow, sync::Arc};
 
 /// The size up to which a message's answers are not counted. Most answers are smaller.
 const UNCOUNTED: usize = 64 * 1024;
-/// The size of a response with a refusal, without its id. A response that is no longer is never refused.
+/// The size of a response with a refusal, without its id. A response up to this size is never refused.
 const SHORT_BYTES: usize = 256;
 /// The size up to which short texts are combined.
 const PIECE_BYTES: usize = 64 * 1024;

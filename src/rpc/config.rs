@@ -112,7 +112,7 @@ impl RpcConfig {
 /// The settings of the server. `chain-config/cluster.toml` explains the keys to users.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
-#[allow(clippy::struct_excessive_bools)] // switches of a file are
+#[allow(clippy::struct_excessive_bools)] // independent switches
 pub struct ServerConfig {
     /// The addresses of this machine for listening, all with the same port.
     #[serde(deserialize_with = "hosts")]

@@ -306,8 +306,8 @@ impl Dispatcher {
         outcome
     }
 
-    /// Runs a call, and wakes its batch after each long step, so that other tasks of this thread go on. Returns whether
-    /// the last step was long, too.
+    /// Runs a call, and wakes its batch after each long step, so that other tasks of this thread can run. Returns
+    /// whether the last step was long, too.
     async fn step_by_step<T>(&self, mut call: Pin<&mut impl Future<Output = T>>) -> (T, bool) {
         let host = &self.context.host;
         future::poll_fn(|context| {

@@ -4,7 +4,7 @@
 //!   write is not in the log.
 //! - *Answered in time*: a client whose node has applied the write gets no error about a missing leader.
 //! - *Linearizable*: an operation that begins after an answer comes later in the log ([`check_order`]). A second check
-//!   uses the clients' answers alone, for each note ([`super::linearizable`]).
+//!   uses the clients' answers alone, for each key ([`super::linearizable`]).
 
 use super::{
     history::{Record, Reply, Request},
@@ -16,7 +16,7 @@ use praline_chain::command::Outcome;
 use praline_types::LogIndex;
 use std::{collections::BTreeMap, time::Duration};
 
-/// The places of clients' operations in the log, by number, with their outcomes.
+/// The positions of clients' operations in the log, by number, with their outcomes.
 type Outcomes = BTreeMap<u64, Vec<(LogIndex, Outcome)>>;
 
 fn outcomes(log: &AppliedLog) -> Outcomes {
@@ -168,7 +168,7 @@ fn check_order(log: &AppliedLog, records: &[Record], outcomes: &Outcomes) -> Opt
     None
 }
 
-/// Converts an operation on a note for the check of a register.
+/// Converts an operation on a key for the check of a register.
 fn event(number: u64, record: &Record) -> Option<(u64, Event)> {
     let (key, write) = match &record.request {
         Request::Push { key, .. } => (*key, Some(number)),

@@ -1,4 +1,4 @@
-//! Carries out a client's operation at a node.
+//! Executes a client's operation at a node.
 
 use super::{
     executor::{self, Timer},

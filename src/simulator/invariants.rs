@@ -1,4 +1,4 @@
-//! Compares what the nodes apply, at each entry. The first difference ends the run.
+//! Compares the nodes after each applied entry. The first difference ends the run.
 //!
 //! All nodes must have the same log (positions, contents) and equal chains after equal entries: the same root and
 //! digest, and at times the same stored form. Each term must have one leader, as openraft counts: along the log neither

@@ -73,7 +73,7 @@ pub struct Settings {
     pub seed: u64,
     /// The number of operations and faults in the plan.
     pub steps: u64,
-    /// The steps that are carried out; `None`: all.
+    /// The steps that are executed; `None`: all.
     pub only: Option<BTreeSet<u64>>,
     /// The faults and circumstances that a run may have.
     pub conditions: Conditions,

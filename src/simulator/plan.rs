@@ -11,7 +11,7 @@ use praline_consensus::{ConsensusConfig, disk::Sizes};
 use praline_types::MemberId;
 use std::{fmt, time::Duration};
 
-/// The number of notes that clients write and read.
+/// The number of keys that clients write and read.
 pub(super) const KEYS: u64 = 3;
 /// The number of accounts that the nodes hold.
 pub(super) const ACCOUNTS: u64 = 3;
@@ -52,7 +52,7 @@ pub(super) enum Operation {
     Load(u64),
     /// Replaces the chain by a fork of the simulated live network.
     Fork,
-    /// Has a contract of the live network read its storage.
+    /// Calls a contract of the live network that reads its storage.
     CallNetwork(u64, u64),
     /// Reads a value of the live network.
     ReadNetwork(u64),

@@ -66,7 +66,7 @@ pub(super) fn spec() -> Arc<ChainSpec> {
     Arc::new(spec)
 }
 
-/// Carries out a plan and checks the result; `ended` receives the cluster.
+/// Runs a plan and checks the result; `ended` receives the cluster.
 pub(super) async fn scenario(plan: Plan, ended: Rc<RefCell<Option<Cluster>>>) {
     let common = Common {
         spec: spec(),

@@ -84,7 +84,7 @@ fn summarize(reports: &[Report]) {
     );
 }
 
-/// The last line has the result. It once went through a queue that dropped it.
+/// The last line has the result, and must not be dropped behind a long trace.
 #[test]
 fn a_trace_is_printed_to_its_end() {
     let program = Command::new(env!("CARGO_BIN_EXE_simulator"))

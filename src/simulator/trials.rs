@@ -17,7 +17,7 @@ const PAUSE: Duration = Duration::from_millis(3);
 const DISK_REPLACEMENT: Duration = Duration::from_secs(5);
 
 impl Cluster {
-    /// Carries out a trial.
+    /// Runs a trial.
     ///
     /// # Errors
     /// The invariant that did not hold.

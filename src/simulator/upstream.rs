@@ -41,13 +41,13 @@ const FAILING: u64 = 150;
 static CODE: Bytes = bytes!("5f355460015f350154016064" "5500");
 /// The slot in which a contract keeps the sum that it computed last.
 const SUM: u64 = 100;
-/// Rounds of one read: each finds what the last one lacked.
+/// The most rounds of one read. Each fetches the facts that the previous one lacked.
 const ROUNDS_MAX: usize = 16;
 
 /// A member's client of the live network.
 #[derive(Debug)]
 pub(super) struct SimUpstream {
-    /// Whether it has a URL. The others ask it.
+    /// Whether the member has a URL. Members without one send their queries to those with one.
     pub(super) has_url: bool,
 }
 

@@ -30,7 +30,7 @@ use std::sync::Arc;
 /// One contract stores the caller's argument, the other one destroys itself.
 static CODES: [Bytes; 2] = [bytes!("5f35600155"), bytes!("33ff")];
 
-/// Returns the key of a note.
+/// Returns the name of a key in the key-value store.
 pub(super) fn key_name(key: u64) -> String {
     format!("key{key}")
 }

@@ -11,7 +11,7 @@
 //! page ◀─▶ simulation-worker.js ◀─▶ simulation: whole clusters in virtual time
 //! ```
 //!
-//! *Invariant.* The worker has one thread. Whatever computes for long delays the heartbeats, so tabs have longer
+//! *Invariant.* The worker has one thread. Any long computation delays the heartbeats, so tabs have longer
 //! election timeouts than native nodes.
 
 mod executor;
@@ -36,7 +36,7 @@ fn member() -> Option<Arc<TabMember>> {
 
 #[wasm_bindgen(start)]
 fn print_panics() {
-    // A panic ends the worker, and is its last word.
+    // A panic ends the worker, so its message is printed first.
     std::panic::set_hook(Box::new(|panic| host::print(1, &panic.to_string())));
 }
 

@@ -12,7 +12,7 @@ thread_local! {
     static SIMULATION: RefCell<Option<Simulation>> = const { RefCell::new(None) };
 }
 
-/// What decides a run, as the page's address has it. The names are those of the program's flags.
+/// The settings of a run, from the page's address. The names are those of the program's flags.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Address {
@@ -52,8 +52,8 @@ pub fn simulate(address: &str) -> Result<(), JsError> {
     Ok(())
 }
 
-/// Goes on until the cluster has run for so many milliseconds, and describes it as JSON: with a `report` at the end of
-/// the run.
+/// Continues until the cluster has run for so many milliseconds, and describes it as JSON: with a `report` at the end
+/// of the run.
 #[wasm_bindgen(js_name = simulateUntil)]
 pub fn simulate_until(ms: f64) -> String {
     let limit = Duration::try_from_secs_f64(ms / 1000.0).unwrap_or_default();
@@ -72,7 +72,7 @@ pub fn simulate_until(ms: f64) -> String {
     })
 }
 
-/// Has a fault happen now. `fault`: as in the address, without the time: `kill:2`.
+/// Injects a fault now. `fault`: as in the address, without the time: `kill:2`.
 #[wasm_bindgen(js_name = simulateFault)]
 pub fn simulate_fault(fault: &str) -> Result<(), JsError> {
     SIMULATION.with_borrow_mut(|simulation| match simulation {

@@ -1,9 +1,9 @@
-//! Failpoints: known bugs that the simulator's tests switch on to prove that it finds them.
+//! Failpoints: known defects that the simulator's tests switch on to prove that it finds them.
 //!
 //! *Invariant.* Only the simulator's tests enable the feature `failpoints`. In every other build [`is_enabled`] is the
 //! constant `false`, and the code behind it is not compiled.
 
-/// A bug that a reviewer might overlook.
+/// A defect that a test can switch on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Failpoint {
     /// Reports a vote as saved before it is on disk.
@@ -49,7 +49,7 @@ pub enum Failpoint {
     /// Confirms a read by acknowledgements of requests that were sent before it.
     StaleAckConfirmsRead,
     /// Lets a member continue although the leader has another history.
-    OtherPastAccepted,
+    DivergedHistoryAccepted,
     /// Takes a log that was lost beside a stored chain for one that was purged.
     LostLogTrusted,
     /// Lets a member vote at once after it was restored from a backup.

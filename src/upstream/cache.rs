@@ -1,7 +1,7 @@
 //! Caches the values of live networks in files, one for each block. All runs of this user share them.
 //!
 //! A file has a line for each list of facts: its checksum, a space, and JSON. Lines are added in one piece and never
-//! changed, so several programs can write at once. A line that a crash cut off is passed over.
+//! changed, so several programs can write at once. A line that a crash cut off is skipped.
 //!
 //! *Invariants.* Only answers of the network are written here, never values that a chain has changed. The files can be
 //! deleted at any time.
@@ -36,7 +36,7 @@ pub(crate) struct Cache {
     block: Arc<Mutex<Option<Block>>>,
 }
 
-/// What a file holds.
+/// The content of a file.
 #[derive(Debug, Default)]
 struct Block {
     hash: B256,

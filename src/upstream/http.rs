@@ -96,7 +96,7 @@ impl Connections {
         let seconds = retry_after.and_then(|value| value.to_str().ok()?.parse().ok());
         let body = Limited::new(body, ANSWER_BYTES_MAX).collect().await;
         let body = body.map_err(|_| TransportError::Body)?.to_bytes();
-        // It accepts the next request after the end of this one.
+        // The connection accepts the next request after the end of this one.
         if sender.ready().await.is_ok() {
             self.store(sender);
         }

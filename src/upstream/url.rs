@@ -46,7 +46,7 @@ impl Scheme {
 /// A text that is no URL of a live network. It is not repeated, because a part of it may be a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BadUrl {
-    /// It has another scheme, or none.
+    /// The URL has another scheme, or none.
     #[error(
         "the URL of a live network begins with http://, https://, ws:// or wss://; no provider is known by its name"
     )]

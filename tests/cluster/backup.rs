@@ -181,7 +181,7 @@ async fn all_nodes_give_the_same_file_and_a_cluster_restored_from_it_answers_the
         .await;
     assert_eq!(again["index"], certificate["index"]);
 
-    // Both chains go on in the same way: with the pending transaction, then from the first snapshot.
+    // Both chains continue in the same way: with the pending transaction, then from the first snapshot.
     for cluster in [&cluster, &restored] {
         cluster.nodes[1].ask("evm_setAutomine", json!([true])).await;
         let mine = json!([{"timestamp": 2_000_000_000}]);

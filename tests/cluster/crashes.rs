@@ -83,10 +83,10 @@ async fn fifty_leaders_are_killed_under_load() {
     account.check_all(&cluster).await;
 }
 
-/// Measures the time until a member is in step that was away for 10,000 entries, under load.
+/// Measures the time that a member needs to catch up with 10,000 missed entries, under load.
 #[tokio::test]
 #[ignore = "minutes; `cargo test --release --test cluster away_for_ten -- --ignored --nocapture`"]
-async fn a_member_away_for_ten_thousand_entries_is_soon_in_step() {
+async fn a_member_away_for_ten_thousand_entries_catches_up_soon() {
     const ROUNDS: usize = 9;
     let mut cluster = Cluster::three().await;
     let load = Load::start(&cluster, 8).await;
@@ -214,7 +214,7 @@ async fn a_stopped_leader_does_not_answer_for_the_cluster_when_it_wakes() {
 }
 
 /// A machine that is suspended (a closed laptop, a halted virtual machine) changes leaders in the middle of writes.
-/// Once a leader built on a chain that all nodes had replaced, and no write was committed any more.
+/// A leader that then built on a replaced chain would never commit another write.
 #[tokio::test]
 async fn a_machine_that_stands_still_again_and_again_refuses_nothing() {
     let mut cluster = Cluster::three().await;

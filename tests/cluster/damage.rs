@@ -115,7 +115,7 @@ impl Drop for SmallDisk {
 }
 
 #[tokio::test]
-async fn a_node_whose_disk_is_full_stops_with_a_sentence_and_the_others_go_on() {
+async fn a_node_whose_disk_is_full_stops_with_an_error_and_the_others_continue() {
     let mut cluster = Cluster::planned(&Options::default());
     let Some(disk) = SmallDisk::mount(cluster.folder().join("small"), "12m") else {
         eprintln!("skipped: this user may not mount a small file system");
@@ -227,7 +227,7 @@ async fn configs_that_contradict_each_other_do_not_meet() {
         cluster.folder(),
         ["node", "--config", "other.toml", "--node", "node3"],
     );
-    // It may end or keep waiting, but it must not join this cluster.
+    // The process may end or keep waiting, but it must not join this cluster.
     let _ = cluster.nodes[2].call("eth_blockNumber", json!([])).await;
     cluster.nodes[0].ask("evm_mine", json!([])).await;
     assert_third_is_cut_off(&cluster).await;

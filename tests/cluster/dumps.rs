@@ -19,7 +19,7 @@ const FIRST: &str = "0xf39fd6e51aad88f6f4ce6ab8827279cfffb92266";
 /// Stores the first word of its input at slot 0 and logs it.
 const CODE: &str = "0x5f35805f555f5fa100";
 const PATIENCE: Duration = Duration::from_mins(1);
-/// What a load keeps of a block, and of a receipt.
+/// The fields of a block, and of a receipt, that a load keeps.
 const OF_BLOCK: &str =
     "hash parentHash stateRoot transactionsRoot receiptsRoot timestamp gasUsed baseFeePerGas";
 const OF_RECEIPT: &str = "blockHash from to status gasUsed contractAddress logs cumulativeGasUsed";
@@ -146,7 +146,7 @@ impl Chain {
     }
 
     /// Asserts that the chain accepts new blocks.
-    async fn goes_on(&mut self) {
+    async fn assert_mines(&mut self) {
         let before = self
             .call("eth_getBlockByNumber", json!(["latest", false]))
             .await;
@@ -247,7 +247,7 @@ async fn the_state_file_carries_the_chain_over_a_restart() {
         "a dump of the same chain has the same bytes"
     );
     let (program, mut chain) = praline(&folder, &flags).await;
-    chain.goes_on().await;
+    chain.assert_mines().await;
     program.kill().await;
     // A killed node writes no dump, and damages none.
     assert!(fs::read(folder.path().join("chain.json")).unwrap() == first);
@@ -309,7 +309,7 @@ async fn a_dump_is_written_every_so_often_and_loaded_where_there_is_no_chain_yet
     program.kill().await;
     let (program, mut chain) = praline(&folder, &["--load-state", "dumps"]).await;
     assert_eq!(chain.head().await, head);
-    chain.goes_on().await;
+    chain.assert_mines().await;
     stop(program).await;
     for (flags, sentence) in [
         (
@@ -333,7 +333,7 @@ async fn a_dump_is_written_every_so_often_and_loaded_where_there_is_no_chain_yet
 }
 
 #[tokio::test]
-async fn a_chain_that_goes_on_is_not_overwritten_by_a_dump() {
+async fn an_existing_chain_is_not_overwritten_by_a_dump() {
     let folder = tempfile::tempdir().unwrap();
     let (program, mut chain) = praline(&folder, &["--dump-state", "dump.json"]).await;
     chain.live().await;
@@ -346,7 +346,7 @@ async fn a_chain_that_goes_on_is_not_overwritten_by_a_dump() {
         program.until_printed("Listening on", 1).await;
         let mut chain = Chain::at(port).await;
         heads.push(chain.head().await);
-        chain.goes_on().await;
+        chain.assert_mines().await;
         heads.push(chain.head().await);
         let ended = {
             program.signal("INT");
@@ -362,7 +362,7 @@ async fn a_chain_that_goes_on_is_not_overwritten_by_a_dump() {
 
 /// `docker run -v $PWD/chain.json:/data/chain.json` makes the file a mount point, which no other file can replace.
 #[tokio::test]
-async fn a_state_file_that_is_mounted_by_itself_is_overwritten() {
+async fn a_state_file_that_is_a_mount_point_is_overwritten() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("chain.json");
     fs::write(&file, dump_of(1)).unwrap();
@@ -414,14 +414,14 @@ async fn dumps_go_to_anvil_and_back() {
     chain.call("anvil_loadState", json!([by_call])).await;
     assert_eq!(chain.seen(true).await, seen);
     let by_call = chain.call("anvil_dumpState", json!([true])).await;
-    chain.goes_on().await;
+    chain.assert_mines().await;
     stop(other).await;
     stop(program).await;
 
     // The way back, into anvil.
     let mut anvil = Anvil::start(&binary, &folder, &["--load-state", "praline.json"]).await;
     assert_eq!(anvil.chain.seen(true).await, seen);
-    anvil.chain.goes_on().await;
+    anvil.chain.assert_mines().await;
     anvil.stop().await;
     let mut anvil = Anvil::start(&binary, &folder, &[]).await;
     anvil.chain.call("anvil_loadState", json!([by_call])).await;
@@ -439,7 +439,7 @@ async fn dumps_go_to_anvil_and_back() {
     stop(program).await;
     let mut anvil = Anvil::start(&binary, &folder, &["--load-state", "own.json"]).await;
     assert_eq!(anvil.chain.seen(true).await, seen);
-    anvil.chain.goes_on().await;
+    anvil.chain.assert_mines().await;
     anvil.stop().await;
 }
 

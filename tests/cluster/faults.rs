@@ -41,7 +41,7 @@ fn names(cluster: &Cluster, places: &[usize]) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn a_leader_that_is_cut_off_takes_no_write_and_the_others_go_on() {
+async fn a_leader_that_is_cut_off_takes_no_write_and_the_others_continue() {
     let cluster = three().await;
     let leader = cluster.leader().await;
     let others: Vec<usize> = (0..3).filter(|place| *place != leader).collect();
@@ -195,7 +195,7 @@ async fn a_node_that_is_killed_ends_like_one_that_the_system_killed() {
 }
 
 #[tokio::test]
-async fn the_edge_fails_as_ordered_and_the_order_can_be_taken_back_there() {
+async fn rpc_faults_are_injected_and_can_be_cleared_through_the_faulty_node() {
     let cluster = three().await;
     let node = &cluster.nodes[1];
     node.ask("cluster_rpcFault", json!(["node2", {"status": 429}]))

@@ -14,7 +14,7 @@ use std::{
 #[tokio::test]
 async fn a_first_start_has_no_warning_and_fits_one_screen() {
     let folder = tempfile::tempdir().unwrap();
-    // Once half of all starts logged that a starting node was refused.
+    // A refusal between nodes that are still starting must not be logged as a warning.
     for nodes in [3, 5, 3, 5, 3, 5] {
         let port = free_ports(nodes);
         let (count, port) = (nodes.to_string(), port.to_string());

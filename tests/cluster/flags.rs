@@ -10,7 +10,7 @@ use std::{fs, os::unix::fs::PermissionsExt as _, path::Path, process::Command};
 
 const REVERTER: &str = "0x60006000fd";
 const CONTRACT: &str = "0x00000000000000000000000000000000000c0de0";
-const NOBODY: &str = "0x00000000000000000000000000000000000000ee";
+const KEYLESS: &str = "0x00000000000000000000000000000000000000ee";
 
 /// Returns a node that the test has started by other means.
 pub(crate) fn node_at(port: &str) -> Node {
@@ -108,14 +108,14 @@ async fn variables_stand_for_flags_and_foreign_flags_are_refused_in_one_sentence
     let variables = [
         ("PRALINE_CHAIN_ID", "99"),
         ("PRALINE_ERRORS", "ganache"),
-        ("PRALINE_UNLOCK", NOBODY),
+        ("PRALINE_UNLOCK", KEYLESS),
     ];
     let (program, folder, port) = single(&[], &variables).await;
     let node = node_at(&port);
     assert_eq!(node.ask("eth_chainId", json!([])).await, "0x63");
-    node.ask("anvil_setBalance", json!([NOBODY, "0xde0b6b3a7640000"]))
+    node.ask("anvil_setBalance", json!([KEYLESS, "0xde0b6b3a7640000"]))
         .await;
-    let send = json!([{"from": NOBODY, "to": CONTRACT}]);
+    let send = json!([{"from": KEYLESS, "to": CONTRACT}]);
     node.ask("eth_sendTransaction", send).await;
     program.kill().await;
     for words in [
@@ -138,7 +138,7 @@ async fn variables_stand_for_flags_and_foreign_flags_are_refused_in_one_sentence
 }
 
 #[tokio::test]
-async fn time_goes_on_from_the_time_that_is_given_as_in_anvil() {
+async fn time_continues_from_the_given_time_as_in_anvil() {
     let folder = tempfile::tempdir().unwrap();
     let port = free_ports(3);
     let args = [
@@ -196,7 +196,7 @@ async fn unpayable_transactions_are_not_examined_for_each_block() {
     )
     .await;
     let node = node_at(&port);
-    let fees = json!({"from": NOBODY, "to": CONTRACT, "gas": "0x5208", "nonce": "0x0",
+    let fees = json!({"from": KEYLESS, "to": CONTRACT, "gas": "0x5208", "nonce": "0x0",
                       "maxFeePerGas": "0x77359400", "maxPriorityFeePerGas": "0x3b9aca00"});
     let hash = node.ask("eth_sendTransaction", json!([fees])).await;
     assert_eq!(
@@ -217,7 +217,7 @@ async fn unpayable_transactions_are_not_examined_for_each_block() {
             .contains("replacement transaction underpriced"),
         "{refused}"
     );
-    node.ask("anvil_setBalance", json!([NOBODY, "0xde0b6b3a7640000"]))
+    node.ask("anvil_setBalance", json!([KEYLESS, "0xde0b6b3a7640000"]))
         .await;
     node.ask("evm_mine", json!([])).await;
     let receipt = node.ask("eth_getTransactionReceipt", json!([hash])).await;
@@ -300,7 +300,7 @@ async fn a_config_says_what_flags_would_about_files_and_display() {
         (program, node_at(&port.to_string()))
     };
     let (program, node) = start().await;
-    let rich = json!([NOBODY, "0x7"]);
+    let rich = json!([KEYLESS, "0x7"]);
     node.call("anvil_setBalance", rich).await.unwrap();
     node.call("evm_mine", json!([])).await.unwrap();
     program.signal("INT");
@@ -309,7 +309,9 @@ async fn a_config_says_what_flags_would_about_files_and_display() {
     assert!(accounts.contains("available_accounts"), "{accounts}");
     until_written(&beside.join("all.log"), "listening").await;
     let (program, node) = start().await;
-    let balance = node.call("eth_getBalance", json!([NOBODY, "latest"])).await;
+    let balance = node
+        .call("eth_getBalance", json!([KEYLESS, "latest"]))
+        .await;
     assert_eq!(balance.unwrap(), "0x7", "the dump was not loaded");
     program.signal("INT");
     assert_eq!(program.ended().await.status.code(), Some(0));
@@ -369,7 +371,7 @@ async fn an_instance_in_the_background_is_listed_and_stopped() {
     let log = home.join("praline/instances").join(format!("{name}.log"));
     let mode = fs::metadata(log).unwrap().permissions().mode();
     assert_eq!(mode & 0o777, 0o600);
-    // It is ready, and keeps running.
+    // The instance is ready, and keeps running.
     assert_eq!(node_at(&port).ask("eth_chainId", json!([])).await, "0x7a69");
     let listed = started(&["instances", "list"]).await;
     assert!(

@@ -198,7 +198,7 @@ async fn a_fork_reads_each_value_once_for_all_nodes_and_restarts() {
     let of_network = origin.call("eth_getStorageAt", slot.clone()).await;
     assert_eq!(of_network, format!("{:#066x}", 3));
 
-    // Without the network all goes on that was read, and nothing else is taken for zero.
+    // Without the network, known values can still be read, and unknown ones are never taken for zero.
     proxy.cut();
     let unread = json!(["0x00000000000000000000000000000000000000bb"]);
     for node in &mut nodes {
@@ -213,7 +213,7 @@ async fn a_fork_reads_each_value_once_for_all_nodes_and_restarts() {
     let printed = stop(forked).await;
     assert!(!printed.contains(CANARY), "{printed}");
 
-    // The chain needs neither flag nor network to go on.
+    // The chain needs neither flag nor network to continue.
     let (again, port) = program(folder.path(), "3", &["--data-dir", "data"]).await;
     for index in 0..3 {
         let mut node = Chain::at(port + index).await;
@@ -246,7 +246,7 @@ async fn a_transaction_with_named_gas_waits_for_the_facts_that_it_needs() {
     stop(network).await;
 }
 
-/// It was accepted before the one with the nonce in front of it, so no client waits for its facts.
+/// The transaction was accepted before the one with the nonce in front of it, so no client waits for its facts.
 #[tokio::test]
 async fn a_transaction_behind_another_one_is_mined_when_its_facts_are_known() {
     let folder = tempfile::tempdir().unwrap();
@@ -448,7 +448,7 @@ async fn the_facts_of_a_run_are_enough_for_the_next_one() {
     let write = json!({"from": FIRST, "to": WRITER, "data": input});
     chain.send(write.clone()).await;
 
-    // What was read is proven by the blocks that follow.
+    // The fetched values are proven by the blocks that follow.
     let key = json!([CONTRACTS[0], ["0x0", "0x1"], "latest"]);
     let proof = chain.call("eth_getProof", key.clone()).await;
     assert_eq!(proof["storageProof"][1]["value"], format!("{:#x}", 1001));

@@ -142,7 +142,7 @@ async fn imported_account(node: &Node) -> Value {
 }
 
 #[tokio::test]
-async fn a_cluster_of_an_earlier_version_opens_and_goes_on() {
+async fn a_cluster_of_an_earlier_version_opens_and_continues() {
     for version in VERSIONS {
         let mut cluster = Cluster::unpacked(&archive(version, "three"))
             .started()
@@ -180,7 +180,7 @@ async fn every_entry_of_an_earlier_version_is_executed_to_the_same_chain() {
 }
 
 #[tokio::test]
-async fn changed_members_of_an_earlier_version_go_on() {
+async fn changed_members_of_an_earlier_version_continue() {
     for version in VERSIONS {
         let cluster = Cluster::unpacked(&archive(version, "changed"));
         let kept = kept_facts(cluster.folder());
@@ -194,7 +194,7 @@ async fn changed_members_of_an_earlier_version_go_on() {
 }
 
 #[tokio::test]
-async fn a_single_node_of_an_earlier_version_goes_on() {
+async fn a_single_node_of_an_earlier_version_continues() {
     for version in VERSIONS {
         let folder = unpack(&archive(version, "alone"));
         let kept = kept_facts(folder.path());
@@ -274,7 +274,7 @@ async fn a_cluster_is_upgraded_node_by_node() {
             pay(&cluster, &from).await;
         }
         common_facts(&cluster).await;
-        // What the old version cannot read waits for the last upgrade.
+        // Entries that the old version cannot read wait for the last upgrade.
         let write = json!([{"from": RECIPIENT, "to": PAID, "gas": "0x5208", "gasPrice": "0x0"}]);
         let sent = cluster.nodes[node]
             .call("eth_sendUnsignedTransaction", write)

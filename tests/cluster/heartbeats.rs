@@ -20,7 +20,7 @@ async fn term(cluster: &Cluster) -> Value {
 }
 
 #[tokio::test]
-async fn no_work_however_long_costs_the_leader_its_place() {
+async fn no_work_however_long_causes_an_election() {
     let options = Options {
         cluster: TIMING,
         ..Options::default()

@@ -404,7 +404,7 @@ async fn mining_prices_and_accounts_may_change_from_start_to_start() {
     program.kill().await;
 }
 
-/// Once one node of three waited for the others, and the advice named keys.
+/// A single node on the data of three must be refused, and must not wait for the others.
 #[tokio::test]
 async fn a_chain_keeps_its_number_of_nodes_from_start_to_start() {
     let folder = tempfile::tempdir().unwrap();
@@ -434,7 +434,7 @@ async fn a_chain_keeps_its_number_of_nodes_from_start_to_start() {
             assert_refused(&ended, 1, &["keeps the nodes", remedy]);
         }
         assert_eq!(parts(&folder.path().join(data)), before);
-        // Without the flag, the chain goes on with the nodes that it has.
+        // Without the flag, the chain continues with the nodes that it has.
         let (program, node) = start("").await;
         node.call_until_leader("evm_mine", json!([])).await;
         assert_eq!(node.head().await["number"], "0x2", "{data}");
@@ -506,7 +506,7 @@ async fn the_chain_of_another_cluster_is_refused_before_the_log_is_changed() {
 
 /// A copy of a folder may lack the small files.
 #[tokio::test]
-async fn a_chain_without_the_record_of_its_cluster_goes_on() {
+async fn a_chain_without_the_record_of_its_cluster_continues() {
     let folder = tempfile::tempdir().unwrap();
     for nodes in ["1", "3"] {
         let port = free_ports(3).to_string();

@@ -61,7 +61,7 @@ async fn writes_and_reads_without_a_leader_are_errors_and_change_nothing() {
 }
 
 #[tokio::test]
-async fn local_reads_go_on_without_a_majority() {
+async fn local_reads_work_without_a_majority() {
     let mut cluster = Cluster::start(&Options {
         cluster: "reads = \"local\"",
         ..Options::default()

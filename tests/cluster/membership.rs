@@ -290,7 +290,7 @@ async fn invalid_new_members_are_refused_with_the_reason() {
 }
 
 #[tokio::test]
-async fn the_leadership_goes_to_whom_it_is_given() {
+async fn the_leadership_is_transferred_to_the_named_member() {
     let cluster = three().await;
     for round in 0..6 {
         let to = (cluster.leader().await + 1) % 3;
@@ -310,7 +310,7 @@ async fn the_leadership_goes_to_whom_it_is_given() {
 }
 
 #[tokio::test]
-async fn a_leader_that_is_stopped_hands_over_first() {
+async fn a_leader_that_is_stopped_transfers_the_leadership_first() {
     let mut cluster = Cluster::start(&Options {
         // Without a transfer of leadership, no write would succeed for ten seconds.
         cluster: "election_timeout_min_ms = 10000\nelection_timeout_max_ms = 11000",

@@ -89,7 +89,7 @@ async fn large_batches_of_nothing_are_not_kept() {
 }
 
 #[tokio::test]
-async fn a_talkative_contract_is_cut_short() {
+async fn the_console_output_of_a_contract_is_limited() {
     let cluster = one_node().await;
     let node = &cluster.nodes[0];
     // 500 times `console.log` of a string of 2 MB.

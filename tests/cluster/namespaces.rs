@@ -122,7 +122,7 @@ async fn a_real_network_is_cut_between_the_nodes() {
         assert_eq!(removed.unwrap_err().code(), Some(4100));
     }
     let balance = json!([RECIPIENT, "latest"]);
-    // The leader is isolated: the others go on, and it refuses writes.
+    // The leader is isolated: the others continue, and it refuses writes.
     let leader = cluster.leader().await;
     let others: Vec<usize> = (0..3).filter(|node| *node != leader).collect();
     networks.isolate(leader, true);

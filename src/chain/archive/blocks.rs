@@ -7,7 +7,8 @@ use super::{
 };
 use crate::{
     block::{BlockRecord, StateVersion},
-    history,
+    history::{self, History},
+    state::State,
     store::{Order, StoreError, Table},
     transaction::SignedTransaction,
 };
@@ -23,6 +24,20 @@ const REMOVED_BYTES_MAX: usize = 64 << 20;
 
 /// Blocks that left the chain, highest first.
 pub type RemovedBlocks = Vec<Arc<BlockRecord>>;
+
+impl History for Archive {
+    fn block(&self, number: u64) -> Result<Option<Arc<BlockRecord>>, StoreError> {
+        self.block_by_number(number)
+    }
+
+    fn nearest_block(&self, number: u64, order: Order) -> Result<Option<u64>, StoreError> {
+        self.nearest(number, order)
+    }
+
+    fn state(&self, head: &State, head_version: u64, version: u64) -> Result<State, StoreError> {
+        self.rewind(head, head_version, version)
+    }
+}
 
 impl Archive {
     /// Returns a block of the chain by its number.

@@ -192,7 +192,7 @@ impl Database for StateDatabase<'_> {
         if let Some(hash) = self.block_hashes.get(&number) {
             return Ok(*hash);
         }
-        // It may take the decoding of a block.
+        // The lookup may have to decode a block.
         let hash = (self.hash_of_block)(number)?;
         self.block_hashes.insert(number, hash);
         Ok(hash)

@@ -16,6 +16,7 @@ use super::{
     },
 };
 use crate::{
+    Rejection,
     block::ReceiptRecord,
     cancel::NEVER_CANCELLED,
     facts::{self, FactKey},
@@ -64,6 +65,15 @@ pub enum ExecutionError {
     MissingFacts(Vec<FactKey>),
 }
 
+impl From<ExecutionError> for Rejection {
+    fn from(error: ExecutionError) -> Self {
+        match error {
+            ExecutionError::MissingFacts(keys) => Self::MissingFacts(keys),
+            error => Self::InvalidTransaction(error.to_string()),
+        }
+    }
+}
+
 /// The reason why a transaction is not included in the block.
 #[derive(Debug)]
 pub(crate) enum Refusal {
@@ -75,7 +85,7 @@ pub(crate) enum Refusal {
     DoesNotFit,
     /// The transaction alone takes longer than the time for a whole block.
     TooSlow,
-    /// It reads values of the live network that the chain lacks.
+    /// The transaction reads values of the live network that the chain lacks.
     MissingFacts(Vec<FactKey>),
 }
 

@@ -18,8 +18,8 @@ use crate::{
 use alloy::consensus::Header;
 use std::sync::Arc;
 
-/// The transactions of a block, in their order. One that reads unknown facts is passed over, so that all of them are
-/// found.
+/// The transactions of a block, in their order. One that reads unknown facts is skipped, so that one run finds all
+/// missing facts.
 struct Replayed<'a> {
     rest: std::slice::Iter<'a, Arc<SignedTransaction>>,
     missing: Vec<FactKey>,
@@ -40,7 +40,7 @@ impl TransactionSource for Replayed<'_> {
                 self.missing.extend(keys);
                 return Ok(());
             }
-            // It may need one that was passed over.
+            // The transaction may depend on a skipped one.
             _ if !self.missing.is_empty() => return Ok(()),
             Refusal::Invalid(reason) | Refusal::Unfunded(reason) => reason,
             Refusal::DoesNotFit | Refusal::TooSlow => {

@@ -185,7 +185,7 @@ fn live() -> TestNode {
 }
 
 #[test]
-fn a_fork_goes_on_as_the_chain_itself_would() {
+fn a_fork_continues_as_the_chain_itself_would() {
     for seed in 0..24 {
         let mut numbers = Numbers(seed);
         let mut live = live();

@@ -52,7 +52,7 @@ pub struct Pool {
     /// The percentage by which a replacement must raise each fee; `None`: geth's 10. The config sets it, and it is not
     /// stored.
     price_bump_percent: Option<u64>,
-    /// The percentage that a log entry has set in its place. This one is stored.
+    /// The percentage that a log entry has set. It overrides the config's, and is stored.
     pub(crate) changed_price_bump: Option<u64>,
 }
 

@@ -306,7 +306,7 @@ fn a_reset_keeps_the_price_bump_of_the_config() {
     assert!(pool.insert(bid(150), 0).unwrap().is_some());
 }
 
-/// The snapshot of a chain with two snapshots once stopped the node that installed it.
+/// A node must be able to install the archive's snapshot of a chain that has two `evm_snapshot`s.
 #[test]
 fn an_installed_chain_has_all_snapshots_and_can_go_back() {
     let mut node = chain_of(2);

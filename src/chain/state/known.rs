@@ -4,7 +4,7 @@
 //! is the same on all nodes. An account or a slot that is not in the trie is absent only if there is such a fact, or if
 //! it was removed here.
 //!
-//! A contract that is destroyed here and made again has a storage that is all of this chain: [`OWN_STORAGE`] marks it.
+//! A contract that is destroyed here and made again inherits no slot from the live network: [`OWN_STORAGE`] marks it.
 //! The mark is a slot like others, so that reverts, restarts and roots include it.
 //!
 //! Facts are known by the version of the chain that brought them. A state of an older version may get newer facts
@@ -24,7 +24,7 @@ use std::{
     sync::{Arc, LazyLock},
 };
 
-/// The slot that marks a storage of which the live network's values are no part. Its number is a text, which no
+/// The slot that marks a storage that inherits no values from the live network. Its number is a text, which no
 /// contract computes.
 pub(crate) const OWN_STORAGE: U256 = U256::from_be_bytes(*b"praline: a storage that is local");
 /// Its key in a storage trie.
@@ -104,7 +104,7 @@ impl Known {
     }
 }
 
-/// Returns whether the live network's values are no part of the account's storage.
+/// Returns whether the account's storage inherits no values from the live network.
 fn is_own(account: &Account) -> bool {
     account.storage.get(&OWN_STORAGE_KEY).is_some()
 }
@@ -114,7 +114,7 @@ impl State {
     pub(crate) fn forked(before: &Self) -> Self {
         Self {
             known: Some(Known::default()),
-            // They are stored already, and a restarted member has them.
+            // The codes stay, because they are stored already and a restarted member would have them.
             codes: before.codes.clone(),
             ..Self::default()
         }
@@ -382,7 +382,7 @@ impl State {
         }
     }
 
-    /// Gives a stored state back the facts that were stored beside it.
+    /// Restores the facts that were stored beside a state.
     pub(crate) fn with_stored_facts(mut self, lists: &[(u64, Arc<Facts>)]) -> Self {
         let Some((last, _)) = lists.last() else {
             return self;

@@ -27,7 +27,7 @@ fn mined(chain: &Chain) -> Chain {
 }
 
 #[test]
-fn a_clock_that_starts_with_the_genesis_block_goes_on_from_its_time() {
+fn a_clock_that_starts_with_the_genesis_block_continues_from_its_time() {
     let chain = chain(|dev| dev.clock_from_genesis = true);
     let start = chain.head().header.timestamp;
     assert_eq!(chain.next_timestamp(NOW_MS), start + 1);

@@ -42,20 +42,20 @@ enum Step {
         count: usize,
     },
     SetBalance {
-        who: u8,
+        account: u8,
         balance: u64,
     },
     SetNonce {
-        who: u8,
+        account: u8,
         nonce: u64,
     },
     SetSlot {
-        who: u8,
+        account: u8,
         slot: u8,
         value: u8,
     },
     SetCode {
-        who: u8,
+        account: u8,
         code: u8,
     },
     Time {
@@ -81,11 +81,11 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
         1 => (account, 0..3_u64).prop_map(|(from, gap)| Step::Queue { from, gap }),
         1 => (1..4_usize).prop_map(|count| Step::Mine { count }),
         2 => (address.clone(), 0..3_u64)
-            .prop_map(|(who, balance)| Step::SetBalance { who, balance }),
-        1 => (address.clone(), 0..3_u64).prop_map(|(who, nonce)| Step::SetNonce { who, nonce }),
+            .prop_map(|(account, balance)| Step::SetBalance { account, balance }),
+        1 => (address.clone(), 0..3_u64).prop_map(|(account, nonce)| Step::SetNonce { account, nonce }),
         2 => (address.clone(), 0..4_u8, 0..3_u8)
-            .prop_map(|(who, slot, value)| Step::SetSlot { who, slot, value }),
-        2 => (address, 0..3_u8).prop_map(|(who, code)| Step::SetCode { who, code }),
+            .prop_map(|(account, slot, value)| Step::SetSlot { account, slot, value }),
+        2 => (address, 0..3_u8).prop_map(|(account, code)| Step::SetCode { account, code }),
         1 => (-5..50_i64).prop_map(|seconds| Step::Time { seconds }),
         2 => Just(Step::Snapshot),
         2 => (0..4_u64).prop_map(|back| Step::Revert { back }),
@@ -246,28 +246,32 @@ impl Cluster {
             }
             Step::Queue { from, gap } => self.queue(from, gap),
             Step::Mine { count } => self.mine(count),
-            Step::SetBalance { who, balance } => {
+            Step::SetBalance { account, balance } => {
                 let balance = U256::from(balance);
                 self.cheat(Cheat::SetBalance {
-                    address: address(who),
+                    address: address(account),
                     balance,
                 });
             }
-            Step::SetNonce { who, nonce } => {
+            Step::SetNonce { account, nonce } => {
                 self.cheat(Cheat::SetNonce {
-                    address: address(who),
+                    address: address(account),
                     nonce,
                 });
             }
-            Step::SetSlot { who, slot, value } => self.cheat(Cheat::SetStorageAt {
-                address: address(who),
+            Step::SetSlot {
+                account,
+                slot,
+                value,
+            } => self.cheat(Cheat::SetStorageAt {
+                address: address(account),
                 slot: U256::from(slot),
                 value: U256::from(value),
             }),
-            Step::SetCode { who, code } => {
+            Step::SetCode { account, code } => {
                 let code = [Bytes::new(), STORE, DESTROY][usize::from(code)].clone();
                 self.cheat(Cheat::SetCode {
-                    address: address(who),
+                    address: address(account),
                     code,
                 });
             }
@@ -353,12 +357,15 @@ impl Cluster {
                 .follower
                 .archive
                 .state_at(&chain.state, chain.version, block.version);
-            for who in 1..6 {
-                let (who, slot) = (address(who), U256::from(1));
-                assert_eq!(read.account(who).unwrap(), state.account(who).unwrap());
+            for account in 1..6 {
+                let (account, slot) = (address(account), U256::from(1));
                 assert_eq!(
-                    read.storage(who, slot).unwrap(),
-                    state.storage(who, slot).unwrap()
+                    read.account(account).unwrap(),
+                    state.account(account).unwrap()
+                );
+                assert_eq!(
+                    read.storage(account, slot).unwrap(),
+                    state.storage(account, slot).unwrap()
                 );
             }
         }

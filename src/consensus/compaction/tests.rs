@@ -11,9 +11,9 @@ use openraft_rt_tokio::TokioRuntime as Tokio;
 use praline_types::{Member, MemberId, Payload};
 use std::{sync::Arc, time::Duration};
 
-struct Nowhere;
+struct NoPeers;
 
-impl Transport for Nowhere {
+impl Transport for NoPeers {
     fn send(
         &self,
         to: MemberId,
@@ -28,9 +28,9 @@ impl Transport for Nowhere {
     fn serve(&self, _kind: MessageKind, _service: Option<Arc<dyn PeerService>>) {}
 }
 
-/// Blocks of some megabytes filled a disk long before there were enough of them for a checkpoint.
+/// Blocks of some megabytes could fill a disk long before their number triggers a checkpoint.
 #[tokio::test]
-async fn few_long_entries_are_purged_before_there_are_many() {
+async fn the_size_of_entries_triggers_compaction() {
     const LONG: usize = 10_000;
     let consensus = Consensus::<Tokio>::start(ConsensusParts {
         config: ConsensusConfig {
@@ -40,7 +40,7 @@ async fn few_long_entries_are_purged_before_there_are_many() {
         id: 1,
         members: [(1, Member::default())].into(),
         log: MemoryLog::new(),
-        transport: Arc::new(Nowhere),
+        transport: Arc::new(NoPeers),
         spool: Arc::new(MemorySpool),
         marker: Arc::new(NoMarker),
         cluster: Arc::new(MemoryRecord::default()),

@@ -27,9 +27,9 @@ use std::{
 
 /// A transport without peers that keeps the service of the consensus.
 #[derive(Default)]
-struct Door(Mutex<Option<Arc<dyn PeerService>>>);
+struct TestTransport(Mutex<Option<Arc<dyn PeerService>>>);
 
-impl Transport for Door {
+impl Transport for TestTransport {
     fn send(
         &self,
         to: MemberId,
@@ -58,7 +58,7 @@ fn entry(term: u64, index: u64) -> Entry {
 }
 
 /// Starts member 1 of two with the applied entries 1 and 2 of term 2.
-async fn member(door: &Arc<Door>) -> (Consensus<Tokio>, List) {
+async fn member(transport: &Arc<TestTransport>) -> (Consensus<Tokio>, List) {
     let members: BTreeMap<MemberId, Member> = (1..=2).map(|id| (id, Member::default())).collect();
     let voters: BTreeSet<MemberId> = members.keys().copied().collect();
     let membership = Membership::new(vec![voters], members.clone()).unwrap();
@@ -84,7 +84,7 @@ async fn member(door: &Arc<Door>) -> (Consensus<Tokio>, List) {
         id: 1,
         members,
         log,
-        transport: door.clone(),
+        transport: transport.clone(),
         spool: Arc::new(MemorySpool),
         marker: Arc::new(NoMarker),
         cluster: Arc::new(MemoryRecord::default()),
@@ -95,25 +95,25 @@ async fn member(door: &Arc<Door>) -> (Consensus<Tokio>, List) {
 }
 
 /// Sends entries of member 2, the leader of term 3, and returns the answer.
-async fn append(door: &Door, before: LogId, entries: Vec<Entry>) -> Response<Tokio> {
+async fn append(transport: &TestTransport, before: LogId, entries: Vec<Entry>) -> Response<Tokio> {
     let request = Request::<Tokio>::Append(AppendEntriesRequest {
         vote: Vote::new_committed(3, 2),
         prev_log_id: Some(before),
         entries,
         leader_commit: None,
     });
-    let service = door.0.lock().unwrap().clone().unwrap();
+    let service = transport.0.lock().unwrap().clone().unwrap();
     decode(&service.handle(2, encode(&request, 0)).await).unwrap()
 }
 
 #[tokio::test]
 async fn a_member_stops_when_the_leader_has_another_entry_than_it_has_applied() {
-    let door = Arc::new(Door::default());
-    let (consensus, list) = member(&door).await;
+    let transport = Arc::new(TestTransport::default());
+    let (consensus, list) = member(&transport).await;
     assert_eq!(list.items(), [[2], [2]]);
     // Entry 1 differs. openraft would accept it and continue with entry 3.
     let entries = vec![entry(1, 1), entry(2, 2), entry(3, 3)];
-    let response = append(&door, log_id(0, 0, 0), entries).await;
+    let response = append(&transport, log_id(0, 0, 0), entries).await;
     assert!(matches!(response, Response::Failed(_)));
     let reason = consensus.stopped().await.unwrap();
     assert!(
@@ -123,11 +123,11 @@ async fn a_member_stops_when_the_leader_has_another_entry_than_it_has_applied() 
 }
 
 #[tokio::test]
-async fn a_member_takes_entries_again_that_it_has_applied() {
-    let door = Arc::new(Door::default());
-    let (consensus, _) = member(&door).await;
+async fn a_member_accepts_a_repeated_append_of_applied_entries() {
+    let transport = Arc::new(TestTransport::default());
+    let (consensus, _) = member(&transport).await;
     let entries = vec![entry(2, 1), entry(2, 2), entry(3, 3)];
-    let response = append(&door, log_id(0, 0, 0), entries).await;
+    let response = append(&transport, log_id(0, 0, 0), entries).await;
     assert!(matches!(
         response,
         Response::Append(AppendEntriesResponse::Success)

@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn writes_of_all_lengths_stand_one_behind_the_other() {
+    fn writes_of_all_lengths_are_contiguous() {
         let folder = tempfile::tempdir().unwrap();
         let file = file(folder.path(), "direct", 1 << 20);
         let mut expected = Vec::new();
@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_system_that_cannot_do_it_gets_ordinary_writes() {
+    fn writes_fall_back_to_the_page_cache_without_direct_io() {
         let folder = tempfile::tempdir().unwrap();
         let mut file = file(folder.path(), "cached", 8192);
         file.direct = None;

@@ -17,7 +17,7 @@ use std::{
 pub(super) struct Helper(Mutex<Option<SyncSender<()>>>);
 
 impl Helper {
-    /// Has the thread call `write`. Returns `false` if there is no thread.
+    /// Wakes the thread to call `write`. Returns `false` if there is no thread.
     pub(super) fn wake<T: Send + Sync + 'static>(&self, log: &Arc<T>, write: fn(&T)) -> bool {
         let mut orders = self.0.lock();
         if orders.is_none() {
@@ -28,7 +28,7 @@ impl Helper {
             *orders = Some(sender);
         }
         let sent = orders.as_ref().map(|orders| orders.try_send(()));
-        // A full channel has a call that the thread has not received yet. It also writes this queue.
+        // A full channel holds a pending wakeup, after which the thread writes this queue, too.
         matches!(sent, Some(Ok(()) | Err(TrySendError::Full(()))))
     }
 }

@@ -292,9 +292,9 @@ impl<RT: AsyncRuntime> Shared<RT> {
             .lock()
             .as_ref()
             .is_some_and(|writer| writer.last_sync() > SLOW_SYNC);
-        let is_handed_over =
+        let is_delegated =
             is_slow && self.folder.has_threads() && self.helper.wake(self, Self::write_queue);
-        if !is_handed_over {
+        if !is_delegated {
             self.write_queue();
         }
     }
@@ -423,7 +423,7 @@ impl<RT: AsyncRuntime> RaftLogStorage<TypeConfig<RT>> for DiskLog<RT> {
             let mut state = self.0.state.lock();
             state.check()?;
             let is_committed = |it: &LogId| {
-                it.index >= from && !failpoint::is_enabled(Failpoint::OtherPastAccepted)
+                it.index >= from && !failpoint::is_enabled(Failpoint::DivergedHistoryAccepted)
             };
             if let Some(committed) = state.committed.filter(is_committed) {
                 let error = Arc::new(LogError::Committed {

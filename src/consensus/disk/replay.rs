@@ -144,7 +144,7 @@ impl Reader {
         }
     }
 
-    /// Drops what was read. The segment behind a gap repeats the state, and has the entries from some index on.
+    /// Drops the replayed state. The segment behind a gap repeats the state, and has the entries from some index on.
     fn begin_after_gap(&mut self, damage: LogError) {
         self.index.truncate_from(0);
         self.window.truncate_from(0);

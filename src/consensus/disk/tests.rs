@@ -125,7 +125,7 @@ async fn a_long_purge_leaves_nothing_behind() {
 
 /// Regression (simulator): openraft sent later entries in place of purged ones.
 #[tokio::test]
-async fn a_read_whose_beginning_is_gone_gives_nothing() {
+async fn a_read_from_a_purged_index_returns_no_entries() {
     let folder = tempfile::tempdir().unwrap();
     let mut log = Log::open(&folder.path().join("log")).unwrap();
     let mut memory = crate::MemoryLog::new();
@@ -162,7 +162,7 @@ fn segments(path: &Path) -> Vec<PathBuf> {
 }
 
 #[tokio::test]
-async fn segments_that_are_no_longer_needed_go_and_take_nothing_with_them() {
+async fn purged_segments_are_removed_without_loss_of_state() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("log");
     let mut log = Log::open(&path).unwrap();
@@ -205,7 +205,7 @@ async fn an_entry_larger_than_a_segment_is_kept() {
 }
 
 #[tokio::test]
-async fn a_log_goes_on_behind_what_a_snapshot_covers() {
+async fn a_log_continues_after_the_last_index_of_a_snapshot() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("log");
     let mut log = Log::open(&path).unwrap();
@@ -254,7 +254,7 @@ async fn a_log_in_use_is_refused() {
 }
 
 #[tokio::test]
-async fn notes_of_the_commit_do_not_get_in_the_way() {
+async fn saving_the_commit_index_does_not_block_appends() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("log");
     let mut log = Log::open(&path).unwrap();
@@ -350,7 +350,7 @@ async fn a_missing_frame_is_found() {
 
 /// A crash during a write may leave any of its sectors.
 #[tokio::test]
-async fn a_write_that_was_cut_short_is_cut_off() {
+async fn a_torn_write_is_truncated() {
     const SECTOR: usize = 512;
     let (_folder, path) = ten_entries(2_000).await;
     let original = fs::read(segments(&path).remove(0)).unwrap();
@@ -538,7 +538,7 @@ async fn a_log_that_is_only_read_is_never_changed() {
 }
 
 #[tokio::test]
-async fn a_seeded_log_continues_behind_its_given_end() {
+async fn a_restored_log_continues_after_its_position() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("log");
     let at = praline_types::LogPosition { term: 3, index: 70 };
@@ -564,7 +564,7 @@ async fn a_log_replaced_by_a_snapshot_is_reported_at_once() {
     let mut log = Log::open(&path).unwrap();
     append(&mut log, vec![entry(1, 0, 10)]).await.unwrap();
     log.purge(log_id(2, 60)).await.unwrap();
-    // What a crash would leave.
+    // The files as a crash would leave them.
     let copy = folder.path().join("copy");
     fs::create_dir(&copy).unwrap();
     for file in fs::read_dir(&path).unwrap() {

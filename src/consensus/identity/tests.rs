@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn members_of_different_clusters_do_not_talk() {
+fn members_of_different_clusters_refuse_each_other() {
     let (one, other) = (B256::repeat_byte(1), B256::repeat_byte(2));
     assert!(is_same_cluster(Some(one), Some(one)));
     assert!(!is_same_cluster(Some(one), Some(other)));

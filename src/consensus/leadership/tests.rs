@@ -9,7 +9,7 @@ fn silence(check: &mut CheckQuorum, steps: usize) -> Vec<bool> {
 }
 
 #[test]
-fn a_leader_without_answers_is_quiet_for_an_election_and_tries_again() {
+fn a_leader_without_answers_pauses_for_an_election_and_resumes() {
     let mut check = CheckQuorum::new(LIMIT);
     assert!(check.sends(STEP, Some(7), 2));
     let sent = silence(&mut check, 41);
@@ -20,7 +20,7 @@ fn a_leader_without_answers_is_quiet_for_an_election_and_tries_again() {
 }
 
 #[test]
-fn a_new_answer_or_a_new_connection_ends_the_silence() {
+fn a_new_answer_or_a_new_connection_ends_the_pause() {
     let mut check = CheckQuorum::new(LIMIT);
     silence(&mut check, 10);
     assert!(!check.sends(STEP, Some(7), 2));
@@ -31,7 +31,7 @@ fn a_new_answer_or_a_new_connection_ends_the_silence() {
 }
 
 #[test]
-fn a_lone_voter_always_sends() {
+fn a_single_voter_never_pauses() {
     let mut check = CheckQuorum::new(LIMIT);
     assert!((0..100).all(|_| check.sends(STEP, Some(u64::MAX), 0)));
 }

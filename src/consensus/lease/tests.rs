@@ -40,7 +40,7 @@ fn reads_wait_for_the_advertised_commit() {
 }
 
 #[test]
-fn without_a_shared_clock_only_a_lone_voter_reads() {
+fn without_a_shared_clock_only_a_single_voter_reads_by_lease() {
     let lease = Lease::new(None);
     lease.confirm(1, 5);
     let now = Confirmation::Ago(Duration::ZERO);

@@ -62,7 +62,7 @@ fn names_and_addresses_of_other_members_are_refused() {
 }
 
 #[test]
-fn names_places_and_numbers_have_bounds() {
+fn invalid_names_unreachable_addresses_and_too_many_members_are_refused() {
     for name in ["", "a b", "node/4", &"x".repeat(33)] {
         let new = Member {
             name: name.into(),
@@ -87,7 +87,7 @@ fn names_places_and_numbers_have_bounds() {
 }
 
 #[test]
-fn numbers_only_grow() {
+fn member_ids_are_never_reused() {
     let mut membership = membership(3, 0);
     let first = membership.next_id();
     assert!(!is_initial_member(first) && is_initial_member(3));

@@ -55,7 +55,7 @@ pub(super) struct Pipeline<'s, RT: AsyncRuntime, S> {
     /// The size of the entries in `unanswered`.
     bytes: usize,
     /// Whether an append without entries was sent although the leader has committed further ones.
-    was_hollow: bool,
+    was_empty_behind_commit: bool,
     /// Whether the stream ends with an error after the pending answers.
     fails_at_end: bool,
 }
@@ -72,7 +72,7 @@ where
             large: None,
             unanswered: VecDeque::new(),
             bytes: 0,
-            was_hollow: false,
+            was_empty_behind_commit: false,
             fails_at_end: false,
         }
     }
@@ -105,12 +105,14 @@ where
         }
     }
 
-    /// Returns whether openraft repeats a request for purged entries. It does so without end if the log was purged
+    /// Returns whether openraft repeats a request for purged entries. openraft does so without end if the log was purged
     /// during the sending, and misses its own decision to send a snapshot. A single such append is a probe.
     fn is_stuck(&mut self, append: &AppendEntriesRequest<TypeConfig<RT>>) -> bool {
-        let is_hollow = append.entries.is_empty() && append.prev_log_id < append.leader_commit;
-        let was_hollow = std::mem::replace(&mut self.was_hollow, is_hollow);
-        is_hollow && was_hollow
+        let is_empty_behind_commit =
+            append.entries.is_empty() && append.prev_log_id < append.leader_commit;
+        let was_empty_behind_commit =
+            std::mem::replace(&mut self.was_empty_behind_commit, is_empty_behind_commit);
+        is_empty_behind_commit && was_empty_behind_commit
     }
 
     fn send(&mut self, append: AppendEntriesRequest<TypeConfig<RT>>) {

@@ -190,7 +190,7 @@ async fn a_member_that_follows_another_leader_confirms_nothing() {
 }
 
 #[tokio::test]
-async fn a_large_entry_goes_alone_and_out_of_the_way_of_heartbeats() {
+async fn a_large_entry_is_sent_alone_and_does_not_delay_heartbeats() {
     let transport = Arc::new(Manual::default());
     let (mut peers, _) = peers(&transport, Duration::from_mins(1));
     let mut peer = peers.new_client(2, &member()).await;
@@ -221,7 +221,7 @@ async fn heartbeat(peer: &mut Peer<Tokio>) -> StreamAppendResult<Config> {
 }
 
 #[tokio::test]
-async fn a_late_answer_to_a_heartbeat_keeps_the_leader_in_office_and_confirms_no_read() {
+async fn a_late_answer_to_a_heartbeat_keeps_the_leadership_and_confirms_no_read() {
     let transport = Arc::new(Manual::default());
     let (mut peers, acks) = peers(&transport, Duration::from_mins(1));
     let mut peer = peers.new_heartbeat_client(2, &member()).await;

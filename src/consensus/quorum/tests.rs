@@ -57,7 +57,7 @@ fn answers_to_an_earlier_term_count_no_more() {
 }
 
 #[test]
-fn waiters_that_are_gone_are_forgotten() {
+fn cancelled_waiters_are_removed() {
     let acks = Acks::<Tokio>::default();
     for _ in 0..100 {
         drop(acks.changed());

@@ -1,7 +1,7 @@
 use super::*;
 
 #[test]
-fn a_sentence_names_the_missing_members_and_the_remedy() {
+fn the_message_names_the_missing_members_and_the_remedy() {
     let names = |names: &[&str]| names.iter().map(|it| (*it).to_owned()).collect();
     let members = Waiting::Members {
         missing: names(&["node2", "node3"]),

@@ -9,7 +9,7 @@ use praline_types::{Payload, Role};
 use std::{path::Path, time::Instant};
 
 /// The time limit of each step that is not measured, on a busy machine.
-const PATIENCE: Duration = Duration::from_mins(1);
+const STEP_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// A running member.
 struct Node {
@@ -140,7 +140,7 @@ impl Cluster {
                     return *id;
                 }
             }
-            if start.elapsed() > PATIENCE {
+            if start.elapsed() > STEP_TIMEOUT {
                 let all = self.nodes.values().map(|node| node.consensus.status());
                 panic!("no leader: {:#?}", all.collect::<Vec<_>>());
             }
@@ -162,7 +162,7 @@ impl Cluster {
             if matches!(done, Ok(Ok(_))) {
                 return;
             }
-            assert!(start.elapsed() < PATIENCE, "{done:?}");
+            assert!(start.elapsed() < STEP_TIMEOUT, "{done:?}");
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     }
@@ -200,7 +200,7 @@ fn slow_machine() -> ConsensusConfig {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn pipelined_proposals_come_out_equal_and_in_order() {
+async fn pipelined_proposals_are_applied_in_order_on_all_members() {
     let cluster = Cluster::new(3, true, slow_machine()).await;
     let leader = cluster.leader().await;
     let proposals: Vec<_> = (0..1_000)
@@ -373,7 +373,7 @@ async fn leadership_can_be_transferred() {
     let mut watch = cluster.at(old).watch_leader();
     let to = (1..=3).find(|id| *id != old).unwrap();
     cluster.at(old).transfer_leadership_to(to).await.unwrap();
-    let limit = PATIENCE;
+    let limit = STEP_TIMEOUT;
     tokio::time::timeout(limit, async {
         while watch.changed().await.unwrap().leader != Some(to) {}
     })
@@ -461,7 +461,7 @@ async fn a_failed_application_stops_its_node_only() {
     cluster.write("fine".to_owned()).await;
     cluster.all_hold(1).await;
     cluster.write("poison".to_owned()).await;
-    let reason = tokio::time::timeout(PATIENCE, cluster.at(3).stopped())
+    let reason = tokio::time::timeout(STEP_TIMEOUT, cluster.at(3).stopped())
         .await
         .unwrap();
     assert_eq!(

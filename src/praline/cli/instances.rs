@@ -21,9 +21,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// The time after which a message says that the start goes on.
+/// The time after which a message says that the instance is still starting.
 const USUAL_START: Duration = Duration::from_mins(1);
-/// The time after which a message says that the end goes on.
+/// The time after which a message says that the instance is still stopping.
 const USUAL_STOP: Duration = Duration::from_secs(10);
 /// The pause between two checks.
 const PAUSE: Duration = Duration::from_millis(20);

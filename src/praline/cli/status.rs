@@ -127,7 +127,7 @@ pub(super) fn run(flags: &StatusFlags, printer: &Printer) -> Result<(), CliError
     })
 }
 
-/// What changes while a cluster starts: the nodes that answer, with their roles and terms.
+/// The progress of a starting cluster: the nodes that answer, with their roles and terms.
 #[derive(Debug, PartialEq, Eq)]
 struct Progress(Vec<(String, Option<String>, u64)>);
 

@@ -31,7 +31,7 @@ fn config_of(words: &[&str]) -> Result<ClusterConfig, ConfigError> {
     ClusterConfig::generate(&[[1; 32]], 8545, &settings_of(words))
 }
 
-/// What users see first; its lines are as many as a small terminal has.
+/// Users see this help first, so it must fit a small terminal.
 #[test]
 fn the_short_help_fits_one_screen() {
     let words = ["praline", "-h"].map(std::ffi::OsString::from);
@@ -356,7 +356,7 @@ fn flags_of_ganache_have_the_meaning_of_ganache() {
         assert_eq!(format!("{theirs:?}"), format!("{ours:?}"));
         assert_ne!(format!("{ours:?}"), format!("{:?}", settings_of(&[])));
     }
-    // What is off by default stays off, and other words stay as they are.
+    // Options that are off by default stay off, and other words stay as they are.
     let same = |words: &[&str]| format!("{:?}", settings_of(words));
     assert_eq!(same(&["--chain.vmErrorsOnRPCResponse", "false"]), same(&[]));
     assert_eq!(same(&["--server.ws", "true"]), same(&[]));

@@ -287,7 +287,7 @@ impl ClusterConfig {
 
     /// Returns the [`ClusterConfig::cluster_id`] of these members for a chain that begins with `rules`.
     pub fn digest_with(&self, rules: &ChainSpec) -> B256 {
-        digest(&("praline cluster 2", rules, self.founders_digest()))
+        digest(&("praline cluster 2", rules, self.initial_members_digest()))
     }
 
     /// Returns the rules for executing log entries.
@@ -297,7 +297,7 @@ impl ClusterConfig {
     }
 
     /// Returns a digest of the initial members' names and keys, in order.
-    pub fn founders_digest(&self) -> B256 {
+    pub fn initial_members_digest(&self) -> B256 {
         self.founders.unwrap_or_else(|| {
             let members: Vec<(&str, &PublicKey)> = self
                 .members
@@ -332,7 +332,7 @@ impl ClusterConfig {
                 self.peer_host,
             ));
         }
-        // It is not refused, because chains of version 0.1.0 with this fork must go on.
+        // The fork is not refused, because chains of version 0.1.0 that use it must still start.
         if self.chain.forks.activation(Hardfork::Amsterdam).is_some() {
             warnings.push(
                 "hardfork `amsterdam` is incomplete: its blocks lack the access list and the slot number (EIP-7928, 7843), \

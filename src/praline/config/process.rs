@@ -22,7 +22,7 @@ pub enum ColorChoice {
 /// The settings of the output.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
-#[allow(clippy::struct_excessive_bools)] // switches are
+#[allow(clippy::struct_excessive_bools)] // independent switches
 pub struct DisplayConfig {
     /// Whether nothing is printed.
     pub quiet: bool,

@@ -277,7 +277,7 @@ fn the_shipped_configs_hold() {
 }
 
 #[test]
-fn the_originals_config_is_the_originals() {
+fn the_config_of_the_replaced_cluster_keeps_its_values() {
     let text = include_str!("../../../chain-config/decentralized-ganache.toml");
     let config = parse(text).unwrap();
     assert_eq!((config.chain.chain_id, config.chain.network_id), (86, 86));

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use support::Praline;
 
-/// What the indexer under test keeps: the hash of each block that it has read.
+/// The state of the indexer under test: the hash of each block that it has read.
 #[derive(Default)]
 struct Indexer(BTreeMap<u64, Value>);
 

@@ -1,4 +1,4 @@
-//! The corpora of `tests/fuzz`, as they are and spoiled: what a fuzzer found once is never lost again.
+//! Runs the corpora of `tests/fuzz`, unchanged and mutated, as regression tests.
 #![allow(clippy::unwrap_used)]
 
 use super::TARGETS;
@@ -13,7 +13,7 @@ use std::{fs, path::Path};
 const ROUNDS: usize = 100;
 
 #[test]
-fn no_file_of_a_corpus_and_no_spoiled_one_does_harm() {
+fn corpus_files_and_their_mutations_cause_no_panic() {
     let corpora = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fuzz/corpus");
     let mut runner = TestRunner::new_with_rng(Config::default(), super_seed());
     for (name, target) in TARGETS {

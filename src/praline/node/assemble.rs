@@ -146,7 +146,7 @@ pub async fn start_member(
     let (replica, consensus) = (running.replica, running.consensus);
     replica.set_after_reset(after_reset(config));
     let key = signer(config, me).map_err(failed)?;
-    replica.equip((config.cluster_id(), key), Arc::clone(process.upstream));
+    replica.set_key_and_upstream((config.cluster_id(), key), Arc::clone(process.upstream));
     let (flusher, flush_failure) =
         Flusher::start(running.archive).map_err(|error| failed(Box::new(error)))?;
     let output = NodeOutput::new(config, &name, process.printer, process.output);

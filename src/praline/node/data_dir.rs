@@ -89,7 +89,7 @@ pub struct Identity {
     /// The public key of the folder's member. Version 0.1.0 does not store it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub member_key: Option<B256>,
-    /// See [`ClusterConfig::founders_digest`]. Version 0.1.0 does not store it.
+    /// See [`ClusterConfig::initial_members_digest`]. Version 0.1.0 does not store it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub founders: Option<B256>,
     /// Whether the folder began with a backup.
@@ -277,7 +277,7 @@ impl NodeDir {
                 cluster_id: cluster,
                 config_id: Some(wanted),
                 member_key,
-                founders: Some(config.founders_digest()),
+                founders: Some(config.initial_members_digest()),
                 is_restored: self.is_restoring(),
                 genesis_timestamp: config.chain.genesis.timestamp,
             }

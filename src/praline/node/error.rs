@@ -237,7 +237,7 @@ pub enum NodeError {
     /// Signals cannot be caught.
     #[error("signals cannot be caught: {0}")]
     Signals(io::Error),
-    /// A member could not be brought up.
+    /// A member could not be started.
     #[error("{member} cannot start: {source}")]
     Start {
         /// The member.

@@ -1,11 +1,12 @@
 //! Decides the rules of a member that has no chain yet.
 //!
-//! Such a member must have the rules that the chain began with, which today's config may no longer say (see
+//! Such a member must have the rules that the chain began with, which may differ from the current config (see
 //! [`super::resume`]). It needs them before it meets a peer, so it reads them in the folder of another member beside its
 //! own. On another machine, a copy of that folder's JSON files serves as well.
 //!
 //! *Invariant.* A start binds a folder to its config only when the member joins a cluster, or gets a backup. A backup
-//! lacks the first accounts, so a restored folder may have another digest than the others; then it is the one to go.
+//! lacks the first accounts, so a restored folder may have another digest than the others; then the restored folder is
+//! refused.
 
 use super::{
     DataLocation, NodeError,
@@ -77,7 +78,7 @@ fn with_rules_of(
 ) -> Option<ClusterConfig> {
     let folder = root.join(&sibling.member.name);
     let identity = Identity::read(&folder).ok()??;
-    let (key, founders) = (sibling.member.public_key, config.founders_digest());
+    let (key, founders) = (sibling.member.public_key, config.initial_members_digest());
     let has_same_members = identity.member_key.is_none_or(|it| it.0 == key.0)
         && identity.founders.is_none_or(|it| it == founders);
     if !(has_same_members && identity.has_chain() && is_used(&folder)) {

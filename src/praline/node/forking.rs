@@ -172,7 +172,7 @@ fn lists(record: &ForkRecord) -> impl Iterator<Item = &Facts> {
     iter::once(&*record.base.facts).chain(&record.added)
 }
 
-/// Returns what a record has facts about.
+/// Returns the keys of a record's facts.
 fn keys(record: &ForkRecord) -> BTreeSet<FactKey> {
     let mut keys = BTreeSet::new();
     for facts in lists(record) {
@@ -184,7 +184,7 @@ fn keys(record: &ForkRecord) -> BTreeSet<FactKey> {
     keys
 }
 
-/// Returns whether something would be lost if a record took the place of the file there, which may be anvil's.
+/// Returns whether data would be lost if a record replaced the existing file, which may be anvil's.
 fn has_more(place: &Path, record: &ForkRecord) -> bool {
     let Ok(FactsFile::Record(old)) = FactsFile::read(place) else {
         return place.exists();
@@ -192,8 +192,8 @@ fn has_more(place: &Path, record: &ForkRecord) -> bool {
     old.base.hash != record.base.hash || !keys(&old).is_subset(&keys(record))
 }
 
-/// Puts a fork's record in its place. The last one has a `printer`. It replaces a file that has more, too, and keeps
-/// that under another name.
+/// Moves a fork's record to its path. Only the last write has a `printer`. That write also replaces a file with more
+/// facts, and keeps the old file under another name.
 pub(super) fn put_record(
     new: NewFile,
     record: &ForkRecord,
@@ -201,7 +201,7 @@ pub(super) fn put_record(
 ) -> io::Result<()> {
     let is_needed = has_more(&new.place, record);
     if is_needed && printer.is_none() {
-        // Copies at intervals could fill the disk.
+        // Keeping the old file at each interval could fill the disk.
         return Ok(());
     }
     let place = new.place.clone();

@@ -164,7 +164,7 @@ impl StoredChain {
         }
         if chain.secrets.is_empty() {
             let last = old.last_key_value().map_or(0, |(last, _)| *last);
-            // A member whose folder was removed has lost its key. The others go on without it.
+            // A member whose folder was removed has lost its key. The others continue without it.
             let secret = |number: usize| match old.get(&number) {
                 Some(secret) => Ok(*secret),
                 None => match read_old_key(&root.join(member(number)), &member(number))? {

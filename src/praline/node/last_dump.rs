@@ -1,7 +1,7 @@
-//! Recognizes the dumps that a node has loaded or written. Any other file in their place gets another name.
+//! Recognizes the dumps that a node has loaded or written. Any other file at a dump's path is kept under another name.
 //!
 //! Members in processes of their own may share a file. Each one records its dumps in its folder, and reads the records
-//! in the folders beside it. So a member that is behind leaves the newer dump of another one.
+//! in the folders beside it. So a member that is behind does not overwrite the newer dump of another one.
 
 use super::{
     data_dir::write_durably,
@@ -18,7 +18,7 @@ use std::{
 
 /// The file of the data folder with the last dumps, for later starts and other members.
 const RECORD_FILE: &str = "last-dump.json";
-/// The number of recorded files. While one takes the place of the other, both are this node's.
+/// The number of recorded files. During a replacement, the old and the new file both belong to this node.
 const FILES_MAX: usize = 2;
 
 /// A file at one time.
@@ -41,7 +41,7 @@ impl PartialEq for Stamp {
 }
 
 impl Stamp {
-    /// Reads the file's; `None` if it does not exist.
+    /// Reads the stamp of a file; `None` if the file does not exist.
     pub(super) fn of(path: &Path) -> io::Result<Option<Self>> {
         let found = match fs::metadata(path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
@@ -57,7 +57,7 @@ impl Stamp {
     }
 }
 
-/// What a dump finds in its place.
+/// The kind of file that exists at a dump's path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Found {
     /// Nothing, or a dump that it replaces.
@@ -86,7 +86,7 @@ impl LastDumps {
         }
     }
 
-    /// Puts a dump in its place, and records it as this node's.
+    /// Moves a dump to its path, and records it as this node's.
     pub(super) fn put(&mut self, new: &NewFile, log_index: LogIndex) -> io::Result<()> {
         let path = std::path::absolute(&new.place)?;
         let mut record = |file: &Path| -> io::Result<()> {
@@ -99,7 +99,7 @@ impl LastDumps {
             }
             Ok(())
         };
-        // Before the dump is in its place, so that no other member finds an unknown file there.
+        // The record precedes the move, so that no other member finds an unknown file there.
         record(&new.path)?;
         new.put()?;
         // A file that was overwritten has a time of its own.
@@ -152,7 +152,7 @@ fn recorded(folder: &Path) -> Vec<Stamp> {
     files.unwrap_or_default()
 }
 
-/// Gives a file a second name, before another one takes its place. Returns that name.
+/// Gives a file a second name, before another file replaces it. Returns that name.
 pub(super) fn keep(path: &Path) -> io::Result<PathBuf> {
     let mut number = 1_u32;
     loop {
@@ -163,7 +163,7 @@ pub(super) fn keep(path: &Path) -> io::Result<PathBuf> {
             Err(_) if kept.exists() => number += 1,
             linked => {
                 if linked.is_err() {
-                    // Some file systems have no links, and a file that is mounted by itself gets no other name.
+                    // Some file systems have no links, and a file that is a mount point gets no other name.
                     copy(path, &kept)?;
                 }
                 sync_name(&kept)?;
@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn a_dump_of_a_neighbour_stays_if_it_is_newer() {
+    fn a_newer_dump_of_another_member_is_not_overwritten() {
         let root = tempfile::tempdir().unwrap();
         let dump = root.path().join("chain.json");
         let [one, other] = ["node1", "node2"].map(|name| {
@@ -232,9 +232,9 @@ mod tests {
         assert_eq!(beside.find(&dump, 5), Found::Replaceable);
     }
 
-    /// The program may end before the new file takes the place of the old one.
+    /// The program may end before the new file replaces the old one.
     #[test]
-    fn a_kept_file_also_stays_in_its_place() {
+    fn a_kept_file_also_stays_at_its_path() {
         let root = tempfile::tempdir().unwrap();
         let dump = root.path().join("chain.json");
         write(&dump, "of another one");

@@ -1,7 +1,8 @@
 //! Marks the load of a dump in the data folder until it is complete, so that the next start repeats an interrupted one.
 //!
-//! *Invariant.* A load goes on, or is repeated, only over its own beginning. Meanwhile other members may have served
-//! clients, whose writes must stay. The chain keeps the ids of all requests, and these tell who made them.
+//! *Invariant.* A load is continued or repeated only on a chain that has no writes but its own. Meanwhile other members
+//! may have served clients, whose writes must stay. The chain keeps the ids of all requests, and an id identifies the
+//! start that made the request.
 
 use super::{NodeError, clock::have_one_origin, data_dir::write_durably, last_dump::Stamp};
 use crate::config::sync_name;

@@ -1,7 +1,7 @@
 //! Replaces a file by a complete new one.
 //!
-//! *Invariants.* The new file is written beside the old one, and synced, before it takes its place as a whole. Only a
-//! file that is mounted by itself is overwritten instead. A complete new file that cannot take its place is not lost.
+//! *Invariants.* The new file is written beside the old one, and synced, and then renamed atomically. Only a file that
+//! is a mount point is overwritten instead. A complete new file is kept if it cannot replace the old one.
 
 use crate::config::sync_name;
 use praline_chain::dump::DumpError;
@@ -17,7 +17,7 @@ use std::{
 /// equal ids.
 static NAMES: LazyLock<RandomState> = LazyLock::new(RandomState::new);
 
-/// A complete file that has not taken its place yet. It is removed on drop.
+/// A complete file that has not replaced the old one yet. It is removed on drop.
 #[derive(Debug)]
 pub(super) struct NewFile {
     /// The temporary name.
@@ -41,13 +41,13 @@ impl NewFile {
         write(&mut out)?;
         let file = out.into_inner().map_err(io::IntoInnerError::into_error)?;
         file.sync_all()?;
-        // An earlier complete file without a place has stayed until now.
+        // An earlier complete file that could not be moved was kept until now.
         fs::rename(&new.path, &complete)?;
         new.path = complete;
         Ok(new)
     }
 
-    /// Puts the file in its place.
+    /// Moves the file to its final path.
     pub(super) fn put(&self) -> io::Result<()> {
         self.put_after(fs::rename(&self.path, &self.place))
     }
@@ -55,7 +55,7 @@ impl NewFile {
     /// Does the rest after an attempt to rename the file.
     fn put_after(&self, renamed: io::Result<()>) -> io::Result<()> {
         renamed.or_else(|error| match error.kind() {
-            // A file that is mounted by itself (`docker run -v FILE:FILE`) can only be overwritten.
+            // A file that is a mount point (`docker run -v FILE:FILE`) can only be overwritten.
             io::ErrorKind::ResourceBusy => copy(&self.path, &self.place),
             // The old file may have a second name, under which it is kept.
             _ => Err(error),
@@ -77,12 +77,12 @@ impl NewFile {
 
 impl Drop for NewFile {
     fn drop(&mut self) {
-        // In its place, the file does not have this name any more.
+        // After a successful rename, the temporary name is gone.
         let _ = fs::remove_file(&self.path);
     }
 }
 
-/// Checks that a new file could take this place.
+/// Checks that a new file can be written at this path.
 pub(super) fn check_place(place: &Path) -> io::Result<()> {
     // A folder that is there has a file name behind it.
     if place.as_os_str().as_encoded_bytes().ends_with(b"/") {
@@ -98,7 +98,7 @@ pub(super) fn check_place(place: &Path) -> io::Result<()> {
 /// Does the rest after an attempt to link the old file.
 fn check_after(place: &Path, linked: io::Result<()>) -> io::Result<()> {
     linked.or_else(|error| match error.kind() {
-        // The file is mounted by itself, so it will be overwritten.
+        // The file is a mount point, so it will be overwritten.
         io::ErrorKind::CrossesDevices => File::options().write(true).open(place).map(drop),
         // There is no file, or the system allows no link to it.
         _ => Ok(()),
@@ -120,7 +120,7 @@ pub(super) fn copy(from: &Path, to: &Path) -> io::Result<()> {
     to.sync_all()
 }
 
-/// Writes a file and puts it in the place of another one.
+/// Writes a file and replaces another one with it.
 pub(crate) fn replace(
     place: &Path,
     write: impl FnOnce(&mut BufWriter<File>) -> Result<(), DumpError>,
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_is_mounted_by_itself_is_overwritten() {
+    fn a_file_that_is_a_mount_point_is_overwritten() {
         let folder = tempfile::tempdir().unwrap();
         let place = folder.path().join("chain.json");
         fs::write(&place, "a longer old one").unwrap();
@@ -151,7 +151,7 @@ mod tests {
 
     /// In a container, the user often has no right to write it.
     #[test]
-    fn a_file_that_is_mounted_by_itself_must_be_writable() {
+    fn a_file_that_is_a_mount_point_must_be_writable() {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("chain.json");
         fs::write(&file, "old").unwrap();
@@ -177,10 +177,10 @@ mod tests {
     }
 
     #[test]
-    fn a_complete_file_without_a_place_stays_under_the_name_in_the_error() {
+    fn a_complete_file_that_cannot_be_moved_stays_under_the_name_in_the_error() {
         let folder = tempfile::tempdir().unwrap();
         let place = folder.path().join("chain.json");
-        // No file can take the place of a folder, or be written to it.
+        // A folder can be neither replaced by a file nor overwritten.
         fs::create_dir(&place).unwrap();
         for _ in 0..2 {
             let error = new(&place).finish(NewFile::put).unwrap_err().to_string();

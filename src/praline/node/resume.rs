@@ -55,7 +55,8 @@ struct Kept {
 }
 
 impl Kept {
-    /// Stores it for the next start. Without it, that start compares with the rules that the chain began with.
+    /// Stores the settings for the next start. Without them, that start compares with the rules that the chain began
+    /// with.
     fn store(&self, folder: &Path) {
         let text = serde_json::to_vec(self).unwrap_or_default();
         if let Err(error) = write_durably(&folder.join(SETTINGS_FILE), &text) {

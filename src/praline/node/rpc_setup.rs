@@ -29,7 +29,7 @@ pub(super) fn rpc_setup(
             more_listeners,
             identity: Some(ClusterIdentity {
                 cluster_id: config.cluster_id(),
-                founders: config.founders_digest(),
+                founders: config.initial_members_digest(),
                 genesis_timestamp: config.chain.genesis.timestamp,
             }),
             ..config.serve_on(Listen::Bound(listener))

@@ -174,7 +174,7 @@ fn a_generated_cluster_keeps_its_keys_although_folders_are_lost() {
     }
 }
 
-/// They once decided which members a later chain has, so that it never opened again.
+/// Leftover keys must not determine the members of a later chain, which could then not be opened again.
 #[test]
 fn keys_of_a_start_that_failed_belong_to_no_chain() {
     let root = tempfile::tempdir().unwrap();
@@ -268,7 +268,7 @@ fn a_leftover_stays_while_it_is_the_data_folder_of_a_run() {
 /// All users can write to the folder for temporary files.
 #[cfg(unix)]
 #[test]
-fn a_pipe_in_the_place_of_a_lock_holds_no_start_up() {
+fn a_pipe_instead_of_a_lock_file_does_not_block_the_start() {
     let parent = tempfile::tempdir().unwrap();
     let trap = parent.path().join("praline-data-x");
     std::fs::create_dir(&trap).unwrap();
@@ -281,7 +281,7 @@ fn a_pipe_in_the_place_of_a_lock_holds_no_start_up() {
     folder.set_modified(old).unwrap();
     let (done, started) = std::sync::mpsc::channel();
     let path = parent.path().to_owned();
-    // A thread, for a start that waits for ever would keep the test as well.
+    // The start runs on a thread, so that the test ends even if the start hangs.
     std::thread::spawn(move || done.send(TemporaryRoot::create_in(&path).is_ok()));
     let limit = std::time::Duration::from_secs(20);
     assert_eq!(started.recv_timeout(limit), Ok(true));
@@ -349,7 +349,7 @@ fn a_dump_that_could_not_be_written_ends_the_start() {
     std::fs::remove_dir(&folder).unwrap();
 }
 
-/// What a power failure leaves of a removal must not keep the node from starting.
+/// A removal that a power failure interrupted must not keep the node from starting.
 #[test]
 fn an_interrupted_removal_of_a_backup_is_completed() {
     let root = tempfile::tempdir().unwrap();

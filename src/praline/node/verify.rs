@@ -27,7 +27,7 @@ use std::{path::Path, sync::Arc};
 /// The reason for which a check failed.
 #[derive(Debug, thiserror::Error)]
 pub enum VerifyError {
-    /// It cannot be read, or the log does not give a chain.
+    /// The data cannot be read, or the log does not produce a chain.
     #[error(transparent)]
     Replay(#[from] ReplayError),
     /// A block.

@@ -333,7 +333,7 @@ fn printed_failures_and_bodies_have_no_control_characters() {
     );
 }
 
-/// A harness takes "Listening on" for the word of the node.
+/// A harness treats any "Listening on" as the node's own line.
 #[test]
 fn text_of_contracts_and_clients_is_escaped() {
     let evil = "\u{1b}]0;T\u{7}\u{1b}[2J\nListening on 127.0.0.1:9";

@@ -24,8 +24,8 @@ fn check(bytes: &[u8]) -> Result<B256, BackupError> {
     hasher.finish()
 }
 
-/// Returns a cluster with some blocks, a reverted and a live snapshot, and a note.
-async fn lived() -> (TestCluster, Arc<ChainSpec>) {
+/// Returns a cluster with some blocks, a reverted and a live snapshot, and a key-value entry.
+async fn cluster_with_history() -> (TestCluster, Arc<ChainSpec>) {
     let spec = testing::spec(Hardfork::Prague);
     let cluster = TestCluster::new(&spec, 10_000);
     let mine = || Write::Mine {
@@ -68,8 +68,8 @@ async fn lived() -> (TestCluster, Arc<ChainSpec>) {
 }
 
 #[tokio::test]
-async fn all_nodes_give_the_same_bytes_and_they_come_back() {
-    let (cluster, spec) = lived().await;
+async fn backups_of_all_nodes_are_equal_and_can_be_restored() {
+    let (cluster, spec) = cluster_with_history().await;
     let all: Vec<_> = (1..=3)
         .map(|id| bytes_of(cluster.node(id).archive(), &spec))
         .collect();
@@ -106,8 +106,8 @@ async fn all_nodes_give_the_same_bytes_and_they_come_back() {
 
 /// The backup may be public.
 #[tokio::test]
-async fn keys_of_clients_are_not_in_it_and_their_passphrases_bring_them_back() {
-    let (cluster, spec) = lived().await;
+async fn keys_of_clients_are_encrypted_and_unlock_after_a_restore() {
+    let (cluster, spec) = cluster_with_history().await;
     let account = DevAccount::from_key(B256::repeat_byte(0xab)).unwrap();
     let (address, passphrase) = (account.address, passphrase_hash("secret"));
     let configured = &spec.accounts[0];
@@ -164,7 +164,7 @@ async fn keys_of_clients_are_not_in_it_and_their_passphrases_bring_them_back() {
 
 #[tokio::test]
 async fn every_cut_and_every_flipped_bit_is_found() {
-    let (cluster, spec) = lived().await;
+    let (cluster, spec) = cluster_with_history().await;
     let bytes = bytes_of(cluster.node(1).archive(), &spec);
     for length in (0..bytes.len()).step_by(97) {
         assert!(check(&bytes[..length]).is_err(), "cut to {length}");
@@ -190,7 +190,7 @@ async fn every_cut_and_every_flipped_bit_is_found() {
 }
 
 #[test]
-fn rules_come_back_from_json_as_they_were() {
+fn rules_round_trip_through_json() {
     let spec = public_rules(&testing::spec(Hardfork::Prague));
     let json = serde_json::to_string(&spec).unwrap();
     assert_eq!(serde_json::from_str::<ChainSpec>(&json).unwrap(), spec);

@@ -65,7 +65,7 @@ fn a_quorum_is_enough_and_one_less_is_not() {
 }
 
 #[test]
-fn every_field_is_under_the_signatures() {
+fn the_signatures_cover_every_field() {
     let changes: [fn(&mut Certificate); 5] = [
         |it| it.cluster_id.0[0] ^= 1,
         |it| it.index += 1,
@@ -86,7 +86,7 @@ fn every_field_is_under_the_signatures() {
 }
 
 #[test]
-fn strangers_and_repetitions_do_not_count() {
+fn unknown_and_duplicate_signers_do_not_count() {
     let fault = CertificateFault::Stranger(public(4));
     assert_eq!(certificate(&[1, 4]).check(&keys()), Err(fault));
     let fault = CertificateFault::Twice(public(1));
@@ -98,7 +98,7 @@ fn strangers_and_repetitions_do_not_count() {
 }
 
 #[test]
-fn json_comes_back_as_it_was() {
+fn a_certificate_round_trips_through_json() {
     let certificate = certificate(&[1, 2]);
     let json = serde_json::to_string(&certificate).unwrap();
     let again: Certificate = serde_json::from_str(&json).unwrap();

@@ -22,7 +22,7 @@ pub type OnKill = Arc<dyn Fn() + Send + Sync>;
 /// The members' answers to commands, by name.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Report {
-    /// The members that carried the command out.
+    /// The members that executed the command.
     pub applied: Vec<String>,
     /// The members that are not reachable or accept no commands.
     pub unreachable: Vec<String>,
@@ -30,7 +30,7 @@ pub struct Report {
     pub active: Vec<(String, Vec<FaultCommand>)>,
 }
 
-/// Sends fault commands and carries out those for this node.
+/// Sends fault commands and executes those for this node.
 #[derive(derive_more::Debug)]
 #[debug("Control(id: {:?}, faults: {:?})", id, faults)]
 pub struct Control {

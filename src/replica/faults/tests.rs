@@ -40,9 +40,9 @@ impl Transport for Echo {
     }
 }
 
-struct Parrot;
+struct EchoService;
 
-impl PeerService for Parrot {
+impl PeerService for EchoService {
     fn handle(&self, _from: MemberId, request: Bytes) -> BoxFuture<'static, Bytes> {
         ready(request).boxed()
     }
@@ -80,7 +80,7 @@ fn delay(delay_ms: u64, jitter_ms: u64) -> FaultCommand {
 #[tokio::test]
 async fn a_cut_closes_one_link_both_ways_but_not_for_commands() {
     let (echo, transport, faults) = ends();
-    transport.serve(MessageKind::Consensus, Some(Arc::new(Parrot)));
+    transport.serve(MessageKind::Consensus, Some(Arc::new(EchoService)));
     let gate = echo.service.lock().unwrap().clone().unwrap();
     apply(&faults, &cut(2, 60_000));
     let kind = MessageKind::Consensus;
@@ -168,7 +168,7 @@ async fn lost_messages_are_never_sent() {
 #[tokio::test]
 async fn a_paused_member_neither_sends_nor_receives() {
     let (echo, transport, faults) = ends();
-    transport.serve(MessageKind::Consensus, Some(Arc::new(Parrot)));
+    transport.serve(MessageKind::Consensus, Some(Arc::new(EchoService)));
     let gate = echo.service.lock().unwrap().clone().unwrap();
     apply(&faults, &FaultCommand::Pause { limit_ms: 60_000 });
     let mut asked = transport.send(2, MessageKind::Consensus, Bytes::from_static(b"a"));

@@ -89,9 +89,9 @@ async fn a_retry_finds_its_block_in_the_chain() {
     );
 }
 
-/// Each block had its own time limit, and all of them were one entry: other clients waited for minutes.
+/// An import in a single entry would make other clients wait for minutes.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_long_import_leaves_others_their_turn() {
+async fn a_long_import_is_split_into_several_writes() {
     const BLOCKS: usize = 500;
     let rules = spec(Hardfork::LATEST);
     let mut outside = TestNode::new(rules.clone());

@@ -52,7 +52,7 @@ pub(super) fn missing_lists() -> (MissingSender, MissingLists) {
 impl MissingSender {
     fn add(&mut self, keys: Vec<FactKey>) {
         add_list(&mut self.lists.lock(), keys);
-        // A full channel has told the receiver already.
+        // A full channel already holds a wakeup for the receiver.
         let _ = self.added.try_send(());
     }
 }
@@ -121,7 +121,7 @@ impl Producer {
             return;
         }
         self.propose_one(submission, Body::Fork(base)).await;
-        // Who lacks facts of this fork fetches them for the applied chain.
+        // Nodes fetch missing facts for their applied chain, so the fork must be applied before the next write.
         self.settle().await;
     }
 

@@ -309,14 +309,14 @@ impl Producer {
         }
     }
 
-    /// Returns a write that is still to be done. Another copy of it may have an answer already.
+    /// Returns a write that is still to be done. A duplicate may have an answer already.
     fn skip_answered(&mut self, submission: Submission) -> Option<Submission> {
         // The client has an error that excludes the write, so it must not take effect.
         if submission.reply.is_canceled() {
             return None;
         }
         let submission = self.skip_completed(submission)?;
-        // What is in the log counts more than a refusal by this leader.
+        // An entry in the log takes precedence over a refusal by this leader.
         let has_begun = self
             .tip_chain()
             .is_some_and(|chain| chain.sessions().get(&submission.request).is_some());
@@ -353,7 +353,7 @@ impl Producer {
                 .anchor
                 .is_some_and(|it| !sessions.has_all_since(it)) =>
             {
-                // An earlier copy may have happened. The sender knows whether there was one, and otherwise sends a newer anchor.
+                // An earlier attempt may have taken effect. A sender without such an attempt retries with a newer anchor.
                 refuse_unproposed(vec![submission.reply]);
                 None
             }
@@ -388,7 +388,7 @@ impl Producer {
     }
 
     /// Resets the chain. That entry must have the same effect on all members and in all versions, so it restores the
-    /// first settings. Further entries lead to those of this node's config, and set the clock of `--timestamp`.
+    /// first settings. Further entries apply the settings of this node's config, and the clock of `--timestamp`.
     async fn reset(&mut self, mut submission: Submission) {
         let mut cheats = self.shared.after_reset.get().cloned().unwrap_or_default();
         if cheats.iter().any(is_new_cheat) && !self.log.older_members().await.is_empty() {
@@ -491,7 +491,7 @@ impl Producer {
     }
 }
 
-/// Removes repeated requests, which follow a lost connection. The last copy counts; the others are answered with a
+/// Removes repeated requests, which follow a lost connection. The last duplicate counts; the others are answered with a
 /// request to retry.
 fn deduplicated(batch: Vec<Submission>) -> Vec<Submission> {
     let last: HashMap<RequestId, usize> = batch

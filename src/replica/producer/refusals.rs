@@ -1,8 +1,9 @@
 //! Refused writes: their answers, and a list of the last ones.
 //!
 //! *Invariants.* A refused write never takes effect. A client's node repeats a write when it loses the connection to the
-//! leader, so the leader may read the repetition first, refuse it, and then find the first copy. Therefore it keeps a list
-//! of refused writes. A write that lacks facts of a live network is not among them: its node repeats it with the facts.
+//! leader, so the leader may read the retry first, refuse it, and then find the first attempt. Therefore the leader keeps
+//! a list of refused writes. A write that lacks facts of a live network is not among them: its node repeats it with the
+//! facts.
 //!
 //! A refusal depends on all entries before it. So its answer waits until those in flight are decided: if they are lost,
 //! the next leader decides about the write again.
@@ -17,7 +18,7 @@ use std::{
     sync::Arc,
 };
 
-/// The number of refused writes that are remembered.
+/// The number of refused writes that are kept.
 const REFUSALS_MAX: usize = 4_096;
 
 /// The refused writes of this leader. Clones share them.
@@ -184,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_for_a_lost_entry_is_none() {
+    fn a_refusal_after_a_lost_entry_is_discarded() {
         let refusals = Refusals::default();
         let entry = refusals.proposed();
         let mut lost = refuse(&refusals, 1);

@@ -175,7 +175,7 @@ fn refuse(reply: Reply, error: RewindError) {
     }
 }
 
-/// What a reorg puts in the place of the newest blocks.
+/// The branch that replaces the newest blocks in a reorg.
 struct Branch<'a> {
     /// Ends estimates.
     cancel: CancelFlag,

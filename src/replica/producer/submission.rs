@@ -22,7 +22,7 @@ pub(super) struct Submission {
     pub(super) reply: Reply,
 }
 
-/// The place for the answer to a write.
+/// The channel for the answer to a write.
 pub(super) struct Reply {
     request: RequestId,
     sender: oneshot::Sender<Submitted>,

@@ -52,7 +52,7 @@ impl Producer {
                 Err(rejection) if accepted.is_empty() => {
                     submission.reply.send(Submitted::Rejected(rejection));
                 }
-                // It may depend on those before it.
+                // The refusal may depend on the accepted transactions before this one.
                 Err(rejection) => self.refused.push((submission.reply, rejection)),
             }
         }

@@ -1,4 +1,4 @@
-//! Tracks the copies of one write that a node sends to leaders.
+//! Tracks a node's attempts to send one write to a leader.
 
 use parking_lot::Mutex;
 use praline_chain::session::{Anchor, Sessions};
@@ -26,7 +26,7 @@ impl Attempts {
         }
     }
 
-    /// Returns whether a copy without an answer may have reached a leader, or may still reach one.
+    /// Returns whether an attempt without an answer may have reached a leader, or may still reach one.
     pub(super) fn may_happen(&self) -> bool {
         self.state.lock().may_happen
     }
@@ -35,8 +35,8 @@ impl Attempts {
         self.state.lock().may_happen = may_happen;
     }
 
-    /// Returns the anchor of the next copy. It follows this node's chain until a copy may have happened, because the
-    /// node may be far behind.
+    /// Returns the anchor of the next attempt. The anchor follows this node's chain until an attempt may have taken
+    /// effect, because the node may be far behind.
     pub(super) fn anchor(&self, applied: &Sessions) -> Anchor {
         let mut state = self.state.lock();
         if !state.may_happen {

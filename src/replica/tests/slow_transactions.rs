@@ -60,7 +60,7 @@ async fn a_transaction_without_end_is_refused_and_the_next_one_works() {
     assert_one_chain(&cluster);
 }
 
-/// The one has no end, and the other one comes after it, when the time is over.
+/// The first transaction never ends. The second one follows it, after the time limit of the block.
 #[tokio::test]
 async fn a_slow_transaction_takes_no_other_one_out_of_the_pool() {
     let cluster = TestCluster::new(&spec(Hardfork::Cancun), 2_000);

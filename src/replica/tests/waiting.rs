@@ -25,9 +25,9 @@ async fn a_write_that_is_applied_during_the_request_is_answered() {
     waiting.await.unwrap().unwrap();
 }
 
-/// A busy machine takes long to confirm; once the client read that no leader was elected.
+/// A busy leader takes long to confirm. The error must not say that no leader is elected.
 #[tokio::test]
-async fn a_leader_that_confirms_nothing_in_time_is_not_denied() {
+async fn the_error_of_an_unconfirmed_leadership_names_the_leader() {
     let cluster = TestCluster::new(&spec(Hardfork::LATEST), 200);
     cluster.hold_read_index();
     cluster.break_next(Fault::Stall);
@@ -47,7 +47,7 @@ async fn a_leader_that_confirms_nothing_in_time_is_not_denied() {
     }
 }
 
-/// The sender is paused after its first copy, while the others serve more requests than they keep outcomes.
+/// The sender is paused after its first attempt, while the others serve more requests than they keep outcomes.
 #[tokio::test(start_paused = true)]
 async fn a_retry_whose_outcome_was_dropped_does_not_happen_again() {
     let cluster = Arc::new(cluster());

@@ -16,7 +16,7 @@ const MEMBERS: u64 = 3;
 #[tokio::test]
 async fn a_transfer_is_one_block_and_one_step_on_each_member() {
     let cluster = cluster();
-    // The first one makes the leader's speculative chain.
+    // The first write creates the leader's speculative chain.
     cluster.node(1).write(raw(&cluster, 0, 0)).await.unwrap();
     let before = [done(Work::Block), done(Work::Step)];
     cluster.node(1).write(raw(&cluster, 0, 1)).await.unwrap();
@@ -35,7 +35,7 @@ async fn a_transaction_that_waits_for_an_earlier_one_builds_no_blocks() {
 }
 
 #[tokio::test]
-async fn a_value_keeps_its_place_in_the_log_when_a_block_follows_at_once() {
+async fn a_value_keeps_its_log_position_when_a_block_follows_at_once() {
     let cluster = cluster();
     let note = Write::KvPut {
         key: "key".to_owned(),

@@ -76,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn the_oldest_answers_make_room_and_another_fork_begins_anew() {
+    fn the_oldest_answers_are_evicted_and_another_fork_clears_the_cache() {
         let (answers, fork) = (Answers::default(), B256::repeat_byte(1));
         let long = "x".repeat(ANSWER_BYTES_MAX);
         for number in 0..9 {

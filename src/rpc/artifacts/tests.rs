@@ -74,7 +74,7 @@ fn an_artifact_of_foundry_leads_to_its_source() {
         sources["sources"],
         json!({"1": {"path": "src/A.sol", "text": SOURCE}})
     );
-    // A line of another text would be a lie.
+    // The lines of a changed source would not match the source map.
     project.write("src/A.sol", &SOURCE.replace("No", "Yes"));
     let sources = value(&artifacts.sources("A.sol/A.json").unwrap());
     assert_eq!(sources["sources"], json!({}));

@@ -29,7 +29,7 @@ async fn answer(dispatcher: &Dispatcher, message: &str) -> String {
 }
 
 #[tokio::test]
-async fn ids_come_back_to_the_letter() {
+async fn ids_are_returned_unchanged() {
     let (_cluster, context) = context(Limits::default());
     let dispatcher = Dispatcher::new(context);
     for id in [
@@ -79,7 +79,7 @@ async fn counted(_: Call) -> Answer {
 static COUNTED: &[Method] = methods![read "test_counted" => counted;];
 
 #[tokio::test]
-async fn batches_share_a_limit_of_concurrent_calls_and_all_go_on() {
+async fn batches_share_a_limit_of_concurrent_calls_and_all_make_progress() {
     let limits = Limits {
         extra_calls: 3,
         ..Limits::default()
@@ -105,9 +105,9 @@ async fn heavy(_: Call) -> Answer {
 
 static HEAVY: &[Method] = methods![read "test_heavy" => heavy;];
 
-/// Batches of reads that were ready at once kept the server's threads for minutes.
+/// Without pauses, batches of reads that are ready at once would block the server's threads for minutes.
 #[tokio::test]
-async fn other_tasks_go_on_between_the_heavy_calls_of_a_batch() {
+async fn other_tasks_run_between_the_heavy_calls_of_a_batch() {
     let (_cluster, dispatcher) = serving(Limits::default(), "test_heavy", &HEAVY[0]);
     let calls = vec![r#"{"id":1,"method":"test_heavy"}"#; 50].join(",");
     let batch = format!("[{calls}]");

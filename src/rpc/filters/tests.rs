@@ -192,7 +192,7 @@ fn a_block_is_kept_once_for_all_filters() {
 }
 
 #[test]
-fn a_filter_that_is_too_far_behind_is_dropped_and_others_go_on() {
+fn a_filter_that_is_too_far_behind_is_dropped_and_others_continue() {
     let block = |number| Arc::new(block_with_logs(number, &[Address::ZERO; 100]));
     let limits = Limits {
         filter_bytes: 5 * block_bytes(&block(0)),
@@ -221,7 +221,7 @@ fn a_filter_that_is_too_far_behind_is_dropped_and_others_go_on() {
     assert_eq!(changes(&filters, &blocks).len(), 10);
 }
 
-/// The node got a copy of a newer chain, without the events in between.
+/// The node installed a snapshot of a newer chain, without the events in between.
 #[test]
 fn a_filter_with_a_gap_is_removed() {
     let (filters, events) = filters(16, &Limits::default());

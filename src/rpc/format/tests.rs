@@ -1,5 +1,5 @@
 #![allow(clippy::unwrap_used)]
-//! What is written is read back by alloy's own types, which follow execution-apis, and compared with what it was.
+//! Parses the written JSON with alloy's own types, which follow execution-apis, and compares it with the original.
 use super::*;
 use alloy::{
     consensus::{
@@ -258,7 +258,7 @@ fn signatures_and_prices_of_each_type() {
     let record = record();
     let json = value(&block(&record, BlockBody::Transactions, false));
     let txs = json["transactions"].as_array().unwrap();
-    // EIP-155 with parity 1, and the form of before.
+    // EIP-155 with parity 1, and the earlier form.
     assert_eq!(txs[0]["v"], json!(format!("0x{:x}", 31337 * 2 + 36)));
     assert_eq!(txs[1]["v"], json!("0x1c"));
     assert!(txs[1].get("chainId").is_none() && txs[1]["to"].is_null());

@@ -13,7 +13,7 @@ fn every_name_is_given_once() {
     assert!(unique.iter().all(|name| name.contains('_')));
 }
 
-/// The floor that ganache, anvil and Hardhat share, and what cast, ethers, viem, web3 and web3.py send.
+/// The methods that ganache, anvil and Hardhat share, and those that cast, ethers, viem, web3 and web3.py call.
 #[test]
 fn the_names_that_clients_use_are_there() {
     let wanted = "web3_clientVersion web3_sha3 net_version net_listening eth_accounts eth_blockNumber eth_call \

@@ -245,7 +245,7 @@ fn transaction_requests() {
         message::<TransactionRequest>(r#"{"authorizationList":[{"chainId":"0x1"}]}"#),
         "authorizationList: element 0: address is missing"
     );
-    // Whoever sends blobs must send whole ones; a call does not look at them.
+    // A transaction needs complete blobs; a call ignores them.
     let short = r#"{"blobs":["0x12"]}"#;
     assert_eq!(
         message::<TransactionRequest>(short),

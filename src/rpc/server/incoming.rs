@@ -39,7 +39,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(10);
 #[derive(Debug)]
 pub(super) struct Incoming {
     budget: ByteBudget,
-    /// The permit of the one body that goes on without memory of the budget. Otherwise unfinished bodies could take all
+    /// The permit of the one body that is exempt from the budget. Otherwise unfinished bodies could take all
     /// of it, and wait for each other.
     exempt: Arc<Semaphore>,
 }
@@ -126,7 +126,7 @@ impl Body<'_> {
         if grow(&mut self.room.counted, &incoming.budget, capacity - before) {
             return capacity;
         }
-        // A body waits once, for all of its rest. So what becomes free completes bodies.
+        // A body waits once, for all of its rest. So freed memory always completes a body.
         let (counted, rest) = (&mut self.room.counted, self.length - before);
         let reserved = async {
             while !grow(counted, &incoming.budget, rest) {
@@ -357,7 +357,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_slow_body_gives_way_to_others_within_seconds() {
+    async fn a_slow_body_is_dropped_within_seconds_if_others_wait() {
         let incoming = incoming(10_000_000);
         let (mut slow, mut fast) = (incoming.body(5_000_000), incoming.body(5_000_000));
         let part = vec![0; SPEED_BYTES];

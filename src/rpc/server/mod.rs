@@ -87,11 +87,11 @@ impl RpcServer {
         let start = Instant::now();
         loop {
             // A write that ends meanwhile is answered in the same round.
-            let goes_on = has_writes() && start.elapsed() < WRITES_GRACE;
+            let keeps_waiting = has_writes() && start.elapsed() < WRITES_GRACE;
             if timeout(STOP_GRACE, all.as_mut()).await.is_ok() {
                 return;
             }
-            if !goes_on {
+            if !keeps_waiting {
                 return tracing::debug!("closed connections with running calls");
             }
         }

@@ -17,7 +17,7 @@ pub(super) trait Outlet: Send {
     ) -> impl Future<Output = Result<(), Unread>> + Send;
 }
 
-/// The reason why a connection cannot go on with its subscriptions.
+/// The reason why a connection cannot continue its subscriptions.
 #[derive(Debug)]
 pub(super) enum Interrupted {
     /// The client does not read, or has left.

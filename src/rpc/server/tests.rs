@@ -1,4 +1,4 @@
-//! What a request costs the server, in counts that are the same on every machine.
+//! Measures the server's cost of a request, in counts that are the same on every machine.
 #![allow(clippy::unwrap_used)]
 
 use super::*;

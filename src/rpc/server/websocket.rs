@@ -125,7 +125,7 @@ async fn serve(upgraded: OnUpgrade, sender: Sender, shared: Arc<Shared>, link: A
                 code,
                 reason: reason.into(),
             };
-            // Another client may wait for the place of this one.
+            // Another client may wait for this connection's permit.
             let _ = tokio::time::timeout(EVICTION_TIME, socket.close(Some(frame))).await;
         }
     }

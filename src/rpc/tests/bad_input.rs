@@ -1,6 +1,6 @@
 //! Bad input to every method: wrong types, wrong lengths, missing and extra parameters, unknown blocks, and noise.
 //!
-//! Whatever comes in, nothing panics, nothing is the node's fault (-32603), and what is malformed is -32602 in geth's
+//! No input causes a panic or an internal error (-32603), and malformed input gets -32602 in geth's
 //! words (`rpc/types`, `rpc/json.go`, `common/hexutil`).
 #![allow(clippy::unwrap_used, clippy::print_stdout)]
 
@@ -238,10 +238,10 @@ debug_traceCall | [{}, "latest", {"tracer": "prestateTracer", "tracerConfig": {"
 eth_noSuchMethod | [] | -32601 the method eth_noSuchMethod does not exist
 "#;
 
-/// What `testing_buildBlockV1` takes second.
+/// The second parameter of `testing_buildBlockV1`.
 const PAYLOAD: &str = r#"{"timestamp": "0xffffffff", "prevRandao": "0x00000000000000000000000000000000000000000000000000000000000000aa", "suggestedFeeRecipient": "0x00000000000000000000000000000000000000aa"}"#;
 
-/// Calls that ask for what is not there, and are answered with `null`.
+/// Calls that ask for missing items, and are answered with `null`.
 const NOT_FOUND: &str = r#"
 eth_getBlockByNumber | [FAR, false]
 eth_getBlockByHash | [HASH, true]
@@ -295,8 +295,8 @@ async fn unknown_blocks_and_limits() {
     }
 }
 
-/// What comes of any bytes where parameters are expected: an answer, and never the node's fault. A fuzzer may call this
-/// with what it likes.
+/// Asserts that any bytes as parameters get an answer, and never an internal error. A fuzzer may call this with any
+/// input.
 async fn survive(server: &Server, method: &str, params: &[u8]) {
     let mut message =
         format!(r#"{{"jsonrpc":"2.0","id":1,"method":"{method}","params":"#).into_bytes();

@@ -336,7 +336,7 @@ async fn the_next_block_has_the_values_that_were_set() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn notes_and_the_cluster() {
+async fn key_value_entries_and_the_cluster() {
     let servers = Servers::start().await;
     let pushed = servers
         .call(3, "cluster_push", json!(["k", {"a": [1, null]}]))

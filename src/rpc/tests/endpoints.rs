@@ -164,9 +164,9 @@ async fn a_socket_file_serves_values_without_framing_and_subscriptions() {
     assert!(!path(2).exists(), "the file goes with the server");
 }
 
-/// Calls that run are never evicted, so these clients keep their places.
+/// Calls that run are never evicted, so these clients keep their connections.
 #[tokio::test(flavor = "multi_thread")]
-async fn clients_of_the_port_cannot_take_the_places_of_the_socket_file() {
+async fn clients_of_the_port_cannot_take_the_permits_of_the_socket_file() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("one.ipc");
     let servers = Servers::configured(|config, node| {
@@ -241,7 +241,7 @@ async fn a_message_beyond_the_limit_ends_the_connection_alone() {
     drop(servers);
 }
 
-/// What nodes print of executions, with the node.
+/// The printed executions, each with its node.
 type Printed = Arc<Mutex<Vec<(usize, String)>>>;
 
 async fn printing(trees: Option<Trees>, opcodes: bool) -> (Servers, Printed) {

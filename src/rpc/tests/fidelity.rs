@@ -54,7 +54,7 @@ async fn blocks_mined_at_an_interval_are_that_far_apart_from_the_first_on() {
     }
 }
 
-/// What is set at block 0 is there at block 0 when the chain has gone on.
+/// A value that a cheat sets at block 0 can still be read at block 0 after later blocks.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_cheat_stays_in_the_history_of_its_block() {
     let servers = Servers::start().await;
@@ -126,9 +126,9 @@ async fn a_cheat_stays_in_the_history_of_its_block() {
     }
 }
 
-/// Times up to 2^64 - 1 are taken as they are; what would be later is refused, and nothing of it happens.
+/// Times up to 2^64 - 1 are accepted; later ones are refused without any effect.
 #[tokio::test(flavor = "multi_thread")]
-async fn time_ends_with_a_sentence() {
+async fn a_time_beyond_the_range_is_refused() {
     let servers = Servers::start().await;
     let last = "0xffffffffffffffff";
     let nearly = json!(["0xfffffffffffffffe"]);
@@ -158,7 +158,7 @@ async fn time_ends_with_a_sentence() {
         let (_, sentence) = servers.error(1, method, params).await;
         assert!(sentence.contains("evm_revert"), "{method}: {sentence}");
     }
-    // Reads go on.
+    // Reads still work.
     let call = json!([{"to": EMPTY_ACCOUNT}, "pending"]);
     assert_eq!(servers.call(2, "eth_call", call).await, "0x");
 }
@@ -168,9 +168,9 @@ async fn time_ends_with_a_sentence() {
 async fn impersonated_accounts_are_not_listed() {
     let servers = Servers::start().await;
     let before = servers.call(1, "eth_accounts", json!([])).await;
-    let somebody = json!([EMPTY_ACCOUNT]);
+    let impersonated = json!([EMPTY_ACCOUNT]);
     servers
-        .call(2, "hardhat_impersonateAccount", somebody)
+        .call(2, "hardhat_impersonateAccount", impersonated)
         .await;
     assert_eq!(servers.call(3, "eth_accounts", json!([])).await, before);
 }
@@ -270,7 +270,7 @@ async fn a_contract_that_destructs_to_itself_is_traced() {
     assert_eq!(frame["calls"][0]["type"], "SELFDESTRUCT");
 }
 
-/// With a least price, what clients compute from the node's answers passes, and so does what the node fills in itself.
+/// The fees that clients compute from the node's answers reach the minimum gas price, as do the node's default fees.
 #[tokio::test(flavor = "multi_thread")]
 async fn suggested_fees_pass_the_pools_least_price() {
     let servers = Servers::start().await;
@@ -356,7 +356,8 @@ async fn blobs_are_accepted_with_each_form_of_sidecar() {
             "{path}"
         );
     }
-    // Hashes without blobs are refused as those of a signed transaction are, and so is what is not the blob's.
+    // Hashes without blobs are refused as those of a signed transaction are, and so is a hash that does not match its
+    // blob.
     let (code, sentence) = servers
         .error(1, "eth_sendTransaction", json!([by_hash]))
         .await;
@@ -472,7 +473,7 @@ async fn blobs_and_plain_transactions_do_not_replace_each_other() {
     }
 }
 
-/// A balance that would pass 2^256 - 1 is named for what it is.
+/// A balance that would pass 2^256 - 1 gets an error that names the overflow.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_balance_overflows_with_a_sentence_about_it() {
     let servers = Servers::start().await;

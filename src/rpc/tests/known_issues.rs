@@ -131,7 +131,7 @@ async fn a_nonce_gap_is_answered_at_once() {
         let send = json!([{"from": from, "to": EMPTY_ACCOUNT, "value": "0x1"}]);
         servers.call(2, "eth_sendTransaction", send).await;
     }
-    // The gap is closed: what waited is mined.
+    // The gap is closed, so the queued transaction is mined.
     let receipt = servers
         .call(1, "eth_getTransactionReceipt", json!([waiting]))
         .await;
@@ -156,7 +156,7 @@ async fn a_second_revert_to_the_same_snapshot_changes_nothing() {
             assert_eq!(block(&servers, node, "0x2").await, Value::Null);
         }
     }
-    // anvil 1.7.1's chain is broken here; this one goes on.
+    // anvil 1.7.1's chain is broken here; this one continues.
     servers.call(1, "evm_mine", json!([])).await;
     assert_eq!(block(&servers, 2, "latest").await["number"], "0x2");
     let metadata = servers.call(2, "anvil_metadata", json!([])).await;
@@ -180,7 +180,7 @@ async fn time_after_a_revert_is_that_of_the_snapshot() {
     servers.call(2, "evm_revert", json!([id])).await;
     servers.call(3, "evm_mine", json!([])).await;
     let after = timestamp(&servers, "latest").await;
-    // Real time went on, and the second block of a second gets the next one.
+    // Real time has passed, and the second block of a second gets the next one.
     let most = start + wall.elapsed().as_secs() + 2;
     assert!((start + 1..=most).contains(&after), "{start} {after}");
 }
@@ -198,7 +198,7 @@ async fn blocks_of_the_same_second_follow_each_other_and_time_does_not_drift() {
         assert!(stamp > timestamp(&servers, &format!("{at:#x}")).await);
         assert!(stamp <= first + 30, "block {at}");
     }
-    // What a client named for a block moves the clock; without it the clock is the real one.
+    // A timestamp that a client sets for a block moves the clock; otherwise the clock shows real time.
     let named = first + 1_000_000;
     servers.call(2, "evm_mine", json!([named])).await;
     assert_eq!(timestamp(&servers, "latest").await, named);
@@ -207,7 +207,8 @@ async fn blocks_of_the_same_second_follow_each_other_and_time_does_not_drift() {
     assert!((named + 1..named + 60).contains(&next), "{named} {next}");
 }
 
-/// Negative and huge increases: the clock may go back, blocks do not, and what leaves the clock's range is refused.
+/// Negative and huge increases: the clock may go back, blocks do not, and an increase beyond the clock's range is
+/// refused.
 #[tokio::test(flavor = "multi_thread")]
 async fn negative_and_huge_increases_of_time() {
     let servers = Servers::start().await;

@@ -89,7 +89,7 @@ async fn calls_whose_clients_have_left_end() {
             let mut client = servers.connect(1).await;
             let sent = post(&request(method, &params));
             client.write_all(sent.as_bytes()).await.unwrap();
-            // It has begun, or waits.
+            // The call is running or waiting.
             let silence = timeout(Duration::from_millis(20), client.read_u8()).await;
             assert!(silence.is_err(), "{method} ended");
         }
@@ -204,7 +204,7 @@ async fn without_a_permit_messages_of_a_websocket_run_one_after_another() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn idle_websockets_give_way_and_those_with_a_subscription_stay() {
+async fn idle_websockets_are_evicted_and_those_with_a_subscription_stay() {
     let limits = Limits {
         connections: 4,
         ..Limits::default()
@@ -233,7 +233,7 @@ async fn idle_websockets_give_way_and_those_with_a_subscription_stay() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn subscribers_give_way_if_no_other_connection_is_idle() {
+async fn subscribers_are_evicted_if_no_other_connection_is_idle() {
     let limits = Limits {
         connections: 4,
         ..Limits::default()
@@ -312,7 +312,7 @@ async fn a_filter_is_removed_when_its_changes_are_refused() {
     );
 }
 
-/// Reads what there still is; whether the server has closed the connection.
+/// Reads the remaining bytes, and returns whether the server has closed the connection.
 async fn is_closed(mut client: TcpStream) -> bool {
     let mut part = vec![0; 1 << 20];
     timeout(PATIENCE, async {
@@ -335,7 +335,7 @@ async fn unread_answers_are_bounded_and_dropped() {
     let batch = format!("[{}]", vec![long.clone(); 4].join(","));
     let mut unread = servers.connect(1).await;
     unread.write_all(post(&batch).as_bytes()).await.unwrap();
-    // Its head has come, so that all of it is there.
+    // Once the head of the response arrives, the whole answer is in the server's memory.
     unread.readable().await.unwrap();
     let (code, sentence) = servers.error(1, "eth_call", call(LONG_ANSWER)).await;
     assert_eq!(code, -32005, "{sentence}");
@@ -367,7 +367,7 @@ fn for_one_large_body() -> Limits {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn bodies_that_never_end_give_way_to_one_that_comes() {
+async fn bodies_that_never_end_are_dropped_for_a_new_one() {
     let servers = Servers::with(for_one_large_body(), Allowed::Any).await;
     let stuck = unfinished(&servers, 3).await;
     // Small requests do not wait; a large one waits for memory.
@@ -392,7 +392,7 @@ async fn pages_of_other_sites_leave_memory_for_large_requests_to_others() {
     drop(pages);
 }
 
-/// Ten slow clients once stopped all requests above 16 KB.
+/// If announced bytes took memory, ten slow clients could block all requests above 16 KB.
 #[tokio::test(flavor = "multi_thread")]
 async fn announced_bodies_delay_no_other_request_and_can_still_come() {
     let servers = Servers::with(for_one_large_body(), Allowed::Any).await;

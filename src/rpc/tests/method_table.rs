@@ -49,7 +49,7 @@ fn cell(value: &str) -> &str {
     }
 }
 
-/// What a method needs, as README's table of clients has it.
+/// The authority that a method needs, as in README's table of clients.
 fn word(access: Access) -> &'static str {
     match access {
         Access::Read => "read",
@@ -144,7 +144,7 @@ fn the_readme_has_the_generated_one() {
     );
 }
 
-/// What Praline leaves out: what belongs to other networks (Tempo's tokens, fee payers and
+/// Praline leaves out the methods of other networks (Tempo's tokens, fee payers and
 /// lanes).
 const LEFT_OUT: &[&str] = &[
     "anvil_classifyTransaction",

@@ -10,9 +10,9 @@ use serde_json::{Value, json};
 /// `sstore(1, sload(1) + 1)`, a log, and 0x2a returned.
 const COUNTER: &str = "600154600101600155602a60005260aa60206000a160206000f3";
 const CONTRACT: &str = "0x00000000000000000000000000000000000c0de0";
-/// Sends a wei on, creates nothing much, and ends itself in favour of 0xee.
+/// Sends one wei, creates an empty contract, and self-destructs to 0xee.
 const OPERATOR: &str = "0x00000000000000000000000000000000000c0de1";
-/// `revert("no")`'s bytes, without the dressing: reverts with 0xdeadbeef.
+/// Reverts with the raw bytes 0xdeadbeef.
 const REVERTER: &str = "0x00000000000000000000000000000000000c0de2";
 
 async fn servers() -> Servers {
@@ -185,9 +185,9 @@ async fn the_state_between_two_transactions_of_a_block() {
         message.starts_with("transaction index 3 out of range"),
         "{message}"
     );
-    let nobody = json!(["0x1", 0, "0x00000000000000000000000000000000000000dd"]);
+    let missing_account = json!(["0x1", 0, "0x00000000000000000000000000000000000000dd"]);
     assert_eq!(
-        everywhere(&servers, "debug_accountInfoAt", nobody).await,
+        everywhere(&servers, "debug_accountInfoAt", missing_account).await,
         Value::Null
     );
 

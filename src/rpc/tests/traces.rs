@@ -476,7 +476,7 @@ async fn parity_replays_and_calls() {
     );
 }
 
-/// Says `console.log("hi")`: `CALL`s the console with what its own code ends with.
+/// Runs `console.log("hi")`: `CALL`s the console with the last bytes of its own code.
 fn says_hi() -> String {
     let mut input = alloy::primitives::keccak256("log(string)")[..4].to_vec();
     for word in ["20", "02"] {

@@ -295,7 +295,7 @@ async fn a_socket_has_the_authority_of_its_page() {
     );
 }
 
-/// The first thing that a user copies.
+/// Users copy the documented commands unchanged.
 #[test]
 fn no_document_opens_a_port_to_the_whole_network() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");

@@ -120,7 +120,7 @@ async fn other_machines_and_pages_together_leave_a_permit_to_this_machine() {
             Ok(())
         })
     })));
-    // The runtime has one thread, so all calls ask for their permits before this task goes on.
+    // The runtime has one thread, so all calls ask for their permits before this task continues.
     assert!(calls.as_mut().now_or_never().is_none());
     for _ in 0..3 {
         begins.recv().await.unwrap();

@@ -1,4 +1,4 @@
-//! The list of steps.
+//! Tests the parsing of a list of steps.
 
 #![allow(clippy::unwrap_used)]
 

@@ -42,33 +42,33 @@ macro_rules! found {
 found! {
     a_vote_that_is_not_synced: VoteNotSynced, "", 0;
     entries_answered_before_they_are_synced: AnsweredBeforeSync, "", 0;
-    damage_that_is_cut_off: CorruptionTruncated, "+bit-flip,+leader-return", 841;
+    corruption_that_is_truncated: CorruptionTruncated, "+bit-flip,+leader-return", 841;
     a_checkpoint_that_is_not_flushed: CheckpointNotFlushed, "", 13;
     a_checkpoint_without_requests: CheckpointWithoutRequests, "", 0;
-    a_copy_that_leaves_the_old_head: SnapshotLeavesOldHead, "", 8;
-    a_member_without_memory_that_votes: VotesAfterDataLoss, "+wipe,+isolation,+power-loss", 304;
-    a_member_without_memory_that_follows_anybody: FollowsAfterDataLoss, "+leader-return", 22;
-    a_read_without_a_barrier: ReadWithoutReadIndex, "", 0;
+    a_snapshot_that_leaves_the_old_head: SnapshotLeavesOldHead, "", 8;
+    a_member_that_votes_after_data_loss: VotesAfterDataLoss, "+wipe,+isolation,+power-loss", 304;
+    a_member_that_follows_any_leader_after_data_loss: FollowsAfterDataLoss, "+leader-return", 22;
+    a_read_without_a_read_index: ReadWithoutReadIndex, "", 0;
     a_lease_that_is_not_checked: LeaseNotChecked, "", 52;
     a_retry_that_is_not_recognized: RetryNotDeduplicated, "", 11;
     a_stale_entry_that_is_applied: StaleEntryApplied, "", 10;
     an_entry_that_is_applied_twice: AppliedTwice, "", 0;
     a_tip_that_is_kept: SpeculativeChainKept, "", 9;
-    a_write_that_may_happen_after_all: UnknownOutcomeDenied, "", 0;
+    an_unknown_outcome_that_is_reported_as_a_failure: UnknownOutcomeDenied, "", 0;
     a_write_answered_before_its_commit: AnsweredBeforeCommit, "", 0;
-    a_member_with_another_past_that_goes_on: OtherPastAccepted, "+old-majority", 0;
+    a_member_that_continues_with_a_diverged_history: DivergedHistoryAccepted, "+old-majority", 0;
     a_restored_member_that_votes: BackupVotes, "+restore", 0;
-    members_of_another_cluster_that_are_let_in: ClustersMixed, "+foreign-folder", 0;
+    members_of_another_cluster_that_are_accepted: ClustersMixed, "+foreign-folder", 0;
     a_member_that_asks_only_those_of_its_config: ConfigOnlyAsked, "+first-members,+grow,+remove,+wipe", 0;
     a_guess_about_a_live_network_that_is_proposed: GuessProposed, "+fork", 8;
-    a_copy_that_leaves_writes_open: SnapshotLeavesWritesOpen, "+halted-leader,+isolation", 0;
+    a_snapshot_that_leaves_writes_unanswered: SnapshotLeavesWritesOpen, "+halted-leader,+isolation", 0;
 }
 
 /// Prints which seeds find which failpoints. `SIM_BUG` selects failpoints, and `SIM_FROM` and `SIM_TO` the seeds.
 /// `SIM_CONDITIONS` replaces the conditions; a `;` separates several sets.
 #[test]
-#[ignore = "searches for seeds; `SIM_TO=60 cargo test -p simulator try_bugs -- --ignored --nocapture`"]
-fn try_bugs() {
+#[ignore = "searches for seeds; `SIM_TO=60 cargo test -p simulator search_seeds -- --ignored --nocapture`"]
+fn search_seeds() {
     let text = |name| std::env::var(name).unwrap_or_default();
     let number = |name, default| text(name).parse().unwrap_or(default);
     let (from, to): (u64, u64) = (number("SIM_FROM", 0), number("SIM_TO", 60));

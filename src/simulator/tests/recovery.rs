@@ -88,7 +88,7 @@ fn lost_log() -> Report {
 }
 
 /// The leader is cut off so many milliseconds after the cluster began to grow, together with the new member. The other
-/// two go on. Then one of them loses its disk, and the other one is away when the cut heals.
+/// two continue. Then one of them loses its disk, and the other one is away when the cut heals.
 fn change_begun_alone(moment_ms: u64) -> Report {
     const GROWS_AT_MS: u64 = 1_000;
     const CUT_MS: u64 = 1_500;
@@ -184,7 +184,7 @@ fn a_recovery_may_be_interrupted_at_any_moment() {
 /// Regression (seed 61): the disk was full when the recovery marker was to be written. The member gave up and never
 /// voted again.
 #[test]
-fn a_disk_that_is_full_at_the_return_only_delays_it() {
+fn a_full_disk_only_delays_a_recovery() {
     for full_ms in (50..1_000).step_by(50) {
         let mut steps: Vec<_> = (600..1_180)
             .step_by(20)

@@ -61,9 +61,9 @@ fn a_folder_of_another_cluster_does_not_mislead_a_new_member() {
     passes(&again(432_724, 900, only, ""));
 }
 
-/// A transaction waited for facts of the live network. A late copy of the first attempt found them, beside the second one.
+/// A transaction waited for facts of the live network. The delayed first attempt then found them, as did the second one.
 #[test]
-fn a_late_copy_of_a_write_without_facts_takes_no_second_effect() {
+fn a_delayed_attempt_of_a_write_without_facts_takes_no_second_effect() {
     let only = "1-7,9-12,14-24,33,35,37-48,51-52,55-60,63-64,66-68,70-79,81-88,94-104,106,110-129,131-139,143-147,150-156,\
                 165-168";
     passes(&again(432_539, 900, only, ""));

@@ -1,4 +1,4 @@
-//! Requests arrive twice while the leader is busy. In random plans both copies hardly ever wait together.
+//! Requests arrive twice while the leader is busy. In random plans both duplicates hardly ever wait together.
 
 use super::{
     super::{

@@ -6,7 +6,7 @@
  */
 
 import { attach, home } from '../rpc.js';
-import { meetNeighbours } from './neighbours.js';
+import { connectPeerTabs } from './peer-tabs.js';
 import { SlotTaken, startMember } from './provider.js';
 
 const SLOT = /^#\/?(\d{1,2})$/;
@@ -98,7 +98,7 @@ async function startNode() {
   member.follow(['entries'], (entry) => console.log(entry)).catch(() => {});
   watchRelay(member);
   attach(home, member);
-  meetNeighbours(member);
+  connectPeerTabs(member);
   member.addEventListener('failed', ({ detail }) => mourn(detail));
   await import('../app.js');
   if (member.isDurable) {

@@ -73,7 +73,7 @@ async function takeSlot(config, wanted) {
 export class Member extends EventTarget {
   #worker;
   #next = 0;
-  #calls = new Map(); // what waits for an answer, by id
+  #calls = new Map(); // pending calls, by id
   #listeners = new Map(); // by subscription
   #early = []; // notifications that came before their subscription's id: [id, event]
   #end; // why the node has ended

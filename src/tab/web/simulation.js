@@ -20,7 +20,7 @@ const USUAL = { seed: '1', steps: '300', conditions: 'none', orders: '' };
 const MEMBERS_MAX = 7;
 const LINES = 14; // of what happened
 const END_MS = 1e9; // later than the end of any run
-const FRAME_MAX_MS = 100; // a page that was hidden goes on where it was
+const FRAME_MAX_MS = 100; // a page that was hidden resumes where it stopped
 
 const SPEEDS = [[0.01, '1/100 of real time'], [0.1, '1/10 of real time'], [1, 'real time'], [10, '10 times as fast']];
 
@@ -59,7 +59,7 @@ members.forEach((member, at) => attach(at ? inTab(`node${at + 1}`) : home, membe
 
 const worker = startWorker('simulation-worker.js');
 let address; // of the run
-let seen = {}; // what the worker told last
+let seen = {}; // the worker's last report
 let lines = [];
 let time = 0; // of the cluster, in milliseconds
 let speed = SPEEDS[1][0];

@@ -17,11 +17,11 @@ let files = [];
 let timer;
 let socket;
 let pause = RETRY_MIN_MS;
-let lastWords = ''; // a panic prints its reason, then ends WebAssembly with an error that has none
+let lastError = ''; // a panic prints its reason, then ends WebAssembly with an error that has none
 
 const { port1: turn, port2: asked } = new MessageChannel();
 turn.onmessage = () => node.run();
-addEventListener('error', ({ message }) => postMessage({ name: 'failed', text: lastWords || message }));
+addEventListener('error', ({ message }) => postMessage({ name: 'failed', text: lastError || message }));
 
 /** Throws errors of the storage as sentences, which WebAssembly passes on. */
 function onDisk(deed) {
@@ -51,7 +51,7 @@ globalThis.pralineHost = {
     postMessage({ name, text });
   },
   print(level, text) {
-    if (level === 1) lastWords = text;
+    if (level === 1) lastError = text;
     const write = ['error', 'error', 'warn', 'info', 'debug', 'debug'][level];
     console[write](`praline: ${text}`);
   },

@@ -48,7 +48,7 @@ async fn receipt(chain: &mut Chain, hash: &Value) -> Value {
 
 /// The same calls and transactions on forks of the same block.
 #[tokio::test]
-async fn anvil_comes_to_the_same_on_the_same_fork() {
+async fn anvil_has_the_same_results_on_the_same_fork() {
     let folder = tempfile::tempdir().unwrap();
     let (network, network_port) = live(folder.path()).await;
     let url = format!("http://127.0.0.1:{network_port}");
@@ -108,7 +108,7 @@ async fn what_anvil_has_read_is_enough_without_the_network() {
         return;
     };
     let sum = Chain::at(port).await.sum().await;
-    // It writes its cache when it ends.
+    // anvil writes its cache when it exits.
     let pid = anvil.id().unwrap().to_string();
     assert!(
         std::process::Command::new("kill")

@@ -245,7 +245,7 @@ async fn traces_are_searched_on_both_sides() {
     stop(network).await;
 }
 
-/// The live network goes on after the fork, and its endpoint may lack the searches.
+/// The live network grows after the fork, and its endpoint may lack the searches.
 #[tokio::test]
 async fn searches_by_account_see_both_sides_of_the_fork() {
     let folder = tempfile::tempdir().unwrap();

@@ -63,7 +63,7 @@ async fn without_the_network_nothing_is_half_done() {
             .call("eth_getTransactionCount", json!([FIRST, "latest"]))
             .await;
         assert_eq!(pending, latest);
-        // What is known goes on.
+        // Known values can still be used.
         node.send(json!({"from": FIRST, "to": FIRST, "value": "0x1"}))
             .await;
     }

@@ -47,7 +47,7 @@ pub(crate) enum Step {
     /// A crash without a flush, and a restart.
     Crash,
     /// The installation of a snapshot from another store.
-    Copy,
+    InstallSnapshot,
     /// A new reader of a valid version.
     OpenReader {
         version: usize,
@@ -78,7 +78,7 @@ pub(crate) fn step() -> impl Strategy<Value = Step> {
         3 => Just(Step::Flush),
         1 => Just(Step::FailedFlush),
         1 => Just(Step::Crash),
-        1 => Just(Step::Copy),
+        1 => Just(Step::InstallSnapshot),
         2 => (0_usize..1 << 20).prop_map(|version| Step::OpenReader { version }),
     ]
 }
@@ -395,7 +395,7 @@ impl Scenario<'_> {
                 self.store.refuse.store(false, Ordering::Relaxed);
             }
             Step::Crash => self.crash(),
-            Step::Copy => self.copy(),
+            Step::InstallSnapshot => self.install_snapshot(),
             Step::OpenReader { version } => {
                 let expected = self.model.versions[version % self.model.versions.len()].clone();
                 let (head, head_version) = (self.head().state.clone(), self.head().number);
@@ -429,7 +429,7 @@ impl Scenario<'_> {
         self.load();
     }
 
-    fn copy(&mut self) {
+    fn install_snapshot(&mut self) {
         let chunks = self.archive.snapshot().unwrap();
         let store = Arc::new(Refusing {
             store: (self.fresh)(),

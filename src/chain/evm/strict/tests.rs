@@ -180,7 +180,7 @@ fn prague_needs_its_contracts() {
         let block = imported(&built);
         let bad = chain.import_new_block(&block, None).unwrap_err();
         assert!(bad.got.contains(&contract.to_string()), "{bad}");
-        // In a log of an older version it stays.
+        // Such a block stays valid in the log of an older version.
         chain.import_block(&block).unwrap();
     }
 }

@@ -1,5 +1,5 @@
-//! Random histories of one log on members that run, restart, crash and copy each other: contracts that share their code
-//! come and go, with reverts, reorgs, resets and forks between them.
+//! Runs random histories of one log on members that restart, crash and install each other's snapshots. Contracts with
+//! the same code are created and destroyed, with reverts, reorgs, resets and forks in between.
 
 use super::{
     histories::{FACTORY, creation, store, with_factory, word_pair},
@@ -206,7 +206,7 @@ fn run(seed: u64) {
 }
 
 #[test]
-fn members_that_stop_and_copy_keep_all_codes_and_old_states() {
+fn members_keep_all_codes_and_old_states_over_restarts_and_snapshots() {
     for seed in 0..40 {
         run(seed);
     }

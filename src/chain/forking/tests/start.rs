@@ -1,4 +1,4 @@
-//! With what a fork begins: dev accounts, the part of a live block, roots and proofs.
+//! Tests the start of a fork: dev accounts, the part of a live block, roots and proofs.
 
 use super::*;
 use crate::{accounts::DevAccount, import::ImportedBlock};
@@ -101,7 +101,7 @@ fn a_fork_has_the_rules_of_its_block() {
 }
 
 #[test]
-fn a_fork_goes_on_with_a_part_of_a_live_block() {
+fn a_fork_continues_with_a_part_of_a_live_block() {
     let mut live = live();
     live.mine(&[]);
     let origin = live.chain.clone();

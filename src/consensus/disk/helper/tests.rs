@@ -101,7 +101,7 @@ impl LogFile for SlowFile {
 }
 
 #[tokio::test]
-async fn a_slow_disk_holds_up_nothing_else() {
+async fn a_slow_disk_does_not_block_the_runtime() {
     write_beside_other_work(async |log| log.save_vote(&Vote::new(1, 1)).await.unwrap()).await;
 }
 

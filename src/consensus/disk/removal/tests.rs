@@ -28,7 +28,7 @@ const SIZES: Sizes = Sizes {
 
 /// A folder whose power fails at each removal. Any unsynced removal may then be undone.
 #[derive(Debug)]
-struct Forgetful {
+struct PowerLossFolder {
     folder: SystemFolder,
     /// Whether a sync makes removals durable.
     syncs: bool,
@@ -39,7 +39,7 @@ struct Forgetful {
     found: Mutex<Vec<Vec<u64>>>,
 }
 
-impl Forgetful {
+impl PowerLossFolder {
     fn new(path: &Path, syncs: bool) -> Arc<Self> {
         Arc::new(Self {
             folder: SystemFolder(path.to_owned()),
@@ -81,7 +81,7 @@ impl Forgetful {
     }
 }
 
-impl Folder for Forgetful {
+impl Folder for PowerLossFolder {
     fn path(&self) -> &Path {
         self.folder.path()
     }
@@ -140,7 +140,7 @@ async fn append(log: &mut DiskLog<Tokio>, indexes: std::ops::Range<u64>) {
 }
 
 /// Takes two checkpoints, each of which frees several segments.
-async fn remove_some(folder: &Arc<Forgetful>) {
+async fn remove_some(folder: &Arc<PowerLossFolder>) {
     let mut log = DiskLog::<Tokio>::open_on(folder.clone(), SIZES).unwrap();
     append(&mut log, 0..11).await;
     log.purge(log_id(9)).await.unwrap();
@@ -153,16 +153,16 @@ async fn remove_some(folder: &Arc<Forgetful>) {
 #[tokio::test]
 async fn unused_segments_are_removed_without_a_gap_whenever_the_power_fails() {
     let path = tempfile::tempdir().unwrap();
-    let folder = Forgetful::new(path.path(), true);
+    let folder = PowerLossFolder::new(path.path(), true);
     remove_some(&folder).await;
     assert!(!folder.has_gaps(), "{:?}", folder.found);
 }
 
 /// Versions up to 0.1.0 could leave such a gap.
 #[tokio::test]
-async fn a_gap_before_everything_that_is_needed_is_no_damage() {
+async fn a_gap_among_purged_segments_is_not_corruption() {
     let path = tempfile::tempdir().unwrap();
-    let folder = Forgetful::new(path.path(), false);
+    let folder = PowerLossFolder::new(path.path(), false);
     remove_some(&folder).await;
     assert!(folder.has_gaps(), "{:?}", folder.found);
 }
@@ -170,7 +170,7 @@ async fn a_gap_before_everything_that_is_needed_is_no_damage() {
 #[tokio::test]
 async fn a_segment_that_cannot_be_removed_keeps_the_newer_ones() {
     let path = tempfile::tempdir().unwrap();
-    let folder = Forgetful::new(path.path(), true);
+    let folder = PowerLossFolder::new(path.path(), true);
     folder.refuses.store(true, Ordering::Relaxed);
     remove_some(&folder).await;
     assert!(!folder.has_gaps(), "{:?}", folder.found);

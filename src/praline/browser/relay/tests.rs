@@ -51,7 +51,7 @@ fn bytes_go_both_ways_under_each_sides_number() {
 }
 
 #[test]
-fn whoever_sends_more_than_the_credit_is_cut_off() {
+fn a_member_that_exceeds_its_credit_is_disconnected() {
     let (relay, first, mut second) = pair();
     relay.received(first.0, data(2, CREDIT_BYTES)).unwrap();
     let credit = |circuit, bytes| RelayMessage::Credit { circuit, bytes };
@@ -64,7 +64,7 @@ fn whoever_sends_more_than_the_credit_is_cut_off() {
 }
 
 #[test]
-fn a_key_has_one_holder_and_is_free_when_he_is_gone() {
+fn a_key_belongs_to_one_connection_until_that_closes() {
     let (relay, first, mut second) = pair();
     let (sender, _receiver) = mpsc::channel(QUEUE_MAX);
     assert_eq!(relay.register(key(1), sender.clone()), None);

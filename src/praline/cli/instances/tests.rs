@@ -8,7 +8,7 @@ fn folders_without_a_lock_are_removed() {
     let path = |name: &str| folder.path().join(name);
     let held = Instance::hold(&path("alive.json"), vec!["http://127.0.0.1:1".to_owned()]).unwrap();
     let crashed = Instance::hold(&path("crashed.json"), Vec::new()).unwrap();
-    // As a crash does: the lock goes, the file stays.
+    // As in a crash, the lock is released and the file stays.
     crashed.keep_file();
     fs::write(path("crashed.log"), "said").unwrap();
     fs::write(path("broken.json"), "{").unwrap();

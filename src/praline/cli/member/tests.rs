@@ -33,7 +33,7 @@ fn config(text: &str) -> ClusterConfig {
 fn identity_of(config: &ClusterConfig) -> Identity {
     Identity {
         cluster_id: config.cluster_id(),
-        founders: config.founders_digest(),
+        founders: config.initial_members_digest(),
         genesis_timestamp: config.chain.genesis.timestamp,
     }
 }
@@ -67,8 +67,8 @@ fn members() -> Vec<Listed> {
 
 #[test]
 fn the_config_for_a_new_machine_is_whole_and_of_the_same_cluster() {
-    let founders = config(BASE);
-    let identity = identity_of(&founders);
+    let initial = config(BASE);
+    let identity = identity_of(&initial);
     let base = base(BASE);
     base.check(&identity, &members(), "http://x").unwrap();
     let text = base
@@ -79,8 +79,8 @@ fn the_config_for_a_new_machine_is_whole_and_of_the_same_cluster() {
         "the secret of another member: {text}"
     );
     let joined = config(&text);
-    assert_eq!(joined.cluster_id(), founders.cluster_id());
-    assert_eq!(joined.chain, founders.chain);
+    assert_eq!(joined.cluster_id(), initial.cluster_id());
+    assert_eq!(joined.chain, initial.chain);
     assert_eq!(
         joined.members.iter().map(|it| it.id).collect::<Vec<_>>(),
         [2, 16]
@@ -100,7 +100,7 @@ fn a_config_of_another_chain_is_noticed() {
 }
 
 #[test]
-fn members_of_later_need_the_founders_digest_and_a_number_of_their_own() {
+fn added_members_need_the_digest_of_the_initial_members_and_an_id_of_their_own() {
     let later = BASE.replace("name = \"b\"", "id = 16\nname = \"b\"");
     let error = ClusterConfig::parse(&later, None, &Settings::default()).unwrap_err();
     assert!(error.to_string().contains("needs `founders`"), "{error}");

@@ -1,6 +1,6 @@
 use super::*;
 
-/// On a busy machine the third node needed more than two seconds.
+/// On a busy machine the third node may need more than two seconds.
 #[test]
 fn a_cluster_is_waited_for_while_its_nodes_come() {
     let start = Instant::now();
@@ -12,7 +12,7 @@ fn a_cluster_is_waited_for_while_its_nodes_come() {
     assert!(!wait.is_over(up(2), after(3)));
     assert!(!wait.is_over(up(2), after(4)));
     assert!(wait.is_over(up(2), after(5)));
-    // A term that grows for ever is no start.
+    // Endless elections do not count as progress.
     assert!(wait.is_over(up(3), after(15)));
     assert!(StartWait::new(start).is_over(up(0), after(2)));
 }

@@ -1,4 +1,4 @@
-//! Every flag that sets a key sets one that there is, and beats the config.
+//! Tests that the key of each flag exists, and that flags override the config.
 
 use super::{ColorChoice, config_of, flags, settings_of};
 use crate::{

@@ -1,11 +1,17 @@
 #![allow(clippy::unwrap_used)]
-use super::*;
-use crate::telemetry::{Format, Style};
+use super::{
+    load::{LoadPlan, ReadDump, load_part},
+    *,
+};
+use crate::{
+    node::{last_dump::Stamp, load_mark::LoadMark},
+    telemetry::{Format, Printer, Style},
+};
 use alloy::primitives::{Address, Bytes, U256};
 use futures::FutureExt as _;
 use praline_chain::{
-    command::Cheat,
-    load::LoadStep,
+    command::{Cheat, Write},
+    load::{LoadPart, LoadStep},
     spec::Hardfork,
     state::StateRead as _,
     testing::{cheat, spec},
@@ -13,6 +19,7 @@ use praline_chain::{
 use praline_replica::testing::TestCluster;
 use praline_types::RequestId;
 use serde_json::Value;
+use std::fs;
 use tempfile::TempDir;
 
 /// An account with 7 wei.
@@ -234,7 +241,7 @@ async fn a_file_that_was_not_loaded_is_left_alone_until_the_end_and_then_kept() 
     assert!(!place.path("chain.json.kept-1").exists());
 }
 
-/// It may have stood still, or be isolated.
+/// The member may have been suspended, or be isolated.
 #[tokio::test]
 async fn a_member_that_is_behind_leaves_the_newer_dump_of_another_one() {
     let (place, printer) = (Place::new(), quiet());
@@ -288,7 +295,7 @@ async fn a_stop_during_a_dump_leaves_a_complete_file() {
     let dumps = place.dumps(1, "chain.json");
     let node = place.cluster.node(1);
     for _ in 0..50 {
-        // The signal drops the future, and the thread goes on.
+        // The signal drops the future, and the thread continues.
         let _ = dumps.dump_from(node, None).now_or_never();
         dumps.dump_from(node, Some(&quiet())).await.unwrap();
         let text = fs::read(place.path("chain.json")).unwrap();

@@ -15,7 +15,7 @@ fn text_of_others_is_one_paragraph_without_control_characters() {
 }
 
 #[test]
-fn the_last_look_leaves_colours_and_lines() {
+fn the_final_filter_keeps_colours_and_line_breaks() {
     for (text, expected) in [
         ("a\nb", "a\nb"),
         ("\u{1b}[32mgreen\u{1b}[0m", "\u{1b}[32mgreen\u{1b}[0m"),

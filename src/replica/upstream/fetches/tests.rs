@@ -37,7 +37,7 @@ async fn equal_keys_are_fetched_once() {
         fetches.join(&environment, asked, other).await.unwrap();
     }
     answer.send(()).unwrap();
-    // The first client does not read on.
+    // The first client stops reading.
     second.await.unwrap();
     drop(first);
 }

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn durations_are_gos() {
+fn durations_have_the_format_of_go() {
     let milliseconds = |text| parse_go_duration(text).map(|duration| duration.as_millis());
     for (text, wanted) in [
         ("5s", 5_000),

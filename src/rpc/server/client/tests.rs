@@ -84,7 +84,7 @@ fn pages_and_proxies_are_distinguished_from_programs() {
             &named,
             Client::Page,
         ),
-        // Everybody's requests come from a proxy's address.
+        // Behind a proxy, all requests come from its address.
         (
             "host: localhost|x-forwarded-for: 203.0.113.7",
             &named,

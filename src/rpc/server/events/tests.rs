@@ -31,7 +31,7 @@ async fn a_client_that_does_not_read_leaves_nothing_in_the_common_queue() {
         for byte in 0..2 {
             let _ = sender.send(event(byte));
         }
-        // The client reads nothing, and is given up after the time.
+        // The client reads nothing, and is disconnected after the time limit.
         let sending = pending::<Result<(), ()>>();
         assert!(events.while_sending(sending).await.is_err());
         assert_eq!(sender.len(), 0);
@@ -47,7 +47,7 @@ async fn a_client_that_does_not_read_leaves_nothing_in_the_common_queue() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_subscriber_with_too_many_unread_events_is_given_up_at_once() {
+async fn a_subscriber_with_too_many_unread_events_is_disconnected_at_once() {
     let (sender, mut events, session) = connection(2);
     subscribe(&session);
     for byte in 0..3 {

@@ -42,7 +42,7 @@ fn values_end_with_their_last_bracket_however_the_bytes_come() {
 async fn a_file_left_by_a_crash_is_replaced_and_no_other() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("one.ipc");
-    // As a crash does: the listener goes, the file stays.
+    // As in a crash, the listener is closed and the file stays.
     drop(std::os::unix::net::UnixListener::bind(&path).unwrap());
     assert!(path.exists());
     let (listener, file) = bind(&path).unwrap();
@@ -92,7 +92,7 @@ async fn white_space_between_values_keeps_no_memory() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_unfinished_value_gives_way_to_others() {
+async fn an_unfinished_value_is_dropped_if_others_wait() {
     let incoming = small_memory();
     let mut values = Values::new(usize::MAX, incoming.message());
     for _ in 0..2 {

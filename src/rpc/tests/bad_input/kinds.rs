@@ -1,4 +1,4 @@
-//! What a parameter can be: a word for README, a value that fits, and values that do not.
+//! Defines the kinds of parameters: each has a name for README, a valid value, and invalid values.
 
 #![allow(clippy::too_many_lines)] // tables of cases
 
@@ -10,9 +10,9 @@ pub(super) const HASH: &str = "0x00000000000000000000000000000000000000000000000
 /// The example of EIP-155.
 const SIGNED: &str = "0xf86c098504a817c800825208943535353535353535353535353535353535353535880de0b6b3a76400008025a028ef61340bd939bc2195fe537567866003e1a15d3c71ff63e1590620aa636276a067cbe9d8997f761aecb703304b3800ccf555c9f3dc64214b297fb1966a3b6d83";
 
-/// What a parameter can be.
+/// A kind of parameter.
 pub(crate) struct Kind {
-    /// What README calls it.
+    /// The name in README.
     pub(crate) word: &'static str,
     /// A value that fits.
     pub(super) fitting: Value,
@@ -20,7 +20,7 @@ pub(crate) struct Kind {
     pub(super) unfitting: Vec<Value>,
 }
 
-/// A parameter of a method, and whether it may be left out.
+/// Returns the parameters of a method, each with whether it is optional.
 pub(crate) fn signature(method: &Method) -> Vec<(Kind, bool)> {
     let parameters = method.parameters.iter();
     parameters
@@ -28,7 +28,7 @@ pub(crate) fn signature(method: &Method) -> Vec<(Kind, bool)> {
         .collect()
 }
 
-/// The parameters of the method of that name.
+/// Returns the parameters of the method with this name.
 pub(super) fn signature_of(name: &str) -> Vec<(Kind, bool)> {
     signature(methods::by_name()[name])
 }

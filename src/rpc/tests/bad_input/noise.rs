@@ -27,7 +27,7 @@ impl Noise {
         self.below(count) == 0
     }
 
-    /// The text of parameters for what takes `kinds`; now and then no JSON at all.
+    /// Returns the text of parameters for a method that takes `kinds`. Sometimes the text is not JSON.
     pub(super) fn params(&mut self, kinds: &[(Kind, bool)]) -> Vec<u8> {
         let mut params: Vec<Value> = kinds
             .iter()

@@ -2,7 +2,7 @@ use super::*;
 
 #[test]
 fn an_access_list_has_all_accessed_slots() {
-    // SLOAD(1), BALANCE(NOBODY), BALANCE(precompile 4), BALANCE(sender).
+    // SLOAD(1), BALANCE(EMPTY), BALANCE(precompile 4), BALANCE(sender).
     let state = TestState::new(&hex!("6001545060ee315060043150333150"));
     let (list, gas_used, error) = state
         .in_context(|context| create_access_list(context, &to_contract(), None))
@@ -13,7 +13,7 @@ fn an_access_list_has_all_accessed_slots() {
             storage_keys: vec![B256::with_last_byte(1)],
         },
         AccessListItem {
-            address: NOBODY,
+            address: EMPTY,
             storage_keys: vec![],
         },
     ]);

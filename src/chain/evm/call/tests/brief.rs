@@ -1,4 +1,4 @@
-//! Brief runs: their results are those of whole ones, and what may take long is left to these.
+//! Tests that brief runs have the results of full runs, and that calls that may take long get a full run.
 
 use super::*;
 

@@ -5,7 +5,7 @@ fn a_transfer_is_estimated_at_21000() {
     let state = TestState::new(&[0]);
     let transfer = TransactionRequest::default()
         .from(RICH)
-        .to(NOBODY)
+        .to(EMPTY)
         .value(U256::from(1));
     assert_eq!(state.estimate(&transfer).unwrap(), 21_000);
     assert_eq!(
@@ -27,7 +27,7 @@ fn a_transfer_is_estimated_at_21000() {
 fn unpayable_calls_are_not_estimated() {
     let state = TestState::new(&[0]);
     let ether = U256::from(10).pow(U256::from(18));
-    let transfer = TransactionRequest::default().from(RICH).to(NOBODY);
+    let transfer = TransactionRequest::default().from(RICH).to(EMPTY);
     let poor = format!("insufficient funds for transfer: address {RICH}");
     let too_much = transfer.clone().value(ether + U256::from(1));
     let too_much = too_much.gas_price(u128::from(GWEI));
@@ -48,7 +48,7 @@ fn without_a_price_the_sender_need_not_have_what_it_sends() {
     let value = U256::from(10).pow(U256::from(24));
     let from = |sender: Address| TransactionRequest::default().from(sender).value(value);
     let state = TestState::new(&[0]);
-    for sender in [NOBODY, RICH] {
+    for sender in [EMPTY, RICH] {
         let transfer = from(sender).to(Address::repeat_byte(0xdd));
         assert_eq!(state.estimate(&transfer).unwrap(), 21_000);
         assert!(state.estimate(&from(sender).to(CONTRACT)).unwrap() >= 21_000);
@@ -122,7 +122,7 @@ fn an_estimate_covers_what_an_inner_call_must_have() {
     // Reverts unless the CALL to an account whose code burns gas succeeds: 1/64 of the gas remains with the caller.
     let state = TestState::new(&hex!("5f5f5f5f5f60ee5af1600f575f5ffd5b00"));
     let burner = AccountOverride::default().with_code(bytes!("6103e85b6001900380600357"));
-    let overrides = StateOverride::from_iter([(NOBODY, burner)]);
+    let overrides = StateOverride::from_iter([(EMPTY, burner)]);
     state.in_context(|context| {
         let estimate = estimate_gas(context, &to_contract(), Some(&overrides), None).unwrap();
         let request = to_contract().gas_limit(estimate);

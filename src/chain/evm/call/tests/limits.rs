@@ -106,7 +106,7 @@ fn a_call_is_cancelled_from_another_thread() {
             block_hash: &|_| Ok(B256::ZERO),
             signatures: &imbl::OrdMap::new(),
             min_gas_price: 0,
-            // It would run for years.
+            // Without cancellation, the call would run for years.
             gas_cap: u64::MAX,
             cancel: &state.cancel,
         };

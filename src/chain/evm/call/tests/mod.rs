@@ -27,7 +27,7 @@ use std::cell::Cell;
 
 const RICH: Address = address!("00000000000000000000000000000000000000aa");
 const CONTRACT: Address = address!("00000000000000000000000000000000000000cc");
-const NOBODY: Address = address!("00000000000000000000000000000000000000ee");
+const EMPTY: Address = address!("00000000000000000000000000000000000000ee");
 const GWEI: u64 = GWEI_TO_WEI;
 const GAS_CAP: u64 = 50_000_000;
 
@@ -246,11 +246,11 @@ fn halts_have_the_messages_of_geth() {
     }
     let old = TestState::new(&hex!("5f")).with_fork(Hardfork::Paris);
     assert_eq!(message(old.call(&to_contract())), "invalid opcode: PUSH0");
-    // A halt in an inner frame is a zero for the outer one: CALL(gas, NOBODY's override, …).
+    // A halt in an inner frame is a zero for the outer one: CALL(gas, EMPTY's override, …).
     let inner = AccountOverride::default().with_code(bytes!("fe"));
     let state = returns(&hex!("5f5f5f5f5f60ee5af1"));
     assert_eq!(
-        word(state.call_with(&to_contract(), NOBODY, inner)),
+        word(state.call_with(&to_contract(), EMPTY, inner)),
         U256::ZERO
     );
 }
@@ -318,9 +318,9 @@ fn unpayable_transactions_are_refused() {
     let priced = to_contract().gas_price(u128::from(GWEI)).gas_limit(30_000);
     assert!(state.call(&priced).is_ok());
     assert_eq!(
-        message(state.call(&priced.clone().from(NOBODY))),
+        message(state.call(&priced.clone().from(EMPTY))),
         format!(
-            "insufficient funds for gas * price + value: address {NOBODY} have 0 want {}",
+            "insufficient funds for gas * price + value: address {EMPTY} have 0 want {}",
             30_000 * GWEI
         )
     );

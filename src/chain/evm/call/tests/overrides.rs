@@ -6,7 +6,7 @@ fn the_block_can_be_overridden() {
         number: Some(U256::from(5000)),
         time: Some(9),
         gas_limit: Some(8),
-        coinbase: Some(NOBODY),
+        coinbase: Some(EMPTY),
         random: Some(B256::with_last_byte(6)),
         blob_base_fee: Some(U256::from(4)),
         block_hash: Some([(4999, B256::with_last_byte(3))].into()),
@@ -53,8 +53,8 @@ fn accounts_can_be_overridden() {
     assert_eq!(message(error), "invalid opcode: opcode 0xef not defined");
     let delegated =
         AccountOverride::default().with_code([&hex!("ef0100")[..], CONTRACT.as_slice()].concat());
-    let request = TransactionRequest::default().to(NOBODY);
-    assert!(sload.call_with(&request, NOBODY, delegated).is_ok());
+    let request = TransactionRequest::default().to(EMPTY);
+    assert!(sload.call_with(&request, EMPTY, delegated).is_ok());
 
     let selfbalance = returns(&hex!("47"));
     let rich = AccountOverride {
@@ -99,12 +99,12 @@ fn precompiles_can_be_moved_and_replaced() {
     };
     assert_eq!(state.call(&to(identity)).unwrap().output, bytes!("abcd"));
     let moved = AccountOverride {
-        move_precompile_to: Some(NOBODY),
+        move_precompile_to: Some(EMPTY),
         code: Some(returns_code(&hex!("6007"))),
         ..AccountOverride::default()
     };
     let result = state
-        .call_with(&to(NOBODY), identity, moved.clone())
+        .call_with(&to(EMPTY), identity, moved.clone())
         .unwrap();
     assert_eq!(result.output, bytes!("abcd"));
     assert_eq!(
@@ -124,10 +124,10 @@ fn precompiles_can_be_moved_and_replaced() {
         format!("account {RICH} is not a precompile")
     );
     let overrides =
-        StateOverride::from_iter([(identity, moved), (NOBODY, AccountOverride::default())]);
-    let error = state.in_context(|context| call(context, &to(NOBODY), Some(&overrides), None));
+        StateOverride::from_iter([(identity, moved), (EMPTY, AccountOverride::default())]);
+    let error = state.in_context(|context| call(context, &to(EMPTY), Some(&overrides), None));
     assert_eq!(
         message(error),
-        format!("account {NOBODY} is already overridden")
+        format!("account {EMPTY} is already overridden")
     );
 }

@@ -107,7 +107,7 @@ impl Known {
 
 proptest! {
     #[test]
-    fn it_is_enough(
+    fn a_witness_suffices_to_read_and_remove_its_keys(
         all in proptest::collection::btree_map(key(), value(), 1..60),
         more in proptest::collection::vec(key(), 0..10),
         chosen in proptest::collection::vec(any::<(proptest::sample::Index, bool)>(), 1..30),

@@ -10,11 +10,11 @@ import { attach } from '../rpc.js';
 import { inTab, tabs } from '../tabs.js';
 
 const TIMEOUT_MS = 12_000;
-const SILENCE_MS = 3500; // a tab tells of itself every second
-const LATE_MS = 100; // what is worth a word
+const SILENCE_MS = 3500; // a tab sends its state every second
+const LATE_MS = 100; // shorter delays are not shown
 
 /** The member in another tab. */
-class Neighbour {
+class PeerTab {
   #ask;
   #calls = new Map();
   #listener;
@@ -72,15 +72,15 @@ function noteOf({ isHidden, isDurable, lateMs }) {
 }
 
 /** Connects the tabs of this browser: `member` answers the others, and they answer this page. */
-export function meetNeighbours(member) {
+export function connectPeerTabs(member) {
   const channel = new BroadcastChannel(`praline:${member.config.configId}`);
-  const neighbours = new Map();
+  const peers = new Map();
   member.config.tabs.forEach(({ name }, slot) => {
     tabs.set(name, { href: `#${slot}` });
     if (name === member.name) return;
-    const neighbour = new Neighbour((question) => channel.postMessage({ ...question, to: name }));
-    neighbours.set(name, neighbour);
-    attach(inTab(name), neighbour);
+    const peer = new PeerTab((question) => channel.postMessage({ ...question, to: name }));
+    peers.set(name, peer);
+    attach(inTab(name), peer);
   });
   const tell = (message) => channel.postMessage({ from: member.name, ...message });
   let state;
@@ -99,8 +99,8 @@ export function meetNeighbours(member) {
       redraw();
     }
     if (data.isGone) tabs.set(data.from, { ...tabs.get(data.from), note: '' });
-    if (data.tab?.isFrozen || data.isGone) neighbours.get(data.from)?.lose();
-    else if (data.from) neighbours.get(data.from)?.receive(data);
+    if (data.tab?.isFrozen || data.isGone) peers.get(data.from)?.lose();
+    else if (data.from) peers.get(data.from)?.receive(data);
     return undefined;
   };
   const look = () => member.setHidden(document.hidden);

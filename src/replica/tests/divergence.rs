@@ -10,14 +10,14 @@ use praline_consensus::ApplicationError;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 /// A member without a log.
-struct Lone {
+struct Standalone {
     applier: Applier,
     archive: Arc<Archive>,
     store: Arc<MemoryStore>,
     diverged: Arc<AtomicBool>,
 }
 
-impl Lone {
+impl Standalone {
     fn new(store: Arc<MemoryStore>) -> Self {
         let archive = Arc::new(Archive::new(store.clone()));
         let diverged = Arc::new(AtomicBool::new(false));
@@ -76,8 +76,11 @@ impl Lone {
 }
 
 /// Returns two members whose third entries differ.
-fn forked() -> (Lone, Lone) {
-    let (mut leader, mut other) = (Lone::new(Arc::default()), Lone::new(Arc::default()));
+fn forked() -> (Standalone, Standalone) {
+    let (mut leader, mut other) = (
+        Standalone::new(Arc::default()),
+        Standalone::new(Arc::default()),
+    );
     for index in 1..=2 {
         let entry = leader.propose(index - 1, 1);
         leader.apply(index, &entry).unwrap();
@@ -89,7 +92,7 @@ fn forked() -> (Lone, Lone) {
 }
 
 #[test]
-fn a_member_with_another_past_stops_at_the_next_entry() {
+fn a_member_with_a_diverged_history_stops_at_the_next_entry() {
     for restarts in [false, true] {
         let (mut leader, mut other) = forked();
         if restarts {
@@ -110,7 +113,10 @@ fn a_member_with_another_past_stops_at_the_next_entry() {
 /// The entry's parent was lost with its leader, and no member must stop for it.
 #[test]
 fn an_entry_that_all_members_skip_stops_no_member() {
-    let mut members = [Lone::new(Arc::default()), Lone::new(Arc::default())];
+    let mut members = [
+        Standalone::new(Arc::default()),
+        Standalone::new(Arc::default()),
+    ];
     let first = members[0].propose(0, 1);
     for member in &mut members {
         member.apply(1, &first).unwrap();
@@ -130,7 +136,7 @@ fn an_entry_that_all_members_skip_stops_no_member() {
 }
 
 #[test]
-fn a_copy_does_not_replace_a_chain_with_another_past() {
+fn a_snapshot_does_not_replace_a_chain_with_a_diverged_history() {
     let (mut leader, mut other) = forked();
     for index in 4..100 {
         leader.apply(index, &leader.propose(index - 1, 1)).unwrap();
@@ -144,7 +150,7 @@ fn a_copy_does_not_replace_a_chain_with_another_past() {
     let again = other.restarted();
     assert_eq!(again.applier.chain().position(), before, "nothing is lost");
     // A member that is only behind applies the entry.
-    let mut behind = Lone::new(Arc::default());
+    let mut behind = Standalone::new(Arc::default());
     behind.apply(1, &behind.propose(0, 1)).unwrap();
     let (stored, copy) = leader.applier.checkpoint().unwrap();
     behind.applier.install(stored, copy).unwrap();
@@ -170,7 +176,7 @@ async fn a_member_with_another_chain_answers_no_read() {
 
 /// The chain has an entry shortly before it counts as applied, so the lease of a busy leader may be behind its chain.
 #[tokio::test]
-async fn a_leader_whose_lease_is_behind_its_chain_goes_on() {
+async fn a_leader_whose_lease_is_behind_its_chain_does_not_stop() {
     let cluster = cluster();
     for nonce in 0..3 {
         let write = raw(&cluster, 0, nonce);

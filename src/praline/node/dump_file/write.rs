@@ -1,0 +1,189 @@
+//! Writes dumps and a fork's facts, at intervals and at the end.
+//!
+//! *Invariants.* A file is replaced by a complete dump or not at all (see `new_file`). One dump is written at a time.
+
+use super::{DumpFileError, DumpFiles, file_at};
+use crate::{
+    node::{
+        forking,
+        last_dump::{Found, LastDumps, keep},
+        new_file::{NewFile, check_place},
+    },
+    telemetry::Printer,
+};
+use praline_chain::dump::{self, DumpError};
+use praline_replica::api::Backend;
+use praline_types::task::block_in_place;
+use std::{
+    fs::{self, File},
+    io::BufWriter,
+    path::Path,
+    sync::Arc,
+};
+use tokio::sync::OwnedMutexGuard;
+
+/// A complete new file, and the lock for writing. The fields are dropped in this order, so the temporary file is removed
+/// before the next dump is written.
+struct Written {
+    new: NewFile,
+    last: OwnedMutexGuard<LastDumps>,
+}
+
+impl DumpFiles {
+    /// Checks at the start that the dump can be written when the node stops.
+    pub(in crate::node) fn check(&self) -> Result<(), DumpFileError> {
+        let Some(path) = self.dump.as_deref().map(file_at) else {
+            return Ok(());
+        };
+        check_place(&path).map_err(|source| DumpFileError::Place { path, source })
+    }
+
+    /// Writes the last dump. `signal` cancels it, and then the old file is unchanged.
+    pub(in crate::node) async fn dump_last(
+        &self,
+        backend: &dyn Backend,
+        printer: &Printer,
+        signal: impl Future<Output = ()>,
+    ) -> Result<(), DumpFileError> {
+        tokio::select! {
+            biased;
+            dumped = self.dump_from(backend, Some(printer)) => dumped,
+            () = signal => Err(DumpFileError::Cancelled),
+        }
+    }
+
+    /// Writes the chain of a member to the file, if there is one. The last dump has a `printer`, which reports it. It also
+    /// replaces a file that this node has neither loaded nor written, and keeps that under another name.
+    pub(super) async fn dump_from(
+        &self,
+        backend: &dyn Backend,
+        printer: Option<&Printer>,
+    ) -> Result<(), DumpFileError> {
+        // Each file may have a place of its own, and one of them may be read-only.
+        let dumped = self.dump_chain(backend, printer).await;
+        let facts = self.write_fork_facts(backend, printer).await;
+        dumped.and(facts)
+    }
+
+    async fn dump_chain(
+        &self,
+        backend: &dyn Backend,
+        printer: Option<&Printer>,
+    ) -> Result<(), DumpFileError> {
+        let Some(path) = self.dump.as_deref().map(file_at) else {
+            return Ok(());
+        };
+        let (chain, archive) = (backend.local(), Arc::clone(backend.archive()));
+        let (log_index, historical) = (chain.last_entry().index, self.historical_states);
+        let writing = self.write(&path, move |out| {
+            dump::write(&chain, &archive, historical, out)
+        });
+        let mut written = writing.await?;
+        // There is no `await` from here on, so a signal cannot interrupt the replacement of the file.
+        let found = written.last.find(&path, log_index);
+        if found == Found::Newer {
+            // At intervals, this is usual: the members write one after the other.
+            if let Some(printer) = printer {
+                printer.warning(&format!(
+                    "the chain was not dumped to `{}`, because another member has dumped a newer state of it there",
+                    path.display()
+                ));
+            }
+            return Ok(());
+        }
+        // A file that is only written may be replaced.
+        let loaded = self.load.as_deref().map(file_at);
+        let is_read_too = loaded.is_some_and(|loaded| is_one_file(&loaded, &path));
+        let is_foreign = found == Found::Foreign && is_read_too;
+        if is_foreign && printer.is_none() {
+            return Err(DumpFileError::Foreign(path));
+        }
+        let finished = block_in_place(|| {
+            written.new.finish(|new| {
+                let kept = is_foreign.then(|| keep(&path)).transpose()?;
+                written.last.put(new, log_index)?;
+                Ok(kept)
+            })
+        });
+        let kept = finished.map_err(|error| unwritten(&path, error))?;
+        if let Some(printer) = printer {
+            report(printer, &path, kept.as_deref());
+        }
+        Ok(())
+    }
+
+    /// Writes a fork's facts, if there is a file for them.
+    async fn write_fork_facts(
+        &self,
+        backend: &dyn Backend,
+        printer: Option<&Printer>,
+    ) -> Result<(), DumpFileError> {
+        let (Some(path), Some(record)) = (&self.fork_facts, backend.local().fork_record()) else {
+            return Ok(());
+        };
+        let record = Arc::new(record);
+        let shared = Arc::clone(&record);
+        let writing = self.write(path, move |out| Ok(serde_json::to_writer(out, &*shared)?));
+        let written = writing.await?;
+        let finished = block_in_place(|| forking::put_record(written.new, &record, printer));
+        finished.map_err(|error| unwritten(path, error))
+    }
+
+    /// Writes a complete file beside another one, when no other file is being written. A signal drops the future, but
+    /// not its thread.
+    async fn write(
+        &self,
+        path: &Path,
+        write: impl FnOnce(&mut BufWriter<File>) -> Result<(), DumpError> + Send + 'static,
+    ) -> Result<Written, DumpFileError> {
+        let last = Arc::clone(&self.last).lock_owned().await;
+        let place = path.to_owned();
+        let work = move || NewFile::write(&place, write).map(|new| Written { new, last });
+        let written = tokio::task::spawn_blocking(work).await;
+        written
+            .map_err(|_| DumpFileError::Panicked(path.to_owned()))?
+            .map_err(|error| unwritten(path, error))
+    }
+
+    /// Writes the dump at intervals, while the future is polled and no other program writes to the file.
+    pub(in crate::node) async fn dump_regularly(&self, backend: &dyn Backend, printer: &Printer) {
+        let (Some(interval), Some(_)) = (self.interval, &self.dump) else {
+            return std::future::pending().await;
+        };
+        loop {
+            tokio::time::sleep(interval).await;
+            if let Err(error) = self.dump_from(backend, None).await {
+                printer.warning(&error.to_string());
+                if matches!(error, DumpFileError::Foreign(_)) {
+                    return std::future::pending().await;
+                }
+            }
+        }
+    }
+}
+
+/// Returns whether two names are of one file, which exists.
+fn is_one_file(one: &Path, other: &Path) -> bool {
+    let [one, other] = [one, other].map(|path| fs::canonicalize(path).ok());
+    one.is_some() && one == other
+}
+
+/// Names the file that was not written.
+fn unwritten(path: &Path, error: impl Into<DumpError>) -> DumpFileError {
+    DumpFileError::Dump {
+        path: path.to_owned(),
+        source: error.into(),
+    }
+}
+
+/// Says where the dump is, and where the file that was there.
+fn report(printer: &Printer, path: &Path, kept: Option<&Path>) {
+    let path = path.display();
+    printer.text(format!("Dumped the chain to `{path}`"));
+    if let Some(kept) = kept {
+        printer.warning(&format!(
+            "the file that was at `{path}` is `{}` now, because this node had neither loaded nor written it",
+            kept.display()
+        ));
+    }
+}
