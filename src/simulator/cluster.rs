@@ -382,7 +382,8 @@ impl Cluster {
             format!("node {}: {reason}", owner.node)
         });
         self.check_stop(owner.node, reason);
-        self.end(owner.node, false, RESTART_PAUSE);
+        // Every third process ends without the machine, also between a write and its sync.
+        self.end(owner.node, owner.process % 3 == 2, RESTART_PAUSE);
     }
 
     /// Checks whether a node may stop for this reason.

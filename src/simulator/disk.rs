@@ -82,14 +82,13 @@ impl Disk {
         change(&mut self.0.lock().faults);
     }
 
-    /// Simulates a power loss, or with `kept` the end of a process, after which all writes reach the disk.
+    /// Simulates a power loss, or with `kept` the end of a process. Its unsynced writes then stay in the system's cache,
+    /// where the next process reads them and a later power loss may drop them.
     pub(super) fn crash(&self, kept: bool) {
         let mut inner = self.0.lock();
         inner.powerless = true;
         inner.faults.power_fails_in = None;
-        if kept {
-            inner.keep_all();
-        } else {
+        if !kept {
             executor::random(|random| inner.lose_unsynced(random));
         }
     }
@@ -97,6 +96,7 @@ impl Disk {
     /// Flips a bit of the stored data; returns whether there was any.
     pub(super) fn flip(&self) -> bool {
         let mut inner = self.0.lock();
+        inner.keep_all();
         let mut places = Vec::new();
         for (inode, file) in &inner.inodes {
             let used = file.durable.iter().rposition(|byte| *byte != 0);

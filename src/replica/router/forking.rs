@@ -1,6 +1,6 @@
 //! Replaces the chain with a fork of a live network, in several writes.
 
-use super::Router;
+use super::{Attempts, Router};
 use crate::{api::WriteError, upstream::ForkTarget};
 use futures::channel::oneshot;
 use praline_chain::command::Write;
@@ -10,17 +10,17 @@ impl Router {
     pub(crate) async fn fork(&self, target: ForkTarget) -> Result<(), WriteError> {
         let (only_new, has_url) = (target.only_new, target.url.is_some());
         let base = self.upstreams.base(target).await?;
-        let goes_on = base.replay.is_some();
+        let has_replay = base.replay.is_some();
         let (router, (sender, forked)) = (self.clone(), oneshot::channel());
-        let point = base.point();
+        let (attempts, point) = (Attempts::new(self.environment.request_id()), base.point());
         let write = Write::Fork { base, only_new };
         // The URL must belong to the chain, and the fork must be completed, also if the client leaves.
         self.environment.spawn(Box::pin(async move {
-            let mut forked = router.fork_with(write).await;
+            let mut forked = router.fork_with(&attempts, write).await;
             if forked.is_err() && has_url && router.upstreams.fork_point() != Some(point) {
                 router.upstreams.undo_base(point);
             }
-            if forked.is_ok() && goes_on {
+            if forked.is_ok() && has_replay {
                 forked = router.write(Write::Replay).await.map(drop);
             }
             // The start of a node applies its config by itself.
@@ -34,15 +34,15 @@ impl Router {
     }
 
     /// Commits a fork. After an error, this node's chain tells whether it happened, unless there is no leader.
-    async fn fork_with(&self, write: Write) -> Result<(), WriteError> {
-        let forked = self.write_once(write).await;
+    async fn fork_with(&self, attempts: &Attempts, write: Write) -> Result<(), WriteError> {
+        let forked = self.attempt(attempts, &write).await;
         if matches!(&forked, Err(WriteError::Unavailable(it)) if it.may_happen) {
             let _ = self.caught_up().await;
         }
         forked.map(drop)
     }
 
-    /// Leads from the first settings, which a fork restores, to those of this node's config. The leader cannot do that
+    /// Applies the settings of this node's config, because a fork restores the first ones. The leader cannot do that
     /// as for a plain reset, because a balance needs facts.
     async fn write_after_reset(&self) -> Result<(), WriteError> {
         for cheat in self.shared.after_reset.get().cloned().unwrap_or_default() {

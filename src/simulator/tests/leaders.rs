@@ -72,7 +72,7 @@ fn halted(seed: u64, shared_clock: bool) -> Report {
 }
 
 #[test]
-fn a_leader_that_stood_still_does_not_read_from_its_old_state() {
+fn a_frozen_leader_serves_no_stale_read() {
     for shared_clock in [false, true] {
         for seed in 0..40 {
             let report = halted(seed, shared_clock);
@@ -90,7 +90,7 @@ fn a_read_that_is_confirmed_by_old_answers_is_found() {
 }
 
 #[test]
-fn a_late_leader_goes_on_and_beyond_the_election_timeout_another_one_leads() {
+fn a_slow_leader_is_kept_or_replaced_without_failed_writes() {
     for late_ms in [60, 150, 250, 500] {
         let mut steps: Vec<_> = (1..=3)
             .flat_map(|node| writes(node, (600 + node..6_000).step_by(150)))
@@ -196,7 +196,7 @@ fn interrupted_mining(away_ms: u64) -> Report {
 }
 
 /// Returns whether no invariant is violated and at most so many clients had no answer.
-fn goes_on(report: &Report, unanswered: u64) -> bool {
+fn stays_available(report: &Report, unanswered: u64) -> bool {
     let (asked, done) = report.operations;
     report.violation.is_none() && asked - done <= unanswered
 }
@@ -207,26 +207,43 @@ const UNANSWERED_MAX: u64 = 8;
 
 /// openraft's own transfer refuses all writes until another leader is elected.
 #[test]
-fn a_leader_whose_successor_ends_goes_on() {
+fn writes_continue_when_the_target_of_a_transfer_crashes() {
     for ends_after_us in (0..4_000).step_by(250) {
         let report = interrupted_transfer(ends_after_us);
-        let goes_on = goes_on(&report, UNANSWERED_MAX);
-        assert!(goes_on, "after {ends_after_us} µs: {report}");
+        let stays_available = stays_available(&report, UNANSWERED_MAX);
+        assert!(stays_available, "after {ends_after_us} µs: {report}");
     }
     let report = transfer_to_the_recovering();
-    assert!(goes_on(&report, 0), "{report}");
+    assert!(stays_available(&report, 0), "{report}");
 }
 
-/// Searches for the moment at which the successor must end. A change of the product moves it.
-#[test]
-#[ignore = "takes minutes; no moment in steps of 100 µs is decisive at present"]
-fn a_transfer_that_refuses_writes() {
-    let is_found = |ends_after_us| {
-        let run = || interrupted_transfer(ends_after_us);
-        let report = run_with(Failpoint::TransferRefusesWrites, run);
-        !goes_on(&report, UNANSWERED_MAX)
+/// Asks the leader to transfer to a paused member. Clients wait for much less than an election timeout.
+fn transfer_to_a_paused_member() -> Report {
+    let consensus = ConsensusConfig {
+        election_timeout_min_ms: 1_000,
+        election_timeout_max_ms: 1_200,
+        ..ConsensusConfig::default()
     };
-    assert!((0..12_000).step_by(100).any(is_found));
+    let mut steps: Vec<_> = writes(1, (3_000..4_500).step_by(50)).collect();
+    steps.extend([
+        fault(3_120, Fault::Freeze(2, 500)),
+        fault(3_130, Fault::Transfer(2)),
+    ]);
+    let mut plan = plan(3, consensus, steps);
+    plan.config.timeout_ms = 100;
+    run_plan(&Settings::new(0, 0), plan)
+}
+
+#[test]
+fn a_transfer_that_refuses_writes_is_found() {
+    let healthy = transfer_to_a_paused_member();
+    assert_eq!(healthy.violation, None, "{healthy}");
+    assert_eq!(healthy.operations.0, healthy.operations.1, "{healthy}");
+    let failed = run_with(
+        Failpoint::TransferRefusesWrites,
+        transfer_to_a_paused_member,
+    );
+    assert!(failed.operations.1 < failed.operations.0, "{failed}");
 }
 
 /// Regression (seed 0, interrupted changes): the member applied the first entries and closed its connection to the
@@ -235,7 +252,7 @@ fn a_transfer_that_refuses_writes() {
 fn a_member_follows_a_leader_that_joined_while_it_was_away() {
     for entries in [0, 100, 300] {
         let report = unknown_leader(entries);
-        assert!(goes_on(&report, 0), "{entries} entries: {report}");
+        assert!(stays_available(&report, 0), "{entries} entries: {report}");
     }
 }
 
@@ -245,11 +262,14 @@ fn a_change_of_the_voters_that_lost_its_leader_is_completed() {
     let moments = || 100..140;
     for moment_ms in moments() {
         let report = interrupted_change(moment_ms);
-        assert!(goes_on(&report, 3), "after {moment_ms} ms: {report}");
+        assert!(
+            stays_available(&report, 3),
+            "after {moment_ms} ms: {report}"
+        );
     }
     let is_found = |moment_ms| {
         let report = run_with(Failpoint::ChangeLeftHalf, || interrupted_change(moment_ms));
-        !goes_on(&report, 3)
+        !stays_available(&report, 3)
     };
     assert!(moments().any(is_found));
 }
@@ -258,16 +278,19 @@ fn a_change_of_the_voters_that_lost_its_leader_is_completed() {
 fn a_request_for_many_blocks_outlives_a_change_of_the_leader() {
     for away_ms in (40..400).step_by(20) {
         let report = interrupted_mining(away_ms);
-        assert!(goes_on(&report, 0), "away for {away_ms} ms: {report}");
+        assert!(
+            stays_available(&report, 0),
+            "away for {away_ms} ms: {report}"
+        );
     }
 }
 
 #[test]
-fn a_rebuilt_member_does_not_wait_for_silent_ones() {
+fn a_recovering_member_does_not_wait_for_silent_ones() {
     let report = silent_member();
-    assert!(goes_on(&report, 5), "{report}");
+    assert!(stays_available(&report, 5), "{report}");
     let report = run_with(Failpoint::SilentMembersAwaited, silent_member);
-    assert!(!goes_on(&report, 5), "{report}");
+    assert!(!stays_available(&report, 5), "{report}");
 }
 
 /// A vote among five takes two round trips. The timeouts are the program's defaults.
