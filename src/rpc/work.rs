@@ -19,8 +19,9 @@ use praline_types::ByteBudget;
 use std::{sync::Arc, time::Duration};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit};
 
-/// The concurrent requests to the live network for all pages of other sites. One of them may be several batches.
-const FOREIGN_REQUESTS: usize = 4;
+/// The concurrent requests to the live network for all other machines, and for all pages of other sites. One of them
+/// may be several batches.
+const OUTSIDE_REQUESTS: usize = 4;
 
 /// The memory for traces beside the largest ones, bytes.
 const TRACES_FREE_BYTES: usize = 32 << 20;
@@ -73,6 +74,8 @@ pub(crate) struct Workers {
     foreign_pages: Share,
     /// The requests of these pages to the live network.
     foreign_requests: Semaphore,
+    /// The requests of other machines to the live network.
+    remote_requests: Semaphore,
 }
 
 /// Cancels work on drop.
@@ -147,7 +150,8 @@ impl Workers {
             own: Share::new(limits, limits.extra_calls, Group::Local),
             remote: Share::new(limits, limits.extra_calls, Group::Remote),
             foreign_pages: Share::new(limits, limits.extra_calls / 4, Group::ForeignPages),
-            foreign_requests: Semaphore::new(FOREIGN_REQUESTS),
+            foreign_requests: Semaphore::new(OUTSIDE_REQUESTS),
+            remote_requests: Semaphore::new(OUTSIDE_REQUESTS),
         }
     }
 
@@ -178,11 +182,12 @@ impl Workers {
         &self.own
     }
 
-    /// Waits until a client of this group may ask the live network. Pages of other sites leave most of its queue to
-    /// others.
+    /// Waits until a client of this group may ask the live network. Other machines and pages of other sites leave
+    /// room in its queue for the programs of this machine.
     pub(crate) async fn upstream_turn(&self, group: Group) -> Option<SemaphorePermit<'_>> {
         match group {
-            Group::Local | Group::Remote => None,
+            Group::Local => None,
+            Group::Remote => self.remote_requests.acquire().await.ok(),
             Group::ForeignPages => self.foreign_requests.acquire().await.ok(),
         }
     }

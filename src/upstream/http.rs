@@ -4,10 +4,10 @@ use super::{
     stream::{connect, headers},
     url::UpstreamUrl,
 };
-use http_body_util::{BodyExt as _, Full, Limited};
+use http_body_util::{BodyExt as _, Full, LengthLimitError, Limited};
 use hyper::{
     Request, StatusCode,
-    body::Bytes,
+    body::{Body as _, Bytes},
     client::conn::http1::{self, SendRequest},
     header::{self, HeaderValue},
 };
@@ -33,8 +33,11 @@ pub(crate) enum TransportError {
     WebSocket(String),
     #[error("the request cannot be made: a header or the URL has invalid characters")]
     Request,
-    #[error("the answer has more than {ANSWER_BYTES_MAX} bytes, or the connection was cut")]
-    Body,
+    #[error("the connection was cut during the answer")]
+    Cut,
+    /// A repetition does not help.
+    #[error("the answer has more than {ANSWER_BYTES_MAX} bytes; ask for less at once")]
+    TooLarge,
 }
 
 /// An answer.
@@ -72,11 +75,10 @@ impl Connections {
     ) -> Result<Answer, TransportError> {
         if let Some(sender) = self.take() {
             // The server may have closed it a moment ago. Reads can be repeated.
-            if let Ok(answer) = self
-                .exchange(sender, request(url, lines, body.clone())?)
-                .await
-            {
-                return Ok(answer);
+            let request = request(url, lines, body.clone())?;
+            let answer = self.exchange(sender, request).await;
+            if matches!(answer, Ok(_) | Err(TransportError::TooLarge)) {
+                return answer;
             }
         }
         let (sender, connection) = http1::handshake(TokioIo::new(connect(url).await?)).await?;
@@ -94,8 +96,15 @@ impl Connections {
         let (head, body) = response.into_parts();
         let retry_after = head.headers.get(header::RETRY_AFTER);
         let seconds = retry_after.and_then(|value| value.to_str().ok()?.parse().ok());
+        if body.size_hint().lower() > ANSWER_BYTES_MAX as u64 {
+            return Err(TransportError::TooLarge);
+        }
         let body = Limited::new(body, ANSWER_BYTES_MAX).collect().await;
-        let body = body.map_err(|_| TransportError::Body)?.to_bytes();
+        let body = match body {
+            Ok(body) => body.to_bytes(),
+            Err(error) if error.is::<LengthLimitError>() => return Err(TransportError::TooLarge),
+            Err(_) => return Err(TransportError::Cut),
+        };
         // The connection accepts the next request after the end of this one.
         if sender.ready().await.is_ok() {
             self.store(sender);

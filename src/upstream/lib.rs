@@ -13,6 +13,7 @@
 
 mod cache;
 mod http;
+mod pace;
 mod rpc;
 mod start;
 mod state;

@@ -10,6 +10,7 @@
 use super::{
     Options,
     http::{Answer, Connections, TransportError},
+    pace::Pace,
     url::UpstreamUrl,
     websocket::Sockets,
 };
@@ -29,7 +30,7 @@ use std::{
     },
     time::Duration,
 };
-use tokio::{sync::Semaphore, task::JoinSet, time::Instant};
+use tokio::{sync::Semaphore, task::JoinSet};
 
 /// The first size of a batch, calls. A quarter of it follows for a server that refuses it.
 const BATCH_MAX: usize = 100;
@@ -39,6 +40,11 @@ const ANSWERS_BYTES_MAX: usize = 128 << 20;
 const PARSED_BYTES_MAX: usize = 512 << 20;
 /// The number of concurrent requests.
 const REQUESTS_MAX: usize = 16;
+/// The number of concurrent requests for one list of calls. The others have no place in the queue yet, so that a long
+/// list does not delay short ones.
+pub(crate) const LIST_REQUESTS_MAX: usize = REQUESTS_MAX / 2;
+/// The code of a call that has reverted (EIP-1474).
+const REVERTED: i64 = 3;
 /// The number of attempts while a server lacks a block.
 const BEHIND_TRIES_MAX: u32 = 3;
 /// The time limit of a prediction. Without one, more rounds of requests follow.
@@ -80,7 +86,7 @@ pub(crate) struct Endpoint {
     /// Parts of the URL and the headers that may be keys.
     secrets: Secrets,
     /// When the next request may begin, where the config limits them.
-    next_request: Mutex<Option<Instant>>,
+    pace: Arc<Pace>,
     /// Requests that may begin now.
     permits: Arc<Semaphore>,
     /// Calls in a batch.
@@ -134,7 +140,9 @@ impl RpcFailure {
         let words = self.message.to_lowercase();
         let has = |list: &[&str]| list.iter().any(|known| words.contains(known));
         let is_limit = CODES.contains(&self.code) || has(&PHRASES) || self.is_behind();
-        is_limit && !self.is_too_large()
+        // The reason of a revert is a contract's text, and may have any of the phrases.
+        let is_revert = self.code == REVERTED || has(&["revert"]);
+        is_limit && !is_revert && !self.is_too_large()
     }
 
     /// Returns whether the server lacks the block: behind a load balancer some lag behind the others, or the block has
@@ -201,7 +209,7 @@ impl Endpoint {
             connections: Arc::default(),
             sockets: Arc::default(),
             secrets,
-            next_request: Mutex::default(),
+            pace: Arc::default(),
             permits: Arc::new(Semaphore::new(REQUESTS_MAX)),
             batch: AtomicUsize::new(BATCH_MAX),
             is_failing: AtomicBool::new(false),
@@ -328,20 +336,6 @@ impl Endpoint {
         Retry::new(format!("it limits requests: {words}"))
     }
 
-    /// Waits until the config allows the next request.
-    async fn wait_interval(&self) {
-        let Some(pause) = self.options.request_interval else {
-            return;
-        };
-        let at = {
-            let mut next = self.next_request.lock();
-            let at = next.unwrap_or_else(Instant::now).max(Instant::now());
-            *next = Some(at + pause);
-            at
-        };
-        tokio::time::sleep_until(at).await;
-    }
-
     /// Sends the open calls once, and stores their results, up to [`ANSWERS_BYTES_MAX`]. Returns a reason if some are to be
     /// repeated after a pause.
     async fn send_open(
@@ -351,15 +345,17 @@ impl Endpoint {
         results: &mut [Option<CallResult>],
     ) -> Option<Retry> {
         let size = self.batch.load(Ordering::Relaxed).max(1);
-        let parts = open
-            .chunks(size)
-            .map(|part| self.send_batch(requests, part));
-        let mut parts: FuturesUnordered<_> = parts.collect();
+        let mut unsent = open.chunks(size);
+        let mut sent = FuturesUnordered::new();
         let mut retry = None;
         let mut bytes = answers_bytes(results);
-        while bytes <= ANSWERS_BYTES_MAX
-            && let Some(round) = parts.next().await
-        {
+        while bytes <= ANSWERS_BYTES_MAX {
+            for part in unsent.by_ref().take(LIST_REQUESTS_MAX - sent.len()) {
+                sent.push(self.send_batch(requests, part));
+            }
+            let Some(round) = sent.next().await else {
+                break;
+            };
             for (at, answer) in round.answers {
                 bytes += answer.as_ref().map_or(0, |json| json.get().len());
                 results[at] = Some(answer);
@@ -417,7 +413,7 @@ impl Endpoint {
         round
     }
 
-    /// Sends a request as soon as there is a permit; `None`: there was no answer in time.
+    /// Sends a request as soon as the pace allows it and there is a permit; `None`: there was no answer in time.
     fn exchange(
         &self,
         body: Bytes,
@@ -429,7 +425,11 @@ impl Endpoint {
         );
         let (connections, sockets) = (Arc::clone(&self.connections), Arc::clone(&self.sockets));
         let permits = Arc::clone(&self.permits);
+        let (pace, interval) = (Arc::clone(&self.pace), self.options.request_interval);
         async move {
+            if let Some(interval) = interval {
+                pace.wait(interval).await;
+            }
             // The semaphore is never closed.
             let _permit = permits.acquire().await;
             let response: BoxFuture<'_, _> = if url.is_websocket() {
@@ -445,7 +445,6 @@ impl Endpoint {
     async fn send(&self, requests: &[RpcCall], open: &[usize]) -> Result<Vec<Response>, Failure> {
         let is_single = open.len() == 1;
         let body = body(requests, open);
-        self.wait_interval().await;
         // A task holds the permit, because a caller that is no longer polled would keep it from other requests. The task is
         // aborted when the `JoinSet` is dropped.
         let mut task = JoinSet::new();
@@ -461,7 +460,10 @@ impl Endpoint {
                 let seconds = self.options.timeout.as_secs_f32();
                 retry(format!("no answer within {seconds} s"))
             })?
-            .map_err(|error: TransportError| retry(self.redacted(&error.to_string())))?;
+            .map_err(|error| match error {
+                TransportError::TooLarge => Failure::Final(error.to_string()),
+                error => retry(self.redacted(&error.to_string())),
+            })?;
         if status == StatusCode::TOO_MANY_REQUESTS || status.is_server_error() {
             return Err(Failure::Retry(Retry {
                 after: retry_after,

@@ -1,6 +1,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod headers;
+mod limits;
 
 use super::{BadUrl, CacheUse, Client, Options, UpstreamUrl};
 use alloy::primitives::{Address, B256, U256};

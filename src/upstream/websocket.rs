@@ -37,8 +37,9 @@ impl Sockets {
         let idle = self.0.lock().pop();
         if let Some(socket) = idle {
             // The server may have closed it long ago. Reads can be repeated.
-            if let Ok(answer) = self.exchange(socket, text.clone()).await {
-                return Ok(answer);
+            let answer = self.exchange(socket, text.clone()).await;
+            if matches!(answer, Ok(_) | Err(TransportError::TooLarge)) {
+                return answer;
             }
         }
         match open(url, lines).await? {
@@ -63,6 +64,7 @@ impl Sockets {
                     return Err(TransportError::WebSocket(reason.to_owned()));
                 }
                 Some(Ok(_)) => {}
+                Some(Err(tungstenite::Error::Capacity(_))) => return Err(TransportError::TooLarge),
                 Some(Err(error)) => return Err(failed(error)),
             }
         };

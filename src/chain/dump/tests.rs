@@ -2,6 +2,7 @@
 use super::*;
 use crate::{
     audit::{audit_block, audit_states},
+    cancel::{CancelFlag, NEVER_CANCELLED},
     command::load::parts,
     state::StateRead as _,
 };
@@ -45,7 +46,14 @@ fn source() -> TestNode {
 
 fn dumped(node: &TestNode, historical: bool) -> Vec<u8> {
     let mut out = Vec::new();
-    write(&node.chain, &node.archive, historical, &mut out).unwrap();
+    write(
+        &node.chain,
+        &node.archive,
+        historical,
+        &NEVER_CANCELLED,
+        &mut out,
+    )
+    .unwrap();
     out
 }
 
@@ -118,6 +126,14 @@ fn without_historical_states_old_blocks_are_there_and_old_states_are_not() {
     node.mine(&[]);
     let at_head = node.balance_at(5, TO);
     assert_eq!(at_head, U256::from(13));
+}
+
+#[test]
+fn the_search_for_historical_states_is_cancelled() {
+    let (node, cancel) = (source(), CancelFlag::new());
+    cancel.cancel();
+    let written = write(&node.chain, &node.archive, true, &cancel, &mut Vec::new());
+    assert!(matches!(written, Err(DumpError::Write(_))));
 }
 
 #[test]

@@ -6,6 +6,7 @@ use crate::{
     Chain,
     archive::{Archive, Order},
     block::BlockRecord,
+    cancel::CancelFlag,
     history::blocks,
     state::{AccountInfo, State, StateRead as _},
     transaction::SignedTransaction,
@@ -15,17 +16,21 @@ use alloy::{
     primitives::{Address, B256, KECCAK256_EMPTY, U256, hex, keccak256},
 };
 use serde_json::{Value, json};
-use std::{collections::VecDeque, io::Write, sync::Arc};
+use std::{
+    collections::VecDeque,
+    io::{ErrorKind, Write},
+};
 
 /// The number of block hashes in a historical state, for BLOCKHASH.
 const HASHES: usize = 256;
 
 /// Writes the chain with its blocks from `archive`. With `historical_states`, the state after each older block is
-/// included.
+/// included; `cancel` stops the search for these states, during which nothing is written.
 pub fn write(
     chain: &Chain,
     archive: &Archive,
     historical_states: bool,
+    cancel: &CancelFlag,
     out: &mut dyn Write,
 ) -> Result<(), DumpError> {
     let head = chain.head();
@@ -53,7 +58,7 @@ pub fn write(
     out.write_all(b"],\"historical_states\":")?;
     if historical_states {
         out.write_all(b"[")?;
-        states(chain, archive, out)?;
+        states(chain, archive, cancel, out)?;
         out.write_all(b"]}")?;
     } else {
         out.write_all(b"null}")?;
@@ -241,12 +246,20 @@ fn mined_json(block: &BlockRecord, index: usize) -> Value {
 /// Writes the states after all blocks but the newest, each with the cheats before the next block, as anvil does. The
 /// states are computed from the newest to the oldest, because a step back costs only its changes, and are written in
 /// the opposite order.
-fn states(chain: &Chain, archive: &Archive, out: &mut dyn Write) -> Result<(), DumpError> {
-    let mut found: VecDeque<(Arc<BlockRecord>, State)> = VecDeque::new();
+fn states(
+    chain: &Chain,
+    archive: &Archive,
+    cancel: &CancelFlag,
+    out: &mut dyn Write,
+) -> Result<(), DumpError> {
+    let mut found: VecDeque<(u64, B256, State)> = VecDeque::new();
     let (mut state, mut version) = (chain.state().clone(), chain.version());
     let first = chain.spec().genesis.number;
     let head = chain.head().header.number;
     for block in blocks(archive, first..=head, Order::Descending) {
+        if cancel.is_cancelled() {
+            return Err(DumpError::Write(ErrorKind::Interrupted.into()));
+        }
         let block = block?;
         if block.header.number == head {
             continue;
@@ -257,30 +270,30 @@ fn states(chain: &Chain, archive: &Archive, out: &mut dyn Write) -> Result<(), D
         }
         state = archive.rewind_unchecked(&state, version, last)?;
         version = last;
-        found.push_front((block, state.clone()));
+        found.push_front((block.header.number, block.hash, state.clone()));
     }
     // This read fails if the chain was reverted meanwhile.
     archive.rewind(chain.state(), chain.version(), chain.version())?;
     let mut hashes: VecDeque<(u64, B256)> = VecDeque::new();
     let mut list = Separator(false);
-    while let Some((block, state)) = found.pop_front() {
-        hashes.push_back((block.header.number, block.hash));
+    while let Some((number, hash, state)) = found.pop_front() {
+        hashes.push_back((number, hash));
         if hashes.len() > HASHES {
             hashes.pop_front();
         }
         list.next(out)?;
-        one_state(&block, &state, &hashes, out)?;
+        one_state(hash, &state, &hashes, out)?;
     }
     Ok(())
 }
 
 fn one_state(
-    block: &BlockRecord,
+    block_hash: B256,
     state: &State,
     hashes: &VecDeque<(u64, B256)>,
     out: &mut dyn Write,
 ) -> Result<(), DumpError> {
-    write!(out, "[\"{}\",{{\"accounts\":{{", block.hash)?;
+    write!(out, "[\"{block_hash}\",{{\"accounts\":{{")?;
     let mut list = Separator(false);
     let accounts = sorted_accounts(state);
     for (owner, info) in &accounts {

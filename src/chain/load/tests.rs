@@ -210,7 +210,14 @@ fn a_gap_of_any_length_takes_one_search() {
             assert_eq!(numbers(Order::Ascending), [0, 1, FAR, FAR + 1]);
             assert_eq!(numbers(Order::Descending), [FAR + 1, FAR, 1, 0]);
             let mut dump = Vec::new();
-            crate::dump::write(&node.chain, &node.archive, true, &mut dump).unwrap();
+            crate::dump::write(
+                &node.chain,
+                &node.archive,
+                true,
+                &crate::cancel::NEVER_CANCELLED,
+                &mut dump,
+            )
+            .unwrap();
             assert!(!dump.is_empty());
         }
         let head = node.chain.head().header.number;

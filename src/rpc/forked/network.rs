@@ -1,6 +1,6 @@
 //! Asks the live network from which the chain forks, and joins its answers with the chain's.
 
-use crate::{call::Call, error::RpcError, format::Json, params::Params};
+use crate::{call::Call, error::RpcError, format::Json, params::Params, work::Group};
 use alloy::primitives::U64;
 use praline_chain::{ForkPoint, facts::MissingFacts, view::View};
 use serde::Deserialize;
@@ -8,6 +8,10 @@ use serde_json::{Value, json};
 
 /// The number of times that a call may request further facts.
 const ROUNDS_MAX: usize = 64;
+/// The number of facts that one call may fetch in all its rounds. A run with 30,000,000 gas reads fewer than 15,000.
+const FACTS_MAX: usize = 25_000;
+/// The same for a page of another site.
+const FOREIGN_FACTS_MAX: usize = 5_000;
 
 /// Repeats a read, and fetches its missing facts, until it has all of them. `hint`: a call (a JSON object) with the
 /// same reads.
@@ -16,6 +20,7 @@ pub(crate) async fn with_facts<T, F: Future<Output = Result<T, RpcError>>>(
     mut hint: Option<String>,
     read: impl Fn(Call) -> F,
 ) -> Result<T, RpcError> {
+    let mut facts = 0;
     for _ in 0..ROUNDS_MAX {
         let missing = MissingFacts::default();
         let answer = read(call.collecting(&missing)).await;
@@ -25,12 +30,29 @@ pub(crate) async fn with_facts<T, F: Future<Output = Result<T, RpcError>>>(
         }
         // The answer used default values.
         drop(answer);
+        facts += keys.len();
+        check_facts(facts, call.group())?;
         let _turn = call.upstream_turn().await;
         call.backend.fetch_facts(keys, hint.take()).await?;
     }
     Err(RpcError::server(
         "the call reads more facts of the live network than one call may",
     ))
+}
+
+/// Refuses a call that has lacked more facts than a client of this group may fetch.
+fn check_facts(facts: usize, group: Group) -> Result<(), RpcError> {
+    let limit = match group {
+        Group::Local | Group::Remote => FACTS_MAX,
+        Group::ForeignPages => FOREIGN_FACTS_MAX,
+    };
+    if facts <= limit {
+        return Ok(());
+    }
+    Err(RpcError::limit_exceeded(format!(
+        "the call needs {facts} new accounts and slots of the live network, and one call may fetch {limit}; split it \
+         into smaller calls"
+    )))
 }
 
 /// Returns the block from which the chain forks, if it does.
@@ -96,4 +118,22 @@ pub(crate) fn joined(first: Json, second: Json) -> Json {
     }
     text.extend_from_slice(&rest[1..]);
     Json::raw(text)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_facts_of_one_call_have_a_limit() {
+        for (group, limit) in [
+            (Group::Local, FACTS_MAX),
+            (Group::Remote, FACTS_MAX),
+            (Group::ForeignPages, FOREIGN_FACTS_MAX),
+        ] {
+            assert!(check_facts(limit, group).is_ok());
+            let refused = check_facts(limit + 1, group);
+            assert!(refused.is_err_and(|error| error.message().contains(&limit.to_string())));
+        }
+    }
 }

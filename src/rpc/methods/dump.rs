@@ -10,8 +10,10 @@ use crate::{
 use alloy::primitives::Bytes;
 use flate2::{Compression, read::GzDecoder, write::GzEncoder};
 use praline_chain::{
+    archive::Order,
     cancel::CancelFlag,
     dump::{self, Dump, DumpError},
+    history::blocks,
 };
 use praline_replica::load::{LoadError, load, prepare};
 use std::{
@@ -32,6 +34,8 @@ const VALUE_BYTES_MIN: usize = 8;
 const FREE_VALUES: usize = 65_536;
 /// The number of attempts for a dump, because a revert interrupts it.
 const TRIES: usize = 3;
+/// The number of blocks in a dump with historical states, which are all in memory at once.
+const HISTORICAL_BLOCKS_MAX: usize = 20_000;
 
 /// Creates a dump; `true` adds the state after every block.
 async fn dump_state(call: Call, historical: Option<bool>) -> Answer {
@@ -42,14 +46,18 @@ async fn dump_state(call: Call, historical: Option<bool>) -> Answer {
         let archive = Arc::clone(call.backend.archive());
         let cancel = call.cancel_flag().clone();
         let work = move || {
+            if historical {
+                let all = chain.spec().genesis.number..=chain.head().header.number;
+                refuse_long_history(blocks(&*archive, all, Order::Descending))?;
+            }
             // The answer has two digits for each byte, in quotation marks.
             let out = Limited::new(limit / 2 - 4);
             let encoder = GzEncoder::new(out, Compression::default());
             let mut out = Cancellable {
                 out: encoder,
-                cancel,
+                cancel: cancel.clone(),
             };
-            let written = dump::write(&chain, &archive, historical, &mut out)
+            let written = dump::write(&chain, &archive, historical, &cancel, &mut out)
                 .and_then(|()| Ok(out.out.finish()?.bytes));
             match written {
                 Ok(bytes) => Ok(Some(Json::data(bytes))),
@@ -65,6 +73,18 @@ async fn dump_state(call: Call, historical: Option<bool>) -> Answer {
         }
     }
     Err(RpcError::server(DumpError::Changed.to_string()))
+}
+
+/// Refuses the historical states of too many blocks. They are counted, because a loaded dump may leave a gap in their
+/// numbers.
+fn refuse_long_history(mut blocks: impl Iterator) -> Result<(), RpcError> {
+    if blocks.nth(HISTORICAL_BLOCKS_MAX).is_none() {
+        return Ok(());
+    }
+    Err(RpcError::limit_exceeded(format!(
+        "the chain has more than {HISTORICAL_BLOCKS_MAX} blocks, the limit for historical states in an answer; dump it \
+         without them, or start the node with `--dump-state FILE --preserve-historical-states`"
+    )))
 }
 
 /// An output that fails when the client has gone, or the time is over.
@@ -148,5 +168,17 @@ impl From<LoadError> for RpcError {
             LoadError::Rejected(rejection) => rejection.into(),
             LoadError::Write(error) => error.into(),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn historical_states_of_a_long_chain_are_refused() {
+        assert!(refuse_long_history(0..HISTORICAL_BLOCKS_MAX).is_ok());
+        let refused = refuse_long_history(0..=HISTORICAL_BLOCKS_MAX);
+        assert!(refused.is_err_and(|error| error.message().contains("--dump-state")));
     }
 }

@@ -179,3 +179,17 @@ async fn work_ends_when_its_time_is_over() {
     assert!(error.message().starts_with("execution aborted"));
     assert!(workers.permits.acquire_many(2).await.is_ok());
 }
+
+#[tokio::test]
+async fn other_machines_and_pages_take_turns_at_the_live_network() {
+    let workers = workers(2, LONG);
+    let turn = |group| workers.upstream_turn(group).now_or_never();
+    let mut held = Vec::new();
+    for group in [Group::Remote, Group::ForeignPages] {
+        held.extend((0..OUTSIDE_REQUESTS).map(|_| turn(group).unwrap()));
+        assert!(turn(group).is_none(), "{group:?}");
+    }
+    assert!(turn(Group::Local).is_some());
+    held.clear();
+    assert!(turn(Group::Remote).is_some());
+}

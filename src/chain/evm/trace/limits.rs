@@ -9,7 +9,7 @@ use alloy::primitives::{Address, Bytes, Log, U256};
 use praline_types::{ByteBudget, Reservation};
 use revm::{
     Inspector,
-    bytecode::opcode::{OpCode, SELFDESTRUCT},
+    bytecode::opcode::SELFDESTRUCT,
     context::{ContextTr, JournalTr as _},
     context_interface::ContextError,
     inspector::JournalExt,
@@ -177,8 +177,8 @@ pub(super) struct LimitedInspector<'a, T> {
 pub(super) trait RecordedSize {
     /// Returns the approximate number of bytes, without those of [`Self::step_bytes`].
     fn recorded_bytes(&self) -> usize;
-    /// Returns the approximate number of bytes for each instruction.
-    fn step_bytes(&self) -> usize {
+    /// Returns the approximate number of bytes for an instruction.
+    fn step_bytes(&self, _opcode: u8) -> usize {
         0
     }
     /// Returns whether the records have the outputs and init codes of frames, and [`Self::recorded_bytes`] does not count them.
@@ -234,22 +234,13 @@ impl<T> LimitedInspector<'_, T> {
 impl<T: RecordedSize> LimitedInspector<'_, T> {
     /// Returns the approximate number of recorded bytes.
     pub(super) fn bytes(&self) -> usize {
-        self.tracer.recorded_bytes() + self.tracer.step_bytes() * self.steps + self.output_bytes
+        self.tracer.recorded_bytes() + self.output_bytes
     }
 
     /// Counts data of a frame that the tracer keeps without counting it.
     fn count_buffer(&mut self, bytes: usize) {
         if self.tracer.has_uncounted_outputs() {
             self.output_bytes += bytes;
-        }
-    }
-
-    /// Counts the words that an instruction leaves on the stack, which are recorded and copied to the response. DUP16 and
-    /// SWAP16 have 17.
-    fn count_stack_words(&mut self, opcode: u8) {
-        if self.tracer.step_bytes() > 0 {
-            let words = OpCode::new(opcode).map_or(0, |opcode| opcode.outputs());
-            self.output_bytes += 2 * size_of::<U256>() * usize::from(words);
         }
     }
 
@@ -335,7 +326,7 @@ where
             halt(interpreter);
             return;
         }
-        self.count_stack_words(interpreter.bytecode.opcode());
+        self.output_bytes += self.tracer.step_bytes(interpreter.bytecode.opcode());
         self.destruction = destruction(interpreter, context);
         self.tracer.step(interpreter, context);
     }
@@ -400,8 +391,8 @@ impl<A: RecordedSize, B: RecordedSize> RecordedSize for (A, B) {
         self.0.recorded_bytes() + self.1.recorded_bytes()
     }
 
-    fn step_bytes(&self) -> usize {
-        self.0.step_bytes() + self.1.step_bytes()
+    fn step_bytes(&self, opcode: u8) -> usize {
+        self.0.step_bytes(opcode) + self.1.step_bytes(opcode)
     }
 
     fn has_uncounted_outputs(&self) -> bool {

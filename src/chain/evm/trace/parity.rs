@@ -28,9 +28,12 @@ use alloy::{
 };
 use alloy_evm::block::calc;
 use revm::{
-    DatabaseCommit as _, bytecode::Bytecode, context::result::ResultAndState, state::EvmState,
+    DatabaseCommit as _,
+    bytecode::{Bytecode, OpCode},
+    context::result::ResultAndState,
+    state::EvmState,
 };
-use revm_inspectors::tracing::{TracingInspector, TracingInspectorConfig};
+use revm_inspectors::tracing::{StackSnapshotType, TracingInspector, TracingInspectorConfig};
 
 /// The requested parts of a trace.
 pub type TraceTypes = HashSet<TraceType>;
@@ -43,12 +46,16 @@ impl RecordedSize for TracingInspector {
         TracingInspector::recorded_bytes(self) + RECORD_BYTES * self.traces().nodes().len()
     }
 
-    fn step_bytes(&self) -> usize {
-        if self.config().record_steps {
-            RECORD_BYTES
-        } else {
-            0
+    fn step_bytes(&self, opcode: u8) -> usize {
+        let (config, opcode) = (self.config(), OpCode::new_or_unknown(opcode));
+        if !config.record_steps || !config.should_record_opcode(opcode) {
+            return 0;
         }
+        if config.record_stack_snapshots == StackSnapshotType::None || !opcode.is_valid() {
+            return RECORD_BYTES;
+        }
+        // The words that it leaves on the stack are recorded, and copied to the response. SWAP16 has 17.
+        RECORD_BYTES + 2 * size_of::<U256>() * usize::from(opcode.outputs())
     }
 
     fn has_uncounted_outputs(&self) -> bool {

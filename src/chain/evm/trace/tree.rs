@@ -14,9 +14,10 @@ use super::{
 use crate::cancel::CancelFlag;
 use alloy::primitives::{Bytes, U256};
 use colorchoice::ColorChoice;
-use revm::{context::result::ExecutionResult, interpreter::InstructionResult};
+use revm::{bytecode::OpCode, context::result::ExecutionResult, interpreter::InstructionResult};
 use revm_inspectors::tracing::{
-    CallTraceArena, TraceWriter, TraceWriterConfig, TracingInspector, TracingInspectorConfig,
+    CallTraceArena, OpcodeFilter, TraceWriter, TraceWriterConfig, TracingInspector,
+    TracingInspectorConfig,
     types::{CallTrace, DecodedCallData},
 };
 
@@ -38,7 +39,11 @@ impl TreeStyle {
             .set_record_inputs(true)
             .record_logs()
             .set_steps_and_state_diffs(self.storage);
-        TracingInspector::new(config)
+        TracingInspector::new(TracingInspectorConfig {
+            // A tree shows no other instruction.
+            record_opcodes_filter: Some(OpcodeFilter::new().enabled(OpCode::SSTORE)),
+            ..config
+        })
     }
 
     /// Returns the text, or a note instead of one that is too long.

@@ -11,7 +11,10 @@ use crate::{
     },
     telemetry::Printer,
 };
-use praline_chain::dump::{self, DumpError};
+use praline_chain::{
+    cancel::NEVER_CANCELLED,
+    dump::{self, DumpError},
+};
 use praline_replica::api::Backend;
 use praline_types::task::block_in_place;
 use std::{
@@ -76,7 +79,7 @@ impl DumpFiles {
         let (chain, archive) = (backend.local(), Arc::clone(backend.archive()));
         let (log_index, historical) = (chain.last_entry().index, self.historical_states);
         let writing = self.write(&path, move |out| {
-            dump::write(&chain, &archive, historical, out)
+            dump::write(&chain, &archive, historical, &NEVER_CANCELLED, out)
         });
         let mut written = writing.await?;
         // There is no `await` from here on, so a signal cannot interrupt the replacement of the file.

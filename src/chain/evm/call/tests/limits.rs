@@ -77,6 +77,21 @@ fn a_tree_that_would_be_too_long_is_left_out() {
     assert!(long.contains("left out") && long.len() < 100);
 }
 
+#[test]
+fn a_call_of_many_instructions_has_a_tree_with_its_slots() {
+    // Runs 20,000 instructions, and sets slot 1 to 42.
+    let code = "5f50".repeat(10_000) + "602a600155";
+    let style = TreeStyle {
+        storage: true,
+        ..TreeStyle::default()
+    };
+    let (called, tree) = TestState::new(&hex::decode(code).unwrap())
+        .in_context(|context| call_with_tree(context, &to_contract(), None, None, style))
+        .unwrap();
+    assert!(called.result.is_ok());
+    assert!(tree.contains("storage changes"), "{tree}");
+}
+
 /// A long call is a loop, or a tree in which each call makes two more.
 #[test]
 fn a_cancelled_call_ends_in_a_loop_and_in_a_tree_of_calls() {
