@@ -6,15 +6,56 @@ const OBJECT_BYTES: usize = 512;
 const LIST_BYTES: usize = 320;
 /// The memory of another value, bytes.
 const VALUE_BYTES: usize = 80;
+/// The prefix of the keys that `serde_json` reserves. It parses the string behind such a key as JSON again, with a new
+/// limit of depth.
+const RESERVED_KEY: &[u8] = b"$serde_json::private";
 
-/// Returns an upper bound of the memory that JSON text takes as a tree of values.
+/// Returns an upper bound of the memory that JSON text takes as a tree of values; `usize::MAX` if it has none. Each
+/// text from outside must pass a limit on it before it becomes a `serde_json::Value`.
 #[must_use]
 pub fn parsed_json_bytes(text: &[u8]) -> usize {
-    let bytes = text.iter().map(|byte| match byte {
+    let bytes = text.iter().enumerate().map(|(at, byte)| match byte {
         b'{' => OBJECT_BYTES,
         b'[' => LIST_BYTES,
         b',' => VALUE_BYTES,
+        b'$' | b'\\' if starts_with_reserved_key(&text[at..]) => usize::MAX,
         _ => 1,
     });
-    bytes.sum()
+    bytes.fold(0, usize::saturating_add)
+}
+
+/// Returns whether the text starts with [`RESERVED_KEY`], of which any character may be escaped.
+fn starts_with_reserved_key(text: &[u8]) -> bool {
+    let rest = RESERVED_KEY.iter().try_fold(text, |text, wanted| {
+        let (found, rest) = match text {
+            [b'\\', b'u', b'0', b'0', high, low, rest @ ..] => {
+                let digit = |byte: &u8| char::from(*byte).to_digit(16);
+                (digit(high)? * 16 + digit(low)?, rest)
+            }
+            [byte, rest @ ..] => (u32::from(*byte), rest),
+            [] => return None,
+        };
+        (found == u32::from(*wanted)).then_some(rest)
+    });
+    rest.is_some()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn text_with_a_reserved_key_has_no_bound_however_it_is_escaped() {
+        let bytes = |key: &str| parsed_json_bytes(format!(r#"[{{"{key}":"[]"}}]"#).as_bytes());
+        for key in [
+            "$serde_json::private::RawValue",
+            r"\u0024serde_json::private::RawValue",
+            r"$serde\u005Fjson\u003a:private::RawValue",
+        ] {
+            assert_eq!(bytes(key), usize::MAX, "{key}");
+        }
+        for key in ["$serde_json", r"\u0024 \n \u00", "price in $"] {
+            assert!(bytes(key) < 2_000, "{key}");
+        }
+    }
 }

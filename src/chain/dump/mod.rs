@@ -22,6 +22,7 @@ use alloy::{
     eips::eip4895::Withdrawals,
     primitives::{Address, B256, Bytes, U256},
 };
+use praline_types::parsed_json_bytes;
 use serde::{Deserialize, Deserializer, de};
 use serde_json::{Value, value::RawValue};
 use std::{collections::BTreeMap, io};
@@ -107,6 +108,7 @@ struct DumpedBlock {
 #[derive(Clone, Debug, Deserialize)]
 struct MinedTransaction {
     info: TransactionInfo,
+    #[serde(deserialize_with = "receipt")]
     receipt: ReceiptEnvelope,
     block_hash: B256,
 }
@@ -151,6 +153,18 @@ impl Dump {
     pub fn read(json: impl io::Read) -> Result<Self, DumpError> {
         Ok(serde_json::from_reader(json)?)
     }
+}
+
+/// The memory of a receipt as a tree of JSON values, bytes. One with 80,000 logs takes a third of it.
+const RECEIPT_BYTES_MAX: usize = 256 << 20;
+
+/// Parses a receipt. alloy first builds a tree of all its values, also of unknown fields.
+fn receipt<'de, D: Deserializer<'de>>(deserializer: D) -> Result<ReceiptEnvelope, D::Error> {
+    let text = Box::<RawValue>::deserialize(deserializer)?;
+    if parsed_json_bytes(text.get().as_bytes()) > RECEIPT_BYTES_MAX {
+        return Err(de::Error::custom("a receipt has too many values"));
+    }
+    serde_json::from_str(text.get()).map_err(de::Error::custom)
 }
 
 /// The longest text of a number.

@@ -314,8 +314,7 @@ fn block_step(
     has_state: bool,
 ) -> Result<LoadStep, DumpError> {
     let number = block.header.number;
-    let mut transactions = Vec::with_capacity(block.transactions.len());
-    let mut receipts = Vec::with_capacity(block.transactions.len());
+    let (mut transactions, mut receipts) = (Vec::new(), Vec::new());
     let mut first_log_index = 0;
     for (index, json) in (0..).zip(&block.transactions) {
         let mined = mined.get(&(hash, index)).ok_or_else(|| {
@@ -382,7 +381,9 @@ pub(super) fn transaction(
     for (name, tx_type) in old_names {
         if let Some(fields) = inner.get_mut(name) {
             inner = fields.take();
-            inner["type"] = tx_type.into();
+            let fields = inner.as_object_mut();
+            let fields = fields.ok_or_else(|| malformed(format!("`{name}` is not an object")))?;
+            fields.insert("type".to_owned(), tx_type.into());
         }
     }
     let envelope: Envelope =

@@ -286,3 +286,19 @@ fn after_a_load_and_a_reset_the_first_state_is_known_again() {
     assert_eq!(node.balance_at(0, account), balance);
     assert_eq!(node.restarted().balance_at(0, account), balance);
 }
+
+#[test]
+fn a_receipt_of_nested_lists_is_refused_before_it_is_built() {
+    let nested = format!("{}{}", "[".repeat(100), "]".repeat(100));
+    let lists = vec![nested; 10_000].join(",");
+    let dump = format!(r#"{{"accounts":{{}},"transactions":[{{"receipt":{{"x":[{lists}]}}}}]}}"#);
+    let error = Dump::parse(dump.as_bytes()).unwrap_err();
+    assert!(error.to_string().contains("too many values"), "{error}");
+}
+
+#[test]
+fn an_old_form_of_a_transaction_that_is_no_object_is_refused() {
+    let json = RawValue::from_string(r#"{"Legacy":1}"#.to_owned()).unwrap();
+    let error = read::transaction(&json, Address::ZERO, 1).unwrap_err();
+    assert!(error.to_string().contains("not an object"), "{error}");
+}

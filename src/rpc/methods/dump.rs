@@ -32,6 +32,12 @@ const JSON_BYTES_MAX: u64 = 128 << 20;
 const VALUE_BYTES_MIN: usize = 8;
 /// The number of values that may be shorter.
 const FREE_VALUES: usize = 65_536;
+/// The memory of a dump while it is loaded, bytes.
+const LOADED_BYTES_MAX: usize = 768 << 20;
+/// The memory of a map with one entry, bytes.
+const OBJECT_BYTES: usize = 800;
+/// The memory of a value in the parsed dump and in its steps, bytes.
+const VALUE_BYTES: usize = 200;
 /// The number of attempts for a dump, because a revert interrupts it.
 const TRIES: usize = 3;
 /// The number of blocks in a dump with historical states, which are all in memory at once.
@@ -119,16 +125,24 @@ async fn load_state(call: Call, bytes: Bytes) -> Answer {
     Ok(Json::bool(true))
 }
 
-/// Refuses JSON of very short values, which take many times their text in memory.
+/// Refuses JSON of very short values, which take many times their text in memory, and of too many values in all.
 fn refuse_dense(json: &[u8]) -> Result<(), RpcError> {
-    let values = json.split(|byte| *byte == b',').count();
-    if values <= json.len() / VALUE_BYTES_MIN + FREE_VALUES {
-        return Ok(());
+    let count = |mark: u8| json.split(|byte| *byte == mark).count();
+    let (values, objects) = (count(b','), count(b'{'));
+    if values > json.len() / VALUE_BYTES_MIN + FREE_VALUES {
+        return Err(RpcError::invalid_params(format!(
+            "this is no dump of a chain: it has {values} values in {} bytes",
+            json.len()
+        )));
     }
-    Err(RpcError::invalid_params(format!(
-        "this is no dump of a chain: it has {values} values in {} bytes",
-        json.len()
-    )))
+    let bytes = objects.saturating_mul(OBJECT_BYTES);
+    if bytes.saturating_add(values.saturating_mul(VALUE_BYTES)) > LOADED_BYTES_MAX {
+        return Err(RpcError::invalid_params(format!(
+            "the dump has {values} values in {objects} objects, which take more than {LOADED_BYTES_MAX} bytes of memory; \
+             start the node with `--load-state FILE`"
+        )));
+    }
+    Ok(())
 }
 
 fn decompressed(bytes: &[u8]) -> Result<Vec<u8>, RpcError> {
@@ -174,6 +188,13 @@ impl From<LoadError> for RpcError {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_dump_of_too_many_small_maps_is_refused() {
+        let dump = |maps| refuse_dense(&br#""0x1":{"0":0},"#.repeat(maps));
+        assert!(dump(500_000).is_ok());
+        assert!(dump(900_000).is_err_and(|error| error.message().contains("--load-state")));
+    }
 
     #[test]
     fn historical_states_of_a_long_chain_are_refused() {

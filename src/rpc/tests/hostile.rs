@@ -110,6 +110,24 @@ async fn lists_without_content_are_refused_before_they_are_built() {
     }
 }
 
+/// `serde_json` parses the string behind its reserved key again, with a new limit of depth, until the stack overflows.
+#[tokio::test(flavor = "multi_thread")]
+async fn json_inside_of_json_is_not_parsed() {
+    let servers = Servers::start().await;
+    let inner = json!({"$serde_json::private::RawValue": "[[1]]"});
+    let typed = json!({"types": {"EIP712Domain": [], "A": []}, "primaryType": "A", "domain": {}, "message": inner});
+    let options = json!({"tracer": "{}", "tracerConfig": inner});
+    let account = servers.account(0);
+    for (method, params) in [
+        ("eth_signTypedData_v4", json!([account, typed])),
+        ("eth_signTypedData_v4", json!([account, typed.to_string()])),
+        ("debug_traceCall", json!([{}, "latest", options])),
+    ] {
+        let (_, sentence) = servers.error(1, method, params).await;
+        assert!(sentence.contains("too many values"), "{method}: {sentence}");
+    }
+}
+
 /// Each checkpoint has the pool of each snapshot.
 #[tokio::test(flavor = "multi_thread")]
 async fn snapshots_of_a_large_pool_have_a_limit() {
