@@ -205,8 +205,8 @@ impl Chain {
         }
     }
 
-    /// Returns the key that signs the account's transactions; `None` if they need no signature. The caller has checked
-    /// [`Chain::may_send`].
+    /// Returns the key that signs the account's transactions; `None` if there is none, or if it is locked and the
+    /// permission does not open it. [`Chain::may_send`] is no proof of that, for it accepts impersonated accounts.
     pub fn signing_key(
         &self,
         address: Address,
@@ -219,6 +219,7 @@ impl Chain {
         let Some(Permission::Passphrase(passphrase)) = permission else {
             return None;
         };
+        self.check_passphrase(address, passphrase).ok()?;
         let entry = self.keyring_entry(address)?;
         let entry = entry.decrypted(address, passphrase).unwrap_or(entry);
         entry.key.map(|key| DevAccount { address, key })

@@ -13,6 +13,7 @@ use alloy::{
 };
 use praline_chain::{block::BlockRecord, view::View};
 use praline_types::{ByteBudget, Reservation};
+use std::sync::Arc;
 
 /// The size of a range that needs no thread of its own.
 const SHORT_RANGE: u64 = 16;
@@ -82,7 +83,7 @@ impl Range {
 #[derive(Debug)]
 pub(crate) struct Search {
     view: View,
-    filter: LogFilter,
+    filter: Arc<LogFilter>,
     range: Range,
     /// The bytes of the blocks that may still be searched without a thread of their own; `None`: it needs one.
     short: Option<usize>,

@@ -23,6 +23,11 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit};
 /// may be several batches.
 const OUTSIDE_REQUESTS: usize = 4;
 
+/// The concurrent writes with a long preparation for all other machines.
+const REMOTE_PREPARATIONS: usize = 4;
+/// The same for all pages of other sites. One leaves a core to the other clients, also on a machine with two.
+const FOREIGN_PREPARATIONS: usize = 1;
+
 /// The memory for traces beside the largest ones, bytes.
 const TRACES_FREE_BYTES: usize = 32 << 20;
 
@@ -76,6 +81,10 @@ pub(crate) struct Workers {
     foreign_requests: Semaphore,
     /// The requests of other machines to the live network.
     remote_requests: Semaphore,
+    /// The writes with a long preparation of the pages of other sites.
+    foreign_preparations: Semaphore,
+    /// The same of other machines.
+    remote_preparations: Semaphore,
 }
 
 /// Cancels work on drop.
@@ -152,6 +161,8 @@ impl Workers {
             foreign_pages: Share::new(limits, limits.extra_calls / 4, Group::ForeignPages),
             foreign_requests: Semaphore::new(OUTSIDE_REQUESTS),
             remote_requests: Semaphore::new(OUTSIDE_REQUESTS),
+            foreign_preparations: Semaphore::new(FOREIGN_PREPARATIONS),
+            remote_preparations: Semaphore::new(REMOTE_PREPARATIONS),
         }
     }
 
@@ -189,6 +200,16 @@ impl Workers {
             Group::Local => None,
             Group::Remote => self.remote_requests.acquire().await.ok(),
             Group::ForeignPages => self.foreign_requests.acquire().await.ok(),
+        }
+    }
+
+    /// Waits until a client of this group may send a write with a long preparation. The replica prepares the writes of
+    /// all clients in one queue, so other machines and pages of other sites wait here, in the order of their calls.
+    pub(crate) async fn preparation_turn(&self, group: Group) -> Option<SemaphorePermit<'_>> {
+        match group {
+            Group::Local => None,
+            Group::Remote => self.remote_preparations.acquire().await.ok(),
+            Group::ForeignPages => self.foreign_preparations.acquire().await.ok(),
         }
     }
 

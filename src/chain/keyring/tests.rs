@@ -121,3 +121,24 @@ fn a_first_account_that_the_config_no_longer_has_signs_with_no_key() {
     assert!(node.chain.can_send(address, NOW_MS).is_ok());
     assert!(node.chain.signing_key(address, None, NOW_MS).is_none());
 }
+
+#[test]
+fn impersonation_does_not_open_a_locked_key() {
+    let mut node = TestNode::new(spec(Hardfork::LATEST));
+    let key = B256::repeat_byte(9);
+    add(&mut node, Some(key));
+    let mut chain = node.chain.clone();
+    chain.settings.auto_impersonate = true;
+    let with = |text: &str| Some(Permission::Passphrase(passphrase_hash(text)));
+    let plain = chain.settings.keyring.clone();
+    for keyring in [plain.encrypted(), plain] {
+        chain.settings.keyring = keyring;
+        for permission in [None, Some(Permission::Impersonation), with("wrong")] {
+            assert_eq!(chain.may_send(ADDED, permission, NOW_MS), Ok(()));
+            assert_eq!(chain.signing_key(ADDED, permission, NOW_MS), None);
+        }
+        assert!(chain.open_key(ADDED, NOW_MS).is_err());
+        let opened = chain.signing_key(ADDED, with("secret"), NOW_MS);
+        assert_eq!(opened.unwrap().key, key);
+    }
+}

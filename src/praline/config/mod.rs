@@ -34,7 +34,7 @@ pub use identity::{
 };
 pub use praline_replica::Reads;
 pub use praline_rpc::ServerConfig;
-pub use private_file::{create_private, open_private};
+pub use private_file::{append_private, create_private, open_private};
 pub use process::{ColorChoice, DisplayConfig, FilesConfig, ProcessConfig};
 pub use settings::Settings;
 

@@ -17,6 +17,20 @@ pub fn open_private(options: &mut OpenOptions, path: &Path) -> io::Result<File> 
 pub fn create_private(path: &Path) -> io::Result<File> {
     let mut options = File::options();
     let file = open_private(options.write(true).create(true).truncate(true), path)?;
+    make_private(&file)?;
+    Ok(file)
+}
+
+/// Opens a file for appending, and removes the access of other users if possible: the file may have another owner.
+pub fn append_private(path: &Path) -> io::Result<File> {
+    let file = open_private(File::options().create(true).append(true), path)?;
+    let _ = make_private(&file);
+    Ok(file)
+}
+
+/// Removes the access of other users from a regular file.
+#[cfg_attr(not(unix), allow(unused_variables, clippy::unnecessary_wraps))]
+fn make_private(file: &File) -> io::Result<()> {
     #[cfg(unix)]
     {
         use std::os::unix::fs::PermissionsExt as _;
@@ -26,7 +40,7 @@ pub fn create_private(path: &Path) -> io::Result<File> {
             file.set_permissions(std::fs::Permissions::from_mode(0o600))?;
         }
     }
-    Ok(file)
+    Ok(())
 }
 
 #[cfg(all(test, unix))]
@@ -49,5 +63,15 @@ mod tests {
         let appended = folder.path().join("log");
         open_private(File::options().append(true).create(true), &appended).unwrap();
         assert_eq!(mode(&appended), 0o600);
+    }
+
+    #[test]
+    fn an_existing_log_becomes_private_and_keeps_its_lines() {
+        let log = tempfile::NamedTempFile::new().unwrap();
+        fs::write(&log, "line").unwrap();
+        fs::set_permissions(&log, fs::Permissions::from_mode(0o644)).unwrap();
+        let metadata = append_private(log.path()).unwrap().metadata().unwrap();
+        assert_eq!(metadata.permissions().mode() & 0o777, 0o600);
+        assert_eq!(fs::read(&log).unwrap(), b"line");
     }
 }

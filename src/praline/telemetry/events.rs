@@ -9,7 +9,7 @@ use futures::future::BoxFuture;
 use praline_chain::block::BlockRecord;
 use praline_replica::api::ChainEvent;
 use serde_json::json;
-use std::{collections::BTreeMap, fmt::Write as _, sync::Arc};
+use std::{borrow::Cow, collections::BTreeMap, fmt::Write as _, sync::Arc};
 use tokio::sync::broadcast::{self, error::RecvError};
 
 /// Returns why a transaction failed, with anvil's text, by block and index.
@@ -73,9 +73,10 @@ impl Printer {
 
     /// Prints a failed request as anvil does: the request on one line, the error on the next.
     pub fn failed_request(&self, node: Option<&str>, method: &str, params: &str, sentence: &str) {
+        let sentence = cut(sentence);
         match self.format() {
             Format::Text => {
-                let (asked, sentence) = (shortened(params), quoted(sentence));
+                let (asked, sentence) = (shortened(params), quoted(&sentence));
                 self.text(format!(
                     "RPC request failed:\n    Request: {method} {asked}\n    Error: {sentence}\n"
                 ));
@@ -167,14 +168,20 @@ impl Printer {
     }
 }
 
-/// The longest body that is printed, in characters.
+/// The longest body or error that is printed, in characters.
 const BODY_MAX: usize = 10_000;
 
 /// Puts a body on one line, and cuts a long one.
 fn shortened(json: &str) -> String {
-    let end = json.char_indices().nth(BODY_MAX).map(|(end, _)| end);
-    let shown = quoted(&json[..end.unwrap_or(json.len())]).replace("\n    ", " ");
-    if end.is_some() { shown + "…" } else { shown }
+    quoted(&cut(json)).replace("\n    ", " ")
+}
+
+/// Cuts a long text. This precedes the escapes, which multiply its size.
+fn cut(text: &str) -> Cow<'_, str> {
+    match text.char_indices().nth(BODY_MAX) {
+        Some((end, _)) => Cow::Owned(format!("{}…", &text[..end])),
+        None => Cow::Borrowed(text),
+    }
 }
 
 /// Formats transactions, then their block, as anvil does.

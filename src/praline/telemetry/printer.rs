@@ -5,11 +5,10 @@
 //! beyond it are dropped and counted, and write errors are ignored. A file may get the same lines, each with its time.
 
 use super::{clean::printable, style::Style, time::rfc_3339};
-use crate::config::open_private;
+use crate::config::append_private;
 use praline_types::{ByteBudget, Reservation};
 use std::{
     fmt,
-    fs::OpenOptions,
     io::{self, Write},
     path::Path,
     sync::{
@@ -92,7 +91,7 @@ impl Printer {
     /// Does the same, and appends everything to a file. With the quiet format, the file alone gets the text.
     pub fn start_with_file(format: Format, style: Style, path: &Path) -> io::Result<Self> {
         // The banner has the keys of the accounts.
-        let file = open_private(OpenOptions::new().create(true).append(true), path)?;
+        let file = append_private(path)?;
         let file: Option<Box<dyn Write + Send>> = Some(Box::new(file));
         Ok(match format {
             Format::Quiet => Self {

@@ -333,6 +333,17 @@ fn printed_failures_and_bodies_have_no_control_characters() {
     );
 }
 
+#[test]
+fn a_long_error_is_cut() {
+    for format in [Format::Text, Format::Json] {
+        let (printer, stdout, _) = printer(format);
+        printer.failed_request(None, "eth_call", "[]", &"x".repeat(20_000));
+        printer.flush(Duration::from_secs(5));
+        let text = stdout.text();
+        assert!(text.contains("x…") && text.len() < 11_000, "{text}");
+    }
+}
+
 /// A harness treats any "Listening on" as the node's own line.
 #[test]
 fn text_of_contracts_and_clients_is_escaped() {

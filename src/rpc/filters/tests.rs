@@ -52,7 +52,7 @@ fn logs_that_leave_the_chain_are_said_to_be_removed() {
     let (filters, events) = filters(16, &Limits::default());
     let (ours, other) = (Address::repeat_byte(1), Address::repeat_byte(2));
     let mut criteria = FilterCriteria::default();
-    criteria.filter.addresses = vec![ours];
+    Arc::make_mut(&mut criteria.filter).addresses = vec![ours];
     let id = filters
         .create(FilterKind::Logs(criteria), Group::Local)
         .unwrap();
@@ -138,7 +138,7 @@ fn limits_hold() {
 #[test]
 fn each_group_of_clients_has_its_part_of_the_filters_and_of_their_memory() {
     let mut criteria = FilterCriteria::default();
-    criteria.filter.addresses = vec![Address::ZERO; 100];
+    Arc::make_mut(&mut criteria.filter).addresses = vec![Address::ZERO; 100];
     let few = Limits {
         filters: 8,
         ..Limits::default()
@@ -229,4 +229,13 @@ fn a_filter_with_a_gap_is_removed() {
     events.send(ChainEvent::Replaced).unwrap();
     let error = filters.changes(&id).unwrap_err();
     assert_eq!(error.message(), "filter not found");
+}
+
+#[test]
+fn the_searches_of_a_filter_share_its_criteria() {
+    let (filters, _events) = filters(4, &Limits::default());
+    let kind = FilterKind::Logs(FilterCriteria::default());
+    let id = filters.create(kind, Group::Local).unwrap();
+    let filter = || filters.criteria(&id).unwrap().filter;
+    assert!(Arc::ptr_eq(&filter(), &filter()));
 }

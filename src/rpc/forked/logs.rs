@@ -17,6 +17,7 @@ use praline_chain::view::View;
 use praline_replica::upstream::UpstreamError;
 use praline_types::Reservation;
 use serde_json::{Value, json};
+use std::sync::Arc;
 
 /// The number of requests to the live network for one search.
 const REQUESTS_MAX: usize = 64;
@@ -71,7 +72,7 @@ pub(crate) async fn earlier(
     }
     let (logs, counted) = within(call, &criteria.filter, (from, to.min(fork.number))).await?;
     let rest = (to > fork.number).then(|| FilterCriteria {
-        filter: criteria.filter.clone(),
+        filter: Arc::clone(&criteria.filter),
         range: FilterRange::Blocks {
             from: Some((fork.number + 1).into()),
             to: Some(to.into()),

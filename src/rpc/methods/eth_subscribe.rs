@@ -51,7 +51,7 @@ fn logs(options: Option<Anything>) -> Result<Topic, RpcError> {
             "blockHash: a subscription is about blocks to come",
         ));
     }
-    Ok(Topic::Logs(criteria.filter))
+    Ok(Topic::Logs(Arc::unwrap_or_clone(criteria.filter)))
 }
 
 async fn unsubscribe(session: Arc<Session>, id: String) -> Answer {

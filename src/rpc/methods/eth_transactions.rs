@@ -120,13 +120,31 @@ pub(super) async fn with_blob_proofs(
     Ok(request)
 }
 
-/// Sends a transaction and returns its hash.
+/// Returns whether the replica may work long on a write before the leader gets it: for a gas estimate, or blob proofs.
+fn has_long_preparation(write: &Write, default_gas: Option<u64>) -> bool {
+    match write {
+        Write::Unsigned(request) | Write::Permitted { request, .. } => {
+            request.gas.or(default_gas).is_none()
+        }
+        Write::Transaction(transaction) => transaction.sidecar.is_some(),
+        _ => false,
+    }
+}
+
+/// Sends a transaction and returns its hash. Its turns end with the write, which waits neither for other transactions
+/// nor for a later block.
 pub(super) async fn submit(call: &Call, write: Write) -> Result<B256, RpcError> {
     let write = match write {
         Write::Transaction(transaction) if transaction.is_blob() => {
             Write::Transaction(with_cell_proofs(call, transaction).await?)
         }
         write => write,
+    };
+    let default_gas = call.backend.local().spec().dev.default_transaction_gas;
+    let _preparation = if has_long_preparation(&write, default_gas) {
+        call.workers.preparation_turn(call.group()).await
+    } else {
+        None
     };
     // On a fork, the write may ask the live network.
     let asks_network = call.backend.local().fork().is_some();
@@ -376,3 +394,6 @@ async fn pending(call: Call) -> Answer {
     })
     .await
 }
+
+#[cfg(test)]
+mod tests;

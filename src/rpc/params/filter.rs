@@ -5,6 +5,7 @@ use alloy::{
     eips::BlockNumberOrTag,
     primitives::{Address, B256, Bloom, BloomInput, Log, keccak256},
 };
+use std::sync::Arc;
 
 /// The number of alternatives for a topic, and of addresses (geth's limits).
 const MAX_ALTERNATIVES: usize = 1000;
@@ -39,8 +40,8 @@ pub(crate) enum FilterRange {
 /// A filter object.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct FilterCriteria {
-    /// The properties of the logs.
-    pub(crate) filter: LogFilter,
+    /// The properties of the logs. They may be large, so all searches of an installed filter share them.
+    pub(crate) filter: Arc<LogFilter>,
     /// The blocks of the logs.
     pub(crate) range: FilterRange,
 }
@@ -87,7 +88,7 @@ impl LogFilter {
 impl Default for FilterCriteria {
     fn default() -> Self {
         Self {
-            filter: LogFilter::default(),
+            filter: Arc::default(),
             range: FilterRange::Blocks {
                 from: None,
                 to: None,
@@ -125,7 +126,7 @@ impl Argument for FilterCriteria {
             .map_err(|problem| format!("topics: {problem}"))?
             .unwrap_or_default();
         Ok(Self {
-            filter: LogFilter::new(addresses, topics),
+            filter: Arc::new(LogFilter::new(addresses, topics)),
             range,
         })
     }

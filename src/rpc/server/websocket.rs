@@ -105,16 +105,22 @@ enum End {
     Close(CloseCode, &'static str),
 }
 
+/// Returns the settings of a socket that reads messages of at most `limit` bytes.
+fn config(limit: usize) -> WebSocketConfig {
+    WebSocketConfig::default()
+        .read_buffer_size(BUFFER_BYTES)
+        .write_buffer_size(0)
+        // Each frame is flushed before the next one, so only unread pongs fill the rest.
+        .max_write_buffer_size(FRAME_BYTES + BUFFER_BYTES)
+        .max_message_size(Some(limit))
+        .max_frame_size(Some(limit))
+}
+
 async fn serve(upgraded: OnUpgrade, sender: Sender, shared: Arc<Shared>, link: Arc<Link>) {
     let Ok(upgraded) = upgraded.await else {
         return;
     };
-    let limit = shared.dispatcher.context().limits.request_bytes;
-    let config = WebSocketConfig::default()
-        .read_buffer_size(BUFFER_BYTES)
-        .write_buffer_size(0)
-        .max_message_size(Some(limit))
-        .max_frame_size(Some(limit));
+    let config = config(shared.dispatcher.context().limits.request_bytes);
     let io = Counted::new(TokioIo::new(upgraded), link.incoming_of(sender, &shared));
     let socket = WebSocketStream::from_raw_socket(io, Role::Server, Some(config)).await;
     let (mut socket, end) = serve_messages(socket, sender, &shared, &link).await;
@@ -332,5 +338,25 @@ impl Outlet for Socket {
             Result::<(), tungstenite::Error>::Ok(())
         };
         events.while_sending(sending).await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::io::Cursor;
+
+    #[test]
+    fn unsent_bytes_are_limited_and_the_largest_frame_fits() {
+        // The stream takes no bytes, so they stay in the buffer.
+        let stream = Cursor::new([0_u8; 0]);
+        let mut socket =
+            tungstenite::WebSocket::from_raw_socket(stream, Role::Server, Some(config(1)));
+        let mut is_refused = |bytes| {
+            let written = socket.write(Message::binary(vec![0_u8; bytes]));
+            matches!(written, Err(tungstenite::Error::WriteBufferFull(_)))
+        };
+        assert!(!is_refused(FRAME_BYTES));
+        assert!(is_refused(BUFFER_BYTES));
     }
 }
