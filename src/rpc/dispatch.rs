@@ -14,6 +14,7 @@ use super::{
     jsonrpc::{self, Malformed, Message, Request},
     method::{Concurrency, Method},
     methods,
+    params::Params,
 };
 use futures::{
     FutureExt as _, StreamExt as _,
@@ -22,6 +23,7 @@ use futures::{
 };
 use praline_replica::faults::{Control, EdgeFault, Faults};
 use praline_types::task::yield_now;
+use serde::{Deserialize, de::IgnoredAny};
 use serde_json::value::RawValue;
 use std::{
     collections::HashMap,
@@ -266,7 +268,11 @@ impl Dispatcher {
     /// Returns which other calls of a batch may run concurrently. An invalid call does not affect reads.
     fn concurrency(&self, request: Option<&Request<'_>>) -> Concurrency {
         let method = request.and_then(|request| self.methods.get(&*request.method));
-        method.map_or(Concurrency::Reads, |method| method.concurrency)
+        match method.map_or(Concurrency::Reads, |method| method.concurrency) {
+            // Its estimate must see the earlier transactions, and later ones must not take its nonce meanwhile.
+            Concurrency::Sends if request.is_some_and(lacks_gas) => Concurrency::Alone,
+            concurrency => concurrency,
+        }
     }
 
     /// Runs the method of a request, with logs and metrics.
@@ -376,6 +382,19 @@ impl Dispatcher {
             None => {}
         }
     }
+}
+
+/// Returns whether the first parameter is a transaction without a gas limit.
+fn lacks_gas(request: &Request<'_>) -> bool {
+    #[derive(Deserialize)]
+    struct Transaction {
+        #[serde(alias = "gasLimit")]
+        gas: Option<IgnoredAny>,
+    }
+    let params = Params::parse(request.params).ok();
+    let first = params.as_ref().and_then(|params| params.raw(0));
+    let transaction = first.and_then(|json| serde_json::from_str::<Transaction>(json).ok());
+    transaction.is_some_and(|transaction| transaction.gas.is_none())
 }
 
 /// Returns the size of a call's id. The parsed call is dropped, because a batch may wait for long.

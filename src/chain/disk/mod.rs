@@ -28,8 +28,7 @@ use redb::{
     ReadableTable as _, TableDefinition, TableHandle, WriteTransaction,
 };
 use std::{
-    fs::OpenOptions,
-    io::{self, Read as _},
+    io,
     ops::Bound,
     path::{Path, PathBuf},
     sync::Arc,
@@ -55,6 +54,7 @@ const NEW_FILE_BYTES_MAX: u64 = 8 << 20;
 /// Empties a file whose creation was interrupted. redb writes the first bytes last, and refuses a file without them.
 #[cfg(any(unix, windows))]
 fn empty_unfinished(path: &Path) -> io::Result<()> {
+    use std::{fs::OpenOptions, io::Read as _};
     let mut file = match OpenOptions::new().read(true).write(true).open(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
         file => file?,

@@ -514,3 +514,20 @@ async fn a_server_answers_at_all_its_addresses() {
     stream.read_to_string(&mut answer).await.unwrap();
     assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn transactions_of_a_batch_get_their_nonces_in_order_with_and_without_gas() {
+    let servers = Servers::start().await;
+    let send = |gas: Option<&str>| {
+        let transaction = json!({"from": servers.account(0), "to": EMPTY_ACCOUNT, "gas": gas});
+        json!({"jsonrpc": "2.0", "id": 1, "method": "eth_sendTransaction", "params": [transaction]})
+    };
+    let batch = [None, Some("0x5208"), None, None, Some("0x5208")].map(send);
+    let answers = servers.post(2, &json!(batch).to_string()).await;
+    let answers: [Value; 5] = serde_json::from_str(&answers).unwrap();
+    for (nonce, answer) in answers.iter().enumerate() {
+        let hash = json!([answer["result"]]);
+        let mined = servers.call(1, "eth_getTransactionByHash", hash).await;
+        assert_eq!(mined["nonce"], format!("{nonce:#x}"), "{answer}");
+    }
+}
