@@ -33,6 +33,16 @@ impl Done {
         self.0[index / 64] >> (index % 64) & 1 == 1
     }
 
+    /// Returns the first operation that is not in the set.
+    fn first_missing(&self) -> usize {
+        let full = self.0.iter().take_while(|word| **word == u64::MAX).count();
+        full * 64
+            + self
+                .0
+                .get(full)
+                .map_or(0, |word| word.trailing_ones() as usize)
+    }
+
     fn flip(&mut self, index: usize) {
         self.0[index / 64] ^= 1 << (index % 64);
     }
@@ -60,26 +70,24 @@ pub(super) fn check(events: &[Event]) -> Result<(), String> {
     let mut path: Vec<(usize, u64)> = Vec::new();
     let (mut value, mut next, mut longest) = (0, 0, 0);
     for _ in 0..STEPS_MAX {
-        let left = |done: &Done| {
-            (0..events.len())
-                .filter(|index| !done.has(*index))
-                .collect::<Vec<_>>()
-        };
-        let remaining = left(&done);
-        if remaining.iter().all(|index| events[*index].to.is_none()) {
+        let remaining = || (done.first_missing()..events.len()).filter(|index| !done.has(*index));
+        // Operations that began after the first end cannot be next, and cannot end earlier.
+        let mut first_end = Duration::MAX;
+        for event in remaining().map(|index| events[index]) {
+            if event.from > first_end {
+                break;
+            }
+            first_end = first_end.min(event.to.unwrap_or(Duration::MAX));
+        }
+        if first_end == Duration::MAX {
             return Ok(());
         }
-        // Operations that began after this time cannot be next.
-        let first_end = remaining
-            .iter()
-            .filter_map(|index| events[*index].to)
-            .min()
-            .unwrap_or(Duration::MAX);
-        let candidate = remaining.into_iter().find(|index| {
-            let event = events[*index];
-            let fits = event.write.is_some() || event.read == value;
-            *index >= next && event.from <= first_end && fits
-        });
+        let candidate = remaining()
+            .take_while(|index| events[*index].from <= first_end)
+            .find(|index| {
+                let event = events[*index];
+                *index >= next && (event.write.is_some() || event.read == value)
+            });
         if let Some(index) = candidate {
             let after = events[index].write.unwrap_or(value);
             done.flip(index);

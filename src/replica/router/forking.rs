@@ -38,6 +38,10 @@ impl Router {
         let forked = self.attempt(attempts, &write).await;
         if matches!(&forked, Err(WriteError::Unavailable(it)) if it.may_happen) {
             let _ = self.caught_up().await;
+            let head = self.shared.head();
+            if head.sessions().outcome(&attempts.request).is_some() {
+                return Ok(());
+            }
         }
         forked.map(drop)
     }

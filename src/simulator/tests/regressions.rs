@@ -68,3 +68,13 @@ fn a_delayed_attempt_of_a_write_without_facts_takes_no_second_effect() {
                 165-168";
     passes(&again(432_539, 900, only, ""));
 }
+
+/// The time limit of a fork had passed, and the node applied it while it caught up. The answer was an error all the same.
+#[test]
+fn a_fork_that_is_applied_after_its_time_limit_succeeds() {
+    let only = "1251-1256,1259-1265,1271-1275,1281-1290,1430-1432,1436-1441,1445-1449,1470-1489,1495-1504,1515-1521,\
+        1528-1536,1540-1542,1546-1554,1560-1574,1580-1582,1591-1605,1609,1620-1636,1640-1645,1649-1659,1670-1674,\
+        1690-1694,1711-1728,1732-1744,1750-1751,1755-1769,1780-1784,1790-1799,1814-1816,1820-1822,1826-1828,\
+        1832-1834,1838-1839";
+    passes(&again(600_088, 5_000, only, ""));
+}
