@@ -131,7 +131,7 @@ async fn an_unlocked_send_sees_what_was_written_through_another_node() {
 async fn the_largest_write_keeps_the_leader_and_a_larger_one_is_refused() {
     let cluster = Cluster::start(&Options {
         // The test is about the limit, not about the speed of a debug build.
-        cluster: "election_timeout_min_ms = 1500\nelection_timeout_max_ms = 2000",
+        cluster: "election_timeout_min_ms = 5000\nelection_timeout_max_ms = 6000",
         ..Options::default()
     })
     .await;

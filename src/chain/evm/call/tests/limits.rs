@@ -79,8 +79,8 @@ fn a_tree_that_would_be_too_long_is_left_out() {
 
 #[test]
 fn a_call_of_many_instructions_has_a_tree_with_its_slots() {
-    // Runs 20,000 instructions, and sets slot 1 to 42.
-    let code = "5f50".repeat(10_000) + "602a600155";
+    // Runs 20,000 instructions, and changes slot 1.
+    let code = "5f50".repeat(10_000) + "602b600155";
     let style = TreeStyle {
         storage: true,
         ..TreeStyle::default()
