@@ -161,6 +161,10 @@ impl Cluster {
         let last = ends.filter_map(|process| process.consensus.status().last_log_index);
         let invariants = self.invariants.branch(last.max().unwrap_or_default());
         self.write_past_checkpoint(&mut random).await?;
+        // The commit index is synced only with later entries. A member that loses it has merely uncommitted entries,
+        // and is right to follow the copies.
+        progress(self, &[], "the writes that the copies lack").await?;
+        same_chain(self).await?;
         for id in &voters {
             self.switch_off(*id);
         }
