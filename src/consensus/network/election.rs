@@ -21,7 +21,7 @@ use praline_types::MemberId;
 use std::time::Duration;
 
 /// The newest election in which a peer has voted for this member.
-pub(in super::super) struct Election {
+pub(crate) struct Election {
     vote: Vote,
     voters: Vec<MemberId>,
     /// The number of this member's appends at the first vote. Further ones show that it is elected.

@@ -77,7 +77,7 @@ impl NewFile {
 
 impl Drop for NewFile {
     fn drop(&mut self) {
-        // After a successful rename, the temporary name is gone.
+        // After a successful rename, the temporary file no longer exists.
         let _ = fs::remove_file(&self.path);
     }
 }
