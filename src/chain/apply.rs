@@ -13,8 +13,9 @@ use super::{
     state::{StateError, StateRead as _},
 };
 use crate::{
-    block::{BadBlock, BlockRecord, ProposedBlock},
+    block::{BlockRecord, ProposedBlock},
     build::BuiltBlock,
+    rejection::BadBlock,
     work::{self, Work},
 };
 use alloy::primitives::{Address, B256, U256, keccak256};

@@ -6,7 +6,7 @@
 //! *Invariants.* A fact never changes, and holds at every version of the fork. An unknown value is never zero. Reading
 //! it fails, or returns a guess if the caller collects [`MissingFacts`] and drops the result.
 
-use crate::state::leaf::AccountInfo;
+use crate::account_info::AccountInfo;
 use alloy::primitives::{
     Address, B256, Bytes, KECCAK256_EMPTY, U256, keccak256,
     map::{HashMap, HashSet},

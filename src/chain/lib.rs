@@ -7,6 +7,7 @@
 //! commands, disks behind [`archive::Store`]. Only `evm/` uses revm's interpreter, and nothing here depends on
 //! consensus.
 
+mod account_info;
 pub mod accounts;
 mod apply;
 pub mod archive;
@@ -64,9 +65,10 @@ use std::sync::Arc;
 pub use apply::{AdvancedChain, Applied, ApplyError};
 pub use build::{BuiltBlock, Payload, PayloadAttributes};
 pub use checkpoint::{CheckpointError, CheckpointSummary, without_plain_keys};
+pub use command::{ForkBase, ForkPoint};
 pub use divergence::Divergence;
 pub use fork_config::{ForkConfig, ForkConfigs};
-pub use forking::{DevAccountsOnFork, Fork, ForkBase, ForkPoint, ForkRecord, hardfork_at};
+pub use forking::{DevAccountsOnFork, Fork, ForkRecord, hardfork_at};
 pub use positions::{ChainPoint, Difference, Positions};
 pub use rejection::Rejection;
 pub use rewind::{LaterCheats, REORG_DEPTH_MAX, RewindError};

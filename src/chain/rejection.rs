@@ -188,7 +188,7 @@ pub enum Rejection {
     },
     /// An imported block is invalid.
     #[error(transparent)]
-    BadBlock(#[from] Box<super::block::BadBlock>),
+    BadBlock(#[from] Box<BadBlock>),
     /// A cheat has an invalid value. The text has the details.
     #[error("{0}")]
     InvalidValue(String),
@@ -203,6 +203,20 @@ pub enum Rejection {
         /// The keys of the values to be read.
         keys: Vec<FactKey>,
     },
+}
+
+/// The reason for which an imported block is invalid.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
+#[error("block {number} is wrong: `{field}` is {got}, but must be {wanted}")]
+pub struct BadBlock {
+    /// The block's number.
+    pub number: u64,
+    /// The field, or the transaction.
+    pub field: String,
+    /// The expected value.
+    pub wanted: String,
+    /// The actual value.
+    pub got: String,
 }
 
 impl From<StateError> for Rejection {

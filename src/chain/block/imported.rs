@@ -13,20 +13,6 @@ use alloy_rlp::Decodable as _;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// The reason for which an imported block is invalid.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
-#[error("block {number} is wrong: `{field}` is {got}, but must be {wanted}")]
-pub struct BadBlock {
-    /// The block's number.
-    pub number: u64,
-    /// The field, or the transaction.
-    pub field: String,
-    /// The expected value.
-    pub wanted: String,
-    /// The actual value.
-    pub got: String,
-}
-
 /// Bytes that cannot be decoded as a block.
 #[derive(Debug, thiserror::Error)]
 pub enum DecodeError {

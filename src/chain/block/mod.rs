@@ -11,7 +11,7 @@ mod rlp;
 pub use ancestors::{Ancestor, RecentAncestors};
 pub use codec::BlockCodecError;
 pub(crate) use difficulty::difficulty;
-pub use imported::{BadBlock, DecodeError, ImportedBlock, RawBlock};
+pub use imported::{DecodeError, ImportedBlock, RawBlock};
 pub use proposed::ProposedBlock;
 pub(crate) use record::StateVersion;
 pub use record::{BlockRecord, ReceiptRecord};

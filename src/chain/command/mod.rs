@@ -4,12 +4,14 @@
 //! function.
 
 mod codec;
+mod fork;
 pub mod load;
 
-use super::{ChainPoint, ForkBase, facts::Facts, spec::Instamine, transaction::SignedTransaction};
+use super::{ChainPoint, facts::Facts, spec::Instamine, transaction::SignedTransaction};
 use crate::{
-    block::{BadBlock, ImportedBlock, ProposedBlock},
+    block::{ImportedBlock, ProposedBlock},
     command::load::LoadPart,
+    rejection::BadBlock,
     wire,
 };
 use alloy::{
@@ -21,6 +23,7 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
 pub use codec::CodecError;
+pub use fork::{ForkBase, ForkPoint};
 
 /// A change of the chain other than by transactions and mining, which clients request by its own method.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,6 +1,6 @@
 //! Compares the fields of imported blocks, and creates the errors of invalid ones.
 
-use crate::block::BadBlock;
+use crate::rejection::BadBlock;
 use std::fmt;
 
 /// Returns an error with the field's name if the values differ.

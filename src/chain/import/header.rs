@@ -3,8 +3,9 @@
 use super::fields::{bad, must_be};
 use crate::{
     Chain,
-    block::{BadBlock, EXTRA_DATA_BYTES_MAX, GAS_LIMIT_BOUND_DIVISOR, difficulty},
+    block::{EXTRA_DATA_BYTES_MAX, GAS_LIMIT_BOUND_DIVISOR, difficulty},
     build::{ELASTICITY, expected_base_fee, is_first_london, next_excess_blob_gas},
+    rejection::BadBlock,
     spec::{ForkRules, Hardfork},
 };
 use alloy::{

@@ -15,7 +15,10 @@ mod ommers;
 #[cfg(test)]
 mod tests;
 
-pub use crate::block::{BLOCK_RLP_BYTES_MAX, BadBlock, DecodeError, ImportedBlock, RawBlock};
+pub use crate::{
+    block::{BLOCK_RLP_BYTES_MAX, DecodeError, ImportedBlock, RawBlock},
+    rejection::BadBlock,
+};
 
 use super::{
     BuiltBlock, Chain,

@@ -7,7 +7,8 @@ use super::{
 };
 use crate::{
     Chain,
-    block::{BadBlock, ImportedBlock},
+    block::ImportedBlock,
+    rejection::BadBlock,
     spec::{ForkRules, Hardfork},
 };
 use alloy::consensus::proofs;

@@ -1,32 +1,10 @@
 //! Values in the leaves of the state's tries (Yellow Paper 4.1).
 
 use super::trie::{Trie, TrieValue};
-use alloy::primitives::{Address, B256, KECCAK256_EMPTY, U256, utils::keccak256_cached};
+use crate::account_info::AccountInfo;
+use alloy::primitives::{Address, B256, U256, utils::keccak256_cached};
 use alloy_rlp::Encodable;
 use alloy_trie::TrieAccount;
-use serde::{Deserialize, Serialize};
-
-/// An account without its storage (Yellow Paper 4.1).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct AccountInfo {
-    /// The number of transactions sent, or of contracts created.
-    pub nonce: u64,
-    /// Wei.
-    pub balance: U256,
-    /// Keccak-256 of the code; `KECCAK256_EMPTY` without code.
-    pub code_hash: B256,
-}
-
-impl Default for AccountInfo {
-    /// Returns an account that does not exist, which EIP-161 does not distinguish from an empty one.
-    fn default() -> Self {
-        Self {
-            nonce: 0,
-            balance: U256::ZERO,
-            code_hash: KECCAK256_EMPTY,
-        }
-    }
-}
 
 /// An account with its storage, and with its address, since the trie's key is only a hash.
 #[derive(Clone, Debug)]

@@ -10,7 +10,7 @@
 mod build;
 mod diff;
 mod known;
-pub(crate) mod leaf;
+mod leaf;
 mod overlay;
 #[cfg(test)]
 mod tests;
@@ -22,11 +22,12 @@ use alloy::primitives::{Address, B256, Bytes, KECCAK256_EMPTY, U256};
 use alloy_trie::EMPTY_ROOT_HASH;
 use known::{Known, NotKnown};
 pub(crate) use leaf::hashed_address;
+pub use leaf::limit_hash_cache;
 use leaf::{Account, Slot, hashed_slot};
-pub use leaf::{AccountInfo, limit_hash_cache};
 use revm::bytecode::Bytecode;
 use trie::Trie;
 
+pub use crate::account_info::AccountInfo;
 pub use build::StateBuilder;
 pub use diff::StateDiff;
 pub(crate) use known::OWN_STORAGE;
