@@ -4,7 +4,7 @@
 //! This is alloy-evm's block executor over an overlay of the next state.
 
 use super::{
-    console_address,
+    console,
     dao::apply_dao_fork,
     ecrecover::{self, Signatures},
     environment::{ValidationMode, block_environment, strict_environment},
@@ -327,7 +327,7 @@ where
                 continue;
             }
         };
-        if console_address::is_touched(&output.result().state) {
+        if console::is_touched(&output.result().state) {
             console_callers.push(*transaction.hash());
         }
         logged += output

@@ -1,9 +1,10 @@
 //! Executes transactions, blocks and calls in the EVM. Only this module uses revm's and alloy-evm's execution.
 
 mod brief;
+pub mod bundle;
 pub mod call;
 mod cancel;
-mod console_address;
+mod console;
 #[cfg(feature = "native-crypto")]
 mod crypto;
 mod dao;

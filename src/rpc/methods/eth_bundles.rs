@@ -17,7 +17,7 @@ use alloy::{
     consensus::Transaction as _, eips::BlockId, primitives::U256, rpc::types::state::StateOverride,
 };
 use praline_chain::{
-    evm::call::{BundleResult, call_bundle, call_many},
+    evm::bundle::{BundleResult, call_bundle, call_many},
     transaction::SignedTransaction,
 };
 

@@ -17,7 +17,7 @@ use alloy::{
 use praline_chain::{
     evm::{
         call::{self, CallContext, CallError, CallResult},
-        trace::failure::call_failure,
+        trace::{failure::call_failure, tree::call_with_tree},
     },
     state::{StateError, StateRead},
     view::View,
@@ -149,7 +149,7 @@ async fn eth_call(
     let (called, tree) = run_at(&call, id, move |context| {
         let (state, block) = (state.as_ref(), block.as_ref());
         if let Some(style) = style {
-            let (called, tree) = call::call_with_tree(context, &request, state, block, style)?;
+            let (called, tree) = call_with_tree(context, &request, state, block, style)?;
             return Ok((called, Some(tree)));
         }
         let called = call::call_with_console(context, &request, state, block, console);

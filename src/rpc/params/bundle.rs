@@ -5,7 +5,7 @@ use alloy::{
     eips::{BlockId, BlockNumberOrTag},
     primitives::{Address, Bytes, U256},
 };
-use praline_chain::evm::call::CallBundle;
+use praline_chain::evm::bundle::CallBundle;
 
 /// The bundles of `eth_callMany`: a list, or a single bundle as in anvil.
 #[derive(Clone, Debug)]

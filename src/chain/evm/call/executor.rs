@@ -4,11 +4,10 @@ use super::{
     super::{
         brief::{self, BRIEF_GAS},
         cancel::cancellable,
-        console_address,
+        console::{self, ConsoleRecorder},
         database::StateDatabase,
         ecrecover::{self, Signatures},
         environment::block_environment,
-        trace::console::ConsoleRecorder,
     },
     CallContext, CallError,
     halt::{LastStep, halt_message, needs_last_step},
@@ -195,7 +194,7 @@ impl<'a> CallExecutor<'a> {
     /// Runs the transaction with `gas`, and discards its changes.
     pub(super) fn run(&mut self, gas: u64) -> Result<ExecutionResult, CallError> {
         let (outcome, _) = self.execute(gas, NoOpInspector {}, |evm| cancellable(evm, false))?;
-        self.console_run = console_address::is_touched(&outcome.state).then_some(gas);
+        self.console_run = console::is_touched(&outcome.state).then_some(gas);
         Ok(outcome.result)
     }
 
@@ -213,7 +212,7 @@ impl<'a> CallExecutor<'a> {
         let (ResultAndState { result, state }, _) = run.ok()?;
         let is_same = !result.is_halt()
             && brief::had_enough(result.gas().total_gas_spent())
-            && !console_address::is_touched(&state);
+            && !console::is_touched(&state);
         is_same.then_some(result)
     }
 
@@ -299,7 +298,7 @@ impl<'a> CallExecutor<'a> {
     }
 
     /// Converts the result of a failed run with `gas` to the client's error.
-    pub(super) fn failure(&mut self, result: ExecutionResult, gas: u64) -> CallError {
+    pub(in crate::evm) fn failure(&mut self, result: ExecutionResult, gas: u64) -> CallError {
         match result {
             ExecutionResult::Success { .. } => CallError::Halted("no failure".into()),
             ExecutionResult::Revert { output, .. } => CallError::Reverted {

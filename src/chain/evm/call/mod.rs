@@ -1,5 +1,4 @@
-//! Runs calls whose changes are discarded: `eth_call`, `eth_estimateGas`, `eth_createAccessList`, `eth_callMany`,
-//! `eth_callBundle`.
+//! Runs calls whose changes are discarded: `eth_call`, `eth_estimateGas`, `eth_createAccessList`.
 //!
 //! The rules are geth's (`internal/ethapi/api.go`, `eth/gasestimator`):
 //! - The nonce is not checked, and the sender may be a contract.
@@ -14,21 +13,16 @@
 //! *Invariant.* All functions here are pure: the same context and request give the same result.
 
 mod access_list;
-mod bundle;
 mod estimate;
 pub(super) mod executor;
 pub(super) mod halt;
-mod many;
 pub(super) mod overrides;
 pub(super) mod reason;
-mod request;
+pub(super) mod request;
 #[cfg(test)]
 mod tests;
 
-use super::{
-    ecrecover::Signatures,
-    trace::tree::{TreeStyle, run_with_tree},
-};
+use super::ecrecover::Signatures;
 use crate::{
     cancel::CancelFlag,
     spec::ChainSpec,
@@ -43,9 +37,7 @@ use executor::CallExecutor;
 use revm::context::result::{ExecutionResult, Output};
 
 pub use access_list::create_access_list;
-pub use bundle::{BundleResult, BundleTransactionResult, call_bundle};
 pub use estimate::{estimate_gas, estimate_gas_with_console};
-pub use many::{CallBundle, call_many};
 
 /// The error of a call, with geth's message.
 #[derive(Debug, thiserror::Error)]
@@ -177,22 +169,6 @@ pub fn call_with_console(
     })
 }
 
-/// Does the same as [`call`] in one run, and returns the tree of its frames and the console's lines, also after a
-/// failure.
-pub fn call_with_tree(
-    context: &CallContext<'_>,
-    request: &TransactionRequest,
-    state_overrides: Option<&StateOverride>,
-    block_overrides: Option<&BlockOverrides>,
-    style: TreeStyle,
-) -> Result<(WithConsole<Result<CallResult, CallError>>, String), CallError> {
-    let mut executor = CallExecutor::new(context, request, state_overrides, block_overrides)?;
-    let gas = request.gas.unwrap_or(u64::MAX).min(context.gas_cap);
-    let (result, console, tree) = run_with_tree(&mut executor, gas, style, context.cancel)?;
-    let result = outcome(&mut executor, result, gas);
-    Ok((WithConsole { result, console }, tree))
-}
-
 fn run(
     executor: &mut CallExecutor<'_>,
     request: &TransactionRequest,
@@ -204,7 +180,7 @@ fn run(
 }
 
 /// Returns the client's result of a run with `gas`.
-fn outcome(
+pub(super) fn outcome(
     executor: &mut CallExecutor<'_>,
     result: ExecutionResult,
     gas: u64,

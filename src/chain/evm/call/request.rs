@@ -12,7 +12,10 @@ use revm::{
 };
 
 /// Converts a request to a transaction without gas, which each run sets. Missing fees are zero.
-pub(super) fn transaction(request: &TransactionRequest, chain_id: u64) -> Result<TxEnv, Rejection> {
+pub(in crate::evm) fn transaction(
+    request: &TransactionRequest,
+    chain_id: u64,
+) -> Result<TxEnv, Rejection> {
     fill::check(request, chain_id)?;
     let blob_hashes: Vec<B256> = match (&request.blob_versioned_hashes, &request.sidecar) {
         (Some(hashes), _) => hashes.clone(),
@@ -89,13 +92,17 @@ pub(super) fn default_price(
 
 /// The values of the block that appear in error messages.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Limits {
-    pub(super) base_fee: u64,
-    pub(super) initcode_size: usize,
+pub(in crate::evm) struct Limits {
+    pub(in crate::evm) base_fee: u64,
+    pub(in crate::evm) initcode_size: usize,
 }
 
 /// Converts revm's error for an invalid transaction to geth's.
-pub(super) fn refusal(error: InvalidTransaction, transaction: &TxEnv, limits: Limits) -> CallError {
+pub(in crate::evm) fn refusal(
+    error: InvalidTransaction,
+    transaction: &TxEnv,
+    limits: Limits,
+) -> CallError {
     let address = transaction.caller;
     let refused = |reason: &str| Rejection::InvalidTransaction(reason.to_owned());
     CallError::Rejected(match error {

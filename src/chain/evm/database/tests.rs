@@ -6,7 +6,8 @@ use crate::{
     Chain,
     cancel::NEVER_CANCELLED,
     evm::{
-        call::{CallBundle, CallContext, call_bundle, call_many},
+        bundle::{CallBundle, call_bundle, call_many},
+        call::CallContext,
         trace::{
             CallTracerOptions, TraceError, TraceLimits, TraceMemory, TracedBlock, TracedCall,
             TracerOptions, parity, trace_block, trace_call, trace_transaction,

@@ -3,11 +3,10 @@
 use super::{
     super::{
         call::{CallContext, CallError, WithConsole, executor::CallExecutor},
-        console_address,
+        console::{self, ConsoleRecorder},
     },
     TraceError, TracedBlock,
     calls::TransactionPosition,
-    console::ConsoleRecorder,
     limits::{LimitedInspector, TraceLimits},
     replay::{Replay, transaction_environment},
     tracer::{TraceContext, Tracer, TracerOptions},
@@ -139,7 +138,7 @@ pub fn trace_call(
     }
     let outcome = outcome.map_err(failed)?;
     let mut console = Vec::new();
-    if console_address::is_touched(&outcome.state) {
+    if console::is_touched(&outcome.state) {
         let (_, recorder) = executor.inspect(gas, ConsoleRecorder::default())?;
         console = recorder.into_lines();
     }

@@ -7,10 +7,9 @@
 use super::{
     super::{
         call::{CallContext, WithConsole, executor::CallExecutor},
-        console_address,
+        console::{self, ConsoleRecorder},
     },
     TraceError, TracedBlock,
-    console::ConsoleRecorder,
     geth::{TracedCall, failed},
     limits::{LimitedInspector, RecordedSize, TraceLimits},
     replay::Replay,
@@ -233,7 +232,7 @@ pub fn calls(
         let outcome = outcome.map_err(failed)?;
         bytes += limited.bytes() + diff_bytes(&outcome.state, types);
         limits.check(bytes)?;
-        if console_address::is_touched(&outcome.state) {
+        if console::is_touched(&outcome.state) {
             (_, console) = executor.inspect(gas, console)?;
         }
         let mut after = executor.into_database();

@@ -4,15 +4,20 @@
 //! As in anvil, revm-inspectors records and writes the tree. This module decodes precompiles and failures for it.
 
 use super::{
-    super::call::{CallError, executor::CallExecutor},
+    super::{
+        call::{self, CallContext, CallError, CallResult, WithConsole, executor::CallExecutor},
+        console::ConsoleRecorder,
+    },
     TraceError, TracedBlock,
-    console::ConsoleRecorder,
     failure::describe_revert,
     limits::{LimitedInspector, TraceLimits},
     replay::Replay,
 };
 use crate::cancel::CancelFlag;
-use alloy::primitives::{Bytes, U256};
+use alloy::{
+    primitives::{Bytes, U256},
+    rpc::types::{BlockOverrides, TransactionRequest, state::StateOverride},
+};
 use colorchoice::ColorChoice;
 use revm::{bytecode::OpCode, context::result::ExecutionResult, interpreter::InstructionResult};
 use revm_inspectors::tracing::{
@@ -109,9 +114,25 @@ fn left_out() -> String {
     format!("  the trace is left out: it has more than {MAX_BYTES} bytes")
 }
 
+/// Does the same as [`call::call`] in one run, and returns the tree of its frames and the console's lines, also after a
+/// failure.
+pub fn call_with_tree(
+    context: &CallContext<'_>,
+    request: &TransactionRequest,
+    state_overrides: Option<&StateOverride>,
+    block_overrides: Option<&BlockOverrides>,
+    style: TreeStyle,
+) -> Result<(WithConsole<Result<CallResult, CallError>>, String), CallError> {
+    let mut executor = CallExecutor::new(context, request, state_overrides, block_overrides)?;
+    let gas = request.gas.unwrap_or(u64::MAX).min(context.gas_cap);
+    let (result, console, tree) = run_with_tree(&mut executor, gas, style, context.cancel)?;
+    let result = call::outcome(&mut executor, result, gas);
+    Ok((WithConsole { result, console }, tree))
+}
+
 /// Runs a call once for its result, the lines of its console and its tree. A tree that would be too long is left out,
 /// and takes another run.
-pub(in crate::evm) fn run_with_tree(
+fn run_with_tree(
     executor: &mut CallExecutor<'_>,
     gas: u64,
     style: TreeStyle,

@@ -1,6 +1,7 @@
 //! Limits of calls: the console's bytes, trees, time and memory.
 
 use super::*;
+use crate::evm::trace::tree::{TreeStyle, call_with_tree};
 
 /// Creates a contract that prints a string of this many bytes on the console until it is out of gas.
 fn talkative(bytes: usize) -> TestState {

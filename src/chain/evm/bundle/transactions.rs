@@ -1,18 +1,20 @@
 //! Implements `eth_callBundle` (Flashbots): simulates signed transactions in one block, and computes what the block's
 //! author earns.
 
-use super::{
-    CallContext, CallError,
-    executor::MEMORY_LIMIT_BYTES,
-    reason::{revert_bytes, revert_reason},
-    request::{Limits, refusal},
-};
 use crate::{
     Rejection,
     evm::{
+        call::{
+            CallContext, CallError,
+            executor::MEMORY_LIMIT_BYTES,
+            halt::{LastStep, halt_message},
+            reason::{revert_bytes, revert_reason},
+            request::{Limits, refusal},
+        },
         cancel::cancellable,
         database::StateDatabase,
         environment::block_environment,
+        overlay_database::DatabaseError,
         trace::{TraceError, TraceLimits},
     },
     transaction::SignedTransaction,
@@ -105,7 +107,7 @@ pub fn call_bundle(
             ExecutionResult::Success { output, .. } => Ok(output.into_data()),
             ExecutionResult::Revert { output, .. } => Err((revert_reason(&output), output)),
             ExecutionResult::Halt { reason, .. } => {
-                let words = super::halt::halt_message(&reason, super::halt::LastStep::default());
+                let words = halt_message(&reason, LastStep::default());
                 Err((Some(words), Bytes::new()))
             }
         };
@@ -134,11 +136,7 @@ pub fn call_bundle(
 }
 
 /// Converts the EVM's error for an invalid transaction.
-fn failed(
-    error: EVMError<super::super::overlay_database::DatabaseError>,
-    run: &TxEnv,
-    bounds: Limits,
-) -> TraceError {
+fn failed(error: EVMError<DatabaseError>, run: &TxEnv, bounds: Limits) -> TraceError {
     match error {
         EVMError::Database(error) => TraceError::State(error.0),
         EVMError::Transaction(InvalidTransaction::NonceTooLow { tx, state }) => {

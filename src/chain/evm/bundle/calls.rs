@@ -1,8 +1,8 @@
 //! Implements `eth_callMany` (Erigon's method, in reth's form): runs calls one after the other, each on the changes of
 //! those before it.
 
-use super::{CallContext, CallError, executor::CallExecutor, reason::revert_bytes, request};
 use crate::evm::{
+    call::{CallContext, CallError, executor::CallExecutor, reason::revert_bytes, request},
     database::StateDatabase,
     trace::{TraceError, TraceLimits, TracedBlock, replay_to},
 };
