@@ -108,7 +108,7 @@ fn one(
     context: &CallContext<'_>,
     limits: TraceLimits<'_>,
 ) -> Result<(Bytes, Changes), Failed> {
-    let gas = call.gas.unwrap_or(u64::MAX).min(context.gas_cap);
+    let gas = context.gas_limit(call);
     let outcome = executor.inspect_changes(gas, NoOpInspector {});
     if limits.stopwatch.is_over() {
         return Err(Failed::All(TraceError::Timeout));

@@ -19,7 +19,7 @@ pub fn create_access_list(
 ) -> Result<(AccessList, u64, Option<String>), CallError> {
     let mut executor = CallExecutor::new(context, request, state_overrides, None)?;
     executor.apply_default_price(context, request, None)?;
-    let gas = request.gas.unwrap_or(u64::MAX).min(context.gas_cap);
+    let gas = context.gas_limit(request);
     // A legacy transaction has no list.
     executor.transaction.tx_type = executor.transaction.tx_type.max(1);
     let mut list = AccessListInspector::new(request.access_list.clone().unwrap_or_default());

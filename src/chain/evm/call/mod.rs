@@ -91,6 +91,13 @@ pub struct CallContext<'a> {
     pub cancel: &'a CancelFlag,
 }
 
+impl CallContext<'_> {
+    /// Returns the gas limit of a call: the gas cap, or less if the request says so.
+    pub(super) fn gas_limit(&self, request: &TransactionRequest) -> u64 {
+        request.gas.unwrap_or(u64::MAX).min(self.gas_cap)
+    }
+}
+
 /// The result of a successful call.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CallResult {
@@ -122,7 +129,7 @@ pub fn call_briefly(
     state_overrides: Option<&StateOverride>,
 ) -> Option<Result<CallResult, CallError>> {
     let mut executor = CallExecutor::new(context, request, state_overrides, None).ok()?;
-    let gas = request.gas.unwrap_or(u64::MAX).min(context.gas_cap);
+    let gas = context.gas_limit(request);
     let result = executor.run_briefly(gas)?;
     Some(outcome(&mut executor, result, gas))
 }
@@ -165,18 +172,10 @@ pub fn call_with_console(
 ) -> WithConsole<Result<CallResult, CallError>> {
     let executor = CallExecutor::new(context, request, state_overrides, block_overrides);
     WithConsole::record(executor, record_console, |executor| {
-        run(executor, request, context.gas_cap)
+        let gas = context.gas_limit(request);
+        let result = executor.run(gas)?;
+        outcome(executor, result, gas)
     })
-}
-
-fn run(
-    executor: &mut CallExecutor<'_>,
-    request: &TransactionRequest,
-    gas_cap: u64,
-) -> Result<CallResult, CallError> {
-    let gas = request.gas.unwrap_or(u64::MAX).min(gas_cap);
-    let result = executor.run(gas)?;
-    outcome(executor, result, gas)
 }
 
 /// Returns the client's result of a run with `gas`.

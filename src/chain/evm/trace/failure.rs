@@ -163,7 +163,7 @@ pub fn call_failure(
     block: Option<&BlockOverrides>,
 ) -> Result<Option<Failure>, CallError> {
     let mut executor = CallExecutor::new(context, request, state, block)?;
-    let gas = request.gas.unwrap_or(u64::MAX).min(context.gas_cap);
+    let gas = context.gas_limit(request);
     let (result, last) = executor.inspect(gas, LastPosition::default())?;
     Ok(last.failure(result))
 }

@@ -129,7 +129,7 @@ pub fn trace_call(
             )?
         }
     };
-    let gas = call.request.gas.unwrap_or(u64::MAX).min(context.gas_cap);
+    let gas = context.gas_limit(&call.request);
     let mut limited = LimitedInspector::new(Tracer::new(options, first_log)?, limits, 0);
     let outcome = executor.inspect_changes(gas, &mut limited);
     let outcome = outcome.map(|(outcome, _)| outcome);

@@ -223,7 +223,7 @@ pub fn calls(
         };
         let inspector = TracingInspector::new(TracingInspectorConfig::from_parity_config(types));
         let mut limited = LimitedInspector::new(inspector, limits, bytes);
-        let gas = call.request.gas.unwrap_or(u64::MAX).min(context.gas_cap);
+        let gas = context.gas_limit(&call.request);
         let outcome = executor.inspect_changes(gas, &mut limited);
         let outcome = outcome.map(|(outcome, _)| outcome);
         if let Some(error) = limited.error() {

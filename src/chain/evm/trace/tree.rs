@@ -124,7 +124,7 @@ pub fn call_with_tree(
     style: TreeStyle,
 ) -> Result<(WithConsole<Result<CallResult, CallError>>, String), CallError> {
     let mut executor = CallExecutor::new(context, request, state_overrides, block_overrides)?;
-    let gas = request.gas.unwrap_or(u64::MAX).min(context.gas_cap);
+    let gas = context.gas_limit(request);
     let (result, console, tree) = run_with_tree(&mut executor, gas, style, context.cancel)?;
     let result = call::outcome(&mut executor, result, gas);
     Ok((WithConsole { result, console }, tree))
