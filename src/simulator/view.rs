@@ -8,7 +8,7 @@ use super::{
     history::Reply,
 };
 use praline_replica::api::Backend as _;
-use praline_types::{MemberId, Role};
+use praline_types::MemberId;
 use serde_json::{Value, json};
 
 /// Returns the state of the cluster. A node has the fields of `cluster_status`; a stopped one is `null`.
@@ -36,15 +36,6 @@ pub(super) fn view(cluster: &Cluster) -> Value {
         "operations": [records.len(), done.count()],
         "lines": executor::take_lines(),
     })
-}
-
-fn role_name(role: Role) -> &'static str {
-    match role {
-        Role::Leader => "leader",
-        Role::Follower => "follower",
-        Role::Candidate => "candidate",
-        Role::Learner => "learner",
-    }
 }
 
 fn node(cluster: &Cluster, id: MemberId, ids: &[MemberId]) -> Value {
@@ -77,7 +68,7 @@ fn node(cluster: &Cluster, id: MemberId, ids: &[MemberId]) -> Value {
     }
     json!({
         "node": name(&id),
-        "role": role_name(status.view.role),
+        "role": status.view.role.name(),
         "leader": status.view.leader.as_ref().map(name),
         "term": status.view.term,
         "commitIndex": status.committed_index,

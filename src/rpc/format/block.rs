@@ -57,7 +57,8 @@ fn uncles(list: &mut List<'_>, record: &BlockRecord) {
     }
 }
 
-fn withdrawals(o: &mut Object<'_>, record: &BlockRecord) {
+/// Writes the withdrawals of a block, from Shanghai on.
+pub(crate) fn withdrawals(o: &mut Object<'_>, record: &BlockRecord) {
     if let Some(withdrawals) = &record.withdrawals {
         o.list("withdrawals", |list| {
             for withdrawal in withdrawals {

@@ -11,7 +11,7 @@ mod receipt;
 mod transaction;
 
 pub(crate) use block::{
-    BlockBody, TransactionPage, block, block_fields, header, slim_block_fields,
+    BlockBody, TransactionPage, block, block_fields, header, slim_block_fields, withdrawals,
 };
 pub(crate) use entry::{entry, entry_fields};
 pub(crate) use json::{

@@ -15,7 +15,7 @@ use crate::{
 use alloy::{eips::BlockId, primitives::hex};
 use praline_chain::command::{Outcome, Write};
 use praline_replica::{CertificateError, api::ClusterStatus};
-use praline_types::{MemberId, MemberStatus, Role};
+use praline_types::{MemberId, MemberStatus};
 
 pub(super) const METHODS: &[Method] = methods![
     read "cluster_status" => status;
@@ -27,15 +27,6 @@ pub(super) const METHODS: &[Method] = methods![
     read "cluster_getCertificate" => certificate;
     read "cluster_forkFacts" => fork_facts;
 ];
-
-fn role_name(role: Role) -> &'static str {
-    match role {
-        Role::Leader => "leader",
-        Role::Follower => "follower",
-        Role::Candidate => "candidate",
-        Role::Learner => "learner",
-    }
-}
 
 fn member(status: &ClusterStatus, id: MemberId) -> Option<&MemberStatus> {
     status.members.iter().find(|member| member.id == id)
@@ -63,7 +54,7 @@ pub(crate) fn status_json(context: &Context) -> Json {
     let chain = context.backend.local();
     Json::object(|o| {
         o.text("node", &status.name);
-        o.text("role", role_name(status.role));
+        o.text("role", status.role.name());
         name_or_null(o, "leader", leader_of(&status));
         o.number("term", status.term);
         o.number("commitIndex", status.commit_index);
@@ -96,7 +87,7 @@ pub(super) fn member_fields(o: &mut Object<'_>, status: &MemberStatus) {
     o.text("name", &status.member.name);
     o.text("publicKey", &status.member.public_key.to_string());
     match status.role {
-        Some(role) => o.text("role", role_name(role)),
+        Some(role) => o.text("role", role.name()),
         None => o.null("role"),
     }
     o.bool("reachable", status.reachable);

@@ -4,7 +4,7 @@ use super::debug_trace::{recover_all, refuse_long_block};
 use crate::{
     call::{Answer, Call},
     error::RpcError,
-    format::{Json, List, Object, write_data},
+    format::{Json, List, Object, withdrawals, write_data},
     method::{Method, methods},
 };
 use alloy::{
@@ -131,18 +131,7 @@ fn execution_payload(o: &mut Object<'_>, payload: &Payload) {
             write_data(list.next(), &tx.envelope.encoded_2718());
         }
     });
-    if let Some(withdrawals) = &payload.block.withdrawals {
-        o.list("withdrawals", |list| {
-            for withdrawal in withdrawals {
-                Object::write(list.next(), |o| {
-                    o.quantity("index", withdrawal.index);
-                    o.quantity("validatorIndex", withdrawal.validator_index);
-                    o.data("address", withdrawal.address);
-                    o.quantity("amount", withdrawal.amount);
-                });
-            }
-        });
-    }
+    withdrawals(o, &payload.block);
     o.quantity_if("blobGasUsed", header.blob_gas_used);
     o.quantity_if("excessBlobGas", header.excess_blob_gas);
 }
