@@ -137,17 +137,23 @@ async fn pages_of_other_sites_leave_half_of_the_threads_to_others() {
     drop(pages);
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn pages_of_other_sites_leave_filters_to_others() {
+/// Starts servers that allow four filters, and returns them with a batch that creates ten.
+async fn four_filters_and_a_batch_of_ten() -> (Servers, String) {
     let limits = Limits {
         filters: 4,
         ..Limits::default()
     };
     let servers = Servers::with(limits, Allowed::Any).await;
     let create = request("eth_newBlockFilter", &json!([]));
-    let batch = post(&format!("[{}]", vec![create; 10].join(",")));
+    (servers, format!("[{}]", vec![create; 10].join(",")))
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn pages_of_other_sites_leave_filters_to_others() {
+    let (servers, batch) = four_filters_and_a_batch_of_ten().await;
     let head = "host: x\r\nconnection: close\r\norigin: https://evil.example";
-    let (_, _, answers) = servers.http(1, &batch.replace("host: x", head)).await;
+    let sent = post(&batch).replace("host: x", head);
+    let (_, _, answers) = servers.http(1, &sent).await;
     assert_eq!(answers.matches(r#""result""#).count(), 1, "{answers}");
     for _ in 0..4 {
         servers.call(1, "eth_newBlockFilter", json!([])).await;
@@ -157,13 +163,7 @@ async fn pages_of_other_sites_leave_filters_to_others() {
 /// Filters show the group of a client, which also determines its threads and memory.
 #[tokio::test(flavor = "multi_thread")]
 async fn clients_of_a_proxy_on_this_machine_have_the_share_of_other_machines() {
-    let limits = Limits {
-        filters: 4,
-        ..Limits::default()
-    };
-    let servers = Servers::with(limits, Allowed::Any).await;
-    let create = request("eth_newBlockFilter", &json!([]));
-    let batch = format!("[{}]", vec![create; 10].join(","));
+    let (servers, batch) = four_filters_and_a_batch_of_ten().await;
     for (node, origin) in [(1, ""), (2, "\r\norigin: http://localhost")] {
         let head = format!("host: x\r\nconnection: close\r\nx-forwarded-for: 203.0.113.7{origin}");
         let sent = post(&batch).replace("host: x", &head);
