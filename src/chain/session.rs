@@ -96,9 +96,11 @@ impl Sessions {
 
     /// Returns all requests with their outcomes, oldest first.
     pub fn to_list(&self) -> Vec<(RequestId, Session)> {
-        self.by_age
-            .values()
-            .filter_map(|request| Some((*request, self.by_request.get(request)?.1.clone())))
+        // Sorting is several times as fast as a lookup for each age.
+        let mut list: Vec<_> = self.by_request.iter().collect();
+        list.sort_by_key(|(_, (age, _))| *age);
+        list.into_iter()
+            .map(|(request, (_, session))| (*request, session.clone()))
             .collect()
     }
 

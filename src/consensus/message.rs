@@ -201,7 +201,8 @@ pub(super) struct SnapshotEnd {
 
 /// Encodes a message. All messages here can be encoded; an empty result would be refused by the peer.
 pub(super) fn encode<T: Serialize>(message: &T, capacity: usize) -> Bytes {
-    postcard::to_extend(message, Vec::with_capacity(capacity))
+    // `to_extend` copies a payload byte by byte where it is compiled for size.
+    postcard::to_io(message, Vec::with_capacity(capacity))
         .map(Bytes::from)
         .unwrap_or_default()
 }

@@ -270,7 +270,7 @@ impl<R: Read> BackupReader<R> {
             Ok(WireStored::encoded(
                 Some(position),
                 record.clone(),
-                stored.chain,
+                stored.chain.into(),
             ))
         })?;
         Ok(())

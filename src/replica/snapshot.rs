@@ -1,5 +1,6 @@
 //! Encodes snapshots of the archive for peers, and the data beside the chain in a checkpoint. Loads the stored chain.
 
+use alloy::primitives::Bytes;
 use praline_chain::{
     Chain, ChainPoint, CheckpointError, Positions,
     archive::{Archive, ArchiveSnapshot, Checkpoint, StoreError},
@@ -41,7 +42,8 @@ pub(super) struct StoredChain {
 pub(super) struct WireStored {
     position: Option<LogPosition>,
     record: Vec<u8>,
-    pub(super) chain: Vec<u8>,
+    /// Has the wire form of a `Vec<u8>`, but is copied as a whole.
+    pub(super) chain: Bytes,
 }
 
 /// The data behind a [`WireStored`], except in a backup.
@@ -60,7 +62,7 @@ impl WireStored {
         let wire = Self {
             position,
             record,
-            chain,
+            chain: chain.into(),
         };
         // Encoding to memory cannot fail. An empty checkpoint would be refused at the next start.
         postcard::to_stdvec(&wire).unwrap_or_default()

@@ -30,7 +30,7 @@ pub(super) fn encode<T: Serialize>(
 ) -> Result<Vec<u8>, postcard::Error> {
     buffer.clear();
     buffer.extend_from_slice(&[FORMAT, 0, 0, 0, 0]);
-    let mut buffer = postcard::to_extend(value, buffer)?;
+    let mut buffer = postcard::to_io(value, buffer)?;
     let crc = checksum(key, &buffer[HEADER_BYTES..]);
     buffer[1..HEADER_BYTES].copy_from_slice(&crc.to_le_bytes());
     Ok(buffer)
