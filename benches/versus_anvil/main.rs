@@ -52,9 +52,9 @@ pub(crate) const ANVIL_CONCURRENT_MAX: usize = 1920;
 
 const FULL: Effort = Effort {
     rounds: 3,
-    sequential: 400,
+    sequential: 1600,
     concurrent: 12_800,
-    reads: 16_000,
+    reads: 48_000,
     sizes: &[0, 100_000],
     length: 100_000,
 };
@@ -62,7 +62,7 @@ const QUICK: Effort = Effort {
     rounds: 1,
     sequential: 100,
     concurrent: 1920,
-    reads: 3200,
+    reads: 9600,
     sizes: &[0, 10_000],
     length: 10_000,
 };

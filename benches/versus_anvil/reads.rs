@@ -42,7 +42,7 @@ pub(crate) async fn all(server: &Server, effort: Effort, report: &mut Report) {
         ("eth_call", json!([{"to": READER}, "latest"]), effort.reads),
         ("eth_getBalance", json!([READER, "latest"]), effort.reads),
         ("eth_getTransactionReceipt", json!([hash]), effort.reads),
-        ("eth_getLogs", logs, effort.reads / 50),
+        ("eth_getLogs", logs, effort.reads / 150),
     ];
     for (method, params, count) in reads {
         let count = count / CONNECTIONS * CONNECTIONS;
