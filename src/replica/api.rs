@@ -8,7 +8,7 @@ use super::{
 use alloy::primitives::B256;
 use futures::future::BoxFuture;
 use praline_chain::{
-    Chain,
+    Chain, Rejection,
     archive::Archive,
     block::BlockRecord,
     command::{EntryInfo, Outcome, Write},
@@ -24,10 +24,19 @@ pub use praline_consensus::{MemberChange, MembershipError, is_member_name};
 pub enum WriteError {
     /// The chain refused the write. Nothing changed, and a retry gives the same result.
     #[error(transparent)]
-    Rejected(#[from] praline_chain::Rejection),
+    Rejected(#[from] Rejection),
     /// The write was not done within the time limit.
     #[error(transparent)]
     Unavailable(#[from] Unavailable),
+}
+
+impl From<UpstreamError> for WriteError {
+    fn from(error: UpstreamError) -> Self {
+        Self::Rejected(Rejection::Upstream {
+            reason: error.to_string(),
+            keys: Vec::new(),
+        })
+    }
 }
 
 /// The request that a leader has not finished in time.

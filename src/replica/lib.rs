@@ -39,6 +39,7 @@ pub mod testing;
 #[cfg(test)]
 mod tests;
 pub mod upstream;
+mod upstreams;
 
 pub use applier::Applier;
 pub use certify::{CertificateError, Sign};

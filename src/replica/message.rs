@@ -1,9 +1,13 @@
 //! Defines the requests between members beside Raft: clients' writes, the read index and signatures. The encoding is
 //! postcard.
 
-use super::upstream::{UpstreamAnswer, UpstreamError, UpstreamQuery};
+use super::upstream::UpstreamError;
 use alloy::primitives::{B256, B512, Bytes};
-use praline_chain::{Rejection, command::Write};
+use praline_chain::{
+    ForkPoint, Rejection,
+    command::Write,
+    facts::{FactKey, Facts},
+};
 use praline_consensus::{MemberChange, MembershipError, ProposeError};
 use praline_types::{LogIndex, MemberId, RequestId};
 use serde::{Deserialize, Serialize};
@@ -60,6 +64,28 @@ pub(super) enum Response {
     ChangeMembers(Result<MemberId, MembershipError>),
     /// The answer of the live network.
     Upstream(Result<UpstreamAnswer, UpstreamError>),
+}
+
+/// A request of a member without a URL. It may hold a URL with a key, so it is never printed.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) enum UpstreamQuery {
+    /// Reads values at a block.
+    Facts(ForkPoint, Vec<FactKey>),
+    /// Predicts the keys that a call will read.
+    AccessList(ForkPoint, String),
+    /// Calls a method with parameters, for the fork of the member that asks.
+    Call(ForkPoint, String, String),
+    /// Sets another URL, which must lead to the same network.
+    SetUrl(String),
+}
+
+/// The answer to an [`UpstreamQuery`].
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) enum UpstreamAnswer {
+    Facts(Facts),
+    AccessList(Vec<FactKey>),
+    Call(String),
+    SetUrl,
 }
 
 /// The result of a write at the leader.

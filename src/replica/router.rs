@@ -17,7 +17,7 @@ use super::{
     producer::{Submissions, too_large},
     read_index::{ReadIndex, ask, unavailable},
     shared::Shared,
-    upstream::{self, Upstreams},
+    upstreams::{self, Upstreams},
 };
 use alloy::consensus::Transaction as _;
 use attempts::Attempts;
@@ -106,7 +106,7 @@ impl Router {
         let mut call = self
             .upstreams
             .fork_point()
-            .and_then(|_| upstream::call_of(&write));
+            .and_then(|_| upstreams::call_of(&write));
         // A delayed earlier attempt may find the facts, so all attempts are one request.
         let attempts = Attempts::new(self.environment.request_id());
         let may_happen = || attempts.may_happen() || self.has_begun(&attempts.request);
@@ -177,7 +177,7 @@ impl Router {
     }
 
     async fn fetch(&self, keys: Vec<FactKey>, call: Option<String>) -> Result<(), WriteError> {
-        for write in upstream::writes(self.upstreams.fetch(keys, call).await?) {
+        for write in upstreams::writes(self.upstreams.fetch(keys, call).await?) {
             self.write_once(write).await?;
         }
         Ok(())

@@ -13,7 +13,8 @@ use super::{
     router::{FORWARDED_TOTAL_MAX, Router},
     shared::{EventSink, Shared},
     snapshot::{StartError, StoredChain, load},
-    upstream::{Fetches, ForkTarget, Upstream, UpstreamError, Upstreams},
+    upstream::{ForkTarget, Upstream, UpstreamError},
+    upstreams::{Fetches, Upstreams},
 };
 use alloy::primitives::{B256, Bytes};
 use futures::future::BoxFuture;
