@@ -10,6 +10,7 @@
 
 use super::{
     answers::too_large,
+    block_size::{SHORT_BYTES, block_bytes},
     error::RpcError,
     format::{Json, log, write_data},
     host::{Host, random_id},
@@ -35,8 +36,6 @@ use tokio::sync::{
 
 /// The size of an event beside its blocks, bytes.
 const EVENT_BYTES: usize = 128;
-/// The size of the blocks that are searched or shown without a thread of their own, bytes.
-pub(crate) const SHORT_BYTES: usize = 256 * 1024;
 
 /// The kind of a filter.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -353,35 +352,6 @@ impl Inner {
             self.first += 1;
         }
     }
-}
-
-/// Returns the approximate size of a block in memory.
-pub(crate) fn block_bytes(block: &BlockRecord) -> usize {
-    sizes(block).sum()
-}
-
-/// Returns whether work on all of a block needs a thread of its own.
-pub(crate) fn is_large(block: &BlockRecord) -> bool {
-    left_after(block, SHORT_BYTES).is_none()
-}
-
-/// Returns what is left of `bytes` after a block; `None` if the block is larger, which a part of it already shows.
-pub(crate) fn left_after(block: &BlockRecord, bytes: usize) -> Option<usize> {
-    sizes(block).try_fold(bytes, usize::checked_sub)
-}
-
-/// Returns the approximate sizes of a block's transactions and logs.
-fn sizes(block: &BlockRecord) -> impl Iterator<Item = usize> {
-    const TRANSACTION_BYTES: usize = 1024;
-    const LOG_BYTES: usize = 256;
-    let inputs = block.transactions.iter();
-    let inputs = inputs
-        .map(|tx| TRANSACTION_BYTES + alloy::consensus::Transaction::input(&tx.envelope).len());
-    let logs = block
-        .receipts
-        .iter()
-        .flat_map(|record| record.receipt.logs());
-    inputs.chain(logs.map(|log| LOG_BYTES + log.data.data.len()))
 }
 
 /// The list in an answer.

@@ -23,6 +23,7 @@
 mod access;
 mod answers;
 mod artifacts;
+mod block_size;
 mod call;
 mod cluster_watch;
 #[cfg(feature = "server")]

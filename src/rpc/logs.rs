@@ -2,8 +2,8 @@
 
 use super::{
     answers::{count_unfinished, too_large},
+    block_size::{SHORT_BYTES, left_after},
     error::RpcError,
-    filters::{SHORT_BYTES, left_after},
     format::{Json, LogPlace, log},
     params::{FilterCriteria, FilterRange, LogFilter},
 };

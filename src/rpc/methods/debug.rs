@@ -1,8 +1,8 @@
 //! `debug_getRaw*`: consensus encodings (RLP, EIP-2718).
 
 use crate::{
+    block_size::is_large,
     call::{Answer, Call},
-    filters::is_large,
     format::Json,
     method::{Method, methods},
 };

@@ -2,8 +2,8 @@
 
 use crate::{
     answers::too_large,
+    block_size::is_large,
     call::{Answer, Call, is_pending},
-    filters::is_large,
     format::{self, BlockBody, Json},
     method::{Method, methods},
     params::Argument,

@@ -9,9 +9,9 @@ use super::{
 };
 use crate::{
     answers::too_large,
+    block_size::block_bytes,
     call::{Answer, Call},
     error::RpcError,
-    filters::block_bytes,
     format::{self, Json, List, Object, Place, TransactionPage},
     limits::Limits,
     method::{Method, methods},

@@ -7,7 +7,7 @@
 
 use super::super::{
     answers::{AnswerMemory, Reply},
-    filters::block_bytes,
+    block_size::block_bytes,
     limits::Limits,
     session::Session,
 };
