@@ -52,8 +52,10 @@ async fn answer(
     number: u64,
 ) -> Reply {
     match operation {
-        Operation::Fork => return upstream::fork(process).await,
-        Operation::ReadNetwork(value) => return upstream::read(process, invariants, value).await,
+        Operation::Fork => return upstream::fork(&process.replica).await,
+        Operation::ReadNetwork(value) => {
+            return upstream::read(&process.replica, process.owner.node, invariants, value).await;
+        }
         _ => {}
     }
     let Some(write) = write(process, operation, number) else {

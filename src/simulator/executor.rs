@@ -29,6 +29,8 @@ use std::{
 const STEPS_MAX: u64 = 10_000_000;
 /// The time at which a run begins. A value above zero allows for earlier times.
 pub(super) const START_TIME: Duration = Duration::from_hours(1);
+/// The wall clock at the start of a run, Unix milliseconds.
+pub(super) const START_MS: u64 = 1_700_000_000_000;
 /// The number of trace lines that are kept.
 const TRACE_LINES_MAX: usize = 20_000;
 

@@ -39,8 +39,6 @@ use std::{
     time::Duration,
 };
 
-/// The wall clock at the start of a run, Unix milliseconds.
-pub(super) const START_MS: u64 = 1_700_000_000_000;
 /// The interval at which the archive is written.
 const FLUSH_INTERVAL: Duration = Duration::from_millis(400);
 
@@ -289,7 +287,7 @@ impl Environment for SimEnvironment {
     fn now_ms(&self) -> u64 {
         let passed = i64::try_from(executor::now().as_millis()).unwrap_or(i64::MAX);
         let wrong = self.clock_ms.load(Ordering::Relaxed);
-        START_MS.saturating_add_signed(passed.saturating_add(wrong))
+        executor::START_MS.saturating_add_signed(passed.saturating_add(wrong))
     }
 
     fn monotonic_ms(&self) -> u64 {

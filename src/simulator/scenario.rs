@@ -59,7 +59,7 @@ pub(super) fn spec() -> Arc<ChainSpec> {
         .filter_map(|key| DevAccount::from_key(key).ok())
         .collect();
     let balance = U256::from(10_u64).pow(U256::from(24));
-    let genesis_s = super::node::START_MS / 1000 - 1000;
+    let genesis_s = executor::START_MS / 1000 - 1000;
     let mut spec = ChainSpec::dev(Hardfork::Shanghai, genesis_s, accounts, balance);
     spec.genesis.system_contracts = false;
     spec.genesis.alloc.extend([contracts::factory()]);

@@ -7,7 +7,6 @@ use super::{
     executor::{self, Timer},
     history::Reply,
     invariants::Invariants,
-    node::Process,
 };
 use alloy::{
     consensus::Header,
@@ -23,6 +22,7 @@ use praline_chain::{
     state::{AccountInfo, StateRead as _},
 };
 use praline_replica::{
+    Replica,
     api::{Backend as _, WriteError},
     upstream::{ForkTarget, Upstream, UpstreamError},
 };
@@ -85,11 +85,27 @@ fn slot(address: Address, slot: U256) -> U256 {
 fn header() -> Header {
     Header {
         number: BLOCK,
-        timestamp: super::node::START_MS / 1_000 - 500,
+        timestamp: executor::START_MS / 1_000 - 500,
         gas_limit: 30_000_000,
         base_fee_per_gas: Some(1_000_000_000),
         withdrawals_root: Some(B256::ZERO),
         ..Header::default()
+    }
+}
+
+/// Returns the start of a fork.
+pub(super) fn base() -> ForkBase {
+    let header = header();
+    ForkBase {
+        hash: header.hash_slow(),
+        chain_id: 31337,
+        hardfork: Hardfork::Shanghai,
+        gas_limit: header.gas_limit,
+        facts: Arc::default(),
+        shown: "{}".to_owned(),
+        keeps_delegations: false,
+        replay: None,
+        header,
     }
 }
 
@@ -121,18 +137,7 @@ impl Upstream for SimUpstream {
                 return Err(UpstreamError::NoUrl);
             }
             request().await?;
-            let header = header();
-            Ok(ForkBase {
-                hash: header.hash_slow(),
-                chain_id: 31337,
-                hardfork: Hardfork::Shanghai,
-                gas_limit: header.gas_limit,
-                facts: Arc::default(),
-                shown: "{}".to_owned(),
-                keeps_delegations: false,
-                replay: None,
-                header,
-            })
+            Ok(base())
         }
         .boxed()
     }
@@ -198,8 +203,8 @@ pub(super) fn call(from: Address, value: u64) -> Write {
 }
 
 /// Replaces the chain by a fork of the network.
-pub(super) async fn fork(process: &Process) -> Reply {
-    match process.replica.fork(ForkTarget::default()).await {
+pub(super) async fn fork(replica: &Replica) -> Reply {
+    match replica.fork(ForkTarget::default()).await {
         Ok(()) => Reply::Done(Outcome::Done),
         Err(error) => refused(&error),
     }
@@ -222,7 +227,12 @@ fn is_possible(address: Address, key: U256, value: U256) -> bool {
 }
 
 /// Reads a slot of the network, whose value must follow from those of the network.
-pub(super) async fn read(process: &Process, invariants: &Invariants, value: u64) -> Reply {
+pub(super) async fn read(
+    replica: &Replica,
+    node: MemberId,
+    invariants: &Invariants,
+    value: u64,
+) -> Reply {
     let key = if value.is_multiple_of(4) {
         SUM
     } else {
@@ -230,7 +240,7 @@ pub(super) async fn read(process: &Process, invariants: &Invariants, value: u64)
     };
     let (address, key) = (contract(value), U256::from(key));
     for _ in 0..ROUNDS_MAX {
-        let Ok(chain) = process.replica.read().await else {
+        let Ok(chain) = replica.read().await else {
             return Reply::ReadFailed;
         };
         if chain.fork().is_none() {
@@ -246,8 +256,7 @@ pub(super) async fn read(process: &Process, invariants: &Invariants, value: u64)
             let is_right = |found: &U256| is_possible(address, key, *found);
             if !found.as_ref().is_ok_and(is_right) {
                 invariants.violated(format!(
-                    "node {} has {found:?} in slot {key} of {address}, and the network {}",
-                    process.owner.node,
+                    "node {node} has {found:?} in slot {key} of {address}, and the network {}",
                     slot(address, key)
                 ));
             }
@@ -256,7 +265,7 @@ pub(super) async fn read(process: &Process, invariants: &Invariants, value: u64)
                 value: None,
             };
         }
-        if let Err(error) = process.replica.fetch_facts(keys, None).await {
+        if let Err(error) = replica.fetch_facts(keys, None).await {
             return refused(&error);
         }
     }
