@@ -8,8 +8,8 @@
 //! - A system call has 30,000,000 gas. revm adds Amsterdam's gas for state on every fork.
 //!
 //! Blocks that a dev chain builds itself run without these rules, so that a log of version 0.1.0 gives the same blocks.
-//! For the same reason [`check_prague`] runs once, before a block goes into the log. Traces run without them, too:
-//! a stored block does not say whether it was imported.
+//! For the same reason [`check_prague`] runs once, before a block goes into the log. A stored block does not
+//! say whether it was imported, so traces derive EIP-1283 and EIP-7610 from its receipts (`trace/replay.rs`).
 
 use super::{
     environment::ValidationMode, overlay_database::OverlayDatabase, system_calls,
@@ -28,7 +28,7 @@ use alloy::{
     primitives::{Address, B256, Bytes, KECCAK256_EMPTY, Log, U256, b256, map::AddressSet},
 };
 use alloy_evm::{
-    Evm, EvmEnv,
+    Database, Evm, EvmEnv,
     eth::{EthEvm, EthEvmBuilder},
     precompiles::PrecompilesMap,
 };
@@ -72,9 +72,14 @@ const DEPOSIT_LAYOUT: [(usize, u64); 10] = [
     (512, 8),
 ];
 
+/// Returns whether an imported block has EIP-1283. A chain without a block for Petersburg never has it.
+pub(super) fn has_net_gas(spec: &ChainSpec, rules: &ForkRules) -> bool {
+    rules.fork == Hardfork::Constantinople && spec.forks.activation(Hardfork::Petersburg).is_some()
+}
+
 /// Sets the gas costs of EIP-1283: those of Istanbul (EIP-2200) with 200 gas for SLOAD and without the check of the
 /// stipend.
-fn with_net_gas<'a, 'w>(evm: InnerEvm<'a, 'w>) -> InnerEvm<'a, 'w> {
+pub(super) fn with_net_gas<D: Database, I, P>(evm: EthEvm<D, I, P>) -> EthEvm<D, I, P> {
     let mut evm = evm.into_inner();
     let sstore = Instruction::new(sstore_with_net_gas);
     evm.instruction.insert_instruction(SSTORE, sstore, 0);
@@ -153,12 +158,9 @@ pub(super) struct StrictRules {
 impl StrictRules {
     pub(super) fn new(validation: ValidationMode, spec: &ChainSpec, rules: &ForkRules) -> Self {
         let is_strict = validation == ValidationMode::Ethereum;
-        // A chain without a block for Petersburg has Constantinople without EIP-1283.
-        let is_between = rules.fork == Hardfork::Constantinople
-            && spec.forks.activation(Hardfork::Petersburg).is_some();
         Self {
             is_strict,
-            has_net_gas: is_strict && is_between,
+            has_net_gas: is_strict && has_net_gas(spec, rules),
         }
     }
 }

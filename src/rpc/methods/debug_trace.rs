@@ -155,6 +155,7 @@ fn on_state<T>(
             header: &block.header,
             hash,
             transactions: &block.transactions,
+            receipts: &block.receipts,
             state,
             block_hash: context.block_hash,
             signatures: context.signatures,

@@ -80,6 +80,7 @@ fn what_a_sequence_of_calls_or_transactions_reads_has_one_limit() {
             header: context.header,
             hash: None,
             transactions: &transactions,
+            receipts: &[],
             state: context.state,
             block_hash: context.block_hash,
             signatures: context.signatures,

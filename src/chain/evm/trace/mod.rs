@@ -42,6 +42,7 @@ pub mod tree;
 
 use super::{call::CallError, ecrecover::Signatures};
 use crate::{
+    block::ReceiptRecord,
     cancel::CancelFlag,
     spec::ChainSpec,
     state::{BlockHashes, StateError, StateRead},
@@ -134,6 +135,8 @@ pub struct TracedBlock<'a> {
     pub hash: Option<B256>,
     /// The transactions.
     pub transactions: &'a [Arc<SignedTransaction>],
+    /// The receipts, which show the rules that the transactions ran with; empty if the block was not executed.
+    pub receipts: &'a [ReceiptRecord],
     /// The state before the block.
     pub state: &'a dyn StateRead,
     /// The hashes for `BLOCKHASH`.

@@ -1,4 +1,11 @@
 //! Replays a block, one transaction after the other.
+//!
+//! Imported blocks have the rules of `evm/strict.rs`, but a stored block does not say whether it was imported. Where
+//! such a rule may apply, a trial run is compared with the transaction's receipt:
+//!
+//! - EIP-1283 applies unless the receipt contradicts it.
+//! - EIP-7610 applies to a transaction that creates a contract, if only a collision explains the receipt. CREATE and
+//!   CREATE2 run without it: an old state cannot tell which addresses have storage.
 
 use super::{
     super::{
@@ -7,16 +14,18 @@ use super::{
         ecrecover::{self, Signatures},
         environment::block_environment,
         overlay_database::DatabaseError,
+        strict,
     },
     TraceError, TracedBlock,
     limits::{LimitedInspector, RecordedSize, TraceLimits},
 };
 use crate::{
+    block::ReceiptRecord,
     spec::{ForkRules, Hardfork},
     transaction::SignedTransaction,
 };
 use alloy::{
-    consensus::Transaction as _,
+    consensus::{Transaction as _, TxReceipt as _},
     primitives::{Address, U256},
 };
 use alloy_evm::{
@@ -43,6 +52,10 @@ pub(super) struct Replay<'a> {
     environment: EvmEnv<SpecId>,
     database: StateDatabase<'a>,
     signatures: Signatures,
+    /// The receipts from the next transaction on.
+    receipts: &'a [ReceiptRecord],
+    /// Whether the block has EIP-1283 if it was imported.
+    may_have_net_gas: bool,
     /// The number of logs so far, which is the index in the block of the next one.
     pub(super) logs: u64,
 }
@@ -62,6 +75,8 @@ impl<'a> Replay<'a> {
             environment,
             database,
             signatures: block.signatures.clone(),
+            receipts: block.receipts,
+            may_have_net_gas: strict::has_net_gas(block.spec, &rules),
             logs: 0,
         };
         replay.begin(block, rules)?;
@@ -124,6 +139,7 @@ impl<'a> Replay<'a> {
         Ok((outcome.map_err(failed)?, inspector))
     }
 
+    /// Runs the next transaction with the rules that its receipt shows.
     fn execute<I>(
         &mut self,
         transaction: &SignedTransaction,
@@ -133,12 +149,75 @@ impl<'a> Replay<'a> {
     where
         I: Inspector<EthEvmContext<StateDatabase<'a>>>,
     {
+        let has_net_gas = self.may_have_net_gas && !self.contradicts_receipt(transaction, true);
+        let collision = self.collision(transaction, has_net_gas);
+        if let Some((address, mut account)) = collision.clone() {
+            // revm reports a collision for an account with a nonce. No code runs that could see this one.
+            account.nonce = 1;
+            self.database.override_account(address, account);
+        }
+        let (mut outcome, inspector) = self.transact(transaction, inspector, inspect, has_net_gas);
+        if let Some((address, account)) = collision {
+            if let Ok(outcome) = &mut outcome
+                && let Some(loaded) = outcome.state.get_mut(&address)
+            {
+                loaded.info.nonce = account.nonce;
+            }
+            self.database.override_account(address, account);
+        }
+        (outcome, inspector)
+    }
+
+    /// Returns the account with which the next transaction's own creation collided (EIP-7610).
+    fn collision(
+        &mut self,
+        transaction: &SignedTransaction,
+        has_net_gas: bool,
+    ) -> Option<(Address, AccountInfo)> {
+        let envelope = &transaction.envelope;
+        // A collision takes all gas.
+        if !envelope.is_create() || self.receipts.first()?.gas_used != envelope.gas_limit() {
+            return None;
+        }
+        let address = transaction.sender.create(envelope.nonce());
+        // The run itself reports a failed read.
+        let account = self.database.basic(address).ok()??;
+        self.contradicts_receipt(transaction, has_net_gas)
+            .then_some((address, account))
+    }
+
+    /// Returns whether a trial run of the next transaction differs from its receipt in gas or status.
+    fn contradicts_receipt(&mut self, transaction: &SignedTransaction, has_net_gas: bool) -> bool {
+        let Some(record) = self.receipts.first() else {
+            return false;
+        };
+        // Receipts before Byzantium have no status.
+        let status = record.receipt.status_or_post_state().as_eip658();
+        let (outcome, _) = self.transact(transaction, NoOpInspector {}, false, has_net_gas);
+        outcome.is_ok_and(|ResultAndState { result, .. }| {
+            result.tx_gas_used() != record.gas_used || status == Some(!result.is_success())
+        })
+    }
+
+    fn transact<I>(
+        &mut self,
+        transaction: &SignedTransaction,
+        inspector: I,
+        inspect: bool,
+        has_net_gas: bool,
+    ) -> (Result<ResultAndState, EVMError<DatabaseError>>, I)
+    where
+        I: Inspector<EthEvmContext<StateDatabase<'a>>>,
+    {
         // The EVM owns its database during the run.
         let fresh = self.database.fresh();
         let database = std::mem::replace(&mut self.database, fresh);
-        let evm = EthEvmBuilder::new(database, self.environment.clone())
+        let mut evm = EthEvmBuilder::new(database, self.environment.clone())
             .inspector(inspector)
             .build();
+        if has_net_gas {
+            evm = strict::with_net_gas(evm);
+        }
         let mut evm = cancellable(evm, inspect);
         ecrecover::impersonate(evm.precompiles_mut(), &self.signatures);
         let mut run = transaction_environment(transaction);
@@ -153,6 +232,7 @@ impl<'a> Replay<'a> {
     /// Applies the changes of a transaction.
     pub(super) fn commit(&mut self, outcome: ResultAndState) {
         self.logs += outcome.result.logs().len() as u64;
+        self.receipts = self.receipts.get(1..).unwrap_or_default();
         self.database.commit(outcome.state);
     }
 
