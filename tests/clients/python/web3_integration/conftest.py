@@ -10,7 +10,6 @@ chain is prepared, so that a test reads on one node what another was told.
 """
 
 import os
-import time
 
 import pytest
 import pytest_asyncio
@@ -83,8 +82,11 @@ class Chain:
         # The tests offer 1 gwei for gas, as they do to geth, whose base fee has sunk by then.
         self.mine(40)
 
+    def call(self, method, *params):
+        return self.w3.manager.request_blocking(method, list(params))
+
     def mine(self, blocks):
-        self.w3.provider.make_request("anvil_mine", [hex(blocks)])
+        self.call("anvil_mine", hex(blocks))
 
     def mined(self, transaction_hash):
         self.mine(1)
@@ -98,14 +100,22 @@ def chain():
     return Chain()
 
 
+# Parts of the names of tests that begin with an empty pool, and of those among them that wait for a block.
+NEEDS_EMPTY_POOL = ("replace", "modify", "pending", "unmined", "nonce", "set_code")
+WAITS_FOR_BLOCK = ("already_mined", "set_code", "subscribe")
+
+
 @pytest.fixture(autouse=True)
-def early_in_a_block(request, chain):
-    """Some tests replace or look at a pending transaction: they begin just after a block, with the next a second off."""
-    if any(word in request.node.name for word in ("replace", "modify", "pending", "unmined", "nonce", "set_code")):
-        before = chain.w3.eth.block_number
-        deadline = time.monotonic() + 10
-        while chain.w3.eth.block_number == before and time.monotonic() < deadline:
-            time.sleep(0.01)
+def controlled_mining(request, chain):
+    """Empties the pool for tests of pending transactions. No block is mined during such a test unless it waits for one."""
+    name = request.node.name
+    if not any(word in name for word in NEEDS_EMPTY_POOL):
+        return
+    if not any(word in name for word in WAITS_FOR_BLOCK):
+        seconds = chain.call("anvil_getIntervalMining")
+        request.addfinalizer(lambda: chain.call("evm_setIntervalMining", seconds))
+        chain.call("evm_setIntervalMining", 0)
+    chain.mine(1)
 
 
 @pytest.fixture(scope="module")
