@@ -21,7 +21,7 @@ use openraft::{
 use praline_types::{
     LogPosition, Member, MemberId, Payload,
     failpoint::{self, Failpoint},
-    task::{block_in_place, yield_now},
+    task::{block_in_place, panic_message, yield_now},
 };
 use std::{
     io,
@@ -246,11 +246,7 @@ impl Shared {
 }
 
 fn panic_text(panic: &(dyn std::any::Any + Send)) -> String {
-    let text = panic
-        .downcast_ref::<&str>()
-        .copied()
-        .or_else(|| panic.downcast_ref::<String>().map(String::as_str))
-        .unwrap_or("no message");
+    let text = panic_message(panic);
     format!("the application panicked while applying the log: {text}")
 }
 

@@ -57,7 +57,7 @@ pub trait ReplicatedLog: Send + Sync + fmt::Debug + 'static {
     fn view(&self) -> LeaderView;
     /// Waits until the role, the leader or the term changes.
     fn changed(&self) -> BoxFuture<'static, ()>;
-    /// Stops this member, because its chain cannot be trusted.
+    /// Stops this member, because its chain cannot be trusted or its producer has ended.
     fn stop(&self, _reason: String) {}
     /// Sends a request to a peer.
     fn call(

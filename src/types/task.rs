@@ -6,7 +6,7 @@
 //!
 //! The consensus needs neither: in a cluster of several members it has its own thread (`node::engine`).
 
-use std::{future::poll_fn, sync::OnceLock, task::Poll};
+use std::{any::Any, future::poll_fn, sync::OnceLock, task::Poll};
 
 /// Runs work on the calling thread while other threads take over its tasks, as tokio's `block_in_place` does.
 pub type BlockingRunner = fn(&mut dyn FnMut());
@@ -53,4 +53,11 @@ pub async fn yield_now() {
         Poll::Pending
     })
     .await;
+}
+
+/// Returns the message of a caught panic.
+pub fn panic_message(panic: &(dyn Any + Send)) -> &str {
+    let literal = panic.downcast_ref::<&str>().copied();
+    let formatted = || panic.downcast_ref::<String>().map(String::as_str);
+    literal.or_else(formatted).unwrap_or("no message")
 }

@@ -31,10 +31,12 @@ use praline_consensus::{MAX_ENTRY_BYTES, ProposeError};
 use praline_types::{
     RequestId, Term,
     failpoint::{self, Failpoint},
+    task::panic_message,
 };
 use refusals::Refusals;
 use std::{
     collections::{HashMap, VecDeque},
+    panic::AssertUnwindSafe,
     sync::Arc,
     time::Duration,
 };
@@ -63,7 +65,7 @@ const IDLE: Duration = Duration::from_hours(1);
 /// The pause before a new leader reads its chain again, if that took too long.
 const TIP_PAUSE: Duration = Duration::from_millis(100);
 
-/// Starts the producer's task.
+/// Starts the producer's task. Its panic stops the node, which would otherwise keep the leadership and answer no write.
 pub(super) fn start(
     log: Arc<dyn ReplicatedLog>,
     environment: &Arc<dyn Environment>,
@@ -76,7 +78,7 @@ pub(super) fn start(
         missing,
         awaited: Vec::new(),
         fact_rounds: 0,
-        log,
+        log: Arc::clone(&log),
         environment: environment.clone(),
         shared,
         build_ms: write_timeout_ms / BUILD_SHARE,
@@ -87,7 +89,13 @@ pub(super) fn start(
         refused: Vec::new(),
         postponed: VecDeque::new(),
     };
-    environment.spawn_producer(Box::pin(producer.run(queue)));
+    let running = AssertUnwindSafe(producer.run(queue)).catch_unwind();
+    environment.spawn_producer(Box::pin(running.map(move |ended| {
+        if let Err(panic) = ended {
+            let text = panic_message(panic.as_ref());
+            log.stop(format!("the block producer panicked: {text}"));
+        }
+    })));
     (submissions, missing_lists)
 }
 
