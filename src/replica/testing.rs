@@ -90,6 +90,10 @@ struct Hub {
     held: watch::Sender<Option<usize>>,
     /// The read indexes of the leader's next leases.
     leases: Mutex<VecDeque<LogIndex>>,
+    /// Whether no majority confirms the leader.
+    isolated: AtomicBool,
+    /// The reason for which a node has stopped.
+    stopped: watch::Sender<Option<String>>,
 }
 
 /// A fault of the log.
@@ -105,6 +109,12 @@ pub enum Fault {
     Stall,
     /// Another entry precedes the next one that completes a request.
     Overtake,
+    /// The next entry that completes a request is refused: the leadership is lost, before the node's view shows it.
+    Depose,
+    /// The entry is committed; afterwards no majority confirms the leader.
+    CommitAndIsolate,
+    /// The proposing task panics.
+    Panic,
 }
 
 #[derive(Clone, derive_more::Debug)]
@@ -179,7 +189,9 @@ impl ReplicatedLog for FakeLog {
                 let entry = Entry::decode(&payload.0).unwrap();
                 entry.answers.iter().any(|answer| answer.complete)
             };
-            let due = |fault: &mut Fault| !matches!(fault, Fault::Overtake) || completes();
+            let due = |fault: &mut Fault| {
+                !matches!(fault, Fault::Overtake | Fault::Depose) || completes()
+            };
             let fault = hub.fault.lock().unwrap().take_if(due);
             match fault {
                 None => Ok(hub.append(payload, term)),
@@ -200,6 +212,12 @@ impl ReplicatedLog for FakeLog {
                     Err(ProposeError::Unknown { leader: Some(to) })
                 }
                 Some(Fault::Stall) => return futures::future::pending().boxed(),
+                Some(Fault::Depose) => Err(ProposeError::NotLeader { leader: None }),
+                Some(Fault::CommitAndIsolate) => {
+                    hub.isolated.store(true, Ordering::Relaxed);
+                    Ok(hub.append(payload, term))
+                }
+                Some(Fault::Panic) => panic!("an injected fault"),
             }
         } else {
             Err(ProposeError::NotLeader { leader })
@@ -216,7 +234,9 @@ impl ReplicatedLog for FakeLog {
     fn read_index(&self) -> BoxFuture<'static, Result<LogIndex, ProposeError>> {
         let hub = self.hub();
         let (leader, _) = *hub.leader.borrow();
-        let result = if leader == Some(self.id) {
+        let result = if hub.isolated.load(Ordering::Relaxed) {
+            Err(ProposeError::NoQuorum)
+        } else if leader == Some(self.id) {
             Ok(hub.entries.lock().unwrap().len() as u64)
         } else {
             Err(ProposeError::NotLeader { leader })
@@ -225,7 +245,11 @@ impl ReplicatedLog for FakeLog {
     }
 
     fn quorum_is_fresh(&self, _age: Duration) -> bool {
-        true
+        !self.hub().isolated.load(Ordering::Relaxed)
+    }
+
+    fn stop(&self, reason: String) {
+        self.hub().stopped.send_replace(Some(reason));
     }
 
     fn status(&self) -> LogStatus {
@@ -325,6 +349,8 @@ impl TestCluster {
             old: Mutex::default(),
             held: watch::Sender::new(None),
             leases: Mutex::default(),
+            isolated: AtomicBool::new(false),
+            stopped: watch::Sender::new(None),
         });
         let events: Arc<Mutex<Vec<(MemberId, ChainEvent)>>> = Arc::default();
         let members: BTreeMap<MemberId, Member> = (1..=3).map(|id| (id, member(id))).collect();
@@ -424,6 +450,13 @@ impl TestCluster {
         held.wait_for(|held| held.is_some_and(|count| count > 0))
             .await
             .unwrap();
+    }
+
+    /// Waits until a node stops, and returns the reason.
+    pub async fn stopped(&self) -> String {
+        let mut stopped = self.hub.stopped.subscribe();
+        let reason = stopped.wait_for(Option::is_some).await.unwrap();
+        reason.clone().unwrap()
     }
 
     /// Sets the read indexes of the leader's next leases.

@@ -3,6 +3,7 @@
 mod divergence;
 mod mining;
 mod older;
+mod producer;
 mod reset;
 mod slow_transactions;
 mod waiting;
