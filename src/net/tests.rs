@@ -4,6 +4,7 @@
 
 mod circuits;
 mod cluster;
+mod replay;
 
 use super::*;
 use praline_consensus::TimedCalls;
