@@ -9,7 +9,7 @@ use super::{
 };
 use crate::config::{ClusterConfig, ColorChoice, ConfigError, Settings};
 use clap::{ArgMatches, FromArgMatches as _, error::ErrorKind};
-use praline_rpc::{Allowed, ErrorProfile};
+use praline_rpc::{Allowed, ErrorProfile, Listen};
 use std::net::IpAddr;
 
 fn matched(words: &[&str]) -> Result<ArgMatches, clap::Error> {
@@ -467,6 +467,17 @@ fn host_names_are_checked_where_only_this_machine_can_connect() {
     assert!(takes(&["--allowed-hosts", "*"], "x.example"));
     let named = ["--host", "0.0.0.0", "--allowed-hosts", "a.example"];
     assert!(takes(&named, "a.example") && !takes(&named, "x.example"));
+}
+
+#[test]
+fn remote_admin_reaches_the_server_only_with_its_flag() {
+    let is_allowed = |words: &[&str]| {
+        let listen = Listen::Address(([127, 0, 0, 1], 0).into());
+        config_of(words).unwrap().serve_on(listen).remote_admin
+    };
+    assert!(is_allowed(&["--allow-remote-admin"]));
+    assert!(!is_allowed(&[]));
+    assert!(!is_allowed(&["--host", "0.0.0.0"]));
 }
 
 #[test]

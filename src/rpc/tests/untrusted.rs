@@ -136,7 +136,8 @@ async fn may_get(path: &str, column: Column) -> bool {
         .await;
     // A page is given nothing that its browser hides from it.
     let is_readable = column.headers.is_empty() || head.contains("access-control-allow-origin");
-    status != 403 && is_readable
+    assert!(matches!(status, 200 | 403), "{path}: {status}, {column:?}");
+    status == 200 && is_readable
 }
 
 async fn table() -> String {
