@@ -33,7 +33,7 @@ pub(super) const METHODS: &[Method] = methods![
     cheat "anvil_setERC20Allowance" | "anvil_setErc20Allowance" => set_allowance;
 ];
 
-/// The number of tested slots. Tokens read their balances among the first ones.
+/// The number of tested slots, in the order of their keys. Tokens read only a few for a balance.
 const MAX_TRIED: usize = 256;
 
 sol! {

@@ -367,6 +367,30 @@ async fn a_token_balance_is_dealt_at_its_slot() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_token_balance_is_searched_in_at_most_256_slots() {
+    let servers = Servers::start().await;
+    for (slots, is_found) in [(300, false), (257, false), (256, true)] {
+        // The token reads slots 1 to `slots`, and returns the last one.
+        let reads = (1..=slots).map(|slot| format!("61{slot:04x}54"));
+        let code = format!("0x{}5f5260205ff3", reads.collect::<Vec<_>>().join("50"));
+        servers
+            .call(1, "anvil_setCode", json!([CONTRACT, code]))
+            .await;
+        let deal = json!([EMPTY_ACCOUNT, CONTRACT, "0x64"]);
+        if is_found {
+            servers.call(2, "anvil_dealERC20", deal).await;
+        } else {
+            let (_, message) = servers.error(2, "anvil_dealERC20", deal).await;
+            assert_eq!(message, "Unable to set ERC20 balance, no slot found");
+        }
+        let call = json!([{"to": CONTRACT}, "latest"]);
+        let balance = servers.call(3, "eth_call", call).await;
+        let wanted = if is_found { 0x64 } else { 0 };
+        assert_eq!(balance, format!("{wanted:#066x}"), "{slots}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn an_impersonated_signature_recovers_to_any_address() {
     let servers = Servers::start().await;
     let (r, s) = ("11".repeat(32), "22".repeat(32));
