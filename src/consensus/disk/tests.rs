@@ -348,6 +348,24 @@ async fn a_missing_frame_is_found() {
     }
 }
 
+/// The folder may be the only copy: a node may have no peers, or they may be damaged, too.
+#[tokio::test]
+async fn the_error_of_a_damaged_log_advises_removal_only_with_a_running_majority() {
+    let (_folder, path) = ten_entries(100).await;
+    let place = frames(&path)[0].start;
+    change(&path, |bytes| bytes[place] ^= 0x10);
+    let error = Log::open(&path).expect_err("a changed frame").to_string();
+    let (_, advice) = error.rsplit_once("). ").unwrap();
+    assert!(
+        advice.starts_with("If a majority of the other members runs, remove"),
+        "{error}"
+    );
+    assert!(
+        advice.ends_with("Otherwise keep the folder and restore a backup"),
+        "{error}"
+    );
+}
+
 /// A crash during a write may leave any of its sectors.
 #[tokio::test]
 async fn a_torn_write_is_truncated() {
