@@ -44,7 +44,8 @@ pub(super) fn install() {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use alloy::primitives::hex;
+    use crate::{evm::environment::strict_environment, spec::Hardfork, testing::spec};
+    use alloy::{consensus::Header, primitives::hex};
     use revm::precompile::{crypto, kzg_point_evaluation};
 
     // The case `verify_kzg_proof_case_correct_proof_4_4` of c-kzg-4844's tests.
@@ -59,7 +60,8 @@ mod tests {
 
     #[test]
     fn a_kzg_proof_is_checked_without_the_tables_of_the_whole_setup() {
-        install();
+        // Each run of the EVM needs an environment, whose creation must install the verifier.
+        strict_environment(&spec(Hardfork::LATEST), 1, &Header::default());
         assert_eq!(format!("{:?}", crypto()), "BlstKzgVerifier");
         let mut input = kzg_point_evaluation::kzg_to_versioned_hash(&COMMITMENT).to_vec();
         for part in [&Z[..], &Y, &COMMITMENT, &PROOF] {
