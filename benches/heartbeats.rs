@@ -1,5 +1,5 @@
 //! Measures the longest silence of a leader during heavy work, with three new processes for each kind of work. A stall
-//! that is too long fails the run.
+//! that is too long fails the run, as do slow reads during mining.
 //!
 //! `cargo bench --bench heartbeats [-- SECONDS [WORK…]]`; `PRALINE_TEST_PROGRAM` names another program to measure.
 
@@ -23,6 +23,8 @@ use tokio::{
 const HEARTBEAT_MS: f64 = 50.0;
 /// The longest time by which a heartbeat may be late, milliseconds.
 const STALL_MAX_MS: f64 = 50.0;
+/// The limit for the 99th percentile of reads during [`Work::Mine`], milliseconds.
+const MINING_READ_MAX_MS: f64 = 200.0;
 /// The interval of another client's reads.
 const READ_EVERY: Duration = Duration::from_millis(20);
 /// The work that makes the state large before a snapshot is sent.
@@ -57,8 +59,8 @@ async fn read(address: std::net::SocketAddr, times: &std::sync::Mutex<Vec<Durati
     }
 }
 
-/// Returns the longest time by which a message of the leader was late, milliseconds.
-async fn measure(work: Work, wanted: Duration) -> f64 {
+/// Returns the longest time by which a message of the leader was late, and the 99th percentile of reads, milliseconds.
+async fn measure(work: Work, wanted: Duration) -> (f64, f64) {
     let mut cluster = Cluster::start(&Options::default()).await;
     if work == Work::Snapshot {
         LARGE.run(&mut cluster, wanted).await;
@@ -84,15 +86,14 @@ async fn measure(work: Work, wanted: Duration) -> f64 {
     }
     let mut times = times.into_inner().unwrap();
     times.sort_unstable();
-    let p99 = times[times.len() * 99 / 100];
+    let p99 = times[times.len() * 99 / 100].as_secs_f64() * 1000.0;
     let stall = (longest - HEARTBEAT_MS).max(0.0);
     println!(
-        "| {work:?} | {:.1} | {longest:.0} | {stall:.0} | {} | {:.0} |",
+        "| {work:?} | {:.1} | {longest:.0} | {stall:.0} | {} | {p99:.0} |",
         took.as_secs_f64(),
         after - before,
-        p99.as_secs_f64() * 1000.0
     );
-    stall
+    (stall, p99)
 }
 
 #[tokio::main]
@@ -104,14 +105,22 @@ async fn main() {
         "| work | s | longest silence of the leader, ms | of that a stall | elections | reads, p99, ms |"
     );
     println!("|---|--:|--:|--:|--:|--:|");
-    let mut longest: f64 = 0.0;
+    let (mut longest, mut mining_read) = (0.0_f64, 0.0);
     for work in Work::ALL {
         if names.is_empty() || names.contains(&format!("{work:?}")) {
-            longest = longest.max(measure(work, Duration::from_secs(seconds)).await);
+            let (stall, p99) = measure(work, Duration::from_secs(seconds)).await;
+            longest = longest.max(stall);
+            if work == Work::Mine {
+                mining_read = p99;
+            }
         }
     }
     assert!(
         longest < STALL_MAX_MS,
         "a heartbeat was {longest:.0} ms late; at most {STALL_MAX_MS} ms are allowed"
+    );
+    assert!(
+        mining_read < MINING_READ_MAX_MS,
+        "the p99 of reads during mining was {mining_read:.0} ms; at most {MINING_READ_MAX_MS} ms are allowed"
     );
 }

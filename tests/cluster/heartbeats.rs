@@ -28,6 +28,10 @@ async fn no_work_however_long_causes_an_election() {
     let mut cluster = Cluster::start(&options).await;
     let before = term(&cluster).await;
     for work in Work::ALL {
+        // A debug build needs longer election timeouts for it; `writes.rs` has that test.
+        if work == Work::LargestWrites {
+            continue;
+        }
         work.run(&mut cluster, WORK).await;
         assert_eq!(term(&cluster).await, before, "{work:?}");
     }

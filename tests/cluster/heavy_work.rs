@@ -23,6 +23,8 @@ const KZG_INPUT: &str = "0x01e798154708fe7789429634053cbf9f99b619f9f084048927333
 a62ad71d14c5719385c0686f1871430475bf3a00f0aa3f7b8dd99a9abc2160744faf0070725e00b60ad9a026a15b1a8c";
 /// More gas than any machine executes in an hour.
 const ENDLESS_GAS: u64 = 1 << 44;
+/// The limit of an entry, less the room for its other fields.
+const LARGEST_WRITE_BYTES: usize = (12 << 20) - 1_000;
 
 /// A kind of work.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -49,13 +51,15 @@ pub(crate) enum Work {
     Snapshot,
     /// Writes of a megabyte.
     LargeWrites,
+    /// Writes that fill an entry of the log.
+    LargestWrites,
     /// Requests of many megabytes.
     LargeRequests,
 }
 
 impl Work {
     /// All kinds; the snapshot comes after the dump that makes it large.
-    pub(crate) const ALL: [Self; 12] = [
+    pub(crate) const ALL: [Self; 13] = [
         Self::Nothing,
         Self::Kzg,
         Self::Endless,
@@ -67,6 +71,7 @@ impl Work {
         Self::Load,
         Self::Snapshot,
         Self::LargeWrites,
+        Self::LargestWrites,
         Self::LargeRequests,
     ];
 
@@ -130,6 +135,13 @@ impl Work {
                 while start.elapsed() < wanted {
                     let node = &cluster.nodes[(leader + 1) % 3];
                     node.ask("cluster_push", json!(["large", value])).await;
+                }
+            }
+            Self::LargestWrites => {
+                let code = format!("0x{}", "00".repeat(LARGEST_WRITE_BYTES));
+                while start.elapsed() < wanted {
+                    let node = &cluster.nodes[(leader + 1) % 3];
+                    node.ask("anvil_setCode", json!([CONTRACT, code])).await;
                 }
             }
             Self::LargeRequests => large_requests(&cluster.nodes[leader], wanted).await,
