@@ -29,6 +29,48 @@ pub(super) const SET_CODE: u64 = 10;
 pub(super) const ROLLBACK: u64 = 25;
 pub(super) const RESET: u64 = 34;
 
+/// The writes that only some runs have. `writes::rare` creates them.
+pub(super) const RARE_WRITES: &[RareWrite] = &[
+    RareWrite::Impersonated,
+    RareWrite::WithPassphrase,
+    RareWrite::Funds,
+    RareWrite::Account,
+    RareWrite::LoadFirst,
+    RareWrite::TimedBlocks,
+    RareWrite::FilledReorg,
+    RareWrite::MixedMining,
+    RareWrite::PriceBump,
+    RareWrite::ForkInBlock,
+    RareWrite::Replay,
+];
+
+/// A write of a rare method, or of a node's start.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum RareWrite {
+    /// Sends a transaction whose sender is impersonated for it alone.
+    Impersonated,
+    /// Sends a transaction with a passphrase, which may be wrong.
+    WithPassphrase,
+    /// Funds the sender of these transactions.
+    Funds,
+    /// Adds this sender to the accounts, or locks it.
+    Account,
+    /// Loads a dump, unless the chain has had another request meanwhile.
+    LoadFirst,
+    /// Mines blocks with an interval or a timestamp.
+    TimedBlocks,
+    /// Replaces blocks by others with transactions.
+    FilledReorg,
+    /// Mines for each transaction and at intervals.
+    MixedMining,
+    /// Sets the price of a replacement in the pool.
+    PriceBump,
+    /// Forks the live network at a transaction of its next block.
+    ForkInBlock,
+    /// Executes the beginning of that block.
+    Replay,
+}
+
 /// An operation of a client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Operation {
@@ -58,6 +100,8 @@ pub(super) enum Operation {
     ReadNetwork(u64),
     /// Creates, calls or destroys a contract.
     Contract(u64, u64),
+    /// Sends a rare write, with the seed of its values.
+    Rare(RareWrite, u64),
 }
 
 /// A fault, or an operator's action.
@@ -251,6 +295,10 @@ const FAULTS: &[(Condition, u64)] = &[
 const FORKS: u64 = 100;
 /// Runs of a thousand with many contracts and reverts.
 const CONTRACTS: u64 = 250;
+/// Runs of a thousand with rare writes.
+const RARE: u64 = 300;
+/// The stream that selects these runs. It selects no seed of `tests/regressions.rs`.
+const RARE_STREAM: u64 = 900;
 
 impl ClusterConfig {
     fn draw(random: &mut Random, conditions: &Conditions, kinds: &[Condition]) -> Self {
@@ -396,6 +444,7 @@ impl Plan {
         };
         let forks = has(Condition::Fork, 11, FORKS);
         let contracts = has(Condition::Contracts, 12, CONTRACTS);
+        let has_rare = has(Condition::AllWrites, RARE_STREAM, RARE);
         for number in 0..steps {
             let mut random = Random::new(seed, 1_000 + number);
             let step = if random.chance(faults) {
@@ -411,8 +460,10 @@ impl Plan {
             };
             let on_network = on_network(&mut Random::new(seed, 100_000 + number), number);
             let on_contract = on_contract(&mut Random::new(seed, 200_000 + number));
-            let other = on_network
-                .filter(|_| forks)
+            let rare = rare_write(&mut Random::new(seed, 300_000 + number), conditions);
+            let other = rare
+                .filter(|_| has_rare)
+                .or(on_network.filter(|_| forks))
                 .or(on_contract.filter(|_| contracts));
             let step = match (step, other) {
                 (Step::Send(node, _), Some(operation)) => Step::Send(node, operation),
@@ -457,6 +508,13 @@ fn on_contract(random: &mut Random) -> Option<Operation> {
         445..480 => Operation::Cheat(SET_CODE, value),
         _ => return None,
     })
+}
+
+/// Draws another operation where clients send rare writes; `None`: the operation stays.
+fn rare_write(random: &mut Random, conditions: &Conditions) -> Option<Operation> {
+    let write = *random.one_of(RARE_WRITES)?;
+    let is_possible = write != RareWrite::ForkInBlock || conditions.has(Condition::Fork);
+    (random.chance(250) && is_possible).then(|| Operation::Rare(write, random.next()))
 }
 
 /// Draws an operation; `None`: its condition is left out.

@@ -1,5 +1,7 @@
 //! Creates the writes of clients, of every kind.
 
+mod rare;
+
 use super::{
     contracts,
     node::Process,
@@ -106,6 +108,7 @@ pub(super) fn write(process: &Process, operation: Operation, number: u64) -> Opt
         },
         Operation::Import(count) => Write::Import(blocks(&chain, now_ms, count)),
         Operation::Load(value) => Write::Load(Arc::new(dump(value))),
+        Operation::Rare(which, value) => rare::write(&chain, which, value)?,
     })
 }
 

@@ -1,6 +1,7 @@
 use super::*;
-use crate::plan::{CHEATS, RESET};
+use crate::plan::{CHEATS, RARE_WRITES, RESET};
 use praline_chain::spec::Hardfork;
+use std::collections::BTreeSet;
 
 /// Returns the number of a cheat; a new one has to be added here, and to [`cheat`].
 fn number(cheat: &Cheat) -> u64 {
@@ -40,7 +41,7 @@ fn number(cheat: &Cheat) -> u64 {
         Cheat::SetInstamine { .. } => 32,
         Cheat::ImpersonateSigner { .. } => 33,
         Cheat::Reset => RESET,
-        // Only a changed config sends these.
+        // These are rare writes.
         Cheat::SetMixedMining { .. } | Cheat::SetPriceBump { .. } => CHEATS,
     }
 }
@@ -52,4 +53,36 @@ fn every_cheat_is_reachable_by_clients() {
     for due in 0..CHEATS {
         assert_eq!(number(&cheat(&chain, 1_700_000_000_000, due, due)), due);
     }
+}
+
+/// Returns the name of a rare write; a new kind of write has to be added here, and to an operation.
+fn rare_name(write: &Write) -> Option<&'static str> {
+    match write {
+        Write::Permitted { .. } => Some("permitted"),
+        Write::LoadFirst { .. } => Some("first load"),
+        Write::Replay => Some("replay"),
+        Write::Cheat(Cheat::SetMixedMining { .. }) => Some("mixed mining"),
+        Write::Cheat(Cheat::SetPriceBump { .. }) => Some("price bump"),
+        // A node sends facts by itself. The others have an operation of their own.
+        Write::Facts(_)
+        | Write::Transaction(_)
+        | Write::Unsigned(_)
+        | Write::Mine { .. }
+        | Write::Import(_)
+        | Write::Cheat(_)
+        | Write::KvPut { .. }
+        | Write::Reorg { .. }
+        | Write::Load(_)
+        | Write::Fork { .. } => None,
+    }
+}
+
+#[test]
+fn every_other_write_is_a_rare_one() {
+    let (chain, _) = Chain::genesis(crate::scenario::spec());
+    let writes = RARE_WRITES
+        .iter()
+        .filter_map(|which| rare::write(&chain, *which, 1));
+    let names: BTreeSet<_> = writes.filter_map(|write| rare_name(&write)).collect();
+    assert_eq!(names.len(), 5, "{names:?}");
 }
