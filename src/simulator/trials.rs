@@ -15,6 +15,8 @@ use std::time::Duration;
 const PAUSE: Duration = Duration::from_millis(3);
 /// The time that it takes to replace a disk. No message of the members that stopped before arrives afterwards.
 const DISK_REPLACEMENT: Duration = Duration::from_secs(5);
+/// The time for which a fault lasts before the second check of progress, in election timeouts.
+const LASTING_TIMEOUTS: u64 = 2;
 
 impl Cluster {
     /// Runs a trial.
@@ -69,6 +71,14 @@ impl Cluster {
         ))
     }
 
+    /// Checks progress at the beginning of a fault, and again when all earlier leases and confirmations have expired.
+    async fn lasting_progress(&self, down: &[MemberId], when: &str) -> Result<(), String> {
+        progress(self, down, when).await?;
+        let timeout_ms = self.common().consensus.election_timeout_max_ms;
+        Timer::after(Duration::from_millis(LASTING_TIMEOUTS * timeout_ms)).await;
+        progress(self, down, when).await
+    }
+
     async fn check_minority_down(&self, choice: u64) -> Result<(), String> {
         self.all_vote().await?;
         let mut voters = self.shuffled_voters(&mut Random::new(choice, 7));
@@ -79,7 +89,8 @@ impl Cluster {
         for id in &voters {
             self.switch_off(*id);
         }
-        progress(self, &voters, &format!("a power-off of {voters:?}")).await?;
+        let when = format!("a power-off of {voters:?}");
+        self.lasting_progress(&voters, &when).await?;
         for id in &voters {
             self.switch_on(*id);
         }
@@ -87,6 +98,8 @@ impl Cluster {
     }
 
     async fn check_late_leader(&self, late_us: u64) -> Result<(), String> {
+        // The others cannot replace the leader while one of them recovers.
+        self.all_vote().await?;
         let Some(process) = self.leading() else {
             return Ok(());
         };
@@ -106,7 +119,7 @@ impl Cluster {
         };
         slow(late_us);
         let when = format!("a delay of {late_us} µs at leader {leader}");
-        progress(self, &[leader], &when).await?;
+        self.lasting_progress(&[leader], &when).await?;
         slow(0);
         check_healthy(self).await
     }
