@@ -1,10 +1,10 @@
 //! Creates the writes of rare methods, and those that a node sends at its start.
 
-use super::{dump, signed, unsigned};
+use super::{account, dump, unsigned};
 use crate::{plan::RareWrite, upstream};
 use alloy::{
-    consensus::Header,
-    primitives::{Address, B256, U256},
+    consensus::{Header, TxEip1559, TypedTransaction},
+    primitives::{Address, B256, TxKind, U256},
 };
 use praline_chain::{
     Chain, ForkBase,
@@ -84,14 +84,23 @@ fn permitted(spec: &ChainSpec, permission: Permission, value: u64) -> Write {
 /// Returns the start of a fork, with one transaction of the live network's next block.
 fn base_in_block(spec: &ChainSpec, value: u64) -> Option<ForkBase> {
     let base = upstream::base();
+    // The sender has no funds on the live network, so the transaction is free.
+    let free = TypedTransaction::Eip1559(TxEip1559 {
+        chain_id: base.chain_id,
+        gas_limit: 21_000,
+        to: TxKind::Call(SENDER),
+        ..TxEip1559::default()
+    });
+    let signed = account(spec, value)?.sign_transaction(free).ok()?;
     let next = ImportedBlock {
         header: Header {
             parent_hash: base.hash,
             number: base.header.number + 1,
             timestamp: base.header.timestamp + 12,
+            base_fee_per_gas: Some(0),
             ..base.header.clone()
         },
-        transactions: vec![signed(spec, value, 0, value % 1_000)?],
+        transactions: vec![Arc::new(signed)],
         ommers: Vec::new(),
         withdrawals: Some(Vec::new().into()),
     };
