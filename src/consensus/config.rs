@@ -3,6 +3,7 @@
 //! *Invariant.* Every limit of this crate is here or beside the type that enforces it.
 
 use openraft::{Config, SnapshotPolicy};
+use praline_types::failpoint::{self, Failpoint};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
@@ -113,7 +114,7 @@ impl ConsensusConfig {
             // Requests to a stopped member are cheap, and a returning one is needed at once.
             backoff: "10ms 20ms 40ms ..80ms".to_owned(),
             // A member that recovered from an empty disk has a shorter log than the leader recorded.
-            allow_log_reversion: Some(true),
+            allow_log_reversion: Some(!failpoint::is_enabled(Failpoint::ShorterLogRefused)),
             // A restarted leader must not lead without an election, because its state machine may be behind.
             enable_leader_restore: Some(false),
             ..Config::default()
@@ -129,7 +130,11 @@ impl ConsensusConfig {
     /// Returns the lease for reads; `None` disables leases. Other members may have shorter timeouts than this one, so the
     /// lease is capped at that of the default timeouts.
     pub(super) fn read_lease(&self) -> Option<Duration> {
-        let lease_ms = self.lease_ms().min(READ_LEASE_MAX_MS);
+        let lease_ms = if failpoint::is_enabled(Failpoint::ReadLeaseNotConfigured) {
+            READ_LEASE_MAX_MS
+        } else {
+            self.lease_ms().min(READ_LEASE_MAX_MS)
+        };
         self.shared_clock.then(|| Duration::from_millis(lease_ms))
     }
 

@@ -45,7 +45,8 @@ where
     L: RaftLogStorage<TypeConfig<RT>>,
 {
     let purged = log.get_log_state().await?.last_purged_log_id;
-    Ok(purged.map(|it| it.index) > stored.position.map(|it| it.index))
+    let has_gap = purged.map(|it| it.index) > stored.position.map(|it| it.index);
+    Ok(has_gap && !failpoint::is_enabled(Failpoint::LostChainIgnored))
 }
 
 /// Returns whether the log belongs to a restored backup that the running cluster has superseded. The application and

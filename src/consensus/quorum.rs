@@ -19,7 +19,11 @@ use super::{
 use futures::{channel::oneshot, future::select};
 use openraft::{AsyncRuntime, Instant as _, Raft, RaftMetrics, async_runtime::WatchReceiver as _};
 use parking_lot::Mutex;
-use praline_types::{MemberId, Term, majority};
+use praline_types::{
+    MemberId, Term,
+    failpoint::{self, Failpoint},
+    majority,
+};
 use std::{
     collections::{BTreeMap, BTreeSet},
     pin::pin,
@@ -193,6 +197,9 @@ fn quorum<T: Copy + Ord>(
     let of_set = |set: &BTreeSet<MemberId>| {
         let mut values: Vec<T> = set.iter().filter_map(&of).collect();
         values.sort_unstable_by(|one, other| other.cmp(one));
+        if failpoint::is_enabled(Failpoint::ConfirmationNeedsAllVoters) {
+            return values.get(set.len() - 1).copied();
+        }
         values.get(majority(set.len()) - 1).copied()
     };
     voters.iter().map(of_set).min().flatten()

@@ -79,6 +79,9 @@ impl<RT: AsyncRuntime> Consensus<RT> {
         // The others grant their votes although this leader's last message is recent.
         self.lease().revoke(view.term);
         if !self.request_election(to).await {
+            if failpoint::is_enabled(Failpoint::TransferKeepsPause) {
+                std::future::pending::<()>().await;
+            }
             return Err(failed());
         }
         let new_leader = async {

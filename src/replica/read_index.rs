@@ -103,7 +103,10 @@ impl Task {
             let result = self.round().await;
             for sender in pending {
                 // The client may have hung up.
-                let _ = sender.send(result.clone());
+                let has_left = sender.send(result.clone()).is_err();
+                if has_left && failpoint::is_enabled(Failpoint::HangUpEndsReads) {
+                    return;
+                }
             }
         }
     }
@@ -140,6 +143,9 @@ impl Task {
                 if let Either::Left((Ok(()), _)) = select(applied, timer).await {
                     let same = leader.map_or(Ok(()), |leader| self.shared.check_history(&leader));
                     return same.map_err(|divergence| self.stop(&divergence));
+                }
+                if failpoint::is_enabled(Failpoint::ReadServedAtTimeout) {
+                    return Ok(());
                 }
             } else {
                 let pause = self.environment.sleep(Duration::from_millis(RETRY_MS));

@@ -70,6 +70,28 @@ pub enum Failpoint {
     SilentMembersAwaited,
     /// Proposes what was executed with guesses about the live network that a chain forks.
     GuessProposed,
+    /// Keeps a purged log beside a chain that was lost.
+    LostChainIgnored,
+    /// Reads by the longest lease, also if the configured timeouts are shorter.
+    ReadLeaseNotConfigured,
+    /// Ignores answers to heartbeats that take longer than one interval.
+    LateHeartbeatsIgnored,
+    /// Serves a read at its time limit, although its read index is not applied yet.
+    ReadServedAtTimeout,
+    /// Stops serving reads when the client of one has hung up.
+    HangUpEndsReads,
+    /// Leaves a changed price of replacements out when a stored pool is read.
+    PriceBumpNotRestored,
+    /// Confirms a leader only when all voters have answered.
+    ConfirmationNeedsAllVoters,
+    /// Removes segments without a sync of their folder, and takes every gap between segments for damage.
+    RemovalsNotSynced,
+    /// Marks each entry of a request for many blocks as the last one.
+    MiningCompletedEarly,
+    /// Assumes that the log of a follower never becomes shorter.
+    ShorterLogRefused,
+    /// Keeps writes paused after the target of a transfer has not answered.
+    TransferKeepsPause,
 }
 
 /// Returns whether the failpoint is enabled.

@@ -3,6 +3,7 @@
 use super::{Pool, Waiting};
 use crate::transaction::SignedTransaction;
 use alloy::primitives::Bytes;
+use praline_types::failpoint::{self, Failpoint};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
@@ -55,7 +56,8 @@ impl Pool {
         }
         let mut pool = Self {
             next_arrival: stored.next_arrival,
-            changed_price_bump,
+            changed_price_bump: changed_price_bump
+                .filter(|_| !failpoint::is_enabled(Failpoint::PriceBumpNotRestored)),
             ..Self::default()
         };
         for (arrival, bytes) in stored.transactions {

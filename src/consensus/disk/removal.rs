@@ -6,6 +6,7 @@
 
 use super::{folder::Folder, segment::Segment};
 use parking_lot::Mutex;
+use praline_types::failpoint::{self, Failpoint};
 use std::{collections::VecDeque, io, sync::Arc, thread::JoinHandle};
 
 /// The unused segments, oldest first, and the thread that removes them.
@@ -54,7 +55,12 @@ fn remove(folder: &dyn Folder, unused: &Mutex<VecDeque<Segment>>) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
             result => result,
         };
-        if let Err(error) = removed.and_then(|()| folder.sync()) {
+        let synced = if failpoint::is_enabled(Failpoint::RemovalsNotSynced) {
+            removed
+        } else {
+            removed.and_then(|()| folder.sync())
+        };
+        if let Err(error) = synced {
             tracing::warn!(path = %segment.path.display(), %error, "cannot remove an unused log segment");
             return;
         }

@@ -278,7 +278,8 @@ impl Reader {
     fn finish(mut self, segment: Segment, at: u64) -> Result<Replayed, LogError> {
         let due = self.state.purged.map_or(0, |purged| purged.index + 1);
         if let Some(gap) = self.gap.take()
-            && gap.next_entry.is_none_or(|next| next > due)
+            && (gap.next_entry.is_none_or(|next| next > due)
+                || failpoint::is_enabled(Failpoint::RemovalsNotSynced))
         {
             return Err(gap.damage);
         }

@@ -28,6 +28,7 @@ use openraft::{
     raft::{AppendEntriesRequest, AppendEntriesResponse, StreamAppendResult},
 };
 use parking_lot::Mutex;
+use praline_types::failpoint::{self, Failpoint};
 use std::pin::pin;
 
 /// The answer to a heartbeat.
@@ -116,7 +117,10 @@ impl<RT: AsyncRuntime> Peer<RT> {
                 None => half_interval = None,
             }
             let acks = &self.outgoing.acks;
-            if half_interval.is_none() && acks.is_recent(leader, self.target, limit) {
+            if half_interval.is_none()
+                && !failpoint::is_enabled(Failpoint::LateHeartbeatsIgnored)
+                && acks.is_recent(leader, self.target, limit)
+            {
                 return Ok(Ok(previous));
             }
         }

@@ -7,7 +7,10 @@ use praline_chain::{
     evm::{execute::ExecutionError, time_limit::TimeLimit},
     facts::FactKey,
 };
-use praline_types::task::block_in_place_if;
+use praline_types::{
+    failpoint::{self, Failpoint},
+    task::block_in_place_if,
+};
 use std::time::Duration;
 
 /// The number of blocks in an entry. More blocks take several entries, which bounds the size of frames.
@@ -173,7 +176,7 @@ impl Producer {
                     first: first_number,
                     last,
                 }),
-                complete: left == 0,
+                complete: left == 0 || failpoint::is_enabled(Failpoint::MiningCompletedEarly),
             });
             let finished = submission.take_if(|_| left == 0);
             let replies = finished.into_iter().map(|it| it.reply).collect();

@@ -1,5 +1,5 @@
-//! Each failpoint is found within a bounded number of seeds. `recovery`, `leaders`, `repeats` and `segments` have
-//! plans for those that need a fault at one exact time.
+//! Each failpoint is found within a bounded number of seeds. `recovery`, `leaders` and `repeats` have plans for those
+//! that need a fault at one exact time, and `conditions` for those that need one condition.
 //!
 //! Each search has the conditions that concern its failpoint, and starts at a seed that found it. A change of the
 //! product may move that seed.
