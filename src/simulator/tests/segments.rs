@@ -1,7 +1,6 @@
 //! The power fails while the log removes several segments. Random runs are too short for this.
 //!
-//! There is no failpoint for this case: a log with a gap may open if no entry before the gap is needed (see
-//! `disk/replay.rs`). `disk/removal/tests.rs` has the removal alone.
+//! `conditions` has the failpoint for this case, and `disk/removal/tests.rs` has the removal alone.
 
 use super::{
     super::{
@@ -13,8 +12,9 @@ use super::{
 use praline_consensus::{ConsensusConfig, disk::Sizes};
 use std::time::Duration;
 
+/// A segment's header takes 4,096 bytes. With no room behind it, each write would create a segment and sync the folder.
 const SIZES: Sizes = Sizes {
-    segment_bytes: 4_096,
+    segment_bytes: 8_192,
     window_bytes: 4_096,
 };
 
