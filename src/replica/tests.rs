@@ -1,6 +1,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod divergence;
+mod forking;
 mod mining;
 mod older;
 mod producer;

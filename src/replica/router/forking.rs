@@ -3,7 +3,7 @@
 use super::{Attempts, Router};
 use crate::{api::WriteError, upstream::ForkTarget};
 use futures::channel::oneshot;
-use praline_chain::command::Write;
+use praline_chain::{Rejection, command::Write};
 
 impl Router {
     /// Replaces the chain with a fork.
@@ -21,7 +21,7 @@ impl Router {
                 router.upstreams.undo_base(point);
             }
             if forked.is_ok() && has_replay {
-                forked = router.write(Write::Replay).await.map(drop);
+                forked = router.replay().await;
             }
             // The start of a node applies its config by itself.
             if forked.is_ok() && !only_new {
@@ -44,6 +44,20 @@ impl Router {
             }
         }
         forked.map(drop)
+    }
+
+    /// Executes the beginning of the live network's next block. The fork has happened, so no error may say that nothing
+    /// was changed.
+    async fn replay(&self) -> Result<(), WriteError> {
+        match self.write(Write::Replay).await {
+            Ok(_) => Ok(()),
+            Err(WriteError::Rejected(reason)) => Err(Rejection::InvalidValue(format!(
+                "the chain has forked before the transaction's block, but cannot execute this block ({reason}); fork \
+                 again, or from a block number"
+            ))
+            .into()),
+            Err(WriteError::Unavailable(_)) => Err(self.unknown_outcome()),
+        }
     }
 
     /// Applies the settings of this node's config, because a fork restores the first ones. The leader cannot do that
