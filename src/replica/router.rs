@@ -46,6 +46,8 @@ use tracing::Instrument as _;
 const ROUNDS_MAX: usize = 64;
 /// The pause before the next attempt without a leader.
 const RETRY_MS: u64 = 10;
+/// The end of an error of the live network, for a write that needed its values.
+const NOTHING_CHANGED: &str = "; nothing was changed";
 
 /// The size of a forwarded write, bytes. JSON uses two digits for each byte.
 const FORWARDED_BYTES_MAX: usize = 2 * MAX_ENTRY_BYTES + (64 << 10);
@@ -473,7 +475,7 @@ fn nothing_done(error: WriteError) -> WriteError {
     match error {
         WriteError::Rejected(Rejection::Upstream { reason, keys }) => {
             WriteError::Rejected(Rejection::Upstream {
-                reason: format!("{reason}; nothing was changed"),
+                reason: format!("{reason}{NOTHING_CHANGED}"),
                 keys,
             })
         }

@@ -1,9 +1,12 @@
 //! Replaces the chain with a fork of a live network, in several writes.
 
-use super::{Attempts, Router};
+use super::{Attempts, NOTHING_CHANGED, Router};
 use crate::{api::WriteError, upstream::ForkTarget};
 use futures::channel::oneshot;
 use praline_chain::{Rejection, command::Write};
+
+/// The end of the error of a replay.
+const FORKED: &str = "the chain has forked before the transaction's block, so fork again";
 
 impl Router {
     /// Replaces the chain with a fork.
@@ -51,11 +54,13 @@ impl Router {
     async fn replay(&self) -> Result<(), WriteError> {
         match self.write(Write::Replay).await {
             Ok(_) => Ok(()),
-            Err(WriteError::Rejected(reason)) => Err(Rejection::InvalidValue(format!(
-                "the chain has forked before the transaction's block, but cannot execute this block ({reason}); fork \
-                 again, or from a block number"
-            ))
-            .into()),
+            Err(WriteError::Rejected(Rejection::Upstream { reason, keys })) => {
+                let reason = format!("{}; {FORKED}", reason.trim_end_matches(NOTHING_CHANGED));
+                Err(Rejection::Upstream { reason, keys }.into())
+            }
+            Err(WriteError::Rejected(reason)) => {
+                Err(Rejection::InvalidValue(format!("{reason}; {FORKED}")).into())
+            }
             Err(WriteError::Unavailable(_)) => Err(self.unknown_outcome()),
         }
     }

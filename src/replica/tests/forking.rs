@@ -11,10 +11,17 @@ use praline_chain::{
 };
 
 const FORK_NUMBER: u64 = 1_000;
+/// The beneficiary of the next block.
+const MINER: Address = Address::repeat_byte(0x77);
 
-/// A live network without accounts. The next block has a transfer with a wrong nonce.
-#[derive(Debug)]
-struct EmptyNetwork;
+/// A live network without accounts. The next block has one transfer of a dev account.
+#[derive(Debug, Default)]
+struct EmptyNetwork {
+    /// The nonce of the transfer.
+    nonce: u64,
+    /// The account whose request fails.
+    unreadable: Option<Address>,
+}
 
 impl Upstream for EmptyNetwork {
     fn host(&self) -> Option<String> {
@@ -33,12 +40,13 @@ impl Upstream for EmptyNetwork {
             base_fee_per_gas: Some(1),
             ..Header::default()
         };
-        let transfer = transaction(&rules.accounts[0], 5, to().into(), 1, Bytes::new());
+        let transfer = transaction(&rules.accounts[0], self.nonce, to().into(), 1, Bytes::new());
         let next = ImportedBlock {
             header: Header {
                 parent_hash: header.hash_slow(),
                 number: FORK_NUMBER + 1,
                 timestamp: 12,
+                beneficiary: MINER,
                 ..header.clone()
             },
             transactions: vec![transfer],
@@ -64,6 +72,12 @@ impl Upstream for EmptyNetwork {
         at: ForkPoint,
         keys: Vec<FactKey>,
     ) -> BoxFuture<'_, Result<Facts, UpstreamError>> {
+        if self
+            .unreadable
+            .is_some_and(|address| keys.contains(&FactKey::Account(address)))
+        {
+            return ready(Err(UpstreamError::Failed("it is down".to_owned()))).boxed();
+        }
         let mut facts = Facts {
             block: at.hash,
             ..Facts::default()
@@ -93,9 +107,9 @@ impl Upstream for EmptyNetwork {
 }
 
 /// Returns the error of a fork that has replaced the chain all the same.
-async fn error_after_fork(cluster: &TestCluster) -> WriteError {
+async fn error_after_fork(cluster: &TestCluster, network: EmptyNetwork) -> WriteError {
     let node = cluster.node(1);
-    node.set_upstream(Arc::new(EmptyNetwork));
+    node.set_upstream(Arc::new(network));
     let error = node.fork(ForkTarget::default()).await.unwrap_err();
     assert_eq!(node.local().head().header.number, FORK_NUMBER, "{error}");
     error
@@ -105,7 +119,7 @@ async fn error_after_fork(cluster: &TestCluster) -> WriteError {
 async fn a_fork_that_loses_its_majority_before_the_replay_may_happen() {
     let cluster = cluster();
     cluster.break_next(Fault::CommitAndIsolate);
-    let error = error_after_fork(&cluster).await;
+    let error = error_after_fork(&cluster, EmptyNetwork::default()).await;
     assert!(
         matches!(&error, WriteError::Unavailable(it) if it.may_happen),
         "{error}"
@@ -114,6 +128,27 @@ async fn a_fork_that_loses_its_majority_before_the_replay_may_happen() {
 
 #[tokio::test]
 async fn the_error_of_a_replay_says_that_the_chain_has_forked() {
-    let error = error_after_fork(&cluster()).await.to_string();
-    assert!(error.contains("the chain has forked"), "{error}");
+    let network = EmptyNetwork {
+        nonce: 5,
+        unreadable: None,
+    };
+    let error = error_after_fork(&cluster(), network).await;
+    let text = error.to_string();
+    assert!(text.contains("the chain has forked"), "{text}");
+}
+
+#[tokio::test]
+async fn a_replay_that_cannot_read_the_network_does_not_deny_the_fork() {
+    let network = EmptyNetwork {
+        nonce: 0,
+        unreadable: Some(MINER),
+    };
+    let error = error_after_fork(&cluster(), network).await;
+    let WriteError::Rejected(Rejection::Upstream { reason, .. }) = error else {
+        panic!("{error}");
+    };
+    assert!(
+        reason.contains("it is down; the chain has forked"),
+        "{reason}"
+    );
 }
