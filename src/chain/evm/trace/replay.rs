@@ -1,11 +1,8 @@
 //! Replays a block, one transaction after the other.
 //!
 //! Imported blocks have the rules of `evm/strict.rs`, but a stored block does not say whether it was imported. Where
-//! such a rule may apply, a trial run is compared with the transaction's receipt:
-//!
-//! - EIP-1283 applies unless the receipt contradicts it.
-//! - EIP-7610 applies to a transaction that creates a contract, if only a collision explains the receipt. CREATE and
-//!   CREATE2 run without it: an old state cannot tell which addresses have storage.
+//! EIP-1283 or EIP-7610 is possible, the rule applies if the transaction's receipt differs from a trial run without it.
+//! CREATE and CREATE2 run without EIP-7610: an old state cannot tell which addresses have storage.
 
 use super::{
     super::{
@@ -149,7 +146,7 @@ impl<'a> Replay<'a> {
     where
         I: Inspector<EthEvmContext<StateDatabase<'a>>>,
     {
-        let has_net_gas = self.may_have_net_gas && !self.contradicts_receipt(transaction, true);
+        let has_net_gas = self.may_have_net_gas && self.contradicts_receipt(transaction, false);
         let collision = self.collision(transaction, has_net_gas);
         if let Some((address, mut account)) = collision.clone() {
             // revm reports a collision for an account with a nonce. No code runs that could see this one.
@@ -175,8 +172,10 @@ impl<'a> Replay<'a> {
         has_net_gas: bool,
     ) -> Option<(Address, AccountInfo)> {
         let envelope = &transaction.envelope;
-        // A collision takes all gas.
-        if !envelope.is_create() || self.receipts.first()?.gas_used != envelope.gas_limit() {
+        let record = self.receipts.first()?;
+        let has_succeeded = record.receipt.status_or_post_state().as_eip658() == Some(true);
+        // A collision fails and takes all gas.
+        if !envelope.is_create() || has_succeeded || record.gas_used != envelope.gas_limit() {
             return None;
         }
         let address = transaction.sender.create(envelope.nonce());
