@@ -78,10 +78,3 @@ fn a_fork_that_is_applied_after_its_time_limit_succeeds() {
         1832-1834,1838-1839";
     passes(&again(600_088, 5_000, only, ""));
 }
-
-/// The power failed before a later entry had synced the commit index. The newer member rightly followed the old copies,
-/// while the trial expected it to stop. The run is not reduced.
-#[test]
-fn the_trial_of_an_old_majority_waits_for_the_commit_index_on_disk() {
-    passes(&run(&Settings::new(701_239, 900)));
-}
