@@ -272,7 +272,7 @@ impl<RT: AsyncRuntime> Consensus<RT> {
         }
     }
 
-    /// Stops the member because its application's state cannot be trusted.
+    /// Stops the member because its application cannot continue.
     pub fn stop_because(&self, reason: String) {
         conflict::stop(&self.raft, (&self.failure, &self.progress), reason);
     }

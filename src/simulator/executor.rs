@@ -11,6 +11,7 @@ pub(super) use timer::Timer;
 use super::random::Random;
 use futures::channel::oneshot;
 use parking_lot::Mutex;
+use praline_types::task::panic_message;
 use std::{
     cell::RefCell,
     collections::{BTreeMap, BTreeSet, hash_map::DefaultHasher},
@@ -368,7 +369,7 @@ fn poll(id: TaskId) {
     let is_pending = match polled {
         Ok(polled) => polled.is_pending(),
         Err(panic) => {
-            let text = panic_text(panic.as_ref());
+            let text = panic_message(panic.as_ref());
             fail(owner, format!("panic: {text}"));
             false
         }
@@ -391,14 +392,6 @@ fn poll(id: TaskId) {
         executor.current = (SIMULATION, 0);
         executor.work = Duration::ZERO;
     });
-}
-
-fn panic_text(panic: &(dyn std::any::Any + Send)) -> String {
-    let text = panic
-        .downcast_ref::<&str>()
-        .copied()
-        .or_else(|| panic.downcast_ref::<String>().map(String::as_str));
-    text.unwrap_or("no message").to_owned()
 }
 
 /// Ends the owners that failed during the last poll.
@@ -487,7 +480,7 @@ pub(super) fn run_as(owner: Owner, work: impl FnOnce()) {
     let result = catch_unwind(AssertUnwindSafe(work));
     with(|executor| executor.current = before);
     if let Err(panic) = result {
-        fail(owner, format!("panic: {}", panic_text(panic.as_ref())));
+        fail(owner, format!("panic: {}", panic_message(panic.as_ref())));
     }
 }
 

@@ -297,7 +297,7 @@ const FORKS: u64 = 100;
 const CONTRACTS: u64 = 250;
 /// Runs of a thousand with rare writes.
 const RARE: u64 = 300;
-/// The stream that selects these runs. It selects no seed of `tests/regressions.rs`.
+/// The stream that selects these runs, chosen so that no seed of `tests/regressions.rs` is among them.
 const RARE_STREAM: u64 = 900;
 
 impl ClusterConfig {

@@ -85,7 +85,7 @@ pub enum Failpoint {
     /// Confirms a leader only when all voters have answered.
     ConfirmationNeedsAllVoters,
     /// Removes segments without a sync of their folder, and takes every gap between segments for damage.
-    RemovalsNotSynced,
+    GapOfRemovalsRefused,
     /// Marks each entry of a request for many blocks as the last one.
     MiningCompletedEarly,
     /// Assumes that the log of a follower never becomes shorter.

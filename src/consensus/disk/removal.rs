@@ -55,7 +55,7 @@ fn remove(folder: &dyn Folder, unused: &Mutex<VecDeque<Segment>>) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
             result => result,
         };
-        let synced = if failpoint::is_enabled(Failpoint::RemovalsNotSynced) {
+        let synced = if failpoint::is_enabled(Failpoint::GapOfRemovalsRefused) {
             removed
         } else {
             removed.and_then(|()| folder.sync())

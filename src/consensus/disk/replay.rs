@@ -279,7 +279,7 @@ impl Reader {
         let due = self.state.purged.map_or(0, |purged| purged.index + 1);
         if let Some(gap) = self.gap.take()
             && (gap.next_entry.is_none_or(|next| next > due)
-                || failpoint::is_enabled(Failpoint::RemovalsNotSynced))
+                || failpoint::is_enabled(Failpoint::GapOfRemovalsRefused))
         {
             return Err(gap.damage);
         }

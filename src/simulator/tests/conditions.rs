@@ -189,9 +189,9 @@ fn a_minority_that_stays_down_finds_a_leader_that_needs_all_voters() {
 
 /// A checkpoint frees several segments. The end of a process keeps their removals, and a power loss only some.
 #[test]
-fn a_power_loss_finds_removals_that_are_not_synced() {
+fn a_power_loss_finds_a_log_that_refuses_the_gap_of_unsynced_removals() {
     is_found(
-        Failpoint::RemovalsNotSynced,
+        Failpoint::GapOfRemovalsRefused,
         "is missing",
         20,
         |seed, loses_power| {
