@@ -46,8 +46,6 @@ use tracing::Instrument as _;
 const ROUNDS_MAX: usize = 64;
 /// The pause before the next attempt without a leader.
 const RETRY_MS: u64 = 10;
-/// The end of an error of the live network, for a write that needed its values.
-const NOTHING_CHANGED: &str = "; nothing was changed";
 
 /// The size of a forwarded write, bytes. JSON uses two digits for each byte.
 const FORWARDED_BYTES_MAX: usize = 2 * MAX_ENTRY_BYTES + (64 << 10);
@@ -104,6 +102,11 @@ impl Drop for Registered<'_> {
 impl Router {
     /// Commits a write; see [`super::api::Backend::write`]. If a fork lacks facts, this node fetches them first.
     pub(super) async fn write(&self, write: Write) -> Result<Outcome, WriteError> {
+        self.write_with_note(write, "nothing was changed").await
+    }
+
+    /// Commits a write. `note` ends an error of the live network, and says what the chain is without the write.
+    async fn write_with_note(&self, write: Write, note: &str) -> Result<Outcome, WriteError> {
         // The prediction is needed once.
         let mut call = self
             .upstreams
@@ -120,7 +123,7 @@ impl Router {
                     if fetched.is_err() && attempts.may_happen() {
                         return Err(self.unknown_outcome());
                     }
-                    fetched.map_err(nothing_done)?;
+                    fetched.map_err(|error| nothing_done(error, note))?;
                 }
                 result => return result,
             }
@@ -471,11 +474,11 @@ fn lacks_facts(error: &WriteError) -> bool {
 }
 
 /// Adds to an error of the live network that the write it was needed for did not happen.
-fn nothing_done(error: WriteError) -> WriteError {
+fn nothing_done(error: WriteError, note: &str) -> WriteError {
     match error {
         WriteError::Rejected(Rejection::Upstream { reason, keys }) => {
             WriteError::Rejected(Rejection::Upstream {
-                reason: format!("{reason}{NOTHING_CHANGED}"),
+                reason: format!("{reason}; {note}"),
                 keys,
             })
         }

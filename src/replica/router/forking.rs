@@ -1,6 +1,6 @@
 //! Replaces the chain with a fork of a live network, in several writes.
 
-use super::{Attempts, NOTHING_CHANGED, Router};
+use super::{Attempts, Router};
 use crate::{api::WriteError, upstream::ForkTarget};
 use futures::channel::oneshot;
 use praline_chain::{Rejection, command::Write};
@@ -52,12 +52,9 @@ impl Router {
     /// Executes the beginning of the live network's next block. The fork has happened, so no error may say that nothing
     /// was changed.
     async fn replay(&self) -> Result<(), WriteError> {
-        match self.write(Write::Replay).await {
+        match self.write_with_note(Write::Replay, FORKED).await {
             Ok(_) => Ok(()),
-            Err(WriteError::Rejected(Rejection::Upstream { reason, keys })) => {
-                let reason = format!("{}; {FORKED}", reason.trim_end_matches(NOTHING_CHANGED));
-                Err(Rejection::Upstream { reason, keys }.into())
-            }
+            Err(noted @ WriteError::Rejected(Rejection::Upstream { .. })) => Err(noted),
             Err(WriteError::Rejected(reason)) => {
                 Err(Rejection::InvalidValue(format!("{reason}; {FORKED}")).into())
             }
