@@ -96,7 +96,7 @@ impl Sessions {
 
     /// Returns all requests with their outcomes, oldest first.
     pub fn to_list(&self) -> Vec<(RequestId, Session)> {
-        // Sorting is several times as fast as a lookup for each age.
+        // One pass and a sort replace a search of the tree for each request.
         let mut list: Vec<_> = self.by_request.iter().collect();
         list.sort_by_key(|(_, (age, _))| *age);
         list.into_iter()

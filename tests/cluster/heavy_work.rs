@@ -24,7 +24,7 @@ a62ad71d14c5719385c0686f1871430475bf3a00f0aa3f7b8dd99a9abc2160744faf0070725e00b6
 /// More gas than any machine executes in an hour.
 const ENDLESS_GAS: u64 = 1 << 44;
 /// The limit of an entry, less the room for its other fields.
-const LARGEST_WRITE_BYTES: usize = (12 << 20) - 1_000;
+pub(crate) const LARGEST_WRITE_BYTES: usize = praline_consensus::MAX_ENTRY_BYTES - 1_000;
 
 /// A kind of work.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

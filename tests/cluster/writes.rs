@@ -3,6 +3,7 @@
 
 use crate::{
     harness::{Cluster, Options, quantity},
+    heavy_work::LARGEST_WRITE_BYTES,
     load::Load,
 };
 use serde_json::json;
@@ -142,7 +143,7 @@ async fn the_largest_write_keeps_the_leader_and_a_larger_one_is_refused() {
     load.more(20).await;
     let term = follower.ask("cluster_status", json!([])).await["term"].clone();
     follower
-        .ask("anvil_setCode", json!([address, code((12 << 20) - 1_000)]))
+        .ask("anvil_setCode", json!([address, code(LARGEST_WRITE_BYTES)]))
         .await;
     let status = follower.ask("cluster_status", json!([])).await;
     assert_eq!(status["term"], term, "{status}");
