@@ -50,6 +50,8 @@ use tokio::{
 const WRITE_GATHER_BYTES: usize = 256 << 10;
 /// Bytes written to the socket before the lock is released, so that others can queue more urgent messages.
 const WRITE_TURN_BYTES: usize = 512 << 10;
+/// Bytes read from the socket before other tasks, such as the heartbeats, get the thread.
+const READ_TURN_BYTES: usize = 256 << 10;
 /// Room for one read from the socket.
 const READ_BYTES: usize = 64 << 10;
 
@@ -498,9 +500,15 @@ impl Reader {
     async fn run(mut self, services: &Services, metrics: &NetMetrics) -> Result<(), CloseReason> {
         let mut wire = Vec::with_capacity(READ_BYTES);
         let mut content = vec![0; FRAME_CONTENT_LIMIT];
+        let mut turn = 0;
         loop {
             let used = self.read_frames(&wire, &mut content, services)?;
             wire.drain(..used);
+            turn += used;
+            if turn >= READ_TURN_BYTES {
+                turn = 0;
+                yield_now().await;
+            }
             wire.reserve(READ_BYTES);
             let read = self.stream.read_buf(&mut wire);
             let read = timeout(&*self.link.executor, IDLE_LIMIT, read).await;

@@ -23,6 +23,9 @@ use tokio::{
 
 /// The pause after a failed `accept`, as when the file descriptors have run out.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
+/// The size of a socket's buffer in each direction. A heartbeat cannot overtake the bytes in it, and the system would
+/// let it grow to megabytes. A peer that is 100 ms away still gets some megabytes a second.
+const SOCKET_BUFFER_BYTES: usize = 256 << 10;
 /// The beginning of an address at which a relay forwards to a member without a port of its own, such as a browser tab.
 pub const RELAY_PREFIX: &str = "relay://";
 /// The first bytes of a connection to a relay; the key of the member follows.
@@ -149,6 +152,9 @@ impl Connector for TcpConnector {
 /// Makes a stream of a connected socket.
 pub fn stream(socket: TcpStream) -> io::Result<Stream> {
     socket.set_nodelay(true)?;
+    let options = socket2::SockRef::from(&socket);
+    options.set_send_buffer_size(SOCKET_BUFFER_BYTES)?;
+    options.set_recv_buffer_size(SOCKET_BUFFER_BYTES)?;
     let (reader, writer) = socket.into_split();
     Ok(Stream::new(reader, writer))
 }

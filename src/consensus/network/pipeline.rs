@@ -120,14 +120,13 @@ where
         let last = append.entries.last().map(|it| it.log_id).or(previous);
         let bytes = size(&append);
         self.bytes += bytes;
-        let kind = if bytes > MAX_APPEND_BYTES {
-            MessageKind::Bulk
-        } else {
-            MessageKind::Consensus
-        };
         let sent = self.peer.outgoing.acks.sending();
-        let request = Request::Append(append);
-        let answer = self.peer.send(kind, &request, SMALL_MESSAGE_BYTES + bytes);
+        let (request, capacity) = (Request::Append(append), SMALL_MESSAGE_BYTES + bytes);
+        let answer = if bytes > MAX_APPEND_BYTES {
+            self.send_large(request, capacity)
+        } else {
+            self.peer.send(MessageKind::Consensus, &request, capacity)
+        };
         let sending_time = Duration::from_millis(self.bytes as u64 / SLOWEST_BYTES_PER_MS);
         self.unanswered.push_back(Unanswered {
             leader,
@@ -137,6 +136,22 @@ where
             sent,
             answer: self.answer_or_loss(answer, leader, sent, sending_time),
         });
+    }
+
+    /// Sends an append from another thread, because its encoding takes long enough to delay heartbeats.
+    fn send_large(
+        &self,
+        request: Request<RT>,
+        capacity: usize,
+    ) -> BoxFuture<'static, Result<Bytes, PeerError>> {
+        let (workers, target) = (self.peer.outgoing.workers.clone(), self.peer.target);
+        let peer = self.peer.outgoing.client(target);
+        let sending = async move { peer.send(MessageKind::Bulk, &request, capacity).await };
+        async move {
+            let answer = workers.run(sending).await;
+            answer.unwrap_or(Err(PeerError::Lost(target)))
+        }
+        .boxed()
     }
 
     /// Waits for an answer that may be late. The answer counts as lost after [`APPEND_TIMEOUT`], or when the peer has

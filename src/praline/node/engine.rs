@@ -9,6 +9,10 @@ use praline_net::TaskGroup;
 use std::{future::poll_fn, io};
 use tokio::runtime::{Builder, Handle, Runtime, RuntimeFlavor};
 
+/// The number of polls after which a busy thread fires its timers and reads its sockets. A large message is encrypted in
+/// turns of about a millisecond, so tokio's default of 61 would delay a heartbeat by more than its interval.
+const POLLS_BETWEEN_EVENTS: u32 = 4;
+
 /// The thread, which ends on drop.
 #[derive(Debug)]
 pub(super) struct EngineThread(Option<Runtime>);
@@ -22,6 +26,7 @@ impl EngineThread {
         }
         let runtime = Builder::new_multi_thread()
             .worker_threads(1)
+            .event_interval(POLLS_BETWEEN_EVENTS)
             .enable_all()
             .thread_name("consensus")
             .build()?;
