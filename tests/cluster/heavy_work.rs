@@ -190,7 +190,8 @@ async fn import(node: &Node, wanted: Duration) {
     prepare_loop(node).await;
     node.ask("evm_mine", json!([])).await;
     let mut before = Value::Null;
-    for transactions in [4, 16, 64, 256] {
+    // Small steps keep the block far below the time limit of an import, also if the machine becomes busier.
+    for transactions in [4, 8, 16, 32, 64, 128, 256] {
         before = node.ask("evm_snapshot", json!([])).await;
         if full_block(node, transactions).await >= wanted / 2 {
             break;
