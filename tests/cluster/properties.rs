@@ -1,4 +1,4 @@
-//! Tests that the tests and failpoints named by the safety properties in `src/ARCHITECTURE.md` exist.
+//! Tests that the tests and failpoints named by the safety properties in `docs/architecture.md` exist.
 
 use std::{fs, path::Path};
 
@@ -21,7 +21,7 @@ fn the_tests_of_the_safety_properties_exist() {
     sources(&root.join("src"), &mut all);
     sources(&root.join("tests"), &mut all);
     let failpoints = include_str!("../../src/types/failpoint.rs");
-    let page = include_str!("../../src/ARCHITECTURE.md");
+    let page = include_str!("../../docs/architecture.md");
     let mut count = 0;
     for row in page.lines().filter(|line| line.starts_with("| **")) {
         for name in row.split('`').skip(1).step_by(2) {

@@ -1,4 +1,4 @@
-//! Runs the commands and snippets of the READMEs as printed, in network namespaces, because they use the default ports.
+//! Runs the commands and snippets of the manual as printed, in network namespaces, because they use the default ports.
 
 use crate::harness::program_under_test;
 use std::{fs, path::Path, process::Command};
@@ -90,7 +90,7 @@ fn the_five_minutes_go_as_printed() {
 
 #[test]
 fn members_come_and_go_as_printed() {
-    let readme = read("chain-config/README.md");
+    let readme = read("docs/clusters.md");
     let commands = block_after(&readme, "## Members that come and go", "sh");
     let mut script = String::from(
         "for node in node1 node2 node3; do praline node --node $node >$node.log & done\npraline status\n",
@@ -113,7 +113,7 @@ fn members_come_and_go_as_printed() {
 
 #[test]
 fn the_snippets_for_foundry_and_viem_work() {
-    let readme = read("README.md");
+    let readme = read("docs/migrating.md");
     let foundry = block_after(&readme, "Foundry, `foundry.toml`", "toml");
     let viem = block_after(&readme, "viem, with failover", "ts");
     let script = format!(
@@ -128,7 +128,7 @@ fn the_snippets_for_foundry_and_viem_work() {
 
 #[test]
 fn the_command_in_place_of_anvil_and_ganache_takes_one_port_and_the_chain_id() {
-    let readme = read("README.md");
+    let readme = read("docs/migrating.md");
     let section = readme.split_once("**Instead of anvil or ganache:**");
     let mut code = section.unwrap().1.split('`').skip(1).step_by(2);
     let (command, flag) = (code.next().unwrap(), code.next().unwrap());

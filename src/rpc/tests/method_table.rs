@@ -1,6 +1,6 @@
 //! Tests the table of methods: those of ganache, anvil and Hardhat (`methods.tsv`) beside those of this program.
 //!
-//! The test fails if README's table is another one. `PRALINE_REWRITE=1 cargo test --lib method_table` writes it.
+//! The test fails if docs/rpc.md has another table. `PRALINE_REWRITE=1 cargo test -p praline-rpc method_table` writes it.
 #![allow(clippy::unwrap_used)]
 
 use super::bad_input::kinds::signature;
@@ -49,7 +49,7 @@ fn cell(value: &str) -> &str {
     }
 }
 
-/// The authority that a method needs, as in README's table of clients.
+/// The authority that a method needs, as in docs/security.md.
 fn word(access: Access) -> &'static str {
     match access {
         Access::Read => "read",
@@ -128,7 +128,7 @@ fn table() -> String {
 
 #[test]
 fn the_readme_has_the_generated_one() {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("README.md");
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/rpc.md");
     let readme = fs::read_to_string(&path).unwrap();
     let start = readme.find(BEGIN).unwrap();
     let end = readme.find(END).unwrap() + END.len();

@@ -1,4 +1,4 @@
-//! Tests what each kind of client may do. README's table is the one that is measured here, with every method of
+//! Tests what each kind of client may do. The table of docs/security.md is measured here, with every method of
 //! each kind; `PRALINE_REWRITE=1 cargo test --lib untrusted` writes it.
 
 use super::EMPTY_ACCOUNT;
@@ -197,7 +197,7 @@ async fn table() -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn readme_lists_the_rights_of_each_client() {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../README.md");
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/security.md");
     let readme = fs::read_to_string(&path).unwrap();
     let start = readme.find(BEGIN).unwrap();
     let end = readme.find(END).unwrap() + END.len();
@@ -307,6 +307,7 @@ fn no_document_opens_a_port_to_the_whole_network() {
     };
     for name in [
         "README.md",
+        "docs/installing.md",
         "scripts/docker/Dockerfile",
         "scripts/docker/compose.yaml",
     ] {
