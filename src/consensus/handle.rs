@@ -213,11 +213,19 @@ impl<RT: AsyncRuntime> Consensus<RT> {
         })
     }
 
-    /// Returns the members that are known to run an older version of the protocol than this one.
+    /// Returns the members that are known to run the first release, which announces no protocol.
     pub async fn older_members(&self) -> Vec<MemberId> {
+        self.members_before(1).await
+    }
+
+    /// Returns the members that are known to run a version of the protocol before this one.
+    pub async fn members_before(&self, protocol: u32) -> Vec<MemberId> {
         let members = self.membership().members.into_keys();
         let others = members.filter(|id| *id != self.id).collect();
-        self.protocols.older::<RT>(&*self.transport, others).await
+        let transport = &*self.transport;
+        self.protocols
+            .older::<RT>(transport, others, protocol)
+            .await
     }
 
     /// Returns the leader, as this node sees it.

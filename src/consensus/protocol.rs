@@ -4,10 +4,7 @@
 //! is known to run an older one. A member that has been silent since this node started does not count. Such a member
 //! stops at the new entry, and continues after its upgrade.
 
-use super::{
-    message::{PROTOCOL, Probe},
-    peers::Transport,
-};
+use super::{message::Probe, peers::Transport};
 use futures::future::join_all;
 use openraft::AsyncRuntime;
 use parking_lot::Mutex;
@@ -19,14 +16,15 @@ use std::{collections::BTreeMap, sync::Arc};
 pub(super) struct Protocols(Arc<Mutex<BTreeMap<MemberId, u32>>>);
 
 impl Protocols {
-    /// Returns the members of a list that run an older version, after asking those that have not announced this one.
+    /// Returns the members of a list that run a version before `protocol`, after asking those that have not announced it.
     pub(super) async fn older<RT: AsyncRuntime>(
         &self,
         transport: &dyn Transport,
         members: Vec<MemberId>,
+        protocol: u32,
     ) -> Vec<MemberId> {
         let version = |id: &MemberId| self.0.lock().get(id).copied();
-        let unknown = members.iter().filter(|id| version(id) < Some(PROTOCOL));
+        let unknown = members.iter().filter(|id| version(id) < Some(protocol));
         join_all(unknown.map(async |id| {
             if let Some(probe) = Probe::request::<RT>(transport, *id).await {
                 // Version 0.1.0 announces none.
@@ -35,7 +33,7 @@ impl Protocols {
             }
         }))
         .await;
-        let is_older = |id: &MemberId| version(id).is_some_and(|it| it < PROTOCOL);
+        let is_older = |id: &MemberId| version(id).is_some_and(|it| it < protocol);
         members.into_iter().filter(is_older).collect()
     }
 }

@@ -75,8 +75,12 @@ pub trait ReplicatedLog: Send + Sync + fmt::Debug + 'static {
     ) -> BoxFuture<'static, Result<MemberId, MembershipError>> {
         Box::pin(std::future::ready(Err(MembershipError::Alone)))
     }
-    /// Returns the members that are known to run an older version than this one.
+    /// Returns the members that are known to run the first release, which announces no protocol.
     fn older_members(&self) -> BoxFuture<'static, Vec<MemberId>> {
+        self.members_before(1)
+    }
+    /// Returns the members that are known to run a version of the protocol before this one.
+    fn members_before(&self, _protocol: u32) -> BoxFuture<'static, Vec<MemberId>> {
         Box::pin(std::future::ready(Vec::new()))
     }
     /// Returns whether there is a live connection to a member. A node reaches itself.

@@ -120,9 +120,9 @@ impl<RT: AsyncRuntime> ReplicatedLog for RaftLog<RT> {
         async move { consensus.change_members(&change, again).await }.boxed()
     }
 
-    fn older_members(&self) -> BoxFuture<'static, Vec<MemberId>> {
+    fn members_before(&self, protocol: u32) -> BoxFuture<'static, Vec<MemberId>> {
         let consensus = self.consensus.clone();
-        async move { consensus.older_members().await }.boxed()
+        async move { consensus.members_before(protocol).await }.boxed()
     }
 
     fn reachable(&self, member: MemberId) -> bool {

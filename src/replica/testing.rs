@@ -84,8 +84,8 @@ struct Hub {
     /// The nodes that apply no entries.
     halted: Mutex<BTreeSet<MemberId>>,
     membership: Mutex<Membership>,
-    /// The members that run an older version.
-    old: Mutex<Vec<MemberId>>,
+    /// The members that run an older version, and its protocol.
+    old: Mutex<(Vec<MemberId>, u32)>,
     /// The number of unanswered requests for the read index; `None`: all are answered.
     held: watch::Sender<Option<usize>>,
     /// The read indexes of the leader's next leases.
@@ -307,8 +307,9 @@ impl ReplicatedLog for FakeLog {
         async move { Ok(answer.await) }.boxed()
     }
 
-    fn older_members(&self) -> BoxFuture<'static, Vec<MemberId>> {
-        let old = self.hub().old.lock().unwrap().clone();
+    fn members_before(&self, protocol: u32) -> BoxFuture<'static, Vec<MemberId>> {
+        let (mut old, theirs) = self.hub().old.lock().unwrap().clone();
+        old.retain(|_| theirs < protocol);
         async move { old }.boxed()
     }
 
@@ -464,9 +465,14 @@ impl TestCluster {
         self.hub.leases.lock().unwrap().extend(indexes);
     }
 
-    /// Lets these members run an older version.
+    /// Lets these members run the first release.
     pub fn set_old(&self, members: &[MemberId]) {
-        *self.hub.old.lock().unwrap() = members.to_vec();
+        self.set_protocol(members, 0);
+    }
+
+    /// Lets these members run a version of the protocol.
+    pub fn set_protocol(&self, members: &[MemberId], protocol: u32) {
+        *self.hub.old.lock().unwrap() = (members.to_vec(), protocol);
     }
 
     /// Returns the last entry of the log.

@@ -1,6 +1,6 @@
 use super::*;
 use crate::{
-    message::{Details, PeerStatus},
+    message::{Details, PROTOCOL, PeerStatus},
     peers::{MessageKind, PeerError, PeerService},
     type_config::Vote,
 };
@@ -56,8 +56,16 @@ impl Transport for Versions {
 async fn a_member_that_names_no_version_is_old_and_a_silent_one_is_not() {
     let transport = Versions(Mutex::new([(1, None), (2, Some(PROTOCOL))].into()));
     let protocols = Protocols::default();
-    let older = async || protocols.older::<Tokio>(&transport, vec![1, 2, 3]).await;
-    assert_eq!(older().await, [1]);
+    let before = async |protocol| {
+        let members = vec![1, 2, 3];
+        protocols
+            .older::<Tokio>(&transport, members, protocol)
+            .await
+    };
+    assert_eq!(before(1).await, [1]);
+    transport.0.lock().insert(1, Some(1));
+    assert!(before(1).await.is_empty());
+    assert_eq!(before(2).await, [1]);
     transport.0.lock().insert(1, Some(PROTOCOL));
-    assert!(older().await.is_empty());
+    assert!(before(PROTOCOL).await.is_empty());
 }
