@@ -17,6 +17,9 @@ use std::{collections::BTreeSet, fmt, sync::Arc};
 
 /// The largest list of facts in bytes, which must fit into a log entry.
 pub const FACTS_BYTES_MAX: usize = 8 << 20;
+/// The number of facts that one request may fetch, however they depend on each other. A run with 30,000,000 gas reads
+/// fewer than 15,000.
+pub const REQUEST_FACTS_MAX: usize = 25_000;
 
 /// The subject of a fact.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

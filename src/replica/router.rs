@@ -4,6 +4,7 @@
 mod attempts;
 mod forking;
 mod peers;
+mod pool_facts;
 
 use super::{
     api::{ReadError, Unavailable, Unfinished, WriteError},
@@ -30,7 +31,7 @@ use praline_chain::{
     Chain, Rejection,
     cancel::{CancelFlag, NEVER_CANCELLED},
     command::{Outcome, Write},
-    facts::{FactKey, MissingFacts},
+    facts::{FactKey, MissingFacts, REQUEST_FACTS_MAX},
     load::LoadStep,
     session::Anchor,
 };
@@ -42,8 +43,6 @@ use praline_types::{
 use std::{sync::Arc, time::Duration};
 use tracing::Instrument as _;
 
-/// The number of times that a write may request further facts of a live network.
-const ROUNDS_MAX: usize = 64;
 /// The pause before the next attempt without a leader.
 const RETRY_MS: u64 = 10;
 
@@ -115,24 +114,33 @@ impl Router {
         // A delayed earlier attempt may find the facts, so all attempts are one request.
         let attempts = Attempts::new(self.environment.request_id());
         let may_happen = || attempts.may_happen() || self.has_begun(&attempts.request);
-        for _ in 0..ROUNDS_MAX {
-            match self.attempt(&attempts, &write).await {
-                Err(WriteError::Rejected(Rejection::MissingFacts(keys))) => {
-                    let fetched = self.fetch_facts(keys, call.take()).await;
-                    attempts.set_may_happen(may_happen());
-                    if fetched.is_err() && attempts.may_happen() {
-                        return Err(self.unknown_outcome());
-                    }
-                    fetched.map_err(|error| nothing_done(error, note))?;
+        // Each round brings new facts, so their number bounds the rounds.
+        let mut facts = 0;
+        loop {
+            let keys = match self.attempt(&attempts, &write).await {
+                Err(WriteError::Rejected(Rejection::MissingFacts(keys))) => keys,
+                Ok(outcome @ Outcome::Transaction(_)) => {
+                    self.fetch_for_pool(call);
+                    return Ok(outcome);
                 }
                 result => return result,
+            };
+            let fetched = if facts > REQUEST_FACTS_MAX {
+                let reason = format!(
+                    "one request may fetch {REQUEST_FACTS_MAX} new accounts and slots of the live network; those so \
+                     far are kept, so send it again"
+                );
+                Err(Rejection::Upstream { reason, keys }.into())
+            } else {
+                facts += keys.len().max(1);
+                self.fetch_facts(keys, call.take()).await
+            };
+            attempts.set_may_happen(may_happen());
+            if fetched.is_err() && attempts.may_happen() {
+                return Err(self.unknown_outcome());
             }
+            fetched.map_err(|error| nothing_done(error, note))?;
         }
-        let last = self.attempt(&attempts, &write).await;
-        if last.as_ref().is_err_and(lacks_facts) && may_happen() {
-            return Err(self.unknown_outcome());
-        }
-        last
     }
 
     /// Returns whether a part of a write is in the chain.

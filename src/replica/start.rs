@@ -14,7 +14,7 @@ use super::{
     shared::{EventSink, Shared},
     snapshot::{StartError, StoredChain, load},
     upstream::{ForkTarget, Upstream, UpstreamError},
-    upstreams::{Fetches, Upstreams},
+    upstreams::{Fetches, Pooled, Upstreams},
 };
 use alloy::primitives::{B256, Bytes};
 use futures::future::BoxFuture;
@@ -149,6 +149,7 @@ impl Prepared {
             shared: shared.clone(),
             answers: Arc::default(),
             fetches: Fetches::default(),
+            pooled: Pooled::default(),
         };
         let router = Router {
             upstreams,
@@ -187,6 +188,7 @@ async fn request_facts(weak: Weak<Inner>, mut missing: MissingLists) {
         let Err(error) = member.router.fetch_facts(keys.clone(), None).await else {
             is_known = false;
             missing.remove(&keys);
+            member.router.fetch_for_pool(None);
             continue;
         };
         if is_known {

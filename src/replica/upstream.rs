@@ -1,5 +1,7 @@
 //! Defines the interface to the live network from which a chain forks.
 
+mod portion;
+
 use alloy::primitives::B256;
 use futures::future::BoxFuture;
 use praline_chain::{
@@ -8,6 +10,8 @@ use praline_chain::{
 };
 use serde::{Deserialize, Serialize};
 use std::{fmt, time::Duration};
+
+pub use portion::Portion;
 
 /// The error of a request to the live network. It names the host, and never a key in the URL.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
@@ -28,6 +32,51 @@ pub enum UpstreamError {
         /// The message of the error.
         message: String,
     },
+    /// The network answered with an error that has `data`, such as the bytes of a revert.
+    #[error("{message}")]
+    RefusedWithData {
+        /// The code of the error.
+        code: i64,
+        /// The message of the error.
+        message: String,
+        /// JSON.
+        data: String,
+    },
+}
+
+impl UpstreamError {
+    /// Returns the message, if the network itself answered with this error.
+    pub fn refusal(&self) -> Option<&str> {
+        match self {
+            Self::Refused { message, .. } | Self::RefusedWithData { message, .. } => Some(message),
+            Self::NoUrl | Self::Failed(_) => None,
+        }
+    }
+
+    /// Adds `data` (JSON) to the network's own error.
+    #[must_use]
+    pub fn with_data(self, data: Option<String>) -> Self {
+        match (self, data) {
+            (Self::Refused { code, message }, Some(data)) => Self::RefusedWithData {
+                code,
+                message,
+                data,
+            },
+            (error, _) => error,
+        }
+    }
+
+    /// Takes `data` off, because older members cannot decode an error with it.
+    pub(crate) fn split_data(self) -> (Self, Option<String>) {
+        match self {
+            Self::RefusedWithData {
+                code,
+                message,
+                data,
+            } => (Self::Refused { code, message }, Some(data)),
+            error => (error, None),
+        }
+    }
 }
 
 /// The block and the rules of a fork.
@@ -58,6 +107,11 @@ pub struct ForkTarget {
 pub trait Upstream: Send + Sync + fmt::Debug + 'static {
     /// Returns the scheme and host of the URL, without secrets; `None` without a URL.
     fn host(&self) -> Option<String>;
+
+    /// Returns whether headers with keys would go to whichever host a client names.
+    fn sends_keys_anywhere(&self) -> bool {
+        false
+    }
 
     /// Returns the pause before a failed request is repeated.
     fn retry_backoff(&self) -> Duration {

@@ -5,6 +5,7 @@
 
 mod answers;
 mod fetches;
+mod pooled;
 
 use super::{
     api::WriteError,
@@ -29,6 +30,7 @@ use std::{
 };
 
 pub(super) use fetches::Fetches;
+pub(super) use pooled::Pooled;
 
 /// The time limit for a request through another member.
 const MEMBER_LIMIT: Duration = Duration::from_mins(1);
@@ -41,6 +43,7 @@ pub(super) struct Upstreams {
     pub(super) shared: Arc<Shared>,
     pub(super) answers: Arc<Answers>,
     pub(super) fetches: Fetches,
+    pub(super) pooled: Pooled,
 }
 
 /// Restores the URL of a connection on drop, if a fork has changed it.
@@ -73,6 +76,10 @@ impl Upstreams {
             }
             UpstreamQuery::Call(at, method, params) => {
                 UpstreamAnswer::Call(own.call(at, method, params).await?)
+            }
+            // Whoever named the URL is not known here.
+            UpstreamQuery::SetUrl(_) if own.sends_keys_anywhere() => {
+                return Err(UpstreamError::NoUrl);
             }
             UpstreamQuery::SetUrl(url) => {
                 own.set_url(url, self.fork_point()).await?;
@@ -122,15 +129,15 @@ impl Upstreams {
         let request = request.map_err(|error| UpstreamError::Failed(error.to_string()))?;
         for id in self.others() {
             let answer = self.log.call(id, request.clone(), MEMBER_LIMIT).await;
-            let Ok(Ok(message::Response::Upstream(answer))) =
-                answer.map(|answer| message::decode(&answer))
+            let Ok(Ok((message::Response::Upstream(answer), data))) =
+                answer.map(|answer| message::decode_with(&answer))
             else {
                 continue;
             };
             match answer {
                 Err(UpstreamError::NoUrl) => {}
                 Err(error @ UpstreamError::Failed(_)) => failure = error,
-                answer => return answer,
+                answer => return answer.map_err(|error| error.with_data(data)),
             }
         }
         Err(failure)
@@ -162,7 +169,10 @@ impl Upstreams {
         let (method, params) = query.clone();
         match self.query(UpstreamQuery::Call(at, method, params)).await? {
             UpstreamAnswer::Call(json) => {
-                self.answers.insert(at.hash, query, &json);
+                // A server that lags behind says `null` about what exists.
+                if json != "null" {
+                    self.answers.insert(at.hash, query, &json);
+                }
                 Ok(json)
             }
             _ => Err(UpstreamError::Failed(

@@ -113,7 +113,12 @@ impl Call {
 
     /// Refuses the call if its client lacks an authority that a part of it needs.
     pub(crate) fn check_access(&self, access: Access) -> Result<(), RpcError> {
-        self.policy.check(self.method, access, self.client)
+        self.check_access_for(self.method, access)
+    }
+
+    /// Does the same for one use of a method, which the error names.
+    pub(crate) fn check_access_for(&self, what: &str, access: Access) -> Result<(), RpcError> {
+        self.policy.check(what, access, self.client)
     }
 
     /// Returns the clients with which this one has limits in common.

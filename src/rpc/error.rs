@@ -436,6 +436,17 @@ impl From<UpstreamError> for RpcError {
             UpstreamError::Refused { code, message } => {
                 Self::new(i32::try_from(code).unwrap_or(SERVER_ERROR), message)
             }
+            UpstreamError::RefusedWithData {
+                code,
+                message,
+                data,
+            } => {
+                let code = i32::try_from(code).unwrap_or(SERVER_ERROR);
+                match serde_json::value::RawValue::from_string(data) {
+                    Ok(data) => Self::with_data(code, message, data),
+                    Err(_) => Self::new(code, message),
+                }
+            }
             other => Self::server(other.to_string()),
         }
     }

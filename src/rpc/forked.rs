@@ -7,10 +7,13 @@
 //! | accounts, code, slots, calls | the live network's answer; at the fork block the chain's | the chain's |
 //! | logs, fees, searches by account | both parts, joined | the chain's |
 //!
+//! A method's row in its table says which of these it is.
+//!
 //! *Invariant.* No request concerns a time after the fork block. Tags are replaced with numbers, and later results of
 //! searches by hash are dropped.
 
 mod accounts;
+mod blocks;
 pub(crate) mod logs;
 mod network;
 mod traces;
@@ -20,122 +23,19 @@ use super::{
     call::{Answer, Call},
     error::RpcError,
     format::Json,
-    method::{Concurrency, Method},
+    method::{Concurrency, Method, Reach},
     params::{Argument as _, Params},
 };
-use alloy::{
-    eips::{BlockId, BlockNumberOrTag},
-    primitives::B256,
-};
-use network::{fork_of, hex, is_before, pass, values};
+use alloy::{eips::BlockNumberOrTag, primitives::B256};
+use network::{fork_of, hex, is_before, pass, text, values};
 use praline_types::parsed_json_bytes;
 use serde_json::{Value, json, value::RawValue};
 use std::{collections::HashMap, sync::Arc};
 
 pub(crate) use network::{joined, with_facts};
 
-/// The memory that the parameters of a call may take as a tree of values, bytes, if they are to be sent to the live
-/// network.
-const FORWARDED_BYTES_MAX: usize = 1 << 20;
-
-/// The part of a block that a method shows.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum BlockPart {
-    /// The state after the block. The fork has it from the fork block on.
-    State,
-    /// The block and its transactions. The fork has them after the fork block.
-    Body,
-}
-
-/// The methods with a block number or hash, and the position of this parameter.
-const BY_BLOCK: &[(&str, usize, BlockPart)] = &[
-    ("eth_getBalance", 1, BlockPart::State),
-    ("eth_getTransactionCount", 1, BlockPart::State),
-    ("eth_getCode", 1, BlockPart::State),
-    ("eth_getStorageAt", 2, BlockPart::State),
-    ("eth_getStorageValues", 1, BlockPart::State),
-    ("eth_getProof", 2, BlockPart::Body),
-    ("eth_getAccount", 1, BlockPart::State),
-    ("eth_getAccountInfo", 1, BlockPart::State),
-    ("eth_call", 1, BlockPart::State),
-    ("eth_estimateGas", 1, BlockPart::State),
-    ("eth_createAccessList", 1, BlockPart::State),
-    ("eth_simulateV1", 1, BlockPart::State),
-    ("debug_traceCall", 1, BlockPart::State),
-    ("trace_call", 2, BlockPart::State),
-    ("eth_getBlockByNumber", 0, BlockPart::Body),
-    ("eth_getBlockByHash", 0, BlockPart::Body),
-    ("eth_getHeaderByNumber", 0, BlockPart::Body),
-    ("eth_getHeaderByHash", 0, BlockPart::Body),
-    ("eth_getBlockTransactionCountByNumber", 0, BlockPart::Body),
-    ("eth_getBlockTransactionCountByHash", 0, BlockPart::Body),
-    ("eth_getBlockReceipts", 0, BlockPart::Body),
-    ("eth_getUncleCountByBlockNumber", 0, BlockPart::Body),
-    ("eth_getUncleCountByBlockHash", 0, BlockPart::Body),
-    ("eth_getUncleByBlockNumberAndIndex", 0, BlockPart::Body),
-    ("eth_getUncleByBlockHashAndIndex", 0, BlockPart::Body),
-    (
-        "eth_getTransactionByBlockNumberAndIndex",
-        0,
-        BlockPart::Body,
-    ),
-    ("eth_getTransactionByBlockHashAndIndex", 0, BlockPart::Body),
-    (
-        "eth_getRawTransactionByBlockNumberAndIndex",
-        0,
-        BlockPart::Body,
-    ),
-    (
-        "eth_getRawTransactionByBlockHashAndIndex",
-        0,
-        BlockPart::Body,
-    ),
-    ("debug_traceBlockByNumber", 0, BlockPart::Body),
-    ("debug_traceBlockByHash", 0, BlockPart::Body),
-    ("trace_block", 0, BlockPart::Body),
-    ("trace_replayBlockTransactions", 0, BlockPart::Body),
-    ("trace_blockOpcodeGas", 0, BlockPart::Body),
-    ("debug_accountInfoAt", 0, BlockPart::Body),
-    ("debug_storageRangeAt", 0, BlockPart::Body),
-    ("debug_executionWitness", 0, BlockPart::Body),
-    ("debug_getRawBlockAccessList", 0, BlockPart::Body),
-    ("debug_getRawBlock", 0, BlockPart::Body),
-    ("debug_getRawHeader", 0, BlockPart::Body),
-    ("debug_getRawReceipts", 0, BlockPart::Body),
-    ("debug_getRawTransactions", 0, BlockPart::Body),
-    ("erigon_getHeaderByNumber", 0, BlockPart::Body),
-    ("ots_getBlockDetails", 0, BlockPart::Body),
-    ("ots_getBlockDetailsByHash", 0, BlockPart::Body),
-    ("ots_getBlockTransactions", 0, BlockPart::Body),
-    ("ots_hasCode", 1, BlockPart::State),
-];
-
-/// The methods with a transaction hash as first parameter.
-const BY_TRANSACTION: &[&str] = &[
-    "eth_getTransactionByHash",
-    "eth_getTransactionReceipt",
-    "eth_getRawTransactionByHash",
-    "debug_getRawTransaction",
-    "debug_traceTransaction",
-    "trace_get",
-    "trace_transaction",
-    "trace_transactionOpcodeGas",
-    "trace_replayTransaction",
-    "ots_getInternalOperations",
-    "ots_getTransactionError",
-    "ots_traceTransaction",
-];
-
-/// The methods that search the transactions and changes of accounts.
-const BY_ACCOUNT: &[&str] = &[
-    "eth_getTransactionBySenderAndNonce",
-    "ots_getTransactionBySenderAndNonce",
-    "ots_getContractCreator",
-    "ots_searchTransactionsBefore",
-    "ots_searchTransactionsAfter",
-    "debug_getModifiedAccountsByNumber",
-    "debug_getModifiedAccountsByHash",
-];
+/// The memory that parameters may take as a tree of values, bytes: those of a search, and a call that is predicted.
+const PARSED_BYTES_MAX: usize = 1 << 20;
 
 fn changes_nothing(method: &Method) -> bool {
     matches!(method.access, Access::Read | Access::Send) && method.concurrency == Concurrency::Reads
@@ -146,16 +46,21 @@ pub(crate) async fn answer(method: &Method, call: Call, params: Option<&str>) ->
     if !changes_nothing(method) {
         return method.answer(call, params).await;
     }
-    let name = method.names[0];
-    // The method itself reports invalid parameters. Parameters of the forwarded methods are short.
-    let is_short =
-        params.is_none_or(|json| parsed_json_bytes(json.as_bytes()) <= FORWARDED_BYTES_MAX);
-    if is_short && let Ok(parsed) = Params::parse(params) {
-        let passed = match name {
-            "eth_feeHistory" => fee_history(method, &call, &parsed).await?,
-            "trace_filter" => traces::filter(method, &call, &parsed).await?,
-            name if BY_ACCOUNT.contains(&name) => accounts::search(method, &call, &parsed).await?,
-            _ => earlier(name, &call, &parsed).await?,
+    let is_short = params.is_none_or(|json| parsed_json_bytes(json.as_bytes()) <= PARSED_BYTES_MAX);
+    // The method itself reports invalid parameters.
+    if let (Some(reach), Ok(parsed)) = (method.reach, Params::parse(params)) {
+        let passed = match reach {
+            Reach::Own => None,
+            Reach::State | Reach::Body => blocks::earlier(method, &call, &parsed).await?,
+            Reach::Mined => earlier_transaction(method.names[0], &call, &parsed).await?,
+            _ if !is_short => {
+                return Err(RpcError::limit_exceeded(format!(
+                    "on a fork, the parameters of a search may take {PARSED_BYTES_MAX} bytes of memory; ask for less at once"
+                )));
+            }
+            Reach::Fees => fee_history(method, &call, &parsed).await?,
+            Reach::Traces => traces::filter(method, &call, &parsed).await?,
+            Reach::Accounts => accounts::search(method, &call, &parsed).await?,
         };
         if let Some(answer) = passed {
             return Ok(answer);
@@ -176,67 +81,7 @@ fn called(params: &str) -> Option<String> {
     is_call.then(|| first.to_owned())
 }
 
-/// Answers requests about blocks and transactions before the fork; `None`: the chain answers.
-async fn earlier(name: &str, call: &Call, params: &Params<'_>) -> Result<Option<Json>, RpcError> {
-    if BY_TRANSACTION.contains(&name) {
-        return earlier_transaction(name, call, params).await;
-    }
-    let Some((_, place, of)) = BY_BLOCK.iter().find(|row| row.0 == name) else {
-        return Ok(None);
-    };
-    let Some(Ok(id)) = params.raw(*place).map(BlockId::read) else {
-        return Ok(None);
-    };
-    let view = call.view().await?;
-    let Some(fork) = fork_of(&view) else {
-        return Ok(None);
-    };
-    let number = match id {
-        BlockId::Number(BlockNumberOrTag::Pending) => return Ok(None),
-        BlockId::Number(BlockNumberOrTag::Earliest) => Some(0),
-        BlockId::Number(tag) => Some(view.number_of(tag)),
-        BlockId::Hash(hash) if hash.block_hash == fork.hash => Some(fork.number),
-        BlockId::Hash(_) if view.block(id)?.is_some() => return Ok(None),
-        BlockId::Hash(_) => None,
-    };
-    let is_own = number.is_some_and(|number| {
-        number > fork.number || (number == fork.number && *of == BlockPart::State)
-    });
-    if is_own {
-        return Ok(None);
-    }
-    let mut list = values(params);
-    if let Some(number) = number {
-        let wants_bodies = list.get(1) == Some(&Value::Bool(true));
-        if number == fork.number && name.starts_with("eth_getBlockBy") && !wants_bodies {
-            let fork = view.chain().fork().map(|fork| fork.base.shown.clone());
-            return Ok(fork.map(Json::raw));
-        }
-        if !name.ends_with("ByHash") && !name.contains("BlockHash") {
-            list[*place] = hex(number);
-        }
-    } else if !is_before(
-        call,
-        &json!([id_hash(id), false]),
-        "eth_getBlockByHash",
-        fork,
-    )
-    .await?
-    {
-        // The live network created the block after the fork.
-        return Ok(None);
-    }
-    let list = Value::Array(list).to_string();
-    pass(call, name, list).await.map(Some)
-}
-
-fn id_hash(id: BlockId) -> B256 {
-    match id {
-        BlockId::Hash(hash) => hash.block_hash,
-        BlockId::Number(_) => B256::ZERO,
-    }
-}
-
+/// Answers requests about transactions before the fork; `None`: the chain answers.
 async fn earlier_transaction(
     name: &str,
     call: &Call,
@@ -255,8 +100,7 @@ async fn earlier_transaction(
     if !is_before(call, &json!([hash]), "eth_getTransactionByHash", fork).await? {
         return Ok(None);
     }
-    let list = Value::Array(values(params)).to_string();
-    pass(call, name, list).await.map(Some)
+    pass(call, name, text(params, None)).await.map(Some)
 }
 
 /// Joins the histories of fees on both sides of the fork.

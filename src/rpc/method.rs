@@ -16,10 +16,12 @@ use std::{any::type_name, sync::Arc};
 /// and for special properties, then the names, then the function:
 ///
 /// ```text
-/// read "eth_getBalance" => balance;
+/// read state "eth_getBalance" => balance;
 /// cheat "anvil_setNonce" | "hardhat_setNonce" => set_nonce;
 /// send secret "personal_sendTransaction" => personal_send;
 /// ```
+///
+/// A method that takes a block says how it reaches those before a fork (`state`, `body`, ...; see [`Reach`]).
 ///
 /// The arguments of the function are the parameters, so the row does not repeat them:
 ///
@@ -48,6 +50,25 @@ pub(crate) enum Concurrency {
     Alone,
 }
 
+/// How a method reaches the blocks of the live network from which the chain forks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Reach {
+    /// The chain answers alone.
+    Own,
+    /// It shows the state after the block that a parameter names. The chain has it from the fork block on.
+    State,
+    /// It shows that block or its transactions. The chain has them after the fork block.
+    Body,
+    /// Its first parameter is the hash of a transaction.
+    Mined,
+    /// It searches the transactions and changes of accounts on both sides of the fork.
+    Accounts,
+    /// It searches traces on both sides.
+    Traces,
+    /// It lists the fees of blocks on both sides.
+    Fees,
+}
+
 /// A method, as its row in a table defines it; see [`methods!`].
 #[derive(Clone, Copy, derive_more::Debug)]
 #[debug("Method({})", names[0])]
@@ -62,10 +83,11 @@ pub(crate) struct Method {
     pub(crate) has_secrets: bool,
     /// Whether it takes the changes out of the filter that its first parameter names.
     pub(crate) drains_filter: bool,
+    /// How it reaches blocks before a fork; `None`: it takes no block.
+    pub(crate) reach: Option<Reach>,
     /// Whether an object in place of the parameter list is the first parameter.
     takes_object: bool,
     /// The parameters.
-    #[cfg_attr(not(test), allow(dead_code))]
     pub(crate) parameters: &'static [Parameter],
     start: Start,
 }
@@ -87,6 +109,7 @@ impl Method {
             concurrency: Concurrency::Reads,
             has_secrets: false,
             drains_filter: false,
+            reach: None,
             takes_object: false,
             parameters,
             start,
@@ -156,6 +179,46 @@ impl Method {
         self
     }
 
+    /// See [`Reach::Own`].
+    pub(crate) const fn own(self) -> Self {
+        self.reaches(Reach::Own)
+    }
+
+    /// See [`Reach::State`].
+    pub(crate) const fn state(self) -> Self {
+        self.reaches(Reach::State)
+    }
+
+    /// See [`Reach::Body`].
+    pub(crate) const fn body(self) -> Self {
+        self.reaches(Reach::Body)
+    }
+
+    /// See [`Reach::Mined`].
+    pub(crate) const fn mined(self) -> Self {
+        self.reaches(Reach::Mined)
+    }
+
+    /// See [`Reach::Accounts`].
+    pub(crate) const fn accounts(self) -> Self {
+        self.reaches(Reach::Accounts)
+    }
+
+    /// See [`Reach::Traces`].
+    pub(crate) const fn traces(self) -> Self {
+        self.reaches(Reach::Traces)
+    }
+
+    /// See [`Reach::Fees`].
+    pub(crate) const fn fees(self) -> Self {
+        self.reaches(Reach::Fees)
+    }
+
+    const fn reaches(mut self, reach: Reach) -> Self {
+        self.reach = Some(reach);
+        self
+    }
+
     const fn needs(mut self, access: Access, concurrency: Concurrency) -> Self {
         self.access = access;
         self.concurrency = concurrency;
@@ -186,6 +249,13 @@ pub(crate) struct Parameter {
     pub(crate) type_name: fn() -> &'static str,
     /// Whether the parameter is optional.
     pub(crate) is_optional: bool,
+}
+
+impl Parameter {
+    /// Returns whether the parameter has this type.
+    pub(crate) fn is<T>(&self) -> bool {
+        (self.type_name)() == type_name::<T>()
+    }
 }
 
 /// An argument from the parameters of a call: any [`Argument`], or an `Option` of one for an optional parameter.

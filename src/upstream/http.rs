@@ -1,34 +1,37 @@
-//! HTTP/1.1 connections to one server, kept for the next request.
+//! HTTP to one server, through reqwest.
+//!
+//! *Invariant.* The URL's user and the config's headers go to the URL's own scheme, host and port alone, also after a
+//! redirect.
 
-use super::{
-    stream::{connect, headers},
-    url::UpstreamUrl,
+use super::{secrets::headers, url::UpstreamUrl};
+use alloy::primitives::bytes::Bytes;
+use reqwest::{
+    Client, RequestBuilder, Response, StatusCode, Url,
+    header::{self, HeaderMap},
+    redirect::Policy,
 };
-use http_body_util::{BodyExt as _, Full, LengthLimitError, Limited};
-use hyper::{
-    Request, StatusCode,
-    body::{Body as _, Bytes},
-    client::conn::http1::{self, SendRequest},
-    header::{self, HeaderValue},
+use std::{
+    env,
+    error::Error,
+    sync::{Arc, LazyLock, OnceLock},
+    time::Duration,
 };
-use hyper_util::rt::TokioIo;
-use parking_lot::Mutex;
-use std::{io, time::Duration};
+use tokio_rustls::rustls::{ClientConfig, RootCertStore, crypto::ring};
 
 /// The size of the largest answer, bytes.
 pub(crate) const ANSWER_BYTES_MAX: usize = 64 << 20;
 /// The number of connections that are kept for later requests.
 pub(crate) const IDLE_MAX: usize = 16;
-
-type Sender = SendRequest<Full<Bytes>>;
+/// The number of redirects that a request follows.
+const REDIRECTS_MAX: usize = 10;
 
 /// The reason for which a request has no answer.
-#[derive(Debug, thiserror::Error)]
+#[derive(Clone, Debug, thiserror::Error)]
 pub(crate) enum TransportError {
     #[error("{0}")]
-    Connect(#[from] io::Error),
+    Connect(String),
     #[error("the connection failed: {0}")]
-    Http(#[from] hyper::Error),
+    Http(String),
     #[error("the WebSocket failed: {0}")]
     WebSocket(String),
     #[error("the request cannot be made: a header or the URL has invalid characters")]
@@ -40,6 +43,22 @@ pub(crate) enum TransportError {
     TooLarge,
 }
 
+impl From<reqwest::Error> for TransportError {
+    /// Keeps the first cause alone: the outer errors repeat the URL.
+    fn from(error: reqwest::Error) -> Self {
+        let error = error.without_url();
+        let mut cause: &dyn Error = &error;
+        while let Some(source) = cause.source() {
+            cause = source;
+        }
+        if error.is_connect() {
+            Self::Connect(cause.to_string())
+        } else {
+            Self::Http(cause.to_string())
+        }
+    }
+}
+
 /// An answer.
 #[derive(Debug)]
 pub(crate) struct Answer {
@@ -49,87 +68,121 @@ pub(crate) struct Answer {
     pub(crate) body: Bytes,
 }
 
-/// Unused open connections.
-#[derive(Debug, Default)]
-pub(crate) struct Connections(Mutex<Vec<Sender>>);
-
-impl Connections {
-    fn take(&self) -> Option<Sender> {
-        let mut idle = self.0.lock();
-        std::iter::from_fn(|| idle.pop()).find(Sender::is_ready)
-    }
-
-    fn store(&self, sender: Sender) {
-        let mut idle = self.0.lock();
-        if idle.len() < IDLE_MAX && !sender.is_closed() {
-            idle.push(sender);
-        }
-    }
-
-    /// Posts JSON and returns the whole answer.
-    pub(crate) async fn post(
-        &self,
-        url: &UpstreamUrl,
-        lines: &[String],
-        body: Bytes,
-    ) -> Result<Answer, TransportError> {
-        if let Some(sender) = self.take() {
-            // The server may have closed it a moment ago. Reads can be repeated.
-            let request = request(url, lines, body.clone())?;
-            let answer = self.exchange(sender, request).await;
-            if matches!(answer, Ok(_) | Err(TransportError::TooLarge)) {
-                return answer;
-            }
-        }
-        let (sender, connection) = http1::handshake(TokioIo::new(connect(url).await?)).await?;
-        // Requests return its errors.
-        tokio::spawn(connection);
-        self.exchange(sender, request(url, lines, body)?).await
-    }
-
-    async fn exchange(
-        &self,
-        mut sender: Sender,
-        request: Request<Full<Bytes>>,
-    ) -> Result<Answer, TransportError> {
-        let response = sender.send_request(request).await?;
-        let (head, body) = response.into_parts();
-        let retry_after = head.headers.get(header::RETRY_AFTER);
+impl Answer {
+    /// Reads a whole response.
+    pub(crate) async fn read(mut response: Response) -> Result<Self, TransportError> {
+        let retry_after = response.headers().get(header::RETRY_AFTER);
         let seconds = retry_after.and_then(|value| value.to_str().ok()?.parse().ok());
-        if body.size_hint().lower() > ANSWER_BYTES_MAX as u64 {
+        if response.content_length() > Some(ANSWER_BYTES_MAX as u64) {
             return Err(TransportError::TooLarge);
         }
-        let body = Limited::new(body, ANSWER_BYTES_MAX).collect().await;
-        let body = match body {
-            Ok(body) => body.to_bytes(),
-            Err(error) if error.is::<LengthLimitError>() => return Err(TransportError::TooLarge),
-            Err(_) => return Err(TransportError::Cut),
-        };
-        // The connection accepts the next request after the end of this one.
-        if sender.ready().await.is_ok() {
-            self.store(sender);
+        let mut body = Vec::new();
+        while let Some(chunk) = response.chunk().await.map_err(|_| TransportError::Cut)? {
+            if body.len() + chunk.len() > ANSWER_BYTES_MAX {
+                return Err(TransportError::TooLarge);
+            }
+            body.extend_from_slice(&chunk);
         }
-        Ok(Answer {
-            status: head.status,
+        Ok(Self {
+            status: response.status(),
             retry_after: seconds.map(Duration::from_secs),
-            body,
+            body: body.into(),
         })
     }
 }
 
-fn request(
-    url: &UpstreamUrl,
-    lines: &[String],
-    body: Bytes,
-) -> Result<Request<Full<Bytes>>, TransportError> {
-    let mut headers = headers(url, lines).ok_or(TransportError::Request)?;
-    let json = HeaderValue::from_static("application/json");
-    headers.entry(header::CONTENT_TYPE).or_insert(json);
-    let host = HeaderValue::from_str(&url.authority()).map_err(|_| TransportError::Request)?;
-    headers.entry(header::HOST).or_insert(host);
-    let mut request = Request::post(url.secrets().0)
-        .body(Full::new(body))
-        .map_err(|_| TransportError::Request)?;
-    *request.headers_mut() = headers;
-    Ok(request)
+/// The connections to a server.
+#[derive(derive_more::Debug)]
+#[debug("Http({url})")]
+pub(crate) struct Http {
+    url: UpstreamUrl,
+    /// The headers with keys; `None`: one is malformed.
+    headers: Option<HeaderMap>,
+    /// Made at the first request, because it reads the system's certificates.
+    client: OnceLock<Result<Client, TransportError>>,
 }
+
+impl Http {
+    pub(crate) fn new(url: &UpstreamUrl, lines: &[String]) -> Self {
+        Self {
+            url: url.clone(),
+            headers: headers(url, lines),
+            client: OnceLock::new(),
+        }
+    }
+
+    /// Posts JSON and returns the whole answer.
+    pub(crate) async fn post(&self, body: Bytes) -> Result<Answer, TransportError> {
+        let request = |client: &Client, url| {
+            let request = client.post(url).body(body.clone());
+            request.header(header::CONTENT_TYPE, "application/json")
+        };
+        let response = match self.send(request).await {
+            // The server may have closed a kept connection a moment ago. Reads can be repeated.
+            Err(TransportError::Http(_)) => self.send(request).await,
+            response => response,
+        };
+        Answer::read(response?).await
+    }
+
+    /// Sends a request, and follows redirects. reqwest would take headers that it does not know to be keys to another
+    /// host, and drop the body after the status 301.
+    pub(crate) async fn send(
+        &self,
+        request: impl Fn(&Client, Url) -> RequestBuilder,
+    ) -> Result<Response, TransportError> {
+        let client = self.client.get_or_init(|| client(&self.url)).clone()?;
+        let keys = self.headers.as_ref().ok_or(TransportError::Request)?;
+        let first = Url::parse(&self.url.for_http()).map_err(|_| TransportError::Request)?;
+        let (mut url, mut redirects) = (first.clone(), 0);
+        loop {
+            let mut request = request(&client, url.clone());
+            if url.origin() == first.origin() {
+                request = request.headers(keys.clone());
+            }
+            let response = request.send().await?;
+            match redirected(&response, &url) {
+                Some(next) if redirects < REDIRECTS_MAX => url = next,
+                _ => return Ok(response),
+            }
+            redirects += 1;
+        }
+    }
+}
+
+/// Returns the target of a redirect, unless it would end the encryption.
+fn redirected(response: &Response, from: &Url) -> Option<Url> {
+    let location = response.headers().get(header::LOCATION);
+    let location = location.filter(|_| response.status().is_redirection())?;
+    let next = from.join(location.to_str().ok()?).ok()?;
+    (next.scheme() == "https" || next.scheme() == from.scheme()).then_some(next)
+}
+
+fn client(url: &UpstreamUrl) -> Result<Client, TransportError> {
+    let builder = Client::builder()
+        .user_agent(concat!("praline/", env!("CARGO_PKG_VERSION")))
+        .redirect(Policy::none())
+        .pool_max_idle_per_host(IDLE_MAX)
+        .tls_backend_preconfigured(TLS.clone().map_err(TransportError::Connect)?);
+    // A proxy's loopback address is not this machine's.
+    let builder = if url.is_local() {
+        builder.no_proxy()
+    } else {
+        builder
+    };
+    Ok(builder.build()?)
+}
+
+/// Trusts the system's authorities, or those that `SSL_CERT_FILE` names, and Mozilla's list: a container often has none.
+static TLS: LazyLock<Result<ClientConfig, String>> = LazyLock::new(|| {
+    let mut roots: RootCertStore = webpki_roots::TLS_SERVER_ROOTS.iter().cloned().collect();
+    let own = rustls_native_certs::load_native_certs();
+    if let (Some(error), Some(_)) = (own.errors.first(), env::var_os("SSL_CERT_FILE")) {
+        tracing::warn!(%error, "cannot read SSL_CERT_FILE");
+    }
+    roots.add_parsable_certificates(own.certs);
+    let config = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()));
+    let config = config.with_safe_default_protocol_versions();
+    let config = config.map_err(|error| error.to_string())?;
+    Ok(config.with_root_certificates(roots).with_no_client_auth())
+});

@@ -3,21 +3,24 @@
 //! ```text
 //! lib     the replica's requests           → start: the block with which a fork begins
 //!                                          → cache: values of earlier runs → state: keys → calls → facts
-//! rpc     batches, retries, limits         → http, websocket → stream: connections, TLS
+//! rpc     sizes of batches, attempts       → batch, fault: one request → http, websocket
 //! ```
 //!
 //! *Invariants.* State is read by the hash of its block, so that a reorganisation of the live network mixes nothing.
 //! The URL, which often holds a key, stays in `url`: messages name the scheme and the host.
 //!
-//! *Why no library.* Providers limit the calls of a batch one by one, and the clients at hand retry a batch as a whole.
+//! *Why no library for JSON-RPC.* Providers limit the calls of a batch one by one, and the clients at hand retry a batch
+//! as a whole.
 
+mod batch;
 mod cache;
+mod fault;
 mod http;
 mod pace;
 mod rpc;
+mod secrets;
 mod start;
 mod state;
-mod stream;
 #[cfg(test)]
 mod tests;
 mod url;
@@ -31,7 +34,7 @@ use praline_chain::{
     facts::{FactKey, Facts},
 };
 use praline_replica::upstream::{ForkTarget, Upstream, UpstreamError};
-use rpc::{Endpoint, RpcCall};
+use rpc::{Endpoint, Need, RpcCall};
 use std::{path::PathBuf, sync::Arc, time::Duration};
 
 pub use url::{BadUrl, UpstreamUrl};
@@ -142,7 +145,7 @@ impl Client {
     }
 
     /// Returns the connection to a URL that a client has named. The headers of the config may be keys, and go to the hosts
-    /// of the config alone.
+    /// of the config alone. A config without a host leaves the choice to programs on this machine.
     fn endpoint_of(&self, url: UpstreamUrl) -> Arc<Endpoint> {
         let mut options = self.options.clone();
         if !self.hosts.is_empty() && !self.hosts.contains(&url.to_string()) {
@@ -271,6 +274,10 @@ impl Upstream for Client {
         Some(endpoints.first()?.url.to_string())
     }
 
+    fn sends_keys_anywhere(&self) -> bool {
+        self.hosts.is_empty() && !self.options.headers.is_empty()
+    }
+
     fn retry_backoff(&self) -> Duration {
         self.options.backoff
     }
@@ -324,13 +331,17 @@ impl Upstream for Client {
         params: String,
     ) -> BoxFuture<'_, Result<String, UpstreamError>> {
         Box::pin(async move {
-            let request = RpcCall { method, params };
+            let request = RpcCall {
+                method,
+                params,
+                need: Need::Value,
+            };
             let answer = self.try_each(Some(at), |endpoint| {
                 let request = request.clone();
                 Box::pin(async move {
                     // The request names blocks by number, so a single server may have another network's.
                     start::check(&endpoint, at).await?;
-                    endpoint.call(request).await
+                    endpoint.forward(request, at).await
                 })
             });
             Ok(answer.await?.get().to_owned())

@@ -1,58 +1,54 @@
-//! Sends JSON-RPC in batches, repeats refused calls, and keeps a provider's limits.
+//! Sends JSON-RPC to one server, and adapts to its limits without knowing its words.
 //!
-//! Providers refuse too many calls in several ways: with the status 429, with an error of the whole batch, or with
-//! errors of single calls. Only the refused calls are repeated. A server that cannot take batches gets its calls one by
-//! one.
+//! | a request brings | then |
+//! |---|---|
+//! | some results | the other calls follow; that is progress, and no attempt is used up |
+//! | no result for several calls | half of them follow at once; the size grows again with later results |
+//! | no result for one call | a pause that doubles, up to `--retries` times |
 //!
 //! *Invariant.* A server's message is cut, and parts of the URL and of the headers are removed from it, before it
 //! leaves this module.
 
+mod forward;
+mod tries;
+
 use super::{
     Options,
-    http::{Answer, Connections, TransportError},
+    batch::{Reply, body, replies},
+    fault::{Fault, Kind},
+    http::{Answer, Http, TransportError},
     pace::Pace,
+    secrets::Secrets,
     url::UpstreamUrl,
     websocket::Sockets,
 };
-use alloy::primitives::B256;
+use alloy::primitives::{B256, Bytes, bytes};
 use futures::{StreamExt as _, future::BoxFuture, stream::FuturesUnordered};
-use hyper::{StatusCode, body::Bytes};
 use parking_lot::Mutex;
-use praline_replica::upstream::UpstreamError;
-use praline_types::parsed_json_bytes;
-use serde::{Deserialize, de::DeserializeOwned};
+use praline_replica::upstream::{Portion, UpstreamError};
+use serde::de::DeserializeOwned;
 use serde_json::value::RawValue;
 use std::{
-    fmt::Write as _,
     sync::{
         Arc,
-        atomic::{AtomicBool, AtomicUsize, Ordering},
+        atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed},
     },
     time::Duration,
 };
 use tokio::{sync::Semaphore, task::JoinSet};
+use tries::Tries;
 
-/// The first size of a batch, calls. A quarter of it follows for a server that refuses it.
-const BATCH_MAX: usize = 100;
+/// The largest batch, calls.
+const BATCH_MAX: u64 = 100;
 /// The largest sum of the answers that are read for one request, bytes.
 const ANSWERS_BYTES_MAX: usize = 128 << 20;
-/// The memory of an answer as a tree of values, bytes.
-const PARSED_BYTES_MAX: usize = 512 << 20;
 /// The number of concurrent requests.
 const REQUESTS_MAX: usize = 16;
 /// The number of concurrent requests for one list of calls. The others have no place in the queue yet, so that a long
 /// list does not delay short ones.
 pub(crate) const LIST_REQUESTS_MAX: usize = REQUESTS_MAX / 2;
-/// The code of a call that has reverted (EIP-1474).
-const REVERTED: i64 = 3;
-/// The number of attempts while a server lacks a block.
-const BEHIND_TRIES_MAX: u32 = 3;
 /// The time limit of a prediction. Without one, more rounds of requests follow.
 const PREDICTION_LIMIT: Duration = Duration::from_secs(5);
-/// The number of units that most providers charge for a read.
-const UNITS_PER_CALL: u64 = 20;
-/// The longest pause before a repetition.
-const PAUSE_MAX: Duration = Duration::from_secs(30);
 /// The number of characters of a server's message that are shown.
 const SHOWN_CHARS_MAX: usize = 200;
 
@@ -62,6 +58,18 @@ pub(crate) struct RpcCall {
     pub(crate) method: String,
     /// JSON.
     pub(crate) params: String,
+    pub(crate) need: Need,
+}
+
+/// What counts as the result of a call in a list.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Need {
+    /// A value. A server that answers `null` lags behind.
+    Value,
+    /// A value at a block that is named by its hash (EIP-1898), which not all servers understand.
+    ByHash,
+    /// Anything: an error counts as `null`.
+    Optional,
 }
 
 impl RpcCall {
@@ -69,361 +77,280 @@ impl RpcCall {
         Self {
             method: method.to_owned(),
             params: params.to_string(),
+            need: Need::Value,
         }
     }
-}
 
-/// The result of a call.
-pub(crate) type CallResult = Result<Box<RawValue>, UpstreamError>;
+    pub(crate) fn needing(self, need: Need) -> Self {
+        Self { need, ..self }
+    }
+}
 
 /// A server.
 #[derive(Debug)]
 pub(crate) struct Endpoint {
     pub(crate) url: UpstreamUrl,
     pub(crate) options: Options,
-    connections: Arc<Connections>,
+    http: Arc<Http>,
     sockets: Arc<Sockets>,
-    /// Parts of the URL and the headers that may be keys.
     secrets: Secrets,
     /// When the next request may begin, where the config limits them.
     pace: Arc<Pace>,
     /// Requests that may begin now.
     permits: Arc<Semaphore>,
     /// Calls in a batch.
-    batch: AtomicUsize,
+    batch: Mutex<Portion>,
+    /// The largest batch that it has answered in full. A smaller one does not fail because of its size.
+    proven: AtomicUsize,
+    /// The number of requests that have brought results.
+    answered: AtomicUsize,
     /// Whether the last request has failed for good. The next ones are not repeated until one succeeds.
     is_failing: AtomicBool,
+    /// Whether it has read the state by hash.
+    pub(crate) knows_hashes: AtomicBool,
     /// Whether it reads the state by number alone.
     pub(crate) refuses_hashes: AtomicBool,
+    /// Whether it has predicted a call with an override of the state.
+    pub(crate) knows_overrides: AtomicBool,
     /// The last block of a fork that it has shown to have.
     pub(crate) checked: Mutex<B256>,
 }
 
-/// Texts that no message may contain.
-#[derive(derive_more::Debug)]
-#[debug("{} secrets", _0.len())]
-struct Secrets(Vec<String>);
+type Results = [Option<Box<RawValue>>];
 
-#[derive(Deserialize)]
-struct Response {
-    id: Option<u64>,
-    result: Option<Box<RawValue>>,
-    error: Option<RpcFailure>,
-}
-
-#[derive(Clone, Debug, Deserialize)]
-struct RpcFailure {
-    #[serde(default)]
-    code: i64,
-    #[serde(default)]
-    message: String,
-}
-
-impl RpcFailure {
-    /// Returns whether the provider requests a pause. The phrases are those of Alchemy, Infura, `QuickNode`, Cloudflare
-    /// and public nodes.
-    fn is_limit(&self) -> bool {
-        const CODES: [i64; 6] = [429, -32005, -32007, -32012, -32016, -32055];
-        const PHRASES: [&str; 11] = [
-            "rate limit",
-            "rate exceeded",
-            "too many requests",
-            "compute units",
-            "request count exceeded",
-            "request limit",
-            "credits limited",
-            "throughput",
-            "limit exceeded",
-            "concurrent requests",
-            "try retry",
-        ];
-        let words = self.message.to_lowercase();
-        let has = |list: &[&str]| list.iter().any(|known| words.contains(known));
-        let is_limit = CODES.contains(&self.code) || has(&PHRASES) || self.is_behind();
-        // The reason of a revert is a contract's text, and may have any of the phrases.
-        let is_revert = self.code == REVERTED || has(&["revert"]);
-        is_limit && !is_revert && !self.is_too_large()
-    }
-
-    /// Returns whether the server lacks the block: behind a load balancer some lag behind the others, or the block has
-    /// left the chain.
-    fn is_behind(&self) -> bool {
-        self.message.to_lowercase().contains("header not found")
-    }
-
-    /// Returns whether the answer is too large, as that of a filter with too many logs. A repetition does not help.
-    fn is_too_large(&self) -> bool {
-        const PHRASES: [&str; 5] = [
-            "results",
-            "response size",
-            "block range",
-            "blocks range",
-            "too large",
-        ];
-        let words = self.message.to_lowercase();
-        PHRASES.iter().any(|known| words.contains(known))
-    }
-}
-
-/// A request that is to be repeated.
-struct Retry {
-    reason: String,
-    after: Option<Duration>,
-    /// Whether the server only lacks the block.
-    is_behind: bool,
-}
-
-impl Retry {
-    fn new(reason: String) -> Self {
-        Self {
-            reason,
-            after: None,
-            is_behind: false,
-        }
-    }
-}
-
-/// The error of a whole request.
-enum Failure {
-    /// The request is to be repeated.
-    Retry(Retry),
-    /// The server refuses it, whatever its calls are.
-    Final(String),
-    /// The server answered with an error in place of the answers.
-    Refused(RpcFailure),
-}
-
-/// The results of a batch, with the positions of their calls.
-#[derive(Default)]
-struct BatchResult {
-    answers: Vec<(usize, CallResult)>,
-    retry: Option<Retry>,
+/// A request that left calls without a result.
+struct Failed {
+    /// The number of its calls, if none has a result.
+    refused: Option<usize>,
+    /// The first call without one, and the reason.
+    call: usize,
+    fault: Fault,
 }
 
 impl Endpoint {
     pub(crate) fn new(url: UpstreamUrl, options: Options) -> Self {
-        let secrets = secrets(&url, &options.headers);
         Self {
+            secrets: Secrets::new(&url, &options.headers),
+            http: Arc::new(Http::new(&url, &options.headers)),
             url,
             options,
-            connections: Arc::default(),
             sockets: Arc::default(),
-            secrets,
             pace: Arc::default(),
             permits: Arc::new(Semaphore::new(REQUESTS_MAX)),
-            batch: AtomicUsize::new(BATCH_MAX),
+            batch: Mutex::new(Portion::new(BATCH_MAX)),
+            proven: AtomicUsize::new(0),
+            answered: AtomicUsize::new(0),
             is_failing: AtomicBool::new(false),
+            knows_hashes: AtomicBool::new(false),
             refuses_hashes: AtomicBool::new(false),
+            knows_overrides: AtomicBool::new(false),
             checked: Mutex::default(),
         }
     }
 
-    /// Calls one method.
-    pub(crate) async fn call(&self, request: RpcCall) -> CallResult {
-        let mut results = self.call_all(&[request]).await?;
-        results
-            .pop()
-            .unwrap_or_else(|| Err(self.failed("it did not answer")))
+    /// Calls one method that has a result.
+    pub(crate) async fn call(&self, call: RpcCall) -> Result<Box<RawValue>, UpstreamError> {
+        let mut results = self.call_all(&[call]).await?;
+        Ok(results.pop().unwrap_or_else(null))
     }
 
-    /// Calls several methods, in as few requests as the server allows. Refused calls are repeated until each has an
-    /// answer, or the attempts are used up.
+    /// Calls several methods, in as few requests as the server allows. Returns all results, or the error of a call that
+    /// has failed alone.
     pub(crate) async fn call_all(
         &self,
-        requests: &[RpcCall],
-    ) -> Result<Vec<CallResult>, UpstreamError> {
-        let mut results: Vec<Option<CallResult>> = requests.iter().map(|_| None).collect();
-        let mut pause = self.options.backoff;
-        let mut tries = 0;
+        calls: &[RpcCall],
+    ) -> Result<Vec<Box<RawValue>>, UpstreamError> {
+        let mut results = vec![None; calls.len()];
+        let mut tries = Tries::new(self);
+        // After a request without results, one smaller request tries the server.
+        let mut probe: Option<usize> = None;
+        // The size to go on with, if the smaller requests fail, too.
+        let mut resume: Option<Portion> = None;
+        let mut most = usize::MAX;
         loop {
-            let open: Vec<usize> = (0..results.len())
-                .filter(|at| results[*at].is_none())
-                .collect();
-            if open.is_empty() {
+            let mut open = open_calls(&results);
+            let before = open.len();
+            if before == 0 {
                 return Ok(results.into_iter().flatten().collect());
             }
-            // Without a reason for a pause, the server accepts shorter batches.
-            let retry = self.send_open(requests, &open, &mut results).await;
+            open.truncate(probe.unwrap_or(before));
+            let failed = self.send_open(calls, &open, &mut most, &mut results).await;
             if answers_bytes(&results) > ANSWERS_BYTES_MAX {
                 return Err(self.failed(format!(
                     "its answers have more than {ANSWERS_BYTES_MAX} bytes"
                 )));
             }
-            let Some(retry) = retry else {
+            let has_progress = open_calls(&results).len() < before;
+            if has_progress {
+                (tries, probe, resume) = (Tries::new(self), None, None);
+            }
+            let Some(Failed {
+                refused,
+                call,
+                fault,
+            }) = failed
+            else {
                 continue;
             };
-            tries += 1;
-            if self.is_last(tries, &retry) {
-                let times = if tries == 1 { "try" } else { "tries" };
-                return Err(self.failed(format!(
-                    "{} ({tries} {times}); try again later, or use another URL (`--fork-url`, `anvil_setRpcUrl`)",
-                    retry.reason
-                )));
+            let may_be_size = !matches!(fault.kind, Kind::Down | Kind::Denied);
+            if let Some(size) = refused.filter(|size| *size > 1 && may_be_size) {
+                most = self.halve(size, &fault, &mut resume);
+                probe = Some(most);
+                tries.after_batch(&fault).await;
+            } else if has_progress {
+                tries.after_progress(&fault).await;
+            } else {
+                if let Some(portion) = &resume {
+                    *self.batch.lock() = portion.clone();
+                }
+                (probe, most) = (Some(1), usize::MAX);
+                // The caller asks by number instead.
+                let is_untried =
+                    calls[call].need == Need::ByHash && !self.knows_hashes.load(Relaxed);
+                if is_untried && fault.error.is_some() && fault.kind != Kind::Limit {
+                    return Err(self.error(&fault));
+                }
+                tries.after_call(&fault).await?;
             }
-            let left = results.iter().filter(|one| one.is_none()).count() as u64;
-            let units = self.options.compute_units;
-            let refill = units.map_or(0, |units| 1000 * left * UNITS_PER_CALL / units.max(1));
-            let wait = retry
-                .after
-                .unwrap_or(pause)
-                .max(Duration::from_millis(refill));
-            if tries == 2 {
-                tracing::warn!(host = %self.url, reason = retry.reason, "the live network does not answer; trying again");
-            }
-            tokio::time::sleep(wait.min(PAUSE_MAX)).await;
-            pause = pause.saturating_mul(2);
         }
     }
 
-    /// Returns whether a request is not repeated after this attempt.
-    fn is_last(&self, tries: u32, retry: &Retry) -> bool {
-        let is_last = tries > self.options.retries;
-        if retry.is_behind {
-            return is_last || tries >= BEHIND_TRIES_MAX;
+    /// Returns the size of the batch after one without results.
+    fn halve(&self, size: usize, fault: &Fault, resume: &mut Option<Portion>) -> usize {
+        // Each attempt of this kind takes the whole time limit.
+        let is_slow = fault.kind == Kind::Slow;
+        let size = if is_slow { size.div_ceil(2) } else { size };
+        let mut batch = self.batch.lock();
+        if is_slow || size > self.proven.load(Relaxed) {
+            batch.refused(size as u64);
         }
-        let is_failing = self.is_failing.load(Ordering::Relaxed) || is_last;
-        self.is_failing.store(is_failing, Ordering::Relaxed);
-        is_failing
+        resume.get_or_insert_with(|| batch.clone());
+        (size / 2).max(1)
     }
 
     /// Calls methods once, without repetitions. Returns the results that arrive within a short time.
-    pub(crate) async fn call_once(&self, requests: &[RpcCall]) -> Vec<Box<RawValue>> {
-        let mut results: Vec<Option<CallResult>> = requests.iter().map(|_| None).collect();
-        let open: Vec<usize> = (0..results.len()).collect();
-        let round = self.send_open(requests, &open, &mut results);
+    pub(crate) async fn call_once(&self, calls: &[RpcCall]) -> Vec<Option<Box<RawValue>>> {
+        let (mut results, mut most) = (vec![None; calls.len()], usize::MAX);
+        let open = open_calls(&results);
+        let round = self.send_open(calls, &open, &mut most, &mut results);
         let _ = tokio::time::timeout(PREDICTION_LIMIT, round).await;
-        results.into_iter().flatten().flatten().collect()
+        results
     }
 
     pub(crate) fn failed(&self, reason: impl std::fmt::Display) -> UpstreamError {
-        let reason = self.redacted(&reason.to_string());
+        let reason = self.secrets.hidden(&reason.to_string());
         UpstreamError::Failed(format!("{} cannot be read: {reason}", self.url))
     }
 
     /// Adds the host to a server's own error.
     pub(crate) fn named(&self, error: UpstreamError) -> UpstreamError {
-        match error {
-            UpstreamError::Refused { message, .. } => self.failed(message),
-            error => error,
+        match error.refusal() {
+            Some(message) => self.failed(message),
+            None => error,
         }
     }
 
     /// Cuts a server's message, and removes parts that may be keys.
-    fn redacted(&self, words: &str) -> String {
+    pub(crate) fn redacted(&self, words: &str) -> String {
         let shown: String = words.chars().filter(|it| !it.is_control()).collect();
-        let hide = |words: String, secret: &String| words.replace(secret.as_str(), "…");
-        let shown = self.secrets.0.iter().fold(shown, hide);
+        let shown = self.secrets.hidden(&shown);
         shown.chars().take(SHOWN_CHARS_MAX).collect()
     }
 
-    /// Returns the server's own error, as clients may see it.
-    fn refused(&self, failure: &RpcFailure) -> UpstreamError {
-        UpstreamError::Refused {
-            code: failure.code,
-            message: self.redacted(&failure.message),
-        }
+    /// Returns a fault as clients may see it.
+    fn error(&self, fault: &Fault) -> UpstreamError {
+        let Some(error) = &fault.error else {
+            return self.failed(self.redacted(&fault.reason));
+        };
+        let (code, message) = (error.code, self.redacted(&error.message));
+        let data = error.data.as_ref().map(|data| data.get());
+        // The bytes of a revert are the contract's, and must stay as they are.
+        let data = data.map(|data| match serde_json::from_str::<Bytes>(data) {
+            Ok(_) if data.starts_with("\"0x") => data.to_owned(),
+            _ => self.secrets.hidden(data),
+        });
+        UpstreamError::Refused { code, message }.with_data(data)
     }
 
-    /// Returns why calls are to be repeated.
-    fn limited(&self, failure: &RpcFailure) -> Retry {
-        let words = self.redacted(&failure.message);
-        if failure.is_behind() {
-            return Retry {
-                is_behind: true,
-                ..Retry::new(words)
-            };
-        }
-        Retry::new(format!("it limits requests: {words}"))
-    }
-
-    /// Sends the open calls once, and stores their results, up to [`ANSWERS_BYTES_MAX`]. Returns a reason if some are to be
-    /// repeated after a pause.
+    /// Sends open calls in batches of up to `most`, until one fails, and stores the results, up to
+    /// [`ANSWERS_BYTES_MAX`].
     async fn send_open(
         &self,
-        requests: &[RpcCall],
-        open: &[usize],
-        results: &mut [Option<CallResult>],
-    ) -> Option<Retry> {
-        let size = self.batch.load(Ordering::Relaxed).max(1);
-        let mut unsent = open.chunks(size);
+        calls: &[RpcCall],
+        mut unsent: &[usize],
+        most: &mut usize,
+        results: &mut Results,
+    ) -> Option<Failed> {
         let mut sent = FuturesUnordered::new();
-        let mut retry = None;
+        let mut failed: Option<Failed> = None;
         let mut bytes = answers_bytes(results);
         while bytes <= ANSWERS_BYTES_MAX {
-            for part in unsent.by_ref().take(LIST_REQUESTS_MAX - sent.len()) {
-                sent.push(self.send_batch(requests, part));
+            while failed.is_none() && !unsent.is_empty() && sent.len() < LIST_REQUESTS_MAX {
+                let size = (self.batch.lock().size() as usize).min(*most);
+                let (part, rest) = unsent.split_at(size.min(unsent.len()));
+                unsent = rest;
+                sent.push(async move { (part, self.send(calls, part).await) });
             }
-            let Some(round) = sent.next().await else {
+            let Some((part, replies)) = sent.next().await else {
                 break;
             };
-            for (at, answer) in round.answers {
-                bytes += answer.as_ref().map_or(0, |json| json.get().len());
-                results[at] = Some(answer);
+            let is_heard = part.len() == 1 || replies.iter().any(Result::is_ok);
+            let (mut first, mut answered) = (None, 0);
+            for (at, reply) in part.iter().zip(replies) {
+                match self.result(calls[*at].need, reply, is_heard) {
+                    Ok(json) => {
+                        bytes += json.get().len();
+                        results[*at] = Some(json);
+                        answered += 1;
+                    }
+                    Err(fault) => first = first.or(Some((*at, fault))),
+                }
             }
-            retry = retry.or(round.retry);
-        }
-        retry
-    }
-
-    /// Sends calls in one request.
-    async fn send_batch(&self, requests: &[RpcCall], open: &[usize]) -> BatchResult {
-        let retry = |retry| BatchResult {
-            retry: Some(retry),
-            ..BatchResult::default()
-        };
-        let all = |results: UpstreamError| BatchResult {
-            answers: open.iter().map(|at| (*at, Err(results.clone()))).collect(),
-            retry: None,
-        };
-        match self.send(requests, open).await {
-            Ok(responses) => self.sort_responses(responses, open),
-            Err(Failure::Retry(reason)) => retry(reason),
-            Err(Failure::Final(reason)) => all(self.failed(reason)),
-            Err(Failure::Refused(failure)) if failure.is_limit() => retry(self.limited(&failure)),
-            Err(Failure::Refused(failure)) if open.len() == 1 => all(self.refused(&failure)),
-            // The server refuses batches, or such long ones.
-            Err(Failure::Refused(_)) => {
-                self.batch.fetch_min(open.len() / 4, Ordering::Relaxed);
-                BatchResult::default()
+            if answered > 0 {
+                self.note_answer();
             }
-        }
-    }
-
-    fn sort_responses(&self, responses: Vec<Response>, open: &[usize]) -> BatchResult {
-        let mut round = BatchResult::default();
-        for response in responses {
-            let at = response.id.and_then(|id| usize::try_from(id).ok());
-            let Some(at) = at.filter(|at| open.contains(at)) else {
+            let Some((call, fault)) = first else {
+                self.proven.fetch_max(part.len(), Relaxed);
+                self.batch.lock().answered(part.len() as u64);
+                *most = most.saturating_mul(2);
                 continue;
             };
-            match (response.result, response.error) {
-                (_, Some(failure)) if failure.is_limit() => {
-                    round.retry = Some(self.limited(&failure));
-                }
-                (_, Some(failure)) => round.answers.push((at, Err(self.refused(&failure)))),
-                (result, None) => round.answers.push((at, Ok(result.unwrap_or_else(null)))),
+            failed = failed.or(Some(Failed {
+                refused: (answered == 0).then_some(part.len()),
+                call,
+                fault,
+            }));
+        }
+        failed
+    }
+
+    fn note_answer(&self) {
+        self.is_failing.store(false, Relaxed);
+        self.answered.fetch_add(1, Relaxed);
+    }
+
+    /// Judges the reply to a call in a list. `is_heard`: an error is not that of the whole batch.
+    fn result(&self, need: Need, reply: Reply, is_heard: bool) -> Reply {
+        match (need, reply) {
+            (Need::Optional, Err(fault)) if is_heard && fault.kind != Kind::Limit => Ok(null()),
+            (Need::Value | Need::ByHash, Ok(json)) if json.get() == "null" => {
+                Err(Fault::new(Kind::Behind, NO_VALUE))
             }
+            (Need::ByHash, Ok(json)) => {
+                self.knows_hashes.store(true, Relaxed);
+                Ok(json)
+            }
+            (_, reply) => reply,
         }
-        if !round.answers.is_empty() {
-            self.is_failing.store(false, Ordering::Relaxed);
-        }
-        if round.retry.is_none() && round.answers.len() < open.len() {
-            round.retry = Some(Retry::new("it did not answer all calls".to_owned()));
-        }
-        round
     }
 
     /// Sends a request as soon as the pace allows it and there is a permit; `None`: there was no answer in time.
     fn exchange(
         &self,
-        body: Bytes,
+        body: bytes::Bytes,
     ) -> impl Future<Output = Option<Result<Answer, TransportError>>> + Send + use<> {
-        let (url, headers, limit) = (
-            self.url.clone(),
-            self.options.headers.clone(),
-            self.options.timeout,
-        );
-        let (connections, sockets) = (Arc::clone(&self.connections), Arc::clone(&self.sockets));
+        let (is_websocket, limit) = (self.url.is_websocket(), self.options.timeout);
+        let (http, sockets) = (Arc::clone(&self.http), Arc::clone(&self.sockets));
         let permits = Arc::clone(&self.permits);
         let (pace, interval) = (Arc::clone(&self.pace), self.options.request_interval);
         async move {
@@ -432,125 +359,44 @@ impl Endpoint {
             }
             // The semaphore is never closed.
             let _permit = permits.acquire().await;
-            let response: BoxFuture<'_, _> = if url.is_websocket() {
-                Box::pin(sockets.send(&url, &headers, body))
+            let response: BoxFuture<'_, _> = if is_websocket {
+                Box::pin(sockets.send(&http, body))
             } else {
-                Box::pin(connections.post(&url, &headers, body))
+                Box::pin(http.post(body))
             };
             tokio::time::timeout(limit, response).await.ok()
         }
     }
 
-    /// Sends a request and parses the responses.
-    async fn send(&self, requests: &[RpcCall], open: &[usize]) -> Result<Vec<Response>, Failure> {
-        let is_single = open.len() == 1;
-        let body = body(requests, open);
+    /// Sends calls in one request, and returns a reply for each.
+    async fn send(&self, calls: &[RpcCall], open: &[usize]) -> Vec<Reply> {
         // A task holds the permit, because a caller that is no longer polled would keep it from other requests. The task is
         // aborted when the `JoinSet` is dropped.
         let mut task = JoinSet::new();
-        task.spawn(self.exchange(body));
-        let answer = task.join_next().await.and_then(Result::ok).flatten();
-        let retry = |reason: String| Failure::Retry(Retry::new(reason));
-        let Answer {
-            status,
-            retry_after,
-            body,
-        } = answer
-            .ok_or_else(|| {
+        task.spawn(self.exchange(body(calls, open)));
+        let all = match task.join_next().await.and_then(Result::ok).flatten() {
+            Some(Ok(answer)) => replies(&answer, open),
+            Some(Err(error)) => Err(error.into()),
+            None => {
                 let seconds = self.options.timeout.as_secs_f32();
-                retry(format!("no answer within {seconds} s"))
-            })?
-            .map_err(|error| match error {
-                TransportError::TooLarge => Failure::Final(error.to_string()),
-                error => retry(self.redacted(&error.to_string())),
-            })?;
-        if status == StatusCode::TOO_MANY_REQUESTS || status.is_server_error() {
-            return Err(Failure::Retry(Retry {
-                after: retry_after,
-                ..Retry::new(format!("it answers with HTTP status {}", status.as_u16()))
-            }));
-        }
-        if parsed_json_bytes(&body) > PARSED_BYTES_MAX {
-            return Err(Failure::Final("its answer has too many values".to_owned()));
-        }
-        if let Ok(responses) = serde_json::from_slice::<Vec<&RawValue>>(&body) {
-            // A response takes much more memory than the shortest text of one.
-            let responses = responses.into_iter().take(open.len());
-            let responses = responses.filter_map(|one| serde_json::from_str(one.get()).ok());
-            return Ok(responses.collect());
-        }
-        let response = serde_json::from_slice::<Response>(&body).ok();
-        if let Some(remedy) = remedy(status) {
-            let words = response.and_then(|response| response.error);
-            let words = words.map(|failure| format!(" ({})", failure.message));
-            let (code, words) = (status.as_u16(), words.unwrap_or_default());
-            return Err(Failure::Final(format!(
-                "it answers with HTTP status {code}{words}; {remedy}"
-            )));
-        }
-        match response {
-            Some(response) if is_single && response.error.is_none() => Ok(vec![Response {
-                id: Some(open[0] as u64),
-                ..response
-            }]),
-            Some(Response {
-                error: Some(failure),
-                ..
-            }) => Err(Failure::Refused(failure)),
-            // A page of a proxy, for example. It is not shown, because it may hold a part of the URL.
-            _ => Err(Failure::Refused(RpcFailure {
-                code: i64::from(status.as_u16()),
-                message: format!("HTTP status {} without JSON-RPC", status.as_u16()),
-            })),
-        }
+                let reason = format!("no answer within {seconds} s");
+                Err(Fault::new(Kind::Slow, reason))
+            }
+        };
+        all.unwrap_or_else(|fault| vec![Err(fault); open.len()])
     }
 }
 
-fn answers_bytes(results: &[Option<CallResult>]) -> usize {
-    let answered = results.iter().flatten().flatten();
-    answered.map(|json| json.get().len()).sum()
+/// The reason for a `null` in place of a value.
+pub(crate) const NO_VALUE: &str = "block not found";
+
+fn open_calls(results: &Results) -> Vec<usize> {
+    let all = 0..results.len();
+    all.filter(|at| results[*at].is_none()).collect()
 }
 
-/// Returns the JSON of a request: one call, or a list. The position of a call is its id.
-fn body(requests: &[RpcCall], open: &[usize]) -> Bytes {
-    let mut body = String::new();
-    for at in open {
-        let RpcCall { method, params } = &requests[*at];
-        let comma = if body.is_empty() { "" } else { "," };
-        // Writing into a string cannot fail.
-        let _ = write!(
-            body,
-            r#"{comma}{{"jsonrpc":"2.0","id":{at},"method":"{method}","params":{params}}}"#
-        );
-    }
-    if open.len() > 1 {
-        body = format!("[{body}]");
-    }
-    Bytes::from(body)
-}
-
-/// Returns the remedy for an HTTP status that concerns all calls, now and later.
-fn remedy(status: StatusCode) -> Option<&'static str> {
-    match status.as_u16() {
-        401..=403 => Some("check the key in the URL or the headers"),
-        300..=399 | 404 | 405 => Some("check the URL's path"),
-        _ => None,
-    }
-}
-
-/// Returns the parts of a URL and of headers that may be keys. Shorter ones are words such as `v2`.
-fn secrets(url: &UpstreamUrl, headers: &[String]) -> Secrets {
-    const LENGTH_MIN: usize = 6;
-    let (target, user) = url.secrets();
-    let values = headers.iter().filter_map(|line| line.split_once(':'));
-    let values = values.flat_map(|(_, value)| value.split_whitespace());
-    let parts = target.split(['/', '?', '&', '=']);
-    let parts = parts.chain(user.into_iter().flat_map(|user| user.split(':')));
-    let parts = parts.chain(values).filter(|part| part.len() >= LENGTH_MIN);
-    let mut secrets: Vec<String> = parts.map(str::to_owned).collect();
-    // A secret that is a part of another one must not be removed first: the rest would stay.
-    secrets.sort_by_key(|secret| std::cmp::Reverse(secret.len()));
-    Secrets(secrets)
+fn answers_bytes(results: &Results) -> usize {
+    results.iter().flatten().map(|json| json.get().len()).sum()
 }
 
 fn null() -> Box<RawValue> {
@@ -562,6 +408,8 @@ pub(crate) fn read<T: DeserializeOwned>(
     endpoint: &Endpoint,
     json: &RawValue,
 ) -> Result<T, UpstreamError> {
-    serde_json::from_str(json.get())
-        .map_err(|error| endpoint.failed(format!("an answer has another form: {error}")))
+    serde_json::from_str(json.get()).map_err(|error| {
+        let error = endpoint.redacted(&error.to_string());
+        endpoint.failed(format!("an answer has another form: {error}"))
+    })
 }

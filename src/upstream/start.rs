@@ -1,6 +1,6 @@
 //! Finds the block of a live network with which a fork begins.
 
-use super::rpc::{Endpoint, RpcCall, read};
+use super::rpc::{Endpoint, NO_VALUE, RpcCall, read};
 use alloy::{
     consensus::{self, constants::EMPTY_WITHDRAWALS},
     eips::{eip4895::Withdrawals, eip7685::EMPTY_REQUESTS_HASH},
@@ -109,19 +109,28 @@ async fn block(
     if network.is_none() {
         requests.push(RpcCall::new("eth_chainId", &json!([])));
     }
-    let mut answers = endpoint.call_all(&requests).await?.into_iter();
-    let incomplete = || endpoint.failed("it did not answer all calls");
-    let block = answers.next().ok_or_else(incomplete)??;
-    if block.get() == "null" {
-        return Err(endpoint.failed(format!(
-            "it has no block {wanted}; name an earlier one, or leave it out for the newest"
-        )));
-    }
+    let answers = endpoint.call_all(&requests).await;
+    let lacks =
+        format!("it has no block {wanted}; name an earlier one, or leave it out for the newest");
+    let mut answers = or_lacks(endpoint, answers, &lacks)?.into_iter();
+    let block = answers.next().unwrap_or_default();
     let chain_id = match network {
         Some(chain_id) => chain_id,
-        None => read::<U64>(endpoint, &answers.next().ok_or_else(incomplete)??)?.to(),
+        None => read::<U64>(endpoint, &answers.next().unwrap_or_default())?.to(),
     };
     Ok((chain_id, block))
+}
+
+/// Says what a server lacks that has answered `null` to each attempt.
+fn or_lacks<T>(
+    endpoint: &Endpoint,
+    answer: Result<T, UpstreamError>,
+    lacks: &str,
+) -> Result<T, UpstreamError> {
+    answer.map_err(|error| match error {
+        error if error == endpoint.failed(NO_VALUE) => endpoint.failed(lacks),
+        error => endpoint.named(error),
+    })
 }
 
 fn by_number(number: &str) -> RpcCall {
@@ -138,17 +147,16 @@ pub(crate) async fn check(endpoint: &Endpoint, at: ForkPoint) -> Result<(), Upst
         return Ok(());
     }
     let request = by_number(&format!("{:#x}", at.number));
-    let found = endpoint.call(request).await;
-    let found = found.map_err(|error| endpoint.named(error))?;
-    let found: Option<Block> = read(endpoint, &found)?;
-    if found.is_some_and(|block| block.hash == at.hash) {
-        *endpoint.checked.lock() = at.hash;
-        return Ok(());
-    }
-    Err(endpoint.failed(format!(
+    let lacks = format!(
         "it does not have block {} ({}), from which this chain forks; fork it with `anvil_reset`",
         at.number, at.hash
-    )))
+    );
+    let found = or_lacks(endpoint, endpoint.call(request).await, &lacks)?;
+    if read::<Block>(endpoint, &found)?.hash != at.hash {
+        return Err(endpoint.failed(lacks));
+    }
+    *endpoint.checked.lock() = at.hash;
+    Ok(())
 }
 
 /// Reads the block of a transaction, up to this transaction.
@@ -165,19 +173,16 @@ async fn replay(endpoint: &Endpoint, hash: B256) -> Result<ImportedBlock, Upstre
         transactions: Vec<Value>,
     }
     let request = RpcCall::new("eth_getTransactionByHash", &json!([hash]));
-    let location: Option<Location> = read(endpoint, &endpoint.call(request).await?)?;
-    let Some(block) = location.and_then(|location| location.block_hash) else {
-        return Err(endpoint.failed(format!("it has no mined transaction {hash}")));
+    let lacks = format!("it has no mined transaction {hash}");
+    let location = or_lacks(endpoint, endpoint.call(request).await, &lacks)?;
+    let Some(block) = read::<Location>(endpoint, &location)?.block_hash else {
+        return Err(endpoint.failed(lacks));
     };
     let request = RpcCall::new("eth_getBlockByHash", &json!([block, true]));
-    let body: Option<Body> = read(endpoint, &endpoint.call(request).await?)?;
-    let Some(Body {
+    let Body {
         header,
         transactions,
-    }) = body
-    else {
-        return Err(endpoint.failed(format!("it has no block {block}")));
-    };
+    } = read(endpoint, &endpoint.call(request).await?)?;
     let mut replayed = Vec::new();
     for json in transactions {
         let transaction = signed(endpoint, json)?;

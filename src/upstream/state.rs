@@ -3,7 +3,10 @@
 //! *Invariant.* All values are of one block. A server that reads the state by number alone has to show, with each
 //! request, that the block with this number is still the same.
 
-use super::rpc::{CallResult, Endpoint, RpcCall, read};
+use super::{
+    fault::{NO_BLOCK, NO_STATE, says},
+    rpc::{Endpoint, Need, RpcCall, read},
+};
 use alloy::{
     primitives::{Address, B256, Bytes, KECCAK256_EMPTY, U64, U256, keccak256},
     rpc::types::{AccessListItem, AccessListResult},
@@ -15,33 +18,17 @@ use praline_chain::{
 };
 use praline_replica::upstream::UpstreamError;
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::{Value, json, value::RawValue};
 use std::{collections::BTreeSet, sync::atomic::Ordering};
 
-/// The code of invalid parameters: the server does not accept blocks by hash (EIP-1898).
-const INVALID_PARAMS: i64 = -32602;
-/// Phrases in the errors of nodes without a state or block, and the remedies.
+/// The remedies for errors of nodes without a state or block.
 const REMEDIES: [(&[&str], &str); 2] = [
     (
-        &[
-            "missing trie node",
-            "not available",
-            "pruned",
-            "distance to target block",
-            "historical state",
-            "old block",
-            "archive",
-        ],
+        NO_STATE,
         "it keeps the state of new blocks alone: fork a newer block, or use the URL of an archive node",
     ),
     (
-        &[
-            "header not found",
-            "unknown block",
-            "block not found",
-            "header for hash not found",
-            "hash is not currently canonical",
-        ],
+        NO_BLOCK,
         "the block has left the live network's chain, or this server lags behind: fork again with `anvil_reset`",
     ),
 ];
@@ -56,16 +43,21 @@ fn at_block(endpoint: &Endpoint, at: ForkPoint) -> Value {
 
 /// Returns the calls that read a value.
 fn requests(key: &FactKey, block: &Value) -> Vec<RpcCall> {
+    let need = if block.is_string() {
+        Need::Value
+    } else {
+        Need::ByHash
+    };
     match key {
         FactKey::Account(address) => {
             let params = json!([address, block]);
             ["eth_getBalance", "eth_getTransactionCount", "eth_getCode"]
-                .map(|method| RpcCall::new(method, &params))
+                .map(|method| RpcCall::new(method, &params).needing(need))
                 .to_vec()
         }
         FactKey::Slot(address, slot) => {
             let params = json!([address, format!("{slot:#x}"), block]);
-            vec![RpcCall::new("eth_getStorageAt", &params)]
+            vec![RpcCall::new("eth_getStorageAt", &params).needing(need)]
         }
         FactKey::BlockHash(number) => {
             let params = json!([format!("{number:#x}"), false]);
@@ -80,52 +72,49 @@ pub(crate) async fn facts(
     at: ForkPoint,
     keys: &[FactKey],
 ) -> Result<Facts, UpstreamError> {
-    let by_hash = !endpoint.refuses_hashes.load(Ordering::Relaxed);
-    match facts_at(endpoint, at, keys).await {
-        Err(UpstreamError::Refused {
-            code: INVALID_PARAMS,
-            ..
-        }) if by_hash => {
-            endpoint.refuses_hashes.store(true, Ordering::Relaxed);
-            facts_at(endpoint, at, keys).await
+    let block = at_block(endpoint, at);
+    let facts = match facts_at(endpoint, at, &block, keys).await {
+        Err(error) if error.refusal().is_some() && !block.is_string() => {
+            let number = json!(format!("{:#x}", at.number));
+            let facts = facts_at(endpoint, at, &number, keys).await;
+            if facts.is_ok() {
+                learn_hashes(endpoint, &block).await;
+            }
+            facts
         }
         facts => facts,
-    }
-    .map_err(|error| with_remedy(endpoint, at, error))
+    };
+    facts.map_err(|error| with_remedy(endpoint, at, error))
+}
+
+/// Finds out whether a server that has just answered by number refuses hashes, or had only lagged behind.
+async fn learn_hashes(endpoint: &Endpoint, block: &Value) {
+    let calls = requests(&FactKey::Slot(Address::ZERO, U256::ZERO), block);
+    endpoint.call_once(&calls).await;
+    let knows = endpoint.knows_hashes.load(Ordering::Relaxed);
+    endpoint.refuses_hashes.store(!knows, Ordering::Relaxed);
 }
 
 /// Adds the host, and the remedy for a missing state.
 fn with_remedy(endpoint: &Endpoint, at: ForkPoint, error: UpstreamError) -> UpstreamError {
-    let (UpstreamError::Refused { message, .. } | UpstreamError::Failed(message)) = &error else {
-        return error;
+    let message = match (error.refusal(), &error) {
+        (Some(message), _) => format!(
+            "{} does not give the state of block {}: {message}",
+            endpoint.url, at.number
+        ),
+        (None, UpstreamError::Failed(message)) => message.clone(),
+        _ => return error,
     };
-    let words = message.to_lowercase();
-    let fits = |(known, _): &&(&[&str], &str)| known.iter().any(|known| words.contains(known));
-    let remedy = REMEDIES.iter().find(fits).map(|(_, remedy)| *remedy);
-    match (error, remedy) {
-        (UpstreamError::Refused { message, .. }, remedy) => UpstreamError::Failed(format!(
-            "{} does not give the state of block {}: {message}{}",
-            endpoint.url,
-            at.number,
-            remedy
-                .map(|remedy| format!("; {remedy}"))
-                .unwrap_or_default()
-        )),
-        (UpstreamError::Failed(message), Some(remedy)) => {
-            UpstreamError::Failed(format!("{message}; {remedy}"))
-        }
-        (error, _) => error,
-    }
+    let mut remedies = REMEDIES.iter();
+    UpstreamError::Failed(match remedies.find(|(known, _)| says(&message, known)) {
+        Some((_, remedy)) => format!("{message}; {remedy}"),
+        None => message,
+    })
 }
 
 /// Checks that a block of the network is still the one from which the chain forks.
-fn check_block(
-    endpoint: &Endpoint,
-    at: ForkPoint,
-    results: CallResult,
-) -> Result<(), UpstreamError> {
-    let block: Option<Block> = read(endpoint, &results?)?;
-    if block.is_some_and(|block| block.hash == at.hash) {
+fn check_block(endpoint: &Endpoint, at: ForkPoint, block: &RawValue) -> Result<(), UpstreamError> {
+    if read::<Block>(endpoint, block)?.hash == at.hash {
         return Ok(());
     }
     Err(endpoint.failed(format!(
@@ -142,17 +131,17 @@ struct Block {
 async fn facts_at(
     endpoint: &Endpoint,
     at: ForkPoint,
+    block: &Value,
     keys: &[FactKey],
 ) -> Result<Facts, UpstreamError> {
-    let block = at_block(endpoint, at);
-    let mut all: Vec<RpcCall> = keys.iter().flat_map(|key| requests(key, &block)).collect();
+    let mut all: Vec<RpcCall> = keys.iter().flat_map(|key| requests(key, block)).collect();
     let is_by_number = block.is_string();
     if is_by_number {
         all.push(RpcCall::new("eth_getBlockByNumber", &json!([block, false])));
     }
     let mut answers = endpoint.call_all(&all).await?;
-    if is_by_number && let Some(results) = answers.pop() {
-        check_block(endpoint, at, results)?;
+    if is_by_number && let Some(block) = answers.pop() {
+        check_block(endpoint, at, &block)?;
     }
     let mut answers = answers.into_iter();
     let mut facts = Facts {
@@ -161,10 +150,10 @@ async fn facts_at(
     };
     let mut codes = BTreeSet::new();
     for key in keys {
-        let mut next = || answers.next().unwrap_or(Err(UpstreamError::NoUrl));
+        let mut next = || answers.next().unwrap_or_default();
         match key {
             FactKey::Account(address) => {
-                let results = (next(), next(), next());
+                let results = [next(), next(), next()];
                 let (info, code) = account(endpoint, results)?;
                 if !code.is_empty() && codes.insert(info.code_hash) {
                     facts.codes.push(code);
@@ -173,11 +162,11 @@ async fn facts_at(
                 facts.accounts.push((*address, exists.then_some(info)));
             }
             FactKey::Slot(address, slot) => {
-                let value: U256 = read(endpoint, &next()?)?;
+                let value: U256 = read(endpoint, &next())?;
                 facts.slots.push((*address, *slot, value));
             }
             FactKey::BlockHash(number) => {
-                let block: Block = read(endpoint, &next()?)?;
+                let block: Block = read(endpoint, &next())?;
                 facts.block_hashes.push((*number, block.hash));
             }
         }
@@ -187,13 +176,13 @@ async fn facts_at(
 
 fn account(
     endpoint: &Endpoint,
-    (balance, nonce, code): (CallResult, CallResult, CallResult),
+    [balance, nonce, code]: [Box<RawValue>; 3],
 ) -> Result<(AccountInfo, Bytes), UpstreamError> {
-    let nonce: U64 = read(endpoint, &nonce?)?;
-    let code: Bytes = read(endpoint, &code?)?;
+    let nonce: U64 = read(endpoint, &nonce)?;
+    let code: Bytes = read(endpoint, &code)?;
     let info = AccountInfo {
         nonce: nonce.to(),
-        balance: read(endpoint, &balance?)?,
+        balance: read(endpoint, &balance)?,
         code_hash: if code.is_empty() {
             KECCAK256_EMPTY
         } else {
@@ -209,10 +198,17 @@ const PREDICTED_MAX: usize = 4_096;
 /// Returns the keys that a call will probably read. Without an answer the list is empty, and the call's execution finds
 /// them.
 pub(crate) async fn access_list(endpoint: &Endpoint, at: ForkPoint, call: &str) -> Vec<FactKey> {
-    let requests = predictions(call, &at_block(endpoint, at));
+    let mut requests = predictions(call, &at_block(endpoint, at));
+    if endpoint.knows_overrides.load(Ordering::Relaxed) {
+        requests.truncate(1);
+    }
     let answers = endpoint.call_once(&requests).await;
+    // A server that ignores the override fails for a sender without ether, and then gets both calls again.
+    let knows = matches!(answers.first(), Some(Some(_)));
+    endpoint.knows_overrides.store(knows, Ordering::Relaxed);
     let lists = answers
         .iter()
+        .flatten()
         .filter_map(|json| read::<AccessListResult>(endpoint, json).ok());
     let keys = |item: AccessListItem| {
         let address: Address = item.address;
@@ -228,24 +224,26 @@ pub(crate) async fn access_list(endpoint: &Endpoint, at: ForkPoint, call: &str) 
     keys.into_iter().collect()
 }
 
-/// Returns the calls that predict the reads of a call. Its sender often has no ether on the live network. So one of
-/// them overrides the balance, which not all servers support, and the other one sends no ether.
+/// The ether of a sender in a prediction beside the call's value, wei: geth charges its gas cap at real prices.
+const RICH: u128 = u128::MAX;
+
+/// Returns the calls that predict the reads of a call. Its sender often has no ether on the live network. So the first
+/// one overrides the balance, which not all servers support, and the other one sends no ether.
 fn predictions(call: &str, block: &Value) -> Vec<RpcCall> {
     let Ok(Value::Object(mut call)) = serde_json::from_str(call) else {
         return Vec::new();
     };
     // Prices and nonces are those of the fork.
-    call.retain(|name, _| ["from", "to", "value", "data", "input"].contains(&name.as_str()));
+    call.retain(|name, value| {
+        ["from", "to", "value", "data", "input"].contains(&name.as_str()) && !value.is_null()
+    });
     let request = |params| RpcCall::new("eth_createAccessList", &params);
-    let value = call
-        .remove("value")
-        .and_then(|it| serde_json::from_value(it).ok());
+    let value = call.remove("value").map(serde_json::from_value::<U256>);
+    let value = value.and_then(Result::ok).unwrap_or_default();
     let unpaid = request(json!([call, block]));
-    let Some(value) = value.filter(|value: &U256| !value.is_zero()) else {
-        return vec![unpaid];
-    };
     let sender = call.get("from").cloned().unwrap_or(json!(Address::ZERO));
-    let rich = json!({ sender.as_str().unwrap_or_default(): { "balance": value.saturating_mul(U256::from(2)) } });
+    let balance = value.saturating_add(U256::from(RICH));
+    let rich = json!({ sender.as_str().unwrap_or_default(): { "balance": balance } });
     call.insert("value".to_owned(), json!(value));
     vec![request(json!([call, block, rich])), unpaid]
 }

@@ -57,9 +57,14 @@ pub enum BadUrl {
 }
 
 impl UpstreamUrl {
-    /// Returns whether the connection is encrypted.
-    pub(crate) fn is_secure(&self) -> bool {
-        self.scheme.is_secure()
+    /// Returns the URL of requests, without the user. A WebSocket begins as HTTP, too.
+    pub(crate) fn for_http(&self) -> String {
+        let scheme = if self.scheme.is_secure() {
+            Scheme::Https
+        } else {
+            Scheme::Http
+        };
+        format!("{}://{}{}", scheme.name(), self.authority(), self.target)
     }
 
     /// Returns whether requests use a WebSocket.
@@ -67,18 +72,8 @@ impl UpstreamUrl {
         matches!(self.scheme, Scheme::Ws | Scheme::Wss)
     }
 
-    /// Returns the host's name or address.
-    pub(crate) fn host(&self) -> &str {
-        &self.host
-    }
-
-    /// Returns the port.
-    pub(crate) fn port(&self) -> u16 {
-        self.port
-    }
-
     /// Returns host and port as the header `Host` has them.
-    pub(crate) fn authority(&self) -> String {
+    fn authority(&self) -> String {
         let port = Some(self.port).filter(|port| *port != self.scheme.default_port());
         let port = port.map(|port| format!(":{port}")).unwrap_or_default();
         if self.host.contains(':') {

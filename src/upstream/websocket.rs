@@ -1,24 +1,23 @@
 //! Connections to one server over `WebSocket` (RFC 6455), kept for the next request. Each carries one request at a time.
 
-use super::{
-    http::{ANSWER_BYTES_MAX, Answer, IDLE_MAX, TransportError},
-    stream::{Stream, connect, headers},
-    url::UpstreamUrl,
-};
+use super::http::{ANSWER_BYTES_MAX, Answer, Http, IDLE_MAX, TransportError};
+use alloy::primitives::bytes::Bytes;
 use futures::{SinkExt as _, StreamExt as _};
-use hyper::{StatusCode, body::Bytes};
 use parking_lot::Mutex;
+use reqwest::{StatusCode, Upgraded, header};
 use tokio_tungstenite::{
-    WebSocketStream, client_async_with_config,
+    WebSocketStream,
     tungstenite::{
-        self, Message, Utf8Bytes, client::IntoClientRequest as _, protocol::WebSocketConfig,
+        self, Message, Utf8Bytes,
+        handshake::{client::generate_key, derive_accept_key},
+        protocol::{Role, WebSocketConfig},
     },
 };
 
 /// Bytes of a socket's buffer for reading.
 const BUFFER_BYTES: usize = 16 << 10;
 
-type Socket = WebSocketStream<Box<dyn Stream>>;
+type Socket = WebSocketStream<Upgraded>;
 
 /// The open sockets without a request.
 #[derive(Default, derive_more::Debug)]
@@ -27,12 +26,7 @@ pub(crate) struct Sockets(Mutex<Vec<Socket>>);
 
 impl Sockets {
     /// Sends JSON and returns the whole answer.
-    pub(crate) async fn send(
-        &self,
-        url: &UpstreamUrl,
-        lines: &[String],
-        body: Bytes,
-    ) -> Result<Answer, TransportError> {
+    pub(crate) async fn send(&self, http: &Http, body: Bytes) -> Result<Answer, TransportError> {
         let text = Utf8Bytes::try_from(body).map_err(|_| TransportError::Request)?;
         let idle = self.0.lock().pop();
         if let Some(socket) = idle {
@@ -42,7 +36,7 @@ impl Sockets {
                 return answer;
             }
         }
-        match open(url, lines).await? {
+        match open(http).await? {
             Ok(socket) => self.exchange(socket, text).await,
             Err(refused) => Ok(refused),
         }
@@ -81,27 +75,30 @@ impl Sockets {
 }
 
 /// Opens a socket. The inner error is the HTTP answer of a server that refuses.
-async fn open(
-    url: &UpstreamUrl,
-    lines: &[String],
-) -> Result<Result<Socket, Answer>, TransportError> {
-    let target = format!("ws://{}{}", url.authority(), url.secrets().0);
-    // An error of this library may hold the URL.
-    let request = target.into_client_request();
-    let mut request = request.map_err(|_| TransportError::Request)?;
-    let own = headers(url, lines).ok_or(TransportError::Request)?;
-    request.headers_mut().extend(own);
+async fn open(http: &Http) -> Result<Result<Socket, Answer>, TransportError> {
+    let key = generate_key();
+    let response = http.send(|client, url| {
+        client
+            .get(url)
+            .header(header::CONNECTION, "Upgrade")
+            .header(header::UPGRADE, "websocket")
+            .header(header::SEC_WEBSOCKET_VERSION, "13")
+            .header(header::SEC_WEBSOCKET_KEY, &key)
+    });
+    let response = response.await?;
+    if response.status() != StatusCode::SWITCHING_PROTOCOLS {
+        return Answer::read(response).await.map(Err);
+    }
+    let accepted = response.headers().get(header::SEC_WEBSOCKET_ACCEPT);
+    if accepted.is_none_or(|it| *it != derive_accept_key(key.as_bytes())) {
+        let reason = "the server's handshake is wrong".to_owned();
+        return Err(TransportError::WebSocket(reason));
+    }
     let config = WebSocketConfig::default()
         .read_buffer_size(BUFFER_BYTES)
         .max_message_size(Some(ANSWER_BYTES_MAX))
         .max_frame_size(Some(ANSWER_BYTES_MAX));
-    match client_async_with_config(request, connect(url).await?, Some(config)).await {
-        Ok((socket, _)) => Ok(Ok(socket)),
-        Err(tungstenite::Error::Http(response)) => Ok(Err(Answer {
-            status: response.status(),
-            retry_after: None,
-            body: Bytes::new(),
-        })),
-        Err(error) => Err(TransportError::WebSocket(error.to_string())),
-    }
+    let stream = response.upgrade().await?;
+    let socket = WebSocketStream::from_raw_socket(stream, Role::Client, Some(config));
+    Ok(Ok(socket.await))
 }

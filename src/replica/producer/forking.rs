@@ -10,7 +10,7 @@ use praline_chain::{
     ForkBase, Rejection,
     command::{Answer, Body},
     evm::{execute::ExecutionError, time_limit::TimeLimit},
-    facts::{FactKey, Facts},
+    facts::{FactKey, Facts, REQUEST_FACTS_MAX},
 };
 use praline_types::task::block_in_place;
 use std::{collections::BTreeSet, sync::Arc};
@@ -18,7 +18,7 @@ use std::{collections::BTreeSet, sync::Arc};
 /// The number of lists that may wait. Newer ones replace older ones, whose facts are requested with a later block.
 const MISSING_LISTS_MAX: usize = 16;
 /// The number of attempts to mine pooled transactions with new facts, until a block is mined.
-const FACT_ROUNDS_MAX: u32 = 64;
+const FACT_ROUNDS_MAX: u32 = REQUEST_FACTS_MAX as u32;
 
 /// Lists of facts that pooled transactions lack and no client waits for. Each list is there once.
 type Lists = Arc<Mutex<Vec<Vec<FactKey>>>>;

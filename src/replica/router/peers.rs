@@ -88,7 +88,14 @@ impl Router {
                 Response::ChangeMembers(self.log.change_members(change, again).await)
             }
             Ok((Request::Upstream(question), _)) => {
-                Response::Upstream(self.upstreams.answer(question).await)
+                let (answer, data) = match self.upstreams.answer(question).await {
+                    Ok(answer) => (Ok(answer), None),
+                    Err(error) => {
+                        let (error, data) = error.split_data();
+                        (Err(error), data)
+                    }
+                };
+                return message::encode(&(Response::Upstream(answer), data)).unwrap_or_default();
             }
             Err(error) => {
                 tracing::warn!(%error, "refused a peer's message");

@@ -1,6 +1,7 @@
 //! Finds logs on both sides of the fork: those up to the fork block on the live network, and later ones on the chain.
 //!
-//! Networks limit the blocks and the logs of one search. A refused search is repeated in two halves.
+//! Networks limit the blocks and the logs of one search. A refused search goes on with half of the blocks, and with more
+//! again after answers.
 //!
 //! *Invariant.* Either all logs are found, or the answer is an error.
 
@@ -11,16 +12,21 @@ use crate::{
     error::RpcError,
     format::Json,
     params::{FilterCriteria, FilterRange, LogFilter},
+    work::Group,
 };
 use alloy::eips::{BlockId, BlockNumberOrTag};
 use praline_chain::view::View;
-use praline_replica::upstream::UpstreamError;
+use praline_replica::upstream::{Portion, UpstreamError};
 use praline_types::Reservation;
 use serde_json::{Value, json};
 use std::sync::Arc;
 
 /// The number of requests to the live network for one search.
-const REQUESTS_MAX: usize = 64;
+const REQUESTS_MAX: u64 = 10_000;
+/// The same for a page of another site.
+const FOREIGN_REQUESTS_MAX: u64 = 500;
+/// The number of requests after which the network's limit is known well enough to refuse a search that cannot end.
+const TRIAL_REQUESTS: u64 = 64;
 
 /// The logs up to the fork block.
 pub(crate) struct Earlier {
@@ -92,18 +98,26 @@ async fn within(
     filter: &LogFilter,
     range: (u64, u64),
 ) -> Result<(Json, Option<Reservation>), RpcError> {
-    let mut found = Json::raw("[]");
-    let (mut open, mut bytes) = (vec![range], 0);
+    let limit = match call.group() {
+        Group::Local | Group::Remote => REQUESTS_MAX,
+        Group::ForeignPages => FOREIGN_REQUESTS_MAX,
+    };
+    let (mut found, mut bytes) = (Json::raw("[]"), 0);
     let mut counted: Option<Reservation> = None;
-    for _ in 0..REQUESTS_MAX {
-        let Some((from, to)) = open.pop() else {
-            return Ok((found, counted));
-        };
+    let (mut from, last) = range;
+    let mut portion = Portion::new((last - from).saturating_add(1));
+    let mut widest = 1;
+    for sent in 0..limit {
+        if sent >= TRIAL_REQUESTS && (last - from) / widest > limit - sent {
+            break;
+        }
+        let to = from.saturating_add(portion.size() - 1).min(last);
+        let blocks = (to - from).saturating_add(1);
         let mut filter = filter_json(filter);
         filter["fromBlock"] = hex(from);
         filter["toBlock"] = hex(to);
         match ask(call, &filter).await {
-            Ok(logs) => {
+            Ok(logs) if logs.as_bytes().starts_with(b"[") => {
                 bytes += logs.as_bytes().len();
                 if bytes > call.limits.response_bytes {
                     return Err(too_large(call.limits.response_bytes));
@@ -111,20 +125,26 @@ async fn within(
                 drop(counted.take());
                 counted = Some(count_unfinished(&call.memory().answers, bytes)?);
                 found = joined(found, logs);
+                if to == last {
+                    return Ok((found, counted));
+                }
+                portion.answered(blocks);
+                (from, widest) = (to + 1, widest.max(blocks));
             }
-            Err(UpstreamError::Refused { .. }) if from < to => {
-                let middle = from + (to - from) / 2;
-                open.extend([(middle + 1, to), (from, middle)]);
+            Ok(_) if from < to => portion.refused(blocks),
+            Ok(_) => {
+                return Err(RpcError::server(format!(
+                    "the live network has no list of the logs of block {from}"
+                )));
             }
+            Err(error) if error.refusal().is_some() && from < to => portion.refused(blocks),
             Err(error) => return Err(error.into()),
         }
     }
-    if open.is_empty() {
-        return Ok((found, counted));
-    }
     Err(RpcError::limit_exceeded(format!(
-        "the live network does not search blocks {} to {} within {REQUESTS_MAX} requests; ask for fewer blocks at once",
-        range.0, range.1
+        "the live network searches {widest} blocks at once, so blocks {} to {last} take more than {limit} requests; ask \
+         for fewer blocks at once",
+        range.0
     )))
 }
 

@@ -2,14 +2,16 @@
 
 use crate::{call::Call, error::RpcError, format::Json, params::Params, work::Group};
 use alloy::primitives::U64;
-use praline_chain::{ForkPoint, facts::MissingFacts, view::View};
+use praline_chain::{
+    ForkPoint,
+    facts::{MissingFacts, REQUEST_FACTS_MAX},
+    view::View,
+};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-/// The number of times that a call may request further facts.
-const ROUNDS_MAX: usize = 64;
-/// The number of facts that one call may fetch in all its rounds. A run with 30,000,000 gas reads fewer than 15,000.
-const FACTS_MAX: usize = 25_000;
+/// The number of facts that one call may fetch. Each round brings new ones, so this bounds the rounds, too.
+const FACTS_MAX: usize = REQUEST_FACTS_MAX;
 /// The same for a page of another site.
 const FOREIGN_FACTS_MAX: usize = 5_000;
 
@@ -21,7 +23,7 @@ pub(crate) async fn with_facts<T, F: Future<Output = Result<T, RpcError>>>(
     read: impl Fn(Call) -> F,
 ) -> Result<T, RpcError> {
     let mut facts = 0;
-    for _ in 0..ROUNDS_MAX {
+    loop {
         let missing = MissingFacts::default();
         let answer = read(call.collecting(&missing)).await;
         let keys = missing.take();
@@ -35,9 +37,6 @@ pub(crate) async fn with_facts<T, F: Future<Output = Result<T, RpcError>>>(
         let _turn = call.upstream_turn().await;
         call.backend.fetch_facts(keys, hint.take()).await?;
     }
-    Err(RpcError::server(
-        "the call reads more facts of the live network than one call may",
-    ))
 }
 
 /// Refuses a call that has lacked more facts than a client of this group may fetch.
@@ -72,6 +71,15 @@ pub(super) fn values(params: &Params<'_>) -> Vec<Value> {
     let all = (0..params.len()).map(|index| params.raw(index).unwrap_or("null"));
     all.map(|json| serde_json::from_str(json).unwrap_or_default())
         .collect()
+}
+
+/// Returns the parameters as a list, with another text at one position.
+pub(super) fn text(params: &Params<'_>, replaced: Option<(usize, &str)>) -> String {
+    let all = (0..params.len()).map(|index| match replaced {
+        Some((place, json)) if place == index => json,
+        _ => params.raw(index).unwrap_or("null"),
+    });
+    format!("[{}]", all.collect::<Vec<_>>().join(","))
 }
 
 /// Returns a number as a quantity.
@@ -113,7 +121,7 @@ pub(crate) fn joined(first: Json, second: Json) -> Json {
     let is_empty = text
         .iter()
         .all(|byte| *byte == b'[' || byte.is_ascii_whitespace());
-    if !is_empty && rest != b"[]" {
+    if !is_empty && rest[1..].trim_ascii() != b"]" {
         text.push(b',');
     }
     text.extend_from_slice(&rest[1..]);

@@ -14,10 +14,10 @@ use alloy::{
 };
 
 pub(super) const METHODS: &[Method] = methods![
-    read "eth_getBlockAccessList" | "eth_getBlockAccessListRaw" => list::<BlockId>;
-    read "eth_getBlockAccessListByBlockNumber" => list::<BlockNumberOrTag>;
-    read "eth_getBlockAccessListByBlockHash" => list::<B256>;
-    read "debug_getRawBlockAccessList" => raw_list;
+    read body "eth_getBlockAccessList" | "eth_getBlockAccessListRaw" => list::<BlockId>;
+    read body "eth_getBlockAccessListByBlockNumber" => list::<BlockNumberOrTag>;
+    read body "eth_getBlockAccessListByBlockHash" => list::<B256>;
+    read body "debug_getRawBlockAccessList" => raw_list;
 ];
 
 /// Returns `null`, as anvil does for blocks before Amsterdam.

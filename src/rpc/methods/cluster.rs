@@ -24,7 +24,7 @@ pub(super) const METHODS: &[Method] = methods![
     cheat "cluster_push" => push;
     read "cluster_get" => get;
     read "cluster_info" => info;
-    read "cluster_getCertificate" => certificate;
+    read own "cluster_getCertificate" => certificate;
     read "cluster_forkFacts" => fork_facts;
 ];
 

@@ -13,11 +13,11 @@ use alloy::{
 use praline_chain::view::View;
 
 pub(super) const METHODS: &[Method] = methods![
-    read "debug_getRawBlock" => raw_block;
-    read "debug_getRawHeader" => raw_header;
-    read "debug_getRawReceipts" => raw_receipts;
-    read "debug_getRawTransaction" => raw_transaction;
-    read "debug_getRawTransactions" => raw_transactions;
+    read body "debug_getRawBlock" => raw_block;
+    read body "debug_getRawHeader" => raw_header;
+    read body "debug_getRawReceipts" => raw_receipts;
+    read mined "debug_getRawTransaction" => raw_transaction;
+    read body "debug_getRawTransactions" => raw_transactions;
     read "debug_getBadBlocks" => bad_blocks;
 ];
 

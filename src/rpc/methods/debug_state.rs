@@ -30,13 +30,13 @@ use praline_chain::{
 use std::sync::Arc;
 
 pub(super) const METHODS: &[Method] = methods![
-    read "debug_accountInfoAt" => account_info_at;
-    read "debug_storageRangeAt" => storage_range_at;
-    read "debug_codeByHash" => code_by_hash;
+    read body "debug_accountInfoAt" => account_info_at;
+    read body "debug_storageRangeAt" => storage_range_at;
+    read state "debug_codeByHash" => code_by_hash;
     read "debug_dbGet" => db_get;
-    read "debug_getModifiedAccountsByNumber" => modified::<BlockNumberOrTag>;
-    read "debug_getModifiedAccountsByHash" => modified::<B256>;
-    read "debug_executionWitness" => execution_witness;
+    read accounts "debug_getModifiedAccountsByNumber" => modified::<BlockNumberOrTag>;
+    read accounts "debug_getModifiedAccountsByHash" => modified::<B256>;
+    read body "debug_executionWitness" => execution_witness;
     read "debug_freeOSMemory" => free_memory;
 ];
 

@@ -30,10 +30,10 @@ use praline_chain::{
 use std::{cell::Cell, sync::Arc, time::Duration};
 
 pub(super) const METHODS: &[Method] = methods![
-    read "debug_traceTransaction" => trace_transaction;
-    read "debug_traceCall" => trace_call;
-    read "debug_traceBlockByNumber" => trace_block::<BlockNumberOrTag>;
-    read "debug_traceBlockByHash" => trace_block::<B256>;
+    read mined "debug_traceTransaction" => trace_transaction;
+    read state "debug_traceCall" => trace_call;
+    read body "debug_traceBlockByNumber" => trace_block::<BlockNumberOrTag>;
+    read body "debug_traceBlockByHash" => trace_block::<B256>;
     read "debug_traceBlock" => trace_raw_block;
 ];
 

@@ -25,17 +25,17 @@ pub(super) const METHODS: &[Method] = methods![
     read "eth_submitWork" => submit_work;
     read "eth_submitHashrate" => submit_hashrate;
     read "eth_protocolVersion" => protocol_version;
-    read "eth_getBlockByNumber" => block::<BlockNumberOrTag>;
-    read "eth_getBlockByHash" => block::<B256>;
-    read "eth_getHeaderByNumber" | "erigon_getHeaderByNumber" => header::<BlockNumberOrTag>;
-    read "eth_getHeaderByHash" => header::<B256>;
-    read "eth_getBlockTransactionCountByNumber" => transaction_count::<BlockNumberOrTag>;
-    read "eth_getBlockTransactionCountByHash" => transaction_count::<B256>;
-    read "eth_getBlockReceipts" => receipts;
-    read "eth_getUncleCountByBlockNumber" => uncle_count::<BlockNumberOrTag>;
-    read "eth_getUncleCountByBlockHash" => uncle_count::<B256>;
-    read "eth_getUncleByBlockNumberAndIndex" => uncle::<BlockNumberOrTag>;
-    read "eth_getUncleByBlockHashAndIndex" => uncle::<B256>;
+    read body "eth_getBlockByNumber" => block::<BlockNumberOrTag>;
+    read body "eth_getBlockByHash" => block::<B256>;
+    read body "eth_getHeaderByNumber" | "erigon_getHeaderByNumber" => header::<BlockNumberOrTag>;
+    read body "eth_getHeaderByHash" => header::<B256>;
+    read body "eth_getBlockTransactionCountByNumber" => transaction_count::<BlockNumberOrTag>;
+    read body "eth_getBlockTransactionCountByHash" => transaction_count::<B256>;
+    read body "eth_getBlockReceipts" => receipts;
+    read body "eth_getUncleCountByBlockNumber" => uncle_count::<BlockNumberOrTag>;
+    read body "eth_getUncleCountByBlockHash" => uncle_count::<B256>;
+    read body "eth_getUncleByBlockNumberAndIndex" => uncle::<BlockNumberOrTag>;
+    read body "eth_getUncleByBlockHashAndIndex" => uncle::<B256>;
 ];
 
 async fn chain_id(chain: Arc<Chain>) -> Answer {

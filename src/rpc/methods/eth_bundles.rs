@@ -22,8 +22,8 @@ use praline_chain::{
 };
 
 pub(super) const METHODS: &[Method] = methods![
-    read "eth_callMany" => many;
-    read "eth_callBundle" => bundle;
+    read state "eth_callMany" => many;
+    read state "eth_callBundle" => bundle;
 ];
 
 /// The number of calls in `eth_callMany`, and of transactions in a bundle.

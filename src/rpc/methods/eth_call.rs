@@ -24,9 +24,9 @@ use praline_chain::{
 };
 
 pub(super) const METHODS: &[Method] = methods![
-    read "eth_call" => eth_call;
-    read "eth_estimateGas" => estimate_gas;
-    read "eth_createAccessList" => create_access_list;
+    read state "eth_call" => eth_call;
+    read state "eth_estimateGas" => estimate_gas;
+    read state "eth_createAccessList" => create_access_list;
 ];
 
 /// The block overrides of a call. Two of them are allowed in `eth_simulateV1` only, as in geth.

@@ -18,7 +18,7 @@ pub(super) const METHODS: &[Method] = methods![
     read "eth_maxPriorityFeePerGas" => priority_fee;
     read "eth_baseFee" => base_fee;
     read "eth_blobBaseFee" => blob_base_fee;
-    read "eth_feeHistory" => fee_history;
+    read fees "eth_feeHistory" => fee_history;
 ];
 
 /// The number of percentiles in a request (geth's limit).

@@ -14,7 +14,7 @@ use praline_chain::evm::simulate::{
 };
 
 pub(super) const METHODS: &[Method] = methods![
-    read "eth_simulateV1" => simulate_v1;
+    read state "eth_simulateV1" => simulate_v1;
 ];
 
 async fn simulate_v1(call: Call, asked: Simulation, block: Option<BlockId>) -> Answer {

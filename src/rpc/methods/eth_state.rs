@@ -21,14 +21,14 @@ use std::sync::Arc;
 
 pub(super) const METHODS: &[Method] = methods![
     read "eth_accounts" | "personal_listAccounts" | "eth_requestAccounts" => accounts;
-    read "eth_getBalance" => balance;
-    read "eth_getTransactionCount" => transaction_count;
-    read "eth_getCode" => code;
-    read "eth_getStorageAt" => storage_at;
-    read "eth_getStorageValues" => storage_values;
-    read "eth_getProof" => proof;
-    read "eth_getAccount" => account;
-    read "eth_getAccountInfo" => account_info;
+    read state "eth_getBalance" => balance;
+    read state "eth_getTransactionCount" => transaction_count;
+    read state "eth_getCode" => code;
+    read state "eth_getStorageAt" => storage_at;
+    read state "eth_getStorageValues" => storage_values;
+    read body "eth_getProof" => proof;
+    read state "eth_getAccount" => account;
+    read state "eth_getAccountInfo" => account_info;
 ];
 
 /// The number of slots in a proof or in `eth_getStorageValues` (geth's limit for the latter).

@@ -35,14 +35,14 @@ pub(super) const METHODS: &[Method] = methods![
     cheat beside_sends "eth_sendUnsignedTransaction" => send_unsigned;
     send alone "eth_sendRawTransactionSync" => send_raw_sync;
     send alone "eth_sendTransactionSync" => send_sync;
-    read "eth_getTransactionByHash" => by_hash;
-    read "eth_getTransactionReceipt" => receipt;
-    read "eth_getTransactionByBlockHashAndIndex" => at::<B256>;
-    read "eth_getTransactionByBlockNumberAndIndex" => at::<BlockNumberOrTag>;
-    read "eth_getTransactionBySenderAndNonce" => by_sender_and_nonce;
-    read "eth_getRawTransactionByHash" => raw_by_hash;
-    read "eth_getRawTransactionByBlockHashAndIndex" => raw_at::<B256>;
-    read "eth_getRawTransactionByBlockNumberAndIndex" => raw_at::<BlockNumberOrTag>;
+    read mined "eth_getTransactionByHash" => by_hash;
+    read mined "eth_getTransactionReceipt" => receipt;
+    read body "eth_getTransactionByBlockHashAndIndex" => at::<B256>;
+    read body "eth_getTransactionByBlockNumberAndIndex" => at::<BlockNumberOrTag>;
+    read accounts "eth_getTransactionBySenderAndNonce" => by_sender_and_nonce;
+    read mined "eth_getRawTransactionByHash" => raw_by_hash;
+    read body "eth_getRawTransactionByBlockHashAndIndex" => raw_at::<B256>;
+    read body "eth_getRawTransactionByBlockNumberAndIndex" => raw_at::<BlockNumberOrTag>;
     read "eth_pendingTransactions" => pending;
 ];
 

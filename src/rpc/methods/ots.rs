@@ -34,17 +34,17 @@ use std::sync::Arc;
 
 pub(super) const METHODS: &[Method] = methods![
     read "ots_getApiLevel" => api_level;
-    read "ots_hasCode" => has_code;
-    read "ots_getBlockDetails" => block_details::<BlockNumberOrTag>;
-    read "ots_getBlockDetailsByHash" => block_details::<B256>;
-    read "ots_getBlockTransactions" => block_transactions;
-    read "ots_getTransactionBySenderAndNonce" => transaction_by_sender_and_nonce;
-    read "ots_getTransactionError" => transaction_error;
-    read "ots_getInternalOperations" => internal_operations;
-    read "ots_traceTransaction" => trace_transaction;
-    read "ots_getContractCreator" => contract_creator;
-    read "ots_searchTransactionsBefore" => search_before;
-    read "ots_searchTransactionsAfter" => search_after;
+    read state "ots_hasCode" => has_code;
+    read body "ots_getBlockDetails" => block_details::<BlockNumberOrTag>;
+    read body "ots_getBlockDetailsByHash" => block_details::<B256>;
+    read body "ots_getBlockTransactions" => block_transactions;
+    read accounts "ots_getTransactionBySenderAndNonce" => transaction_by_sender_and_nonce;
+    read mined "ots_getTransactionError" => transaction_error;
+    read mined "ots_getInternalOperations" => internal_operations;
+    read mined "ots_traceTransaction" => trace_transaction;
+    read accounts "ots_getContractCreator" => contract_creator;
+    read accounts "ots_searchTransactionsBefore" => search_before;
+    read accounts "ots_searchTransactionsAfter" => search_after;
 ];
 
 /// The newest level of Otterscan's API.

@@ -3,6 +3,7 @@
 use crate::{
     access::Access,
     call::{Answer, Call},
+    error::RpcError,
     format::Json,
     method::{Method, methods},
     params::{Argument, Fields, ListRoom, Number, json_kind},
@@ -126,7 +127,7 @@ async fn reset(call: Call, options: Option<ResetOptions>) -> Answer {
         return call.done(Cheat::Reset).await;
     };
     if target.url.is_some() {
-        call.check_access(Access::Admin)?;
+        check_url(&call, "anvil_reset with `jsonRpcUrl`")?;
     }
     // viem's `reset()` always sends `forking`, and nothing in it.
     let names_nothing = target.url.is_none() && target.block.is_none();
@@ -139,8 +140,20 @@ async fn reset(call: Call, options: Option<ResetOptions>) -> Answer {
     Ok(call.nothing())
 }
 
+/// Refuses a URL from a client that may not choose where this node sends requests, or the keys of `--fork-header`.
+fn check_url(call: &Call, what: &str) -> Result<(), RpcError> {
+    call.check_access_for(what, Access::Admin)?;
+    let upstream = call.backend.upstream();
+    if upstream.is_some_and(|upstream| upstream.sends_keys_anywhere()) {
+        let what = format!("with `--fork-header` and no `--fork-url`, {what}");
+        call.check_access_for(&what, Access::Secret)?;
+    }
+    Ok(())
+}
+
 /// Changes the URL of the live network.
 async fn set_rpc_url(call: Call, url: String) -> Answer {
+    check_url(&call, "anvil_setRpcUrl")?;
     call.backend.set_upstream_url(url).await?;
     Ok(Json::null())
 }

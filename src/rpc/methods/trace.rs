@@ -38,17 +38,17 @@ use praline_chain::{
 use serde::Serialize;
 
 pub(super) const METHODS: &[Method] = methods![
-    read "trace_block" => block;
-    read "trace_transaction" => transaction;
-    read "trace_get" => get;
-    read "trace_filter" => filter;
-    read "trace_call" => call;
-    read "trace_callMany" => call_many;
-    read "trace_rawTransaction" => raw_transaction;
-    read "trace_replayTransaction" => replay_transaction;
-    read "trace_replayBlockTransactions" => replay_block;
-    read "trace_transactionOpcodeGas" => transaction_opcode_gas;
-    read "trace_blockOpcodeGas" => block_opcode_gas;
+    read body "trace_block" => block;
+    read mined "trace_transaction" => transaction;
+    read mined "trace_get" => get;
+    read traces "trace_filter" => filter;
+    read state "trace_call" => call;
+    read state "trace_callMany" => call_many;
+    read state "trace_rawTransaction" => raw_transaction;
+    read mined "trace_replayTransaction" => replay_transaction;
+    read body "trace_replayBlockTransactions" => replay_block;
+    read mined "trace_transactionOpcodeGas" => transaction_opcode_gas;
+    read body "trace_blockOpcodeGas" => block_opcode_gas;
 ];
 
 /// The number of calls in `trace_callMany`.

@@ -7,7 +7,7 @@ use crate::{
 };
 
 fn call() -> RpcCall {
-    RpcCall::new("eth_call", &json!([]))
+    RpcCall::new("eth_call", &json!([{}, "0x1"]))
 }
 
 #[tokio::test]

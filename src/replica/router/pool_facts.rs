@@ -1,0 +1,64 @@
+//! Fetches the facts of pooled transactions while they wait for a block at an interval. The leader alone would learn one
+//! dependent read with each block.
+
+use super::Router;
+use futures::channel::oneshot;
+use praline_chain::{
+    evm::{execute::ExecutionError, time_limit::TimeLimit},
+    facts::{FactKey, REQUEST_FACTS_MAX},
+};
+use std::{collections::VecDeque, sync::Arc};
+
+impl Router {
+    /// Begins to fetch what the next block lacks. `call`: a transaction that has entered the pool, as a JSON object.
+    pub(crate) fn fetch_for_pool(&self, call: Option<String>) {
+        let head = self.shared.head();
+        let waits = head.settings().interval_mining_ms > 0 && !head.pool().is_empty();
+        if head.fork().is_none() || !waits || !self.upstreams.pooled.add(call) {
+            return;
+        }
+        let router = self.clone();
+        self.environment.spawn(Box::pin(async move {
+            while let Some(calls) = router.upstreams.pooled.next() {
+                router.complete_pool(calls).await;
+            }
+        }));
+    }
+
+    /// Fetches until the next block lacks nothing. After an error, the leader asks again with its next block.
+    async fn complete_pool(&self, mut calls: VecDeque<String>) {
+        let mut facts = 0;
+        while facts <= REQUEST_FACTS_MAX {
+            let keys = self.lacked_by_pool().await;
+            facts += keys.len();
+            if keys.is_empty() || self.fetch_facts(keys, calls.pop_front()).await.is_err() {
+                return;
+            }
+        }
+    }
+
+    /// Builds the next block aside, and returns the facts that its transactions lack.
+    async fn lacked_by_pool(&self) -> Vec<FactKey> {
+        let (head, environment) = (self.shared.head(), Arc::clone(&self.environment));
+        let end_ms = environment.monotonic_ms().saturating_add(self.timeout_ms);
+        let (sender, lacked) = oneshot::channel();
+        let work = move || {
+            let is_over = || environment.monotonic_ms() >= end_ms;
+            let timestamp = head.next_timestamp(environment.now_ms());
+            let limit = Some(TimeLimit::new(&is_over));
+            let _ = sender.send(
+                match head.build_block_if_ready(head.pool(), timestamp, limit) {
+                    Ok(Some(built)) => built
+                        .missing_facts
+                        .into_iter()
+                        .flat_map(|it| it.1)
+                        .collect(),
+                    Err(ExecutionError::MissingFacts(keys)) => keys,
+                    _ => Vec::new(),
+                },
+            );
+        };
+        self.environment.compute(Box::new(work)).await;
+        lacked.await.unwrap_or_default()
+    }
+}

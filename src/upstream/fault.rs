@@ -1,0 +1,140 @@
+//! Why a call has no result.
+//!
+//! *Invariant.* Known codes and words only save time: they shorten or lengthen pauses. A fault in unknown words is
+//! treated as one that may pass.
+
+use serde::Deserialize;
+use serde_json::value::RawValue;
+use std::time::Duration;
+
+/// The code of a call that has reverted (EIP-1474).
+const REVERTED: i64 = 3;
+/// The codes of an unknown method and of invalid parameters.
+const INVALID_CALL: [i64; 2] = [-32601, -32602];
+/// The codes and phrases of Alchemy, Infura, `QuickNode`, Cloudflare and public nodes that request a pause.
+const LIMIT_CODES: [i64; 6] = [429, -32005, -32007, -32012, -32016, -32055];
+const LIMIT: &[&str] = &[
+    "rate limit",
+    "rate exceeded",
+    "too many requests",
+    "compute units",
+    "request count exceeded",
+    "request limit",
+    "credits limited",
+    "throughput",
+    "limit exceeded",
+    "concurrent requests",
+    "try retry",
+];
+/// Phrases of nodes that lack a block.
+pub(crate) const NO_BLOCK: &[&str] = &[
+    "header not found",
+    "unknown block",
+    "block not found",
+    "header for hash not found",
+    "hash is not currently canonical",
+];
+/// Phrases of nodes that have dropped a state.
+pub(crate) const NO_STATE: &[&str] = &[
+    "missing trie node",
+    "not available",
+    "pruned",
+    "distance to target block",
+    "historical state",
+    "old block",
+    "archive",
+];
+/// Phrases about an answer that is too large.
+const TOO_LARGE: &[&str] = &[
+    "results",
+    "response size",
+    "block range",
+    "blocks range",
+    "too large",
+];
+
+/// The error object of JSON-RPC.
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct RpcFailure {
+    #[serde(default)]
+    pub(crate) code: i64,
+    #[serde(default)]
+    pub(crate) message: String,
+    pub(crate) data: Option<Box<RawValue>>,
+}
+
+/// What is known about a fault.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Kind {
+    /// The server cannot be reached, whatever is asked.
+    Down,
+    /// The server refuses the key, whatever is asked.
+    Denied,
+    /// The same request would fail again.
+    Lasting,
+    /// The provider requests a pause.
+    Limit,
+    /// The server lacks a block or a state. Behind a load balancer, another one may have it.
+    Behind,
+    /// No answer came in time.
+    Slow,
+    /// Nothing is known.
+    Unknown,
+}
+
+/// The reason for which a call has no result.
+#[derive(Clone, Debug)]
+pub(crate) struct Fault {
+    pub(crate) kind: Kind,
+    /// It may hold keys.
+    pub(crate) reason: String,
+    /// The server's own error.
+    pub(crate) error: Option<RpcFailure>,
+    /// The pause that the server requests.
+    pub(crate) after: Option<Duration>,
+}
+
+impl Fault {
+    pub(crate) fn new(kind: Kind, reason: impl Into<String>) -> Self {
+        Self {
+            kind,
+            reason: reason.into(),
+            error: None,
+            after: None,
+        }
+    }
+}
+
+/// Returns whether a message has one of some phrases.
+pub(crate) fn says(message: &str, phrases: &[&str]) -> bool {
+    let words = message.to_lowercase();
+    phrases.iter().any(|known| words.contains(known))
+}
+
+impl From<RpcFailure> for Fault {
+    fn from(error: RpcFailure) -> Self {
+        let has = |phrases| says(&error.message, phrases);
+        // The reason of a revert is a contract's text, and may have any of the phrases.
+        let kind = if error.code == REVERTED || has(&["revert"]) || has(TOO_LARGE) {
+            Kind::Lasting
+        } else if LIMIT_CODES.contains(&error.code) || has(LIMIT) {
+            Kind::Limit
+        } else if has(NO_BLOCK) {
+            Kind::Behind
+        } else if INVALID_CALL.contains(&error.code) {
+            Kind::Lasting
+        } else if has(NO_STATE) {
+            Kind::Behind
+        } else {
+            Kind::Unknown
+        };
+        let reason = match kind {
+            Kind::Limit => format!("it limits requests: {}", error.message),
+            _ => error.message.clone(),
+        };
+        Self {
+            error: Some(error),
+            ..Self::new(kind, reason)
+        }
+    }
+}

@@ -1,0 +1,123 @@
+//! Forwards a client's call, whose error may be its answer.
+//!
+//! An error in unknown words is the call's own if the server answers a simple call in between, and then gives it again.
+
+use super::{Endpoint, NO_VALUE, RpcCall, null, tries::Tries};
+use crate::{
+    batch::Reply,
+    fault::{Fault, Kind, NO_BLOCK, says},
+};
+use alloy::primitives::{B256, U64};
+use praline_chain::ForkPoint;
+use praline_replica::upstream::UpstreamError;
+use serde::Deserialize;
+use serde_json::{json, value::RawValue};
+
+/// The number of blocks by which a server behind a load balancer may lag.
+const LAG_BLOCKS_MAX: u64 = 1_000;
+/// The code of a search that is to be divided (EIP-1474: "limit exceeded").
+const LIMIT_EXCEEDED: i64 = -32005;
+
+impl Endpoint {
+    /// Returns the answer to a call about blocks up to `at`. A search of several blocks that fails while the server
+    /// works is refused at once, so that the caller divides it.
+    pub(crate) async fn forward(
+        &self,
+        call: RpcCall,
+        at: ForkPoint,
+    ) -> Result<Box<RawValue>, UpstreamError> {
+        let (is_divisible, exists) = (is_divisible(&call), names_recent_block(&call, at));
+        let mut tries = Tries::new(self);
+        let mut has_worked = false;
+        loop {
+            let mut fault = match self.send_one(&call).await {
+                Ok(json) if exists && json.get() == "null" => {
+                    let fault = Fault::new(Kind::Behind, NO_VALUE);
+                    match tries.after_call(&fault).await {
+                        Ok(()) => continue,
+                        Err(_) => return Ok(null()),
+                    }
+                }
+                Ok(json) => {
+                    self.note_answer();
+                    return Ok(json);
+                }
+                Err(fault) => fault,
+            };
+            let is_said = fault.error.is_some();
+            // Most nodes have dropped the state of old blocks, so this is rarely a lag.
+            if fault.kind == Kind::Behind && !says(&fault.reason, NO_BLOCK) {
+                fault.kind = Kind::Unknown;
+            }
+            let is_unclear = match fault.kind {
+                Kind::Down | Kind::Denied | Kind::Behind => false,
+                Kind::Lasting => is_divisible && !is_said,
+                Kind::Limit | Kind::Slow => is_divisible,
+                Kind::Unknown => is_divisible || is_said,
+            };
+            if is_unclear {
+                if has_worked && is_said {
+                    return Err(self.error(&fault));
+                }
+                has_worked = self.works().await;
+                match (has_worked, is_divisible) {
+                    (true, true) => return Err(self.refusal(&fault)),
+                    (true, false) => continue,
+                    // The error is the server's, and no answer to this call.
+                    (false, _) => fault.error = None,
+                }
+            }
+            tries.after_call(&fault).await?;
+        }
+    }
+
+    async fn send_one(&self, call: &RpcCall) -> Reply {
+        let mut replies = self.send(std::slice::from_ref(call), &[0]).await;
+        replies.pop().unwrap_or_else(|| Ok(null()))
+    }
+
+    /// Returns whether the server answers a simple call.
+    async fn works(&self) -> bool {
+        let call = RpcCall::new("eth_blockNumber", &json!([]));
+        self.send_one(&call).await.is_ok()
+    }
+
+    fn refusal(&self, fault: &Fault) -> UpstreamError {
+        match self.error(fault) {
+            UpstreamError::Failed(message) => UpstreamError::Refused {
+                code: LIMIT_EXCEEDED,
+                message,
+            },
+            refusal => refusal,
+        }
+    }
+}
+
+/// Returns whether a call searches the logs of several blocks.
+fn is_divisible(call: &RpcCall) -> bool {
+    #[derive(Deserialize)]
+    #[serde(rename_all = "camelCase")]
+    struct Range {
+        from_block: U64,
+        to_block: U64,
+    }
+    call.method == "eth_getLogs"
+        && serde_json::from_str(&call.params)
+            .is_ok_and(|[it]: [Range; 1]| it.from_block < it.to_block)
+}
+
+/// Returns whether a call is about a whole block that exists, and that a lagging server may lack. With an index, `null`
+/// is an answer.
+fn names_recent_block(call: &RpcCall, at: ForkPoint) -> bool {
+    let params: Vec<&RawValue> = serde_json::from_str(&call.params).unwrap_or_default();
+    let Some(first) = params.first().filter(|_| !call.method.ends_with("Index")) else {
+        return false;
+    };
+    match serde_json::from_str::<B256>(first.get()) {
+        Ok(hash) => hash == at.hash,
+        Err(_) => serde_json::from_str(first.get()).is_ok_and(|number: U64| {
+            let age = at.number.checked_sub(number.to());
+            first.get().len() <= 20 && age.is_some_and(|age| age <= LAG_BLOCKS_MAX)
+        }),
+    }
+}

@@ -1,0 +1,96 @@
+//! The pauses between requests without results, and the end of the attempts.
+
+use super::Endpoint;
+use crate::fault::{Fault, Kind};
+use praline_replica::upstream::UpstreamError;
+use std::{sync::atomic::Ordering::Relaxed, time::Duration};
+
+/// The number of units that most providers charge for a read.
+const UNITS_PER_CALL: u64 = 20;
+/// The longest pause before a repetition.
+const PAUSE_MAX: Duration = Duration::from_secs(30);
+/// How many times shorter the pauses are for a server that lacks a block. It catches up soon, or never.
+const BEHIND_SPEED: u32 = 4;
+
+/// The attempts since the last result.
+pub(super) struct Tries<'a> {
+    endpoint: &'a Endpoint,
+    count: u32,
+    pause: Duration,
+    /// [`Endpoint::answered`] before the last attempt.
+    answered: usize,
+}
+
+impl<'a> Tries<'a> {
+    pub(super) fn new(endpoint: &'a Endpoint) -> Self {
+        Self {
+            endpoint,
+            count: 0,
+            pause: endpoint.options.backoff,
+            answered: endpoint.answered.load(Relaxed),
+        }
+    }
+
+    /// Follows a request with some results. The others follow at once, unless the provider requests a pause.
+    pub(super) async fn after_progress(&self, fault: &Fault) {
+        if fault.kind == Kind::Limit {
+            self.sleep(fault.after.unwrap_or(self.pause)).await;
+        }
+    }
+
+    /// Follows a batch without results. A smaller one follows at once; only time that is lost counts as an attempt.
+    pub(super) async fn after_batch(&mut self, fault: &Fault) {
+        self.count += u32::from(fault.kind == Kind::Slow || fault.after.is_some());
+        if let Some(pause) = fault.after {
+            self.sleep(pause).await;
+        }
+    }
+
+    /// Follows a single call without a result: pauses, or returns its error.
+    pub(super) async fn after_call(&mut self, fault: &Fault) -> Result<(), UpstreamError> {
+        let endpoint = self.endpoint;
+        if matches!(fault.kind, Kind::Denied | Kind::Lasting) {
+            return Err(endpoint.error(fault));
+        }
+        // Other lists have used up the provider's limit, so this one only waits for its turn.
+        let answered = endpoint.answered.load(Relaxed);
+        if std::mem::replace(&mut self.answered, answered) != answered && fault.kind == Kind::Limit
+        {
+            self.after_progress(fault).await;
+            return Ok(());
+        }
+        self.count += 1;
+        let is_behind = fault.kind == Kind::Behind;
+        if self.count > endpoint.options.retries || endpoint.is_failing.load(Relaxed) {
+            endpoint.is_failing.fetch_or(!is_behind, Relaxed);
+            return Err(self.last_error(fault));
+        }
+        if self.count == 2 && !is_behind {
+            let reason = endpoint.redacted(&fault.reason);
+            tracing::warn!(host = %endpoint.url, reason, "the live network does not answer; trying again");
+        }
+        let pause = self.pause / if is_behind { BEHIND_SPEED } else { 1 };
+        self.sleep(fault.after.unwrap_or(pause)).await;
+        self.pause = self.pause.saturating_mul(2);
+        Ok(())
+    }
+
+    fn last_error(&self, fault: &Fault) -> UpstreamError {
+        if fault.kind == Kind::Behind || fault.kind == Kind::Unknown && fault.error.is_some() {
+            return self.endpoint.error(fault);
+        }
+        let (tries, reason) = (self.count, self.endpoint.redacted(&fault.reason));
+        let times = if tries == 1 { "try" } else { "tries" };
+        self.endpoint.failed(format!(
+            "{reason} ({tries} {times}); try again later, or use another URL (`--fork-url`, `anvil_setRpcUrl`)"
+        ))
+    }
+
+    /// Pauses, at least until the provider's units for one call are back.
+    async fn sleep(&self, pause: Duration) {
+        let units = self.endpoint.options.compute_units;
+        let refill = units.map_or(0, |units| 1000 * UNITS_PER_CALL / units.max(1));
+        let pause = pause.max(Duration::from_millis(refill));
+        tokio::time::sleep(pause.min(PAUSE_MAX)).await;
+    }
+}
