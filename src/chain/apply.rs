@@ -203,6 +203,11 @@ impl Chain {
                 self.add_facts(facts, changes);
                 Outcome::Done
             }
+            Body::Start(step) => {
+                self.version += 1;
+                self.apply_start(step, entry, history, changes)?;
+                Outcome::Done
+            }
         })
     }
 
@@ -288,6 +293,7 @@ impl Chain {
         work::count(Work::Step);
         let mut next = self.clone();
         next.start_clock(entry.proposed_at_ms);
+        next.startup.observe(entry);
         next.position = keccak256([self.position.0, digest.0].concat());
         next.last_entry = EntryInfo {
             hash: next.position,

@@ -93,8 +93,7 @@ impl Auditor<'_> {
         let header = &self.block.header;
         let hash = header.hash_slow();
         self.same("hash", &self.block.hash, &hash, "is the hash of its header")?;
-        // A dump may begin anywhere, also behind a gap.
-        let Some(parent) = parent.filter(|parent| !self.block.from_dump || parent.from_dump) else {
+        let Some(parent) = parent else {
             return Ok(());
         };
         let link = "is its parent's hash";
@@ -179,6 +178,10 @@ impl Auditor<'_> {
         for (index, transaction) in block.transactions.iter().enumerate() {
             let found = archive.transaction(*transaction.hash())?;
             let place = Some((block.header.number, index));
+            // A later block has the same transaction.
+            if found > place {
+                continue;
+            }
             let by = "is the position of the transaction";
             self.same("index of transactions", &found, &place, by)?;
         }
@@ -206,11 +209,12 @@ pub fn audit_block(
         auditor.same("hash", &block.hash, &fork.base.hash, by)?;
         return Ok(block);
     }
-    auditor.header(parent)?;
+    // A dump names the hashes of its blocks, and they may follow any other block.
     if block.from_dump {
         auditor.indexes(archive)?;
         return Ok(block);
     }
+    auditor.header(parent)?;
     if parent.is_none() {
         let (genesis, ..) = genesis::genesis(chain.spec());
         let by = "is the genesis block of the chain's rules";

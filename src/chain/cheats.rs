@@ -39,9 +39,19 @@ impl Chain {
                 self.account_or_empty(*address)?;
                 Ok(())
             }
-            Cheat::SetStorageAt { address, slot, .. } => {
+            Cheat::SetStorageAt {
+                address,
+                slot,
+                value,
+            } => {
                 self.account_or_empty(*address)?;
                 self.state.storage(*address, *slot)?;
+                if value.is_zero() && self.state.fact_beside(*address, *slot).is_some() {
+                    return Err(Rejection::InvalidValue(format!(
+                        "on a fork, the live network's slots of the system contract {address} cannot be set to zero; \
+                         use another value"
+                    )));
+                }
                 Ok(())
             }
             Cheat::SetBlockGasLimit { gas_limit: 0 } => Err(Rejection::InvalidValue(

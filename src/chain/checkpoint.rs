@@ -11,6 +11,7 @@ use super::{
     settings::Settings,
     snapshot::{NextBlock, Snapshot, Snapshots},
     spec::ChainSpec,
+    startup::Startup,
     state::State,
 };
 use crate::store::StoreError;
@@ -73,6 +74,36 @@ struct WireChain {
     version: u64,
     position: B256,
     last_entry: EntryInfo,
+    /// A part of the [`Trailer`].
+    #[serde(skip)]
+    startup: Startup,
+}
+
+impl WireChain {
+    /// Returns the chain's head and those of its snapshots.
+    fn heads(&self) -> impl Iterator<Item = &WireHead> {
+        let of_snapshots = self.snapshots.iter().map(|(_, one)| &one.head);
+        std::iter::once(&self.head).chain(of_snapshots)
+    }
+
+    fn heads_mut(&mut self) -> impl Iterator<Item = &mut WireHead> {
+        let of_snapshots = self.snapshots.iter_mut().map(|(_, one)| &mut one.head);
+        std::iter::once(&mut self.head).chain(of_snapshots)
+    }
+}
+
+/// The last part of a checkpoint since version 0.2.0. Members of earlier versions ignore it in a snapshot.
+#[derive(Serialize, Deserialize)]
+struct Trailer {
+    hashes: Vec<Option<HeadHashes>>,
+    startup: Startup,
+}
+
+/// The hashes of a head and of its ancestors, which a header does not always give.
+#[derive(Clone, Serialize, Deserialize)]
+struct HeadHashes {
+    own: B256,
+    ancestors: Vec<B256>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -84,6 +115,9 @@ struct WireHead {
     /// Stored behind all other parts, where older versions do not read.
     #[serde(skip)]
     increased_to: Option<u64>,
+    /// A part of the [`Trailer`].
+    #[serde(skip)]
+    hashes: Option<HeadHashes>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -123,6 +157,7 @@ impl Checkpoint for Chain {
             version: self.version,
             position: self.position,
             last_entry: self.last_entry,
+            startup: self.startup,
         };
         // Writing into memory cannot fail. An empty checkpoint would be rejected at the next start.
         encode(&wire, self.fork.as_ref().map(|fork| &fork.base)).unwrap_or_default()
@@ -174,13 +209,12 @@ fn encode(wire: &WireChain, fork: Option<&Arc<ForkBase>>) -> Result<Vec<u8>, pos
         None => postcard::to_extend(wire, vec![FORMAT])?,
         Some(base) => postcard::to_extend(base, postcard::to_extend(wire, vec![FORK_FORMAT])?)?,
     };
-    let of_snapshots = wire.snapshots.iter().map(|(_, snapshot)| &snapshot.head);
-    let heads = std::iter::once(&wire.head).chain(of_snapshots);
-    let increases: Vec<_> = heads.map(|head| head.increased_to).collect();
-    if increases.iter().all(Option::is_none) {
-        return Ok(bytes);
-    }
-    postcard::to_extend(&increases, bytes)
+    let increases: Vec<_> = wire.heads().map(|head| head.increased_to).collect();
+    let trailer = Trailer {
+        hashes: wire.heads().map(|head| head.hashes.clone()).collect(),
+        startup: wire.startup,
+    };
+    postcard::to_extend(&(increases, trailer), bytes)
 }
 
 fn decode(checkpoint: &[u8]) -> Result<(WireChain, Option<Arc<ForkBase>>), CheckpointError> {
@@ -197,13 +231,19 @@ fn decode(checkpoint: &[u8]) -> Result<(WireChain, Option<Arc<ForkBase>>), Check
     } else {
         (None, rest)
     };
+    if rest.is_empty() {
+        return Ok((wire, fork));
+    }
+    let (increases, rest): (Vec<_>, _) = postcard::take_from_bytes(rest).map_err(malformed)?;
+    for (head, increased_to) in wire.heads_mut().zip(increases) {
+        head.increased_to = increased_to;
+    }
     if !rest.is_empty() {
-        let increases: Vec<Option<u64>> = postcard::from_bytes(rest).map_err(malformed)?;
-        let of_snapshots = wire.snapshots.iter_mut().map(|(_, one)| &mut one.head);
-        let heads = std::iter::once(&mut wire.head).chain(of_snapshots);
-        for (head, increased_to) in heads.zip(increases) {
-            head.increased_to = increased_to;
+        let trailer: Trailer = postcard::from_bytes(rest).map_err(malformed)?;
+        for (head, hashes) in wire.heads_mut().zip(trailer.hashes) {
+            head.hashes = hashes;
         }
+        wire.startup = trailer.startup;
     }
     Ok((wire, fork))
 }
@@ -244,6 +284,7 @@ impl Chain {
             version: wire.version,
             position: wire.position,
             last_entry: wire.last_entry,
+            startup: wire.startup,
             spec: base
                 .as_ref()
                 .map_or_else(|| Arc::clone(&spec), |base| Arc::new(base.rules(&spec))),
@@ -301,19 +342,28 @@ fn wire_head(head: &Head) -> WireHead {
         ancestors: head.ancestors.clone(),
         built_at_ms: head.built_at_ms,
         increased_to: head.increased_to,
+        hashes: Some(HeadHashes {
+            own: head.hash,
+            ancestors: head.ancestors.hashes(),
+        }),
     }
 }
 
 fn head(wire: &WireHead, fork: Option<&ForkBase>) -> Result<Arc<Head>, CheckpointError> {
     let header = Header::decode(&mut &wire.header[..]).map_err(malformed)?;
-    Ok(Arc::new(Head {
+    let (hash, ancestors) = if let Some(hashes) = &wire.hashes {
+        (hashes.own, wire.ancestors.with_hashes(&hashes.ancestors))
+    } else {
         // Other networks may hash their headers differently.
-        hash: fork
-            .filter(|fork| fork.header == header)
-            .map_or_else(|| header.hash_slow(), |fork| fork.hash),
+        let fork = fork.filter(|fork| fork.header == header);
+        let hash = fork.map_or_else(|| header.hash_slow(), |fork| fork.hash);
+        (hash, wire.ancestors.clone())
+    };
+    Ok(Arc::new(Head {
+        hash,
         header,
         total_difficulty: wire.total_difficulty,
-        ancestors: wire.ancestors.clone(),
+        ancestors,
         built_at_ms: wire.built_at_ms,
         increased_to: wire.increased_to,
     }))

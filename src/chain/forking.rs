@@ -333,8 +333,13 @@ fn with_dev_accounts(
     overlay.finish()
 }
 
-/// Returns whether the keys of the dev accounts are published ones.
+/// Returns whether the keys of the dev accounts are published ones. Rules that were read from a file list no accounts,
+/// so the funded ones stand for them.
 fn has_public_keys(spec: &ChainSpec) -> bool {
+    if spec.accounts.is_empty() {
+        let funded = &spec.genesis.alloc;
+        return PUBLIC_ACCOUNTS.iter().any(|it| funded.contains_key(it));
+    }
     let mut accounts = spec.accounts.iter();
     accounts.any(|account| PUBLIC_ACCOUNTS.contains(&account.address))
 }

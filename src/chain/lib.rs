@@ -43,6 +43,7 @@ pub mod session;
 pub mod settings;
 mod snapshot;
 pub mod spec;
+pub mod startup;
 pub mod state;
 mod store;
 #[cfg(any(test, feature = "test-utils"))]
@@ -89,6 +90,7 @@ pub struct Chain {
     snapshots: snapshot::Snapshots,
     sessions: session::Sessions,
     kv_entries: kv::KvEntries,
+    startup: startup::Startup,
     version: u64,
     position: B256,
     last_entry: command::EntryInfo,
@@ -134,6 +136,7 @@ impl Chain {
             snapshots: snapshot::Snapshots::default(),
             sessions: session::Sessions::default(),
             kv_entries: kv::KvEntries::default(),
+            startup: startup::Startup::default(),
             version: 0,
             position: block.hash,
             last_entry: command::EntryInfo {

@@ -29,16 +29,20 @@ use alloy::{
     consensus::Header,
     primitives::{Address, KECCAK256_EMPTY},
 };
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 impl Chain {
     /// Checks that the part can be loaded. The leader calls this before it proposes the part.
     pub fn check_load(&self, part: &LoadPart) -> Result<(), Rejection> {
-        let refuse = |sentence: String| Err(Rejection::InvalidValue(sentence));
-        let missing = self.missing_for(part);
-        if !missing.is_empty() {
-            return Err(Rejection::MissingFacts(missing));
+        self.check_steps(part)?;
+        match self.missing_for_load([part]) {
+            missing if missing.is_empty() => Ok(()),
+            missing => Err(Rejection::MissingFacts(missing)),
         }
+    }
+
+    fn check_steps(&self, part: &LoadPart) -> Result<(), Rejection> {
+        let refuse = |sentence: String| Err(Rejection::InvalidValue(sentence));
         let mut before: Option<u64> = None;
         for step in &part.steps {
             if step.size() > STEP_BYTES_MAX {
@@ -59,14 +63,21 @@ impl Chain {
                 Ok(block) => block.header.number,
                 Err(error) => return refuse(format!("the dump holds {error}")),
             };
-            if before.is_some_and(|before| before.checked_add(1) != Some(number)) {
+            // The numbers have a gap if the dumped chain began with a dump without blocks.
+            if before.is_some_and(|before| before >= number) {
                 return refuse(format!(
                     "block {number} of the dump does not follow the one before it"
                 ));
             }
             if number < self.spec.genesis.number || number == u64::MAX {
+                let remedy = match self.fork {
+                    Some(_) => {
+                        "; fork the block from which the dumped chain forks, or load it without a fork"
+                    }
+                    None => "",
+                };
                 return refuse(format!(
-                    "block {number} of the dump lies before this chain's first block {}",
+                    "block {number} of the dump lies before this chain's first block {}{remedy}",
                     self.spec.genesis.number
                 ));
             }
@@ -75,26 +86,36 @@ impl Chain {
         Ok(())
     }
 
-    /// Returns the facts that a fork needs before the part changes it.
-    fn missing_for(&self, part: &LoadPart) -> Vec<FactKey> {
-        let accounts = part.steps.iter().filter_map(|step| match step {
-            LoadStep::Accounts(accounts) => Some(accounts),
+    /// Returns facts that a fork needs before these parts change it: accounts, or slots if all accounts are known. The
+    /// live network has no slots of most accounts of a dump.
+    pub fn missing_for_load<'a>(
+        &self,
+        parts: impl IntoIterator<Item = &'a LoadPart>,
+    ) -> Vec<FactKey> {
+        if self.fork.is_none() {
+            return Vec::new();
+        }
+        let steps = parts.into_iter().flat_map(|part| &part.steps);
+        let changes = steps.filter_map(|step| match step {
+            LoadStep::Accounts(changes) => Some(changes),
             _ => None,
         });
-        let keys = accounts.flatten().flat_map(|change| match change {
-            AccountChange::Removed { address } => vec![FactKey::Account(*address)],
-            AccountChange::Set {
-                address, storage, ..
-            } => {
-                let slots = storage
-                    .iter()
-                    .map(|(slot, _)| FactKey::Slot(*address, *slot));
-                std::iter::once(FactKey::Account(*address))
-                    .chain(slots)
-                    .collect()
+        let (mut accounts, mut slots) = (BTreeSet::new(), BTreeSet::new());
+        let mut cleared = BTreeSet::new();
+        for (address, clears, storage) in changes.flatten().map(AccountChange::target) {
+            if clears {
+                cleared.insert(address);
             }
-        });
-        keys.filter(|key| self.state.lacks(key)).collect()
+            if self.state.lacks(&FactKey::Account(address)) {
+                accounts.insert(FactKey::Account(address));
+            } else if !cleared.contains(&address) {
+                let written = storage.iter().map(|(slot, _)| *slot);
+                let lacked = written.filter(|slot| self.state.lacks_for_write(address, *slot));
+                slots.extend(lacked.map(|slot| FactKey::Slot(address, slot)));
+            }
+        }
+        let missing = if accounts.is_empty() { slots } else { accounts };
+        missing.into_iter().collect()
     }
 
     /// Applies the steps of a part.
@@ -260,45 +281,45 @@ fn apply_change(
     overlay: &mut StateOverlay,
     change: &AccountChange,
 ) -> Result<(Address, u64), StateError> {
-    let AccountChange::Set {
-        address,
-        nonce,
-        keeps_higher_nonce,
-        balance,
-        code,
-        clears_storage,
-        storage,
-    } = change
-    else {
-        let AccountChange::Removed { address } = change else {
-            return Ok((Address::ZERO, 0));
-        };
-        overlay.remove_account(*address);
-        return Ok((*address, 0));
+    let (address, clears_storage, storage) = change.target();
+    let info = match change {
+        AccountChange::Removed { .. } => {
+            overlay.remove_account(address);
+            return Ok((address, 0));
+        }
+        AccountChange::Empty { .. } => AccountInfo::default(),
+        AccountChange::Set {
+            nonce,
+            keeps_higher_nonce,
+            balance,
+            code,
+            ..
+        } => {
+            let before = overlay.account(address)?.unwrap_or_default();
+            let floor = if *keeps_higher_nonce { before.nonce } else { 0 };
+            AccountInfo {
+                nonce: (*nonce).max(floor),
+                balance: *balance,
+                code_hash: match code {
+                    None => before.code_hash,
+                    Some(code) if code.is_empty() => KECCAK256_EMPTY,
+                    Some(code) => overlay.add_code(code.clone()),
+                },
+            }
+        }
     };
-    let before = overlay.account(*address)?;
-    let floor = before
-        .filter(|_| *keeps_higher_nonce)
-        .map_or(0, |account| account.nonce);
-    let info = AccountInfo {
-        nonce: (*nonce).max(floor),
-        balance: *balance,
-        code_hash: match code {
-            None => before.map_or(KECCAK256_EMPTY, |account| account.code_hash),
-            Some(code) if code.is_empty() => KECCAK256_EMPTY,
-            Some(code) => overlay.add_code(code.clone()),
-        },
-    };
-    if *clears_storage {
-        overlay.clear_storage(*address);
+    if clears_storage {
+        overlay.clear_storage(address);
     }
-    overlay.set_account(*address, info);
+    overlay.set_account(address, info);
     for (slot, value) in storage {
-        overlay.set_storage(*address, *slot, *value);
+        overlay.set_storage(address, *slot, *value);
     }
     // EIP-161: an empty account is not in the trie.
-    if info == AccountInfo::default() && overlay.state().storage_of(*address).next().is_none() {
-        overlay.remove_account(*address);
+    let is_empty =
+        info == AccountInfo::default() && overlay.state().storage_of(address).next().is_none();
+    if is_empty && matches!(change, AccountChange::Set { .. }) {
+        overlay.remove_account(address);
     }
-    Ok((*address, info.nonce))
+    Ok((address, info.nonce))
 }

@@ -8,7 +8,8 @@
 //! plus one second. It therefore always has another hash, and the clocks of the two branches are alike.
 //!
 //! A reset restores the chain's start: the genesis block, its state and the config's settings, without pool and
-//! snapshots. Keys and values of `cluster_push` and the outcomes of requests belong to the cluster and stay.
+//! snapshots. Keys and values of `cluster_push`, the outcomes of requests and the record of starts belong to the
+//! cluster and stay.
 
 #[cfg(test)]
 mod tests;
@@ -212,6 +213,7 @@ impl Chain {
             },
             sessions: self.sessions.clone(),
             kv_entries: self.kv_entries.clone(),
+            startup: self.startup,
             version: self.version,
             position: self.position,
             last_entry: self.last_entry,

@@ -1,6 +1,6 @@
 //! Failpoints: known defects that the simulator's tests switch on to prove that it finds them.
 //!
-//! *Invariant.* Only the simulator's tests enable the feature `failpoints`. In every other build [`is_enabled`] is the
+//! *Invariant.* Only the tests of the simulator and the replica enable the feature `failpoints`. In every other build [`is_enabled`] is the
 //! constant `false`, and the code behind it is not compiled.
 
 /// A defect that a test can switch on.
@@ -92,6 +92,8 @@ pub enum Failpoint {
     ShorterLogRefused,
     /// Keeps writes paused after the target of a transfer has not answered.
     TransferKeepsPause,
+    /// Panics while the leader processes a transaction or a balance of 13 wei.
+    WritePanics,
 }
 
 /// Returns whether the failpoint is enabled.

@@ -2,7 +2,7 @@
 
 use super::{
     Archive,
-    encoding::{corrupt, decode_block, decode_place, decode_u64},
+    encoding::{corrupt, decode_block, decode_place, decode_places, decode_u64},
     layer::Lookup,
 };
 use crate::{
@@ -167,7 +167,7 @@ impl Archive {
             .transpose()
     }
 
-    /// Returns the number of a transaction's block and its index there.
+    /// Returns the number of a transaction's block and its index there; the newest block, if several have it.
     pub fn transaction(&self, hash: B256) -> Result<Option<(u64, usize)>, StoreError> {
         match self.transaction_entry(hash)? {
             IndexEntry::Place(number, index) => Ok(Some((number, index))),
@@ -179,49 +179,40 @@ impl Archive {
         }
     }
 
-    /// Looks up a hash in the index of transactions. An alias is stored as the transaction's own hash, which is longer
-    /// than any place.
+    /// Looks up a hash in the index of transactions. An alias is stored as the transaction's own hash, whose length no
+    /// list of places has.
     fn transaction_entry(&self, hash: B256) -> Result<IndexEntry, StoreError> {
-        let known = {
+        let (places, alias) = {
             let inner = self.read();
-            let frozen = inner.frozen.as_deref();
-            inner
-                .active
-                .transaction(&hash)
-                .or_else(|| frozen?.transaction(&hash))
+            let frozen = inner.frozen.iter().flat_map(|layer| layer.places(&hash));
+            let places: Vec<_> = inner.active.places(&hash).chain(frozen).collect();
+            let alias = inner.layers().find_map(|it| it.aliases.get(&hash).copied());
+            (places, alias)
         };
-        let place = if known.is_some() {
-            known
-        } else {
-            let alias = {
-                let inner = self.read();
-                let mut layers = inner.layers();
-                layers.find_map(|layer| layer.aliases.get(&hash).copied())
-            };
-            if let Some(own) = alias {
-                return Ok(IndexEntry::Alias(own));
+        if let found @ IndexEntry::Place(..) = self.first_valid(hash, places)? {
+            return Ok(found);
+        }
+        if let Some(own) = alias {
+            return Ok(IndexEntry::Alias(own));
+        }
+        let bytes = self.store.get(Table::Transactions, &hash[..])?;
+        let bytes = bytes.unwrap_or_default();
+        match B256::try_from(&bytes[..]) {
+            Ok(own) => Ok(IndexEntry::Alias(own)),
+            Err(_) => self.first_valid(hash, decode_places(&bytes)?),
+        }
+    }
+
+    /// Returns the first place that has the transaction. After a revert, the index may still name removed blocks.
+    fn first_valid(&self, hash: B256, places: Vec<(u64, usize)>) -> Result<IndexEntry, StoreError> {
+        for (number, index) in places {
+            let block = self.block_by_number(number)?;
+            let found = block.as_ref().and_then(|it| it.transactions.get(index));
+            if found.is_some_and(|found| *found.hash() == hash) {
+                return Ok(IndexEntry::Place(number, index));
             }
-            let bytes = self.store.get(Table::Transactions, &hash[..])?;
-            if let Some(Ok(own)) = bytes.as_deref().map(B256::try_from) {
-                return Ok(IndexEntry::Alias(own));
-            }
-            bytes.map(|bytes| decode_place(&bytes)).transpose()?
-        };
-        let Some((number, index)) = place else {
-            return Ok(IndexEntry::Absent);
-        };
-        let block = self.block_by_number(number)?;
-        let found = block.is_some_and(|block| {
-            block
-                .transactions
-                .get(index)
-                .is_some_and(|found| *found.envelope.tx_hash() == hash)
-        });
-        Ok(if found {
-            IndexEntry::Place(number, index)
-        } else {
-            IndexEntry::Absent
-        })
+        }
+        Ok(IndexEntry::Absent)
     }
 
     /// Returns a mined transaction that carries the blob with this versioned hash (EIP-4844), the oldest if there are

@@ -2,17 +2,24 @@
 //!
 //! Two nodes with the same chain may store different bytes. The indexes after a revert depend on earlier flushes, and a
 //! restarted node still has the codes of reverted contracts. A canonical snapshot therefore leaves out the indexes,
-//! which are rebuilt. It contains only codes that an account has or had, and not the version that added a code.
+//! which are rebuilt. It contains only codes that an account has or had, and not the version that added a code. A code
+//! that came as a fact of a fork may be stored or not, so the snapshot always has it.
 
 use super::{
     Archive,
-    encoding::{Changed, corrupt, decode_account, decode_block},
+    encoding::{Changed, corrupt, decode_account, decode_block, encode_place},
     flush::{put_blobs, put_block},
     snapshot::{ArchiveSnapshot, Chunks, entries as entries_of_chunks, is_checkpoint},
 };
-use crate::store::{Batch, Entries, Entry, StoreError, StoreSnapshot, Table};
-use alloy::primitives::B256;
-use std::{collections::BTreeSet, io};
+use crate::{
+    facts::Facts,
+    store::{Batch, Entries, Entry, StoreError, StoreSnapshot, Table},
+};
+use alloy::primitives::{B256, keccak256, map::HashMap};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    io,
+};
 
 /// Returns the entries of a canonical snapshot with this checkpoint. The hashes of all codes are held in memory.
 pub(super) fn entries(
@@ -24,6 +31,15 @@ pub(super) fn entries(
         let (table, _, value) = entry?;
         codes.extend(decode_account(table, &value)?.map(|account| account.code_hash));
     }
+    let mut of_facts = BTreeMap::new();
+    for entry in source.entries_of(&[Table::Facts])? {
+        let facts = postcard::from_bytes::<Facts>(&entry?.2);
+        let facts = facts.map_err(|error| corrupt(Table::Facts, error.to_string()))?;
+        of_facts.extend(facts.codes.into_iter().map(|it| (keccak256(&it), it)));
+    }
+    of_facts.retain(|hash, _| codes.remove(hash));
+    let of_facts = of_facts.into_iter();
+    let of_facts = of_facts.map(|(hash, code)| Ok((Table::Codes, hash.to_vec(), code.to_vec())));
     let canonical = move |entry: Result<Entry, StoreError>| match entry {
         Ok((Table::Codes, key, _)) if !codes.contains(&key[..]) => None,
         Ok((Table::Changes, key, value)) => Some(Changed::decode(&value).map(|mut changed| {
@@ -36,7 +52,7 @@ pub(super) fn entries(
         entry => Some(entry),
     };
     let primary = source.entries_of(&Table::PRIMARY)?;
-    Ok(Box::new(primary.filter_map(canonical)))
+    Ok(Box::new(primary.filter_map(canonical).chain(of_facts)))
 }
 
 impl ArchiveSnapshot {
@@ -58,12 +74,13 @@ impl Archive {
         chunks: impl Iterator<Item = io::Result<Vec<u8>>>,
         mut checkpoint: impl FnMut(Vec<u8>) -> Result<Vec<u8>, StoreError>,
     ) -> Result<(), StoreError> {
+        let mut places = Places::default();
         let indexed = entries_of_chunks(chunks).flat_map(|entry| match entry {
             Err(error) => vec![Err(error)],
             Ok((table, key, value)) if is_checkpoint(table, &key) => {
                 vec![checkpoint(value).map(|value| (table, key, value))]
             }
-            Ok(entry) => indexed(entry),
+            Ok(entry) => indexed(entry, &mut places),
         });
         // The index names the oldest carrier of a blob.
         let mut blobs = BTreeSet::new();
@@ -75,8 +92,11 @@ impl Archive {
     }
 }
 
+/// The encoded places of the transactions so far, newest first.
+type Places = HashMap<B256, Vec<u8>>;
+
 /// Returns an entry and the index entries that are derived from it.
-fn indexed((table, key, value): Entry) -> Vec<Result<Entry, StoreError>> {
+fn indexed((table, key, value): Entry, places: &mut Places) -> Vec<Result<Entry, StoreError>> {
     if !Table::PRIMARY.contains(&table) {
         return vec![Err(StoreError::DamagedSnapshot(format!(
             "it holds entries of `{}`, which are not part of a backup",
@@ -100,6 +120,11 @@ fn indexed((table, key, value): Entry) -> Vec<Result<Entry, StoreError>> {
     let mut batch = Batch::default();
     put_block(&block, &mut batch);
     put_blobs(&block, &mut batch);
+    for (index, transaction) in block.transactions.iter().enumerate() {
+        let all = places.entry(*transaction.hash()).or_default();
+        all.splice(..0, encode_place(block.header.number, index));
+        batch.put(Table::Transactions, &transaction.hash()[..], all.clone());
+    }
     let mut all = Vec::new();
     for table in Table::ALL {
         let puts = batch.changes(table);

@@ -104,6 +104,25 @@ pub(super) fn decode_place(bytes: &[u8]) -> Result<(u64, usize), StoreError> {
     ))
 }
 
+/// The size of a place in the index of transactions.
+const PLACE_BYTES: usize = 12;
+
+/// Decodes the places of a transaction, newest first. After `anvil_setNonce`, several blocks may have the same one. An
+/// alias has none.
+pub(super) fn decode_places(bytes: &[u8]) -> Result<Vec<(u64, usize)>, StoreError> {
+    if bytes.len() == B256::len_bytes() {
+        return Ok(Vec::new());
+    }
+    bytes.chunks(PLACE_BYTES).map(decode_place).collect()
+}
+
+pub(super) fn encode_places(places: impl IntoIterator<Item = (u64, usize)>) -> Vec<u8> {
+    let places = places.into_iter();
+    places
+        .flat_map(|(number, index)| encode_place(number, index))
+        .collect()
+}
+
 pub(super) fn decode_block(bytes: &[u8]) -> Result<BlockRecord, StoreError> {
     BlockRecord::decode(bytes).map_err(|error| corrupt(Table::Blocks, error.to_string()))
 }

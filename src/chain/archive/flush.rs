@@ -3,8 +3,9 @@
 use super::{
     RevertPoint,
     encoding::{
-        Changed, account_history_key, corrupt, decode_block, decode_place, encode_account,
-        encode_place, encode_value, meta, slot_history_key, slot_key, version_of,
+        Changed, account_history_key, corrupt, decode_block, decode_place, decode_places,
+        encode_account, encode_place, encode_places, encode_value, meta, slot_history_key,
+        slot_key, version_of,
     },
     layer::{Head, Layer},
 };
@@ -13,7 +14,7 @@ use crate::{
     state::State,
     store::{Batch, KeyRange, Store, StoreError, Table},
 };
-use alloy::primitives::{Address, U256};
+use alloy::primitives::{Address, B256, U256};
 use std::ops::Bound;
 
 /// Returns the changes that bring `store` up to date with `layer`, whose newest chain is `head` with this checkpoint.
@@ -31,6 +32,11 @@ pub(super) fn batch(
     }
     for block in layer.blocks.values() {
         put_block(block, &mut batch);
+    }
+    for hash in layer.transaction_hashes() {
+        let older = places_left(hash, layer.revert, store)?;
+        let places = encode_places(layer.places(hash).chain(older));
+        batch.put(Table::Transactions, &hash[..], places);
     }
     for block in layer.blocks.values().rev() {
         put_blobs(block, &mut batch);
@@ -121,10 +127,18 @@ pub(super) fn put_block(block: &BlockRecord, batch: &mut Batch) {
     if !block.header.logs_bloom.is_zero() {
         batch.put(Table::Blooms, &key, block.header.logs_bloom.to_vec());
     }
-    for (index, transaction) in block.transactions.iter().enumerate() {
-        let hash = transaction.envelope.tx_hash();
-        batch.put(Table::Transactions, &hash[..], encode_place(number, index));
-    }
+}
+
+/// Returns the stored places of a transaction that a revert leaves.
+fn places_left(
+    hash: &B256,
+    revert: Option<RevertPoint>,
+    store: &dyn Store,
+) -> Result<Vec<(u64, usize)>, StoreError> {
+    let stored = store.get(Table::Transactions, &hash[..])?;
+    let mut places = decode_places(&stored.unwrap_or_default())?;
+    places.retain(|(number, _)| revert.is_none_or(|point| *number <= point.block_number));
+    Ok(places)
 }
 
 /// Adds the block's blobs to their index.
@@ -174,6 +188,19 @@ fn remove_blocks(
     });
     for table in [Table::Blooms, Table::LogIndexes] {
         batch.remove_above(table, &last, |_, _| Ok(Vec::new()));
+    }
+    // An older block may have a transaction, too.
+    let mut removed = Vec::new();
+    store.each(Table::Blocks, above(&last), |_, value| {
+        let transactions = decode_block(value)?.transactions;
+        removed.extend(transactions.iter().map(|it| *it.hash()));
+        Ok(())
+    })?;
+    for hash in removed {
+        let left = places_left(&hash, Some(point), store)?;
+        if !left.is_empty() {
+            batch.put(Table::Transactions, &hash[..], encode_places(left));
+        }
     }
     // An older block may have the blob, too.
     let all = (Bound::Unbounded, Bound::Unbounded);

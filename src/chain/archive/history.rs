@@ -110,10 +110,33 @@ impl Archive {
             }
         }
         if version < from {
-            state.undo(&self.changes_since(version, from)?);
+            let mut diff = self.changes_since(version, from)?;
+            self.correct_recorded_facts(&mut diff, head, version)?;
+            state.undo(&diff);
         }
         state.unsettle(version);
         Ok(state)
+    }
+
+    /// Corrects the history of folders of format 2. At the first write of a slot whose fact is beside the trie, it has
+    /// that fact as the previous value, although the trie had none.
+    fn correct_recorded_facts(
+        &self,
+        diff: &mut StateDiff,
+        head: &State,
+        version: u64,
+    ) -> Result<(), StoreError> {
+        let Some(forked_at) = head.forked_at() else {
+            return Ok(());
+        };
+        for (key, before) in &mut diff.storage {
+            if head.fact_beside(key.0, key.1) == Some(*before)
+                && self.slot_before_change(*key, forked_at, version)?.is_none()
+            {
+                *before = U256::ZERO;
+            }
+        }
+        Ok(())
     }
 
     /// Returns the values at version `after` of all keys that changed later, up to version `until`, in the history of

@@ -33,7 +33,10 @@ pub(super) struct Layer {
     /// The indexes of the log entries with the blocks.
     pub(super) log_indexes: BTreeMap<u64, u64>,
     numbers: HashMap<B256, u64>,
+    /// The newest place of each transaction.
     transactions: HashMap<B256, (u64, usize)>,
+    /// The older places of transactions that several blocks have, ascending.
+    repeated: HashMap<B256, Vec<(u64, usize)>>,
     blobs: HashMap<B256, (u64, usize)>,
     /// Other hashes of transactions, each with the transaction's own hash.
     pub(super) aliases: HashMap<B256, B256>,
@@ -126,8 +129,10 @@ impl Layer {
         self.bytes += block.size_estimate();
         self.numbers.insert(block.hash, number);
         for (index, transaction) in block.transactions.iter().enumerate() {
-            self.transactions
-                .insert(*transaction.envelope.tx_hash(), (number, index));
+            let hash = *transaction.envelope.tx_hash();
+            if let Some(older) = self.transactions.insert(hash, (number, index)) {
+                self.repeated.entry(hash).or_default().push(older);
+            }
             for hash in transaction.sidecar_hashes() {
                 // The oldest carrier is the last one that a revert removes.
                 self.blobs.entry(*hash).or_insert((number, index));
@@ -144,7 +149,11 @@ impl Layer {
             debug_assert_eq!(number, block.header.number);
             self.numbers.remove(&block.hash);
             for transaction in &block.transactions {
-                self.transactions.remove(transaction.envelope.tx_hash());
+                let hash = transaction.envelope.tx_hash();
+                match self.repeated.get_mut(hash).and_then(Vec::pop) {
+                    Some(older) => self.transactions.insert(*hash, older),
+                    None => self.transactions.remove(hash),
+                };
                 for hash in transaction.sidecar_hashes() {
                     if self.blobs.get(hash).is_some_and(|it| it.0 == number) {
                         self.blobs.remove(hash);
@@ -190,9 +199,19 @@ impl Layer {
         self.blobs.get(hash).copied()
     }
 
-    /// Returns the place of a transaction in this layer.
-    pub(super) fn transaction(&self, hash: &B256) -> Option<(u64, usize)> {
-        self.transactions.get(hash).copied()
+    /// Returns the places of a transaction in this layer, newest first.
+    pub(super) fn places(&self, hash: &B256) -> impl Iterator<Item = (u64, usize)> + use<'_> {
+        let older = self.repeated.get(hash).into_iter().flatten().rev();
+        self.transactions
+            .get(hash)
+            .into_iter()
+            .chain(older)
+            .copied()
+    }
+
+    /// Returns the hashes of the transactions in this layer.
+    pub(super) fn transaction_hashes(&self) -> impl Iterator<Item = &B256> {
+        self.transactions.keys()
     }
 }
 

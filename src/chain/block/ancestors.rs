@@ -52,6 +52,20 @@ impl RecentAncestors {
         Self(ancestors.chain(std::iter::once(newest)).collect())
     }
 
+    /// Returns the hashes, oldest first.
+    pub(crate) fn hashes(&self) -> Vec<B256> {
+        self.0.iter().map(|one| one.hash).collect()
+    }
+
+    /// Returns the same ancestors with these hashes. Other networks may hash their headers differently.
+    pub(crate) fn with_hashes(&self, hashes: &[B256]) -> Self {
+        let named = self.0.iter().zip(hashes).map(|(one, hash)| Ancestor {
+            hash: *hash,
+            ..Ancestor::clone(one)
+        });
+        Self(named.map(Arc::new).collect())
+    }
+
     /// Returns the header of the ancestor with this hash.
     pub(crate) fn header(&self, hash: B256) -> Option<&Header> {
         let found = self.0.iter().find(|one| one.hash == hash)?;

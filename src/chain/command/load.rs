@@ -88,6 +88,16 @@ pub enum AccountChange {
         /// The account.
         address: Address,
     },
+    /// Sets an account without nonce, balance and code. Unlike [`AccountChange::Set`] it keeps the account, as chains
+    /// before EIP-161 and genesis files do.
+    Empty {
+        /// The account.
+        address: Address,
+        /// Whether the current storage is removed first.
+        clears_storage: bool,
+        /// Slots and their values; zero removes a slot.
+        storage: Vec<(U256, U256)>,
+    },
 }
 
 impl LoadStep {
@@ -106,12 +116,32 @@ impl LoadStep {
 }
 
 impl AccountChange {
-    fn size(&self) -> usize {
+    /// Returns the account, whether its storage is removed, and the slots that are set.
+    pub(crate) fn target(&self) -> (Address, bool, &[(U256, U256)]) {
+        match self {
+            Self::Set {
+                address,
+                clears_storage,
+                storage,
+                ..
+            }
+            | Self::Empty {
+                address,
+                clears_storage,
+                storage,
+            } => (*address, *clears_storage, storage),
+            Self::Removed { address } => (*address, true, &[]),
+        }
+    }
+
+    /// Returns the approximate size in bytes.
+    pub(crate) fn size(&self) -> usize {
         match self {
             Self::Set { code, storage, .. } => {
                 64 + code.as_ref().map_or(0, |code| code.len()) + storage.len() * 68
             }
             Self::Removed { .. } => 21,
+            Self::Empty { storage, .. } => 24 + storage.len() * 68,
         }
     }
 }

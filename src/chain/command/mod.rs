@@ -6,6 +6,7 @@
 mod codec;
 mod fork;
 pub mod load;
+mod start;
 
 use super::{ChainPoint, facts::Facts, spec::Instamine, transaction::SignedTransaction};
 use crate::{
@@ -24,6 +25,7 @@ use std::sync::Arc;
 
 pub use codec::CodecError;
 pub use fork::{ForkBase, ForkPoint};
+pub use start::{SettingsChange, StartStep};
 
 /// A change of the chain other than by transactions and mining, which clients request by its own method.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -328,6 +330,8 @@ pub enum Write {
         /// The newest request in the chain's sessions. Blocks that are mined at intervals do not change it.
         newest: Option<RequestId>,
     },
+    /// Records what a member's start does once for the whole cluster.
+    Start(Arc<StartStep>),
 }
 
 /// The outcome of a write, the same on every node.
@@ -426,6 +430,7 @@ impl Body {
             | Self::Rewind { .. }
             | Self::Load(_)
             | Self::Fork(_)
+            | Self::Start(_)
             | Self::Replay => true,
             Self::Cheat(cheat) => cheat.needs_history() || matches!(cheat, Cheat::Revert { .. }),
             Self::Facts(facts) => facts.size() > LONG_FACTS_BYTES,
@@ -488,4 +493,6 @@ pub enum Body {
         /// The new blocks, each built on the one before.
         blocks: Vec<ProposedBlock>,
     },
+    /// A step of a member's start.
+    Start(Arc<StartStep>),
 }

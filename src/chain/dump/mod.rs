@@ -1,33 +1,48 @@
 //! Chains as JSON in anvil's format (`anvil_dumpState`, `--dump-state`).
 //!
-//! [`write()`] dumps a chain with its archive, and [`Dump::steps`] turns a dump into steps for [`super::load`]. Callers
-//! handle files and compression.
+//! [`write()`] dumps a chain with its archive, and [`Dump::steps_for`] turns a dump into steps for [`super::load`].
+//! Callers handle files and compression.
 //!
 //! The format is the serialization of `SerializableState` in anvil 1.7.1. Older forms of transactions and numbers are
-//! accepted, too. All nodes write the same bytes, because accounts, slots and blocks are sorted. One field is
-//! added, which anvil ignores: `earliest_next_timestamp`, if a cheat has moved the time since the newest block.
+//! accepted, too. All nodes write the same bytes, because accounts, slots, facts and blocks are sorted. anvil ignores
+//! the fields that are added:
+//!
+//! | field | content |
+//! |---|---|
+//! | `earliest_next_timestamp` | the time of the next block, if a cheat has moved it |
+//! | `hash` of a block | its hash, which other networks compute differently |
+//! | `praline.format` | [`FORMAT`]; a dump without it has format 1, or is anvil's |
+//! | `praline.marks`, `marks` of an old state | see `marks` |
+//! | `praline.fork` | the block from which the chain forks, with all facts, so that a load needs no network |
+//! | `praline.fork_flags` | a digest of the fork flags of the run that wrote the file |
 //!
 //! *Limits of the format.* A mined transaction has no call traces. An impersonated account's transaction has the hash
 //! of its bytes here (EIP-2718), while anvil derives another one. After a load, both hashes identify the transaction.
 
+mod blocks;
 mod bytecode;
+mod marks;
 mod read;
 #[cfg(test)]
 mod tests;
 mod write;
 
-use crate::store::StoreError;
+use crate::{Chain, ForkRecord, store::StoreError};
 use alloy::{
     consensus::{Header, ReceiptEnvelope},
     eips::eip4895::Withdrawals,
     primitives::{Address, B256, Bytes, U256},
 };
+use marks::Marks;
 use praline_types::parsed_json_bytes;
-use serde::{Deserialize, Deserializer, de};
+use serde::{Deserialize, Deserializer, Serialize, de};
 use serde_json::{Value, value::RawValue};
 use std::{collections::BTreeMap, io};
 
-pub use write::write;
+pub use write::{Options, write, write_with};
+
+/// The number of the format that this version writes.
+pub const FORMAT: u32 = 2;
 
 /// A dump that cannot be written or read.
 #[derive(Debug, thiserror::Error)]
@@ -65,6 +80,30 @@ pub struct Dump {
     transactions: Vec<MinedTransaction>,
     #[serde(default)]
     historical_states: Option<Vec<(B256, HistoricalState)>>,
+    #[serde(default)]
+    praline: Option<Extension>,
+}
+
+/// What anvil's format cannot say about a chain.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct Extension {
+    #[serde(deserialize_with = "known_format")]
+    format: u32,
+    #[serde(default)]
+    marks: Marks,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    fork: Option<ForkRecord>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    fork_flags: Option<B256>,
+}
+
+fn known_format<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u32, D::Error> {
+    match u32::deserialize(deserializer)? {
+        format @ ..=FORMAT => Ok(format),
+        format => Err(de::Error::custom(format!(
+            "it has format {format}, and this version reads up to {FORMAT}; use the newer version of praline that wrote it"
+        ))),
+    }
 }
 
 /// The environment of the newest block, without the fields that a load does not need.
@@ -96,6 +135,8 @@ struct DumpedAccount {
 #[derive(Clone, Debug, Deserialize)]
 struct DumpedBlock {
     header: Header,
+    #[serde(default)]
+    hash: Option<B256>,
     /// Parsed one by one: a tree of JSON values takes many times its text.
     #[serde(default)]
     transactions: Vec<Box<RawValue>>,
@@ -111,6 +152,8 @@ struct MinedTransaction {
     #[serde(deserialize_with = "receipt")]
     receipt: ReceiptEnvelope,
     block_hash: B256,
+    #[serde(default, deserialize_with = "optional_number")]
+    block_number: Option<u64>,
 }
 
 #[derive(Clone, Debug, Deserialize)]
@@ -132,6 +175,8 @@ struct HistoricalState {
     accounts: BTreeMap<Address, HistoricalAccount>,
     #[serde(default)]
     storage: BTreeMap<Address, BTreeMap<U256, U256>>,
+    #[serde(default)]
+    marks: Option<Marks>,
 }
 
 #[derive(Clone, Debug, Deserialize)]
@@ -152,6 +197,32 @@ impl Dump {
     /// Reads a dump from a stream of JSON text.
     pub fn read(json: impl io::Read) -> Result<Self, DumpError> {
         Ok(serde_json::from_reader(json)?)
+    }
+
+    /// Returns the fork that the dumped chain is, if the dump records one.
+    pub fn fork(&self) -> Option<&ForkRecord> {
+        self.praline.as_ref()?.fork.as_ref()
+    }
+
+    /// Returns [`Options::fork_flags`] of the run that wrote the dump.
+    pub fn fork_flags(&self) -> Option<B256> {
+        self.praline.as_ref()?.fork_flags
+    }
+
+    /// Returns whether a fork must begin anew with [`Dump::fork`] before it can be the dumped chain: it is of another
+    /// block of the same network, or has destroyed a contract whose slots the dump leaves to the network.
+    pub fn needs_own_fork(&self, chain: &Chain) -> bool {
+        let (Some(extension), Some(own), Some(other)) = (&self.praline, self.fork(), chain.fork())
+        else {
+            return false;
+        };
+        let is_destroyed = |(address, account): (&Address, &DumpedAccount)| {
+            !account.code.is_empty()
+                && !extension.marks.local_storage.contains(address)
+                && chain.state().has_lost_storage(*address)
+        };
+        own.base.chain_id == other.base.chain_id
+            && (own.base.hash != other.base.hash || self.accounts.iter().any(is_destroyed))
     }
 }
 

@@ -3,26 +3,24 @@
 //! With historical states, each block follows the changes since the block before. Without them, all blocks but the last
 //! come first, with unknown states. The accounts and the head come last. A dump without blocks, as older versions of
 //! anvil wrote it, still contains the number, time and base fee with which the chain continues.
+//!
+//! An account of the dump replaces the current one. On a fork, the slots that it does not list are the live network's.
 
-use super::{BlockEnv, Dump, DumpError, DumpedBlock, HistoricalState, MinedTransaction, bytecode};
+use super::{
+    BlockEnv, Dump, DumpError, HistoricalState,
+    blocks::{self, Mined},
+    bytecode,
+    marks::Marks,
+};
 use crate::{
-    block::{BlockRecord, ReceiptRecord},
+    Chain,
     command::load::{AccountChange, LoadStep},
-    transaction::{Envelope, SignedTransaction},
+    state::State,
 };
-use alloy::{
-    eips::eip2718::{Decodable2718 as _, Encodable2718 as _},
-    primitives::{Address, B256, Bytes, U256},
-};
-use praline_types::parsed_json_bytes;
-use serde_json::{Value, value::RawValue};
-use std::{
-    collections::{BTreeMap, HashMap},
-    sync::Arc,
-};
+use alloy::primitives::{Address, B256, Bytes, U256};
+use serde_json::value::RawValue;
+use std::collections::{BTreeMap, HashMap};
 
-/// The memory of a transaction as a tree of JSON values, bytes.
-const TRANSACTION_BYTES_MAX: usize = 64 << 20;
 /// The number of aliases in one step.
 const ALIASES_PER_STEP: usize = 16_384;
 /// The number of slots in one change of an account.
@@ -30,8 +28,10 @@ const SLOTS_PER_CHANGE: usize = 16_384;
 /// The approximate size of a step with changes of accounts.
 const STEP_BYTES: usize = 1 << 20;
 
-/// Mined transactions by block and index.
-type Mined<'a> = HashMap<(B256, u64), &'a MinedTransaction>;
+type Slots = BTreeMap<U256, U256>;
+
+/// The slots of an account without any.
+static NO_SLOTS: Slots = Slots::new();
 
 impl Dump {
     /// Returns the number of blocks in the dump.
@@ -46,13 +46,22 @@ impl Dump {
 
     /// Returns the hash of the head after a load, if the dump contains blocks.
     pub fn head(&self) -> Option<B256> {
-        let chain = self.canonical();
+        let chain = self.canonical(None);
         chain.values().next_back().map(|(hash, _)| *hash)
     }
 
-    /// Returns the steps that load the dump.
+    /// Returns the steps that load the dump into a chain that is no fork.
     pub fn steps(&self) -> Result<Vec<LoadStep>, DumpError> {
-        let chain = self.canonical();
+        self.plan(None)
+    }
+
+    /// Returns the steps that load the dump into this chain.
+    pub fn steps_for(&self, chain: &Chain) -> Result<Vec<LoadStep>, DumpError> {
+        self.plan(Some(chain).filter(|chain| chain.fork().is_some()))
+    }
+
+    fn plan(&self, fork: Option<&Chain>) -> Result<Vec<LoadStep>, DumpError> {
+        let chain = self.canonical(fork.and_then(Chain::fork).map(|fork| &*fork.base));
         let mined: Mined<'_> = self
             .transactions
             .iter()
@@ -64,42 +73,42 @@ impl Dump {
             .flatten()
             .map(|(hash, state)| (*hash, state))
             .collect();
-        let mut steps = Vec::new();
-        let mut before: Option<&HistoricalState> = None;
+        let mut plan = Plan::new(fork.map(Chain::state));
+        let mut aliases = Vec::new();
         let head = chain.keys().next_back().copied();
-        for (number, (hash, block)) in &chain {
+        for (number, block) in &chain {
+            let state = states.get(&block.0).copied();
             if Some(*number) == head {
-                break;
+                plan.add_final_state(self);
+            } else if let Some(state) = state {
+                plan.add_historical_state(state)?;
             }
-            let state = states.get(hash).copied();
-            if let Some(state) = state {
-                add_changes(&mut steps, differences(before, state)?);
-                before = Some(state);
-            }
-            steps.push(block_step(*hash, block, &mined, state.is_some())?);
+            plan.add(LoadStep::Block {
+                record: blocks::record(*block, &mined, &mut aliases)?
+                    .encode()
+                    .into(),
+                has_state: Some(*number) == head || state.is_some(),
+            });
         }
-        add_changes(&mut steps, self.final_accounts(before));
-        if let Some((hash, block)) = chain.values().next_back() {
-            steps.push(block_step(*hash, block, &mined, true)?);
+        if chain.is_empty() {
+            plan.add_final_state(self);
         }
-        let aliases = aliases(&chain, &mined)?;
-        steps.extend(
-            aliases
-                .chunks(ALIASES_PER_STEP)
-                .map(|aliases| LoadStep::Aliases(aliases.to_vec())),
-        );
+        for aliases in aliases.chunks(ALIASES_PER_STEP) {
+            plan.add(LoadStep::Aliases(aliases.to_vec()));
+        }
         if let Some(block) = &self.block {
             if chain.is_empty() {
-                steps.push(self.resume_step(block));
+                plan.add(self.resume_step(block));
             }
-            steps.push(LoadStep::Finish {
+            plan.add(LoadStep::Finish {
                 gas_limit: block.gas_limit.filter(|limit| *limit > 0),
                 coinbase: block.beneficiary,
             });
         }
-        let earliest = self.earliest_next_timestamp;
-        steps.extend(earliest.map(|timestamp| LoadStep::IncreaseTo { timestamp }));
-        Ok(steps)
+        if let Some(timestamp) = self.earliest_next_timestamp {
+            plan.add(LoadStep::IncreaseTo { timestamp });
+        }
+        Ok(plan.steps)
     }
 
     /// Returns the step that takes the place of the blocks in a dump without any.
@@ -119,283 +128,192 @@ impl Dump {
             },
         }
     }
-
-    /// Returns the canonical blocks by number, following the parents from the best block.
-    fn canonical(&self) -> BTreeMap<u64, (B256, &DumpedBlock)> {
-        let by_hash: HashMap<B256, &DumpedBlock> = self
-            .blocks
-            .iter()
-            .map(|block| (block.header.hash_slow(), block))
-            .collect();
-        let highest = || self.blocks.iter().map(|block| block.header.number).max();
-        let env = self.block.as_ref().and_then(|block| block.number);
-        let best = self.best_block_number.or(env);
-        let at = |number: Option<u64>| {
-            by_hash
-                .iter()
-                .filter(|(_, block)| Some(block.header.number) == number)
-                // If several branches end there, any choice is valid, but it must be deterministic.
-                .max_by_key(|(hash, _)| **hash)
-        };
-        let mut chain = BTreeMap::new();
-        let Some((hash, _)) = at(best).or_else(|| at(highest())) else {
-            return chain;
-        };
-        let mut hash = *hash;
-        while let Some(block) = by_hash.get(&hash) {
-            chain.insert(block.header.number, (hash, *block));
-            hash = block.header.parent_hash;
-        }
-        chain
-    }
-
-    /// Returns the changes from the last historical state to the final accounts.
-    fn final_accounts(&self, before: Option<&HistoricalState>) -> Vec<AccountChange> {
-        let mut changes = Vec::new();
-        for (address, account) in &self.accounts {
-            let slots = account.storage.iter().map(|(slot, value)| (*slot, *value));
-            push_account(
-                &mut changes,
-                &Account {
-                    address: *address,
-                    nonce: account.nonce,
-                    keeps_higher_nonce: true,
-                    balance: account.balance,
-                    code: account.code.clone(),
-                },
-                &slots.collect::<Vec<_>>(),
-            );
-        }
-        let gone = before.into_iter().flat_map(|state| state.accounts.keys());
-        let gone = gone.filter(|address| !self.accounts.contains_key(*address));
-        changes.extend(gone.map(|address| AccountChange::Removed { address: *address }));
-        changes
-    }
 }
 
-/// Returns hashes that identify transactions in the dump but are not the hashes of their bytes, as anvil's for
-/// impersonated accounts.
-fn aliases(
-    chain: &BTreeMap<u64, (B256, &DumpedBlock)>,
-    mined: &Mined<'_>,
-) -> Result<Vec<(B256, B256)>, DumpError> {
-    let mut aliases = Vec::new();
-    for (number, (hash, block)) in chain {
-        for (index, json) in (0..).zip(&block.transactions) {
-            let info = mined.get(&(*hash, index)).map(|mined| &mined.info);
-            if let Some(info) = info
-                && let Some(alias) = info.transaction_hash
-            {
-                let own = *transaction(json, info.from, *number)?.hash();
-                if own != alias {
-                    aliases.push((alias, own));
-                }
-            }
-        }
-    }
-    Ok(aliases)
-}
-
-struct Account {
+/// An account of a dumped state.
+struct Account<'a> {
     address: Address,
     nonce: u64,
     keeps_higher_nonce: bool,
     balance: U256,
     code: Bytes,
+    slots: &'a Slots,
+    /// The marks of its state; `None` in dumps that have none.
+    marks: Option<&'a Marks>,
 }
 
-/// Adds a whole account, with a large storage as several changes.
-fn push_account(changes: &mut Vec<AccountChange>, account: &Account, slots: &[(U256, U256)]) {
-    let mut chunks = slots.chunks(SLOTS_PER_CHANGE);
-    let mut set = |code: Option<Bytes>, clears_storage: bool, slots: &[(U256, U256)]| {
-        changes.push(AccountChange::Set {
-            address: account.address,
-            nonce: account.nonce,
-            keeps_higher_nonce: account.keeps_higher_nonce,
-            balance: account.balance,
-            code,
-            clears_storage,
-            storage: slots.to_vec(),
-        });
-    };
-    set(
-        Some(account.code.clone()),
-        true,
-        chunks.next().unwrap_or_default(),
-    );
-    for chunk in chunks {
-        set(None, false, chunk);
-    }
+/// The steps of a load so far.
+struct Plan<'a> {
+    steps: Vec<LoadStep>,
+    /// The size of the last step.
+    last_bytes: usize,
+    /// The state of the fork that loads the dump.
+    fork: Option<&'a State>,
+    /// The slots that this fork has set to zero, with their values on the live network.
+    zeroed: BTreeMap<Address, Slots>,
+    /// The last historical state in the steps.
+    before: Option<&'a HistoricalState>,
 }
 
-/// Groups changes into steps of a bounded size.
-fn add_changes(steps: &mut Vec<LoadStep>, changes: Vec<AccountChange>) {
-    let mut batch = Vec::new();
-    let mut bytes = 0;
-    for change in changes {
-        bytes += LoadStep::Accounts(vec![change.clone()]).size();
-        batch.push(change);
-        if bytes > STEP_BYTES {
-            steps.push(LoadStep::Accounts(std::mem::take(&mut batch)));
-            bytes = 0;
+impl<'a> Plan<'a> {
+    fn new(fork: Option<&'a State>) -> Self {
+        Self {
+            steps: Vec::new(),
+            last_bytes: 0,
+            fork,
+            zeroed: fork.map(State::zeroed_slots).unwrap_or_default(),
+            before: None,
         }
     }
-    if !batch.is_empty() {
-        steps.push(LoadStep::Accounts(batch));
-    }
-}
 
-/// Returns the changes between two historical states, or the whole second state if there is no first one.
-fn differences(
-    before: Option<&HistoricalState>,
-    after: &HistoricalState,
-) -> Result<Vec<AccountChange>, DumpError> {
-    let none = BTreeMap::new();
-    let mut changes = Vec::new();
-    for (address, account) in &after.accounts {
-        let slots = after.storage.get(address).unwrap_or(&none);
-        let code = match &account.code {
-            Some(code) => bytecode::from_json(code.get())?,
-            None => Bytes::new(),
-        };
-        let old = before.and_then(|before| before.accounts.get(address));
-        let old_slots = before.and_then(|before| before.storage.get(address));
-        let Some(old) = old else {
-            let whole = Account {
+    fn add(&mut self, step: LoadStep) {
+        self.last_bytes = step.size();
+        self.steps.push(step);
+    }
+
+    /// Adds a change to the last step, or to a new one if that is full.
+    fn change(&mut self, change: AccountChange) {
+        match self.steps.last_mut() {
+            Some(LoadStep::Accounts(changes)) if self.last_bytes <= STEP_BYTES => {
+                self.last_bytes += change.size();
+                changes.push(change);
+            }
+            _ => self.add(LoadStep::Accounts(vec![change])),
+        }
+    }
+
+    fn add_final_state(&mut self, dump: &Dump) {
+        let marks = dump.praline.as_ref().map(|extension| &extension.marks);
+        for (address, account) in &dump.accounts {
+            self.replace(&Account {
+                address: *address,
+                nonce: account.nonce,
+                keeps_higher_nonce: marks.is_none_or(|it| !it.lowered_nonces.contains(address))
+                    && self.before.is_none(),
+                balance: account.balance,
+                code: account.code.clone(),
+                slots: &account.storage,
+                marks,
+            });
+        }
+        self.remove_all_but(|address| dump.accounts.contains_key(address));
+    }
+
+    /// Adds the changes since the last historical state, or the whole state if it is the first.
+    fn add_historical_state(&mut self, state: &'a HistoricalState) -> Result<(), DumpError> {
+        for (address, account) in &state.accounts {
+            let slots = state.slots(address);
+            let code = account.code.as_deref().map(RawValue::get);
+            let old = self.before.and_then(|before| {
+                let old = before.accounts.get(address)?;
+                let has_same_code = old.code.as_deref().map(RawValue::get) == code;
+                let has_same_marks = before.marks_of(address) == state.marks_of(address);
+                (has_same_code && has_same_marks).then(|| (old, before.slots(address)))
+            });
+            if old.is_some_and(|(old, old_slots)| {
+                (old.nonce, old.balance, old_slots) == (account.nonce, account.balance, slots)
+            }) {
+                continue;
+            }
+            let account = Account {
                 address: *address,
                 nonce: account.nonce,
                 keeps_higher_nonce: false,
                 balance: account.balance,
-                code,
+                code: code.map_or(Ok(Bytes::new()), bytecode::from_json)?,
+                slots,
+                marks: state.marks.as_ref(),
             };
-            let slots: Vec<_> = slots.iter().map(pair).collect();
-            push_account(&mut changes, &whole, &slots);
-            continue;
-        };
-        let old_slots = old_slots.unwrap_or(&none);
-        let mut storage: Vec<(U256, U256)> = slots
-            .iter()
-            .filter(|(slot, value)| old_slots.get(*slot) != Some(*value))
-            .map(pair)
-            .collect();
-        let gone = old_slots.keys().filter(|slot| !slots.contains_key(*slot));
-        storage.extend(gone.map(|slot| (*slot, U256::ZERO)));
-        let [old_code, code_text] =
-            [old, account].map(|account| account.code.as_deref().map(RawValue::get));
-        let is_same_code = old_code == code_text;
-        let is_same = old.nonce == account.nonce && old.balance == account.balance && is_same_code;
-        if is_same && storage.is_empty() {
-            continue;
+            let Some((_, old_slots)) = old else {
+                self.replace(&account);
+                continue;
+            };
+            let mut changed: Slots = old_slots.keys().map(|slot| (*slot, U256::ZERO)).collect();
+            changed.extend(slots);
+            changed.retain(|slot, value| old_slots.get(slot) != Some(value));
+            self.set(&account, None, false, changed);
         }
-        changes.push(AccountChange::Set {
-            address: *address,
-            nonce: account.nonce,
-            keeps_higher_nonce: false,
-            balance: account.balance,
-            code: (!is_same_code).then_some(code),
-            clears_storage: false,
-            storage,
-        });
+        self.remove_all_but(|address| state.accounts.contains_key(address));
+        self.before = Some(state);
+        Ok(())
     }
-    let gone = before.into_iter().flat_map(|before| before.accounts.keys());
-    let gone = gone.filter(|address| !after.accounts.contains_key(*address));
-    changes.extend(gone.map(|address| AccountChange::Removed { address: *address }));
-    Ok(changes)
-}
 
-fn pair((slot, value): (&U256, &U256)) -> (U256, U256) {
-    (*slot, *value)
-}
-
-fn block_step(
-    hash: B256,
-    block: &DumpedBlock,
-    mined: &Mined<'_>,
-    has_state: bool,
-) -> Result<LoadStep, DumpError> {
-    let number = block.header.number;
-    let (mut transactions, mut receipts) = (Vec::new(), Vec::new());
-    let mut first_log_index = 0;
-    for (index, json) in (0..).zip(&block.transactions) {
-        let mined = mined.get(&(hash, index)).ok_or_else(|| {
-            DumpError::Malformed(format!(
-                "transaction {index} of block {number} has no receipt"
-            ))
-        })?;
-        transactions.push(Arc::new(transaction(json, mined.info.from, number)?));
-        let logs = mined.receipt.logs().len() as u64;
-        receipts.push(ReceiptRecord {
-            receipt: mined.receipt.clone(),
-            gas_used: mined.info.gas_used,
-            contract_address: mined.info.contract_address,
-            first_log_index,
-        });
-        first_log_index += logs;
-    }
-    let withdrawals = block.withdrawals.clone();
-    let record = BlockRecord {
-        hash,
-        transactions,
-        ommers: block.ommers.clone(),
-        withdrawals: block
-            .header
-            .withdrawals_root
-            .map(|_| withdrawals.unwrap_or_default()),
-        receipts,
-        version: 0,
-        from_dump: false,
-        header: block.header.clone(),
-    };
-    Ok(LoadStep::Block {
-        record: record.encode().into(),
-        has_state,
-    })
-}
-
-/// Parses a transaction of a block. The forms are `{transaction, impersonated_sender}`, and in older dumps `{"EIP1559":
-/// {…}}` or the transaction itself. The hash is computed from the bytes and not taken from the dump.
-pub(super) fn transaction(
-    json: &RawValue,
-    sender: Address,
-    number: u64,
-) -> Result<SignedTransaction, DumpError> {
-    let malformed = |problem: String| {
-        DumpError::Malformed(format!("a transaction of block {number}: {problem}"))
-    };
-    if parsed_json_bytes(json.get().as_bytes()) > TRANSACTION_BYTES_MAX {
-        return Err(malformed("it has too many values".to_owned()));
-    }
-    let mut json: Value =
-        serde_json::from_str(json.get()).map_err(|error| malformed(error.to_string()))?;
-    let mut inner = match json.get_mut("transaction") {
-        Some(inner) => inner.take(),
-        None => json,
-    };
-    let old_names = [
-        ("Legacy", "0x0"),
-        ("EIP2930", "0x1"),
-        ("EIP1559", "0x2"),
-        ("EIP4844", "0x3"),
-        ("EIP7702", "0x4"),
-    ];
-    for (name, tx_type) in old_names {
-        if let Some(fields) = inner.get_mut(name) {
-            inner = fields.take();
-            let fields = inner.as_object_mut();
-            let fields = fields.ok_or_else(|| malformed(format!("`{name}` is not an object")))?;
-            fields.insert("type".to_owned(), tx_type.into());
+    /// Removes the accounts of the last historical state that the next state lacks.
+    fn remove_all_but(&mut self, stays: impl Fn(&Address) -> bool) {
+        let before = self.before.into_iter().flat_map(|it| it.accounts.keys());
+        for address in before.filter(|address| !stays(address)) {
+            self.change(AccountChange::Removed { address: *address });
         }
     }
-    let envelope: Envelope =
-        serde_json::from_value(inner).map_err(|error| malformed(error.to_string()))?;
-    let bytes = envelope.encoded_2718();
-    let envelope =
-        Envelope::decode_2718(&mut &bytes[..]).map_err(|error| malformed(error.to_string()))?;
-    // The envelope caches its hash: compute it before the value is shared.
-    let _ = envelope.hash();
-    Ok(SignedTransaction {
-        envelope,
-        sender,
-        sidecar: None,
-    })
+
+    /// Replaces a whole account.
+    fn replace(&mut self, account: &Account<'_>) {
+        let (address, marks) = (account.address, account.marks);
+        if marks.is_some_and(|marks| marks.removed.contains(&address)) {
+            return self.change(AccountChange::Removed { address });
+        }
+        let is_local = marks.is_some_and(|marks| marks.local_storage.contains(&address));
+        let inherited = self.fork.filter(|_| !is_local);
+        let mut slots = Slots::new();
+        if let Some(state) = inherited {
+            // The fork's own writes are undone, and those of the states before this one.
+            slots.extend(state.written_slots(address));
+            slots.extend(self.zeroed.get(&address).unwrap_or(&NO_SLOTS));
+            let before = self.before.map_or(&NO_SLOTS, |it| it.slots(&address));
+            slots.extend(before.keys().map(|slot| (*slot, U256::ZERO)));
+        }
+        slots.extend(account.slots);
+        let code = Some(account.code.clone());
+        self.set(account, code, inherited.is_none(), slots);
+    }
+
+    /// Sets an account and some of its slots, many of them in several changes.
+    fn set(&mut self, account: &Account<'_>, mut code: Option<Bytes>, clears: bool, slots: Slots) {
+        let Account {
+            address,
+            nonce,
+            balance,
+            ..
+        } = *account;
+        // Only a dump with marks tells an empty account from a removed one.
+        let is_kept_empty =
+            account.marks.is_some() && nonce == 0 && balance.is_zero() && account.code.is_empty();
+        let (mut slots, mut clears_storage) = (slots.into_iter().peekable(), clears);
+        loop {
+            let storage = slots.by_ref().take(SLOTS_PER_CHANGE).collect();
+            self.change(if is_kept_empty {
+                AccountChange::Empty {
+                    address,
+                    clears_storage,
+                    storage,
+                }
+            } else {
+                AccountChange::Set {
+                    address,
+                    nonce,
+                    keeps_higher_nonce: account.keeps_higher_nonce,
+                    balance,
+                    code: code.take(),
+                    clears_storage,
+                    storage,
+                }
+            });
+            clears_storage = false;
+            if slots.peek().is_none() {
+                return;
+            }
+        }
+    }
+}
+
+impl HistoricalState {
+    fn slots(&self, address: &Address) -> &Slots {
+        self.storage.get(address).unwrap_or(&NO_SLOTS)
+    }
+
+    /// Returns whether an account is marked as removed, and whether its storage is marked as local.
+    fn marks_of(&self, address: &Address) -> Option<[bool; 2]> {
+        let marks = self.marks.as_ref()?;
+        Some([&marks.removed, &marks.local_storage].map(|set| set.contains(address)))
+    }
 }

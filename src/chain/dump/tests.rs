@@ -59,7 +59,7 @@ fn dumped(node: &TestNode, historical: bool) -> Vec<u8> {
 
 fn load(node: &mut TestNode, json: &[u8]) {
     let dump = Dump::parse(json).unwrap();
-    for part in parts(dump.steps().unwrap()).unwrap() {
+    for part in parts(dump.steps_for(&node.chain).unwrap()).unwrap() {
         node.chain.check_load(&part).unwrap();
         node.apply(Body::Load(Arc::new(part)));
     }
@@ -259,7 +259,7 @@ fn a_dump_keeps_an_increase_that_no_block_has_used() {
 fn a_transaction_that_would_take_much_memory_is_refused() {
     let json = format!("[{}]", vec![r#"{"a":0}"#; 200_000].join(","));
     let json = serde_json::value::RawValue::from_string(json).unwrap();
-    let refusal = read::transaction(&json, Address::ZERO, 7).unwrap_err();
+    let refusal = blocks::transaction(&json, None, 7).unwrap_err();
     let sentence = refusal.to_string();
     assert!(
         sentence.contains("block 7") && sentence.contains("too many values"),
@@ -299,6 +299,6 @@ fn a_receipt_of_nested_lists_is_refused_before_it_is_built() {
 #[test]
 fn an_old_form_of_a_transaction_that_is_no_object_is_refused() {
     let json = RawValue::from_string(r#"{"Legacy":1}"#.to_owned()).unwrap();
-    let error = read::transaction(&json, Address::ZERO, 1).unwrap_err();
+    let error = blocks::transaction(&json, None, 1).unwrap_err();
     assert!(error.to_string().contains("not an object"), "{error}");
 }

@@ -1,12 +1,16 @@
 //! Writes a chain as a stream of JSON. Memory holds one account or block at a time, and for historical states the parts
 //! that they do not share.
 
-use super::{DumpError, bytecode};
+use super::{
+    DumpError, Extension, FORMAT, bytecode,
+    marks::{Listing, Origin},
+};
 use crate::{
-    Chain,
+    Chain, ForkRecord,
     archive::{Archive, Order},
     block::BlockRecord,
     cancel::CancelFlag,
+    facts::FACTS_BYTES_MAX,
     history::blocks,
     state::{AccountInfo, State, StateRead as _},
     transaction::SignedTransaction,
@@ -24,6 +28,16 @@ use std::{
 /// The number of block hashes in a historical state, for BLOCKHASH.
 const HASHES: usize = 256;
 
+/// The content of a dump beside the chain.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Options {
+    /// Whether the state after each older block is included.
+    pub historical_states: bool,
+    /// A digest of the fork flags of this run. A start with the same flags continues the dumped chain, also if
+    /// `anvil_reset` has made it another fork, or none.
+    pub fork_flags: Option<B256>,
+}
+
 /// Writes the chain with its blocks from `archive`. With `historical_states`, the state after each older block is
 /// included; `cancel` stops the search for these states, during which nothing is written.
 pub fn write(
@@ -33,11 +47,27 @@ pub fn write(
     cancel: &CancelFlag,
     out: &mut dyn Write,
 ) -> Result<(), DumpError> {
-    let head = chain.head();
+    let options = Options {
+        historical_states,
+        fork_flags: None,
+    };
+    write_with(chain, archive, options, cancel, out)
+}
+
+/// Does the same with all options.
+pub fn write_with(
+    chain: &Chain,
+    archive: &Archive,
+    options: Options,
+    cancel: &CancelFlag,
+    out: &mut dyn Write,
+) -> Result<(), DumpError> {
+    let (head, origin) = (chain.head(), Origin::of(chain));
+    let listing = Listing::new(chain.state(), &origin);
     out.write_all(b"{\"block\":")?;
     serde_json::to_writer(&mut *out, &environment(chain))?;
     out.write_all(b",\"accounts\":{")?;
-    accounts(chain.state(), out)?;
+    accounts(&listing, out)?;
     write!(out, "}},\"best_block_number\":{}", head.header.number)?;
     if let Some(timestamp) = chain.earliest_next_timestamp() {
         write!(out, ",\"earliest_next_timestamp\":{timestamp}")?;
@@ -49,21 +79,38 @@ pub fn write(
     })?;
     out.write_all(b"],\"transactions\":[")?;
     each_block(chain, archive, out, |block, list, out| {
-        for index in 0..block.transactions.len() {
+        for index in 0..block.receipts.len() {
             list.next(out)?;
             serde_json::to_writer(&mut *out, &mined_json(block, index))?;
         }
         Ok(())
     })?;
     out.write_all(b"],\"historical_states\":")?;
-    if historical_states {
+    if options.historical_states {
         out.write_all(b"[")?;
-        states(chain, archive, cancel, out)?;
-        out.write_all(b"]}")?;
+        states(chain, &origin, archive, cancel, out)?;
+        out.write_all(b"]")?;
     } else {
-        out.write_all(b"null}")?;
+        out.write_all(b"null")?;
     }
-    Ok(())
+    out.write_all(b",\"praline\":")?;
+    let extension = Extension {
+        format: FORMAT,
+        marks: listing.marks,
+        fork: fork_record(chain),
+        fork_flags: options.fork_flags,
+    };
+    serde_json::to_writer(&mut *out, &extension)?;
+    Ok(out.write_all(b"}")?)
+}
+
+/// Returns the chain's fork with its facts in a fixed order.
+fn fork_record(chain: &Chain) -> Option<ForkRecord> {
+    let base = (*chain.fork()?.base).clone();
+    let later = chain.state().later_facts(base.hash);
+    let mut added = later.split(FACTS_BYTES_MAX / 2);
+    added.retain(|facts| !facts.is_empty());
+    Some(ForkRecord { base, added })
 }
 
 /// Writes commas between elements.
@@ -105,18 +152,6 @@ fn address(address: Address) -> String {
     hex::encode_prefixed(address)
 }
 
-fn sorted_accounts(state: &State) -> Vec<(Address, AccountInfo)> {
-    let mut accounts: Vec<_> = state.accounts().collect();
-    accounts.sort_unstable_by_key(|(address, _)| *address);
-    accounts
-}
-
-fn sorted_storage(state: &State, address: Address) -> Vec<(U256, U256)> {
-    let mut slots: Vec<_> = state.storage_of(address).collect();
-    slots.sort_unstable_by_key(|(slot, _)| *slot);
-    slots
-}
-
 /// Returns an account's code from a state in memory, where this read cannot fail.
 fn code_of(state: &State, info: &AccountInfo) -> alloy::primitives::Bytes {
     if info.code_hash == KECCAK256_EMPTY {
@@ -128,9 +163,9 @@ fn code_of(state: &State, info: &AccountInfo) -> alloy::primitives::Bytes {
         .unwrap_or_default()
 }
 
-fn accounts(state: &State, out: &mut dyn Write) -> Result<(), DumpError> {
+fn accounts(listing: &Listing<'_>, out: &mut dyn Write) -> Result<(), DumpError> {
     let mut list = Separator(false);
-    for (owner, info) in sorted_accounts(state) {
+    for &(owner, info) in &listing.accounts {
         list.next(out)?;
         write!(
             out,
@@ -138,10 +173,10 @@ fn accounts(state: &State, out: &mut dyn Write) -> Result<(), DumpError> {
             address(owner),
             info.nonce,
             info.balance,
-            hex::encode_prefixed(code_of(state, &info)),
+            hex::encode_prefixed(code_of(listing.state, &info)),
         )?;
         let mut slots = Separator(false);
-        for (slot, value) in sorted_storage(state, owner) {
+        for (slot, value) in listing.storage(owner) {
             slots.next(out)?;
             write!(out, "\"{}\":\"{}\"", B256::from(slot), B256::from(value))?;
         }
@@ -158,21 +193,18 @@ fn each_block(
     mut visit: impl FnMut(&BlockRecord, &mut Separator, &mut dyn Write) -> Result<(), DumpError>,
 ) -> Result<(), DumpError> {
     let mut list = Separator(false);
-    let mut before: Option<(u64, B256)> = None;
+    let mut before: Option<B256> = None;
     let all = chain.spec().genesis.number..=chain.head().header.number;
     for block in blocks(archive, all, Order::Ascending) {
         let block = block?;
-        // A loaded dump may leave a gap in the chain.
-        let follows = |(number, hash): (u64, B256)| {
-            number + 1 != block.header.number || hash == block.header.parent_hash
-        };
-        if !before.is_none_or(follows) {
+        // A block from a dump may follow any other one.
+        if !block.from_dump && before.is_some_and(|hash| hash != block.header.parent_hash) {
             return Err(DumpError::Changed);
         }
-        before = Some((block.header.number, block.hash));
+        before = Some(block.hash);
         visit(&block, &mut list, out)?;
     }
-    if before.map(|(_, hash)| hash) != Some(chain.head().hash) {
+    if before != Some(chain.head().hash) {
         return Err(DumpError::Changed);
     }
     Ok(())
@@ -192,6 +224,7 @@ fn block_json(block: &BlockRecord) -> Value {
     let withdrawals = block.withdrawals.as_ref().filter(|list| !list.is_empty());
     json!({
         "header": &block.header,
+        "hash": block.hash,
         "transactions": transactions,
         "ommers": &block.ommers,
         "withdrawals": withdrawals,
@@ -248,6 +281,7 @@ fn mined_json(block: &BlockRecord, index: usize) -> Value {
 /// the opposite order.
 fn states(
     chain: &Chain,
+    origin: &Origin,
     archive: &Archive,
     cancel: &CancelFlag,
     out: &mut dyn Write,
@@ -276,27 +310,28 @@ fn states(
     archive.rewind(chain.state(), chain.version(), chain.version())?;
     let mut hashes: VecDeque<(u64, B256)> = VecDeque::new();
     let mut list = Separator(false);
-    while let Some((number, hash, state)) = found.pop_front() {
+    while let Some((number, hash, mut state)) = found.pop_front() {
         hashes.push_back((number, hash));
         if hashes.len() > HASHES {
             hashes.pop_front();
         }
         list.next(out)?;
-        one_state(hash, &state, &hashes, out)?;
+        // With all facts, a state does not show when they were read.
+        state.settle();
+        one_state(hash, &Listing::new(&state, origin), &hashes, out)?;
     }
     Ok(())
 }
 
 fn one_state(
     block_hash: B256,
-    state: &State,
+    listing: &Listing<'_>,
     hashes: &VecDeque<(u64, B256)>,
     out: &mut dyn Write,
 ) -> Result<(), DumpError> {
     write!(out, "[\"{block_hash}\",{{\"accounts\":{{")?;
     let mut list = Separator(false);
-    let accounts = sorted_accounts(state);
-    for (owner, info) in &accounts {
+    for (owner, info) in &listing.accounts {
         list.next(out)?;
         write!(
             out,
@@ -306,16 +341,16 @@ fn one_state(
             info.nonce,
             info.code_hash
         )?;
-        serde_json::to_writer(&mut *out, &bytecode::to_json(&code_of(state, info)))?;
+        serde_json::to_writer(&mut *out, &bytecode::to_json(&code_of(listing.state, info)))?;
         out.write_all(b"}")?;
     }
     out.write_all(b"},\"storage\":{")?;
     let mut list = Separator(false);
-    for (owner, _) in &accounts {
+    for (owner, _) in &listing.accounts {
         list.next(out)?;
         write!(out, "\"{}\":{{", address(*owner))?;
         let mut slots = Separator(false);
-        for (slot, value) in sorted_storage(state, *owner) {
+        for (slot, value) in listing.storage(*owner) {
             slots.next(out)?;
             write!(out, "\"{slot:#x}\":\"{value:#x}\"")?;
         }
@@ -327,6 +362,8 @@ fn one_state(
         list.next(out)?;
         write!(out, "\"{number:#x}\":\"{hash}\"")?;
     }
-    out.write_all(b"}}]")?;
+    out.write_all(b"},\"marks\":")?;
+    serde_json::to_writer(&mut *out, &listing.marks)?;
+    out.write_all(b"}]")?;
     Ok(())
 }

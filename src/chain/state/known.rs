@@ -33,7 +33,7 @@ static OWN_STORAGE_KEY: LazyLock<B256> = LazyLock::new(|| hashed_slot(OWN_STORAG
 /// The facts of a forked state.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Known {
-    index: Arc<Index>,
+    pub(super) index: Arc<Index>,
     /// The version up to which the facts are in the trie.
     settled: u64,
     /// Collects unknown keys.
@@ -45,17 +45,17 @@ pub(super) struct NotKnown;
 
 /// The facts by key, each with the version that brought it.
 #[derive(Clone, Debug, Default)]
-struct Index {
-    accounts: imbl::HashMap<Address, (u64, Option<AccountInfo>)>,
-    slots: imbl::HashMap<(Address, U256), (u64, U256)>,
-    block_hashes: imbl::HashMap<u64, B256>,
+pub(super) struct Index {
+    pub(super) accounts: imbl::HashMap<Address, (u64, Option<AccountInfo>)>,
+    pub(super) slots: imbl::HashMap<(Address, U256), (u64, U256)>,
+    pub(super) block_hashes: imbl::HashMap<u64, B256>,
     lists: imbl::OrdMap<u64, Arc<Facts>>,
 }
 
 /// Returns whether the account is a contract whose slots each block overwrites in turn (EIP-2935, EIP-4788). A block
 /// must not need the network for the values that it overwrites, so the slots of these contracts are never put into the
 /// trie as facts. What a block writes there is never zero on a fork.
-fn is_ring(address: Address) -> bool {
+pub(super) fn is_ring(address: Address) -> bool {
     address == HISTORY_STORAGE_ADDRESS || address == BEACON_ROOTS_ADDRESS
 }
 
@@ -105,7 +105,7 @@ impl Known {
 }
 
 /// Returns whether the account's storage inherits no values from the live network.
-fn is_own(account: &Account) -> bool {
+pub(super) fn is_own(account: &Account) -> bool {
     account.storage.get(&OWN_STORAGE_KEY).is_some()
 }
 
@@ -155,6 +155,18 @@ impl State {
             }
             FactKey::BlockHash(number) => !known.index.block_hashes.contains_key(number),
         }
+    }
+
+    /// Returns whether a write of the slot needs a fact that is not known.
+    pub(crate) fn lacks_for_write(&self, address: Address, slot: U256) -> bool {
+        !is_ring(address) && self.lacks(&FactKey::Slot(address, slot))
+    }
+
+    /// Returns the fact that is read beside the trie if the trie lacks the slot; see [`is_ring`].
+    pub(crate) fn fact_beside(&self, address: Address, slot: U256) -> Option<U256> {
+        let known = self.known.as_ref().filter(|_| is_ring(address))?;
+        let (_, value) = known.index.slots.get(&(address, slot))?;
+        Some(*value).filter(|value| !value.is_zero())
     }
 
     /// Returns whether the state's root commits to the key: to its value, or to its absence. It does not where a fork

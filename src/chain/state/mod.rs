@@ -8,6 +8,7 @@
 //! *Invariant.* A storage trie has no zero slots, and the account trie no accounts that EIP-161 calls dead.
 
 mod build;
+mod changes;
 mod diff;
 mod known;
 mod leaf;

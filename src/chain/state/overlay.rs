@@ -25,7 +25,7 @@ const TOUCHED_BYTES: usize = 200;
 pub struct StateOverlay {
     state: State,
     accounts: AddressMap<Touched<Option<AccountInfo>>>,
-    slots: HashMap<(Address, U256), Touched<U256>>,
+    slots: HashMap<(Address, U256), TouchedSlot>,
     codes: Vec<(B256, Bytes)>,
     /// How unknown facts are read.
     unknown: Unknown,
@@ -45,13 +45,42 @@ pub(crate) enum Unknown {
     Overwritten,
 }
 
-/// A touched account or slot.
+/// A touched account.
 #[derive(Clone, Copy, Debug)]
 struct Touched<T> {
     /// The hashed key in the trie.
     key: B256,
     before: T,
     now: T,
+}
+
+/// A touched slot.
+#[derive(Clone, Copy, Debug)]
+struct TouchedSlot {
+    /// The hashed key in the trie.
+    key: B256,
+    /// The value that the trie had, which an undo puts back. A fork reads some facts beside the trie.
+    stored: U256,
+    /// The value that a read gives.
+    now: U256,
+    is_written: bool,
+}
+
+impl TouchedSlot {
+    /// Describes a slot whose value is `now`. `account` and `key`: the hashed address and slot.
+    fn new(state: &State, account: &B256, key: B256, now: U256) -> Self {
+        let stored = if state.is_forked() {
+            state.slot_at(account, &key)
+        } else {
+            now
+        };
+        Self {
+            key,
+            stored,
+            now,
+            is_written: false,
+        }
+    }
 }
 
 impl StateOverlay {
@@ -152,7 +181,7 @@ impl StateOverlay {
         };
         let touched = self.overwrite_slot(key, address, slot);
         if touched.now != value {
-            touched.now = value;
+            (touched.now, touched.is_written) = (value, true);
             let slot_key = touched.key;
             self.state.write_slot(&key, &slot_key, slot, value);
         }
@@ -209,12 +238,13 @@ impl StateOverlay {
 
     /// Returns the changed state, and the previous values of everything that differs.
     pub fn finish(self) -> (State, StateDiff) {
-        fn changed<K, T: PartialEq>((key, touched): (K, Touched<T>)) -> Option<(K, T)> {
-            (touched.before != touched.now).then_some((key, touched.before))
-        }
+        let accounts = self.accounts.into_iter();
+        let accounts = accounts.filter(|(_, it)| it.before != it.now);
+        let slots = self.slots.into_iter();
+        let slots = slots.filter(|(_, it)| it.is_written && it.stored != it.now);
         let diff = StateDiff {
-            accounts: self.accounts.into_iter().filter_map(changed).collect(),
-            storage: self.slots.into_iter().filter_map(changed).collect(),
+            accounts: accounts.map(|(key, it)| (key, it.before)).collect(),
+            storage: slots.map(|(key, it)| (key, it.stored)).collect(),
             codes: self.codes.into_iter().collect(),
         };
         (self.state, diff)
@@ -237,38 +267,24 @@ impl StateOverlay {
     }
 
     /// Returns a slot of the account with this hashed key, or `None` if a fork lacks it.
-    fn touch_slot(
-        &mut self,
-        key: B256,
-        address: Address,
-        slot: U256,
-    ) -> Option<&mut Touched<U256>> {
+    fn touch_slot(&mut self, key: B256, address: Address, slot: U256) -> Option<&mut TouchedSlot> {
         Some(match self.slots.entry((address, slot)) {
             Entry::Occupied(touched) => touched.into_mut(),
             Entry::Vacant(vacant) => {
                 let slot_key = hashed_slot(slot);
-                let before = self.state.known_slot(&key, &slot_key, address, slot)?;
-                vacant.insert(Touched {
-                    key: slot_key,
-                    before,
-                    now: before,
-                })
+                let now = self.state.known_slot(&key, &slot_key, address, slot)?;
+                vacant.insert(TouchedSlot::new(&self.state, &key, slot_key, now))
             }
         })
     }
 
     /// Returns a slot for a change. A slot that a fork lacks is zero: a system call overwrites it, or it belongs to
     /// an account that was made here.
-    fn overwrite_slot(&mut self, key: B256, address: Address, slot: U256) -> &mut Touched<U256> {
+    fn overwrite_slot(&mut self, key: B256, address: Address, slot: U256) -> &mut TouchedSlot {
         self.slots.entry((address, slot)).or_insert_with(|| {
             let slot_key = hashed_slot(slot);
             let known = self.state.known_slot(&key, &slot_key, address, slot);
-            let before = known.unwrap_or_default();
-            Touched {
-                key: slot_key,
-                before,
-                now: before,
-            }
+            TouchedSlot::new(&self.state, &key, slot_key, known.unwrap_or_default())
         })
     }
 

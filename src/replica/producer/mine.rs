@@ -93,11 +93,18 @@ fn already_mined(chain: &Chain, submission: &mut Submission) -> Option<(u64, u64
     }
 }
 
-/// Refuses a request, or the rest of it. Interval mining has no client.
+/// Refuses a request, or the rest of it. Interval mining has no client, so the log gets the reason.
 fn refuse(submission: Option<Submission>, rejection: Rejection) {
-    if let Some(submission) = submission {
-        submission.reply.send(Submitted::Rejected(rejection));
+    match submission {
+        Some(submission) => submission.reply.send(Submitted::Rejected(rejection)),
+        None => tracing::warn!(%rejection, "no block is mined at this interval"),
     }
+}
+
+/// Returns the refusal of a write whose block fails apart from its transactions, as in a system call.
+pub(super) fn unbuildable(chain: &Chain, error: &ExecutionError) -> Rejection {
+    let number = chain.head().header.number.saturating_add(1);
+    Rejection::InvalidValue(format!("block {number} cannot be built: {error}"))
 }
 
 impl Producer {
@@ -109,7 +116,7 @@ impl Producer {
         if !self.leads_a_majority().await {
             refuse_without_leader(vec![submission.reply], true);
         } else if let Some(submission) = self.skip_answered(submission) {
-            self.process_single(submission).await;
+            self.guarded_single(submission).await;
         }
     }
 
@@ -154,6 +161,10 @@ impl Producer {
             let chunk = block_in_place_if(is_long, || {
                 self.build_chunk(&plan, count, first, &mut missing)
             });
+            let chunk = match chunk {
+                Ok(chunk) => chunk,
+                Err(rejection) => return refuse(submission, rejection),
+            };
             // Nothing is mined before the facts are there. In the middle of a request, mining continues without them.
             let asker = submission.take_if(|_| !missing.is_empty() && (first || chunk.is_none()));
             let Some(built) = chunk.filter(|_| asker.is_none()) else {
@@ -186,15 +197,17 @@ impl Producer {
         }
     }
 
-    /// Builds up to `count` blocks.
+    /// Builds up to `count` blocks; `None` if facts are missing, or the leadership is lost.
     fn build_chunk(
         &mut self,
         plan: &Plan,
         count: u64,
         first: bool,
         missing: &mut Vec<FactKey>,
-    ) -> Option<Vec<BuiltBlock>> {
-        let mut chain = self.tip_chain()?.clone();
+    ) -> Result<Option<Vec<BuiltBlock>>, Rejection> {
+        let Some(mut chain) = self.tip_chain().cloned() else {
+            return Ok(None);
+        };
         // The entry gets this time, too.
         let now_ms = chain.real_time(self.environment.now_ms());
         let mut chunk = Vec::new();
@@ -205,13 +218,7 @@ impl Producer {
             if at > 0 && (is_over || bytes >= BATCH_BYTES) {
                 break;
             }
-            let (timestamp, named) = match plan.timestamp(&chain, now_ms, first && at == 0) {
-                Ok(next) => next,
-                Err(rejection) => {
-                    tracing::warn!(%rejection, "mining stopped");
-                    return None;
-                }
-            };
+            let (timestamp, named) = plan.timestamp(&chain, now_ms, first && at == 0)?;
             let is_over = self.time_to_build();
             let limit = Some(TimeLimit::new(&is_over));
             let built = chain.build_block_within(chain.pool(), timestamp, limit);
@@ -230,15 +237,12 @@ impl Producer {
                 }
                 Err(ExecutionError::MissingFacts(keys)) => {
                     missing.extend(keys);
-                    return None;
+                    return Ok(None);
                 }
-                Err(error) => {
-                    tracing::error!(%error, "cannot build a block");
-                    return None;
-                }
+                Err(error) => return Err(unbuildable(&chain, &error)),
             }
         }
-        Some(chunk)
+        Ok(Some(chunk))
     }
 
     /// Waits until interval mining is due. Without interval mining, the future never resolves.
@@ -276,7 +280,10 @@ impl Producer {
         let interval_ms = self
             .tip_chain()
             .map_or(0, |chain| chain.settings().interval_mining_ms);
-        if interval_ms == 0 || self.shared.is_filling() || !self.leads_a_majority().await {
+        let claim = self.tip_chain().and_then(|chain| chain.startup().claim());
+        let is_filling = self.shared.is_filling()
+            || claim.is_some_and(|claim| !claim.is_stalled(self.environment.now_ms()));
+        if interval_ms == 0 || is_filling || !self.leads_a_majority().await {
             self.next_interval_ms = None;
             return;
         }

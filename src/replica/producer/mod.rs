@@ -9,9 +9,11 @@ mod forking;
 mod import;
 mod kv;
 mod mine;
+mod panics;
 mod propose;
 mod refusals;
 mod rewind;
+mod start;
 mod submission;
 mod tip;
 mod transactions;
@@ -21,6 +23,7 @@ use super::{
     shared::Shared,
 };
 use futures::{FutureExt, StreamExt, future::BoxFuture, stream::FuturesUnordered};
+use panics::Panics;
 use praline_chain::{
     Chain, Rejection,
     command::{Answer, Body, Cheat, Outcome, Write},
@@ -65,7 +68,7 @@ const IDLE: Duration = Duration::from_hours(1);
 /// The pause before a new leader reads its chain again, if that took too long.
 const TIP_PAUSE: Duration = Duration::from_millis(100);
 
-/// Starts the producer's task. Its panic stops the node, which would otherwise keep the leadership and answer no write.
+/// Starts the producer's task. A panic outside the work on a write (see `panics`) stops the node, which would otherwise keep the leadership and answer no write.
 pub(super) fn start(
     log: Arc<dyn ReplicatedLog>,
     environment: &Arc<dyn Environment>,
@@ -88,6 +91,7 @@ pub(super) fn start(
         refusals: submissions.refusals(),
         refused: Vec::new(),
         postponed: VecDeque::new(),
+        panics: Panics::default(),
     };
     let running = AssertUnwindSafe(producer.run(queue)).catch_unwind();
     environment.spawn_producer(Box::pin(running.map(move |ended| {
@@ -124,6 +128,7 @@ struct Producer {
     refused: Vec<(Reply, Rejection)>,
     /// Requests for many blocks that have mined some. They continue between the other writes.
     postponed: VecDeque<Submission>,
+    panics: Panics,
 }
 
 impl Producer {
@@ -174,7 +179,8 @@ impl Producer {
                 self.process(batch).await;
             }
             self.resume_mining().await;
-            self.mine_if_due().await;
+            let mined = AssertUnwindSafe(self.mine_if_due()).catch_unwind().await;
+            self.recover(&[], mined);
         }
     }
 
@@ -201,7 +207,8 @@ impl Producer {
         }
         if self.tip.is_none() {
             self.tip = self.first_tip(view.term).await;
-            self.mine_waiting().await;
+            let mined = AssertUnwindSafe(self.mine_waiting()).catch_unwind().await;
+            self.recover(&[], mined);
         } else if self.in_flight.is_empty()
             && let Some(tip) = &mut self.tip
         {
@@ -262,7 +269,9 @@ impl Producer {
                 continue;
             };
             match &*submission.write {
-                Write::Transaction(_) | Write::Unsigned(_) | Write::Permitted { .. } => {
+                Write::Transaction(_) | Write::Unsigned(_) | Write::Permitted { .. }
+                    if !self.panics.is_suspect(&submission.request) =>
+                {
                     group.push(submission);
                 }
                 // Long requests take turns.
@@ -272,17 +281,20 @@ impl Producer {
                     self.postponed.push_back(submission);
                 }
                 _ => {
-                    self.transactions(std::mem::take(&mut group)).await;
-                    self.process_single(submission).await;
+                    self.guarded_group(std::mem::take(&mut group)).await;
+                    self.guarded_single(submission).await;
                 }
             }
         }
-        self.transactions(group).await;
+        self.guarded_group(group).await;
     }
 
-    /// Processes a write that is not a transaction.
+    /// Processes a write by itself.
     async fn process_single(&mut self, submission: Submission) {
         let write = Arc::clone(&submission.write);
+        if let Err(rejection) = self.check_first_data(&submission) {
+            return submission.reply.send(Submitted::Rejected(rejection));
+        }
         match &*write {
             Write::Transaction(_) | Write::Unsigned(_) | Write::Permitted { .. } => {
                 self.transactions(vec![submission]).await;
@@ -306,9 +318,8 @@ impl Producer {
             Write::Load(part) | Write::LoadFirst { part, .. } => {
                 self.load(submission, Arc::clone(part)).await;
             }
-            Write::Fork { base, only_new } => {
-                self.fork(submission, Arc::clone(base), *only_new).await;
-            }
+            Write::Fork { base, .. } => self.fork(submission, Arc::clone(base), false).await,
+            Write::Start(step) => self.start_step(submission, Arc::clone(step)).await,
             Write::Facts(facts) => self.add_facts(submission, Arc::clone(facts)).await,
             Write::Replay => self.replay(submission).await,
             Write::KvPut { key, value } => {
@@ -324,6 +335,10 @@ impl Producer {
             return None;
         }
         let submission = self.skip_completed(submission)?;
+        if let Some(rejection) = self.panics.refusal(&submission.request) {
+            submission.reply.send(Submitted::Rejected(rejection));
+            return None;
+        }
         // An entry in the log takes precedence over a refusal by this leader.
         let has_begun = self
             .tip_chain()

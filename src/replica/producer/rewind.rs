@@ -3,16 +3,17 @@
 
 use super::{Producer, Reply, Submission, Submitted, refuse_unproposed, transactions::sign};
 use crate::prepare::{estimate, sender_of};
-use alloy::rpc::types::TransactionRequest;
+use alloy::{consensus::Transaction as _, rpc::types::TransactionRequest};
 use praline_chain::{
     BuiltBlock, Chain, LaterCheats, REORG_DEPTH_MAX, Rejection, RewindError,
     archive::StoreError,
     block::ProposedBlock,
     cancel::CancelFlag,
-    command::{Answer, Body, Cheat, ReorgTransaction, Write},
+    command::{Answer, Body, Cheat, ReorgTransaction},
     evm::time_limit::TimeLimit,
     history::History,
     load::LoadPart,
+    spec::ForkRules,
     transaction::SignedTransaction,
 };
 use praline_types::task::block_in_place;
@@ -136,14 +137,6 @@ impl Producer {
         let Some(chain) = self.tip_chain() else {
             return refuse_unproposed(vec![submission.reply]);
         };
-        if let Write::LoadFirst { newest, .. } = &*submission.write
-            && *newest != chain.sessions().newest()
-        {
-            let reason = "the chain has had other requests since it was read".to_owned();
-            let rejection = Rejection::InvalidValue(reason);
-            submission.reply.send(Submitted::Rejected(rejection));
-            return;
-        }
         if let Err(rejection) = chain.check_load(&part) {
             submission.reply.send(Submitted::Rejected(rejection));
             return;
@@ -209,6 +202,7 @@ impl Branch<'_> {
             let signed = signed(&branch, &wanted, (now_ms, &self.cancel))?;
             let later = replaced.header.timestamp.checked_add(1);
             let timestamp = later.ok_or_else(|| branch.past_end())?;
+            check_blobs(&signed, &branch.next_rules(timestamp))?;
             let built = branch
                 .build_block_of(&signed, timestamp, Some(limit))
                 .map_err(Rejection::from)?;
@@ -242,6 +236,20 @@ impl Branch<'_> {
         }
         Ok(by_block)
     }
+}
+
+/// Checks the blobs of a block, as the pool and the builder do for other blocks.
+fn check_blobs(block: &[Arc<SignedTransaction>], rules: &ForkRules) -> Result<(), Rejection> {
+    let have: u64 = block.iter().filter_map(|it| it.envelope.blob_count()).sum();
+    let permitted = rules.blobs.map_or(0, |params| params.max_blob_count);
+    if have > permitted {
+        return Err(Rejection::InvalidTransaction(format!(
+            "too many blobs in block: have {have}, permitted {permitted}"
+        )));
+    }
+    let mut carriers = block.iter().filter(|it| it.sidecar.is_some());
+    let verified = carriers.try_for_each(|it| it.verify_blobs());
+    verified.map_err(|error| Rejection::InvalidTransaction(error.to_string()))
 }
 
 /// Signs the transactions of a block with consecutive nonces.

@@ -1,6 +1,6 @@
 //! Adds transactions to the pool, or mines them at once.
 
-use super::{BATCH_BYTES, Producer, Reply, Submission, Submitted};
+use super::{BATCH_BYTES, Producer, Reply, Submission, Submitted, mine::unbuildable};
 use crate::prepare::sender_of;
 use alloy::{consensus::Transaction as _, primitives::B256, rpc::types::TransactionRequest};
 use praline_chain::{
@@ -140,7 +140,15 @@ impl Producer {
                     return self.request_facts(keys, accepted.drain().map(|(_, (_, it))| it));
                 }
                 Err(error) => {
-                    tracing::error!(%error, "cannot build a block");
+                    let rejection = unbuildable(chain, &error);
+                    if accepted.is_empty() {
+                        tracing::warn!(%rejection, "pooled transactions are not mined");
+                    }
+                    // In the order of their requests, because that of a map differs from run to run.
+                    let mut refused: Vec<_> = accepted.drain().map(|(_, (_, it))| it).collect();
+                    refused.sort_by_key(|submission| submission.request);
+                    let refused = refused.into_iter().map(|it| (it.reply, rejection.clone()));
+                    self.refused.extend(refused);
                     return;
                 }
             };

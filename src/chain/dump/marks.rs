@@ -1,0 +1,87 @@
+//! Says what a list of accounts cannot: that an account or a slot is gone.
+//!
+//! A load puts a dump's accounts over the state with which a chain begins: its genesis state, or the live network's. So a
+//! dump also lists what was removed from that state, as empty accounts and zero slots, which anvil understands. Its marks
+//! make the load exact.
+
+use crate::{
+    Chain,
+    genesis::genesis,
+    state::{AccountInfo, State},
+};
+use alloy::primitives::{Address, U256};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The accounts of a dumped state that a load must treat specially.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Marks {
+    /// Accounts that do not exist. Other empty accounts do.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) removed: BTreeSet<Address>,
+    /// Accounts of the live network that were destroyed and made again, so that they inherit no slot.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) local_storage: BTreeSet<Address>,
+    /// Accounts whose nonce is below their first one.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) lowered_nonces: BTreeSet<Address>,
+}
+
+/// The accounts with which a chain begins, as far as they are known, with their nonces.
+pub(super) struct Origin(BTreeMap<Address, u64>);
+
+impl Origin {
+    pub(super) fn of(chain: &Chain) -> Self {
+        let nonce = |(address, info): (Address, AccountInfo)| (address, info.nonce);
+        let spec = chain.configured_spec();
+        if chain.fork().is_none() {
+            return Self(genesis(spec).1.accounts().map(nonce).collect());
+        }
+        let funded = spec.genesis.alloc.keys().map(|address| (*address, 0));
+        let of_network = chain.state().network_accounts().map(nonce);
+        Self(funded.chain(of_network).collect())
+    }
+}
+
+/// A state as a dump lists it.
+pub(super) struct Listing<'a> {
+    pub(super) state: &'a State,
+    /// Sorted, with the removed ones.
+    pub(super) accounts: Vec<(Address, AccountInfo)>,
+    pub(super) marks: Marks,
+    zeroed: BTreeMap<Address, BTreeMap<U256, U256>>,
+}
+
+impl<'a> Listing<'a> {
+    pub(super) fn new(state: &'a State, origin: &Origin) -> Self {
+        let mut marks = Marks::default();
+        for (address, first_nonce) in &origin.0 {
+            match state.stored_account(*address) {
+                None => marks.removed.insert(*address),
+                Some(info) => info.nonce < *first_nonce && marks.lowered_nonces.insert(*address),
+            };
+            if state.has_own_storage(*address) {
+                marks.local_storage.insert(*address);
+            }
+        }
+        let removed = marks.removed.iter().map(|it| (*it, AccountInfo::default()));
+        let mut accounts: Vec<_> = state.accounts().chain(removed).collect();
+        accounts.sort_unstable_by_key(|(address, _)| *address);
+        Self {
+            state,
+            accounts,
+            marks,
+            zeroed: state.zeroed_slots(),
+        }
+    }
+
+    /// Returns the slots of an account, sorted, with those that a fork has set to zero.
+    pub(super) fn storage(&self, address: Address) -> Vec<(U256, U256)> {
+        let zeroed = self.zeroed.get(&address).into_iter().flatten();
+        let zeroed = zeroed.map(|(slot, _)| (*slot, U256::ZERO));
+        let mut slots: Vec<_> = self.state.storage_of(address).chain(zeroed).collect();
+        slots.sort_unstable_by_key(|(slot, _)| *slot);
+        slots
+    }
+}

@@ -1,0 +1,97 @@
+//! Refuses a write that panics. Its node sends a write again until it is answered, so a panic that stopped the leader
+//! would stop one leader after the other.
+//!
+//! The chain is a value that only whole entries replace, so a panic leaves nothing half done. It drops the write's reply,
+//! and the next attempt gets the refusal. Transactions that were processed together are each tried alone first.
+
+use super::{Producer, Submission};
+use alloy::{consensus::Transaction as _, primitives::U256};
+use futures::FutureExt as _;
+use praline_chain::{
+    Rejection,
+    command::{Cheat, Write},
+};
+use praline_types::{
+    RequestId,
+    failpoint::{self, Failpoint},
+    task::panic_message,
+};
+use std::{any::Any, collections::HashMap, panic::AssertUnwindSafe};
+
+/// The number of requests that are remembered. A request that was dropped from the list panics once more.
+const REQUESTS_MAX: usize = 65_536;
+
+/// The requests whose processing has panicked, each with the panic's message if it was processed alone.
+#[derive(Debug, Default)]
+pub(super) struct Panics(HashMap<RequestId, Option<String>>);
+
+impl Panics {
+    /// Returns whether the request must be processed alone.
+    pub(super) fn is_suspect(&self, request: &RequestId) -> bool {
+        self.0.contains_key(request)
+    }
+
+    /// Returns the refusal of a request that has panicked by itself.
+    pub(super) fn refusal(&self, request: &RequestId) -> Option<Rejection> {
+        let message = self.0.get(request)?.as_ref()?;
+        Some(Rejection::InvalidValue(format!(
+            "the node panicked while it processed this write ({message}); this is a bug, please report it. If a pooled \
+             transaction causes it, `anvil_dropAllTransactions` removes that"
+        )))
+    }
+}
+
+impl Producer {
+    /// Processes transactions together.
+    pub(super) async fn guarded_group(&mut self, group: Vec<Submission>) {
+        let requests: Vec<RequestId> = group.iter().map(|it| it.request).collect();
+        let work = async {
+            group.iter().for_each(|it| panic_at_failpoint(&it.write));
+            self.transactions(group).await;
+        };
+        let result = AssertUnwindSafe(work).catch_unwind().await;
+        self.recover(&requests, result);
+    }
+
+    /// Processes a write by itself.
+    pub(super) async fn guarded_single(&mut self, submission: Submission) {
+        let request = submission.request;
+        let work = async {
+            panic_at_failpoint(&submission.write);
+            self.process_single(submission).await;
+        };
+        let result = AssertUnwindSafe(work).catch_unwind().await;
+        self.recover(&[request], result);
+    }
+
+    /// Records a panic of the work on these requests, if there was one.
+    pub(super) fn recover(
+        &mut self,
+        requests: &[RequestId],
+        result: Result<(), Box<dyn Any + Send>>,
+    ) {
+        let Err(panic) = result else { return };
+        let message = panic_message(panic.as_ref());
+        tracing::error!(%message, "the block producer panicked, and continues");
+        // These refusals may depend on a write that did not happen, so their requests are sent again.
+        self.refused.clear();
+        let Panics(panics) = &mut self.panics;
+        if panics.len() + requests.len() > REQUESTS_MAX {
+            panics.clear();
+        }
+        let cause = (requests.len() == 1).then(|| message.to_string());
+        panics.extend(requests.iter().map(|request| (*request, cause.clone())));
+    }
+}
+
+fn panic_at_failpoint(write: &Write) {
+    if !failpoint::is_enabled(Failpoint::WritePanics) {
+        return;
+    }
+    let wei = match write {
+        Write::Transaction(transaction) => transaction.envelope.value(),
+        Write::Cheat(Cheat::SetBalance { balance, .. }) => *balance,
+        _ => U256::ZERO,
+    };
+    assert!(wei != U256::from(13), "a failpoint");
+}
