@@ -118,6 +118,13 @@ fn spawn(record: &Path, log: &Path) -> Result<Child, InstanceError> {
         // A Ctrl-C in the terminal must not stop it.
         command.process_group(0);
     }
+    #[cfg(windows)]
+    {
+        use std::os::windows::process::CommandExt as _;
+        // Without a console, it gets no Ctrl-C and outlives the terminal.
+        const DETACHED_PROCESS: u32 = 0x8;
+        command.creation_flags(DETACHED_PROCESS);
+    }
     command.spawn().map_err(file_error(&program))
 }
 
@@ -230,8 +237,9 @@ fn stop(folder: &Path, name: &str, printer: &Printer) -> Result<(), InstanceErro
         .iter()
         .find(|(known, _)| known == name)
         .ok_or_else(|| InstanceError::Unknown(name.to_owned()))?;
-    terminate(instance.pid).map_err(|error| InstanceError::Signal(name.to_owned(), error))?;
     let record = folder.join(format!("{name}.json"));
+    terminate(instance.pid, &record)
+        .map_err(|error| InstanceError::Signal(name.to_owned(), error))?;
     let mut start = Some(Instant::now());
     while Instance::read(&record).is_some() {
         if start.is_some_and(|start| start.elapsed() > USUAL_STOP) {
@@ -251,18 +259,14 @@ fn stop(folder: &Path, name: &str, printer: &Printer) -> Result<(), InstanceErro
     Ok(())
 }
 
-/// Sends SIGTERM with the system's own command, because Rust has no safe function for it.
-fn terminate(pid: u32) -> io::Result<()> {
-    let mut command = if cfg!(windows) {
-        let mut command = Command::new("taskkill");
-        command.arg("/PID");
-        command
-    } else {
-        let mut command = Command::new("kill");
-        command.arg("-TERM");
-        command
-    };
-    let output = command.arg(pid.to_string()).output()?;
+/// Asks the program to stop, so that it writes its dump. Rust has no safe function for SIGTERM, and slim images have no
+/// `kill` but the shell's. Windows can only kill a process without a window, so there the program watches a file.
+fn terminate(pid: u32, record: &Path) -> io::Result<()> {
+    if cfg!(windows) {
+        return fs::write(Instance::stop_request(record), "");
+    }
+    let script = format!("kill -TERM {pid}");
+    let output = Command::new("/bin/sh").args(["-c", &script]).output()?;
     if output.status.success() {
         Ok(())
     } else {

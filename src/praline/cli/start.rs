@@ -139,7 +139,7 @@ where
 {
     // Each connection needs a file handle, and the usual limit of 1024 is too low. The program also works without the
     // change.
-    let _ = rlimit::increase_nofile_limit(rlimit::INFINITY);
+    let _ = rlimit::increase_nofile_limit(u64::MAX);
     let cores = std::thread::available_parallelism().map_or(2, usize::from);
     let threads = match threads {
         // There are more threads than cores, so that a sync or a short EVM run delays no other request.

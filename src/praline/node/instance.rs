@@ -49,9 +49,10 @@ impl Instance {
             .truncate(true)
             .write(true)
             .open(&hidden)?;
-        file.lock()?;
         serde_json::to_writer(&mut file, &instance)?;
         file.flush()?;
+        // Locks are mandatory on Windows: others could not read a file with an exclusive one.
+        file.lock_shared()?;
         fs::rename(&hidden, path)?;
         Ok(HeldInstance {
             path: path.to_owned(),
@@ -69,11 +70,17 @@ impl Instance {
         }
     }
 
+    /// Returns the file whose existence asks the program to stop, on systems without signals.
+    pub fn stop_request(path: &Path) -> PathBuf {
+        path.with_extension("stop")
+    }
+
     /// Removes the files of a program that has ended: its description and its output.
     pub fn remove_left_over(path: &Path) {
         // The files may be gone already.
         let _ = fs::remove_file(path);
         let _ = fs::remove_file(path.with_extension("log"));
+        let _ = fs::remove_file(Self::stop_request(path));
     }
 }
 

@@ -1,6 +1,11 @@
 //! Stops the process at SIGINT, SIGTERM or SIGHUP; a second signal shortens the shutdown, unless it only repeats the
 //! first one. An embedding program holds a pipe open, and its end also stops the node.
 
+#[cfg_attr(unix, path = "signals/unix.rs")]
+#[cfg_attr(windows, path = "signals/windows.rs")]
+mod system;
+
+use self::system::System;
 use super::NodeError;
 use std::{future::Future, io, io::Read as _, time::Duration};
 use tokio::{sync::oneshot, time::Instant};
@@ -16,13 +21,7 @@ const REPEAT_TIME: Duration = Duration::from_secs(1);
 /// Receives the signals of this process.
 #[derive(Debug)]
 pub struct Signals {
-    #[cfg(unix)]
-    interrupt: tokio::signal::unix::Signal,
-    #[cfg(unix)]
-    terminate: tokio::signal::unix::Signal,
-    /// The terminal was closed. `None`: the process outlives its terminal (`nohup`).
-    #[cfg(unix)]
-    hangup: Option<tokio::signal::unix::Signal>,
+    system: System,
     /// `None`: standard input has no effect, or has ended.
     input: Option<oneshot::Receiver<()>>,
     /// Whether the end of standard input counts. Some programs have none, and expect a complete start all the same.
@@ -34,18 +33,8 @@ pub struct Signals {
 impl Signals {
     /// Catches signals, and with `exit_with_stdin` the end of standard input. The call needs a tokio runtime.
     pub fn catch(exit_with_stdin: bool) -> Result<Self, NodeError> {
-        #[cfg(unix)]
-        use tokio::signal::unix::{SignalKind, signal};
         Ok(Self {
-            #[cfg(unix)]
-            interrupt: signal(SignalKind::interrupt()).map_err(NodeError::Signals)?,
-            #[cfg(unix)]
-            terminate: signal(SignalKind::terminate()).map_err(NodeError::Signals)?,
-            #[cfg(unix)]
-            hangup: (!ignores_hangup())
-                .then(|| signal(SignalKind::hangup()))
-                .transpose()
-                .map_err(NodeError::Signals)?,
+            system: System::catch().map_err(NodeError::Signals)?,
             input: exit_with_stdin
                 .then(end_of_input)
                 .transpose()
@@ -71,26 +60,9 @@ impl Signals {
     }
 
     /// Resolves at the next signal.
-    #[cfg(unix)]
     async fn received(&mut self) {
         tokio::select! {
-            _ = self.interrupt.recv() => {}
-            _ = self.terminate.recv() => {}
-            Some(()) = async { self.hangup.as_mut()?.recv().await } => {}
-            () = ended(&mut self.input), if self.has_started => {}
-        }
-    }
-
-    /// Resolves at the next signal.
-    #[cfg(not(unix))]
-    async fn received(&mut self) {
-        let interrupt = async {
-            if tokio::signal::ctrl_c().await.is_err() {
-                std::future::pending::<()>().await;
-            }
-        };
-        tokio::select! {
-            () = interrupt => {}
+            () = self.system.received() => {}
             () = ended(&mut self.input), if self.has_started => {}
         }
     }
@@ -112,16 +84,6 @@ fn is_new(last: &mut Option<Instant>) -> bool {
         *last = Some(Instant::now());
     }
     is_new
-}
-
-/// Reads from the kernel whether SIGHUP is ignored. Otherwise the signal keeps its default effect.
-#[cfg(unix)]
-fn ignores_hangup() -> bool {
-    const SIGHUP_BIT: u64 = 1;
-    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
-    let mask = mask.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok());
-    mask.is_none_or(|mask| mask & SIGHUP_BIT != 0)
 }
 
 /// Reads standard input to its end on a thread of its own, which may never return and does not delay the exit.
