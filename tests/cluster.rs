@@ -26,6 +26,8 @@ mod crashes;
 mod damage;
 #[path = "cluster/dumps.rs"]
 mod dumps;
+#[path = "cluster/earlier_programs.rs"]
+mod earlier_programs;
 #[path = "cluster/endurance.rs"]
 mod endurance;
 #[path = "cluster/examples.rs"]

@@ -29,7 +29,7 @@ fn library(folder: &Path) -> Option<PathBuf> {
     if cfg!(target_os = "linux") && built.is_ok_and(|status| status.success()) {
         return Some(library);
     }
-    eprintln!("no C compiler for a library that steps clocks: this test is left out");
+    crate::harness::skip("no C compiler for a library that steps clocks");
     None
 }
 

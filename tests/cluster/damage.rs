@@ -118,7 +118,7 @@ impl Drop for SmallDisk {
 async fn a_node_whose_disk_is_full_stops_with_an_error_and_the_others_continue() {
     let mut cluster = Cluster::planned(&Options::default());
     let Some(disk) = SmallDisk::mount(cluster.folder().join("small"), "12m") else {
-        eprintln!("skipped: this user may not mount a small file system");
+        crate::harness::skip("this user may not mount a small file system");
         return;
     };
     let small = disk.0.join("node3").display().to_string();

@@ -29,9 +29,7 @@ fn anvil_binary() -> Option<PathBuf> {
     let modules = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/clients/node_modules");
     let binary = modules.join("@foundry-rs/anvil-linux-amd64/bin/anvil");
     if !binary.exists() {
-        eprintln!(
-            "no anvil (`npm ci` in tests/clients installs it): this half of the test is left out"
-        );
+        crate::harness::skip("no anvil; `npm ci --prefix tests/clients` installs it");
         return None;
     }
     Some(binary)
@@ -371,7 +369,7 @@ async fn a_state_file_that_is_a_mount_point_is_overwritten() {
     let mut trial = std::process::Command::new(&through[0]);
     trial.args(&through[1..]).arg("true").current_dir(&folder);
     if !trial.status().is_ok_and(|status| status.success()) {
-        eprintln!("skipped: no rights to mount a file here");
+        crate::harness::skip("no rights to mount a file here");
         return;
     }
     let args = "--nodes 1 --ephemeral --port 0 --state chain.json --state-interval 1";

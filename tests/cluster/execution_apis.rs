@@ -1,7 +1,7 @@
 //! Runs the public RPC suite of ethereum/execution-apis on one node and on each node of three.
 //!
 //! `EXECUTION_APIS` is the path of the folder `tests` of a clone, by default `../shared/execution-apis`. Without it the
-//! tests print that they are skipped. The result of a `speconly` case must match its method's schema (`schemas.json`,
+//! tests count as skipped. The result of a `speconly` case must match its method's schema (`schemas.json`,
 //! if the folder has it). Every other response must be equal to the expected JSON, except for error messages.
 
 #[path = "execution_apis/case.rs"]
@@ -32,10 +32,10 @@ impl Suite {
         let beside = Path::new(env!("CARGO_MANIFEST_DIR")).join("../shared/execution-apis");
         let folder = named.unwrap_or(beside);
         if !folder.is_dir() {
-            eprintln!(
-                "execution-apis: not played, because {} is not there; EXECUTION_APIS may name a clone's folder `tests`",
+            crate::harness::skip(&format!(
+                "{} is missing; EXECUTION_APIS may name the directory `tests` of a clone of ethereum/execution-apis",
                 folder.display()
-            );
+            ));
             return None;
         }
         let has_chain = |folder: &Path| folder.join("genesis.json").is_file();

@@ -28,7 +28,11 @@ async fn a_first_start_has_no_warning_and_fits_one_screen() {
         program
             .until_printed("Listening on", usize::from(nodes))
             .await;
-        let screen = program.stdout().lines().count();
+        // A terminal does not get the sections from `Chain ID` to `Nodes`, nor the title `Wallet`.
+        let stdout = program.stdout();
+        let for_scripts = stdout.lines().skip_while(|line| *line != "Chain ID");
+        let for_scripts = for_scripts.take_while(|line| !line.starts_with("Chain ID:"));
+        let screen = stdout.lines().count() - for_scripts.count() - 3;
         assert!(screen <= 37 + usize::from(nodes), "{}", program.stdout());
         let url = format!("http://127.0.0.1:{port}");
         let status = run(folder.path(), ["status", "--url", &url]).await;

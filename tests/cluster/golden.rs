@@ -16,7 +16,8 @@
 //! PRALINE_OLD=/path/to/praline cargo test --test cluster golden::make -- --ignored
 //! ```
 //!
-//! The tests named `…upgraded…` need the same variable; without it they print that they are skipped.
+//! The tests named `…upgraded…` need the same variable, which may list several programs as `PATH` does; without it they
+//! count as skipped.
 
 use crate::{
     backup::{live, settle},
@@ -53,17 +54,16 @@ fn archive(version: &str, name: &str) -> PathBuf {
         .join(format!("{name}.tar.gz"))
 }
 
-/// Returns the command through which the harness starts an older version; `None` without one.
-fn old_program() -> Option<Vec<String>> {
-    let Ok(path) = std::env::var("PRALINE_OLD") else {
-        eprintln!(
-            "skipped: PRALINE_OLD names no program of an earlier version (scripts/old.sh builds one)"
-        );
-        return None;
-    };
+/// Returns the commands through which the harness starts older versions.
+fn old_programs() -> Vec<Vec<String>> {
+    let paths = std::env::var("PRALINE_OLD").unwrap_or_default();
+    if paths.is_empty() {
+        crate::harness::skip("PRALINE_OLD names no earlier version; scripts/old.sh builds them");
+    }
     // The harness passes the path of the current program as the first argument.
     let script = r#"shift; exec "$0" "$@""#;
-    Some(["sh", "-c", script, &path].map(str::to_owned).to_vec())
+    let through = |path| ["sh", "-c", script, path].map(str::to_owned).to_vec();
+    paths.split_terminator(':').map(through).collect()
 }
 
 /// Returns a node's view of the chain, without the fields that differ between versions.
@@ -239,9 +239,8 @@ async fn a_backup_and_a_dump_of_an_earlier_version_are_taken() {
     }
 }
 
-/// Starts a cluster with an older version, and returns it with an account that can pay; `None` without that version.
-async fn old_cluster() -> Option<(Cluster, Value)> {
-    let old = old_program()?;
+/// Starts a cluster with an older version, and returns it with an account that can pay.
+async fn old_cluster(old: &[String]) -> (Cluster, Value) {
     let old: Vec<&str> = old.iter().map(String::as_str).collect();
     let mut cluster = Cluster::unpacked(&archive("0.1.0", "three"));
     for node in &mut cluster.nodes {
@@ -250,14 +249,21 @@ async fn old_cluster() -> Option<(Cluster, Value)> {
     let cluster = cluster.started().await;
     cluster.nodes[0].ask("evm_setAutomine", json!([true])).await;
     let from = imported_account(&cluster.nodes[0]).await;
-    Some((cluster, from))
+    (cluster, from)
 }
 
 #[tokio::test]
 async fn a_cluster_is_upgraded_node_by_node() {
-    let Some((mut cluster, from)) = old_cluster().await else {
-        return;
-    };
+    for old in old_programs() {
+        upgrade_node_by_node(&old).await;
+    }
+}
+
+async fn upgrade_node_by_node(old: &[String]) {
+    let (mut cluster, from) = old_cluster(old).await;
+    // The builds that cannot fork cannot read permitted transactions either.
+    let help = ended(old, cluster.folder(), &["--help"]).await.stdout;
+    let is_first = !help.contains("--fork-facts");
     for node in 0..3 {
         cluster.nodes[node].stop().await;
         pay(&cluster, &from).await;
@@ -280,7 +286,11 @@ async fn a_cluster_is_upgraded_node_by_node() {
             .call("eth_sendUnsignedTransaction", write)
             .await;
         let refused = |error: &CallError| error.to_string().contains("runs version 0.1.0");
-        assert_eq!(node < 2, sent.as_ref().is_err_and(refused), "{sent:?}");
+        assert_eq!(
+            is_first && node < 2,
+            sent.as_ref().is_err_and(refused),
+            "{sent:?}"
+        );
     }
 }
 
@@ -309,9 +319,13 @@ async fn pay_until(stop: Arc<AtomicBool>, nodes: Vec<SocketAddr>, from: Value) -
 
 #[tokio::test]
 async fn a_cluster_is_upgraded_under_load_and_no_write_is_lost() {
-    let Some((mut cluster, from)) = old_cluster().await else {
-        return;
-    };
+    for old in old_programs() {
+        upgrade_under_load(&old).await;
+    }
+}
+
+async fn upgrade_under_load(old: &[String]) {
+    let (mut cluster, from) = old_cluster(old).await;
     let stop = Arc::new(AtomicBool::new(false));
     let addresses: Vec<SocketAddr> = cluster.nodes.iter().map(|node| node.rpc).collect();
     let clients: Vec<_> = (0..3)
@@ -383,7 +397,12 @@ async fn a_folder_of_a_newer_version_is_refused_and_not_touched() {
 
 #[tokio::test]
 async fn an_empty_member_joins_members_of_the_other_version_while_a_cluster_is_upgraded() {
-    let Some(old) = old_program() else { return };
+    for old in old_programs() {
+        join_other_version(&old).await;
+    }
+}
+
+async fn join_other_version(old: &[String]) {
     let old: Vec<&str> = old.iter().map(String::as_str).collect();
     for is_new in [true, false] {
         let mut cluster = Cluster::unpacked(&archive("0.1.0", "three"));
@@ -436,7 +455,7 @@ pub(crate) async fn alone_with(
 #[tokio::test]
 #[ignore = "makes the data that the other tests read"]
 async fn make() {
-    let old = old_program().expect("PRALINE_OLD names the program");
+    let old = old_programs().pop().expect("PRALINE_OLD names the program");
     let folder = tempfile::tempdir().unwrap();
     let said = ended(&old, folder.path(), &["--version"]).await.stdout;
     let version = said

@@ -1,6 +1,6 @@
 //! Tests nodes in network namespaces that are joined by a bridge and cut by blackhole routes.
 //!
-//! Without the rights to create namespaces, the tests print that they are skipped.
+//! Without the rights to create namespaces, the tests count as skipped.
 
 use crate::harness::{Cluster, Options, quantity};
 use serde_json::json;
@@ -112,7 +112,7 @@ async fn send(cluster: &Cluster, node: usize) {
 #[tokio::test]
 async fn a_real_network_is_cut_between_the_nodes() {
     let Some(networks) = Networks::new(3) else {
-        eprintln!("skipped: no rights to make network namespaces here");
+        crate::harness::skip("no rights to make network namespaces here");
         return;
     };
     let cluster = networks.cluster().await;

@@ -39,7 +39,7 @@ fn runs(script: &str) {
         "cast is missing, and with `CI` set this test must run: `npm ci --prefix tests/clients`"
     );
     if !has_cast || !has_namespaces {
-        eprintln!("skipped: needs cast (`npm ci --prefix tests/clients`) and network namespaces");
+        crate::harness::skip("needs cast (`npm ci --prefix tests/clients`) and network namespaces");
         return;
     }
     let script = format!(

@@ -278,3 +278,9 @@ fn find(name: &str) -> Option<Ours> {
 fn plain(name: &str) -> String {
     name.replace(['-', '_'], "").to_ascii_lowercase()
 }
+
+/// Returns all of ganache's names.
+#[cfg(test)]
+pub(super) fn names() -> impl Iterator<Item = &'static str> {
+    NAMES.iter().map(|(name, _)| *name)
+}

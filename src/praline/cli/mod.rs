@@ -22,6 +22,7 @@ mod instances;
 mod keys;
 mod member;
 mod replay;
+mod sim;
 mod start;
 mod status;
 mod transfer;
@@ -67,6 +68,8 @@ enum CliError {
     Member(#[from] member::MemberError),
     #[error(transparent)]
     Browser(#[from] crate::browser::BrowserError),
+    #[error(transparent)]
+    Sim(#[from] sim::SimError),
     #[error("the runtime cannot start: {0}")]
     Runtime(io::Error),
     #[error("cannot write `{}`: {source}; choose a path where no file is yet", path.display())]
@@ -200,5 +203,6 @@ fn run(task: Task, printer: &Printer) -> Result<(), CliError> {
         Command::Backup(backup) => backup::backup(&backup, printer),
         Command::Restore(restore) => backup::restore(*restore, printer),
         Command::Instances(instances) => instances::run(&instances, printer),
+        Command::Sim(flags) => sim::run(flags),
     }
 }

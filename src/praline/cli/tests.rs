@@ -1,6 +1,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod settings;
+mod surface;
 
 use super::{
     CliError,

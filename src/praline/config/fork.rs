@@ -31,10 +31,11 @@ pub(super) struct ForkSection {
     headers: Option<Vec<String>>,
     username: Option<String>,
     password: Option<String>,
-    retries: Option<Number<0, 1000>>,
-    retry_backoff_ms: Option<Number<0, 60_000>>,
-    timeout_ms: Option<Number<1, 600_000>>,
-    compute_units_per_second: Option<Number<1>>,
+    // anvil takes any number for these four, so they are clamped instead of refused.
+    retries: Option<Number>,
+    retry_backoff_ms: Option<Number>,
+    timeout_ms: Option<Number>,
+    compute_units_per_second: Option<Number>,
     rate_limit: Option<bool>,
     requests_per_second: Option<Number<0, 1_000_000>>,
     keep_delegations: bool,
@@ -164,10 +165,17 @@ fn headers(parts: Vec<String>) -> Vec<String> {
     headers
 }
 
+/// The longest time limit of a request to the live network, and the meaning of 0.
+const TIMEOUT_MAX: Duration = Duration::from_mins(10);
+
 impl From<ForkSection> for ForkConfig {
     fn from(section: ForkSection) -> Self {
         let usual = Options::default();
-        let milliseconds = |value: u64| Duration::from_millis(value);
+        let backoff = |ms: u64| Duration::from_millis(ms.min(60_000));
+        let timeout = |ms: u64| match ms {
+            0 => TIMEOUT_MAX,
+            ms => Duration::from_millis(ms).min(TIMEOUT_MAX),
+        };
         let mut given = section.url;
         given.extend(section.url_file.map(|it| it.0));
         let mut headers = headers(section.headers.unwrap_or_default());
@@ -207,13 +215,12 @@ impl From<ForkSection> for ForkConfig {
             },
             options: Options {
                 headers,
-                retries: number(section.retries)
-                    .map_or(usual.retries, |it| u32::try_from(it).unwrap_or(u32::MAX)),
-                backoff: number(section.retry_backoff_ms).map_or(usual.backoff, milliseconds),
-                timeout: number(section.timeout_ms).map_or(usual.timeout, milliseconds),
+                retries: number(section.retries).map_or(usual.retries, |it| it.min(1000) as u32),
+                backoff: number(section.retry_backoff_ms).map_or(usual.backoff, backoff),
+                timeout: number(section.timeout_ms).map_or(usual.timeout, timeout),
                 compute_units: number(section.compute_units_per_second)
                     .or(usual.compute_units)
-                    .filter(|_| section.rate_limit != Some(false)),
+                    .filter(|units| *units > 0 && section.rate_limit != Some(false)),
                 request_interval: rate
                     .map(|rate| Duration::from_secs(1) / u32::try_from(rate).unwrap_or(1)),
                 cache,

@@ -66,13 +66,18 @@ impl Settings {
         });
     }
 
+    /// Removes a key from the file, and keeps the value that another flag or a variable gives it.
+    pub fn remove_from_file(&mut self, key: &'static str, flag: &'static str) {
+        self.set(key, None, flag);
+        self.0.rotate_right(1);
+    }
+
     /// Sets a key from the text of a flag, as a number or boolean if the key accepts no text.
     pub fn set_text(&mut self, key: &'static str, text: &str, flag: &'static str) {
         let number = match text.strip_prefix("0x") {
-            Some(digits) => i64::from_str_radix(digits, 16),
+            Some(digits) => i128::from_str_radix(digits, 16),
             None => text.parse(),
         };
-        let number = number.ok().map(Value::Integer);
         let truth = text.parse().ok().map(Value::Boolean);
         let text = Value::String(text.to_owned());
         let fits = |value: &Value| {
@@ -80,6 +85,13 @@ impl Settings {
             single.set(key, Some(value.clone()), flag);
             single.as_file().is_ok()
         };
+        // TOML's integers end at 2^63. A key that takes no text cannot have more, and people write the largest `u64` for
+        // "no limit".
+        let number = number.ok().and_then(|number| match i64::try_from(number) {
+            Err(_) if u64::try_from(number).is_ok() && !fits(&"1".into()) => Some(i64::MAX),
+            exact => exact.ok(),
+        });
+        let number = number.map(Value::Integer);
         let other = [number, truth].into_iter().flatten().find(fits);
         let value = if fits(&text) {
             text

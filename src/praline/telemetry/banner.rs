@@ -1,4 +1,5 @@
-//! Prints accounts, keys and ports once the sockets are open, on one screen.
+//! Prints accounts, keys and ports once the sockets are open: on one screen in a terminal, and with all of anvil's
+//! sections for a script.
 //!
 //! alloy's node bindings parse every line that starts with `(` after `Private Keys` as a key, the number after `Chain
 //! ID:` as the chain id, and the first `Listening on` as the address. prool waits for the latter.
@@ -81,6 +82,13 @@ impl Banner<'_> {
             facts.push(("Mnemonic", wallet.mnemonic.clone()));
             facts.push(("Derivation path", wallet.derivation_path.clone()));
         }
+        if style.is_piped() {
+            if !facts.is_empty() {
+                section(&mut out, style, "Wallet");
+                write_facts(&mut out, std::mem::take(&mut facts));
+            }
+            self.sections_for_scripts(&mut out, style);
+        }
         facts.push(("Chain ID", self.chain_id().to_string()));
         if let Some((fork, host)) = &self.fork {
             let (point, host) = (fork.point(), host.as_deref().unwrap_or("a live network"));
@@ -102,15 +110,41 @@ impl Banner<'_> {
             facts.push(("Config", file.display().to_string()));
         }
         out.push('\n');
-        for (title, value) in facts {
-            let _ = writeln!(out, "{:16} {value}", format!("{title}:"));
-        }
+        write_facts(&mut out, facts);
         out.push('\n');
         if let (true, Some(node)) = (self.config.server.page, self.nodes.first()) {
             let _ = writeln!(out, "To look inside, open {} in a browser.", self.url(node));
         }
         out.push_str("Any address below serves your wallet, your tests and cast.\n");
         out
+    }
+
+    /// Writes anvil's sections about the chain, and the addresses of the nodes.
+    fn sections_for_scripts(&self, out: &mut String, style: Style) {
+        let genesis = &self.config.chain.genesis;
+        let mut values = vec![("Chain ID", self.chain_id())];
+        // A fork has the genesis block of its live network.
+        if self.fork.is_none() {
+            values.extend([
+                ("Base Fee", genesis.base_fee),
+                ("Gas Limit", genesis.gas_limit),
+                ("Genesis Timestamp", genesis.timestamp),
+                ("Genesis Number", genesis.number),
+            ]);
+        }
+        for (title, value) in values {
+            section(out, style, title);
+            let _ = writeln!(out, "\n{value}");
+        }
+        section(out, style, "Nodes");
+        out.push('\n');
+        let width = self.nodes.iter().map(|node| node.name.len()).max();
+        let width = width.unwrap_or(0);
+        for NodeRow { name, rpc, peer } in self.nodes {
+            let peers = peer.map(|peer| format!("  peers at {peer}"));
+            let peers = peers.unwrap_or_default();
+            let _ = writeln!(out, "{name:width$}  http://{rpc}  ws://{rpc}{peers}");
+        }
     }
 
     fn chain_id(&self) -> u64 {
@@ -210,6 +244,12 @@ fn dev_accounts(fork: &Fork) -> Vec<(&'static str, String)> {
         ));
     }
     lines
+}
+
+fn write_facts(out: &mut String, facts: Vec<(&str, String)>) {
+    for (title, value) in facts {
+        let _ = writeln!(out, "{:16} {value}", format!("{title}:"));
+    }
 }
 
 fn section(out: &mut String, style: Style, title: &str) {

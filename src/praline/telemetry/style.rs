@@ -3,10 +3,11 @@
 use crate::config::ColorChoice;
 use std::{env, ffi::OsStr, fmt::Display, io::IsTerminal as _};
 
-/// Whether text is coloured.
+/// Whether text is coloured, and whether a program reads it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Style {
     is_colored: bool,
+    is_piped: bool,
 }
 
 impl Style {
@@ -24,12 +25,20 @@ impl Style {
             ColorChoice::Never => false,
             ColorChoice::Auto => is_terminal && no_color.is_none_or(OsStr::is_empty),
         };
-        Self { is_colored }
+        Self {
+            is_colored,
+            is_piped: !is_terminal,
+        }
     }
 
     /// Returns whether text is coloured.
     pub fn is_colored(self) -> bool {
         self.is_colored
+    }
+
+    /// Returns whether the text goes to a pipe or a file instead of a terminal.
+    pub(super) fn is_piped(self) -> bool {
+        self.is_piped
     }
 
     /// Colours a text green, if colours are enabled.

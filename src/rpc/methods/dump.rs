@@ -6,6 +6,7 @@ use crate::{
     error::RpcError,
     format::{Json, Limited},
     method::{Method, methods},
+    work::Group,
 };
 use alloy::primitives::Bytes;
 use flate2::{Compression, read::GzDecoder, write::GzEncoder};
@@ -26,35 +27,62 @@ pub(super) const METHODS: &[Method] = methods![
     cheat "anvil_loadState" | "hardhat_loadState" => load_state;
 ];
 
-/// The size of a decompressed dump, bytes. Larger ones are loaded from a file.
-const JSON_BYTES_MAX: u64 = 128 << 20;
 /// The average length of a value in a dump. The shortest ones are slots such as `"0x0":"0x1",`.
 const VALUE_BYTES_MIN: usize = 8;
 /// The number of values that may be shorter.
 const FREE_VALUES: usize = 65_536;
-/// The memory of a dump while it is loaded, bytes.
-const LOADED_BYTES_MAX: usize = 768 << 20;
 /// The memory of a map with one entry, bytes.
 const OBJECT_BYTES: usize = 800;
 /// The memory of a value in the parsed dump and in its steps, bytes.
 const VALUE_BYTES: usize = 200;
 /// The number of attempts for a dump, because a revert interrupts it.
 const TRIES: usize = 3;
-/// The number of blocks in a dump with historical states, which are all in memory at once.
-const HISTORICAL_BLOCKS_MAX: usize = 20_000;
+
+/// The limits of a client's dumps. Larger ones go through a file.
+#[derive(Clone, Copy)]
+struct DumpLimits {
+    /// The size of a decompressed dump, bytes.
+    json_bytes: u64,
+    /// The memory of a dump while it is loaded, bytes.
+    loaded_bytes: usize,
+    /// The number of blocks in a dump with historical states, which are all in memory at once.
+    historical_blocks: usize,
+}
+
+impl DumpLimits {
+    /// A local program could also start a node with the file, so only the size of the text is limited.
+    const LOCAL: Self = Self {
+        json_bytes: 1 << 30,
+        loaded_bytes: usize::MAX,
+        historical_blocks: usize::MAX,
+    };
+    const OTHERS: Self = Self {
+        json_bytes: 128 << 20,
+        loaded_bytes: 768 << 20,
+        historical_blocks: 20_000,
+    };
+
+    fn of(call: &Call) -> Self {
+        match call.group() {
+            Group::Local => Self::LOCAL,
+            Group::Remote | Group::ForeignPages => Self::OTHERS,
+        }
+    }
+}
 
 /// Creates a dump; `true` adds the state after every block.
 async fn dump_state(call: Call, historical: Option<bool>) -> Answer {
     let historical = historical.unwrap_or_default();
     let limit = call.limits.response_bytes;
+    let blocks_max = DumpLimits::of(&call).historical_blocks;
     for _ in 0..TRIES {
         let chain = call.chain().await?;
         let archive = Arc::clone(call.backend.archive());
         let cancel = call.cancel_flag().clone();
         let work = move || {
-            if historical {
+            if historical && blocks_max < usize::MAX {
                 let all = chain.spec().genesis.number..=chain.head().header.number;
-                refuse_long_history(blocks(&*archive, all, Order::Descending))?;
+                refuse_long_history(blocks(&*archive, all, Order::Descending), blocks_max)?;
             }
             // The answer has two digits for each byte, in quotation marks.
             let out = Limited::new(limit / 2 - 4);
@@ -83,12 +111,12 @@ async fn dump_state(call: Call, historical: Option<bool>) -> Answer {
 
 /// Refuses the historical states of too many blocks. They are counted, because a loaded dump may leave a gap in their
 /// numbers.
-fn refuse_long_history(mut blocks: impl Iterator) -> Result<(), RpcError> {
-    if blocks.nth(HISTORICAL_BLOCKS_MAX).is_none() {
+fn refuse_long_history(mut blocks: impl Iterator, most: usize) -> Result<(), RpcError> {
+    if blocks.nth(most).is_none() {
         return Ok(());
     }
-    Err(RpcError::limit_exceeded(format!(
-        "the chain has more than {HISTORICAL_BLOCKS_MAX} blocks, the limit for historical states in an answer; dump it \
+    Err(RpcError::server(format!(
+        "the chain has more than {most} blocks, the limit for historical states in an answer; dump it \
          without them, or start the node with `--dump-state FILE --preserve-historical-states`"
     )))
 }
@@ -114,9 +142,10 @@ impl<W: io::Write> io::Write for Cancellable<W> {
 
 /// Loads compressed or plain JSON in hex.
 async fn load_state(call: Call, bytes: Bytes) -> Answer {
+    let limits = DumpLimits::of(&call);
     let work = move || {
-        let json = decompressed(&bytes)?;
-        refuse_dense(&json)?;
+        let json = decompressed(&bytes, limits.json_bytes)?;
+        refuse_dense(&json, limits.loaded_bytes)?;
         let dump = Dump::parse(&json).map_err(LoadError::from)?;
         Ok(prepare(&dump)?)
     };
@@ -126,7 +155,7 @@ async fn load_state(call: Call, bytes: Bytes) -> Answer {
 }
 
 /// Refuses JSON of very short values, which take many times their text in memory, and of too many values in all.
-fn refuse_dense(json: &[u8]) -> Result<(), RpcError> {
+fn refuse_dense(json: &[u8], most: usize) -> Result<(), RpcError> {
     let count = |mark: u8| json.split(|byte| *byte == mark).count();
     let (values, objects) = (count(b','), count(b'{'));
     if values > json.len() / VALUE_BYTES_MIN + FREE_VALUES {
@@ -136,16 +165,16 @@ fn refuse_dense(json: &[u8]) -> Result<(), RpcError> {
         )));
     }
     let bytes = objects.saturating_mul(OBJECT_BYTES);
-    if bytes.saturating_add(values.saturating_mul(VALUE_BYTES)) > LOADED_BYTES_MAX {
+    if bytes.saturating_add(values.saturating_mul(VALUE_BYTES)) > most {
         return Err(RpcError::invalid_params(format!(
-            "the dump has {values} values in {objects} objects, which take more than {LOADED_BYTES_MAX} bytes of memory; \
+            "the dump has {values} values in {objects} objects, which take more than {most} bytes of memory; \
              start the node with `--load-state FILE`"
         )));
     }
     Ok(())
 }
 
-fn decompressed(bytes: &[u8]) -> Result<Vec<u8>, RpcError> {
+fn decompressed(bytes: &[u8], most: u64) -> Result<Vec<u8>, RpcError> {
     let mut decoder = GzDecoder::new(bytes);
     if decoder.header().is_none() {
         return Ok(bytes.to_vec());
@@ -154,22 +183,22 @@ fn decompressed(bytes: &[u8]) -> Result<Vec<u8>, RpcError> {
         RpcError::invalid_argument(
             0,
             format!(
-                "the decompressed dump has more than {JSON_BYTES_MAX} bytes; start the node with `--load-state FILE`"
+                "the decompressed dump has more than {most} bytes; start the node with `--load-state FILE`"
             ),
         )
     };
     // RFC 1952 puts the original size into the last four bytes. The limit also holds if they are wrong.
     let length = bytes.last_chunk::<4>().copied().unwrap_or_default();
     let length = u64::from(u32::from_le_bytes(length));
-    if length > JSON_BYTES_MAX {
+    if length > most {
         return Err(too_large());
     }
     let mut json = Vec::with_capacity(usize::try_from(length).unwrap_or_default());
-    let mut limited = decoder.by_ref().take(JSON_BYTES_MAX + 1);
+    let mut limited = decoder.by_ref().take(most + 1);
     limited.read_to_end(&mut json).map_err(|error| {
         RpcError::invalid_argument(0, format!("the dump cannot be decompressed: {error}"))
     })?;
-    if json.len() as u64 > JSON_BYTES_MAX {
+    if json.len() as u64 > most {
         return Err(too_large());
     }
     Ok(json)
@@ -191,15 +220,24 @@ mod tests {
 
     #[test]
     fn a_dump_of_too_many_small_maps_is_refused() {
-        let dump = |maps| refuse_dense(&br#""0x1":{"0":0},"#.repeat(maps));
+        let dump = |maps| {
+            refuse_dense(
+                &br#""0x1":{"0":0},"#.repeat(maps),
+                DumpLimits::OTHERS.loaded_bytes,
+            )
+        };
         assert!(dump(500_000).is_ok());
         assert!(dump(900_000).is_err_and(|error| error.message().contains("--load-state")));
     }
 
     #[test]
     fn historical_states_of_a_long_chain_are_refused() {
-        assert!(refuse_long_history(0..HISTORICAL_BLOCKS_MAX).is_ok());
-        let refused = refuse_long_history(0..=HISTORICAL_BLOCKS_MAX);
-        assert!(refused.is_err_and(|error| error.message().contains("--dump-state")));
+        assert!(refuse_long_history(0..20, 20).is_ok());
+        let refused = refuse_long_history(0..=20, 20);
+        assert!(
+            refused.is_err_and(
+                |error| error.code() == -32000 && error.message().contains("--dump-state")
+            )
+        );
     }
 }

@@ -71,7 +71,7 @@ async fn identity(call: Call) -> Answer {
 
 /// A new member. Without a name, it gets the first free `nodeN`.
 #[derive(Debug)]
-struct NewMember {
+pub(super) struct NewMember {
     name: Option<String>,
     public_key: PublicKey,
     peer_address: String,
@@ -87,9 +87,12 @@ impl Argument for NewMember {
     }
 }
 
-/// Adds a learner, or with `true` a voter, and returns the member with its id.
-async fn add_member(call: Call, new: NewMember, voter: Option<bool>) -> Answer {
-    let voter = voter.unwrap_or_default();
+/// Adds a member, as a voter or as a learner.
+pub(super) async fn add(
+    call: &Call,
+    new: NewMember,
+    voter: bool,
+) -> Result<(MemberId, Member), RpcError> {
     let name = new
         .name
         .unwrap_or_else(|| free_name(&call.backend.status()));
@@ -103,7 +106,13 @@ async fn add_member(call: Call, new: NewMember, voter: Option<bool>) -> Answer {
         member: member.clone(),
         voter,
     };
-    let id = call.backend.change_members(change).await?;
+    Ok((call.backend.change_members(change).await?, member))
+}
+
+/// Adds a learner, or with `true` a voter, and returns the member with its id.
+async fn add_member(call: Call, new: NewMember, voter: Option<bool>) -> Answer {
+    let voter = voter.unwrap_or_default();
+    let (id, member) = add(&call, new, voter).await?;
     Ok(Json::object(|o| {
         o.number("id", id);
         o.text("name", &member.name);
@@ -115,7 +124,7 @@ async fn add_member(call: Call, new: NewMember, voter: Option<bool>) -> Answer {
 }
 
 /// A member, by name or id.
-enum MemberKey {
+pub(super) enum MemberKey {
     Name(String),
     Id(MemberId),
 }
@@ -146,7 +155,7 @@ impl MemberKey {
 }
 
 /// Promotes a learner that has the whole log.
-async fn promote_member(call: Call, member: MemberKey) -> Answer {
+pub(super) async fn promote_member(call: Call, member: MemberKey) -> Answer {
     let name = member.name(&call.backend.status())?;
     let change = MemberChange::Promote(name);
     call.backend.change_members(change).await?;
@@ -154,7 +163,7 @@ async fn promote_member(call: Call, member: MemberKey) -> Answer {
 }
 
 /// Removes a member, whose key loses its access.
-async fn remove_member(call: Call, member: MemberKey) -> Answer {
+pub(super) async fn remove_member(call: Call, member: MemberKey) -> Answer {
     let name = member.name(&call.backend.status())?;
     let change = MemberChange::Remove(name);
     call.backend.change_members(change).await?;
@@ -225,7 +234,7 @@ fn free_name(status: &ClusterStatus) -> String {
     format!("node{number}")
 }
 
-fn public_key(text: &str) -> Result<PublicKey, String> {
+pub(super) fn public_key(text: &str) -> Result<PublicKey, String> {
     let digits = text.strip_prefix("0x").unwrap_or(text);
     let mut bytes = [0; 32];
     let is_hex = hex::decode_to_slice(digits, &mut bytes).is_ok();

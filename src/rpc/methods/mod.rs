@@ -36,6 +36,7 @@ mod ots;
 mod outcome;
 mod personal;
 pub(crate) mod printing;
+mod raft;
 mod restart;
 mod rewind;
 mod settings;
@@ -86,6 +87,7 @@ static TABLES: &[&[Method]] = &[
     net::METHODS,
     ots::METHODS,
     personal::METHODS,
+    raft::METHODS,
     restart::METHODS,
     rewind::METHODS,
     settings::METHODS,

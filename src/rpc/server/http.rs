@@ -4,6 +4,7 @@
 use super::{
     super::{
         Allowed,
+        access::Client,
         answers::{AnswerMemory, Reply},
         call::{Call, Connection},
         jsonrpc,
@@ -64,7 +65,7 @@ pub(super) async fn respond(
         .get(header::ACCESS_CONTROL_REQUEST_HEADERS)
         .cloned();
     let is_backup = *request.method() == Method::GET
-        && is_path_of_backup(request.uri().path(), shared)
+        && is_path_of_backup(request.uri().path(), client, shared)
         && !websocket::is_upgrade(&request)
         && host_is_allowed(&request, &shared.hosts);
     let mut response = if is_backup {
@@ -125,10 +126,13 @@ fn members(shared: &Shared) -> Vec<String> {
     members.map(|member| member.member.rpc_address).collect()
 }
 
-/// Returns whether the path is `/backup` behind the configured endpoint.
-fn is_path_of_backup(path: &str, shared: &Shared) -> bool {
-    let before = path.strip_suffix("/backup");
-    before.is_some_and(|before| shared.endpoint.as_ref().is_none_or(|own| own == before))
+/// Returns whether the path is `/backup` behind the configured endpoint. Local clients may leave the endpoint out; for
+/// others it may be a secret.
+fn is_path_of_backup(path: &str, client: Client, shared: &Shared) -> bool {
+    path.strip_suffix("/backup").is_some_and(|before| {
+        shared.endpoint.as_ref().is_none_or(|own| own == before)
+            || (before.is_empty() && client == Client::Local)
+    })
 }
 
 /// Returns the response to a request that the config does not allow. `is_page`: it asks for a file of the page.

@@ -102,16 +102,18 @@ async fn paths_beside_the_configured_one_take_no_calls() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_backup_is_served_only_behind_the_configured_path() {
+async fn other_machines_get_a_backup_only_behind_the_configured_path() {
     let servers =
         Servers::configured(|config, _| config.endpoint = Some("/secret".to_owned())).await;
-    for (path, wanted) in [
-        ("/backup", 404),
-        ("/other/backup", 404),
-        ("/secret/other/backup", 404),
-        ("/secret/backup", 200),
+    for (path, header, wanted) in [
+        ("/backup", "", 200),
+        ("/backup", "x-forwarded-for: 192.0.2.1\r\n", 404),
+        ("/other/backup", "", 404),
+        ("/secret/other/backup", "", 404),
+        ("/secret/backup", "", 200),
     ] {
-        let get = format!("GET {path} HTTP/1.1\r\nhost: 127.0.0.1\r\nconnection: close\r\n\r\n");
+        let get =
+            format!("GET {path} HTTP/1.1\r\nhost: 127.0.0.1\r\n{header}connection: close\r\n\r\n");
         let (status, _, body) = servers.http(1, &get).await;
         assert_eq!(status, wanted, "{path}");
         assert_eq!(body.contains("PRALINE BACKUP"), wanted == 200, "{path}");

@@ -415,19 +415,33 @@ async fn announced_bodies_delay_no_other_request_and_can_still_come() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_small_dump_that_unfolds_to_a_gigabyte_is_refused() {
+async fn only_local_clients_load_a_dump_of_more_than_128_mib() {
     use flate2::{Compression, write::GzEncoder};
     use std::io::Write as _;
     let servers = Servers::start().await;
     let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
     let zeros = vec![b' '; 1 << 20];
-    for _ in 0..257 {
+    for _ in 0..129 {
         encoder.write_all(&zeros).unwrap();
     }
+    encoder.write_all(br#"{"accounts":{}}"#).unwrap();
     let dump = alloy::hex::encode_prefixed(encoder.finish().unwrap());
-    let (code, sentence) = servers.error(1, "anvil_loadState", json!([dump])).await;
-    assert_eq!(code, -32602);
-    assert!(sentence.contains("--load-state"), "{sentence}");
+    let refused = &of_another_machine(&servers, "anvil_loadState", json!([dump])).await["error"];
+    assert_eq!(refused["code"], -32602);
+    assert!(refused.to_string().contains("--load-state"), "{refused}");
+    assert_eq!(
+        servers.call(1, "anvil_loadState", json!([dump])).await,
+        true
+    );
+}
+
+async fn of_another_machine(servers: &Servers, method: &str, params: Value) -> Value {
+    let body = json!({"jsonrpc": "2.0", "id": 1, "method": method, "params": params}).to_string();
+    let headers = "host: x\r\nx-forwarded-for: 192.0.2.1\r\nconnection: close";
+    let (_, _, answer) = servers
+        .http(1, &post(&body).replace("host: x", headers))
+        .await;
+    serde_json::from_str(&answer).unwrap()
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -222,6 +222,10 @@ async fn a_foreign_page_cannot_change_members() {
     for (method, params) in [
         ("cluster_addMember", json!([member, true])),
         ("cluster_promoteMember", json!(["node2"])),
+        ("raft_addPeer", json!([member])),
+        ("raft_addLearner", json!([member])),
+        ("raft_promoteToPeer", json!([2])),
+        ("raft_removePeer", json!([2])),
         ("cluster_removeMember", json!(["node2"])),
         ("cluster_transferLeader", json!(["node2"])),
     ] {

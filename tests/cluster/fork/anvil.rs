@@ -9,7 +9,7 @@ async fn anvil(folder: &Path, flags: &[&str]) -> Option<(Child, u16)> {
     let modules = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/clients/node_modules");
     let binary = modules.join("@foundry-rs/anvil-linux-amd64/bin/anvil");
     if !binary.exists() {
-        eprintln!("no anvil (`npm ci` in tests/clients installs it): this test is left out");
+        crate::harness::skip("no anvil; `npm ci --prefix tests/clients` installs it");
         return None;
     }
     let port = free_ports(1);

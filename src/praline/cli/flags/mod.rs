@@ -21,7 +21,7 @@ use clap::{
 use std::{ffi::OsString, path::PathBuf};
 
 #[cfg(test)]
-pub(super) use settings::keys;
+pub(super) use settings::{keys, variables};
 
 pub(super) use member::{
     AddFlags, ClusterArgs, ConfigFlags, MachineFlags, MemberCommand, MemberFlags, NameFlags,
@@ -29,7 +29,7 @@ pub(super) use member::{
 pub(super) use proof::{BackupFlags, ReplayFlags, RestoreFlags, VerifyFlags};
 pub(super) use tools::{
     BrowserFlags, ConfigFlag, ExportFlags, ForkAction, ForkExportFlags, InstancesAction, KeysFlags,
-    StatusFlags, TransferFlags,
+    SimFlags, StatusFlags, TransferFlags,
 };
 
 const EXAMPLES: &str = "\
@@ -135,6 +135,9 @@ pub(super) enum Command {
     /// List and stop instances in the background (`praline --detach`)
     #[command(subcommand)]
     Instances(InstancesAction),
+    /// Simulate whole clusters in virtual time, with the simulator beside this program
+    #[command(hide = true)]
+    Sim(SimFlags),
 }
 
 /// The flags of one start of `praline`.

@@ -2,8 +2,8 @@
 //!
 //! A row has three columns:
 //!
-//! - *Keys*: `table.key` gets the flag's value (`true` for a switch), `table.key=text` gets this text, and `-table.key`
-//!   is removed.
+//! - *Keys*: `table.key` gets the flag's value (`true` for a switch), `table.key=text` gets this text, `-table.key` is
+//!   removed, and `~table.key` is removed from the config file alone.
 //! - *Flag*: a short form, the names (the help shows the first one), and `<VALUE>`. `[VALUE=text]` is optional, and `...`
 //!   marks a repeatable flag.
 //! - *Help*: one line.
@@ -102,7 +102,7 @@ const GROUPS: &[(&str, Of, &[Row])] = &[
         ("files.account_keys", "--account-keys-path <FILE>", "Write addresses and private keys to a JSON file, in ganache's form"),
     ]),
     ("Mining", Of::Cluster, &[
-        ("-mining.automine mining.interval_ms", "-b --block-time --blockTime <SECONDS>", "Mine a block at this interval instead of one for each transaction"),
+        ("~mining.automine mining.interval_ms", "-b --block-time --blockTime <SECONDS>", "Mine a block at this interval instead of one for each transaction"),
         ("mining.automine=false mining.interval_ms=0", "--no-mining --no-mine", "Mine only on request (evm_mine)"),
         ("mining.automine", "--mixed-mining", "Mine for each transaction and every `--block-time` seconds"),
         ("mining.order", "--order <ORDER>", "Order of transactions in a block: fees (highest first) or fifo (oldest first) [default: fees]"),
@@ -199,7 +199,7 @@ impl Flag {
     /// Returns the keys that get a value.
     fn sets(&self) -> impl Iterator<Item = &'static str> {
         let keys = self.keys.split(' ').filter(|it| it.contains('.'));
-        let keys = keys.filter(|it| !it.starts_with('-'));
+        let keys = keys.filter(|it| !it.starts_with(['-', '~']));
         keys.map(|it| it.split('=').next().unwrap_or(it))
     }
 
@@ -252,24 +252,27 @@ impl Flag {
         self.written.contains(['<', '['])
     }
 
+    fn variable_name(&self) -> String {
+        format!("PRALINE_{}", self.name().to_uppercase().replace('-', "_"))
+    }
+
     /// Returns the value of the flag's variable. That of a switch is `true` or `false`.
     fn variable(&self) -> Result<Option<String>, CliError> {
-        let name = format!("PRALINE_{}", self.name().to_uppercase().replace('-', "_"));
         // The only variable of anvil, which container files set.
         let anvils = || {
             env::var("ANVIL_IP_ADDR")
                 .ok()
                 .filter(|_| self.name() == "host")
         };
-        let Some(text) = env::var(name).ok().or_else(anvils) else {
+        let Some(text) = env::var(self.variable_name()).ok().or_else(anvils) else {
             return Ok(None);
         };
         if self.takes_value() || self.name() == "verbosity" {
             return Ok(Some(text));
         }
         match text.to_lowercase().as_str() {
-            "true" | "1" | "yes" | "on" => Ok(Some("true".to_owned())),
-            "" | "false" | "0" | "no" | "off" => Ok(None),
+            "true" | "t" | "1" | "yes" | "y" | "on" => Ok(Some("true".to_owned())),
+            "" | "false" | "f" | "0" | "no" | "n" | "off" => Ok(None),
             _ => Err(CliError::Flag {
                 flag: self.shown,
                 reason: format!("its variable is `{text}`; write `true` or `false`"),
@@ -286,6 +289,8 @@ impl Flag {
         for key in self.keys.split(' ') {
             if let Some(key) = key.strip_prefix('-') {
                 settings.set(key, None, self.shown);
+            } else if let Some(key) = key.strip_prefix('~') {
+                settings.remove_from_file(key, self.shown);
             } else if let Some((key, constant)) = key.split_once('=') {
                 settings.set_text(key, constant, self.shown);
             } else {
@@ -339,6 +344,12 @@ pub(in crate::cli) fn settings(command: &str, matches: &ArgMatches) -> Result<Se
     Ok(settings)
 }
 
+/// Returns the variables of a command's flags.
+#[cfg(test)]
+pub(in crate::cli) fn variables(command: &str) -> impl Iterator<Item = String> {
+    flags_of(command).map(|flag| flag.variable_name())
+}
+
 /// Returns all flags with the keys that they set or remove.
 #[cfg(test)]
 pub(in crate::cli) fn keys() -> impl Iterator<Item = (&'static str, &'static str)> {
@@ -347,6 +358,6 @@ pub(in crate::cli) fn keys() -> impl Iterator<Item = (&'static str, &'static str
         let keys = keys
             .split([' ', '='])
             .filter(|it| it.contains('.') || it.starts_with("acc"));
-        keys.map(move |key| (*flag, key.trim_start_matches('-')))
+        keys.map(move |key| (*flag, key.trim_start_matches(['-', '~'])))
     })
 }

@@ -147,3 +147,23 @@ pub(in crate::cli) struct StopFlags {
     #[arg(value_name = "NAME")]
     pub(in crate::cli) name: String,
 }
+
+/// The flags that the simulator gets; it checks their values.
+#[derive(Debug, Args)]
+pub(in crate::cli) struct SimFlags {
+    /// The seed of everything random
+    #[arg(long, value_name = "NUM")]
+    pub(in crate::cli) seed: Option<String>,
+    /// Number of clients' operations and faults in a run
+    #[arg(long, value_name = "NUM")]
+    pub(in crate::cli) steps: Option<String>,
+    /// Number of seeds, one after the other
+    #[arg(short = 'n', long, value_name = "NUM")]
+    pub(in crate::cli) count: Option<String>,
+    /// Steps to carry out, for example 1,4-7 [default: all]
+    #[arg(long, value_name = "LIST")]
+    pub(in crate::cli) only: Option<String>,
+    /// Print all events
+    #[arg(long)]
+    pub(in crate::cli) trace: bool,
+}
