@@ -201,15 +201,15 @@ test('old flat names still work', async () => {
 
 test('options that are not known, wrong or impossible are refused with a sentence', () => {
   for (const [options, words] of [
-    [{ chian: {} }, /`chian`: is not known\. There are the groups chain, database/],
+    [{ chian: {} }, /`chian`: is not known\. There are the groups chain, fork/],
     [{ chain: { chainID: 1 } }, /`chain\.chainID`: is not known\. `chain` has chainId/],
     [{ chain: { chainId: 'x1' } }, /x1/],
     [{ chain: { chainId: -1 } }, /`chain\.chainId`: -1 is not a whole number/],
-    [{ fork: { url: 'http://localhost' } }, /cannot fork/],
+    [{ fork: { network: 'mainnet' } }, /`fork\.url`/],
     [{ database: { db: {} } }, /database\.dbPath/],
-    [{ wallet: { lock: true } }, /always unlocked/],
+    [{ wallet: { lock: 1 } }, /neither true nor false/],
     [{ miner: { instamine: 'never' } }, /`miner\.instamine`: "never" is none of "eager", "strict"/],
-    [{ wallet: { accounts: [{ balance: 1 }] } }, /number 0 has no `secretKey`/],
+    [{ wallet: { accounts: [{ secretKey: '0x01', balance: 1 }] } }, /number 0 has no `secretKey`/],
     [{ chainId: 1, chain: { chainId: 2 } }, /given twice/],
     [{ nodes: 3 }, /cluster\(options\)/],
   ]) {

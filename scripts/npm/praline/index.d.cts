@@ -24,8 +24,8 @@ export interface JsonRpcResponse<Result = any> {
 
 /** An account with its own key and balance. */
 export interface AccountOption {
-  /** 32 bytes, as `0x…` or as bytes. */
-  secretKey: string | Uint8Array;
+  /** 32 bytes, as `0x…` or as bytes. Default: a random key. */
+  secretKey?: string | Uint8Array;
   /** In wei. */
   balance: string | number | bigint;
 }
@@ -52,6 +52,42 @@ export interface ChainOptions {
   vmErrorsOnRPCResponse?: boolean;
   /** Praline's own option: the program whose error codes and messages are used. Default: `"ganache"`; for clusters `"geth"`. */
   errors?: 'ganache' | 'geth';
+  /** Praline's own option: the path of geth's `genesis.json`, which also sets the chain id. */
+  genesis?: string;
+}
+
+/** Any EIP-1193 provider. */
+export interface ForkProvider {
+  request(args: any): Promise<unknown>;
+}
+
+export interface ForkOptions {
+  /** `http(s)://…` or `ws(s)://…`, with `@BLOCK` at the end for a certain block. */
+  url?: string | URL;
+  /** In place of `url`. */
+  provider?: ForkProvider;
+  /** Default: `"latest"`. */
+  blockNumber?: Quantity;
+  /** The number of blocks before the latest one. Default: 0. */
+  preLatestConfirmations?: number;
+  username?: string;
+  password?: string;
+  jwt?: string;
+  userAgent?: string;
+  origin?: string;
+  headers?: ReadonlyArray<string | { name: string; value: string }>;
+  requestsPerSecond?: number;
+  disableCache?: boolean;
+  /** No effect. */
+  deleteCache?: boolean;
+}
+
+/** Praline's own options: paths of dumps in anvil's format. */
+export interface StateOptions {
+  /** Loaded at the start if it exists, and written at the end. */
+  file?: string;
+  load?: string;
+  dump?: string;
 }
 
 export interface DatabaseOptions {
@@ -75,7 +111,8 @@ export interface MinerOptions {
   /** Seconds between blocks. Default: 0, which mines a block for each transaction at once. */
   blockTime?: number;
   blockGasLimit?: Quantity;
-  coinbase?: string;
+  /** An address, or the number of a dev account. */
+  coinbase?: string | number;
   extraData?: string;
   /** Whether a transaction's hash is returned after its block is mined, which is the default, or before. */
   instamine?: 'eager' | 'strict';
@@ -110,8 +147,8 @@ export interface WalletOptions {
   unlockedAccounts?: ReadonlyArray<string | number>;
   /** A file for addresses and keys. */
   accountKeysPath?: string;
-  /** Only `false`. */
-  lock?: false;
+  /** Whether the dev accounts start locked, except for `unlockedAccounts`. */
+  lock?: boolean;
   /** No effect. */
   passphrase?: string;
 }
@@ -125,6 +162,10 @@ export interface ServerListenOptions {
   wsBinary?: boolean | 'auto';
   /** No effect. */
   chunkSize?: number;
+  /** No effect: `listen` takes the port. */
+  port?: number;
+  /** No effect: `listen` takes the host. */
+  host?: string;
 }
 
 export interface ClusterOnlyOptions {
@@ -166,10 +207,13 @@ export interface LegacyOptions {
   seed?: string;
   mnemonic?: string;
   unlocked_accounts?: ReadonlyArray<string | number>;
-  secure?: false;
+  secure?: boolean;
   account_keys_path?: string;
   default_balance_ether?: number;
   hd_path?: string;
+  port?: number;
+  host?: string;
+  fork_block_number?: Quantity;
   ws?: true;
 }
 
@@ -177,6 +221,10 @@ export interface ProviderOptions extends LegacyOptions {
   flavor?: 'ethereum';
   chain?: ChainOptions;
   database?: DatabaseOptions;
+  fork?: ForkOptions | string | URL | ForkProvider;
+  state?: StateOptions;
+  /** Praline's own option: further arguments of `praline`, or for a cluster of `praline node`. */
+  flags?: readonly string[];
   logging?: LoggingOptions;
   miner?: MinerOptions;
   wallet?: WalletOptions;
@@ -232,6 +280,7 @@ type Callback<Answer> = (error: Error | null, answer?: Answer) => void;
 
 export interface Provider extends EventEmitter {
   request<Result = any>(args: RequestArguments): Promise<Result>;
+  request(args: { readonly method: string; readonly params?: unknown }): Promise<any>;
   send<Result = any>(method: string, params?: readonly unknown[]): Promise<Result>;
   send(payload: JsonRpcRequest, callback: Callback<JsonRpcResponse>): void;
   send(payloads: readonly JsonRpcRequest[], callback: Callback<JsonRpcResponse[]>): void;
@@ -244,9 +293,16 @@ export interface Provider extends EventEmitter {
   /** Closes the connection, and stops the node if this provider started it. */
   disconnect(): Promise<void>;
   on<Name extends keyof ProviderEvents>(event: Name, listener: (...args: ProviderEvents[Name]) => void): this;
+  /** EIP-1193's other events, which never happen here. */
+  on(event: 'accountsChanged' | 'chainChanged' | keyof ProviderEvents, listener: (value: any) => void): this;
   once<Name extends keyof ProviderEvents>(event: Name, listener: (...args: ProviderEvents[Name]) => void): this;
+  /** Resolves to the value of the next event. */
+  once<Name extends keyof ProviderEvents>(event: Name): Promise<ProviderEvents[Name][0]>;
   off<Name extends keyof ProviderEvents>(event: Name, listener: (...args: ProviderEvents[Name]) => void): this;
 }
+
+/** ganache's name of the type. */
+export type EthereumProvider = Provider;
 
 /** ganache's values. */
 export const ServerStatus: {
@@ -270,6 +326,7 @@ export interface Server extends EventEmitter {
   close(): Promise<void>;
   on(event: 'open' | 'close', listener: () => void): this;
   once(event: 'open' | 'close', listener: () => void): this;
+  once(event: 'open' | 'close'): Promise<void>;
 }
 
 /** The exit of a node's process. */
@@ -289,8 +346,8 @@ export interface Cluster extends EventEmitter {
   getInitialAccounts(): Record<string, InitialAccount>;
   /** Returns the number of the leader; `undefined` without a leader. */
   leader(): Promise<number | undefined>;
-  /** Kills a node, as in a crash. */
-  kill(node: number): Promise<void>;
+  /** Kills a node, as in a crash. It takes the result of `leader`, and rejects `undefined`. */
+  kill(node: number | undefined): Promise<void>;
   /** Stops a node if it runs, and starts it again on its data. */
   restart(node: number): Promise<void>;
   /** Suspends a node (SIGSTOP): it keeps its connections, but does not respond. */

@@ -21,7 +21,10 @@ try {
 }
 // The pipe breaks when the program ends first.
 child.stdin.on('error', () => {});
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => child.kill(signal));
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
+  // On Windows, `kill` would end the program before it writes its dump.
+  process.on(signal, () => (process.platform === 'win32' ? child.stdin.end() : child.kill(signal)));
+}
 child.once('error', (error) => {
   console.error(`Error: ${error.message}`);
   process.exit(1);

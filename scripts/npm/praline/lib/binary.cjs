@@ -15,8 +15,8 @@ function binary() {
     return require.resolve(`${name}/bin/${file}`);
   } catch {
     throw new Error(
-      `praline-node: the package \`${name}\` is missing. It is an optional dependency: install without \`--omit=optional\`, or ` +
-        'build the program from source and name it in PRALINE_BINARY',
+      `praline-node: the package \`${name}\` is missing. It is an optional dependency, which on Linux needs glibc: install ` +
+        'without `--omit=optional`, or build the program from source and name it in PRALINE_BINARY',
     );
   }
 }

@@ -4,9 +4,10 @@
 
 const { writeFileSync } = require('node:fs');
 const { join } = require('node:path');
+const { bridge } = require('./bridge.cjs');
 const { configText, makeKeys, recall, remember } = require('./config.cjs');
 const { NodeProcess, makeFolder, removeFolder } = require('./node-process.cjs');
-const { GANACHE_DEFAULTS, readOptions } = require('./options.cjs');
+const { GANACHE_DEFAULTS, OptionError, readOptions } = require('./options.cjs');
 
 /** ganache's groups from `group.name` → value. */
 function nested(flat) {
@@ -26,7 +27,9 @@ function initialAccounts(written, read) {
   return Object.fromEntries(
     written.available_accounts.map((address, index) => {
       const secretKey = written.private_keys[index];
-      return [address, { unlocked: true, secretKey, balance: given.get(secretKey.toLowerCase()) ?? common }];
+      const isNamed = (account) => account === String(index) || account.toLowerCase() === address.toLowerCase();
+      const unlocked = !read.local.lock || (read.config.chain?.unlocked ?? []).some(isNamed);
+      return [address, { unlocked, secretKey, balance: given.get(secretKey.toLowerCase()) ?? common }];
     }),
   );
 }
@@ -41,6 +44,28 @@ function writeAccountKeys(file, accounts) {
   writeFileSync(file, JSON.stringify(keys), { mode: 0o600 });
 }
 
+/** Serves `fork.provider` at a URL for the config, and returns the bridge. */
+async function forkProvider({ local, config }) {
+  const made = await bridge(local.provider);
+  config.fork.url = made.url;
+  return made;
+}
+
+/** Applies the options that need the addresses of the dev accounts. */
+async function applyToAccounts(address, accounts, { coinbase }) {
+  const calls = Object.entries(accounts).flatMap(([account, { unlocked }]) => (unlocked ? [] : [['personal_lockAccount', account]]));
+  if (Number.isInteger(coinbase)) {
+    const account = Object.keys(accounts)[coinbase];
+    if (!account) throw new OptionError('miner.coinbase', `there is no account ${coinbase}`);
+    calls.push(['anvil_setCoinbase', account]);
+  }
+  for (const [method, ...params] of calls) {
+    const body = JSON.stringify({ jsonrpc: '2.0', id: 1, method, params });
+    const { error } = await (await fetch(`http://${address}`, { method: 'POST', body })).json();
+    if (error) throw new Error(`praline cannot start: ${method}: ${error.message}`);
+  }
+}
+
 class Chain {
   constructor(options) {
     this.read = readOptions(options, { defaults: GANACHE_DEFAULTS });
@@ -52,34 +77,44 @@ class Chain {
 
   /** Starts the node once, and returns its address. */
   start({ port = 0, host = '127.0.0.1' } = {}) {
-    if (!this.process) {
-      const { local, config, flags, accounts } = this.read;
-      const memory = recall(local.dbPath);
-      this.keys = memory.keys ?? makeKeys(1);
-      const hasPhrase = config.accounts?.mnemonic !== undefined || flags.includes('--seed') || accounts.length > 0;
-      if (!hasPhrase && memory.mnemonic) (config.accounts ??= {}).mnemonic = memory.mnemonic;
-      this.folder = makeFolder();
-      const file = join(this.folder, 'config.toml');
-      const member = { rpc: `127.0.0.1:${port}`, peer: '127.0.0.1:0', ...this.keys[0] };
-      writeFileSync(file, configText(this.read, [member]), { mode: 0o600 });
-      const args = ['--config', file, '--host', host === 'localhost' ? '127.0.0.1' : host];
-      args.push(...(local.dbPath ? ['--data-dir', String(local.dbPath)] : ['--ephemeral']));
-      if (!hasPhrase && !memory.mnemonic) args.push('--mnemonic-random');
-      args.push(...flags);
-      const logger = local.logger ?? console;
-      const onLine = local.quiet ? () => {} : (line) => logger.log(line);
-      this.process = new NodeProcess(args, { cwd: process.cwd(), onLine, accountsFile: join(this.folder, 'accounts.json') });
-      this.ready = this.process.started.then((address) => this.#prepare(address));
-      this.ready.catch(() => removeFolder(this.folder));
+    if (!this.ready) {
+      const spawn = () => this.#spawn(port, host);
+      this.bridge = this.read.local.provider && forkProvider(this.read);
+      this.ready = (this.bridge ? this.bridge.then(spawn) : spawn()).then((address) => this.#prepare(address));
+      this.ready.catch(() => this.stop());
     }
     return this.ready;
   }
 
-  #prepare(address) {
+  #spawn(port, host) {
+    const { local, config, flags, accounts } = this.read;
+    const memory = recall(local.dbPath);
+    this.keys = memory.keys ?? makeKeys(1);
+    const hasPhrase = config.accounts?.mnemonic !== undefined || flags.includes('--seed') || accounts.length > 0;
+    if (!hasPhrase && memory.mnemonic) (config.accounts ??= {}).mnemonic = memory.mnemonic;
+    this.folder = makeFolder();
+    const file = join(this.folder, 'config.toml');
+    const member = { rpc: `127.0.0.1:${port}`, peer: '127.0.0.1:0', ...this.keys[0] };
+    writeFileSync(file, configText(this.read, [member]), { mode: 0o600 });
+    const args = ['--config', file, '--host', host === 'localhost' ? '127.0.0.1' : host];
+    args.push(...(local.dbPath ? ['--data-dir', String(local.dbPath)] : ['--ephemeral']));
+    if (!hasPhrase && !memory.mnemonic) args.push('--mnemonic-random');
+    args.push(...flags);
+    const logger = local.logger ?? console;
+    const onLine = local.quiet ? () => {} : (line) => logger.log(line);
+    this.process = new NodeProcess(args, { cwd: process.cwd(), onLine, accountsFile: join(this.folder, 'accounts.json') });
+    return this.process.started;
+  }
+
+  async #prepare(address) {
     const { accountKeysPath, dbPath } = this.read.local;
-    remember(dbPath, { keys: this.keys, mnemonic: this.process.startedSync().wallet?.mnemonic });
-    if (accountKeysPath !== undefined) writeAccountKeys(accountKeysPath, this.accounts());
+    const written = this.process.startedSync();
+    const accounts = initialAccounts(written, this.read);
+    remember(dbPath, { keys: this.keys, mnemonic: written.wallet?.mnemonic });
+    if (accountKeysPath !== undefined) writeAccountKeys(accountKeysPath, accounts);
+    await applyToAccounts(address, accounts, this.read.local);
     this.process.hold(this.keepsRunning);
+    this.hasStarted = true;
     return address;
   }
 
@@ -89,14 +124,17 @@ class Chain {
 
   accounts() {
     this.start();
+    // The node needs this program's event loop for its start.
+    if (this.bridge && !this.hasStarted) throw new Error('praline: with `fork.provider`, await a request before `getInitialAccounts`');
     return initialAccounts(this.process.startedSync(), this.read);
   }
 
   async stop() {
-    if (!this.process) return;
-    await this.process.stop();
-    removeFolder(this.folder);
+    const made = await this.bridge?.catch(() => undefined);
+    await this.process?.stop();
+    made?.stop();
+    if (this.folder) removeFolder(this.folder);
   }
 }
 
-module.exports = { Chain, initialAccounts, nested, writeAccountKeys };
+module.exports = { Chain, applyToAccounts, forkProvider, initialAccounts, nested, writeAccountKeys };

@@ -6,7 +6,7 @@ const { EventEmitter } = require('node:events');
 const { writeFileSync } = require('node:fs');
 const net = require('node:net');
 const { join } = require('node:path');
-const { initialAccounts, nested, writeAccountKeys } = require('./chain.cjs');
+const { applyToAccounts, forkProvider, initialAccounts, nested, writeAccountKeys } = require('./chain.cjs');
 const { configText, makeKeys, recall, remember } = require('./config.cjs');
 const { NodeProcess, makeFolder, removeFolder } = require('./node-process.cjs');
 const { OptionError, readOptions } = require('./options.cjs');
@@ -36,6 +36,7 @@ class Cluster extends EventEmitter {
   #folder;
   #dataDir;
   #nodes = [];
+  #bridge;
   #closing;
 
   /** @private Use `cluster(options)`. */
@@ -65,6 +66,7 @@ class Cluster extends EventEmitter {
   }
 
   async #start(count) {
+    if (this.#read.local.provider) this.#bridge = await forkProvider(this.#read);
     const ports = await freePorts(2 * count);
     const { dbPath } = this.#read.local;
     // All nodes must have the same genesis block, so its time is set here and not by each node.
@@ -99,6 +101,7 @@ class Cluster extends EventEmitter {
     if (accountKeysPath !== undefined) writeAccountKeys(accountKeysPath, this.getInitialAccounts());
     // A response of each node proves that it has a leader and has caught up.
     await Promise.all(this.providers.map((provider) => provider.request({ method: 'eth_blockNumber' })));
+    await applyToAccounts(this.#nodes[0].address, this.getInitialAccounts(), this.#read.local);
   }
 
   async #startNode(node) {
@@ -214,6 +217,7 @@ class Cluster extends EventEmitter {
     this.#closing ??= (async () => {
       await Promise.all((this.providers ?? []).map((provider) => provider.disconnect()));
       await Promise.all(this.#nodes.map((node) => node.process?.stop()));
+      this.#bridge?.stop();
       removeFolder(this.#folder);
     })();
     return this.#closing;

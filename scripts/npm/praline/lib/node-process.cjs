@@ -13,6 +13,8 @@ const { binary } = require('./binary.cjs');
 
 /** The time after which a process that does not stop is killed. */
 const STOP_LIMIT_MS = 5000;
+/** The same for a process that writes a dump at its end. */
+const DUMP_LIMIT_MS = 600_000;
 /** The time for which `startedSync` waits. */
 const START_LIMIT_MS = 30_000;
 
@@ -43,6 +45,7 @@ class NodeProcess {
   constructor(args, { cwd, onLine = () => {}, accountsFile } = {}) {
     this.accountsFile = accountsFile;
     this.isStopping = false;
+    this.dumps = args.some((word) => /^--(state|dump-state|fork-facts)(=|$)/.test(word));
     const arguments_ = accountsFile ? [...args, '--config-out', accountsFile] : args;
     const environment = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('PRALINE_')));
     this.child = spawn(binary(), [...arguments_, '--color', 'never'], {
@@ -81,7 +84,8 @@ class NodeProcess {
       });
       this.ended.then(({ code, signal, errors: said }) => {
         const reason = said.replace(/^Error: /, '') || `it ended with ${signal ?? `code ${code}`}`;
-        reject(Object.assign(new Error(`praline cannot start: ${reason}`), { exitCode: code }));
+        const cause = /already in use/i.test(reason) ? { code: 'EADDRINUSE' } : {};
+        reject(Object.assign(new Error(`praline cannot start: ${reason}`), { exitCode: code }, cause));
       });
     });
     this.started.catch(() => {});
@@ -123,10 +127,15 @@ class NodeProcess {
     this.isStopping = true;
     if (this.hasEnded) return this.ended;
     this.hold(true);
-    this.signal('SIGTERM');
-    // A suspended process must be resumed before it handles another signal.
-    if (process.platform !== 'win32') this.signal('SIGCONT');
-    const timer = setTimeout(() => this.signal('SIGKILL'), STOP_LIMIT_MS);
+    if (process.platform === 'win32') {
+      // Every signal kills a process there.
+      this.child.stdin.end();
+    } else {
+      this.signal('SIGTERM');
+      // A suspended process must be resumed before it handles another signal.
+      this.signal('SIGCONT');
+    }
+    const timer = setTimeout(() => this.signal('SIGKILL'), this.dumps ? DUMP_LIMIT_MS : STOP_LIMIT_MS);
     const end = await this.ended;
     clearTimeout(timer);
     return end;

@@ -7,6 +7,9 @@
 
 'use strict';
 
+const { randomBytes } = require('node:crypto');
+const { resolve } = require('node:path');
+
 const DETERMINISTIC_MNEMONIC = 'myth like bonus scare over problem client lizard pioneer submit female collect';
 const TEST_MNEMONIC = 'test test test test test test test test test test test junk';
 
@@ -80,6 +83,17 @@ const ether = (value, option) => {
   return String(value);
 };
 const unlimited = (value, option) => (boolean(value, option) ? 'none' : undefined);
+/** Converts ganache's headers, `{name, value}` or `Name: value`. */
+const headers = (value, option) => {
+  if (!Array.isArray(value)) throw new OptionError(option, `${show(value)} is not a list`);
+  return value.map((header) => (typeof header === 'string' ? header : `${header.name}: ${header.value}`));
+};
+const header = (start) => (value, option) => [start + text(value, option)];
+/** Converts a path, which is relative to the working directory. */
+const file = (value, option) => resolve(text(value, option));
+const isProvider = (value, option) => {
+  if (typeof value?.request !== 'function') throw new OptionError(option, 'has no `request`; give an EIP-1193 provider');
+};
 const onlyIf = (wanted, reason) => (value, option) => {
   if (value !== wanted) throw new OptionError(option, reason);
 };
@@ -98,6 +112,34 @@ const TABLE = {
     vmErrorsOnRPCResponse: { config: 'server.vm_errors_on_rpc_response', as: boolean },
     /** Praline's own option: the program whose error codes and messages are used. */
     errors: { config: 'server.errors', as: oneOf('ganache', 'geth') },
+    /** Praline's own option: geth's genesis.json. */
+    genesis: { config: 'chain.genesis_file', as: file },
+  },
+  fork: {
+    url: { config: 'fork.url', as: String },
+    provider: { local: true, check: isProvider },
+    network: { refused: 'no provider is built in; give its URL in `fork.url`' },
+    blockNumber: { config: 'fork.block', as: (value) => (value === 'latest' ? undefined : String(value)) },
+    preLatestConfirmations: { local: true, check: integer },
+    username: { config: 'fork.username', as: text },
+    password: { config: 'fork.password', as: text },
+    jwt: { config: 'fork.headers', as: header('Authorization: Bearer ') },
+    userAgent: { config: 'fork.headers', as: header('User-Agent: ') },
+    origin: { config: 'fork.headers', as: header('Origin: ') },
+    headers: { config: 'fork.headers', as: headers },
+    requestsPerSecond: { config: 'fork.requests_per_second', as: integer },
+    disableCache: { config: 'fork.cache', as: (value, option) => !boolean(value, option) },
+    deleteCache: { ignored: "cached values stay valid, because they belong to a block's hash" },
+  },
+  /** Praline's own options: dumps in anvil's format. */
+  state: {
+    file: { flag: '--state', as: file },
+    load: { flag: '--load-state', as: file },
+    dump: { flag: '--dump-state', as: file },
+  },
+  /** Praline's own option: further arguments of the program. */
+  process: {
+    flags: { local: true, check: texts },
   },
   database: {
     dbPath: { local: true },
@@ -118,7 +160,8 @@ const TABLE = {
     defaultTransactionGasLimit: { config: 'chain.default_transaction_gas', as: integerOr('estimate') },
     callGasLimit: { config: 'server.call_gas_limit', as: integer },
     instamine: { config: 'mining.instamine', as: oneOf('eager', 'strict') },
-    coinbase: { config: 'chain.coinbase', as: text },
+    // A number is that of a dev account, whose address is known after the start.
+    coinbase: { config: 'chain.coinbase', local: true, as: (value, option) => (Number.isInteger(value) ? undefined : text(value, option)) },
     extraData: { config: 'chain.extra_data', as: text },
     priceBump: { config: 'mining.price_bump_percent', as: integer },
     timestampIncrement: { config: 'mining.timestamp_increment_seconds', as: integerOr('clock') },
@@ -137,13 +180,15 @@ const TABLE = {
     accounts: { local: true },
     unlockedAccounts: { config: 'chain.unlocked', as: texts },
     accountKeysPath: { local: true },
-    lock: { check: onlyIf(false, 'dev accounts are always unlocked') },
-    passphrase: { ignored: 'dev accounts are always unlocked' },
+    lock: { local: true, check: boolean },
+    passphrase: { ignored: 'every passphrase unlocks a dev account' },
   },
   server: {
     ws: { check: onlyIf(true, 'WebSocket and HTTP share the port, and neither can be turned off') },
     wsBinary: { ignored: 'a message is answered as text' },
     rpcEndpoint: { check: onlyIf('/', 'only "/" is there') },
+    port: { ignored: '`listen` takes the port' },
+    host: { ignored: '`listen` takes the host' },
     chunkSize: { ignored: 'answers are sent whole' },
   },
   /** Praline's own options. */
@@ -190,6 +235,10 @@ const LEGACY = {
   default_balance_ether: 'wallet.defaultBalance',
   hd_path: 'wallet.hdPath',
   ws: 'server.ws',
+  port: 'server.port',
+  host: 'server.host',
+  fork_block_number: 'fork.blockNumber',
+  flags: 'process.flags',
   nodes: 'cluster.nodes',
 };
 
@@ -205,8 +254,10 @@ function flatten(options) {
     flat.set(option, value);
   };
   for (const [name, value] of Object.entries(options ?? {})) {
-    if (name === 'fork' || name.startsWith('fork_') || name.startsWith('fork.')) {
-      throw new OptionError(name, 'praline starts chains of its own and cannot fork a live one; leave it out');
+    if (name === 'fork' && (typeof value === 'string' || value instanceof URL)) {
+      put('fork.url', value);
+    } else if (name === 'fork' && typeof value?.request === 'function') {
+      put('fork.provider', value);
     } else if (name === 'flavor' && (value === undefined || value === 'ethereum')) {
       continue;
     } else if (Object.hasOwn(TABLE, name) && value !== null && typeof value === 'object') {
@@ -227,10 +278,10 @@ function warnOnce(option, reason) {
   process.emitWarning(`option \`${option}\` has no effect: ${reason}`, 'PralineWarning');
 }
 
-/** Reads accounts with balances: ganache's `{secretKey, balance}`, balances in wei. */
+/** Reads accounts with balances: ganache's `{secretKey, balance}`, balances in wei. A missing key is a random one. */
 function accountEntries(list) {
   if (!Array.isArray(list)) throw new OptionError('wallet.accounts', `${show(list)} is not a list`);
-  return list.map(({ secretKey, balance }, index) => {
+  return list.map(({ secretKey = randomBytes(32), balance }, index) => {
     const key = typeof secretKey === 'string' ? secretKey : secretKey && `0x${Buffer.from(secretKey).toString('hex')}`;
     if (!/^0x[0-9a-fA-F]{64}$/.test(key ?? '')) {
       throw new OptionError('wallet.accounts', `number ${index} has no \`secretKey\` of 32 bytes`);
@@ -274,7 +325,17 @@ function readOptions(options, { defaults = {}, isCluster = false } = {}) {
       continue;
     }
     const [section, key] = entry.config.split('.');
-    (config[section] ??= {})[key] = converted;
+    const before = (config[section] ??= {})[key];
+    config[section][key] = Array.isArray(before) ? [...before, ...converted] : converted;
+  }
+  flags.push(...texts(local.flags ?? [], 'process.flags'));
+  if (flat.has('fork.url') && flat.has('fork.provider')) throw new OptionError('fork.provider', 'excludes `fork.url`');
+  if (flat.has('fork.url') || flat.has('fork.provider')) {
+    // A fork takes these from its network, unless its own keys have them.
+    const { chain_id, hardfork, gas_limit } = config.chain ?? {};
+    const block = config.fork?.block ?? (local.preLatestConfirmations > 0 ? `-${local.preLatestConfirmations}` : undefined);
+    const own = Object.entries({ own_chain_id: chain_id, rules: hardfork, own_gas_limit: gas_limit, block });
+    config.fork = { ...config.fork, ...Object.fromEntries(own.filter(([, value]) => value !== undefined)) };
   }
   if (config.mining?.interval_ms > 0n) config.mining.automine = false;
   const accounts = local.accounts ? accountEntries(local.accounts) : [];
@@ -285,4 +346,4 @@ function readOptions(options, { defaults = {}, isCluster = false } = {}) {
   return { config, flags, accounts, local, flat };
 }
 
-module.exports = { OptionError, readOptions, weiToEther, GANACHE_DEFAULTS, TEST_MNEMONIC };
+module.exports = { LEGACY, TABLE, OptionError, readOptions, weiToEther, GANACHE_DEFAULTS, TEST_MNEMONIC };

@@ -6,8 +6,8 @@
 
 'use strict';
 
-const { EventEmitter } = require('node:events');
 const WebSocket = require('ws');
+const { Emitter } = require('./emitter.cjs');
 
 /** EIP-1193: disconnected from all chains. */
 const DISCONNECTED = 4900;
@@ -64,7 +64,7 @@ class Connection {
   }
 }
 
-class Provider extends EventEmitter {
+class Provider extends Emitter {
   /**
    * @param start starts the node if necessary, and returns a promise of its address
    * @param stop called by `disconnect`

@@ -3,10 +3,11 @@
 
 'use strict';
 
-const { EventEmitter, once } = require('node:events');
 const net = require('node:net');
 const { Chain } = require('./chain.cjs');
+const { Emitter } = require('./emitter.cjs');
 const { Provider } = require('./provider.cjs');
+const { relay } = require('./relay.cjs');
 
 /** ganache's values of `server.status`. */
 const ServerStatus = Object.freeze({
@@ -26,35 +27,7 @@ function parsePort(port) {
   throw new Error(`praline: port ${JSON.stringify(port)} is not a number from 0 to 65535`);
 }
 
-/** Forwards connections to a node that listens at another port. */
-async function relay(to, port, host) {
-  const [toHost, toPort] = to.split(':');
-  const sockets = new Set();
-  const server = net.createServer((client) => {
-    const node = net.connect(Number(toPort), toHost);
-    for (const [from, other] of [
-      [client, node],
-      [node, client],
-    ]) {
-      sockets.add(from);
-      from.pipe(other);
-      from.on('error', () => other.destroy());
-      from.on('close', () => {
-        sockets.delete(from);
-        other.end();
-      });
-    }
-  });
-  server.listen(port, host);
-  await once(server, 'listening');
-  const stop = () => {
-    for (const socket of sockets) socket.destroy();
-    return new Promise((resolve) => server.close(resolve));
-  };
-  return { address: server.address(), stop };
-}
-
-class Server extends EventEmitter {
+class Server extends Emitter {
   #chain;
   #address;
   #relay;
@@ -91,7 +64,7 @@ class Server extends EventEmitter {
     this.status = ServerStatus.opening;
     this.#chain.keepsRunning = true;
     try {
-      if (this.#chain.process) {
+      if (this.#chain.ready) {
         this.#relay = await relay(await this.#chain.start(), number, host);
         this.#address = this.#relay.address;
       } else {

@@ -1,0 +1,52 @@
+// Serves an EIP-1193 provider over HTTP, so that a node in another process can fork it.
+
+'use strict';
+
+const { randomUUID } = require('node:crypto');
+const { once } = require('node:events');
+const http = require('node:http');
+const { json } = require('node:stream/consumers');
+
+/** @typedef {{id?: unknown, method: string, params?: unknown}} Call */
+/** @typedef {{request(call: {method: string, params?: unknown}): Promise<unknown>}} Provider */
+
+/**
+ * @param {Provider} provider
+ * @param {Call} call
+ */
+async function answer(provider, { id, method, params }) {
+  try {
+    return { jsonrpc: '2.0', id, result: (await provider.request({ method, params })) ?? null };
+  } catch (error) {
+    const { code, message, data } = /** @type {{code?: unknown, message?: string, data?: unknown}} */ (error);
+    return { jsonrpc: '2.0', id, error: { code: Number.isInteger(code) ? code : -32603, message: String(message), data } };
+  }
+}
+
+/**
+ * Starts the server, which does not keep the program running. Its path is a secret, because the provider may hold keys.
+ *
+ * @param {Provider} provider
+ * @returns {Promise<{url: string, stop(): void}>}
+ */
+async function bridge(provider) {
+  const path = `/${randomUUID()}`;
+  const server = http.createServer(async (request, response) => {
+    if (request.url !== path) return void response.writeHead(404).end();
+    try {
+      const body = /** @type {Call | Call[]} */ (await json(request));
+      const result = await (Array.isArray(body) ? Promise.all(body.map((call) => answer(provider, call))) : answer(provider, body));
+      const text = JSON.stringify(result);
+      response.writeHead(200, { 'content-type': 'application/json' }).end(text);
+    } catch {
+      response.writeHead(400).end();
+    }
+  });
+  server.on('connection', (socket) => socket.unref());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  server.unref();
+  const { port } = /** @type {import('node:net').AddressInfo} */ (server.address());
+  return { url: `http://127.0.0.1:${port}${path}`, stop: () => server.close().closeAllConnections() };
+}
+
+module.exports = { bridge };
