@@ -1,5 +1,7 @@
 #!/usr/bin/env bash
 # Checks licences, sources and banned crates of all dependencies by .deny.toml. Installs cargo-deny if it is missing.
+#
+#   scripts/deny.sh [CHECK…]        `advisories` fetches the database of known vulnerabilities
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -8,4 +10,5 @@ if ! cargo deny --version >/dev/null 2>&1; then
     # A debug build takes a fifth of the time, and is fast enough for reading a lock file.
     cargo install --locked --debug cargo-deny
 fi
-cargo deny --locked check --hide-inclusion-graph bans licenses sources
+[[ $# -gt 0 ]] || set -- bans licenses sources
+cargo deny --locked check --hide-inclusion-graph "$@"

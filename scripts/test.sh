@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs all tests:
-#   - format, lints and documentation
+#   - format, lints and documentation, also of JavaScript, shell scripts, Python and workflows
 #   - the Rust tests: units, properties, clusters
 #   - client libraries (ethers, viem, web3, cast, web3.py with its own tests) against one node and against three
 #   - the page, in Chromium, which is installed if it is missing
@@ -12,7 +12,7 @@
 #
 # Needs Rust, Node 20 with npm, and Python 3.10 with pip and venv. Packages are installed to ignored folders
 # (tests/clients/node_modules, target/python). Servers use free ports and temporary folders. The last line has the numbers of
-# passed and failed tests; the exit code is 1 if any failed.
+# passed, failed and skipped tests; the exit code is 1 if any failed. Tests that cannot run here are listed with their reasons.
 set -uo pipefail
 cd "$(dirname "$0")/.."
 
@@ -23,7 +23,9 @@ mkdir -p "$target_folder"
 log=$(mktemp -d)
 trap 'rm -rf "$log"; for job in $(jobs -p); do kill "$job" 2>/dev/null; done' EXIT
 counts="$log/counts" # a line for each runner: NAME PASSED FAILED SKIPPED
+export PRALINE_COUNTS="$counts" PRALINE_SKIPS="$log/skips" # a line for each test that cannot run: NAME: REASON
 : >"$counts"
+: >"$PRALINE_SKIPS"
 
 # Runs a command. A failure counts as one failed test; a success counts nothing, because the command counts its own tests.
 step() {
@@ -42,12 +44,16 @@ check() {
 }
 
 rust_tests() {
-    cargo test --locked --workspace --no-fail-fast 2>&1 | tee "$log/cargo"
-    local code=$?
+    : >"$log/rust-skips"
+    PRALINE_SKIPS="$log/rust-skips" cargo test --locked --workspace --no-fail-fast 2>&1 | tee "$log/cargo"
+    local code=$? skipped
+    # For cargo these tests have passed.
+    skipped=$(sed 's/: .*//' "$log/rust-skips" | sort -u | wc -l)
+    sort -u "$log/rust-skips" >>"$PRALINE_SKIPS"
     # One line for each binary: test result: ok. 12 passed; 0 failed; 1 ignored; …
-    awk '/^test result: / { for (i = 2; i <= NF; i++) {
+    awk -v skipped="$skipped" '/^test result: / { for (i = 2; i <= NF; i++) {
             if ($i ~ /^passed/) passed += $(i - 1); if ($i ~ /^failed/) failed += $(i - 1); if ($i ~ /^ignored/) ignored += $(i - 1) } }
-         END { print "rust", passed + 0, failed + 0, ignored + 0 }' "$log/cargo" >>"$counts"
+         END { print "rust", passed - skipped, failed + 0, ignored + skipped }' "$log/cargo" >>"$counts"
     return $code
 }
 
@@ -72,13 +78,14 @@ browser() {
 PRALINE_EMBED_TAB="$(scripts/browser.sh --build-tab)" || echo "node-for-tabs 0 1 0" >>"$counts"
 export PRALINE_EMBED_TAB
 step check check
+step lints scripts/lint.sh
 # Before the Rust tests: some of them use cast and anvil.
 step npm npm ci --prefix tests/clients --ignore-scripts --no-audit --no-fund
 step rust-runs rust_tests
 # The clients use the program that the Rust tests were built with.
 if [[ -x "$target_folder/debug/praline" && -d tests/clients/node_modules ]]; then
     PRALINE="$(cd "$target_folder" && pwd)/debug/praline"
-    export PRALINE PRALINE_COUNTS="$counts"
+    export PRALINE
     step pip python_environment && PRALINE_PYTHON="$(cd "$target_folder" && pwd)/python/bin/python" && export PRALINE_PYTHON
     for target in "${targets[@]}"; do
         step "clients-on-$target" node tests/clients/run.mjs "$target"
@@ -102,6 +109,11 @@ if grep -qs 'panicked at' "$log/cargo"; then
     echo
     echo "=== why Rust tests failed"
     grep -A8 'panicked at' "$log/cargo" | cut -c1-300 | head -80
+fi
+if [[ -s $PRALINE_SKIPS ]]; then
+    echo
+    echo "=== why tests were skipped"
+    cat "$PRALINE_SKIPS"
 fi
 echo
 echo "=== passed, failed, skipped"

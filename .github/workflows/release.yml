@@ -1,95 +1,122 @@
-# A tag `v1.2.3` makes a release: programs for each system, the npm packages, the image. `version` in Cargo.toml must be the tag's.
+# A tag `v1.2.3` makes a release: binaries for each system, the npm packages, the image. `version` in Cargo.toml must be the
+# tag's. A tag such as `v1.2.3-rc.1` makes a prerelease. Every job can be run again.
+#
+# npm trusts this workflow, so no token is kept. But it trusts workflows only for packages that exist: before the first release,
+# follow "Releasing" in docs/development.md.
 name: release
 on:
   push:
     tags: ["v*"]
 permissions:
-  contents: write
-  id-token: write # npm trusts this workflow; no token is kept
+  contents: read
+defaults:
+  run:
+    shell: bash # with pipefail
 jobs:
   tab:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     steps:
-      - uses: actions/checkout@v4
-      - name: The node for browser tabs, which is a part of all programs
+      - uses: actions/checkout@v6
+      - name: Compare the tag with the version
+        run: grep -qxF "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml || { echo "Cargo.toml has another version than the tag"; exit 1; }
+      - name: Build the node for browser tabs, which all binaries contain
         run: |
-          rustup toolchain install 1.95 --profile minimal --target wasm32-unknown-unknown && rustup default 1.95
-          cp -r "$(scripts/browser.sh --build-tab)" tab-web
-      - uses: actions/upload-artifact@v4
+          rustup toolchain install 1.95 --profile minimal --target wasm32-unknown-unknown
+          rustup default 1.95
+          built=$(scripts/browser.sh --build-tab)
+          cp -r "$built" tab-web
+      - uses: actions/upload-artifact@v6
         with:
           name: tab-web
           path: tab-web
-  program:
+          overwrite: true
+  binaries:
     needs: tab
     strategy:
+      fail-fast: false
       matrix:
         include:
-          - { runner: ubuntu-22.04, target: linux-x64, file: praline }
-          - { runner: ubuntu-22.04-arm, target: linux-arm64, file: praline }
-          - { runner: macos-13, target: darwin-x64, file: praline }
-          - { runner: macos-14, target: darwin-arm64, file: praline }
-          - { runner: windows-2022, target: win32-x64, file: praline.exe }
+          - { runner: ubuntu-24.04, system: linux-x64 }
+          - { runner: ubuntu-24.04-arm, system: linux-arm64 }
+          - { runner: macos-15-intel, system: darwin-x64 }
+          - { runner: macos-15, system: darwin-arm64 }
+          - { runner: windows-2025, system: win32-x64 }
     runs-on: ${{ matrix.runner }}
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/download-artifact@v4
+      - uses: actions/checkout@v6
+      - uses: actions/download-artifact@v7
         with:
           name: tab-web
           path: tab-web
-      - shell: bash
-        env:
-          PRALINE_EMBED_TAB: tab-web
-        run: |
-          rustup toolchain install 1.95 --profile minimal && rustup default 1.95
-          grep -q "^version = \"${GITHUB_REF_NAME#v}\"$" Cargo.toml || { echo "Cargo.toml has another version than the tag"; exit 1; }
-          cargo build --profile dist --locked --bin praline
-          mkdir -p ${{ matrix.target }} && cp target/dist/${{ matrix.file }} ${{ matrix.target }}/
-      - uses: actions/upload-artifact@v4
-        with:
-          name: ${{ matrix.target }}
-          path: ${{ matrix.target }}
-  publish:
-    needs: program
-    runs-on: ubuntu-latest
-    steps:
-      - uses: actions/checkout@v4
-      - uses: actions/download-artifact@v4
-        with:
-          pattern: "*-*64"
-          path: programs
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v6
         with:
           node-version: 24
-      - name: Archives
+      - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
+      - name: Build and try the binaries
+        run: scripts/package.sh binaries packages
+        env:
+          PRALINE_EMBED_TAB: tab-web
+      - uses: actions/upload-artifact@v6
+        with:
+          name: ${{ matrix.system }}
+          path: packages/${{ matrix.system }}
+          if-no-files-found: error
+          overwrite: true
+  publish:
+    needs: binaries
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: write
+      id-token: write
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/download-artifact@v7
+        with:
+          pattern: "*-*64"
+          path: packages
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 24
+      - run: scripts/package.sh archives packages
+      - name: Publish the archives
         run: |
-          cd programs
-          for target in */; do
-              target=${target%/}
-              chmod +x "$target"/praline* && tar -czf "../praline-$target.tar.gz" -C "$target" .
-          done
-          cd .. && sha256sum praline-*.tar.gz >SHA256SUMS
-          gh release create "$GITHUB_REF_NAME" --generate-notes praline-*.tar.gz SHA256SUMS
+          flags=(--generate-notes --verify-tag)
+          [[ $GITHUB_REF_NAME != *-* ]] || flags+=(--prerelease)
+          gh release view "$GITHUB_REF_NAME" >/dev/null 2>&1 || gh release create "$GITHUB_REF_NAME" "${flags[@]}"
+          gh release upload --clobber "$GITHUB_REF_NAME" packages/praline-*.tar.gz packages/SHA256SUMS packages/npm/*.tgz
         env:
           GH_TOKEN: ${{ github.token }}
-      - name: npm packages
+      - name: Publish to npm
         run: |
-          programs=()
-          for folder in programs/*/; do
-              target=$(basename "$folder")
-              programs+=("$target=$(ls "$folder"praline*)")
+          version=${GITHUB_REF_NAME#v} tag=latest
+          [[ $version != *-* ]] || tag=next
+          mapfile -t tarballs <packages/npm-tarballs.txt
+          for tarball in "${tarballs[@]}"; do
+              name=$(basename "$tarball" "-$version.tgz")
+              [[ $(npm view "$name@$version" version 2>/dev/null) == "$version" ]] || npm publish --access public --tag "$tag" "$tarball"
           done
-          # The platforms' packages come first, as the build prints them: the main one depends on them.
-          node scripts/npm/build.mjs packages "${programs[@]}" | while read -r tarball; do npm publish --access public "$tarball"; done
   image:
     # The variable IMAGE is the image's name with its registry; USER and the secret IMAGE_TOKEN may push there.
     if: vars.IMAGE != ''
-    runs-on: ubuntu-latest
+    needs: binaries
+    runs-on: ubuntu-24.04
     steps:
-      - uses: actions/checkout@v4
-      - run: |
+      - uses: actions/checkout@v6
+      - uses: actions/download-artifact@v7
+        with:
+          pattern: linux-*64
+          path: packages
+      - name: Pack the binaries that were tried, for both processors
+        run: |
+          mkdir -p built/out
+          mv packages/linux-x64 built/out/amd64
+          mv packages/linux-arm64 built/out/arm64
+          chmod +x built/out/*/praline*
+          tags=(--tag "$IMAGE:${GITHUB_REF_NAME#v}")
+          [[ $GITHUB_REF_NAME == *-* ]] || tags+=(--tag "$IMAGE:latest")
           echo "$TOKEN" | docker login "${IMAGE%%/*}" --username "$NAME" --password-stdin
-          docker build --file scripts/docker/Dockerfile --tag "$IMAGE:${GITHUB_REF_NAME#v}" --tag "$IMAGE:latest" .
-          docker push --all-tags "$IMAGE"
+          docker buildx create --use
+          docker buildx build --file scripts/docker/Dockerfile --build-context build=built --platform linux/amd64,linux/arm64 "${tags[@]}" --push .
         env:
           IMAGE: ${{ vars.IMAGE }}
           NAME: ${{ vars.USER }}

@@ -17,7 +17,7 @@ FROM rust:1.95-slim-bookworm AS build
 # The C libraries of the EVM (secp256k1, blst, c-kzg) are compiled from their sources. Any version of these tools works.
 # hadolint ignore=DL3008
 RUN apt-get update \
-    && apt-get install --yes --no-install-recommends gcc libc6-dev make \
+    && apt-get install --yes --no-install-recommends gcc libc6-dev make perl \
     && rm -rf /var/lib/apt/lists/*
 WORKDIR /praline
 COPY Cargo.toml Cargo.lock ./
@@ -25,17 +25,26 @@ COPY src src
 COPY benches benches
 COPY chain-config chain-config
 COPY scripts scripts
+ARG TARGETARCH
 RUN --mount=type=cache,target=/usr/local/cargo/registry \
     --mount=type=cache,target=/praline/target \
     rustup target add wasm32-unknown-unknown \
     && tab="$(scripts/browser.sh --build-tab)" \
-    && PRALINE_EMBED_TAB="$tab" cargo build --profile dist --locked --bin praline \
-    && cp target/dist/praline /usr/local/bin/praline
+    && PRALINE_EMBED_TAB="$tab" cargo build --profile dist --locked --package praline --package simulator --bins \
+    && install -D target/dist/praline "/out/$TARGETARCH/praline" \
+    && install target/dist/simulator "/out/$TARGETARCH/praline-simulator"
+
+# The last stage runs nothing, so an image for another processor needs no emulator.
+FROM --platform=$BUILDPLATFORM debian:bookworm-slim AS user
+RUN useradd --system --uid 10001 --user-group --home-dir /data --shell /usr/sbin/nologin praline \
+    && mkdir --parents /empty/data
 
 FROM debian:bookworm-slim
-RUN useradd --system --uid 10001 --user-group --home-dir /data --shell /usr/sbin/nologin praline \
-    && install --directory --owner=praline --group=praline /data
-COPY --from=build /usr/local/bin/praline /usr/local/bin/praline
+COPY --from=user /etc/passwd /etc/group /etc/
+COPY --from=user --chown=10001:10001 /empty/ /
+# A release replaces the stage `build` by its binaries (`--build-context`).
+ARG TARGETARCH
+COPY --from=build /out/$TARGETARCH/ /usr/local/bin/
 USER 10001:10001
 WORKDIR /data
 # Clients connect from outside the container.

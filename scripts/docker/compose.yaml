@@ -11,9 +11,7 @@ name: praline
 
 x-node: &node
   image: praline
-  build:
-    context: ../..
-    dockerfile: scripts/docker/Dockerfile
+  pull_policy: never
   restart: unless-stopped
   configs:
     - source: cluster
@@ -22,6 +20,10 @@ x-node: &node
 services:
   node1:
     <<: *node
+    # One service builds the image: concurrent builds of one tag can fail.
+    build:
+      context: ../..
+      dockerfile: scripts/docker/Dockerfile
     command: ["node", "--config", "/etc/praline/cluster.toml", "--node", "node1", "--data-dir", "/data", "--peer-host", "0.0.0.0"]
     ports:
       - "127.0.0.1:8545:8545"

@@ -4,12 +4,13 @@
 //
 // Names of systems and processors are Node's (`process.platform`, `process.arch`). The version is that of Cargo.toml. The
 // last lines are the tarballs' paths; publish those of the platforms first. This script publishes nothing.
+// A `praline-simulator` beside a program goes into its package.
 
 import { execFileSync } from 'node:child_process';
-import { chmodSync, cpSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const here = fileURLToPath(new URL('.', import.meta.url));
@@ -58,6 +59,9 @@ function platformPackage(platform, arch, program) {
   // npm leaves links out of a tarball, so this copies the target.
   cpSync(realpathSync(program), join(folder, 'bin', file));
   chmodSync(join(folder, 'bin', file), 0o755);
+  const simulator = file.replace('praline', 'praline-simulator');
+  const built = join(dirname(realpathSync(program)), simulator);
+  if (existsSync(built)) cpSync(built, join(folder, 'bin', simulator));
   addLicenses(folder);
   write(join(folder, 'package.json'), {
     name,
@@ -67,6 +71,7 @@ function platformPackage(platform, arch, program) {
     repository,
     os: [platform],
     cpu: [arch],
+    libc: platform === 'linux' ? ['glibc'] : undefined,
     files: ['bin', 'LICENSE-*'],
     preferUnplugged: true,
   });

@@ -3,7 +3,7 @@
 //
 //   node tests/npm/run.mjs [SUITE…]
 //
-// PRALINE: the program (default: target/debug/praline). PRALINE_COUNTS: a file to which a line `npm PASSED FAILED SKIPPED`
+// PRALINE: the program (default: target/debug/praline), with `simulator` beside it. PRALINE_COUNTS: a file to which a line `npm PASSED FAILED SKIPPED`
 // is added. Needs `npm ci --prefix tests/npm`. Exits with 1 if a test failed or none was run.
 
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
@@ -19,7 +19,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const here = fileURLToPath(new URL('.', import.meta.url));
@@ -28,20 +28,17 @@ const wanted = process.argv.slice(2);
 const folder = mkdtempSync(join(tmpdir(), 'praline-npm-test-'));
 process.on('exit', () => rmSync(folder, { recursive: true, force: true }));
 
-// Without its debug information the program is half as large, and packed twice as fast.
-const program = join(folder, 'praline');
-copyFileSync(process.env.PRALINE ?? join(root, 'target/debug/praline'), program);
-spawnSync('strip', [program], { stdio: 'ignore' });
-// The build follows links, which npm would leave out.
-const link = join(folder, 'link');
-symlinkSync(program, link);
+// Without their debug information the programs are half as large, and packed twice as fast.
+const program = process.env.PRALINE ?? join(root, 'target/debug/praline');
+const built = join(folder, 'built');
+mkdirSync(built);
+copyFileSync(program, join(built, 'praline'));
+copyFileSync(join(dirname(program), 'simulator'), join(built, 'simulator'));
+spawnSync('strip', [join(built, 'praline'), join(built, 'simulator')], { stdio: 'ignore' });
 
-const said = execFileSync(
-  process.execPath,
-  [join(root, 'scripts/npm/build.mjs'), join(folder, 'tarballs'), `${process.platform}-${process.arch}=${link}`],
-  { encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] },
-);
-const tarballs = said.trim().split('\n');
+const packages = join(folder, 'packages');
+execFileSync(join(root, 'scripts/package.sh'), [packages], { stdio: 'inherit', env: { ...process.env, PRALINE_BUILT: built } });
+const tarballs = readFileSync(join(packages, 'npm-tarballs.txt'), 'utf8').trim().split('\n');
 
 const project = join(folder, 'project');
 mkdirSync(project);
@@ -66,7 +63,7 @@ const report = join(folder, 'report.tap');
 const args = ['--test', '--test-timeout=120000', '--test-reporter=spec', '--test-reporter-destination=stdout'];
 args.push('--test-reporter=tap', `--test-reporter-destination=${report}`, ...suites);
 const environment = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('PRALINE')));
-const child = spawn(process.execPath, args, { stdio: 'inherit', env: { ...environment, PRALINE_PROJECT: project } });
+const child = spawn(process.execPath, args, { stdio: 'inherit', env: { ...environment, PRALINE_PROJECT: project, PRALINE_PACKAGES: packages } });
 await new Promise((resolve) => child.once('close', resolve));
 
 const text = readFileSync(report, 'utf8');

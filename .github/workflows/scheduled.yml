@@ -1,0 +1,45 @@
+# What takes too long for each change, or fails without one.
+name: scheduled
+on:
+  schedule:
+    - cron: "17 3 * * 1"
+  workflow_dispatch:
+permissions:
+  contents: read
+defaults:
+  run:
+    shell: bash
+jobs:
+  long:
+    name: ${{ matrix.name }}
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - name: advisories
+            run: scripts/deny.sh advisories
+          - name: endurance
+            run: PRALINE_LOAD_SECONDS=1800 cargo test --locked --release --test cluster -- --ignored --test-threads 1 endurance fifty_leaders away_for_ten
+          - name: simulator
+            run: PRALINE_SIM_SEEDS=$((GITHUB_RUN_NUMBER * 5000))-$((GITHUB_RUN_NUMBER * 5000 + 4999)) cargo test --locked --release -p simulator --test seeds
+          - name: random requests
+            run: PRALINE_NOISE_SECONDS=900 cargo test --locked -p praline-rpc noise_for_long -- --ignored
+          - name: fuzzing
+            run: cargo install --locked cargo-fuzz && scripts/fuzz.sh 300
+          - name: JavaScript tracers
+            run: cargo test --locked -p praline-chain -p praline-rpc --features praline-chain/js-tracer,praline-rpc/js-tracer
+          - name: cargo install
+            run: scripts/test_install.sh
+          - name: packages
+            run: scripts/package.sh packages
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0 # `cargo install --git` cannot fetch from a shallow clone
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 20
+      - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
+      - run: ${{ matrix.run }}

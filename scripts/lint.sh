@@ -1,0 +1,75 @@
+#!/usr/bin/env bash
+# Lints what is not Rust: JavaScript (oxlint, and tsc outside tests/), shell scripts, Python and the workflows. The files in
+# scripts/lint/exempt.txt are older than these checks; no file joins that list.
+#
+# Installs its tools: from npm and PyPI to ignored directories, shellcheck with apt, actionlint with micromamba. Without
+# actionlint that check is skipped. PRALINE_COUNTS and PRALINE_SKIPS: see scripts/test.sh.
+set -uo pipefail
+cd "$(dirname "$0")/.." || exit 1
+tools="${CARGO_TARGET_DIR:-$PWD/target}/lint"
+PATH="$PWD/scripts/lint/node_modules/.bin:$PATH:$tools/python/bin:$tools/conda/bin"
+passed=0 failed=0 skipped=0
+
+# Runs a check on the files that match a pattern and are not exempt, if there are any.
+check() {
+    local name=$1 pattern=$2 files=() file
+    while IFS= read -r file; do
+        [[ ! -f $file ]] || files+=("$file")
+    done < <(git ls-files --cached --others --exclude-standard | grep -E "$pattern" | grep -vxFf scripts/lint/exempt.txt)
+    [[ ${#files[@]} -gt 0 ]] || return 0
+    echo "--- $name: ${#files[@]} files"
+    "$name" "${files[@]}"
+    case $? in
+    0) passed=$((passed + 1)) ;;
+    77) skipped=$((skipped + 1)) ;;
+    *) failed=$((failed + 1)) ;;
+    esac
+}
+
+npm_tools() {
+    [[ scripts/lint/node_modules/.package-lock.json -nt scripts/lint/package-lock.json ]] ||
+        npm ci --prefix scripts/lint --ignore-scripts --no-audit --no-fund
+}
+
+javascript() {
+    npm_tools && oxlint --deny-warnings --deny correctness --deny no-shadow --deny eqeqeq "$@"
+}
+
+# tsc also reports on the files that these import, which may be exempt.
+types() {
+    npm_tools || return 1
+    local report
+    report=$(tsc --noEmit --allowJs --checkJs --strict --skipLibCheck --pretty false --target es2023 --module nodenext \
+        --typeRoots scripts/lint/node_modules/@types --types node "$@") && return 0
+    [[ $report == *"error TS"* ]] && ! grep 'error TS' <<<"$report" | grep -vFf <(sed 's/$/(/' scripts/lint/exempt.txt)
+}
+
+shell() {
+    if ! command -v shellcheck >/dev/null; then
+        local root=()
+        [[ $(id -u) -eq 0 ]] || root=(sudo -n)
+        "${root[@]}" apt-get update -qq && "${root[@]}" apt-get install --yes -qq shellcheck >/dev/null
+    fi
+    shellcheck --external-sources "$@"
+}
+
+python() {
+    command -v ruff >/dev/null || { python3 -m venv "$tools/python" && "$tools/python/bin/pip" install --quiet ruff==0.17.8; }
+    ruff check --no-cache "$@"
+}
+
+workflows() {
+    if ! command -v actionlint >/dev/null && ! micromamba create --yes --quiet --prefix "$tools/conda" -c conda-forge actionlint; then
+        echo "lint of the workflows: needs actionlint, or micromamba to install it" | tee -a "${PRALINE_SKIPS:-/dev/null}"
+        return 77
+    fi
+    actionlint "$@"
+}
+
+check javascript '\.[cm]?js$'
+check types '^(src|scripts|benches)/.*\.[cm]?js$'
+check shell '\.sh$'
+check python '\.py$'
+check workflows '^\.github/workflows/'
+echo "lint $passed $failed $skipped" | tee -a "${PRALINE_COUNTS:-/dev/null}"
+[[ $failed -eq 0 ]]

@@ -1,0 +1,80 @@
+#!/usr/bin/env bash
+# Builds the packages of a release. The release workflow runs the two steps on different machines.
+#
+#   scripts/package.sh OUT                   both steps, for this machine
+#   scripts/package.sh binaries OUT          builds the binaries into OUT/SYSTEM, and tries them
+#   scripts/package.sh archives OUT          packs each OUT/SYSTEM: archives, SHA256SUMS, and npm tarballs in OUT/npm
+#
+# SYSTEM is Node's name, such as linux-x64. PRALINE_BUILT names a directory with `praline` and `simulator`, such as target/debug,
+# to take instead of a build. PRALINE_PROFILE replaces the profile `dist`, and PRALINE_EMBED_TAB a build of the node for tabs.
+# Needs Rust, Node and Perl; on Linux also Python with venv. Nothing is published.
+set -euo pipefail
+
+# The oldest glibc that the Linux binaries run on: that of RHEL 8 and Debian 10.
+glibc=2.28
+steps=(binaries archives)
+case "${1:-}" in binaries | archives) steps=("$1") && shift ;; esac
+if [[ $# -ne 1 || $1 == -* ]]; then
+    sed -n '2,/^set/s/^# \{0,1\}//p' "$0" >&2
+    exit 2
+fi
+mkdir -p "$1"
+out=$(cd "$1" && pwd)
+built=${PRALINE_BUILT:+$(cd "$PRALINE_BUILT" && pwd)}
+cd "$(dirname "$0")/.."
+target_folder=${CARGO_TARGET_DIR:-$PWD/target}
+
+# Builds the binaries, and sets `built` to their directory.
+build() {
+    local profile=${PRALINE_PROFILE:-dist} host
+    local flags=(--locked --profile "$profile" --package praline --package simulator --bins)
+    [[ -n "${PRALINE_EMBED_TAB+set}" ]] || PRALINE_EMBED_TAB=$(scripts/browser.sh --build-tab)
+    export PRALINE_EMBED_TAB
+    host=$(rustc -vV | sed -n 's/^host: //p')
+    built="$target_folder/$host/${profile/#dev/debug}"
+    if [[ $host == *-windows-* ]]; then
+        # Without this, the binaries need Visual C++'s runtime library.
+        RUSTFLAGS="-C target-feature=+crt-static" cargo build "${flags[@]}" --target "$host"
+    elif [[ $host == *-linux-gnu ]]; then
+        # Zig's linker has the symbols of every glibc, so the machine's own may be newer.
+        local zig="$target_folder/zigbuild" newest
+        [[ -x $zig/bin/cargo-zigbuild ]] || python3 -m venv "$zig"
+        "$zig/bin/pip" install --quiet --disable-pip-version-check cargo-zigbuild==0.24.1 ziglang==0.15.2
+        PATH="$zig/bin:$PATH" cargo zigbuild "${flags[@]}" --target "$host.$glibc"
+        newest=$(objdump -T "$built/praline" "$built/simulator" | grep -o 'GLIBC_[0-9.]*' | sort -V | tail -1)
+        if [[ $(printf '%s\n' "$newest" "GLIBC_$glibc" | sort -V | tail -1) != "GLIBC_$glibc" ]]; then
+            echo "the binaries need $newest" >&2
+            exit 1
+        fi
+    else
+        cargo build "${flags[@]}" --target "$host"
+    fi
+}
+
+binaries() {
+    local system suffix=
+    system=$(node -p 'process.platform + "-" + process.arch')
+    [[ $system != win32-* ]] || suffix=.exe
+    [[ -n $built ]] || build
+    mkdir -p "$out/$system"
+    cp "$built/praline$suffix" "$out/$system/praline$suffix"
+    cp "$built/simulator$suffix" "$out/$system/praline-simulator$suffix"
+    node scripts/smoke.mjs "$out/$system/praline$suffix"
+}
+
+archives() {
+    local folder system programs=()
+    for folder in "$out"/*-*64; do
+        system=${folder##*/}
+        # Artifacts of workflows lose their modes.
+        chmod +x "$folder"/praline*
+        cp LICENSE-* "$folder"
+        tar -czf "$out/praline-$system.tar.gz" -C "$folder" .
+        if [[ $system == win32-* ]]; then programs+=("$system=$folder/praline.exe"); else programs+=("$system=$folder/praline"); fi
+    done
+    (cd "$out" && shasum -a 256 praline-*.tar.gz >SHA256SUMS)
+    # The order is that of publishing: the main package depends on those of the systems.
+    node scripts/npm/build.mjs "$out/npm" "${programs[@]}" >"$out/npm-tarballs.txt"
+}
+
+for step in "${steps[@]}"; do "$step"; done
