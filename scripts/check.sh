@@ -8,7 +8,8 @@ cargo clippy --locked --workspace --all-targets -- -D warnings
 RUSTDOCFLAGS="-D warnings" cargo doc --locked --workspace --no-deps --document-private-items
 
 # Code that no other build has: the fuzz targets and the JavaScript tracers. One check of both compiles the dependencies once.
-cargo check --locked --manifest-path tests/fuzz/Cargo.toml --target-dir "${CARGO_TARGET_DIR:-target}" --features js-tracer
+cp Cargo.lock tests/fuzz/
+cargo check --manifest-path tests/fuzz/Cargo.toml --target-dir "${CARGO_TARGET_DIR:-target}" --features js-tracer
 
 # The program is built without failpoints: only the simulator's tests enable them.
 if cargo tree --locked --package praline --edges features,no-dev --invert praline-types | grep failpoints; then

@@ -8,6 +8,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/../tests/fuzz"
 
+cp ../../Cargo.lock .
 seconds=${1:-600}
 shift || true
 targets=("$@")
