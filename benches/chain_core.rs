@@ -180,6 +180,50 @@ fn imports(bytes: &[Vec<u8>]) {
     );
 }
 
+/// Compares blocks with one transfer each, as a dev chain mines them: signature, execution and roots.
+fn hardforks() {
+    let signed = (0..BLOCKS * 10).map(|nonce| {
+        let transfer = TypedTransaction::Eip1559(TxEip1559 {
+            chain_id: 31337,
+            nonce,
+            gas_limit: 21_000,
+            max_fee_per_gas: 100_000_000_000,
+            to: TxKind::Call(CONTRACT),
+            value: U256::ONE,
+            ..TxEip1559::default()
+        });
+        account().sign_transaction(transfer).unwrap().envelope
+    });
+    let signed: Vec<_> = signed.collect();
+    let [osaka, amsterdam] = [Hardfork::Osaka, Hardfork::Amsterdam].map(|fork| {
+        let mut spec = ChainSpec::dev(fork, START, vec![account()], U256::from(u128::MAX));
+        let recipient = GenesisAccount {
+            nonce: 1,
+            ..GenesisAccount::default()
+        };
+        spec.genesis.alloc.insert(CONTRACT, recipient);
+        let spec = Arc::new(spec);
+        let time = median(|| {
+            let (mut chain, _) = Chain::genesis(Arc::clone(&spec));
+            timed(|| {
+                for (envelope, timestamp) in signed.iter().zip(START + 1..) {
+                    let sent = SignedTransaction::recover_any(envelope.clone()).unwrap();
+                    let built = chain
+                        .build_block_of(&[Arc::new(sent)], timestamp, None)
+                        .unwrap();
+                    assert_eq!(built.block.header.gas_used, 21_000);
+                    chain.append_block(&built, START * 1000).unwrap();
+                }
+            })
+        });
+        time.as_secs_f64() * 1e6 / signed.len() as f64
+    });
+    println!(
+        "| a transfer in its own block, Amsterdam against Osaka | {amsterdam:.0} and {osaka:.0} µs, {:.2}× the time |",
+        amsterdam / osaka
+    );
+}
+
 fn size(path: &std::path::Path) -> u64 {
     let files = std::fs::read_dir(path).unwrap();
     files
@@ -343,6 +387,7 @@ fn main() {
     println!("| The chain core, one thread | |\n|---|---|");
     let bytes = make_blocks();
     imports(&bytes);
+    hardforks();
     history(&bytes);
     roots();
 }

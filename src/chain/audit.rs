@@ -136,7 +136,7 @@ impl Auditor<'_> {
         self.same("transactions.from", &Some(transaction.sender), &signer, by)
     }
 
-    fn receipts(&self) -> Result<(), AuditError> {
+    fn receipts(&self, has_state_gas: bool) -> Result<(), AuditError> {
         let (block, header) = (self.block, &self.block.header);
         let count = block.receipts.len();
         let by = "is the number of its transactions";
@@ -162,6 +162,12 @@ impl Auditor<'_> {
             self.same("receipts.logIndex", &record.first_log_index, &logs, by)?;
             gas = record.receipt.cumulative_gas_used();
             logs += record.receipt.logs().len() as u64;
+        }
+        if has_state_gas {
+            // The header has the larger of two kinds of gas (EIP-8037), without refunds of up to a fifth (EIP-7778).
+            gas = header
+                .gas_used
+                .clamp(gas / 2, gas.saturating_add(gas.div_ceil(4)));
         }
         self.same("gasUsed", &header.gas_used, &gas, by)
     }
@@ -221,7 +227,7 @@ pub fn audit_block(
         auditor.same("hash", &block.hash, &genesis.hash, by)?;
     }
     auditor.body()?;
-    auditor.receipts()?;
+    auditor.receipts(chain.spec().rules(&block.header).has_state_gas())?;
     auditor.indexes(archive)?;
     Ok(block)
 }

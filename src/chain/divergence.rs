@@ -131,7 +131,7 @@ fn compare(got: &Header, want: &Header) -> Result<(), Box<Divergence>> {
             [$(($name, text(&got.$field), text(&want.$field)),)+ ("header", text(got), text(want))]
         };
     }
-    let fields: [(&'static str, String, String); 17] = fields![
+    let fields: [(&'static str, String, String); 19] = fields![
         "parentHash" parent_hash,
         "number" number,
         "timestamp" timestamp,
@@ -147,7 +147,9 @@ fn compare(got: &Header, want: &Header) -> Result<(), Box<Divergence>> {
         "blobGasUsed" blob_gas_used,
         "requestsHash" requests_hash,
         "withdrawalsRoot" withdrawals_root,
+        "slotNumber" slot_number,
         "stateRoot" state_root,
+        "blockAccessListHash" block_access_list_hash,
     ];
     for (field, got, want) in fields {
         if got != want {

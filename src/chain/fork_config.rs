@@ -9,9 +9,13 @@ use super::{
 };
 use alloy::{
     eips::{
-        eip2124::ForkHash, eip2935::HISTORY_STORAGE_ADDRESS, eip4788::BEACON_ROOTS_ADDRESS,
+        eip2124::ForkHash,
+        eip2935::HISTORY_STORAGE_ADDRESS,
+        eip4788::BEACON_ROOTS_ADDRESS,
         eip7002::WITHDRAWAL_REQUEST_PREDEPLOY_ADDRESS,
-        eip7251::CONSOLIDATION_REQUEST_PREDEPLOY_ADDRESS, eip7840::BlobParams,
+        eip7251::CONSOLIDATION_REQUEST_PREDEPLOY_ADDRESS,
+        eip7840::BlobParams,
+        eip8282::{BUILDER_DEPOSIT_CONTRACT_ADDRESS, BUILDER_EXIT_CONTRACT_ADDRESS},
     },
     primitives::Address,
 };
@@ -117,6 +121,18 @@ fn system_contracts(rules: &ForkRules) -> BTreeMap<&'static str, Address> {
                 .deposit_contract
                 .map(|address| ("DEPOSIT_CONTRACT_ADDRESS", address)),
         );
+    }
+    if rules.is_active(Hardfork::Amsterdam) {
+        contracts.extend([
+            (
+                "BUILDER_DEPOSIT_CONTRACT_ADDRESS",
+                BUILDER_DEPOSIT_CONTRACT_ADDRESS,
+            ),
+            (
+                "BUILDER_EXIT_CONTRACT_ADDRESS",
+                BUILDER_EXIT_CONTRACT_ADDRESS,
+            ),
+        ]);
     }
     contracts
 }

@@ -1,7 +1,7 @@
 //! Builds the genesis block: its state, with the system contracts of the fork, and its header.
 //!
 //! The system contracts are those of the fork's EIPs, as on a live chain: EIP-4788 from Cancun; EIP-2935, 7002 and 7251
-//! from Prague. A geth genesis file specifies the whole state instead.
+//! from Prague; EIP-8282 from Amsterdam. A geth genesis file specifies the whole state instead.
 
 use super::{
     block::BlockRecord,
@@ -10,7 +10,10 @@ use super::{
 };
 use alloy::{
     consensus::{EMPTY_OMMER_ROOT_HASH, EMPTY_ROOT_HASH, Header, constants::EMPTY_WITHDRAWALS},
-    eips::{eip2935, eip4788, eip7002, eip7251, eip7685::EMPTY_REQUESTS_HASH},
+    eips::{
+        eip2935, eip4788, eip7002, eip7251, eip7685::EMPTY_REQUESTS_HASH,
+        eip7928::EMPTY_BLOCK_ACCESS_LIST_HASH, eip8282,
+    },
     primitives::{Address, B256, Bytes, KECCAK256_EMPTY, U256},
 };
 
@@ -91,6 +94,18 @@ fn system_contracts(rules: &ForkRules, create2_deployer: bool) -> Vec<(Address, 
             ),
         ]);
     }
+    if rules.is_active(Hardfork::Amsterdam) {
+        contracts.extend([
+            (
+                eip8282::BUILDER_DEPOSIT_CONTRACT_ADDRESS,
+                eip8282::BUILDER_DEPOSIT_CONTRACT_CODE.clone(),
+            ),
+            (
+                eip8282::BUILDER_EXIT_CONTRACT_ADDRESS,
+                eip8282::BUILDER_EXIT_CONTRACT_CODE.clone(),
+            ),
+        ]);
+    }
     contracts
 }
 
@@ -125,6 +140,8 @@ fn header(spec: &ChainSpec, rules: &ForkRules, state_root: B256) -> Header {
         excess_blob_gas: from(Hardfork::Cancun).then_some(genesis.excess_blob_gas),
         parent_beacon_block_root: from(Hardfork::Cancun).then_some(B256::ZERO),
         requests_hash: from(Hardfork::Prague).then_some(EMPTY_REQUESTS_HASH),
+        block_access_list_hash: from(Hardfork::Amsterdam).then_some(EMPTY_BLOCK_ACCESS_LIST_HASH),
+        slot_number: from(Hardfork::Amsterdam).then(|| genesis.slot_number.unwrap_or_default()),
         ..Header::default()
     }
 }

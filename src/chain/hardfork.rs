@@ -9,24 +9,40 @@ use serde::{Deserialize, Serialize};
 use std::str::FromStr;
 
 macro_rules! hardforks {
-    ($($fork:ident $name:literal),+ $(,)?) => {
+    ($($fork:ident $name:literal),+ ; $($(#[$meta:meta])* $later:ident $later_name:literal),+ $(,)?) => {
         /// A hard fork of Ethereum, newest last.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
         #[allow(missing_docs)]
-        pub enum Hardfork { $($fork),+ }
+        pub enum Hardfork {
+            $($fork,)+
+            /// Amsterdam as earlier versions ran it: without access lists, slot numbers, predeploys and a reservoir of
+            /// state gas. Their chains keep these rules. It has the place and the name that their data uses.
+            #[doc(hidden)]
+            #[serde(rename = "Amsterdam")]
+            AmsterdamDraft,
+            $($(#[$meta])* $later,)+
+        }
 
         impl Hardfork {
             /// All forks, oldest first.
-            pub const ALL: &'static [Self] = &[$(Self::$fork),+];
+            pub const ALL: &'static [Self] = &[$(Self::$fork,)+ $(Self::$later,)+];
 
             /// Returns the name for `--hardfork`.
             pub fn name(self) -> &'static str {
-                match self { $(Self::$fork => $name),+ }
+                match self {
+                    $(Self::$fork => $name,)+
+                    Self::AmsterdamDraft => Self::Amsterdam.name(),
+                    $(Self::$later => $later_name,)+
+                }
             }
 
             /// Returns the same fork in alloy's list.
             pub(crate) fn ethereum(self) -> EthereumHardfork {
-                match self { $(Self::$fork => EthereumHardfork::$fork),+ }
+                match self {
+                    $(Self::$fork => EthereumHardfork::$fork,)+
+                    Self::AmsterdamDraft => EthereumHardfork::Amsterdam,
+                    $(Self::$later => EthereumHardfork::$later,)+
+                }
             }
         }
     };
@@ -55,7 +71,8 @@ hardforks! {
     Bpo2 "bpo2",
     Bpo3 "bpo3",
     Bpo4 "bpo4",
-    Bpo5 "bpo5",
+    Bpo5 "bpo5";
+    #[serde(rename = "AmsterdamFinal")]
     Amsterdam "amsterdam",
 }
 
@@ -86,6 +103,7 @@ impl FromStr for Hardfork {
         let wanted = plain(name);
         match wanted.as_str() {
             "latest" => Ok(Self::LATEST),
+            "amsterdamdraft" => Ok(Self::AmsterdamDraft),
             "merge" => Ok(Self::Paris),
             "tangerinewhistle" | "eip150" => Ok(Self::Tangerine),
             "eip158" => Ok(Self::SpuriousDragon),

@@ -1,4 +1,4 @@
-//! Converts writes for members that run version 0.1.0.
+//! Converts writes for members that run an older version.
 //!
 //! A member stops at an entry that it cannot decode. So a new write is converted to its old form, or refused, while a
 //! member runs the old version.
@@ -7,8 +7,27 @@ use praline_chain::{
     Rejection,
     command::{Cheat, Write},
     load::{LoadPart, LoadStep},
+    spec::Hardfork,
 };
 use std::sync::Arc;
+
+/// Returns the version of the protocol that all members need for a write without an older form, and what it does.
+pub(super) fn protocol_of(write: &Write) -> Option<(u32, &'static str)> {
+    match write {
+        Write::Fork { base, .. } if base.hardfork >= Hardfork::Amsterdam => {
+            Some((2, "fork a network with the rules of amsterdam"))
+        }
+        _ => None,
+    }
+}
+
+/// Returns the refusal of a write that does `what`. `outdated` has the names of the members that cannot read it.
+pub(super) fn unreadable(what: &str, outdated: &[String]) -> Rejection {
+    Rejection::InvalidValue(format!(
+        "{} runs an older version, which cannot {what}: upgrade all members first",
+        outdated.join(" and ")
+    ))
+}
 
 /// Returns whether version 0.1.0 cannot decode the write.
 pub(super) fn is_new(write: &Write) -> bool {

@@ -21,9 +21,6 @@ use praline_chain::{
 };
 use praline_types::task::block_in_place_if;
 
-/// The gas that an estimate may always use, as in geth. A larger block gas limit raises it.
-const ESTIMATE_GAS: u64 = 50_000_000;
-
 /// Checks and completes a write on this node's chain. `cancel` stops the estimate of its gas.
 pub(super) fn prepare(
     chain: &Chain,
@@ -133,6 +130,7 @@ pub(super) fn estimate(
         Some(built.state)
     };
     let block_hash = |number| chain.ancestor_hash(number);
+    let gas_limit = chain.settings().block_gas_limit;
     let context = CallContext {
         spec: chain.spec(),
         chain_id: chain.settings().chain_id,
@@ -141,7 +139,8 @@ pub(super) fn estimate(
         block_hash: &block_hash,
         signatures: &chain.settings().signatures,
         min_gas_price: chain.settings().min_gas_price,
-        gas_cap: chain.settings().block_gas_limit.max(ESTIMATE_GAS),
+        // What fits into a block can be sent, however large that is.
+        gas_cap: chain.spec().call_gas(gas_limit).max(gas_limit),
         cancel,
     };
     // The leader assigns the nonce later.

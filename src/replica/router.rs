@@ -13,7 +13,7 @@ use super::{
     log::ReplicatedLog,
     members::Members,
     message::{self, Request, Response, Submitted},
-    older::{downgraded, is_new},
+    older::{downgraded, is_new, protocol_of, unreadable},
     prepare::prepare,
     producer::{Submissions, too_large},
     read_index::{ReadIndex, ask, unavailable},
@@ -286,6 +286,15 @@ impl Router {
 
     /// Returns the write in a form that all members can decode.
     async fn readable(&self, write: &Write) -> Result<Write, WriteError> {
+        let names = |ids: Vec<_>| -> Vec<String> {
+            ids.into_iter().map(|id| self.members.name(id)).collect()
+        };
+        if let Some((protocol, what)) = protocol_of(write) {
+            let outdated = self.log.members_before(protocol).await;
+            if !outdated.is_empty() {
+                return Err(unreadable(what, &names(outdated)).into());
+            }
+        }
         if !is_new(write) {
             return Ok(write.clone());
         }
@@ -293,8 +302,7 @@ impl Router {
         if outdated.is_empty() {
             return Ok(write.clone());
         }
-        let names: Vec<String> = outdated.iter().map(|id| self.members.name(*id)).collect();
-        Ok(downgraded(write.clone(), &names)?)
+        Ok(downgraded(write.clone(), &names(outdated))?)
     }
 
     /// Returns the leader that has the write, if a majority confirms it.

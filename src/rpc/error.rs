@@ -382,7 +382,8 @@ impl From<SimulateError> for RpcError {
             | SimulateError::InvalidCall(_)
             | SimulateError::Execution(_)
             | SimulateError::Limit(_) => SERVER_ERROR,
-            SimulateError::InvalidTransaction { violation, .. } => violation_code(violation),
+            SimulateError::InvalidTransaction { violation, .. }
+            | SimulateError::GasCapReached { violation, .. } => violation_code(violation),
             SimulateError::State(_) => INTERNAL_ERROR,
         };
         Self::new(code, error.to_string())

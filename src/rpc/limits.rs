@@ -1,9 +1,7 @@
 //! Defines the limits of the server. Each queue, message and list has one.
 
+use praline_chain::spec::{CALL_GAS_MIN, ChainSpec};
 use std::time::Duration;
-
-/// The gas that a large block gas limit gives to calls. They run for some seconds at most, so others need not wait long.
-const GAS_OF_BLOCK_MAX: u64 = 1_000_000_000;
 
 /// The least default of concurrent runs: one each for pages of other sites, other machines and this machine. With two,
 /// one page would stop all clients of a container.
@@ -21,7 +19,7 @@ pub struct CallGas {
 impl Default for CallGas {
     fn default() -> Self {
         Self {
-            least: 50_000_000,
+            least: CALL_GAS_MIN,
             is_fixed: false,
         }
     }
@@ -29,11 +27,11 @@ impl Default for CallGas {
 
 impl CallGas {
     /// Returns the limit at a block with this gas limit.
-    pub(crate) fn cap(self, block_gas_limit: u64) -> u64 {
+    pub(crate) fn cap(self, spec: &ChainSpec, block_gas_limit: u64) -> u64 {
         if self.is_fixed {
             self.least
         } else {
-            self.least.max(block_gas_limit.min(GAS_OF_BLOCK_MAX))
+            self.least.max(spec.call_gas(block_gas_limit))
         }
     }
 }

@@ -99,6 +99,8 @@ conditions! {
     Fork = "fork",
     /// Clients create, call and destroy contracts, and often revert the chain.
     Contracts = "contracts",
+    /// The chain has the rules of Amsterdam, with its system contracts and access lists.
+    Amsterdam = "amsterdam",
     /// Clients mine hundreds of blocks at once.
     LongMine = "long-mine",
     /// A minority is down while progress is checked.

@@ -6,7 +6,10 @@ use alloy::{
     primitives::{Address, B256, Bytes, TxKind, U256, bytes, keccak256},
     rpc::types::TransactionRequest,
 };
-use praline_chain::{command::Write, spec::GenesisAccount};
+use praline_chain::{
+    command::Write,
+    spec::{ChainSpec, GenesisAccount},
+};
 
 /// The number of different codes.
 const CODES: u64 = 6;
@@ -45,7 +48,7 @@ fn created(code: u64) -> Address {
 }
 
 /// Returns the transaction of an account that creates or calls a contract.
-pub(super) fn write(from: Address, value: u64) -> Write {
+pub(super) fn write(spec: &ChainSpec, from: Address, value: u64) -> Write {
     let code = value / 8;
     let (to, input) = match value % 8 {
         0..3 => (TxKind::Call(FACTORY), init_code(code)),
@@ -59,7 +62,12 @@ pub(super) fn write(from: Address, value: u64) -> Write {
         from: Some(from),
         to: Some(to),
         input: input.into(),
-        gas: Some(200_000),
+        // New state costs more by EIP-8037.
+        gas: Some(if spec.genesis_rules().has_state_gas() {
+            1_000_000
+        } else {
+            200_000
+        }),
         ..TransactionRequest::default()
     }))
 }

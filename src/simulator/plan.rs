@@ -221,6 +221,8 @@ pub(super) struct ClusterConfig {
     /// Whether clients must have an answer as soon as their node has applied the write.
     pub(super) answers_in_time: bool,
     pub(super) trials: Vec<Trial>,
+    /// Whether the chain has the rules of Amsterdam.
+    pub(super) is_amsterdam: bool,
 }
 
 /// Returns three nodes with a fast network and fast disks.
@@ -246,6 +248,7 @@ impl Default for ClusterConfig {
             foreign_writes: 0,
             answers_in_time: false,
             trials: Vec::new(),
+            is_amsterdam: false,
         }
     }
 }
@@ -300,6 +303,11 @@ const RARE: u64 = 300;
 /// The stream that selects these runs, chosen so that no seed of `tests/regressions.rs` is among them.
 const RARE_STREAM: u64 = 900;
 
+/// Runs of a thousand whose chain has the rules of Amsterdam.
+const AMSTERDAM: u64 = 100;
+/// The stream that selects these runs, chosen in the same way.
+const AMSTERDAM_STREAM: u64 = 902;
+
 impl ClusterConfig {
     fn draw(random: &mut Random, conditions: &Conditions, kinds: &[Condition]) -> Self {
         let nodes = if kinds.contains(&Condition::InterruptedChange) {
@@ -346,6 +354,7 @@ impl ClusterConfig {
             },
             answers_in_time: conditions.has(Condition::AnsweredInTime),
             trials: trials(random, conditions, timeout_ms),
+            is_amsterdam: false,
         }
     }
 }
@@ -429,7 +438,7 @@ impl Plan {
             .copied()
             .filter(|kind| conditions.has(*kind))
             .collect();
-        let config = ClusterConfig::draw(&mut random, conditions, &present);
+        let mut config = ClusterConfig::draw(&mut random, conditions, &present);
         let faults = if kinds.is_empty() {
             0
         } else {
@@ -445,6 +454,7 @@ impl Plan {
         let forks = has(Condition::Fork, 11, FORKS);
         let contracts = has(Condition::Contracts, 12, CONTRACTS);
         let has_rare = has(Condition::AllWrites, RARE_STREAM, RARE);
+        config.is_amsterdam = has(Condition::Amsterdam, AMSTERDAM_STREAM, AMSTERDAM);
         for number in 0..steps {
             let mut random = Random::new(seed, 1_000 + number);
             let step = if random.chance(faults) {

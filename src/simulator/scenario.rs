@@ -54,14 +54,18 @@ pub(super) fn statistics(cluster: &Cluster) -> Statistics {
 
 /// Returns a chain that is cheap to run.
 pub(super) fn spec() -> Arc<ChainSpec> {
+    spec_at(Hardfork::Shanghai)
+}
+
+fn spec_at(hardfork: Hardfork) -> Arc<ChainSpec> {
     let keys = (1..=ACCOUNTS).map(|number| B256::from(U256::from(number)));
     let accounts: Vec<DevAccount> = keys
         .filter_map(|key| DevAccount::from_key(key).ok())
         .collect();
     let balance = U256::from(10_u64).pow(U256::from(24));
     let genesis_s = executor::START_MS / 1000 - 1000;
-    let mut spec = ChainSpec::dev(Hardfork::Shanghai, genesis_s, accounts, balance);
-    spec.genesis.system_contracts = false;
+    let mut spec = ChainSpec::dev(hardfork, genesis_s, accounts, balance);
+    spec.genesis.system_contracts = hardfork > Hardfork::Shanghai;
     spec.genesis.alloc.extend([contracts::factory()]);
     Arc::new(spec)
 }
@@ -69,7 +73,11 @@ pub(super) fn spec() -> Arc<ChainSpec> {
 /// Runs a plan and checks the result; `ended` receives the cluster.
 pub(super) async fn scenario(plan: Plan, ended: Rc<RefCell<Option<Cluster>>>) {
     let common = Common {
-        spec: spec(),
+        spec: if plan.config.is_amsterdam {
+            spec_at(Hardfork::Amsterdam)
+        } else {
+            spec()
+        },
         consensus: plan.config.consensus.clone(),
         sizes: plan.config.sizes,
         timeout_ms: plan.config.timeout_ms,

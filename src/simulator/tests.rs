@@ -44,6 +44,18 @@ fn a_cluster_forks_a_live_network() {
 }
 
 #[test]
+fn a_cluster_runs_amsterdam() {
+    for seed in 0..6 {
+        let settings = Settings {
+            conditions: "+amsterdam,+contracts".parse().unwrap(),
+            ..Settings::new(seed, STEPS)
+        };
+        let report = run(&settings);
+        assert_eq!(report.violation, None, "{report}");
+    }
+}
+
+#[test]
 fn a_failing_run_is_made_smaller_and_fails_again() {
     run_with(Failpoint::AppliedTwice, || {
         let failed = run(&Settings::new(0, STEPS));

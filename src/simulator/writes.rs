@@ -85,7 +85,7 @@ pub(super) fn write(process: &Process, operation: Operation, number: u64) -> Opt
     Some(match operation {
         Operation::Get(_) | Operation::Fork | Operation::ReadNetwork(_) => return None,
         Operation::CallNetwork(from, value) => upstream::call(address(spec, from), value),
-        Operation::Contract(from, value) => contracts::write(address(spec, from), value),
+        Operation::Contract(from, value) => contracts::write(spec, address(spec, from), value),
         Operation::Push(key) => Write::KvPut {
             key: key_name(key),
             value: value_of(number),

@@ -7,6 +7,7 @@ mod imported;
 mod proposed;
 mod record;
 mod rlp;
+mod slot;
 
 pub use ancestors::{Ancestor, RecentAncestors};
 pub use codec::BlockCodecError;
@@ -16,6 +17,7 @@ pub use proposed::ProposedBlock;
 pub(crate) use record::StateVersion;
 pub use record::{BlockRecord, ReceiptRecord};
 pub(crate) use rlp::encode_block;
+pub(crate) use slot::next_slot;
 
 /// The largest RLP of a block in bytes, from Osaka on (EIP-7934).
 pub const BLOCK_RLP_BYTES_MAX: usize = (10 << 20) - (2 << 20);

@@ -11,7 +11,7 @@ pub use payload::{Payload, PayloadAttributes};
 
 use crate::{
     Chain,
-    block::{BYTES_ROOM, BlockRecord, ProposedBlock, difficulty},
+    block::{BYTES_ROOM, BlockRecord, ProposedBlock, difficulty, next_slot},
     evm::{
         environment::ValidationMode,
         execute::{BlockInput, ExecutionError, TransactionSource, execute_block},
@@ -29,7 +29,7 @@ use alloy::{
     consensus::{BlockHeader as _, EMPTY_OMMER_ROOT_HASH, Header, constants::EMPTY_WITHDRAWALS},
     eips::{
         eip1559::BaseFeeParams, eip4895::Withdrawals, eip7685::EMPTY_REQUESTS_HASH,
-        eip7840::BlobParams,
+        eip7840::BlobParams, eip7928::EMPTY_BLOCK_ACCESS_LIST_HASH,
     },
     primitives::{B256, U256, keccak256},
 };
@@ -289,6 +289,10 @@ impl Chain {
                 .map(|params| next_excess_blob_gas(parent, params)),
             parent_beacon_block_root: from(Hardfork::Cancun).then(|| self.beacon_root()),
             requests_hash: from(Hardfork::Prague).then_some(EMPTY_REQUESTS_HASH),
+            block_access_list_hash: from(Hardfork::Amsterdam)
+                .then_some(EMPTY_BLOCK_ACCESS_LIST_HASH),
+            slot_number: from(Hardfork::Amsterdam)
+                .then(|| next_slot(&self.spec, parent, timestamp)),
             ..Header::default()
         }
     }

@@ -36,6 +36,8 @@ pub struct PayloadAttributes {
     pub withdrawals: Withdrawals,
     /// The root of the parent's beacon block (EIP-4788).
     pub parent_beacon_block_root: B256,
+    /// The slot (EIP-7843); `None`: the one that a mined block would have.
+    pub slot_number: Option<u64>,
     /// At most 32 bytes.
     pub extra_data: Bytes,
 }
@@ -83,6 +85,9 @@ impl Chain {
         if header.parent_beacon_block_root.is_some() {
             header.parent_beacon_block_root = Some(attributes.parent_beacon_block_root);
         }
+        header.slot_number = header
+            .slot_number
+            .map(|own| attributes.slot_number.unwrap_or(own));
         let mut overlay = StateOverlay::new(self.state().clone());
         let input = BlockInput {
             spec: self.spec(),

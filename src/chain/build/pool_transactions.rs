@@ -69,9 +69,7 @@ impl PoolTransactions {
 
     /// Sets the gas limit to the block's, if the chain enforces it.
     pub(crate) fn with_gas_limit(mut self, spec: &ChainSpec, header: &Header) -> Self {
-        if spec.limits.block_gas_limit {
-            self.gas_limit = header.gas_limit;
-        }
+        self.gas_limit = spec.gas_in_block(header.gas_limit);
         self
     }
 

@@ -7,7 +7,7 @@
 use crate::{evm::execute::ExecutionOutput, state::State};
 use alloy::{
     consensus::{Header, TxReceipt as _, proofs},
-    primitives::{B256, Bloom},
+    primitives::{B256, Bloom, keccak256},
 };
 use std::{panic::resume_unwind, thread};
 
@@ -38,6 +38,9 @@ pub(super) fn seal(
     }
     if header.requests_hash.is_some() {
         header.requests_hash = Some(executed.requests.requests_hash());
+    }
+    if let Some(list) = &executed.access_list {
+        header.block_access_list_hash = Some(keccak256(list));
     }
 }
 

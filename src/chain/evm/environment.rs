@@ -1,9 +1,13 @@
 //! Creates the environment of an EVM run from the chain's rules and a block's header.
 
-use crate::spec::ChainSpec;
+use super::call::executor::MEMORY_LIMIT_BYTES;
+use crate::spec::{ChainSpec, ForkRules, Hardfork};
 use alloy::consensus::Header;
-use alloy_evm::EvmEnv;
-use revm::primitives::hardfork::SpecId;
+use alloy_evm::{EvmEnv, spec_by_timestamp_and_block_number};
+use revm::{
+    context::{Cfg as _, CfgEnv},
+    primitives::hardfork::SpecId,
+};
 
 /// The set of rules that a block is validated against.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,23 +28,47 @@ pub(crate) fn block_environment(
     let mut environment = strict_environment(spec, chain_id, header);
     let config = &mut environment.cfg_env;
     config.disable_eip3607 = true;
-    if let Some(limit) = spec.limits.code_size {
-        config.limit_contract_code_size = Some(limit);
-        config.limit_contract_initcode_size = Some(limit.saturating_mul(2));
-    }
-    if let Some(limit) = spec.dev.initcode_size {
-        config.limit_contract_initcode_size = Some(limit);
-    }
+    limit_code(spec, config);
     if let Some(bytes) = spec.dev.memory_bytes {
         config.memory_limit = bytes;
     }
-    if !spec.limits.transaction_gas_limit {
-        config.tx_gas_limit_cap = Some(u64::MAX);
-    }
+    config.tx_gas_limit_cap = Some(spec.gas_caps(&spec.rules(header)).execution);
     if !spec.limits.block_gas_limit {
         config.disable_block_gas_limit = true;
     }
     environment
+}
+
+/// Returns the environment for calls at a block, whose gas limit has no cap. A cap on execution stays where it makes a
+/// reservoir (EIP-8037), so that a call does what its transaction will do.
+pub(super) fn call_environment(spec: &ChainSpec, chain_id: u64, header: &Header) -> EvmEnv<SpecId> {
+    let mut environment = block_environment(spec, chain_id, header);
+    let config = &mut environment.cfg_env;
+    config.disable_block_gas_limit = true;
+    config.memory_limit = config.memory_limit.min(MEMORY_LIMIT_BYTES);
+    if !spec.rules(header).is_active(Hardfork::Amsterdam) {
+        config.tx_gas_limit_cap = Some(u64::MAX);
+    }
+    environment
+}
+
+/// Sets the chain's own limits on the size of code.
+fn limit_code(spec: &ChainSpec, config: &mut CfgEnv) {
+    config.limit_contract_code_size = spec.limits.code_size;
+    config.limit_contract_initcode_size = spec.dev.initcode_size;
+}
+
+/// Returns the largest init code in bytes (EIP-3860, EIP-7954).
+pub(crate) fn initcode_limit(spec: &ChainSpec, rules: &ForkRules) -> usize {
+    let mut config = CfgEnv::new_with_spec(spec_id(rules));
+    limit_code(spec, &mut config);
+    config.max_initcode_size()
+}
+
+/// Returns revm's name for the rules.
+pub(super) fn spec_id(rules: &ForkRules) -> SpecId {
+    // `rules` are those of one block: they ignore the number and the timestamp.
+    spec_by_timestamp_and_block_number(rules, 0, 0)
 }
 
 /// Returns the environment for a block's transactions by [`ValidationMode::Ethereum`].

@@ -1,9 +1,10 @@
 //! Executes blocks: their transactions, and the system calls and balance changes of the fork before and after them
-//! (EIP-2935, 4788, 4895, 6110, 7002, 7251).
+//! (EIP-2935, 4788, 4895, 6110, 7002, 7251, 8282).
 //!
 //! This is alloy-evm's block executor over an overlay of the next state.
 
 use super::{
+    block_access_list::AccessListBuilder,
     console,
     dao::apply_dao_fork,
     ecrecover::{self, Signatures},
@@ -29,8 +30,8 @@ use alloy::{
         Eip658Value, Header, Receipt, ReceiptEnvelope, ReceiptWithBloom, Transaction as _, TxType,
         transaction::Recovered,
     },
-    eips::{eip4895::Withdrawals, eip7685::Requests},
-    primitives::{Address, B256, Log},
+    eips::{eip4895::Withdrawals, eip7685::Requests, eip7928::ITEM_COST},
+    primitives::{Address, B256, Bytes, Log},
 };
 use alloy_evm::{
     Evm, EvmFactory, FromRecoveredTx as _,
@@ -40,9 +41,12 @@ use alloy_evm::{
         receipt_builder::{ReceiptBuilder, ReceiptBuilderCtx},
     },
 };
-use revm::context::{
-    CfgEnv, TxEnv,
-    result::{ExecutionResult, InvalidTransaction, Output},
+use revm::{
+    context::{
+        Cfg as _, CfgEnv, TxEnv,
+        result::{ExecutionResult, InvalidTransaction, Output},
+    },
+    primitives::hardfork::SpecId,
 };
 use std::{borrow::Cow, sync::Arc};
 
@@ -114,6 +118,8 @@ pub(crate) struct ExecutionOutput {
     pub(crate) blob_gas_used: u64,
     /// The requests to the consensus layer (EIP-7685).
     pub(crate) requests: Requests,
+    /// The RLP of the block's access list, from Amsterdam on (EIP-7928).
+    pub(crate) access_list: Option<Bytes>,
     /// The transactions that may have called Solidity's console.
     pub(crate) console_callers: Vec<B256>,
 }
@@ -156,8 +162,10 @@ pub(crate) fn execute_recording(
     if rules.is_dao_fork {
         apply_dao_fork(overlay)?;
     }
+    let mut access_list = AccessListBuilder::new(&rules);
     let database = OverlayDatabase {
         accesses,
+        access_list: access_list.as_mut(),
         tracks_occupied: input.validation == ValidationMode::Ethereum,
         ..OverlayDatabase::new(overlay, input.block_hash, &rules, &NEVER_CANCELLED)
     };
@@ -191,13 +199,14 @@ pub(crate) fn execute_recording(
             .map(|withdrawals| Cow::Borrowed(&withdrawals.0[..])),
         extra_data: input.header.extra_data.clone(),
         tx_count_hint: None,
-        slot_number: None,
+        slot_number: input.header.slot_number,
     };
     let mut executor = EthBlockExecutor::new(evm, context, rules, Receipts);
     executor
         .apply_pre_execution_changes()
         .map_err(block_error)?;
     collect_unknown(&mut executor)?;
+    executor.evm_mut().db_mut().end_step();
     let ExecutedTransactions {
         transactions,
         details,
@@ -219,16 +228,33 @@ pub(crate) fn execute_recording(
         gas_used: result.gas_used,
         blob_gas_used: result.blob_gas_used,
         requests: result.requests,
+        access_list: access_list
+            .map(|list| finish_list(input, list))
+            .transpose()?,
         console_callers,
     })
 }
 
-/// Returns the highest gas limit that a transaction of the block can have.
+/// Returns the RLP of the block's access list. Gas bounds the size of an imported one (EIP-7928); a dev chain's own
+/// blocks may have any gas limit.
+fn finish_list(input: &BlockInput<'_>, list: AccessListBuilder) -> Result<Bytes, ExecutionError> {
+    let most = input.header.gas_limit / ITEM_COST as u64;
+    if input.validation == ValidationMode::Ethereum && list.items() > most {
+        return Err(ExecutionError::Block(format!(
+            "its access list has {} accounts and slots, and its gas limit allows {most}",
+            list.items()
+        )));
+    }
+    Ok(list.finish())
+}
+
+/// Returns the most gas that a transaction of the block can spend on execution.
 fn most_gas(config: &CfgEnv, header: &Header) -> u64 {
+    let cap = config.tx_gas_limit_cap();
     if config.disable_block_gas_limit {
-        u64::MAX
+        cap
     } else {
-        header.gas_limit
+        cap.min(header.gas_limit)
     }
 }
 
@@ -282,7 +308,7 @@ fn run_transactions<'d, E>(
 ) -> Result<ExecutedTransactions, ExecutionError>
 where
     E: BlockExecutor<Transaction = Envelope, Receipt = ReceiptEnvelope>,
-    E::Evm: Evm<DB = OverlayDatabase<'d>, Tx = TxEnv>,
+    E::Evm: Evm<DB = OverlayDatabase<'d>, Tx = TxEnv, Spec = SpecId>,
 {
     let limit = input.limit;
     let (mut transactions, mut details) = (Vec::new(), Vec::new());
@@ -296,7 +322,9 @@ where
             source.refused(&transaction, Refusal::DoesNotFit)?;
             continue;
         }
-        let is_watched = TimeLimitInspector::is_needed(limit, transaction.envelope.gas_limit());
+        let cap = executor.evm().cfg_env().tx_gas_limit_cap();
+        let is_watched =
+            TimeLimitInspector::is_needed(limit, transaction.envelope.gas_limit().min(cap));
         executor.evm_mut().set_inspector_enabled(is_watched);
         let recovered = Recovered::new_unchecked(&transaction.envelope, transaction.sender);
         let mut run = TxEnv::from_recovered_tx(&transaction.envelope, transaction.sender);
@@ -339,6 +367,7 @@ where
             .sum::<usize>();
         let created = created_address(&output.result().result, &transaction);
         let gas = executor.commit_transaction(output);
+        executor.evm_mut().db_mut().end_step();
         details.push(ReceiptDetail {
             gas_used: gas.tx_gas_used(),
             created,

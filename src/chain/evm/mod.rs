@@ -1,5 +1,6 @@
 //! Executes transactions, blocks and calls in the EVM. Only this module uses revm's and alloy-evm's execution.
 
+mod block_access_list;
 mod brief;
 pub mod bundle;
 pub mod call;

@@ -1,6 +1,6 @@
 //! Implements revm's database over a [`StateOverlay`]: runs read from it and commit to it.
 
-use super::cancel::Cancellable;
+use super::{block_access_list::AccessListBuilder, cancel::Cancellable};
 use crate::{
     cancel::CancelFlag,
     spec::{ForkRules, Hardfork},
@@ -55,6 +55,8 @@ pub(super) struct OverlayDatabase<'a> {
     pub(super) clears_empty_accounts: bool,
     /// Records what the run reads, if wanted.
     pub(super) accesses: Option<&'a mut AccessRecord>,
+    /// Gets all that is committed, if the block has an access list.
+    pub(super) access_list: Option<&'a mut AccessListBuilder>,
     /// Aborts the runs over it.
     pub(super) cancel: &'a CancelFlag,
     /// Whether to fill `occupied`.
@@ -76,9 +78,17 @@ impl<'a> OverlayDatabase<'a> {
             block_hash,
             clears_empty_accounts: rules.is_active(Hardfork::SpuriousDragon),
             accesses: None,
+            access_list: None,
             cancel,
             tracks_occupied: false,
             occupied: AddressSet::default(),
+        }
+    }
+
+    /// Ends the first system calls or a transaction, for the access list.
+    pub(super) fn end_step(&mut self) {
+        if let Some(list) = &mut self.access_list {
+            list.end_step();
         }
     }
 }
@@ -136,6 +146,9 @@ impl Database for OverlayDatabase<'_> {
 impl DatabaseCommit for OverlayDatabase<'_> {
     /// Checks the cases in this order: untouched, destroyed, created (kept even if empty), empty (EIP-161), updated.
     fn commit(&mut self, changes: AddressMap<Account>) {
+        if let Some(list) = &mut self.access_list {
+            list.add(&changes);
+        }
         for (address, account) in changes {
             if !account.is_touched() {
                 continue;

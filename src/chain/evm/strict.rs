@@ -1,11 +1,12 @@
 //! Executes imported blocks by rules of Ethereum that revm and alloy-evm lack:
 //!
 //! - EIP-7610: creating a contract at an address with storage is a collision. revm checks only nonce and code.
-//! - EIP-7002, 7251: a block is invalid if their contracts have no code. For alloy-evm it has no requests.
+//! - EIP-7002, 7251, 8282: a block is invalid if their contracts have no code. For alloy-evm it has no requests.
 //! - EIP-6110: a deposit's log has exactly one layout. alloy-evm accepts every log that decodes.
 //! - EIP-1283: the gas cost of SSTORE in Constantinople, on chains with a block between that fork and Petersburg. revm
 //!   treats the two forks as one.
-//! - A system call has 30,000,000 gas. revm adds Amsterdam's gas for state on every fork.
+//! - A system call has 30,000,000 gas, and from Amsterdam on a reservoir for state. revm adds that to the gas for
+//!   execution, on every fork.
 //!
 //! Blocks that a dev chain builds itself run without these rules, so that a log of version 0.1.0 gives the same blocks.
 //! For the same reason [`check_prague`] runs once, before a block goes into the log. A stored block does not
@@ -22,8 +23,10 @@ use crate::{
 };
 use alloy::{
     eips::{
-        eip6110::MAINNET_DEPOSIT_CONTRACT_ADDRESS, eip7002::WITHDRAWAL_REQUEST_PREDEPLOY_ADDRESS,
+        eip6110::MAINNET_DEPOSIT_CONTRACT_ADDRESS,
+        eip7002::WITHDRAWAL_REQUEST_PREDEPLOY_ADDRESS,
         eip7251::CONSOLIDATION_REQUEST_PREDEPLOY_ADDRESS,
+        eip8282::{BUILDER_DEPOSIT_CONTRACT_ADDRESS, BUILDER_EXIT_CONTRACT_ADDRESS},
     },
     primitives::{Address, B256, Bytes, KECCAK256_EMPTY, Log, U256, b256, map::AddressSet},
 };
@@ -36,20 +39,23 @@ use revm::{
     ExecuteEvm as _, Inspector,
     bytecode::opcode::SSTORE,
     context::{
-        BlockEnv, CfgEnv, ContextTr, JournalTr as _, TxEnv,
+        BlockEnv, CfgEnv, ContextTr, JournalTr, Transaction as _, TxEnv,
         result::{EVMError, HaltReason, ResultAndState},
     },
     context_interface::{
         cfg::gas_params::GasId, journaled_state::account::JournaledAccountTr as _,
     },
-    handler::{Handler as _, MainnetHandler, SystemCallTx as _},
+    handler::{EvmTr, EvmTrError, FrameResult, FrameTr, Handler, SystemCallTx as _},
     interpreter::{
-        CreateInputs, CreateOutcome, Gas, Host, Instruction, InstructionContext,
-        InstructionExecResult, InstructionResult, InterpreterResult, InterpreterTypes,
-        instructions::host::sstore_with_gas_accounting,
+        CreateInputs, CreateOutcome, Gas, GasTracker, Host, InitialAndFloorGas, Instruction,
+        InstructionContext, InstructionExecResult, InstructionResult, InterpreterResult,
+        InterpreterTypes, instructions::host::sstore_with_gas_accounting,
+        interpreter_action::FrameInit,
     },
     primitives::hardfork::SpecId,
+    state::EvmState,
 };
+use std::marker::PhantomData;
 
 /// The gas of a system call (EIP-4788 and later ones).
 const SYSTEM_CALL_GAS: u64 = 30_000_000;
@@ -140,6 +146,27 @@ impl<C: ContextTr> Inspector<C> for CollisionInspector {
             Gas::new(inputs.gas_limit()),
         );
         Some(CreateOutcome::new(result, None))
+    }
+}
+
+/// Runs a system call, whose gas above [`SYSTEM_CALL_GAS`] is a reservoir (EIP-8037).
+struct SystemHandler<E, Error>(PhantomData<(E, Error)>);
+
+impl<E, Error> Handler for SystemHandler<E, Error>
+where
+    E: EvmTr<
+            Context: ContextTr<Journal: JournalTr<State = EvmState>>,
+            Frame: FrameTr<FrameResult = FrameResult, FrameInit = FrameInit>,
+        >,
+    Error: EvmTrError<E>,
+{
+    type Evm = E;
+    type Error = Error;
+    type HaltReason = HaltReason;
+
+    fn tx_gas(&self, evm: &mut E, _: &InitialAndFloorGas) -> GasTracker {
+        let limit = evm.ctx_ref().tx().gas_limit();
+        GasTracker::new(limit, SYSTEM_CALL_GAS, limit - SYSTEM_CALL_GAS)
     }
 }
 
@@ -261,11 +288,11 @@ impl<'a, 'w> Evm for BlockEvm<'a, 'w> {
         let mut evm = EthEvmBuilder::new(self.inner.db_mut(), environment)
             .build()
             .into_inner();
-        evm.ctx.tx = TxEnv {
-            gas_limit: SYSTEM_CALL_GAS,
-            ..TxEnv::new_system_tx_with_caller(caller, contract, data)
-        };
-        let result = MainnetHandler::<_, Self::Error, _>::default().run_system_call(&mut evm)?;
+        evm.ctx.tx = TxEnv::new_system_tx_with_caller(caller, contract, data);
+        if !evm.ctx.cfg.enable_amsterdam_eip8037 {
+            evm.ctx.tx.gas_limit = SYSTEM_CALL_GAS;
+        }
+        let result = SystemHandler::<_, Self::Error>(PhantomData).run_system_call(&mut evm)?;
         Ok(ResultAndState::new(result, evm.finalize()))
     }
 
@@ -287,7 +314,7 @@ impl<'a, 'w> Evm for BlockEvm<'a, 'w> {
     }
 }
 
-/// Checks the rules of Prague that the execution does not check. `state`: the one after the block.
+/// Checks the rules from Prague on that the execution does not check. `state`: the one after the block.
 pub(crate) fn check_prague<'r>(
     rules: &ForkRules,
     state: &State,
@@ -296,10 +323,17 @@ pub(crate) fn check_prague<'r>(
     if !rules.is_active(Hardfork::Prague) {
         return Ok(());
     }
-    for (eip, contract) in [
-        (7002, WITHDRAWAL_REQUEST_PREDEPLOY_ADDRESS),
-        (7251, CONSOLIDATION_REQUEST_PREDEPLOY_ADDRESS),
-    ] {
+    let queues = [
+        (Hardfork::Prague, 7002, WITHDRAWAL_REQUEST_PREDEPLOY_ADDRESS),
+        (
+            Hardfork::Prague,
+            7251,
+            CONSOLIDATION_REQUEST_PREDEPLOY_ADDRESS,
+        ),
+        (Hardfork::Amsterdam, 8282, BUILDER_DEPOSIT_CONTRACT_ADDRESS),
+        (Hardfork::Amsterdam, 8282, BUILDER_EXIT_CONTRACT_ADDRESS),
+    ];
+    for (_, eip, contract) in queues.into_iter().filter(|it| rules.is_active(it.0)) {
         let account = state.account(contract).map_err(|error| error.to_string())?;
         if account.is_none_or(|account| account.code_hash == KECCAK256_EMPTY) {
             return Err(format!(

@@ -1,8 +1,8 @@
 //! Makes a block's system calls without the EVM where their results are known.
 //!
-//! Two contracts keep the last hashes and beacon roots in a ring of slots (EIP-2935, EIP-4788). The other two collect
-//! requests to the consensus layer (EIP-7002, EIP-7251), and without any their calls change nothing. On a dev chain
-//! these four calls would cost more than a transfer.
+//! Two contracts keep the last hashes and beacon roots in a ring of slots (EIP-2935, EIP-4788). The others collect
+//! requests to the consensus layer (EIP-7002, 7251, 8282), and without any their calls change nothing. On a dev chain
+//! these calls would cost more than a transfer.
 //!
 //! *Invariant.* The block is the one that the EVM computes. A contract with another code than that of its EIP, and one
 //! with stored requests, is left to the EVM.
@@ -14,6 +14,10 @@ use alloy::{
         eip4788::{BEACON_ROOTS_ADDRESS, BEACON_ROOTS_CODE},
         eip7002::{WITHDRAWAL_REQUEST_PREDEPLOY_ADDRESS, WITHDRAWAL_REQUEST_PREDEPLOY_CODE},
         eip7251::{CONSOLIDATION_REQUEST_PREDEPLOY_ADDRESS, CONSOLIDATION_REQUEST_PREDEPLOY_CODE},
+        eip8282::{
+            BUILDER_DEPOSIT_CONTRACT_ADDRESS, BUILDER_DEPOSIT_CONTRACT_CODE,
+            BUILDER_EXIT_CONTRACT_ADDRESS, BUILDER_EXIT_CONTRACT_CODE,
+        },
     },
     primitives::{Address, B256, U256, keccak256},
 };
@@ -26,8 +30,11 @@ use std::sync::LazyLock;
 /// The number of slots in a ring of EIP-4788.
 const RING_LENGTH: U256 = U256::from_limbs([HISTORY_SERVE_WINDOW as u64, 0, 0, 0]);
 
+/// The slots that the call of an empty queue reads: excess, count, head and tail.
+const QUEUE_SLOTS: u64 = 4;
+
 /// The contracts, each with the hash of its code.
-static CONTRACTS: LazyLock<[(Address, B256); 4]> = LazyLock::new(|| {
+static CONTRACTS: LazyLock<[(Address, B256); 6]> = LazyLock::new(|| {
     [
         (HISTORY_STORAGE_ADDRESS, keccak256(&HISTORY_STORAGE_CODE)),
         (BEACON_ROOTS_ADDRESS, keccak256(&BEACON_ROOTS_CODE)),
@@ -38,6 +45,14 @@ static CONTRACTS: LazyLock<[(Address, B256); 4]> = LazyLock::new(|| {
         (
             CONSOLIDATION_REQUEST_PREDEPLOY_ADDRESS,
             keccak256(&CONSOLIDATION_REQUEST_PREDEPLOY_CODE),
+        ),
+        (
+            BUILDER_DEPOSIT_CONTRACT_ADDRESS,
+            keccak256(&BUILDER_DEPOSIT_CONTRACT_CODE),
+        ),
+        (
+            BUILDER_EXIT_CONTRACT_ADDRESS,
+            keccak256(&BUILDER_EXIT_CONTRACT_CODE),
         ),
     ]
 });
@@ -60,19 +75,34 @@ pub(super) fn without_evm(
     if account.map(|account| account.code_hash) != known.map(|(_, code_hash)| *code_hash) {
         return Ok(None);
     }
-    let mut write = |slot: U256, value: U256| overlay.set_storage(contract, slot, value);
     match contract {
         HISTORY_STORAGE_ADDRESS => {
             let parent = block.number.saturating_sub(U256::ONE);
-            write(parent % RING_LENGTH, U256::from_be_slice(data));
+            write(
+                database,
+                contract,
+                parent % RING_LENGTH,
+                U256::from_be_slice(data),
+            )?;
         }
         BEACON_ROOTS_ADDRESS => {
             let slot = block.timestamp % RING_LENGTH;
-            write(slot, block.timestamp);
-            write(slot + RING_LENGTH, U256::from_be_slice(data));
+            write(database, contract, slot, block.timestamp)?;
+            write(
+                database,
+                contract,
+                slot + RING_LENGTH,
+                U256::from_be_slice(data),
+            )?;
         }
         _ if overlay.may_have_storage(contract) => return Ok(None),
-        _ => {}
+        _ => {
+            if let Some(list) = &mut database.access_list {
+                for slot in 0..QUEUE_SLOTS {
+                    list.add_slot(contract, U256::from(slot), U256::ZERO, U256::ZERO);
+                }
+            }
+        }
     }
     Ok(Some(ResultAndState::new(
         ExecutionResult::Success {
@@ -84,6 +114,20 @@ pub(super) fn without_evm(
         // The changes are in the database already.
         revm::state::EvmState::default(),
     )))
+}
+
+fn write(
+    database: &mut OverlayDatabase<'_>,
+    contract: Address,
+    slot: U256,
+    value: U256,
+) -> Result<(), DatabaseError> {
+    if let Some(list) = &mut database.access_list {
+        let before = database.overlay.read_storage(contract, slot)?;
+        list.add_slot(contract, slot, before, value);
+    }
+    database.overlay.set_storage(contract, slot, value);
+    Ok(())
 }
 
 #[cfg(test)]

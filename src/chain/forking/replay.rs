@@ -84,6 +84,7 @@ impl Chain {
             parent_beacon_block_root: next
                 .parent_beacon_block_root
                 .and(live.parent_beacon_block_root),
+            slot_number: next.slot_number.map(|own| live.slot_number.unwrap_or(own)),
             ..next
         };
         let mut source = Replayed {

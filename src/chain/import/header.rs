@@ -128,14 +128,7 @@ fn fork_fields(
         .blobs
         .map(|params| next_excess_blob_gas(parent, params));
     must_be(number, "excessBlobGas", &excess, &header.excess_blob_gas)?;
-    let presence = |field: &str, wanted: bool, got: bool| {
-        let word = |there: bool| if there { "there" } else { "absent" }.to_owned();
-        if wanted == got {
-            Ok(())
-        } else {
-            Err(bad(number, field, word(wanted), word(got)))
-        }
-    };
+    let presence = |field, wanted, got| presence(number, field, wanted, got);
     let cancun = from(Hardfork::Cancun);
     presence(
         "withdrawalsRoot",
@@ -155,6 +148,23 @@ fn fork_fields(
     )
 }
 
+/// Checks the fields of Amsterdam, which version 0.1.0 did not look at.
+pub(super) fn amsterdam_fields(rules: &ForkRules, header: &Header) -> Result<(), BadBlock> {
+    let (number, wanted) = (header.number, rules.is_active(Hardfork::Amsterdam));
+    let has_list = header.block_access_list_hash.is_some();
+    presence(number, "blockAccessListHash", wanted, has_list)?;
+    presence(number, "slotNumber", wanted, header.slot_number.is_some())
+}
+
+fn presence(number: u64, field: &str, wanted: bool, got: bool) -> Result<(), BadBlock> {
+    let word = |there: bool| if there { "there" } else { "absent" }.to_owned();
+    if wanted == got {
+        Ok(())
+    } else {
+        Err(bad(number, field, word(wanted), word(got)))
+    }
+}
+
 /// Compares the results of the execution with the header.
 pub(super) fn compare(got_here: &Header, header: &Header) -> Result<(), BadBlock> {
     let number = header.number;
@@ -170,6 +180,7 @@ pub(super) fn compare(got_here: &Header, header: &Header) -> Result<(), BadBlock
         "requestsHash" requests_hash,
         "blobGasUsed" blob_gas_used,
         "stateRoot" state_root,
+        "blockAccessListHash" block_access_list_hash,
     }
     must_be(number, "hash", &got_here.hash_slow(), &header.hash_slow())
 }

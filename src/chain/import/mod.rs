@@ -7,7 +7,8 @@
 //! *Invariant.* The import stops at the first invalid field, without changing the chain. [`BadBlock`] contains the
 //! block, the field and both values.
 //!
-//! Sources: Yellow Paper 4.3, EIP-1559, 3675, 4399, 4844, 4788, 4895, 7685, 7918, 7934. The order of checks is geth's.
+//! Sources: Yellow Paper 4.3, EIP-1559, 3675, 4399, 4844, 4788, 4895, 7685, 7843, 7918, 7928, 7934, 8037.
+//! The order of checks is geth's.
 
 mod fields;
 mod header;
@@ -66,12 +67,12 @@ impl Chain {
             }
         }
         let rules = self.next_rules(header.timestamp);
-        if rules.is_active(Hardfork::Amsterdam) {
-            let got =
-                "amsterdam, whose access lists and slot numbers (EIP-7928, 7843) cannot be checked";
-            let wanted = "one before amsterdam".to_owned();
+        if rules.fork == Hardfork::AmsterdamDraft {
+            let got = "the draft of amsterdam, which lacks access lists and slot numbers (EIP-7928, 7843)";
+            let wanted = "that of a new chain".to_owned();
             return Err(bad(number, "hardfork", wanted, got.to_owned()));
         }
+        header::amsterdam_fields(&rules, header)?;
         let built = self.import_block_within(block, limit)?;
         let receipts = built.block.receipts.iter();
         let logs = receipts.flat_map(|record| record.receipt.logs());
@@ -191,6 +192,11 @@ fn check_transaction(
     }
     if rules.is_active(Hardfork::Homestead) && envelope.signature().normalize_s().is_some() {
         return refuse("signed with a low s (EIP-2)", "high s".to_owned());
+    }
+    // Before Amsterdam revm checks this cap.
+    let (gas, cap) = (envelope.gas_limit(), rules.gas_caps().transaction);
+    if rules.is_active(Hardfork::Amsterdam) && gas > cap {
+        return refuse(&format!("with at most {cap} gas"), gas.to_string());
     }
     if !transaction.has_known_blob_version() {
         return refuse(

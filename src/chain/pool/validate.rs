@@ -10,19 +10,16 @@ mod tests;
 use crate::{
     Rejection,
     block::BYTES_ROOM,
-    evm::intrinsic::intrinsic_gas,
+    evm::{environment::initcode_limit, intrinsic::intrinsic_gas},
     spec::{ChainSpec, ForkRules, Hardfork},
     state::{AccountInfo, StateError, StateRead},
     transaction::SignedTransaction,
 };
 use alloy::{
     consensus::{Transaction as _, Typed2718 as _},
-    eips::{Encodable2718 as _, eip7825::MAX_TX_GAS_LIMIT_OSAKA},
+    eips::Encodable2718 as _,
     primitives::{KECCAK256_EMPTY, U256},
 };
-
-/// The largest init code in bytes if the chain sets no limit (EIP-3860).
-const MAX_INITCODE_BYTES: usize = 49_152;
 
 /// The largest transaction in bytes, without its blobs. A block must have room for it and its string header.
 const TRANSACTION_BYTES_MAX: usize = BYTES_ROOM - 9;
@@ -69,7 +66,10 @@ pub fn stateless(transaction: &SignedTransaction, rules: &Rules<'_>) -> Result<(
             needed: rules.min_gas_price,
         });
     }
-    let (gas, needed) = (envelope.gas_limit(), intrinsic_gas(envelope, &rules.forks));
+    let (gas, needed) = (
+        envelope.gas_limit(),
+        intrinsic_gas(transaction, &rules.forks),
+    );
     if gas < needed.initial {
         return Err(Rejection::IntrinsicGasTooLow {
             gas,
@@ -81,6 +81,16 @@ pub fn stateless(transaction: &SignedTransaction, rules: &Rules<'_>) -> Result<(
             gas,
             needed: needed.floor,
         });
+    }
+    // The reservoir pays for state alone (EIP-8037).
+    let (least, cap) = (
+        needed.initial.max(needed.floor),
+        rules.spec.gas_caps(&rules.forks).execution,
+    );
+    if least > cap {
+        return Err(Rejection::InvalidTransaction(format!(
+            "intrinsic gas too high: {least} is above the cap of {cap} on execution gas"
+        )));
     }
     blobs(transaction, &rules.forks)?;
     if envelope.authorization_list().is_some_and(<[_]>::is_empty) {
@@ -204,9 +214,7 @@ pub(crate) fn type_allowed(tx_type: u8, rules: &ForkRules) -> Result<(), Rejecti
 fn limits(transaction: &SignedTransaction, rules: &Rules<'_>) -> Result<(), Rejection> {
     let (spec, envelope) = (rules.spec, &transaction.envelope);
     if envelope.is_create() && rules.forks.is_active(Hardfork::Shanghai) {
-        let by_code = spec.limits.code_size;
-        let by_code = by_code.map_or(MAX_INITCODE_BYTES, |limit| limit.saturating_mul(2));
-        let limit = spec.dev.initcode_size.unwrap_or(by_code);
+        let limit = initcode_limit(spec, &rules.forks);
         let size = envelope.input().len();
         if size > limit {
             return Err(Rejection::InitcodeTooLarge { size, limit });
@@ -220,17 +228,12 @@ fn limits(transaction: &SignedTransaction, rules: &Rules<'_>) -> Result<(), Reje
         )));
     }
     let gas = envelope.gas_limit();
-    if spec.limits.block_gas_limit && gas > rules.block_gas_limit {
+    if gas > spec.gas_in_block(rules.block_gas_limit) {
         return Err(Rejection::ExceedsBlockGasLimit);
     }
-    if spec.limits.transaction_gas_limit
-        && rules.forks.is_active(Hardfork::Osaka)
-        && gas > MAX_TX_GAS_LIMIT_OSAKA
-    {
-        return Err(Rejection::GasLimitTooHigh {
-            cap: MAX_TX_GAS_LIMIT_OSAKA,
-            gas,
-        });
+    let cap = spec.gas_caps(&rules.forks).transaction;
+    if gas > cap {
+        return Err(Rejection::GasLimitTooHigh { cap, gas });
     }
     if envelope.nonce() == u64::MAX {
         return Err(Rejection::NonceMax(transaction.sender));

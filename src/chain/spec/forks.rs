@@ -61,7 +61,9 @@ impl ForkSchedule {
     /// Returns a schedule with all forks up to `fork` active from the first block on.
     pub fn at_genesis(fork: Hardfork) -> Self {
         let forks = Hardfork::ALL.iter().copied();
+        // The draft is no predecessor of any fork, so the list lacks it.
         let activations = forks
+            .chain([fork])
             .filter(|one| *one <= fork && *one != Hardfork::Paris)
             .map(|one| (one, 0))
             .collect();
@@ -75,6 +77,15 @@ impl ForkSchedule {
     /// Sets the activation of a fork: a block number, or from Shanghai on a timestamp.
     pub fn activate(&mut self, fork: Hardfork, at: u64) {
         self.activations.insert(fork, at);
+    }
+
+    /// Returns the same schedule with Amsterdam in the place of its draft: the one that a config of it gives today.
+    pub fn without_draft(&self) -> Self {
+        let mut schedule = self.clone();
+        if let Some(at) = schedule.activations.remove(&Hardfork::AmsterdamDraft) {
+            schedule.activate(Hardfork::Amsterdam, at);
+        }
+        schedule
     }
 
     /// Sets the blob schedule of a fork.
@@ -196,6 +207,11 @@ impl ForkRules {
     /// Returns whether the block follows the rules of `fork` or a later one.
     pub fn is_active(&self, fork: Hardfork) -> bool {
         self.fork >= fork
+    }
+
+    /// Returns whether new state is paid with a second kind of gas (EIP-8037).
+    pub fn has_state_gas(&self) -> bool {
+        self.is_active(Hardfork::AmsterdamDraft)
     }
 }
 

@@ -35,10 +35,9 @@ pub enum GenesisFileError {
     /// A number does not fit into its field.
     #[error("`{0}` is too large")]
     TooLarge(&'static str),
-    /// Amsterdam's blocks are not supported.
-    #[error(
-        "`config.amsterdamTime` is not supported: its blocks have an access list and a slot number (EIP-7928, 7843); leave it out"
-    )]
+    /// No longer returned: Amsterdam is supported.
+    #[doc(hidden)]
+    #[error("`config.amsterdamTime` is not supported")]
     Amsterdam,
     /// The chain uses another consensus.
     #[error(
@@ -94,6 +93,7 @@ impl GenesisFile {
                 blob_gas_used: file.blob_gas_used.unwrap_or_default(),
                 alloc: alloc.collect(),
                 system_contracts: false,
+                slot_number: file.slot_number,
             },
         })
     }
@@ -102,9 +102,6 @@ impl GenesisFile {
 fn forks(config: &ChainConfig) -> Result<ForkSchedule, GenesisFileError> {
     if config.clique.is_some() && config.terminal_total_difficulty != Some(U256::ZERO) {
         return Err(GenesisFileError::Consensus("clique"));
-    }
-    if config.amsterdam_time.is_some() {
-        return Err(GenesisFileError::Amsterdam);
     }
     let mut forks = ForkSchedule::default();
     forks.terminal_total_difficulty = config.terminal_total_difficulty;

@@ -1,6 +1,7 @@
 //! The rules of one chain: identity, forks, genesis, limits. They never change and are equal on all nodes.
 
 mod forks;
+mod gas;
 mod geth;
 mod options;
 #[cfg(test)]
@@ -8,6 +9,7 @@ mod tests;
 
 pub use crate::hardfork::{Hardfork, UnknownHardfork};
 pub use forks::{BlobSchedule, ForkOrderError, ForkRules, ForkSchedule};
+pub use gas::{CALL_GAS_MIN, GasCaps};
 pub use geth::{GenesisFile, GenesisFileError};
 pub use options::{DevOptions, PRICE_BUMP_PERCENT};
 
@@ -64,6 +66,9 @@ pub struct GenesisSpec {
     /// Whether the fork's system contracts and the CREATE2 deployer are added. A genesis file contains the whole state,
     /// so nothing is added to it.
     pub system_contracts: bool,
+    /// The slot number, from Amsterdam on (EIP-7843); `None`: zero.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub slot_number: Option<u64>,
 }
 
 /// An account of the genesis state.
@@ -153,8 +158,8 @@ impl GenesisSpec {
 }
 
 impl ChainSpec {
-    /// Returns a dev chain at one fork with anvil's defaults: id 31337, blocks of 30,000,000 gas, an initial base fee
-    /// of one gwei, automine. `timestamp` is that of the genesis block, in Unix seconds. Each of `accounts` has
+    /// Returns a dev chain at one fork with anvil's defaults: id 31337, the fork's default gas limit, an initial base
+    /// fee of one gwei, automine. `timestamp` is that of the genesis block, in Unix seconds. Each of `accounts` has
     /// `balance`, in wei.
     pub fn dev(
         hardfork: Hardfork,
@@ -174,7 +179,7 @@ impl ChainSpec {
             genesis: GenesisSpec {
                 number: 0,
                 timestamp,
-                gas_limit: 30_000_000,
+                gas_limit: GenesisSpec::gas_limit_at(hardfork),
                 base_fee: 1_000_000_000,
                 coinbase: Address::ZERO,
                 extra_data: Bytes::new(),
@@ -186,6 +191,7 @@ impl ChainSpec {
                 blob_gas_used: 0,
                 alloc: alloc.collect(),
                 system_contracts: true,
+                slot_number: None,
             },
             accounts,
             mining: MiningMode {

@@ -77,9 +77,6 @@ fn contradictory_values_are_refused() {
         error,
         "hardfork byzantium is at 5, before spurious-dragon at 6"
     );
-    let amsterdam = FILE.replace("bpo1Time", "amsterdamTime");
-    let error = GenesisFile::parse(&amsterdam).unwrap_err().to_string();
-    assert!(error.contains("EIP-7928"), "{error}");
     let unknown = FILE.replace("\"bpo1\": {", "\"paris\": {");
     assert!(matches!(
         GenesisFile::parse(&unknown),

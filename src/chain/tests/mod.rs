@@ -1,4 +1,5 @@
 #![allow(clippy::unwrap_used)]
+pub(crate) mod amsterdam;
 mod options;
 mod random;
 

@@ -17,7 +17,6 @@ use praline_chain::spec::{
 use std::collections::BTreeMap;
 
 const DEFAULT_CHAIN_ID: u64 = 31_337;
-const DEFAULT_GAS_LIMIT: u64 = 30_000_000;
 const DEFAULT_BASE_FEE: u64 = 1_000_000_000;
 
 /// The rules, the source of the genesis time, and the phrase.
@@ -110,7 +109,7 @@ fn dev_genesis(fork: Hardfork, alloc: BTreeMap<Address, GenesisAccount>) -> Gene
     GenesisSpec {
         number: 0,
         timestamp: 0,
-        gas_limit: DEFAULT_GAS_LIMIT,
+        gas_limit: GenesisSpec::gas_limit_at(fork),
         base_fee: DEFAULT_BASE_FEE,
         coinbase: Address::ZERO,
         extra_data: Bytes::new(),
@@ -122,6 +121,7 @@ fn dev_genesis(fork: Hardfork, alloc: BTreeMap<Address, GenesisAccount>) -> Gene
         blob_gas_used: 0,
         alloc,
         system_contracts: true,
+        slot_number: None,
     }
 }
 

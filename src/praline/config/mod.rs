@@ -332,11 +332,15 @@ impl ClusterConfig {
                 self.peer_host,
             ));
         }
-        // The fork is not refused, because chains of version 0.1.0 that use it must still start.
-        if self.chain.forks.activation(Hardfork::Amsterdam).is_some() {
+        if self
+            .rules()
+            .forks
+            .activation(Hardfork::AmsterdamDraft)
+            .is_some()
+        {
             warnings.push(
-                "hardfork `amsterdam` is incomplete: its blocks lack the access list and the slot number (EIP-7928, 7843), \
-                 and none can be imported; choose `latest` for blocks that other clients accept"
+                "this chain began with a draft of `amsterdam` and keeps its rules: no access lists, slot numbers or \
+                 reservoir of state gas (EIP-7928, 7843, 8037); start a new chain for the final ones"
                     .to_owned(),
             );
         }

@@ -439,9 +439,11 @@ fn ether_is_read_exactly_or_not_at_all() {
 }
 
 #[test]
-fn amsterdam_is_called_incomplete() {
+fn only_the_draft_of_amsterdam_has_a_warning() {
     let mut config = parse(&two_members()).unwrap();
     config.chain.forks.activate(Hardfork::Amsterdam, 0);
+    assert!(!config.warnings().concat().contains("amsterdam"));
+    config.chain.forks.activate(Hardfork::AmsterdamDraft, 0);
     assert!(config.warnings().concat().contains("EIP-7928"));
 }
 

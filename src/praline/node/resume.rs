@@ -245,7 +245,7 @@ fn facts(spec: &ChainSpec) -> Vec<(&'static str, String)> {
         ("hardfork", spec.genesis_rules().fork.name().to_owned()),
         (
             "hardfork schedule",
-            serde_json::to_string(&spec.forks).unwrap_or_default(),
+            serde_json::to_string(&spec.forks.without_draft()).unwrap_or_default(),
         ),
         ("first block number", genesis.number.to_string()),
         ("first block time", genesis.timestamp.to_string()),

@@ -152,6 +152,10 @@ fn header_fields_with(o: &mut Object<'_>, header: &Header, hash: Option<&B256>, 
     if let Some(hash) = header.requests_hash {
         o.data("requestsHash", hash);
     }
+    if let Some(hash) = header.block_access_list_hash {
+        o.data("blockAccessListHash", hash);
+    }
+    o.quantity_if("slotNumber", header.slot_number);
 }
 
 /// Returns the size of the block's RLP.

@@ -213,6 +213,8 @@ fn rewards(block: &BlockRecord, percentiles: &[f64]) -> Vec<u128> {
         })
         .collect();
     tips.sort_by_key(|(tip, _)| *tip);
+    // From Amsterdam on the header has another number (EIP-7778, EIP-8037).
+    let paid: u64 = tips.iter().map(|(_, gas)| gas).sum();
     let Some((first, rest)) = tips.split_first() else {
         return vec![0; percentiles.len()];
     };
@@ -222,7 +224,7 @@ fn rewards(block: &BlockRecord, percentiles: &[f64]) -> Vec<u128> {
         .iter()
         .map(|percentile| {
             #[allow(clippy::cast_precision_loss, clippy::cast_sign_loss)]
-            let threshold = (block.header.gas_used as f64 * percentile / 100.0) as u64;
+            let threshold = (paid as f64 * percentile / 100.0) as u64;
             while sum < threshold
                 && let Some((next_tip, gas)) = rest.next()
             {

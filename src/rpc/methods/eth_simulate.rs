@@ -18,10 +18,16 @@ pub(super) const METHODS: &[Method] = methods![
 ];
 
 async fn simulate_v1(call: Call, asked: Simulation, block: Option<BlockId>) -> Answer {
-    let gas_cap = call.limits.call_gas.least;
+    let call_gas = call.limits.call_gas;
     run_traced(&call, None, move |view, limits, _| {
         let (base, state) = view.block_and_base(block.unwrap_or_default())?;
         let chain = view.chain();
+        let overridden = asked
+            .request
+            .blocks
+            .iter()
+            .filter_map(|it| it.block.gas_limit);
+        let gas_limit = overridden.fold(base.header.gas_limit, u64::max);
         let context = SimulateContext {
             spec: chain.spec(),
             chain_id: chain.settings().chain_id,
@@ -30,7 +36,8 @@ async fn simulate_v1(call: Call, asked: Simulation, block: Option<BlockId>) -> A
             state,
             block_hash: &|number| block_hash_in(view, number),
             signatures: &chain.settings().signatures,
-            gas_cap,
+            gas_cap: call_gas.cap(chain.spec(), gas_limit),
+            first_gas_cap: call_gas.least,
             cancel: view.cancel_flag(),
             limits,
         };

@@ -19,6 +19,7 @@ impl Argument for PayloadAttributes {
             fee_recipient: fields.need("suggestedFeeRecipient")?,
             withdrawals: Withdrawals::new(withdrawals.unwrap_or_default()),
             parent_beacon_block_root: fields.get(&["parentBeaconBlockRoot"])?.unwrap_or_default(),
+            slot_number: fields.get(&["slotNumber"])?,
             ..Self::default()
         })
     }

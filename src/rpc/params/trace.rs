@@ -109,6 +109,7 @@ fn named(name: &str, config: Option<&str>, depth: usize) -> Result<TracerOptions
                 .map_err(|problem| format!("tracerConfig: {problem}"))?,
         }),
         "keccak256PreimageTracer" => TracerOptions::KeccakPreimages,
+        "stateGasTracer" => TracerOptions::StateGas,
         "noopTracer" => TracerOptions::Noop,
         "muxTracer" if depth >= MAX_NESTED_TRACERS => {
             return Err(format!(

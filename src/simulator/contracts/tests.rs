@@ -10,7 +10,7 @@ const NOW_MS: u64 = 1_800_000_000_000;
 /// Mines the transaction of a write.
 fn mine(chain: &mut Chain, value: u64) {
     let account = chain.spec().accounts[0].clone();
-    let Write::Unsigned(request) = write(account.address, value) else {
+    let Write::Unsigned(request) = write(chain.spec(), account.address, value) else {
         panic!("no transaction")
     };
     let nonce = chain.nonce(account.address).unwrap();

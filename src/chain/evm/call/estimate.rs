@@ -1,16 +1,16 @@
 //! Implements `eth_estimateGas` after geth's `eth/gasestimator`.
 
-use super::{CallContext, CallError, WithConsole, executor::CallExecutor};
-use crate::{Rejection, spec::Hardfork};
+use super::{
+    CallContext, CallError, WithConsole, executor::CallExecutor, inner_failures::InnerFailures,
+};
+use crate::{Rejection, evm::intrinsic::transfer_gas};
 use alloy::{
-    eips::{eip4844::DATA_GAS_PER_BLOB, eip7825::MAX_TX_GAS_LIMIT_OSAKA},
+    eips::eip4844::DATA_GAS_PER_BLOB,
     primitives::{TxKind, U256},
     rpc::types::{BlockOverrides, TransactionRequest, state::StateOverride},
 };
 use revm::context::result::{ExecutionResult, HaltReason};
 
-/// The gas of a plain transfer.
-const TRANSFER_GAS: u64 = 21_000;
 /// The stipend of a call with value (Yellow Paper, `G_callstipend`).
 const CALL_STIPEND: u64 = 2_300;
 /// The accepted error of an estimate, in thousandths (geth's `estimateGasErrorRatio` = 0.015).
@@ -18,7 +18,8 @@ const TOLERANCE_PERMILLE: u128 = 15;
 
 /// Returns the least gas with which a call succeeds, or up to 1.5 % more.
 ///
-/// As in geth, the first run has the highest possible gas, and a binary search above the used gas follows.
+/// As in geth, the first run has the highest possible gas, and a binary search above the used gas follows. Unlike
+/// there, gas with which an inner call fails that did not fail in the first run is too little, even if it is caught.
 pub fn estimate_gas(
     context: &CallContext<'_>,
     request: &TransactionRequest,
@@ -51,17 +52,24 @@ fn search(
     request: &TransactionRequest,
     executor: &mut CallExecutor<'_>,
 ) -> Result<u64, CallError> {
-    let highest = highest_gas(context, request, executor)?;
-    // The attempt is needed, because an access list costs more than a plain transfer.
-    if executor.transaction.data.is_empty()
-        && let TxKind::Call(to) = executor.transaction.kind
-        && highest >= TRANSFER_GAS
-        && !executor.has_code(to)?
-        && attempt(executor, TRANSFER_GAS)?.is_some_and(|result| result.is_success())
-    {
-        return Ok(TRANSFER_GAS);
+    let rules = context.spec.rules(context.header);
+    let transaction = &executor.transaction;
+    let least = transfer_gas(
+        &rules,
+        transaction.caller,
+        transaction.kind,
+        transaction.value,
+    );
+    let highest = highest_gas(context, request, executor, least)?;
+    let is_transfer = match executor.transaction.kind {
+        TxKind::Call(to) => executor.transaction.data.is_empty() && !executor.has_code(to)?,
+        TxKind::Create => false,
+    };
+    // The attempt is needed, because an access list or a new account costs more.
+    if is_transfer && least <= highest && succeeds(executor, least, None)? {
+        return Ok(least);
     }
-    let Some(result) = attempt(executor, highest)? else {
+    let Some((result, failures)) = with_intrinsic_gas(executor.run_watched(highest))? else {
         return Err(CallError::AllowanceExceeded(highest));
     };
     let gas = match result {
@@ -72,22 +80,39 @@ fn search(
         } => return Err(CallError::AllowanceExceeded(highest)),
         failed => return Err(executor.failure(failed, highest)),
     };
+    let allowed = failures.has_inner_frames().then_some(&failures);
+    let peak = gas.total_gas_spent().max(gas.tx_gas_used());
+    // What a new account costs is exact, too (EIP-8037).
+    if is_transfer && rules.has_state_gas() && succeeds(executor, peak, allowed)? {
+        return Ok(peak);
+    }
     // The call fails with `low` and succeeds with `high`.
     let mut low = gas.tx_gas_used().saturating_sub(1);
     let mut high = highest;
-    let peak = gas.total_gas_spent().max(gas.tx_gas_used());
     let optimistic = peak.saturating_add(CALL_STIPEND).saturating_mul(64) / 63;
     if optimistic < high {
-        if succeeds(executor, optimistic)? {
+        if succeeds(executor, optimistic, allowed)? {
             high = optimistic;
         } else {
             low = optimistic;
         }
     }
-    while low + 1 < high && !close_enough(low, high) {
+    bisect(low, high, close_enough, |gas| {
+        succeeds(executor, gas, allowed)
+    })
+}
+
+/// Returns the least gas that is enough, where `low` is not and `high` is, as soon as the two are close.
+pub(in crate::evm) fn bisect<E>(
+    mut low: u64,
+    mut high: u64,
+    is_close: fn(u64, u64) -> bool,
+    mut is_enough: impl FnMut(u64) -> Result<bool, E>,
+) -> Result<u64, E> {
+    while low + 1 < high && !is_close(low, high) {
         // Most calls need little more than they used, so the search favours the low side.
         let middle = (low + (high - low) / 2).min(low.saturating_mul(2).max(low + 1));
-        if succeeds(executor, middle)? {
+        if is_enough(middle)? {
             high = middle;
         } else {
             low = middle;
@@ -97,24 +122,17 @@ fn search(
 }
 
 /// Returns the lowest of these limits: the gas limit of the call or the block, the fork's limit for a transaction, what
-/// the sender can pay at the given price, and the gas cap.
+/// the sender can pay at the given price, and the gas cap. As in geth, a gas limit below `least` is ignored.
 fn highest_gas(
     context: &CallContext<'_>,
     request: &TransactionRequest,
     executor: &mut CallExecutor<'_>,
+    least: u64,
 ) -> Result<u64, CallError> {
-    let mut highest = match request.gas {
-        Some(gas) if gas >= TRANSFER_GAS => gas,
-        _ => executor.block_gas_limit(),
-    };
-    if context.spec.limits.transaction_gas_limit
-        && context
-            .spec
-            .rules(context.header)
-            .is_active(Hardfork::Osaka)
-    {
-        highest = highest.min(MAX_TX_GAS_LIMIT_OSAKA);
-    }
+    let spec = context.spec;
+    let asked = request.gas.filter(|gas| *gas >= least);
+    let asked = asked.unwrap_or_else(|| spec.gas_in_block(executor.block_gas_limit()));
+    let mut highest = asked.min(spec.gas_caps(&spec.rules(context.header)).transaction);
     if executor.is_fee_credited() {
         return Ok(highest.min(context.gas_cap));
     }
@@ -140,12 +158,9 @@ fn highest_gas(
     Ok(highest.min(context.gas_cap))
 }
 
-/// Runs the call with `gas`; returns `None` if that does not cover the intrinsic gas.
-fn attempt(
-    executor: &mut CallExecutor<'_>,
-    gas: u64,
-) -> Result<Option<ExecutionResult>, CallError> {
-    match executor.run(gas) {
+/// Returns the result of a run, or `None` if its gas did not cover the intrinsic gas.
+fn with_intrinsic_gas<T>(run: Result<T, CallError>) -> Result<Option<T>, CallError> {
+    match run {
         Ok(result) => Ok(Some(result)),
         Err(CallError::Rejected(
             Rejection::IntrinsicGasTooLow { .. } | Rejection::FloorDataGas { .. },
@@ -154,8 +169,19 @@ fn attempt(
     }
 }
 
-fn succeeds(executor: &mut CallExecutor<'_>, gas: u64) -> Result<bool, CallError> {
-    Ok(attempt(executor, gas)?.is_some_and(|result| result.is_success()))
+/// Returns whether the call succeeds with `gas`. `allowed`: the inner failures that it may have, if it makes calls.
+fn succeeds(
+    executor: &mut CallExecutor<'_>,
+    gas: u64,
+    allowed: Option<&InnerFailures>,
+) -> Result<bool, CallError> {
+    let run = match allowed {
+        None => executor.run(gas).map(|result| result.is_success()),
+        Some(allowed) => executor
+            .run_watched(gas)
+            .map(|(result, failures)| result.is_success() && failures.is_within(allowed)),
+    };
+    Ok(with_intrinsic_gas(run)? == Some(true))
 }
 
 fn close_enough(low: u64, high: u64) -> bool {

@@ -7,10 +7,11 @@ use super::{
         console::{self, ConsoleRecorder},
         database::StateDatabase,
         ecrecover::{self, Signatures},
-        environment::block_environment,
+        environment::call_environment,
     },
     CallContext, CallError,
     halt::{LastStep, halt_message, needs_last_step},
+    inner_failures::InnerFailures,
     overrides::{self, MovedPrecompiles},
     reason::revert_reason,
     request::{self, Limits},
@@ -52,6 +53,8 @@ pub(in crate::evm) struct CallExecutor<'a> {
     own_balance: Option<U256>,
     /// The gas of the last run, if that may have called the console.
     console_run: Option<u64>,
+    /// The gas cap, if the request asks for more.
+    cut_to: Option<u64>,
     /// The transaction. Each run sets its gas.
     pub(in crate::evm) transaction: TxEnv,
 }
@@ -78,14 +81,9 @@ impl<'a> CallExecutor<'a> {
         let mut transaction = request::transaction(request, context.chain_id)?;
         let signed = request.authorization_list.as_deref();
         ecrecover::impersonate_authorities(&mut transaction, signed, context.signatures);
-        let mut environment = block_environment(context.spec, context.chain_id, context.header);
-        let config = &mut environment.cfg_env;
-        config.disable_nonce_check = true;
-        config.disable_eip3607 = true;
-        config.disable_block_gas_limit = true;
-        config.tx_gas_limit_cap = Some(u64::MAX);
-        config.memory_limit = config.memory_limit.min(MEMORY_LIMIT_BYTES);
-        let spec = config.spec;
+        let mut environment = call_environment(context.spec, context.chain_id, context.header);
+        environment.cfg_env.disable_nonce_check = true;
+        let spec = environment.cfg_env.spec;
         let mut moved_precompiles = MovedPrecompiles::new();
         if let Some(overrides) = state_overrides {
             moved_precompiles = overrides::apply_state(overrides, spec, &mut database)?;
@@ -100,6 +98,7 @@ impl<'a> CallExecutor<'a> {
             signatures: context.signatures.clone(),
             own_balance: None,
             console_run: None,
+            cut_to: (request.gas > Some(context.gas_cap)).then_some(context.gas_cap),
             transaction,
         };
         executor.waive_fees(block_overrides);
@@ -196,6 +195,16 @@ impl<'a> CallExecutor<'a> {
         let (outcome, _) = self.execute(gas, NoOpInspector {}, |evm| cancellable(evm, false))?;
         self.console_run = console::is_touched(&outcome.state).then_some(gas);
         Ok(outcome.result)
+    }
+
+    /// Does what [`Self::run`] does, and returns the inner calls that failed, too.
+    pub(super) fn run_watched(
+        &mut self,
+        gas: u64,
+    ) -> Result<(ExecutionResult, InnerFailures), CallError> {
+        let (outcome, failures) = self.inspect_changes(gas, InnerFailures::default())?;
+        self.console_run = console::is_touched(&outcome.state).then_some(gas);
+        Ok((outcome.result, failures))
     }
 
     /// Does what [`Self::run`] does, if that takes some milliseconds at most. Returns `None` if it may take longer, if
@@ -305,6 +314,12 @@ impl<'a> CallExecutor<'a> {
                 reason: revert_reason(&output),
                 data: output,
             },
+            ExecutionResult::Halt {
+                reason: HaltReason::OutOfGas(_),
+                ..
+            } if self.cut_to == Some(gas) => CallError::Halted(format!(
+                "out of gas: a call has at most {gas}; raise `--call-gas-limit`"
+            )),
             ExecutionResult::Halt { reason, .. } => CallError::Halted(self.explain(&reason, gas)),
         }
     }

@@ -4,6 +4,7 @@ use revm::{
     Inspector,
     bytecode::opcode::OpCode,
     context::{ContextTr, JournalTr as _, result::HaltReason},
+    interpreter::{InstructionResult, SuccessOrHalt},
     interpreter::{Interpreter, interpreter_types::Jumps as _},
 };
 
@@ -87,4 +88,12 @@ pub(in crate::evm) fn halt_message(reason: &HaltReason, last: LastStep) -> Strin
         HaltReason::CallTooDeep => "max call depth exceeded",
     };
     fixed.to_owned()
+}
+
+/// Returns whether a frame ended because its gas ran out.
+pub(in crate::evm) fn is_out_of_gas(outcome: InstructionResult) -> bool {
+    matches!(
+        SuccessOrHalt::<HaltReason>::from(outcome),
+        SuccessOrHalt::Halt(HaltReason::OutOfGas(_))
+    )
 }

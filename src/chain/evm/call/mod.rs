@@ -13,9 +13,10 @@
 //! *Invariant.* All functions here are pure: the same context and request give the same result.
 
 mod access_list;
-mod estimate;
+pub(super) mod estimate;
 pub(super) mod executor;
 pub(super) mod halt;
+pub(super) mod inner_failures;
 pub(super) mod overrides;
 pub(super) mod reason;
 pub(super) mod request;

@@ -5,14 +5,12 @@ use super::{
     plan::Planned, transaction,
 };
 use crate::{
-    block::{BlockRecord, ReceiptRecord},
+    block::{BlockRecord, ReceiptRecord, next_slot},
     evm::{
-        call::{
-            executor::MEMORY_LIMIT_BYTES,
-            overrides::{self as call_overrides, MovedPrecompiles},
-        },
+        block_access_list::AccessListBuilder,
+        call::overrides::{self as call_overrides, MovedPrecompiles},
         cancel::cancellable,
-        environment::block_environment,
+        environment::call_environment,
         overlay_database::OverlayDatabase,
         trace::TraceError,
     },
@@ -26,19 +24,19 @@ use alloy::{
         eip1559::BaseFeeParams, eip4895::Withdrawals, eip6110::DEPOSIT_REQUEST_TYPE,
         eip7685::Requests,
     },
-    primitives::{Address, B256, Bloom, KECCAK256_EMPTY, U256},
+    primitives::{Address, B256, Bloom, KECCAK256_EMPTY, U256, keccak256},
     rpc::types::TransactionRequest,
 };
 use alloy_evm::{
-    EvmEnv,
+    Evm as _, EvmEnv,
     block::{SystemCaller, state_changes::post_block_balance_increments},
     eth::{EthEvm, EthEvmBuilder, eip6110},
     precompiles::PrecompilesMap,
 };
 use alloy_trie::root::ordered_trie_root_with_encoder;
 use revm::{
-    context_interface::block::BlobExcessGasAndPrice, inspector::NoOpInspector,
-    primitives::hardfork::SpecId,
+    context::Cfg as _, context_interface::block::BlobExcessGasAndPrice,
+    database::DatabaseCommitExt as _, inspector::NoOpInspector, primitives::hardfork::SpecId,
 };
 use std::sync::Arc;
 
@@ -55,10 +53,27 @@ pub(super) struct Block<'a> {
     pub(super) transactions: Vec<Arc<SignedTransaction>>,
     pub(super) receipts: Vec<ReceiptRecord>,
     pub(super) outcomes: Vec<CallOutcome>,
+    /// The gas that the calls have paid for.
     pub(super) gas_used: u64,
+    /// The gas that counts against the block's limit: that for execution, and that for state (EIP-7778, EIP-8037).
+    pub(super) counted_gas: (u64, u64),
     pub(super) blob_gas_used: u64,
     /// The index of the next log, counting transfers.
     pub(super) next_log_index: u64,
+}
+
+impl Block<'_> {
+    /// Returns the highest gas limit of the next call.
+    pub(super) fn remaining_gas(&self) -> u64 {
+        let left = |used| self.header.gas_limit.saturating_sub(used);
+        let (execution, state) = (left(self.counted_gas.0), left(self.counted_gas.1));
+        // Gas above the cap can only be spent on state.
+        if execution >= self.environment.cfg_env.tx_gas_limit_cap() {
+            state
+        } else {
+            execution.min(state)
+        }
+    }
 }
 
 impl Simulation<'_> {
@@ -81,9 +96,11 @@ impl Simulation<'_> {
             receipts: Vec::with_capacity(wanted.calls.len()),
             outcomes: Vec::with_capacity(wanted.calls.len()),
             gas_used: 0,
+            counted_gas: (0, 0),
             blob_gas_used: 0,
             next_log_index: 0,
         };
+        self.access_list = AccessListBuilder::new(&block.rules);
         self.before_calls(&block)?;
         for request in block.calls {
             self.call(&mut block, request)?;
@@ -132,6 +149,9 @@ impl Simulation<'_> {
             excess_blob_gas: cancun.then(|| excess.unwrap_or_default()),
             blob_gas_used: cancun.then_some(0),
             parent_beacon_block_root: cancun.then(|| wanted.beacon_root.unwrap_or_default()),
+            slot_number: rules
+                .is_active(Hardfork::Amsterdam)
+                .then(|| next_slot(self.context.spec, parent, timestamp)),
             ..Header::default()
         }
     }
@@ -160,12 +180,8 @@ impl Simulation<'_> {
 
     fn environment(&self, header: &Header, blob_base_fee: Option<U256>) -> EvmEnv<SpecId> {
         let context = &self.context;
-        let mut environment = block_environment(context.spec, context.chain_id, header);
+        let mut environment = call_environment(context.spec, context.chain_id, header);
         let EvmEnv { cfg_env, block_env } = &mut environment;
-        cfg_env.disable_eip3607 = true;
-        cfg_env.disable_block_gas_limit = true;
-        cfg_env.tx_gas_limit_cap = Some(u64::MAX);
-        cfg_env.memory_limit = cfg_env.memory_limit.min(MEMORY_LIMIT_BYTES);
         // `precheck` checks nonces and fees by geth's rules.
         cfg_env.disable_nonce_check = !self.request.validation;
         cfg_env.disable_base_fee = !self.request.validation;
@@ -189,7 +205,9 @@ impl Simulation<'_> {
                     let root = header.parent_beacon_block_root;
                     caller.apply_beacon_root_contract_call(root, evm)
                 })
-                .map_err(|error| SimulateError::Execution(error.to_string()))
+                .map_err(|error| SimulateError::Execution(error.to_string()))?;
+            evm.db_mut().end_step();
+            Ok(())
         })
     }
 
@@ -232,12 +250,11 @@ impl Simulation<'_> {
             &[],
             withdrawals.as_ref().map(|withdrawals| &withdrawals.0[..]),
         );
-        for (address, wei) in increments {
-            if wei > 0 {
-                let mut info = self.account(address)?;
-                info.balance = info.balance.saturating_add(U256::from(wei));
-                self.overlay.set_account(address, info);
-            }
+        if !increments.is_empty() {
+            self.with_system_evm(block, |evm| {
+                let paid = evm.db_mut().increment_balances(increments);
+                paid.map_err(|error| SimulateError::State(error.0))
+            })?;
         }
         Ok(withdrawals)
     }
@@ -259,10 +276,13 @@ impl Simulation<'_> {
             &mut EthEvm<OverlayDatabase<'b>, NoOpInspector, PrecompilesMap>,
         ) -> Result<T, SimulateError>,
     ) -> Result<T, SimulateError> {
-        let hashes = Hashes::new(&self.context, &self.blocks);
+        let hashes = Hashes::new(self.context, &self.blocks);
         let block_hash = |number| hashes.of(number);
         let cancel = self.context.cancel;
-        let database = OverlayDatabase::new(&mut self.overlay, &block_hash, &block.rules, cancel);
+        let database = OverlayDatabase {
+            access_list: self.access_list.as_mut(),
+            ..OverlayDatabase::new(&mut self.overlay, &block_hash, &block.rules, cancel)
+        };
         let evm = EthEvmBuilder::new(database, block.environment.clone()).build();
         // The request may have replaced the contracts' code.
         let result = run(&mut cancellable(evm, false));
@@ -274,7 +294,7 @@ impl Simulation<'_> {
 
     /// Completes the header with the results of the execution.
     fn seal(
-        &self,
+        &mut self,
         block: Block<'_>,
         requests: Option<Requests>,
         withdrawals: Option<Withdrawals>,
@@ -290,7 +310,7 @@ impl Simulation<'_> {
         header.logs_bloom = receipts
             .iter()
             .fold(Bloom::ZERO, |bloom, receipt| bloom | receipt.bloom());
-        header.gas_used = block.gas_used;
+        header.gas_used = block.counted_gas.0.max(block.counted_gas.1);
         if header.blob_gas_used.is_some() {
             header.blob_gas_used = Some(block.blob_gas_used);
         }
@@ -298,6 +318,8 @@ impl Simulation<'_> {
             .as_ref()
             .map(|withdrawals| proofs::calculate_withdrawals_root(withdrawals));
         header.requests_hash = requests.map(|requests| requests.requests_hash());
+        let access_list = self.access_list.take().map(AccessListBuilder::finish);
+        header.block_access_list_hash = access_list.as_ref().map(keccak256);
         SimulatedBlock {
             block: BlockRecord {
                 hash: header.hash_slow(),

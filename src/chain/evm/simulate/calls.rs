@@ -2,7 +2,7 @@
 //! `processBlock`).
 
 use super::{
-    CallFailure, CallOutcome, SimulateError, Simulation,
+    CallFailure, CallOutcome, SimulateError, Simulation, Violation,
     block::{Block, Hashes},
     precheck::{self, CheckContext},
     precompiles::PlacedPrecompiles,
@@ -33,7 +33,7 @@ use revm::{
     DatabaseCommit as _, InspectEvm as _,
     context::{
         Cfg as _,
-        result::{EVMError, ExecutionResult},
+        result::{EVMError, ExecutionResult, HaltReason},
     },
 };
 
@@ -50,7 +50,7 @@ impl Simulation<'_> {
         request: &TransactionRequest,
     ) -> Result<(), SimulateError> {
         let sender = self.account(request.from.unwrap_or_default())?;
-        let remaining = block.header.gas_limit.saturating_sub(block.gas_used);
+        let remaining = block.remaining_gas();
         let required = request.gas.unwrap_or(remaining);
         if required > remaining {
             return Err(SimulateError::BlockGasLimitReached {
@@ -75,12 +75,51 @@ impl Simulation<'_> {
         };
         precheck::check(&call, &context)
             .map_err(|violation| SimulateError::InvalidTransaction { violation, gas })?;
-        let (result, recorder) = self.run(block, &call)?;
+        let mut run = self.run(block, &call);
+        if gas < required {
+            run = self.note_shortage(run, gas);
+        }
+        let (result, recorder) = run?;
         if !context.validation && sender.nonce == u64::MAX && !call.kind().is_create() {
             self.wrap_nonce(call.from)?;
         }
         self.record(block, &call, result, recorder);
         self.check_limits()
+    }
+
+    /// Notes whether a call failed because the request had only `gas` left for it.
+    fn note_shortage(
+        &mut self,
+        run: Result<(ExecutionResult, LogRecorder), SimulateError>,
+        gas: u64,
+    ) -> Result<(ExecutionResult, LogRecorder), SimulateError> {
+        match run {
+            Err(SimulateError::InvalidTransaction {
+                violation:
+                    violation @ (Violation::IntrinsicGas { .. } | Violation::FloorDataGas { .. }),
+                ..
+            }) => {
+                self.is_short_of_gas = true;
+                Err(SimulateError::GasCapReached {
+                    violation,
+                    gas,
+                    cap: self.gas_cap,
+                })
+            }
+            Ok((ref result, ref recorder)) => {
+                // Gas may run out before the first frame (EIP-2780).
+                self.is_short_of_gas |= recorder.ran_out_of_gas
+                    || matches!(
+                        result,
+                        ExecutionResult::Halt {
+                            reason: HaltReason::OutOfGas(_),
+                            ..
+                        }
+                    );
+                run
+            }
+            Err(_) => run,
+        }
     }
 
     fn run(
@@ -89,11 +128,17 @@ impl Simulation<'_> {
         call: &Call<'_>,
     ) -> Result<(ExecutionResult, LogRecorder), SimulateError> {
         let validation = self.request.validation;
-        let hashes = Hashes::new(&self.context, &self.blocks);
+        let hashes = Hashes::new(self.context, &self.blocks);
         let block_hash = |number| hashes.of(number);
         let cancel = self.context.cancel;
-        let database = OverlayDatabase::new(&mut self.overlay, &block_hash, &block.rules, cancel);
-        let recorder = LogRecorder::new(self.request.trace_transfers, block.next_log_index);
+        let database = OverlayDatabase {
+            access_list: self.access_list.as_mut(),
+            ..OverlayDatabase::new(&mut self.overlay, &block_hash, &block.rules, cancel)
+        };
+        // From Amsterdam on, transfers have real logs (EIP-7708).
+        let trace_transfers =
+            self.request.trace_transfers && !block.rules.is_active(Hardfork::Amsterdam);
+        let recorder = LogRecorder::new(trace_transfers, block.next_log_index);
         let evm = EthEvmBuilder::new(database, block.environment.clone())
             .inspector(recorder)
             .build();
@@ -110,6 +155,7 @@ impl Simulation<'_> {
         match evm.inspect_tx(call.environment(nonce, free_blobs)) {
             Ok(outcome) => {
                 evm.ctx.journaled_state.database.commit(outcome.state);
+                evm.ctx.journaled_state.database.end_step();
                 Ok((outcome.result, evm.inspector))
             }
             Err(error) => {
@@ -142,6 +188,12 @@ impl Simulation<'_> {
         let gas = *result.gas();
         let transaction = call.transaction();
         block.gas_used += gas.tx_gas_used();
+        if block.rules.has_state_gas() {
+            block.counted_gas.0 += gas.block_regular_gas_used();
+            block.counted_gas.1 += gas.block_state_gas_used();
+        } else {
+            block.counted_gas.0 = block.gas_used;
+        }
         self.gas_left = self.gas_left.saturating_sub(gas.tx_gas_used());
         if call.tx_type() == 3 {
             block.blob_gas_used += call.blob_hashes().len() as u64 * DATA_GAS_PER_BLOB;

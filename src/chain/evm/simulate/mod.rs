@@ -19,6 +19,7 @@ mod tests;
 mod transaction;
 
 use super::{
+    block_access_list::AccessListBuilder,
     ecrecover::Signatures,
     trace::{TraceError, TraceLimits},
 };
@@ -107,6 +108,9 @@ pub struct SimulateContext<'a> {
     pub signatures: &'a Signatures,
     /// The gas limit of all calls together.
     pub gas_cap: u64,
+    /// The same limit for a first attempt, which counts unless a call is short of gas. The gas that is left is the
+    /// default of a call, and so a part of the hashes: this limit keeps them equal to geth's.
+    pub first_gas_cap: u64,
     /// Aborts the simulation.
     pub cancel: &'a CancelFlag,
     /// The limits of the results.
@@ -207,6 +211,18 @@ pub enum SimulateError {
         /// The gas of the call.
         gas: u64,
     },
+    /// The calls before this one have used the gas of the request.
+    #[error(
+        "err: {violation} (supplied gas {gas}): the calls of a request have {cap} gas together; raise `--call-gas-limit`"
+    )]
+    GasCapReached {
+        /// The violated rule.
+        violation: Violation,
+        /// The gas that was left.
+        gas: u64,
+        /// The gas of the request.
+        cap: u64,
+    },
     /// The block itself cannot be executed.
     #[error("{0}")]
     Execution(String),
@@ -219,35 +235,52 @@ pub enum SimulateError {
 }
 
 /// Simulates the blocks of `request` one after the other.
+#[allow(clippy::needless_pass_by_value)] // a public signature
 pub fn simulate(
     context: SimulateContext<'_>,
     request: &SimulateRequest,
 ) -> Result<Vec<SimulatedBlock>, SimulateError> {
     let planned = plan::plan(context.base, &request.blocks)?;
-    let mut simulation = Simulation {
-        overlay: StateOverlay::new(context.state.clone()),
-        gas_left: context.gas_cap,
-        context,
-        request,
-        blocks: Vec::with_capacity(planned.len()),
-        answer_bytes: 0,
-    };
-    for block in &planned {
-        simulation.check_limits()?;
-        let simulated = simulation.block(block)?;
-        simulation.blocks.push(simulated);
+    let mut gas_cap = context.first_gas_cap.min(context.gas_cap);
+    loop {
+        let mut simulation = Simulation {
+            overlay: StateOverlay::new(context.state.clone()),
+            access_list: None,
+            gas_cap,
+            gas_left: gas_cap,
+            is_short_of_gas: false,
+            context: &context,
+            request,
+            blocks: Vec::with_capacity(planned.len()),
+            answer_bytes: 0,
+        };
+        let outcome = planned.iter().try_for_each(|block| {
+            simulation.check_limits()?;
+            let simulated = simulation.block(block)?;
+            simulation.blocks.push(simulated);
+            Ok(())
+        });
+        if !simulation.is_short_of_gas || gas_cap == context.gas_cap {
+            return outcome.map(|()| simulation.blocks);
+        }
+        gas_cap = context.gas_cap;
     }
-    Ok(simulation.blocks)
 }
 
 /// The state of a running simulation.
 struct Simulation<'a> {
-    context: SimulateContext<'a>,
+    context: &'a SimulateContext<'a>,
     request: &'a SimulateRequest,
     /// The state after the calls so far.
     overlay: StateOverlay,
-    /// The rest of [`SimulateContext::gas_cap`].
+    /// The access list of the running block, from Amsterdam on.
+    access_list: Option<AccessListBuilder>,
+    /// The gas of all calls together.
+    gas_cap: u64,
+    /// The rest of it.
     gas_left: u64,
+    /// Whether a call that got less gas than it asked for has failed for lack of it.
+    is_short_of_gas: bool,
     blocks: Vec<SimulatedBlock>,
     /// The approximate size of the results so far as JSON.
     answer_bytes: usize,

@@ -4,15 +4,15 @@
 //! removed, and their indices are not reused.
 
 use super::NumberedLog;
-use crate::evm::call::halt::LastStep;
+use crate::evm::call::halt::{LastStep, is_out_of_gas};
 use alloy::primitives::{Address, B256, Bytes, Log, LogData, U256, address, b256};
 use revm::{
     Inspector,
     bytecode::opcode::SELFDESTRUCT,
     context::{ContextTr, JournalTr as _},
     interpreter::{
-        CallInputs, CallOutcome, CallScheme, CallValue, CreateInputs, CreateOutcome, Interpreter,
-        interpreter_types::Jumps as _,
+        CallInputs, CallOutcome, CallScheme, CallValue, CreateInputs, CreateOutcome,
+        InstructionResult, Interpreter, interpreter_types::Jumps as _,
     },
 };
 
@@ -32,6 +32,8 @@ pub(super) struct LogRecorder {
     frames: Vec<usize>,
     /// The last instruction, for the message of a halt.
     pub(super) last: LastStep,
+    /// Whether a frame ran out of gas.
+    pub(super) ran_out_of_gas: bool,
 }
 
 impl LogRecorder {
@@ -64,9 +66,10 @@ impl LogRecorder {
         self.frames.push(self.logs.len());
     }
 
-    fn exit(&mut self, success: bool) -> Option<usize> {
+    fn exit(&mut self, result: InstructionResult) -> Option<usize> {
+        self.ran_out_of_gas |= is_out_of_gas(result);
         let begin = self.frames.pop()?;
-        if !success {
+        if !result.is_ok() {
             self.logs.truncate(begin);
         }
         Some(begin)
@@ -120,7 +123,7 @@ impl<C: ContextTr> Inspector<C> for LogRecorder {
     }
 
     fn call_end(&mut self, _context: &mut C, _inputs: &CallInputs, outcome: &mut CallOutcome) {
-        self.exit(outcome.result.is_ok());
+        self.exit(outcome.result.result);
     }
 
     fn create(&mut self, _context: &mut C, inputs: &mut CreateInputs) -> Option<CreateOutcome> {
@@ -131,7 +134,7 @@ impl<C: ContextTr> Inspector<C> for LogRecorder {
     }
 
     fn create_end(&mut self, _context: &mut C, inputs: &CreateInputs, outcome: &mut CreateOutcome) {
-        let begin = self.exit(outcome.result.is_ok());
+        let begin = self.exit(outcome.result.result);
         if self.trace_transfers
             && !inputs.value().is_zero()
             && let (Some(begin), Some(created)) = (begin, outcome.address)

@@ -281,8 +281,8 @@ fn a_system_call_that_needs_more_gas_fails_its_block() {
 }
 
 #[test]
-fn a_block_of_amsterdam_is_not_imported() {
-    let chain = Chain::genesis(spec(Hardfork::Amsterdam)).0;
+fn a_block_of_the_draft_of_amsterdam_is_not_imported() {
+    let chain = Chain::genesis(spec(Hardfork::AmsterdamDraft)).0;
     let built = crate::testing::block(&chain, &[]).2;
     let bad = chain.import_new_block(&imported(&built), None).unwrap_err();
     assert!(bad.got.contains("EIP-7928"), "{bad}");

@@ -24,7 +24,7 @@ enum Step {
     /// Time passes. After a whole round the rings are overwritten.
     Time(u64),
     Transfer,
-    /// A request of EIP-7002 (0) or EIP-7251 (1).
+    /// A request of EIP-7002 (0) or EIP-7251 (1), or one of EIP-8282 (2, 3).
     Request(usize),
     /// Another code for a contract, or a slot.
     SetCode(usize),
@@ -35,9 +35,9 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
     let step = prop_oneof![
         3 => prop_oneof![Just(1), Just(8191), Just(3 * 8191), 1..50_000_u64].prop_map(Step::Time),
         4 => Just(Step::Transfer),
-        2 => (0..2_usize).prop_map(Step::Request),
-        1 => (0..4_usize).prop_map(Step::SetCode),
-        1 => (0..4_usize, 0..6_u64).prop_map(|(contract, slot)| Step::SetSlot(contract, slot)),
+        2 => (0..4_usize).prop_map(Step::Request),
+        1 => (0..6_usize).prop_map(Step::SetCode),
+        1 => (0..6_usize, 0..6_u64).prop_map(|(contract, slot)| Step::SetSlot(contract, slot)),
     ];
     prop::collection::vec(step, 1..24)
 }
@@ -65,14 +65,17 @@ fn check(chain: &Chain, before: &State, block: &BlockRecord) {
     let mut source = GivenTransactions(block.transactions.iter());
     let executed =
         execute_recording(&input, &mut overlay, &mut source, Some(&mut accesses)).unwrap();
-    assert_eq!(work::done(Work::SystemCall), calls + 4);
+    let contracts = if executed.access_list.is_some() { 6 } else { 4 };
+    assert_eq!(work::done(Work::SystemCall), calls + contracts);
+    let list = executed.access_list.as_ref().map(keccak256);
+    assert_eq!(list, block.header.block_access_list_hash);
     assert_eq!(overlay.finish().0.root(), block.header.state_root);
     let requests = executed.requests.requests_hash();
     assert_eq!(Some(requests), block.header.requests_hash);
 }
 
-fn run(steps: &[Step]) {
-    let mut node = TestNode::new(spec(Hardfork::Prague));
+fn run(steps: &[Step], fork: Hardfork) {
+    let mut node = TestNode::new(spec(fork));
     for step in steps {
         let contract = |number: usize| CONTRACTS[number].0;
         let sender = node.chain.spec().accounts[0].clone();
@@ -86,7 +89,10 @@ fn run(steps: &[Step]) {
                 Vec::new()
             }
             Step::Transfer => send(Address::repeat_byte(9), Bytes::new()),
-            Step::Request(number) => send(contract(2 + number), vec![7; [56, 96][number]].into()),
+            Step::Request(number) => send(
+                contract(2 + number),
+                vec![7; [56, 96, 184, 48][number]].into(),
+            ),
             Step::SetCode(number) => {
                 let code = bytes!("5f355f5500");
                 let address = contract(number);
@@ -113,14 +119,14 @@ fn run(steps: &[Step]) {
 proptest! {
     #![proptest_config(ProptestConfig { cases: 48, ..ProptestConfig::default() })]
     #[test]
-    fn blocks_are_those_of_the_evm(steps in steps()) {
-        run(&steps);
+    fn blocks_are_those_of_the_evm(steps in steps(), is_new: bool) {
+        run(&steps, if is_new { Hardfork::Amsterdam } else { Hardfork::Prague });
     }
 }
 
 #[test]
 fn without_requests_the_evm_executes_no_system_call() {
-    let chain = Chain::genesis(spec(Hardfork::Prague)).0;
+    let chain = Chain::genesis(spec(Hardfork::Amsterdam)).0;
     let calls = work::done(Work::SystemCall);
     let built = chain.build_block(chain.pool(), NOW_MS / 1000).unwrap();
     assert_eq!(work::done(Work::SystemCall), calls);

@@ -11,7 +11,7 @@ mod otterscan;
 mod tree;
 
 use super::super::call::{
-    halt::{LastStep, halt_message},
+    halt::{LastStep, halt_message, is_out_of_gas},
     reason::revert_reason,
 };
 use alloy::primitives::{Address, B256, Bytes, Log, TxKind, U256};
@@ -296,13 +296,6 @@ fn fail(frame: &mut Frame, outcome: InstructionResult, result: &InterpreterResul
     } else {
         frame.gas_used = frame.gas;
     }
-}
-
-fn is_out_of_gas(outcome: InstructionResult) -> bool {
-    matches!(
-        SuccessOrHalt::<HaltReason>::from(outcome),
-        SuccessOrHalt::Halt(HaltReason::OutOfGas(_))
-    )
 }
 
 fn error_message(frame: &Frame, outcome: InstructionResult) -> String {

@@ -72,6 +72,7 @@ fn one(
         outcome: &outcome,
         transaction: &transaction_environment(transaction),
         block: &environment.block_env,
+        has_state_gas: block.spec.rules(block.header).has_state_gas(),
         database,
         position: TransactionPosition {
             block_hash: block.hash,
@@ -150,6 +151,7 @@ pub fn trace_call(
         outcome: &outcome,
         transaction: &transaction,
         block,
+        has_state_gas: context.spec.rules(context.header).has_state_gas(),
         database,
         position: TransactionPosition {
             block_number: number,

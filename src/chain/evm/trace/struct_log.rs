@@ -18,6 +18,7 @@ use revm::{
             InputsTr as _, Jumps as _, LoopControl as _, MemoryTr as _, ReturnData as _,
         },
     },
+    primitives::hardfork::SpecId,
 };
 use std::{
     collections::{BTreeMap, HashMap},
@@ -64,6 +65,8 @@ pub(super) struct StructLogger {
 struct OpenEntry {
     opcode: u8,
     gas: u64,
+    /// The frame's gas for state so far (EIP-8037).
+    state_gas: i64,
     stack_length: usize,
     contract: Address,
     /// The slot of an SLOAD.
@@ -82,14 +85,14 @@ impl StructLogger {
         self.out.len()
     }
 
-    /// Returns the response as JSON.
-    pub(super) fn finish(self, result: &ExecutionResult) -> String {
+    /// Returns the response as JSON. `more`: further members, each after a comma.
+    pub(super) fn finish(self, result: &ExecutionResult, more: &str) -> String {
         let output = match result {
             ExecutionResult::Halt { .. } => Bytes::new(),
             other => other.output().cloned().unwrap_or_default(),
         };
         format!(
-            r#"{{"gas":{},"failed":{},"returnValue":"{output}","structLogs":[{}]}}"#,
+            r#"{{"gas":{}{more},"failed":{},"returnValue":"{output}","structLogs":[{}]}}"#,
             result.tx_gas_used(),
             !result.is_success(),
             self.out,
@@ -116,6 +119,7 @@ impl StructLogger {
         let entry = OpenEntry {
             opcode: interpreter.bytecode.opcode(),
             gas: interpreter.gas.remaining(),
+            state_gas: interpreter.gas.state_gas_spent(),
             stack_length: stack.len(),
             contract: interpreter.input.target_address(),
             loaded: None,
@@ -136,6 +140,17 @@ impl StructLogger {
             }
         }
         let _ = write!(out, r#"","gas":{},"depth":{depth}"#, entry.gas);
+        if interpreter
+            .runtime_flag
+            .spec_id
+            .is_enabled_in(SpecId::AMSTERDAM)
+        {
+            let _ = write!(
+                out,
+                r#","stateGasReservoir":{}"#,
+                interpreter.gas.reservoir()
+            );
+        }
         if refund > 0 {
             let _ = write!(out, r#","refund":{refund}"#);
         }
@@ -206,6 +221,10 @@ impl StructLogger {
             write_storage(&mut self.out, slots);
         }
         let _ = write!(self.out, r#","gasCost":{cost}"#);
+        let state_cost = interpreter.gas.state_gas_spent() - entry.state_gas;
+        if state_cost != 0 {
+            let _ = write!(self.out, r#","stateGasCost":{state_cost}"#);
+        }
         if let Some(words) = failure {
             let _ = write!(self.out, r#","error":"{words}""#);
         }

@@ -12,7 +12,7 @@ use super::{
 };
 use alloy::{
     primitives::{Address, Log, U256},
-    rpc::types::trace::geth::FourByteFrame,
+    rpc::types::trace::geth::{FourByteFrame, StateGasTrace},
 };
 use revm::{
     Inspector,
@@ -42,6 +42,8 @@ pub enum TracerOptions {
     Erc7562(Erc7562Options),
     /// `keccak256PreimageTracer`.
     KeccakPreimages,
+    /// `stateGasTracer`.
+    StateGas,
     /// `noopTracer`.
     Noop,
     /// `muxTracer`: several tracers at once, by name.
@@ -65,6 +67,7 @@ pub(super) enum Tracer {
     FourByte(FourByteInspector),
     Erc7562(Box<Erc7562Recorder>),
     KeccakPreimages(KeccakRecorder),
+    StateGas,
     Noop,
     Mux(Vec<(String, Tracer)>),
     #[cfg(feature = "js-tracer")]
@@ -77,10 +80,39 @@ pub(super) struct TraceContext<'a, 'b> {
     pub(super) transaction: &'a TxEnv,
     #[cfg_attr(not(feature = "js-tracer"), allow(dead_code))]
     pub(super) block: &'a BlockEnv,
+    /// Whether the rules have gas for state (EIP-8037).
+    pub(super) has_state_gas: bool,
     /// The state before the transaction's changes.
     pub(super) database: &'a StateDatabase<'b>,
     pub(super) position: TransactionPosition,
     pub(super) limits: TraceLimits<'a>,
+}
+
+impl TraceContext<'_, '_> {
+    /// Returns the transaction's gas by kind, as its block counts it.
+    fn gas(&self) -> StateGasTrace {
+        let gas = self.outcome.result.gas();
+        StateGasTrace {
+            gas_used: gas.tx_gas_used(),
+            execution_gas_used: gas.block_regular_gas_used(),
+            state_gas_used: gas.block_state_gas_used(),
+            gas_refund: gas.final_refunded(),
+        }
+    }
+
+    /// Returns the same as members of a JSON object, each after a comma; none before Amsterdam.
+    fn gas_members(&self, number: fn(u64) -> String) -> String {
+        if !self.has_state_gas {
+            return String::new();
+        }
+        let gas = self.gas();
+        format!(
+            r#","executionGasUsed":{},"stateGasUsed":{},"gasRefund":{}"#,
+            number(gas.execution_gas_used),
+            number(gas.state_gas_used),
+            number(gas.gas_refund),
+        )
+    }
 }
 
 impl Tracer {
@@ -108,6 +140,7 @@ impl Tracer {
             }
             TracerOptions::KeccakPreimages => Self::KeccakPreimages(KeccakRecorder::default()),
             TracerOptions::FourByte => Self::FourByte(FourByteInspector::default()),
+            TracerOptions::StateGas => Self::StateGas,
             TracerOptions::Noop => Self::Noop,
             TracerOptions::Mux(tracers) => {
                 let tracers = tracers
@@ -143,10 +176,12 @@ impl Tracer {
     pub(super) fn finish(self, context: &TraceContext<'_, '_>) -> Result<String, TraceError> {
         let result = &context.outcome.result;
         Ok(match self {
-            Self::StructLogs(logger) => logger.finish(result),
+            Self::StructLogs(logger) => {
+                logger.finish(result, &context.gas_members(|gas| gas.to_string()))
+            }
             Self::Call(mut recorder) => {
                 recorder.finish(result, context.transaction);
-                recorder.tree()?
+                recorder.tree(&context.gas_members(|gas| format!(r#""{gas:#x}""#)))?
             }
             Self::FlatCall(mut recorder, options) => {
                 recorder.finish(result, context.transaction);
@@ -158,6 +193,7 @@ impl Tracer {
             Self::Erc7562(recorder) => recorder.finish(result, context.transaction)?,
             Self::KeccakPreimages(recorder) => recorder.json()?,
             Self::FourByte(inspector) => serde_json::to_string(&FourByteFrame::from(&inspector))?,
+            Self::StateGas => serde_json::to_string(&context.gas())?,
             Self::Noop => "{}".to_owned(),
             Self::Mux(tracers) => mux(tracers, context)?,
             #[cfg(feature = "js-tracer")]
@@ -218,7 +254,7 @@ macro_rules! forward {
             Tracer::FourByte($inspector) => $event,
             Tracer::Erc7562($inspector) => $event,
             Tracer::KeccakPreimages($inspector) => $event,
-            Tracer::Prestate(_) | Tracer::Noop => $other,
+            Tracer::Prestate(_) | Tracer::StateGas | Tracer::Noop => $other,
             Tracer::Mux(tracers) => {
                 for (_, $inspector) in tracers {
                     let _ = $event;

@@ -46,6 +46,7 @@ fn simulate_within(
         block_hash: &|number| Ok(chain.recent_hash(number)),
         signatures: &imbl::OrdMap::new(),
         gas_cap: GAS_CAP,
+        first_gas_cap: GAS_CAP,
         cancel,
         limits: TraceLimits {
             bytes: ANSWER_BYTES_MAX,

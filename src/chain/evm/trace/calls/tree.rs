@@ -39,9 +39,12 @@ struct LogJson<'a> {
 }
 
 impl CallRecorder {
-    /// Returns the tree as JSON.
-    pub(in super::super) fn tree(&self) -> Result<String, serde_json::Error> {
+    /// Returns the tree as JSON. `top`: further members of the top frame, each after a comma.
+    pub(in super::super) fn tree(&self, top: &str) -> Result<String, serde_json::Error> {
         self.tree_with(|place, out| {
+            if place == 0 {
+                out.push_str(top);
+            }
             if self.options.with_positions {
                 write_positions(out, &self.frames[place], place == 0);
             }
