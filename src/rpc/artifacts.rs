@@ -4,7 +4,10 @@
 //! The list has each file's modification time, so that clients read only changed files again. Number, depth and size of
 //! files are limited. Links are not followed, so no other file of the machine is accessible.
 
+mod names;
 mod sources;
+
+pub use names::ContractNames;
 
 use crate::format::{Json, Object};
 use serde::Deserialize;
@@ -152,6 +155,18 @@ struct SourceHash {
 }
 
 impl File {
+    /// Returns the contract's name, or else that of the file at `path`.
+    fn name(&self, path: &str) -> String {
+        let stem = || {
+            Path::new(path)
+                .file_stem()
+                .unwrap_or_default()
+                .to_string_lossy()
+                .into_owned()
+        };
+        self.target().map_or_else(stem, |(_, name)| name.to_owned())
+    }
+
     /// Returns the source's path and the contract's name.
     fn target(&self) -> Option<(&str, &str)> {
         if let (Some(source), Some(name)) = (&self.source_name, &self.contract_name) {
@@ -181,16 +196,7 @@ impl Artifacts {
     pub(crate) fn read(&self, path: &str) -> Result<Json, ArtifactError> {
         let text = self.text(path, ARTIFACT_BYTES_MAX)?;
         let file = parse(path, &text)?;
-        let stem = || {
-            Path::new(path)
-                .file_stem()
-                .unwrap_or_default()
-                .to_string_lossy()
-        };
-        let (source, name) = file.target().map_or_else(
-            || (None, stem().into_owned()),
-            |(source, name)| (Some(source), name.to_owned()),
-        );
+        let (source, name) = (file.target().map(|(source, _)| source), file.name(path));
         Ok(Json::object(|o| {
             o.text("path", path);
             o.text("name", &name);

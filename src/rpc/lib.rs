@@ -58,6 +58,7 @@ mod session;
 mod testing;
 mod work;
 
+pub use artifacts::ContractNames;
 pub use context::{ClusterIdentity, Restart, RestartMember};
 pub use embedded::{EmbeddedRpc, Notifications};
 pub use error::{ErrorProfile, Failures, UNAUTHORIZED};

@@ -2,6 +2,8 @@
 //!
 //! The output depends on the chain alone, so all machines print the same lines.
 
+mod compare;
+
 use super::{CliError, flags::ReplayFlags, start};
 use crate::{
     config::Settings,
@@ -27,13 +29,18 @@ const FLUSH_BLOCKS: u64 = 1000;
 const FLUSH_LIMIT: Duration = Duration::from_mins(1);
 
 pub(super) fn run(flags: &ReplayFlags, printer: &Printer) -> Result<(), CliError> {
-    let replayed = if flags.path.is_dir() {
+    let mut node = None;
+    if flags.path.is_dir() {
         let config = flags.config.as_deref();
         let config = config.map(|path| start::load(Some(path), &Settings::default()));
-        let node = StoppedNode::open(&flags.path, config.transpose()?)?;
-        node.replay(flags.to, printer)?
-    } else {
-        of_backup(&flags.path, flags.to, printer)?
+        node = Some(StoppedNode::open(&flags.path, config.transpose()?)?);
+    }
+    if let Some(hardfork) = flags.compare {
+        return compare::run(flags, node.as_ref(), hardfork, printer);
+    }
+    let replayed = match node {
+        Some(node) => node.replay(flags.to, printer)?,
+        None => of_backup(&flags.path, flags.to, printer)?,
     };
     print(&replayed, printer)?;
     match flags.serve {

@@ -7,6 +7,8 @@
 //! *Invariants.* Nothing is written to the folder or the file. Only entries that are known to be committed are applied.
 //! The same entries give the same chain, on any machine. *Limit.* The chain is in memory.
 
+pub mod rehearsal;
+
 use super::{NodeError, data_dir::RULES_FILE, restore};
 use crate::{
     config::ClusterConfig,
@@ -18,7 +20,8 @@ use praline_chain::{
     archive::{Archive, MemoryStore, Store, StoreError},
     command::{Outcome, Write},
     disk::{ChainStore, FILE_NAME, OpenError},
-    spec::ChainSpec,
+    evm::trace::TraceError,
+    spec::{ChainSpec, Hardfork},
 };
 use praline_consensus::{
     Application as _, ApplicationError, MemberChange, MembershipError,
@@ -85,6 +88,22 @@ pub enum ReplayError {
         /// The difference.
         source: ApplicationError,
     },
+    /// A block cannot be rehearsed.
+    #[error("cannot compare block {number}: {source}")]
+    Rehearsal {
+        /// The block's number.
+        number: u64,
+        /// The reason.
+        source: TraceError,
+    },
+    /// The rehearsal of a hardfork found transactions that break.
+    #[error("{count} of the transactions would break under {}", hardfork.name())]
+    Breaks {
+        /// Their number.
+        count: usize,
+        /// The hardfork.
+        hardfork: Hardfork,
+    },
     /// The file or folder.
     #[error("cannot read `{}`: {source}", path.display())]
     Io {
@@ -112,6 +131,9 @@ pub enum ReplayError {
     #[error(transparent)]
     Node(#[from] NodeError),
 }
+
+/// Looks at a chain while it is rebuilt.
+type Watch<'a> = dyn FnMut(Arc<Chain>, &Arc<Archive>) -> Result<(), ReplayError> + 'a;
 
 /// The start of a replay.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -164,7 +186,10 @@ impl StoppedNode {
             return Err(not_a_folder(FILE_NAME));
         }
         let lock = lock(path)?;
-        let spec = match config {
+        // A config that says `amsterdam` means other rules than such a chain began with.
+        let is_draft =
+            |rules: ChainSpec| rules.forks.activation(Hardfork::AmsterdamDraft).is_some();
+        let spec = match config.filter(|_| !rules(path).is_ok_and(is_draft)) {
             Some(mut config) => {
                 if let Some(seconds) = genesis_time(path) {
                     config.settle_genesis_time(seconds);
@@ -194,6 +219,16 @@ impl StoppedNode {
 
     /// Rebuilds the chain up to `to`, or up to the last entry that is known to be committed.
     pub fn replay(&self, to: Option<LogIndex>, printer: &Printer) -> Result<Replayed, ReplayError> {
+        self.replay_watched(to, printer, &mut |_, _| Ok(()))
+    }
+
+    /// Does the same, and calls `watch` with the chain at the start and after each entry.
+    fn replay_watched(
+        &self,
+        to: Option<LogIndex>,
+        printer: &Printer,
+        watch: &mut Watch<'_>,
+    ) -> Result<Replayed, ReplayError> {
         let stored = self.archive()?;
         let prepared = prepare(&self.spec, &stored)?;
         let stored_index = prepared.stored_index();
@@ -210,6 +245,7 @@ impl StoppedNode {
         let committed = self.log.committed().max(stored_index);
         let last = bound(to, beginning, committed.unwrap_or_default())?;
         let first = prepared.stored_index().map_or(0, |index| index + 1);
+        watch(prepared.chain(), &archive)?;
         let mut applier = prepared.applier();
         let total = (last + 1).saturating_sub(first);
         let mut progress = Progress::new(printer.clone(), "Replaying", total).aside();
@@ -220,6 +256,7 @@ impl StoppedNode {
             let (position, payload) = payload_of(&entry);
             let result = applier.apply(position, Arc::default(), payload);
             result.map_err(|source| ReplayError::Entry { index, source })?;
+            watch(prepared.chain(), &archive)?;
             let head = prepared.chain().head().header.number;
             progress.advance(1, head.saturating_sub(shown), 0);
             shown = head;

@@ -11,7 +11,7 @@
 //! parity       trace_*                              opcode_gas   trace_*OpcodeGas
 //! otterscan    ots_*                                position     the state between two transactions
 //! console      Solidity's console.log               failure      the reason of a failure
-//! tree         frames as text, as in anvil
+//! tree         frames as text, as in anvil          rehearsal    the same transaction under other rules
 //! ```
 //!
 //! Struct logs are written as JSON while the transaction runs, so a trace needs no more memory than its text. Where
@@ -33,6 +33,7 @@ pub mod otterscan;
 pub mod parity;
 pub mod position;
 mod prestate;
+pub mod rehearsal;
 mod replay;
 mod struct_log;
 #[cfg(test)]

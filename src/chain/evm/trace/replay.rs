@@ -208,10 +208,34 @@ impl<'a> Replay<'a> {
     where
         I: Inspector<EthEvmContext<StateDatabase<'a>>>,
     {
+        let (environment, gas) = (self.environment.clone(), transaction.envelope.gas_limit());
+        self.transact_in(
+            environment,
+            transaction,
+            gas,
+            inspector,
+            inspect,
+            has_net_gas,
+        )
+    }
+
+    /// Runs a transaction in any environment and with any gas limit, without applying its changes.
+    pub(super) fn transact_in<I>(
+        &mut self,
+        environment: EvmEnv<SpecId>,
+        transaction: &SignedTransaction,
+        gas_limit: u64,
+        inspector: I,
+        inspect: bool,
+        has_net_gas: bool,
+    ) -> (Result<ResultAndState, EVMError<DatabaseError>>, I)
+    where
+        I: Inspector<EthEvmContext<StateDatabase<'a>>>,
+    {
         // The EVM owns its database during the run.
         let fresh = self.database.fresh();
         let database = std::mem::replace(&mut self.database, fresh);
-        let mut evm = EthEvmBuilder::new(database, self.environment.clone())
+        let mut evm = EthEvmBuilder::new(database, environment)
             .inspector(inspector)
             .build();
         if has_net_gas {
@@ -220,6 +244,7 @@ impl<'a> Replay<'a> {
         let mut evm = cancellable(evm, inspect);
         ecrecover::impersonate(evm.precompiles_mut(), &self.signatures);
         let mut run = transaction_environment(transaction);
+        run.gas_limit = gas_limit;
         let signed = transaction.envelope.authorization_list();
         ecrecover::impersonate_authorities(&mut run, signed, &self.signatures);
         let outcome = evm.transact_raw(run);
@@ -284,7 +309,7 @@ fn read(
 }
 
 /// Returns the chain id in a block's transactions: a cheat may have changed the current one since.
-fn chain_id(block: &TracedBlock<'_>) -> u64 {
+pub(super) fn chain_id(block: &TracedBlock<'_>) -> u64 {
     let mut named = block.transactions.iter();
     named
         .find_map(|transaction| transaction.envelope.chain_id())
@@ -296,7 +321,7 @@ pub(super) fn transaction_environment(transaction: &SignedTransaction) -> TxEnv 
     TxEnv::from_recovered_tx(&transaction.envelope, transaction.sender)
 }
 
-fn failed(error: EVMError<DatabaseError>) -> TraceError {
+pub(super) fn failed(error: EVMError<DatabaseError>) -> TraceError {
     match error {
         EVMError::Database(error) => TraceError::State(error.0),
         other => TraceError::Execution(other.to_string()),

@@ -2,6 +2,7 @@
 
 use super::tools::OneNode;
 use clap::Args;
+use praline_chain::spec::Hardfork;
 use std::path::PathBuf;
 
 #[derive(Debug, Args)]
@@ -63,6 +64,16 @@ pub(in crate::cli) struct ReplayFlags {
     /// Then answer reads over the rebuilt chain at this port of 127.0.0.1, until a signal comes
     #[arg(long, value_name = "PORT")]
     pub(in crate::cli) serve: Option<u16>,
+    /// Run each transaction under the rules of this hardfork too, list those whose outcome changes, and fail if one
+    /// breaks
+    #[arg(long, value_name = "FORK", conflicts_with = "serve")]
+    pub(in crate::cli) compare: Option<Hardfork>,
+    /// The hardfork to compare with [default: that of each transaction's block]
+    #[arg(long, value_name = "FORK", requires = "compare")]
+    pub(in crate::cli) baseline: Option<Hardfork>,
+    /// Foundry's out/ or Hardhat's artifacts/, for names of contracts and functions in the comparison
+    #[arg(long, value_name = "DIR", requires = "compare")]
+    pub(in crate::cli) artifacts: Option<PathBuf>,
     /// The config of the cluster, for data folders that do not hold their rules
     #[arg(short, long, value_name = "FILE", env = "PRALINE_CONFIG")]
     pub(in crate::cli) config: Option<PathBuf>,

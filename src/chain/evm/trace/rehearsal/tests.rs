@@ -1,0 +1,138 @@
+#![allow(clippy::unwrap_used)]
+use super::*;
+use crate::{
+    testing::TestNode,
+    tests::amsterdam::{CALLER, CONTRACT, WRITER, calling, node_with, send},
+};
+use alloy::primitives::{TxKind, hex};
+
+/// Mines one block with a call of each gas limit, and rehearses it.
+fn changes(
+    node: &mut TestNode,
+    to: Address,
+    limits: &[u64],
+    before: Option<Hardfork>,
+    after: Hardfork,
+) -> Vec<Change> {
+    let sent = limits.iter().zip(0..);
+    let sent = sent.map(|(gas, nonce)| send(node, nonce, TxKind::Call(to), 1, &[], *gas));
+    let hash = node.mine(&sent.collect::<Vec<_>>());
+    let block = node.archive.block_by_hash(hash).unwrap().unwrap();
+    assert_eq!(block.transactions.len(), limits.len());
+    let found = rehearse(&node.view(), &block, Comparison { before, after }).unwrap();
+    found.into_iter().map(|(_, change)| change).collect()
+}
+
+/// Returns the failed calls and the limit of the one transaction that breaks with Amsterdam.
+fn broken(
+    codes: &[(Address, &[u8])],
+    to: Address,
+    limits: &[u64],
+) -> (Ending, Vec<Call>, Option<u64>) {
+    let mut node = node_with(Hardfork::Osaka, codes);
+    match &changes(&mut node, to, limits, None, Hardfork::Amsterdam)[..] {
+        [
+            Change::Breaks {
+                after,
+                calls,
+                enough_gas,
+                ..
+            },
+        ] => (after.ending.clone(), calls.clone(), *enough_gas),
+        other => panic!("{other:?}"),
+    }
+}
+
+#[test]
+fn a_new_slot_needs_a_higher_limit_and_the_next_transaction_finds_it_written() {
+    let (_, calls, enough) = broken(&[(CONTRACT, WRITER)], CONTRACT, &[50_000, 50_000]);
+    assert!(calls[0].is_out_of_gas);
+    assert_eq!(enough, Some(21_000 + 5 + 2_100 + 10_000 + 64 * 1_530));
+}
+
+#[test]
+fn an_inner_call_with_fixed_gas_needs_the_reservoir_even_if_its_failure_is_caught() {
+    for is_caught in [false, true] {
+        let caller = calling(Some(50_000), is_caught);
+        let codes = [(CONTRACT, WRITER), (CALLER, &caller[..])];
+        let (ending, calls, enough) = broken(&codes, CALLER, &[1_000_000]);
+        assert_eq!(ending == Ending::Success, is_caught);
+        let path: Vec<_> = calls.iter().map(|it| (it.to, it.is_out_of_gas)).collect();
+        assert_eq!(path, [(Some(CALLER), false), (Some(CONTRACT), true)]);
+        assert_eq!((calls[1].gas, &calls[1].code[..]), (50_000, WRITER));
+        // The reservoir pays for the part of the slot that the call's own gas does not.
+        assert_eq!(enough, Some((1 << 24) + 64 * 1_530 - (50_000 - 5 - 12_100)));
+    }
+}
+
+#[test]
+fn no_limit_mends_fixed_gas_that_is_too_little_for_execution() {
+    // BALANCE of a cold account costs 2,600, and then 3,000 (EIP-8038).
+    let caller = calling(Some(2_700), false);
+    let codes = [(CONTRACT, &hex!("607731")[..]), (CALLER, &caller[..])];
+    assert_eq!(broken(&codes, CALLER, &[1_000_000]).2, None);
+}
+
+#[test]
+fn a_transfer_to_a_new_account_runs_out_of_gas_before_its_frame() {
+    let (ending, calls, enough) = broken(&[], CONTRACT, &[21_000]);
+    assert_eq!(ending, Ending::Halt("out of gas".to_owned()));
+    assert_eq!(
+        (calls[0].to, calls[0].is_out_of_gas),
+        (Some(CONTRACT), true)
+    );
+    assert_eq!(enough, Some(204_600));
+}
+
+#[test]
+fn other_gas_and_logs_of_transfers_are_no_change_but_a_stored_gas_is() {
+    let mut node = node_with(Hardfork::Osaka, &[(CONTRACT, WRITER)]);
+    assert_eq!(
+        changes(&mut node, CONTRACT, &[1_000_000], None, Hardfork::Amsterdam),
+        []
+    );
+    let mut node = node_with(Hardfork::Osaka, &[(CONTRACT, &hex!("607731505a5f55"))]);
+    let found = changes(&mut node, CONTRACT, &[1_000_000], None, Hardfork::Amsterdam);
+    assert!(
+        matches!(found[..], [Change::Differs { part: "state", .. }]),
+        "{found:?}"
+    );
+}
+
+#[test]
+fn any_two_hardforks_are_compared() {
+    let compared = |gas, before, after| {
+        let mut node = node_with(Hardfork::Osaka, &[(CONTRACT, WRITER)]);
+        changes(&mut node, CONTRACT, &[gas], Some(before), after)
+    };
+    // PUSH0 begins with Shanghai.
+    let found = compared(100_000, Hardfork::Cancun, Hardfork::London);
+    assert!(
+        matches!(
+            found[..],
+            [Change::Breaks {
+                enough_gas: None,
+                ..
+            }]
+        ),
+        "{found:?}"
+    );
+    let found = compared(100_000, Hardfork::London, Hardfork::Cancun);
+    assert!(
+        matches!(found[..], [Change::Differs { part: "status", .. }]),
+        "{found:?}"
+    );
+    // EIP-7825 asks for a lower limit.
+    let found = compared(20_000_000, Hardfork::Prague, Hardfork::Osaka);
+    assert!(
+        matches!(
+            found[..],
+            [Change::Breaks {
+                enough_gas: Some(43_105),
+                ..
+            }]
+        ),
+        "{found:?}"
+    );
+    assert_eq!(compared(20_000_000, Hardfork::Osaka, Hardfork::Osaka), []);
+}

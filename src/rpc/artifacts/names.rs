@@ -1,0 +1,144 @@
+//! Names contracts by their code, and functions by their selectors.
+
+use super::{ARTIFACT_BYTES_MAX, Artifacts, Code, parse};
+use alloy::primitives::{Selector, hex, keccak256};
+use serde_json::Value;
+use std::{collections::HashMap, path::Path};
+
+/// The contracts and functions in a folder of artifacts.
+#[derive(Debug, Default)]
+pub struct ContractNames {
+    contracts: Vec<Contract>,
+    functions: HashMap<Selector, String>,
+}
+
+#[derive(Debug)]
+struct Contract {
+    name: String,
+    creation: Vec<u8>,
+    deployed: Vec<u8>,
+}
+
+impl ContractNames {
+    /// Reads the artifacts in a folder. Other files are skipped.
+    pub fn read(folder: &Path) -> Self {
+        let artifacts = Artifacts::new(folder.to_owned());
+        let mut names = Self::default();
+        for listed in artifacts.list() {
+            let text = artifacts.text(&listed.path, ARTIFACT_BYTES_MAX);
+            let Ok(file) = text.and_then(|text| parse(&listed.path, &text)) else {
+                continue;
+            };
+            for item in file.abi.as_array().into_iter().flatten() {
+                if let (Some("function"), Some(name)) =
+                    (item["type"].as_str(), item["name"].as_str())
+                {
+                    let signature = format!("{name}{}", tuple(&item["inputs"]));
+                    names
+                        .functions
+                        .insert(Selector::from_slice(&keccak256(&signature)[..4]), signature);
+                }
+            }
+            names.contracts.push(Contract {
+                name: file.name(&listed.path),
+                creation: template(file.bytecode.as_ref()),
+                deployed: template(file.deployed_bytecode.as_ref()),
+            });
+        }
+        names
+    }
+
+    /// Returns whether the folder had no artifact.
+    pub fn is_empty(&self) -> bool {
+        self.contracts.is_empty()
+    }
+
+    /// Returns the name of the contract with this code, or with this init code, which ends with arguments.
+    pub fn contract(&self, code: &[u8], is_creation: bool) -> Option<&str> {
+        let found = self.contracts.iter().find(|contract| {
+            if is_creation {
+                code.get(..contract.creation.len())
+                    .is_some_and(|start| fits(start, &contract.creation))
+            } else {
+                fits(code, &contract.deployed)
+            }
+        });
+        found.map(|contract| contract.name.as_str())
+    }
+
+    /// Returns the signature of the function with this selector.
+    pub fn function(&self, selector: Selector) -> Option<&str> {
+        self.functions.get(&selector).map(String::as_str)
+    }
+}
+
+/// Returns the types of parameters as a signature has them.
+fn tuple(parameters: &Value) -> String {
+    let types = parameters
+        .as_array()
+        .into_iter()
+        .flatten()
+        .map(|parameter| {
+            let name = parameter["type"].as_str().unwrap_or_default();
+            match name.strip_prefix("tuple") {
+                Some(dimensions) => tuple(&parameter["components"]) + dimensions,
+                None => name.to_owned(),
+            }
+        });
+    format!("({})", types.collect::<Vec<_>>().join(","))
+}
+
+/// Returns an artifact's code with zeros for the addresses of libraries, as it has them for immutables.
+fn template(code: Option<&Code>) -> Vec<u8> {
+    /// The length of a library's placeholder, which begins with `__`.
+    const PLACEHOLDER: usize = 40;
+    let mut digits = code.map_or("", Code::hex).as_bytes().to_vec();
+    for at in 0..digits.len() {
+        if digits[at] == b'_' {
+            digits[at..]
+                .iter_mut()
+                .take(PLACEHOLDER)
+                .for_each(|digit| *digit = b'0');
+        }
+    }
+    hex::decode(digits).unwrap_or_default()
+}
+
+/// Returns whether the code is the template with other bytes for some of its zeros. An interface's is empty.
+fn fits(code: &[u8], template: &[u8]) -> bool {
+    let mut pairs = code.iter().zip(template);
+    !code.is_empty()
+        && code.len() == template.len()
+        && pairs.all(|(got, wanted)| *wanted == 0 || got == wanted)
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn code_with_immutables_libraries_and_arguments_is_named() {
+        let folder = tempfile::tempdir().unwrap();
+        let order =
+            json!({"type": "tuple[]", "components": [{"type": "address"}, {"type": "bool"}]});
+        let vault = json!({
+            "abi": [{"type": "function", "name": "take", "inputs": [{"type": "uint256"}, order]}],
+            "bytecode": {"object": "0x6001"},
+            "deployedBytecode": {"object": format!("0x61000073__${}$__ff", "a".repeat(34))},
+        });
+        let interface = json!({"abi": [], "bytecode": "0x", "deployedBytecode": "0x"});
+        std::fs::write(folder.path().join("Vault.json"), vault.to_string()).unwrap();
+        std::fs::write(folder.path().join("IVault.json"), interface.to_string()).unwrap();
+        let names = ContractNames::read(folder.path());
+        let code = |last: u8| [&hex!("61123473")[..], &[7; 20], &[last]].concat();
+        assert_eq!(names.contract(&code(0xff), false), Some("Vault"));
+        assert_eq!(names.contract(&code(0xfe), false), None);
+        assert_eq!(names.contract(&hex!("60010007"), true), Some("Vault"));
+        assert_eq!(names.contract(&[], false), None);
+        let signature = "take(uint256,(address,bool)[])";
+        let selector = Selector::from_slice(&keccak256(signature)[..4]);
+        assert_eq!(names.function(selector), Some(signature));
+    }
+}
