@@ -115,6 +115,13 @@ impl Auditor<'_> {
         let root = withdrawals.map(|list| proofs::calculate_withdrawals_root(list));
         let by = "is what its withdrawals give";
         self.same("withdrawalsRoot", &header.withdrawals_root, &root, by)?;
+        if let Some(list) = &block.access_list {
+            let (found, by) = (
+                &header.block_access_list_hash,
+                "is what its access list gives",
+            );
+            self.same("blockAccessListHash", found, &Some(keccak256(list)), by)?;
+        }
         for transaction in &block.transactions {
             self.transaction(transaction)?;
         }

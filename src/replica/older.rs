@@ -5,6 +5,7 @@
 
 use praline_chain::{
     Rejection,
+    block::BlockRecord,
     command::{Cheat, Write},
     load::{LoadPart, LoadStep},
     spec::Hardfork,
@@ -17,8 +18,17 @@ pub(super) fn protocol_of(write: &Write) -> Option<(u32, &'static str)> {
         Write::Fork { base, .. } if base.hardfork >= Hardfork::Amsterdam => {
             Some((2, "fork a network with the rules of amsterdam"))
         }
+        Write::Load(part) | Write::LoadFirst { part, .. }
+            if part.steps.iter().any(has_access_list) =>
+        {
+            Some((2, "load blocks of amsterdam"))
+        }
         _ => None,
     }
+}
+
+fn has_access_list(step: &LoadStep) -> bool {
+    matches!(step, LoadStep::Block { record, .. } if BlockRecord::has_access_list(record))
 }
 
 /// Returns the refusal of a write that does `what`. `outdated` has the names of the members that cannot read it.

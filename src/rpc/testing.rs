@@ -70,6 +70,7 @@ pub(crate) fn block_with_logs(number: u64, addresses: &[Address]) -> BlockRecord
         }],
         version: number,
         from_dump: false,
+        access_list: None,
     }
 }
 

@@ -16,13 +16,16 @@ use std::sync::Arc;
 const FORMAT: u8 = 1;
 /// The format of a block from a dump, which has the same fields.
 const FORMAT_FROM_DUMP: u8 = 2;
+/// The same two formats with one more field, the access list.
+const FORMAT_WITH_LIST: u8 = 3;
+const FORMAT_FROM_DUMP_WITH_LIST: u8 = 4;
 
 /// A stored block that cannot be decoded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BlockCodecError {
     /// Another version of the program wrote the block.
     #[error(
-        "a block in format {0:?}, but this version reads formats {FORMAT} and {FORMAT_FROM_DUMP}"
+        "a block in format {0:?}, but this version reads formats {FORMAT} to {FORMAT_FROM_DUMP_WITH_LIST}"
     )]
     Format(Option<u8>),
     /// The RLP is damaged.
@@ -42,12 +45,15 @@ impl BlockRecord {
             &OptionalList(self.withdrawals.as_ref()),
             &self.receipts,
         ];
-        let payload_length = fields.iter().copied().map(Encodable::length).sum();
+        let list = self.access_list.as_ref().map(|list| list as &dyn Encodable);
+        let fields = fields.into_iter().chain(list);
+        let payload_length = fields.clone().map(Encodable::length).sum();
         let mut out = Vec::with_capacity(payload_length + 10);
-        out.push(if self.from_dump {
-            FORMAT_FROM_DUMP
-        } else {
-            FORMAT
+        out.push(match (self.from_dump, list.is_some()) {
+            (false, false) => FORMAT,
+            (true, false) => FORMAT_FROM_DUMP,
+            (false, true) => FORMAT_WITH_LIST,
+            (true, true) => FORMAT_FROM_DUMP_WITH_LIST,
         });
         alloy_rlp::Header {
             list: true,
@@ -62,12 +68,16 @@ impl BlockRecord {
 
     /// Decodes the bytes of [`BlockRecord::encode`].
     pub fn decode(bytes: &[u8]) -> Result<Self, BlockCodecError> {
-        match bytes.split_first() {
-            Some((format @ &(FORMAT | FORMAT_FROM_DUMP), rlp)) => {
-                decode_fields(rlp, *format == FORMAT_FROM_DUMP).map_err(BlockCodecError::Rlp)
-            }
-            other => Err(BlockCodecError::Format(other.map(|(format, _)| *format))),
-        }
+        let (from_dump, rlp) = split(bytes)?;
+        decode_fields(rlp, from_dump, Self::has_access_list(bytes)).map_err(BlockCodecError::Rlp)
+    }
+
+    /// Returns whether the bytes of [`BlockRecord::encode`] have an access list, which version 0.1.0 cannot decode.
+    pub fn has_access_list(bytes: &[u8]) -> bool {
+        matches!(
+            bytes.first(),
+            Some(&(FORMAT_WITH_LIST | FORMAT_FROM_DUMP_WITH_LIST))
+        )
     }
 
     /// Decodes only the version of the state from the bytes of [`BlockRecord::encode`].
@@ -77,13 +87,9 @@ impl BlockRecord {
             B256::decode(&mut fields)?;
             u64::decode(&mut fields)
         };
-        match bytes.split_first() {
-            Some((format @ &(FORMAT | FORMAT_FROM_DUMP), rlp)) => Ok(StateVersion {
-                version: read(rlp).map_err(BlockCodecError::Rlp)?,
-                from_dump: *format == FORMAT_FROM_DUMP,
-            }),
-            other => Err(BlockCodecError::Format(other.map(|(format, _)| *format))),
-        }
+        let (from_dump, rlp) = split(bytes)?;
+        let version = read(rlp).map_err(BlockCodecError::Rlp)?;
+        Ok(StateVersion { version, from_dump })
     }
 
     /// Returns the approximate size in memory, for limits.
@@ -102,11 +108,25 @@ impl BlockRecord {
             .iter()
             .flat_map(|receipt| receipt.receipt.logs());
         let logs = logs.map(|log| LOG + log.data.data.len());
-        BLOCK + transactions.sum::<usize>() + logs.sum::<usize>()
+        let list = self.access_list.as_ref().map_or(0, |list| list.len());
+        BLOCK + list + transactions.sum::<usize>() + logs.sum::<usize>()
     }
 }
 
-fn decode_fields(mut rlp: &[u8], from_dump: bool) -> alloy_rlp::Result<BlockRecord> {
+/// Returns whether a stored block is from a dump, and its RLP.
+fn split(bytes: &[u8]) -> Result<(bool, &[u8]), BlockCodecError> {
+    match bytes.split_first() {
+        Some((&(FORMAT | FORMAT_WITH_LIST), rlp)) => Ok((false, rlp)),
+        Some((&(FORMAT_FROM_DUMP | FORMAT_FROM_DUMP_WITH_LIST), rlp)) => Ok((true, rlp)),
+        other => Err(BlockCodecError::Format(other.map(|(format, _)| *format))),
+    }
+}
+
+fn decode_fields(
+    mut rlp: &[u8],
+    from_dump: bool,
+    has_list: bool,
+) -> alloy_rlp::Result<BlockRecord> {
     let mut fields = alloy_rlp::Header::decode_bytes(&mut rlp, true)?;
     let fields = &mut fields;
     let block = BlockRecord {
@@ -119,6 +139,7 @@ fn decode_fields(mut rlp: &[u8], from_dump: bool) -> alloy_rlp::Result<BlockReco
             .pop()
             .map(Withdrawals::new),
         receipts: Vec::<ReceiptRecord>::decode(fields)?,
+        access_list: has_list.then(|| Bytes::decode(fields)).transpose()?,
         from_dump,
     };
     if rlp.is_empty() && fields.is_empty() {

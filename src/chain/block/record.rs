@@ -4,7 +4,7 @@ use crate::transaction::SignedTransaction;
 use alloy::{
     consensus::{Header, ReceiptEnvelope},
     eips::eip4895::Withdrawals,
-    primitives::{Address, B256},
+    primitives::{Address, B256, Bytes},
 };
 use std::sync::Arc;
 
@@ -28,6 +28,8 @@ pub struct BlockRecord {
     /// Whether the block comes from a dump. It was not executed here, so its header does not describe the state at
     /// `version`, which also has the cheats that followed the block.
     pub from_dump: bool,
+    /// The RLP of the access list (EIP-7928), if the block has one that was built here or came with a dump.
+    pub access_list: Option<Bytes>,
 }
 
 impl BlockRecord {
@@ -45,6 +47,7 @@ impl BlockRecord {
             receipts: Vec::new(),
             version,
             from_dump: false,
+            access_list: None,
         }
     }
 

@@ -240,6 +240,7 @@ impl Chain {
             receipts: executed.receipts,
             version: self.version + 1,
             from_dump: false,
+            access_list: executed.access_list,
         };
         Ok(BuiltBlock {
             block: Arc::new(block),

@@ -137,6 +137,7 @@ impl Chain {
             receipts: executed.receipts,
             version: self.version() + 1,
             from_dump: false,
+            access_list: executed.access_list,
         };
         Ok(Payload {
             block,

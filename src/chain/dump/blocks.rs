@@ -12,7 +12,7 @@ use crate::{
 use alloy::{
     consensus::{Header, constants::EMPTY_WITHDRAWALS, transaction::SignerRecoverable as _},
     eips::eip2718::{Decodable2718 as _, Encodable2718 as _},
-    primitives::{Address, B256},
+    primitives::{Address, B256, keccak256},
 };
 use praline_types::parsed_json_bytes;
 use serde::Deserialize as _;
@@ -147,11 +147,21 @@ pub(super) fn record(
         first_log_index += mined.receipt.logs().len() as u64;
     }
     let withdrawals = block.withdrawals.clone().unwrap_or_default();
+    let access_list = block.access_list.clone();
+    if access_list
+        .as_ref()
+        .is_some_and(|list| Some(keccak256(list)) != header.block_access_list_hash)
+    {
+        return Err(DumpError::Malformed(format!(
+            "the access list of block {number} is not the one of its header"
+        )));
+    }
     Ok(BlockRecord {
         transactions,
         ommers: block.ommers.clone(),
         withdrawals: header.withdrawals_root.map(|_| withdrawals),
         receipts,
+        access_list,
         ..BlockRecord::without_transactions(header, hash, 0)
     })
 }

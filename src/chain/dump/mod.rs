@@ -144,6 +144,9 @@ struct DumpedBlock {
     ommers: Vec<Header>,
     #[serde(default)]
     withdrawals: Option<Withdrawals>,
+    /// The RLP of the access list (EIP-7928), which only Praline writes.
+    #[serde(default)]
+    access_list: Option<Bytes>,
 }
 
 #[derive(Clone, Debug, Deserialize)]

@@ -144,7 +144,7 @@ fn environment(chain: &Chain) -> Value {
         "difficulty": header.difficulty,
         "prevrandao": header.mix_hash,
         "blob_excess_gas_and_price": blobs,
-        "slot_num": 0,
+        "slot_num": header.slot_number.unwrap_or_default(),
     })
 }
 
@@ -222,13 +222,17 @@ fn block_json(block: &BlockRecord) -> Value {
         })
         .collect();
     let withdrawals = block.withdrawals.as_ref().filter(|list| !list.is_empty());
-    json!({
+    let mut object = json!({
         "header": &block.header,
         "hash": block.hash,
         "transactions": transactions,
         "ommers": &block.ommers,
         "withdrawals": withdrawals,
-    })
+    });
+    if let Some(list) = &block.access_list {
+        object["access_list"] = json!(list);
+    }
+    object
 }
 
 /// Returns whether the sender was impersonated. The signature's `r` then contains the sender.

@@ -178,6 +178,7 @@ fn record() -> BlockRecord {
         receipts,
         version: 9,
         from_dump: false,
+        access_list: None,
     }
 }
 

@@ -322,6 +322,7 @@ fn external_block(
         receipts: Vec::new(),
         version: 0,
         from_dump: false,
+        access_list: None,
     })
 }
 

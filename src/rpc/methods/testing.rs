@@ -134,6 +134,10 @@ fn execution_payload(o: &mut Object<'_>, payload: &Payload) {
     withdrawals(o, &payload.block);
     o.quantity_if("blobGasUsed", header.blob_gas_used);
     o.quantity_if("excessBlobGas", header.excess_blob_gas);
+    if let Some(list) = &payload.block.access_list {
+        o.data("blockAccessList", list);
+    }
+    o.quantity_if("slotNumber", header.slot_number);
 }
 
 fn blobs_bundle(o: &mut Object<'_>, sidecars: &[Arc<BlobTransactionSidecarVariant>]) {

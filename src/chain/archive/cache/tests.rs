@@ -31,6 +31,7 @@ fn block(number: u64, data: usize) -> Arc<BlockRecord> {
         }],
         version: number,
         from_dump: false,
+        access_list: None,
     })
 }
 

@@ -363,6 +363,7 @@ impl Scenario<'_> {
             }],
             version,
             from_dump: false,
+            access_list: None,
         })
     }
 

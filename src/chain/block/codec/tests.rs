@@ -76,6 +76,7 @@ fn block() -> BlockRecord {
         receipts: (0..3).map(|nonce| receipt(nonce, nonce as usize)).collect(),
         version: 12,
         from_dump: false,
+        access_list: None,
     }
 }
 
@@ -104,7 +105,16 @@ fn a_block_comes_back_as_it_was() {
             ..block()
         },
     ] {
-        assert_eq!(BlockRecord::decode(&block.encode()).unwrap(), block);
+        let access_list = Some(Bytes::from_static(&[0xc0]));
+        for block in [
+            block.clone(),
+            BlockRecord {
+                access_list,
+                ..block
+            },
+        ] {
+            assert_eq!(BlockRecord::decode(&block.encode()).unwrap(), block);
+        }
     }
 }
 

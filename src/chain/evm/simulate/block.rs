@@ -330,6 +330,7 @@ impl Simulation<'_> {
                 receipts: block.receipts,
                 version: 0,
                 from_dump: false,
+                access_list,
             },
             calls: block.outcomes,
         }

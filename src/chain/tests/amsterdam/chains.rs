@@ -76,6 +76,13 @@ fn eip_7928_lists_each_access_with_the_index_of_its_step() {
     list.sort_by_key(|account| account.address);
     let rlp = alloy_rlp::encode(list);
     assert_eq!(block.header.block_access_list_hash, Some(keccak256(&rlp)));
+    let stored = node
+        .restarted()
+        .archive
+        .block_by_number(1)
+        .unwrap()
+        .unwrap();
+    assert_eq!(stored.access_list, Some(rlp.into()));
 }
 
 #[test]

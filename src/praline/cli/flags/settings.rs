@@ -68,7 +68,7 @@ const GROUPS: &[(&str, Of, &[Row])] = &[
         ("chain.network_id", "-i --network-id <ID>", "Result of net_version [default: the chain id]"),
         ("chain.hardfork fork.rules", "-k --hardfork <FORK>", "Hardfork, from frontier to amsterdam, for example cancun [default: latest]"),
         ("chain.genesis_file", "--genesis --init <FILE>", "geth's genesis.json: chain id, hardforks and initial state"),
-        ("chain.gas_limit fork.own_gas_limit", "-l --gas-limit <GAS>", "Gas limit of a block [default: 30000000]"),
+        ("chain.gas_limit fork.own_gas_limit", "-l --gas-limit <GAS>", "Gas limit of a block [default: 30000000; 200000000 from amsterdam on]"),
         ("chain.base_fee", "--block-base-fee-per-gas --base-fee <WEI>", "Base fee of the genesis block, in wei [default: 1000000000]"),
         ("chain.min_gas_price", "--gas-price <WEI>", "Minimum gas price of the transaction pool, in wei [default: 0]"),
         ("chain.default_gas_price", "-g --default-gas-price <WEI>", "Gas price of unsigned transactions without one, and result of eth_gasPrice, in wei [default: from the base fee]"),
