@@ -257,10 +257,13 @@ impl ServerConfig {
             filters: self.filters_max as usize,
             filter_changes: self.filter_changes_max.get() as usize,
             filter_idle: Duration::from_secs(self.filter_idle_seconds.get()),
-            call_gas: self.call_gas_limit.map_or_else(CallGas::default, |least| {
-                let is_fixed = true;
-                CallGas { least, is_fixed }
-            }),
+            call_gas: self
+                .call_gas_limit
+                .map_or_else(CallGas::default, |least| CallGas {
+                    least,
+                    is_fixed: true,
+                    ..CallGas::default()
+                }),
             ..Limits::default()
         }
     }

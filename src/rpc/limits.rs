@@ -1,5 +1,6 @@
 //! Defines the limits of the server. Each queue, message and list has one.
 
+use crate::work::Group;
 use praline_chain::spec::{CALL_GAS_MIN, ChainSpec};
 use std::time::Duration;
 
@@ -14,6 +15,8 @@ pub struct CallGas {
     pub least: u64,
     /// Whether the limit stays below a larger block gas limit.
     pub is_fixed: bool,
+    /// Whether calls get all gas of a block, however large. Without this they end within seconds, so that nobody waits long.
+    pub takes_any_block: bool,
 }
 
 impl Default for CallGas {
@@ -21,17 +24,29 @@ impl Default for CallGas {
         Self {
             least: CALL_GAS_MIN,
             is_fixed: false,
+            takes_any_block: false,
         }
     }
 }
 
 impl CallGas {
+    /// Returns the limit for the clients of a group.
+    pub(crate) fn of(mut self, group: Group) -> Self {
+        self.takes_any_block |= group == Group::Local;
+        self
+    }
+
     /// Returns the limit at a block with this gas limit.
     pub(crate) fn cap(self, spec: &ChainSpec, block_gas_limit: u64) -> u64 {
         if self.is_fixed {
             self.least
         } else {
-            self.least.max(spec.call_gas(block_gas_limit))
+            let whole = if self.takes_any_block {
+                block_gas_limit
+            } else {
+                0
+            };
+            self.least.max(spec.call_gas(block_gas_limit)).max(whole)
         }
     }
 }

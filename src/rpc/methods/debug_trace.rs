@@ -90,7 +90,8 @@ pub(crate) async fn run_traced<T: Send + 'static>(
     timeout: Option<Duration>,
     run: impl FnOnce(&View, TraceLimits<'_>, &Limits) -> Result<T, RpcError> + Send + 'static,
 ) -> Result<T, RpcError> {
-    let (host, limits) = (Arc::clone(&call.host), call.limits.clone());
+    let (host, mut limits) = (Arc::clone(&call.host), call.limits.clone());
+    limits.call_gas = limits.call_gas.of(call.group());
     let budget = call.memory().traces.clone();
     call.run_on_view(move |view| {
         let stopwatch = Deadline::new(host, &limits, timeout, view.cancel_flag().clone());

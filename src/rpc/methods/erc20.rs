@@ -64,7 +64,7 @@ async fn set_allowance(
 
 /// Writes the slot that the token reads for `input`.
 async fn write(call: &Call, token: Address, input: Bytes, value: U256, what: &str) -> Answer {
-    let call_gas = call.limits.call_gas;
+    let call_gas = call.limits.call_gas.of(call.group());
     let hint = json!({ "to": token, "data": input }).to_string();
     let find = move |view: &View| {
         let chain = view.chain();

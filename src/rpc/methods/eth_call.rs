@@ -110,7 +110,7 @@ async fn run_at<T: Send + 'static>(
     id: BlockId,
     run: impl FnOnce(&CallContext<'_>) -> Result<T, RpcError> + Send + 'static,
 ) -> Result<T, RpcError> {
-    let call_gas = call.limits.call_gas;
+    let call_gas = call.limits.call_gas.of(call.group());
     call.run_on_view(move |view| at(view, id, call_gas, run))
         .await
 }
@@ -128,9 +128,12 @@ async fn run_briefly(
         return Ok(None);
     }
     let view = call.view().await?;
-    let result = at(&view, id, call.limits.call_gas, |context| {
-        Ok(call::call_briefly(context, request, state))
-    })?;
+    let result = at(
+        &view,
+        id,
+        call.limits.call_gas.of(call.group()),
+        |context| Ok(call::call_briefly(context, request, state)),
+    )?;
     Ok(result.transpose()?)
 }
 

@@ -116,7 +116,7 @@ async fn complete(
         return Err(too_large(limit));
     }
     let request = with_blob_proofs(call, request).await?;
-    let call_gas = call.limits.call_gas;
+    let call_gas = call.limits.call_gas.of(call.group());
     call.run_on_view(move |view| complete_at(view, request, call_gas))
         .await
 }

@@ -18,7 +18,7 @@ pub(super) const METHODS: &[Method] = methods![
 ];
 
 async fn simulate_v1(call: Call, asked: Simulation, block: Option<BlockId>) -> Answer {
-    let call_gas = call.limits.call_gas;
+    let call_gas = call.limits.call_gas.of(call.group());
     run_traced(&call, None, move |view, limits, _| {
         let (base, state) = view.block_and_base(block.unwrap_or_default())?;
         let chain = view.chain();

@@ -61,6 +61,7 @@ pub(super) fn endless_gas() -> Limits {
         call_gas: CallGas {
             least: u64::MAX,
             is_fixed: true,
+            ..CallGas::default()
         },
         ..Limits::default()
     }
@@ -452,4 +453,21 @@ async fn the_transactions_of_a_given_block_are_counted_before_they_are_decoded()
     let (code, sentence) = servers.error(1, "debug_traceBlock", json!([block])).await;
     assert_eq!(code, -32602);
     assert!(sentence.contains("50001 transactions"), "{sentence}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_local_calls_get_all_gas_of_a_very_large_block() {
+    let servers = Servers::with(Limits::default(), Allowed::Any).await;
+    servers
+        .call(1, "evm_setBlockGasLimit", json!([4_000_000_000_u64]))
+        .await;
+    servers.call(1, "evm_mine", json!([])).await;
+    // Returns GAS, in units of 100 million.
+    let units = call("0x6305f5e1005a045f5260205ff3");
+    let of_others = of_another_machine(&servers, "eth_call", units.clone()).await;
+    assert_eq!(of_others["result"], format!("{:#066x}", 9));
+    assert_eq!(
+        servers.call(1, "eth_call", units).await,
+        format!("{:#066x}", 39)
+    );
 }
