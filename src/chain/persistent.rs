@@ -1,8 +1,19 @@
-//! Serde formats of persistent maps and sets.
+//! Serde formats of persistent maps and sets, and an operation that they lack.
 //!
 //! *Invariant.* Memory is allocated for the items that exist, not for the length that precedes them. imbl's own
 //! deserializer allocates the stated length at once: a damaged checkpoint of 264 bytes made it request 4 EB (found by
 //! fuzzing).
+
+/// Removes the entries above a key, and returns them in ascending order. The cost depends on their number alone; imbl's
+/// `split` builds both halves anew.
+pub(crate) fn take_above<V: Clone>(map: &mut imbl::OrdMap<u64, V>, last: u64) -> Vec<(u64, V)> {
+    let mut taken = Vec::new();
+    while let Some(key) = map.get_max().map(|(key, _)| *key).filter(|key| *key > last) {
+        taken.extend(map.remove_with_key(&key));
+    }
+    taken.reverse();
+    taken
+}
 
 /// Reads and writes an ordered map like any other map.
 pub(super) mod map {

@@ -9,7 +9,9 @@
 //! A revert does not change mining modes, impersonations, limits, keys and values, or the outcomes of requests. It
 //! restores the clock's *offset*, not its time: the clock then shows the time as if nothing had happened.
 
-use super::{Head, Rejection, pool::Pool, settings::Settings, state::State};
+use super::{
+    Head, Rejection, persistent::take_above, pool::Pool, settings::Settings, state::State,
+};
 use alloy::primitives::{Address, B256};
 use std::sync::Arc;
 
@@ -90,8 +92,9 @@ impl Snapshots {
 
     /// Removes the snapshots that were taken after a version of the chain.
     pub(super) fn remove_after(&mut self, version: u64) {
-        let later = self.live.iter();
-        let later = later.filter(|(_, snapshot)| snapshot.version > version);
+        // Later ids have later versions.
+        let later = self.live.iter().rev();
+        let later = later.take_while(|(_, snapshot)| snapshot.version > version);
         for id in later.map(|(id, _)| *id).collect::<Vec<_>>() {
             self.live.remove(&id);
         }
@@ -100,8 +103,7 @@ impl Snapshots {
     /// Removes a snapshot and all later ones, and returns it.
     pub(super) fn revert(&mut self, id: u64) -> Option<Snapshot> {
         let snapshot = self.live.remove(&id)?;
-        let (earlier, _) = self.live.split(&id);
-        self.live = earlier;
+        take_above(&mut self.live, id);
         Some(snapshot)
     }
 }

@@ -277,6 +277,15 @@ pub trait StoreSnapshot: Send + Sync + fmt::Debug {
         }
         Ok(None)
     }
+
+    /// Passes the entries of a range to `visit` until it breaks.
+    fn scan(
+        &self,
+        table: Table,
+        range: KeyRange<'_>,
+        order: Order,
+        visit: Visit<'_>,
+    ) -> Result<(), StoreError>;
 }
 
 /// An iterator over the entries of a store.

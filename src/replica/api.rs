@@ -2,6 +2,7 @@
 
 use super::{
     CertificateError,
+    branch::{BranchError, BranchPoint},
     certificate::Certificate,
     upstream::{ForkTarget, Upstream, UpstreamError},
 };
@@ -223,6 +224,10 @@ pub trait Backend: Send + Sync + fmt::Debug + 'static {
     /// Returns this member's own connection to the live network.
     fn upstream(&self) -> Option<Arc<dyn Upstream>> {
         None
+    }
+    /// Returns the chain of [`Self::read`] with its history, from which branches can begin.
+    fn branch_point(&self) -> BoxFuture<'_, Result<BranchPoint, BranchError>> {
+        Box::pin(async { Err(BranchError::Unsupported) })
     }
     /// Returns the wall clock for pending blocks, Unix milliseconds.
     fn now_ms(&self) -> u64;

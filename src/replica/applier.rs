@@ -124,6 +124,7 @@ impl Applier {
             stored: self.stored.clone(),
             positions: positions.clone(),
         };
+        let publishing = self.shared.publishing.lock();
         let removed = self
             .shared
             .archive
@@ -135,6 +136,7 @@ impl Applier {
         let entry = *chain.last_entry();
         let is_new = entry.index != self.shared.head().last_entry().index;
         self.shared.set_head(chain, positions);
+        drop(publishing);
         // The events precede the answers, so that a client with an answer finds them in its filters.
         match removed {
             Some(removed) if removed.is_empty() => {}
@@ -236,6 +238,7 @@ impl Application for Applier {
         stored: AppliedState,
         snapshot: Arc<dyn SnapshotSource>,
     ) -> Result<(), ApplicationError> {
+        let _publishing = self.shared.publishing.lock();
         let (chain, in_copy, positions) = block_in_place(|| {
             self.replace(&*snapshot)?;
             load(&self.spec, &self.shared)

@@ -13,6 +13,7 @@ pub mod api;
 mod applier;
 pub mod assemble;
 pub mod backup;
+pub mod branch;
 pub mod certificate;
 mod certify;
 pub mod environment;

@@ -2,6 +2,7 @@
 
 use alloy::primitives::Bytes;
 use futures::future::BoxFuture;
+use praline_chain::Rejection;
 use praline_consensus::{LeaderView, MemberChange, Membership, MembershipError, ProposeError};
 use praline_types::{LogIndex, LogPosition, MemberId, Payload};
 use std::{collections::BTreeMap, fmt, time::Duration};
@@ -41,6 +42,10 @@ pub trait ReplicatedLog: Send + Sync + fmt::Debug + 'static {
     fn id(&self) -> MemberId;
     /// Proposes a payload; calls keep their order. The future resolves when the entry is committed and applied here.
     fn propose(&self, payload: Payload) -> BoxFuture<'static, Result<LogPosition, ProposeError>>;
+    /// Refuses a write that adds to the chain's history, if there is no room for more.
+    fn check_room(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
     /// Returns Raft's ReadIndex, which covers everything acknowledged before this call. Only the leader can.
     fn read_index(&self) -> BoxFuture<'static, Result<LogIndex, ProposeError>>;
     /// Returns the read index by lease, without a message to the peers.

@@ -2,6 +2,7 @@
 //! is over. The request id makes all attempts one write.
 
 mod attempts;
+mod branch;
 mod forking;
 mod peers;
 mod pool_facts;
@@ -75,6 +76,8 @@ pub(super) struct Router {
     pub(super) upstreams: Upstreams,
     /// The memory for large writes of other nodes, whose clients may have hung up.
     pub(super) forwarded: ByteBudget,
+    /// The router of the main chain, if this is that of a branch.
+    pub(super) main: Option<Arc<Self>>,
 }
 
 /// Removes a request from the waiters when the client hangs up.
@@ -190,7 +193,11 @@ impl Router {
     }
 
     async fn fetch(&self, keys: Vec<FactKey>, call: Option<String>) -> Result<(), WriteError> {
-        for write in upstreams::writes(self.upstreams.fetch(keys, call).await?) {
+        let lists = match &self.main {
+            Some(main) => self.facts_through(main, keys, call).await?,
+            None => self.upstreams.fetch(keys, call).await?,
+        };
+        for write in upstreams::writes(lists) {
             self.write_once(write).await?;
         }
         Ok(())
@@ -564,27 +571,4 @@ fn mining_ms(write: &Write) -> u64 {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use alloy::{
-        primitives::{Bytes, TxKind},
-        rpc::types::TransactionRequest,
-    };
-    use praline_chain::{
-        spec::Hardfork,
-        testing::{spec, transaction},
-    };
-
-    #[test]
-    fn a_transaction_gets_time_for_its_gas_up_to_a_minute() {
-        let account = &spec(Hardfork::LATEST).accounts[0];
-        let signed = transaction(account, 0, TxKind::Create, 0, Bytes::new());
-        assert_eq!(signed.envelope.gas_limit(), 1_000_000);
-        assert_eq!(mining_ms(&Write::Transaction(signed)), 200);
-        for (gas, wanted_ms) in [(21_000, 4), (30_000_000, 6_000), (u64::MAX, 60_000)] {
-            let request = TransactionRequest::default().gas_limit(gas);
-            let write = Write::Unsigned(Box::new(request));
-            assert_eq!(mining_ms(&write), wanted_ms, "{gas}");
-        }
-    }
-}
+mod tests;

@@ -5,7 +5,7 @@ use alloy::primitives::B256;
 use parking_lot::{Mutex, RwLock, RwLockReadGuard};
 use praline_chain::{
     AdvancedChain, BuiltBlock, Chain, ChainPoint, Difference, Divergence, Positions,
-    archive::Archive,
+    archive::{Archive, StoreError},
     command::{Cheat, Entry},
 };
 use praline_consensus::Progress;
@@ -53,6 +53,8 @@ struct Applied {
 /// The chain of this node, and the requests that wait for it.
 pub(super) struct Shared {
     head: RwLock<Applied>,
+    /// Held by the applier while the archive is ahead of the head.
+    pub(super) publishing: Mutex<()>,
     built: Mutex<VecDeque<Built>>,
     pub(super) archive: Arc<Archive>,
     pub(super) outcomes: PendingRequests,
@@ -88,6 +90,7 @@ impl Shared {
                 chain: Arc::new(chain),
                 positions,
             }),
+            publishing: Mutex::default(),
             built: Mutex::default(),
             archive,
             outcomes: PendingRequests::default(),
@@ -125,6 +128,16 @@ impl Shared {
 
     fn applied(&self) -> RwLockReadGuard<'_, Applied> {
         self.head.read()
+    }
+
+    /// Returns the head, its positions, and a branch of the archive with just its history; `None` while the applier
+    /// changes them.
+    pub(super) fn try_copy(&self) -> Result<Option<(Arc<Chain>, Positions, Archive)>, StoreError> {
+        let Some(_unchanged) = self.publishing.try_lock() else {
+            return Ok(None);
+        };
+        let Applied { chain, positions } = self.applied().clone();
+        Ok(Some((chain, positions, self.archive.branch()?)))
     }
 
     /// Returns the chain's earlier positions.

@@ -3,6 +3,7 @@
 use super::{
     api::{Backend, ClusterStatus, ReadError, WriteError},
     applier::Applier,
+    branch::{BranchError, BranchPoint},
     certificate::Certificate,
     certify::{CertificateError, CertifierContext, Sign},
     environment::Environment,
@@ -62,9 +63,9 @@ pub struct ReplicaConfig {
 #[derive(derive_more::Debug)]
 #[debug("Prepared(stored: {:?})", stored.position)]
 pub struct Prepared {
-    shared: Arc<Shared>,
-    spec: Arc<ChainSpec>,
-    stored: AppliedState,
+    pub(super) shared: Arc<Shared>,
+    pub(super) spec: Arc<ChainSpec>,
+    pub(super) stored: AppliedState,
 }
 
 /// Loads the chain from its archive, or creates a new one.
@@ -123,6 +124,17 @@ impl Prepared {
         log: Arc<dyn ReplicatedLog>,
         environment: &Arc<dyn Environment>,
     ) -> Replica {
+        self.start_beside(config, log, environment, None)
+    }
+
+    /// Starts the main chain, or a branch beside `main`.
+    pub(super) fn start_beside(
+        self,
+        config: ReplicaConfig,
+        log: Arc<dyn ReplicatedLog>,
+        environment: &Arc<dyn Environment>,
+        main: Option<Arc<Router>>,
+    ) -> Replica {
         let shared = self.shared;
         let (submissions, missing) =
             producer::start(log.clone(), environment, shared.clone(), config.timeout_ms);
@@ -143,11 +155,13 @@ impl Prepared {
             members.clone(),
             config.timeout_ms,
         );
+        // A branch reaches the live network as the main chain does, also through other members.
+        let network = main.as_ref().map(|main| &main.upstreams);
         let upstreams = Upstreams {
-            own: Arc::default(),
-            log: log.clone(),
+            own: network.map(|it| it.own.clone()).unwrap_or_default(),
+            log: network.map_or(&log, |it| &it.log).clone(),
             shared: shared.clone(),
-            answers: Arc::default(),
+            answers: network.map(|it| it.answers.clone()).unwrap_or_default(),
             fetches: Fetches::default(),
             pooled: Pooled::default(),
         };
@@ -162,6 +176,7 @@ impl Prepared {
             timeout_ms: config.timeout_ms,
             certifier: Arc::default(),
             forwarded: ByteBudget::new(FORWARDED_TOTAL_MAX),
+            main,
         };
         let inner = Arc::new(Inner {
             config,
@@ -330,6 +345,8 @@ impl ReplicaConfig {
 
 /// The pause before the facts of pooled transactions are requested again.
 const FACTS_PAUSE: Duration = Duration::from_secs(1);
+/// The pause before the chain is copied again, if the applier was changing it.
+const COPY_PAUSE: Duration = Duration::from_millis(1);
 /// The age up to which a majority's confirmation allows writes. Heartbeats are much more frequent.
 const CONFIRMED_WITHIN: Duration = Duration::from_secs(1);
 
@@ -434,7 +451,12 @@ impl Backend for Replica {
     }
 
     fn fork(&self, target: ForkTarget) -> BoxFuture<'_, Result<(), WriteError>> {
-        Box::pin(self.0.router.fork(target))
+        Box::pin(async move {
+            if target.url.is_some() {
+                self.0.router.check_url_change()?;
+            }
+            self.0.router.fork(target).await
+        })
     }
 
     fn call_upstream(
@@ -446,11 +468,37 @@ impl Backend for Replica {
     }
 
     fn set_upstream_url(&self, url: String) -> BoxFuture<'_, Result<(), UpstreamError>> {
-        Box::pin(self.0.router.upstreams.set_url(url))
+        Box::pin(async move {
+            self.0.router.check_url_change()?;
+            self.0.router.upstreams.set_url(url).await
+        })
     }
 
     fn upstream(&self) -> Option<Arc<dyn Upstream>> {
         self.0.router.upstreams.own.get().cloned()
+    }
+
+    fn branch_point(&self) -> BoxFuture<'_, Result<BranchPoint, BranchError>> {
+        let inner = &self.0;
+        Box::pin(async move {
+            self.read().await?;
+            let (chain, positions, archive) = loop {
+                if let Some(copy) = inner.shared.try_copy()? {
+                    break copy;
+                }
+                inner.environment.sleep(COPY_PAUSE).await;
+            };
+            let mut config = inner.config.clone();
+            config.members.retain(|id, _| *id == inner.config.id);
+            let main = inner.router.main.clone();
+            Ok(BranchPoint {
+                chain,
+                positions,
+                archive: Arc::new(archive),
+                config,
+                main: main.unwrap_or_else(|| Arc::new(inner.router.clone())),
+            })
+        })
     }
 
     fn now_ms(&self) -> u64 {

@@ -1,5 +1,6 @@
 #![allow(clippy::unwrap_used)]
 
+mod branches;
 mod divergence;
 mod forking;
 mod mining;

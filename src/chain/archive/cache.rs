@@ -10,7 +10,6 @@ const MAX_BLOCKS: usize = 1024;
 const MAX_BYTES: usize = 32 << 20;
 
 /// A bounded cache that evicts the least recently used block.
-#[derive(Default)]
 pub(super) struct BlockCache {
     blocks: HashMap<u64, Cached>,
     numbers: HashMap<B256, u64>,
@@ -18,6 +17,7 @@ pub(super) struct BlockCache {
     uses: BTreeMap<u64, u64>,
     clock: u64,
     bytes: usize,
+    max_bytes: usize,
 }
 
 struct Cached {
@@ -26,7 +26,24 @@ struct Cached {
     bytes: usize,
 }
 
+impl Default for BlockCache {
+    fn default() -> Self {
+        Self::with_bytes(MAX_BYTES)
+    }
+}
+
 impl BlockCache {
+    pub(super) fn with_bytes(max_bytes: usize) -> Self {
+        Self {
+            blocks: HashMap::default(),
+            numbers: HashMap::default(),
+            uses: BTreeMap::new(),
+            clock: 0,
+            bytes: 0,
+            max_bytes,
+        }
+    }
+
     pub(super) fn get(&mut self, number: u64) -> Option<Arc<BlockRecord>> {
         let cached = self.blocks.get_mut(&number)?;
         self.clock += 1;
@@ -57,7 +74,9 @@ impl BlockCache {
             },
         );
         // Decoding a large block takes long, so the last one stays in any case.
-        while self.blocks.len() > MAX_BLOCKS || (self.bytes > MAX_BYTES && self.blocks.len() > 1) {
+        while self.blocks.len() > MAX_BLOCKS
+            || (self.bytes > self.max_bytes && self.blocks.len() > 1)
+        {
             let Some((_, oldest)) = self.uses.pop_first() else {
                 return;
             };
@@ -78,7 +97,7 @@ impl BlockCache {
     }
 
     pub(super) fn clear(&mut self) {
-        *self = Self::default();
+        *self = Self::with_bytes(self.max_bytes);
     }
 
     fn remove(&mut self, number: u64) {

@@ -3,15 +3,24 @@
 //! At most two layers are above the store. The *active* one receives appends. The *frozen* one is being written, and
 //! stays readable until it is on disk. A read of a block tries the active layer, the frozen layer and the store, in
 //! this order. A read of an old value takes the lowest version of all three.
+//!
+//! A layer is a persistent value, so that a branch copies it in constant time.
 
 use super::{Checkpoint, RevertPoint, StateChanges, encoding::Changed};
 use crate::{
     block::BlockRecord,
     facts::Facts,
+    persistent::take_above,
     state::{AccountInfo, State, StateDiff},
 };
-use alloy::primitives::{Address, B256, Bytes, U256, map::HashMap};
-use std::{collections::BTreeMap, sync::Arc};
+use alloy::primitives::{Address, B256, Bytes, U256};
+use imbl::OrdMap;
+use std::sync::Arc;
+
+/// The approximate memory of a changed key, bytes.
+const KEY_BYTES: usize = 100;
+/// The approximate memory of a previous value, bytes.
+const VERSION_BYTES: usize = 150;
 
 /// The newest chain of a layer, which is written with it.
 #[derive(Clone)]
@@ -25,30 +34,30 @@ pub(super) struct Head {
 pub(super) type Versions<T> = Vec<(u64, T)>;
 
 /// Unflushed blocks and previous values, with the indexes to read them.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Layer {
     /// The point to which everything below this layer is reverted.
     pub(super) revert: Option<RevertPoint>,
-    pub(super) blocks: BTreeMap<u64, Arc<BlockRecord>>,
+    pub(super) blocks: OrdMap<u64, Arc<BlockRecord>>,
     /// The indexes of the log entries with the blocks.
-    pub(super) log_indexes: BTreeMap<u64, u64>,
-    numbers: HashMap<B256, u64>,
+    pub(super) log_indexes: OrdMap<u64, u64>,
+    numbers: OrdMap<B256, u64>,
     /// The newest place of each transaction.
-    transactions: HashMap<B256, (u64, usize)>,
+    transactions: OrdMap<B256, (u64, usize)>,
     /// The older places of transactions that several blocks have, ascending.
-    repeated: HashMap<B256, Vec<(u64, usize)>>,
-    blobs: HashMap<B256, (u64, usize)>,
+    repeated: OrdMap<B256, Vec<(u64, usize)>>,
+    blobs: OrdMap<B256, (u64, usize)>,
     /// Other hashes of transactions, each with the transaction's own hash.
-    pub(super) aliases: HashMap<B256, B256>,
+    pub(super) aliases: OrdMap<B256, B256>,
     /// The accounts whose value at the head may differ from the one below. An account without versions was changed and
     /// then reverted, or changed in version 0, before which there are no reads.
-    pub(super) accounts: HashMap<Address, Versions<Option<AccountInfo>>>,
+    pub(super) accounts: OrdMap<Address, Versions<Option<AccountInfo>>>,
     /// The slots whose value at the head may differ from the one below.
-    pub(super) slots: HashMap<(Address, U256), Versions<U256>>,
-    pub(super) codes: HashMap<B256, Bytes>,
-    pub(super) changes: BTreeMap<u64, Changed>,
+    pub(super) slots: OrdMap<(Address, U256), Versions<U256>>,
+    pub(super) codes: OrdMap<B256, Bytes>,
+    pub(super) changes: OrdMap<u64, Arc<Changed>>,
     /// Facts of a fork, by the version that brought them.
-    pub(super) facts: BTreeMap<u64, Arc<Facts>>,
+    pub(super) facts: OrdMap<u64, Arc<Facts>>,
     /// The newest chain; `None` if nothing was appended.
     pub(super) head: Option<Head>,
     /// The approximate size in memory.
@@ -83,9 +92,7 @@ impl Layer {
     }
 
     fn add_diff(&mut self, version: u64, diff: &StateDiff) {
-        const ACCOUNT: usize = 200;
-        const SLOT: usize = 250;
-        self.bytes += diff.accounts.len() * ACCOUNT + diff.storage.len() * SLOT;
+        let keys_before = self.accounts.len() + self.slots.len();
         for (address, before) in &diff.accounts {
             let versions = self.accounts.entry(*address).or_default();
             if version > 0 {
@@ -98,9 +105,11 @@ impl Layer {
                 versions.push((version, *before));
             }
         }
+        self.bytes += (self.accounts.len() + self.slots.len() - keys_before) * KEY_BYTES;
         for (hash, code) in &diff.codes {
-            self.bytes += code.len();
-            self.codes.insert(*hash, code.clone());
+            if self.codes.insert(*hash, code.clone()).is_none() {
+                self.bytes += code.len();
+            }
         }
         if version > 0 {
             let changed = Changed {
@@ -108,7 +117,8 @@ impl Layer {
                 slots: diff.storage.keys().copied().collect(),
                 codes: diff.codes.keys().copied().collect(),
             };
-            self.changes.insert(version, changed);
+            self.bytes += previous_bytes(&changed);
+            self.changes.insert(version, Arc::new(changed));
         }
     }
 
@@ -144,9 +154,11 @@ impl Layer {
     /// Removes everything above the point, here and in the layers below. `state` is the chain's after the revert: it may
     /// keep the code of a removed contract, and then a new contract with this code does not bring it again.
     pub(super) fn revert(&mut self, point: RevertPoint, state: &State) {
-        self.log_indexes.split_off(&(point.block_number + 1));
-        for (number, block) in self.blocks.split_off(&(point.block_number + 1)) {
+        take_above(&mut self.log_indexes, point.block_number);
+        let mut freed = 0;
+        for (number, block) in take_above(&mut self.blocks, point.block_number) {
             debug_assert_eq!(number, block.header.number);
+            freed += block.size_estimate();
             self.numbers.remove(&block.hash);
             for transaction in &block.transactions {
                 let hash = transaction.envelope.tx_hash();
@@ -161,7 +173,8 @@ impl Layer {
                 }
             }
         }
-        for changed in self.changes.split_off(&(point.version + 1)).into_values() {
+        for (_, changed) in take_above(&mut self.changes, point.version) {
+            freed += previous_bytes(&changed);
             for address in &changed.accounts {
                 truncate(self.accounts.get_mut(address), point.version);
             }
@@ -169,9 +182,10 @@ impl Layer {
                 truncate(self.slots.get_mut(key), point.version);
             }
             for hash in changed.codes.iter().filter(|hash| !state.has_code(hash)) {
-                self.codes.remove(hash);
+                freed += self.codes.remove(hash).map_or(0, |code| code.len());
             }
         }
+        self.bytes = self.bytes.saturating_sub(freed);
         self.revert = Some(match self.revert {
             None => point,
             Some(before) => RevertPoint {
@@ -213,6 +227,11 @@ impl Layer {
     pub(super) fn transaction_hashes(&self) -> impl Iterator<Item = &B256> {
         self.transactions.keys()
     }
+}
+
+/// Returns the approximate memory of a version's previous values.
+fn previous_bytes(changed: &Changed) -> usize {
+    (changed.accounts.len() + changed.slots.len()) * VERSION_BYTES
 }
 
 fn truncate<T>(versions: Option<&mut Versions<T>>, last: u64) {

@@ -42,6 +42,15 @@ impl Tables {
     }
 }
 
+fn scan(map: &Map, range: KeyRange<'_>, order: Order, visit: Visit<'_>) {
+    let mut visit = |(key, value): (&Arc<[u8]>, &Arc<[u8]>)| visit(key, value);
+    let mut entries = map.range::<_, [u8]>(range);
+    let _ = match order {
+        Order::Ascending => entries.try_for_each(&mut visit),
+        Order::Descending => entries.rev().try_for_each(&mut visit),
+    };
+}
+
 impl Store for MemoryStore {
     fn get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
         Ok(self.tables.read().0[table as usize]
@@ -58,12 +67,7 @@ impl Store for MemoryStore {
     ) -> Result<(), StoreError> {
         // Clone the table, so that no lock is held during the visits.
         let map = self.tables.read().0[table as usize].clone();
-        let mut visit = |(key, value): (&Arc<[u8]>, &Arc<[u8]>)| visit(key, value);
-        let mut entries = map.range::<_, [u8]>(range);
-        let _ = match order {
-            Order::Ascending => entries.try_for_each(&mut visit),
-            Order::Descending => entries.rev().try_for_each(&mut visit),
-        };
+        scan(&map, range, order, visit);
         Ok(())
     }
 
@@ -103,6 +107,17 @@ impl Store for MemoryStore {
 }
 
 impl StoreSnapshot for Tables {
+    fn scan(
+        &self,
+        table: Table,
+        range: KeyRange<'_>,
+        order: Order,
+        visit: Visit<'_>,
+    ) -> Result<(), StoreError> {
+        scan(&self.0[table as usize], range, order, visit);
+        Ok(())
+    }
+
     fn entries(&self) -> Result<Entries, StoreError> {
         self.entries_of(&Table::ALL)
     }

@@ -13,6 +13,7 @@
 //! [`StoreError::Stale`].
 
 mod blocks;
+mod branch;
 mod cache;
 mod canonical;
 mod encoding;
@@ -115,10 +116,12 @@ pub struct Archive {
     epoch: AtomicU64,
     /// The size of the last checkpoint, which each flush writes anew.
     checkpoint_bytes: AtomicUsize,
+    /// The unflushed bytes with which a branch began; `None`: this archive is no branch.
+    inherited_bytes: Option<usize>,
 }
 
 /// The data in memory above the store.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Inner {
     active: Layer,
     frozen: Option<Arc<Layer>>,
@@ -130,6 +133,7 @@ struct Inner {
 }
 
 /// The whole state at a recent version.
+#[derive(Clone)]
 struct Recent {
     version: u64,
     state: State,
@@ -147,6 +151,7 @@ impl Archive {
             flushing: Mutex::default(),
             epoch: AtomicU64::new(0),
             checkpoint_bytes: AtomicUsize::new(0),
+            inherited_bytes: None,
         }
     }
 
@@ -187,7 +192,7 @@ impl Archive {
                 .iter()
                 .for_each(|block| cache.insert(Arc::clone(block)));
         }
-        if pending > MAX_PENDING_BYTES {
+        if pending > MAX_PENDING_BYTES && self.inherited_bytes.is_none() {
             self.flush()?;
         }
         Ok(removed)

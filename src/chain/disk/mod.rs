@@ -327,6 +327,28 @@ fn sync_directory(_directory: &Path) -> io::Result<()> {
     Ok(())
 }
 
+fn scan(
+    transaction: &ReadTransaction,
+    table: Table,
+    range: KeyRange<'_>,
+    order: Order,
+    visit: Visit<'_>,
+) -> Result<(), Failure> {
+    let table = transaction.open_table(definition(table))?;
+    let mut entries = table.range::<&[u8]>(range)?;
+    let mut next = || match order {
+        Order::Ascending => entries.next(),
+        Order::Descending => entries.next_back(),
+    };
+    while let Some(entry) = next() {
+        let (key, value) = entry?;
+        if visit(key.value(), value.value()).is_break() {
+            break;
+        }
+    }
+    Ok(())
+}
+
 impl Store for ChainStore {
     fn get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
         self.run(|database| {
@@ -342,21 +364,7 @@ impl Store for ChainStore {
         order: Order,
         visit: Visit<'_>,
     ) -> Result<(), StoreError> {
-        self.run(|database| {
-            let table = database.begin_read()?.open_table(definition(table))?;
-            let mut entries = table.range::<&[u8]>(range)?;
-            let mut next = || match order {
-                Order::Ascending => entries.next(),
-                Order::Descending => entries.next_back(),
-            };
-            while let Some(entry) = next() {
-                let (key, value) = entry?;
-                if visit(key.value(), value.value()).is_break() {
-                    break;
-                }
-            }
-            Ok(())
-        })
+        self.run(|database| scan(&database.begin_read()?, table, range, order, visit))
     }
 
     fn write(&self, batch: &Batch) -> Result<(), StoreError> {
@@ -406,6 +414,17 @@ struct Snapshot {
 }
 
 impl StoreSnapshot for Snapshot {
+    fn scan(
+        &self,
+        table: Table,
+        range: KeyRange<'_>,
+        order: Order,
+        visit: Visit<'_>,
+    ) -> Result<(), StoreError> {
+        guarded(|| scan(&self.transaction, table, range, order, visit))
+            .map_err(|failure| store_error(&self.path, failure))
+    }
+
     fn get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
         guarded(|| {
             let table = self.transaction.open_table(definition(table))?;

@@ -19,7 +19,9 @@ use alloy::{
     eips::{eip2935::HISTORY_STORAGE_ADDRESS, eip4788::BEACON_ROOTS_ADDRESS},
     primitives::{Address, B256, U256, keccak256},
 };
+use revm::bytecode::Bytecode;
 use std::{
+    collections::BTreeSet,
     ops::Bound,
     sync::{Arc, LazyLock},
 };
@@ -314,6 +316,40 @@ impl State {
     pub(crate) fn facts(&self) -> impl Iterator<Item = (u64, Arc<Facts>)> + '_ {
         let lists = self.known.iter().flat_map(|known| known.index.lists.iter());
         lists.map(|(version, facts)| (*version, Arc::clone(facts)))
+    }
+
+    /// Returns the facts with these keys as the live network has them at the fork block, and the keys of unknown ones.
+    pub fn known_facts(&self, block: B256, keys: &BTreeSet<FactKey>) -> (Facts, Vec<FactKey>) {
+        let mut facts = Facts {
+            block,
+            ..Facts::default()
+        };
+        let mut copy = |key: &FactKey| {
+            let index = &self.known.as_ref()?.index;
+            match *key {
+                FactKey::Account(address) => {
+                    let (_, info) = index.accounts.get(&address)?;
+                    let code = info.and_then(|info| self.codes.get(&info.code_hash));
+                    facts.codes.extend(code.map(Bytecode::original_bytes));
+                    facts.accounts.push((address, *info));
+                }
+                FactKey::Slot(address, slot) => {
+                    let value = match index.accounts.get(&address)? {
+                        (_, None) => U256::ZERO,
+                        _ => index.slots.get(&(address, slot))?.1,
+                    };
+                    facts.slots.push((address, slot, value));
+                }
+                FactKey::BlockHash(number) => {
+                    let hash = index.block_hashes.get(&number)?;
+                    facts.block_hashes.push((number, *hash));
+                }
+            }
+            Some(())
+        };
+        let unknown = keys.iter().filter(|key| copy(key).is_none());
+        let unknown = unknown.copied().collect();
+        (facts, unknown)
     }
 
     /// Returns the version of the first facts, with which the fork began.

@@ -8,6 +8,7 @@ use super::table::Faults;
 use crate::{
     CertificateError,
     api::{Backend, ChainEvent, ClusterStatus, ReadError, WriteError},
+    branch::{BranchError, BranchPoint},
     certificate::Certificate,
     upstream::{ForkTarget, Upstream, UpstreamError},
 };
@@ -148,6 +149,10 @@ impl Backend for LaggingBackend {
 
     fn upstream(&self) -> Option<Arc<dyn Upstream>> {
         self.inner.upstream()
+    }
+
+    fn branch_point(&self) -> BoxFuture<'_, Result<BranchPoint, BranchError>> {
+        self.inner.branch_point()
     }
 
     fn now_ms(&self) -> u64 {

@@ -154,6 +154,9 @@ impl Producer {
                 self.postponed.extend(submission);
                 return;
             }
+            if let Err(rejection) = self.log.check_room() {
+                return refuse(submission, rejection);
+            }
             let count = left.min(BLOCKS_PER_ENTRY_MAX);
             let is_empty = self.tip_chain().is_none_or(|chain| chain.pool().is_empty());
             let is_long = count > 1 || !is_empty;

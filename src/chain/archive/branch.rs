@@ -1,0 +1,80 @@
+//! Branches of an archive: copies in constant time, which live in memory.
+//!
+//! A branch reads a snapshot of the store, under copies of the layers, and never flushes. So nothing that happens to
+//! the original reaches it, and it needs no mechanism that the original lacks.
+
+use super::{Archive, Inner, cache::BlockCache, layer::Layer};
+use crate::store::{Batch, Entry, KeyRange, Order, Store, StoreError, StoreSnapshot, Table, Visit};
+use parking_lot::{Mutex, RwLock};
+use std::{mem, sync::Arc};
+
+/// The memory for a branch's decoded blocks, bytes. There may be thousands of branches.
+const CACHE_BYTES: usize = 256 << 10;
+
+impl Archive {
+    /// Returns a copy with everything that was appended. As long as it exists, data that this archive deletes or
+    /// replaces keeps its disk space. No snapshot may be installed during the call.
+    pub fn branch(&self) -> Result<Self, StoreError> {
+        let (mut inner, snapshot) = {
+            // A flush drops its layer under the write lock, so the layers have all that the snapshot lacks.
+            let inner = self.read();
+            (Inner::clone(&inner), self.store.snapshot()?)
+        };
+        inner.installed = 0;
+        if inner.frozen.is_none() {
+            // Appends to a layer of its own copy nothing.
+            inner.frozen = Some(Arc::<Layer>::new(mem::take(&mut inner.active)));
+        }
+        Ok(Self {
+            inherited_bytes: Some(inner.pending_bytes()),
+            inner: RwLock::new(inner),
+            cache: Mutex::new(BlockCache::with_bytes(CACHE_BYTES)),
+            ..Self::new(Arc::new(ReadOnly(snapshot)))
+        })
+    }
+
+    /// Returns the approximate memory of what a branch has added to its history, bytes; 0 for another archive.
+    pub fn branch_bytes(&self) -> usize {
+        let inherited = self.inherited_bytes;
+        inherited.map_or(0, |bytes| self.pending_bytes().saturating_sub(bytes))
+    }
+}
+
+/// A snapshot as a store.
+#[derive(Debug)]
+struct ReadOnly(Arc<dyn StoreSnapshot>);
+
+fn refusal() -> StoreError {
+    StoreError::Backend("a branch lives in memory, and is never stored".to_owned())
+}
+
+impl Store for ReadOnly {
+    fn get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
+        self.0.get(table, key)
+    }
+
+    fn scan(
+        &self,
+        table: Table,
+        range: KeyRange<'_>,
+        order: Order,
+        visit: Visit<'_>,
+    ) -> Result<(), StoreError> {
+        self.0.scan(table, range, order, visit)
+    }
+
+    fn write(&self, _batch: &Batch) -> Result<(), StoreError> {
+        Err(refusal())
+    }
+
+    fn snapshot(&self) -> Result<Arc<dyn StoreSnapshot>, StoreError> {
+        Ok(Arc::clone(&self.0))
+    }
+
+    fn replace_all(
+        &self,
+        _entries: &mut dyn Iterator<Item = Result<Entry, StoreError>>,
+    ) -> Result<(), StoreError> {
+        Err(refusal())
+    }
+}

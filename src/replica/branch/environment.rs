@@ -1,0 +1,41 @@
+//! Gives a branch the clock and the tasks of its node.
+
+use crate::environment::Environment;
+use futures::future::BoxFuture;
+use praline_types::RequestId;
+use std::{sync::Arc, time::Duration};
+
+/// A node's environment, except that the producer is a task like others. That of the main chain may run among the tasks
+/// of the consensus, where branches would wait for each other and delay it.
+#[derive(Debug)]
+pub(super) struct BranchEnvironment(pub(super) Arc<dyn Environment>);
+
+impl Environment for BranchEnvironment {
+    fn now_ms(&self) -> u64 {
+        self.0.now_ms()
+    }
+
+    fn monotonic_ms(&self) -> u64 {
+        self.0.monotonic_ms()
+    }
+
+    fn request_id(&self) -> RequestId {
+        self.0.request_id()
+    }
+
+    fn sleep(&self, duration: Duration) -> BoxFuture<'static, ()> {
+        self.0.sleep(duration)
+    }
+
+    fn spawn(&self, task: BoxFuture<'static, ()>) {
+        self.0.spawn(task);
+    }
+
+    fn yield_to_requests(&self) -> BoxFuture<'static, ()> {
+        self.0.yield_to_requests()
+    }
+
+    fn compute(&self, work: Box<dyn FnOnce() + Send>) -> BoxFuture<'static, ()> {
+        self.0.compute(work)
+    }
+}

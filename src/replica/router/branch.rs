@@ -1,0 +1,73 @@
+//! Gives a branch the live network of the main chain. A value is fetched into the main chain, and copied from there:
+//! so it is fetched once for all branches, and stored.
+
+use super::Router;
+use crate::{api::WriteError, upstream::UpstreamError};
+use futures::future::{BoxFuture, FutureExt as _};
+use praline_chain::{
+    Chain,
+    facts::{FactKey, Facts},
+};
+use std::collections::BTreeSet;
+
+impl Router {
+    /// Returns facts for this branch. The future is boxed, because the main chain runs the code that calls it.
+    pub(super) fn facts_through<'a>(
+        &'a self,
+        main: &'a Self,
+        keys: Vec<FactKey>,
+        call: Option<String>,
+    ) -> BoxFuture<'a, Result<Vec<Facts>, WriteError>> {
+        async move {
+            let branch = self.shared.head();
+            let keys = lacked(&branch, keys);
+            let (mut facts, mut unknown) = shared_facts(main, &branch, &keys);
+            let has_one_fork = main.upstreams.fork_point() == self.upstreams.fork_point();
+            if has_one_fork && !unknown.is_empty() {
+                match main.fetch_facts(unknown, call.clone()).await {
+                    // A branch needs no majority.
+                    Ok(()) | Err(WriteError::Unavailable(_)) => {}
+                    Err(error) => return Err(error),
+                }
+                (facts, unknown) = shared_facts(main, &branch, &keys);
+            }
+            let mut lists = vec![facts];
+            // The main chain has left the fork, or needs no facts about a storage that it has replaced.
+            if !unknown.is_empty() {
+                lists.extend(self.upstreams.fetch(unknown, call).await?);
+            }
+            Ok(lists)
+        }
+        .boxed()
+    }
+
+    /// Refuses to change the URL of the live network from a branch, because all chains of the node use it.
+    pub(crate) fn check_url_change(&self) -> Result<(), UpstreamError> {
+        if self.main.is_none() {
+            return Ok(());
+        }
+        Err(UpstreamError::Failed(
+            "a branch uses the main chain's URL of the live network; change it there".to_owned(),
+        ))
+    }
+}
+
+/// Returns the keys that a chain lacks, with the accounts of slots.
+fn lacked(chain: &Chain, keys: Vec<FactKey>) -> BTreeSet<FactKey> {
+    let with_account = |key: FactKey| match key {
+        FactKey::Slot(address, _) => [FactKey::Account(address), key],
+        _ => [key; 2],
+    };
+    let all = keys.into_iter().flat_map(with_account);
+    all.filter(|key| chain.state().lacks(key)).collect()
+}
+
+/// Returns the facts that the main chain has about a branch's fork, and the other keys.
+fn shared_facts(main: &Router, branch: &Chain, keys: &BTreeSet<FactKey>) -> (Facts, Vec<FactKey>) {
+    let main = main.shared.head();
+    let point = |chain: &Chain| chain.fork().map(|fork| fork.point());
+    match point(&main) {
+        Some(at) if Some(at) == point(branch) => main.state().known_facts(at.hash, keys),
+        _ => (Facts::default(), keys.iter().copied().collect()),
+    }
+}
