@@ -70,7 +70,7 @@ impl Archive {
     }
 
     /// Returns the whole state at `version`, for proofs and for the snapshots of a restored chain. `head` is the state
-    /// at `head_version`. The cost depends on the number of changes in between.
+    /// at `head_version`. The cost depends on the number of changes since the nearest whole state that is known.
     pub fn rewind(
         &self,
         head: &State,
@@ -98,7 +98,7 @@ impl Archive {
         version: u64,
     ) -> Result<State, StoreError> {
         let (mut state, mut from) = (head.clone(), head_version);
-        {
+        let epoch = {
             let inner = self.read();
             // Start from the nearest recent state, if it is nearer than the head.
             let mut recent = inner.recent.iter();
@@ -108,6 +108,17 @@ impl Archive {
                 state = recent.state.clone().informed_by(head);
                 from = recent.version;
             }
+            if let Some((known, kept)) = inner.rewound.nearest(version, head_version)
+                && known.abs_diff(version) < from.abs_diff(version)
+                && !head.is_forked()
+            {
+                (state, from) = (kept.clone().with_codes_of(head), *known);
+            }
+            // A reader whose head is reverted must not leave its result to others.
+            (!inner.is_reverted(head_version)).then(|| self.epoch.load(Ordering::Acquire))
+        };
+        if version > from {
+            self.wind_forward(&mut state, from..version, head, head_version)?;
         }
         if version < from {
             let mut diff = self.changes_since(version, from)?;
@@ -115,6 +126,9 @@ impl Archive {
             state.undo(&diff);
         }
         state.unsettle(version);
+        if let Some(epoch) = epoch.filter(|_| version != from) {
+            self.keep_rewound(epoch, version, &state);
+        }
         Ok(state)
     }
 
@@ -155,7 +169,7 @@ impl Archive {
     }
 
     /// Returns the values at version `after` of all keys that changed later, up to version `until`.
-    fn changes_since(&self, after: u64, until: u64) -> Result<StateDiff, StoreError> {
+    pub(super) fn changes_since(&self, after: u64, until: u64) -> Result<StateDiff, StoreError> {
         let mut accounts = HashMap::default();
         let mut slots = HashMap::default();
         let stored_until = {
@@ -261,7 +275,7 @@ impl Archive {
 
     /// Returns an account at version `after`: its value before the first change up to version `until`, or else its
     /// value in `head`, the state of version `until`.
-    fn account_at(
+    pub(super) fn account_at(
         &self,
         address: Address,
         after: u64,
@@ -290,7 +304,7 @@ impl Archive {
     }
 
     /// Returns a slot at version `after`, like [`Archive::account_at`].
-    fn slot_at(
+    pub(super) fn slot_at(
         &self,
         key: (Address, U256),
         after: u64,

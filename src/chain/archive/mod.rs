@@ -22,6 +22,7 @@ mod history;
 mod layer;
 mod load;
 mod memory;
+mod rewound;
 mod snapshot;
 #[cfg(test)]
 pub(crate) mod tests;
@@ -130,6 +131,7 @@ struct Inner {
     /// The epoch that began with the last installed snapshot. Older readers get [`StoreError::Stale`].
     installed: u64,
     recent: VecDeque<Recent>,
+    rewound: rewound::Rewound,
 }
 
 /// The whole state at a recent version.
@@ -383,6 +385,7 @@ impl Inner {
     fn revert(&mut self, point: RevertPoint, first_version: u64, state: &State) {
         self.active.revert(point, state);
         self.recent.retain(|recent| recent.version <= point.version);
+        self.rewound.revert(point.version);
         // Ranges above the point are contained in the new one.
         self.reverted
             .retain(|reverted| reverted.start <= point.version);

@@ -183,6 +183,13 @@ impl State {
         }
     }
 
+    /// Returns the same state with the codes of a later one.
+    #[must_use]
+    pub(crate) fn with_codes_of(mut self, later: &Self) -> Self {
+        self.codes = later.codes.clone();
+        self
+    }
+
     fn leaf(&self, address: Address) -> Option<&Account> {
         self.accounts.get(&hashed_address(address))
     }

@@ -1,0 +1,75 @@
+//! Keeps the last whole states that were rebuilt from the history, so that the next one costs only its distance from
+//! the nearest. A walk over the chain, in either direction, is then linear in all.
+
+use super::Archive;
+use crate::{
+    state::{State, StateError},
+    store::StoreError,
+};
+use std::{collections::VecDeque, sync::atomic::Ordering};
+
+/// The number of kept states, and so of walks that do not slow each other.
+const STATES_MAX: usize = 4;
+
+/// Whole states by version, the last used one last.
+#[derive(Clone, Default)]
+pub(super) struct Rewound(VecDeque<(u64, State)>);
+
+impl Rewound {
+    /// Returns the state that is nearest to `version`, among those up to `head_version`.
+    pub(super) fn nearest(&self, version: u64, head_version: u64) -> Option<&(u64, State)> {
+        let known = self.0.iter().filter(|(known, _)| *known <= head_version);
+        known.min_by_key(|(known, _)| known.abs_diff(version))
+    }
+
+    /// Removes the states that a revert to `version` may replace.
+    pub(super) fn revert(&mut self, version: u64) {
+        self.0.retain(|(known, _)| *known < version);
+    }
+}
+
+impl Archive {
+    /// Keeps a state, unless the history has changed since `epoch`. A fork's old states change with its facts.
+    pub(super) fn keep_rewound(&self, epoch: u64, version: u64, state: &State) {
+        let mut inner = self.write();
+        if state.is_forked() || self.epoch.load(Ordering::Acquire) != epoch {
+            return;
+        }
+        let kept = &mut inner.rewound.0;
+        kept.retain(|(known, _)| *known != version);
+        kept.push_back((version, state.clone()));
+        let oldest = (kept.len() > STATES_MAX).then(|| kept.pop_front());
+        // Free the memory after the lock is released.
+        drop(inner);
+        drop(oldest);
+    }
+
+    /// Changes the state at the start of `versions`, which is no fork's, into that at their end.
+    pub(super) fn wind_forward(
+        &self,
+        state: &mut State,
+        versions: std::ops::Range<u64>,
+        head: &State,
+        head_version: u64,
+    ) -> Result<(), StoreError> {
+        let stored = |error| match error {
+            StateError::Store(error) => error,
+            other => StoreError::Backend(other.to_string()),
+        };
+        let (from, to) = (versions.start, versions.end);
+        let mut values = self.changes_since(from, to)?;
+        for (address, value) in &mut values.accounts {
+            *value = self
+                .account_at(*address, to, head_version, head)
+                .map_err(stored)?;
+        }
+        for (key, value) in &mut values.storage {
+            *value = self.slot_at(*key, to, head_version, head).map_err(stored)?;
+        }
+        state.undo(&values);
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests;
