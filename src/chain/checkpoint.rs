@@ -17,7 +17,7 @@ use super::{
 use crate::store::StoreError;
 use alloy::{
     consensus::Header,
-    primitives::{B256, Bytes, U256},
+    primitives::{Address, B256, Bytes, U256},
 };
 use alloy_rlp::Decodable;
 use praline_types::{
@@ -97,6 +97,7 @@ impl WireChain {
 struct Trailer {
     hashes: Vec<Option<HeadHashes>>,
     startup: Startup,
+    listed: Vec<Address>,
 }
 
 /// The hashes of a head and of its ancestors, which a header does not always give.
@@ -213,6 +214,7 @@ fn encode(wire: &WireChain, fork: Option<&Arc<ForkBase>>) -> Result<Vec<u8>, pos
     let trailer = Trailer {
         hashes: wire.heads().map(|head| head.hashes.clone()).collect(),
         startup: wire.startup,
+        listed: wire.settings.listed.iter().copied().collect(),
     };
     postcard::to_extend(&(increases, trailer), bytes)
 }
@@ -244,6 +246,7 @@ fn decode(checkpoint: &[u8]) -> Result<(WireChain, Option<Arc<ForkBase>>), Check
             head.hashes = hashes;
         }
         wire.startup = trailer.startup;
+        wire.settings.listed = trailer.listed.into_iter().collect();
     }
     Ok((wire, fork))
 }

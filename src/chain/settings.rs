@@ -38,6 +38,9 @@ pub struct Settings {
     /// Impersonated accounts: their transactions need no key.
     #[serde(with = "super::persistent::set")]
     pub impersonated: imbl::OrdSet<Address>,
+    /// The impersonated accounts that `eth_accounts` lists. A checkpoint stores them in its trailer.
+    #[serde(skip)]
+    pub listed: imbl::OrdSet<Address>,
     /// Whether every account is impersonated.
     pub auto_impersonate: bool,
     /// Changes that clients made to the accounts whose keys the chain holds.
@@ -66,6 +69,7 @@ impl Settings {
             min_gas_price: spec.min_gas_price,
             coinbase: spec.genesis.coinbase,
             impersonated: spec.dev.unlocked.iter().copied().collect(),
+            listed: imbl::OrdSet::new(),
             auto_impersonate: spec.auto_impersonate,
             keyring: Keyring::default(),
             signatures: imbl::OrdMap::new(),
