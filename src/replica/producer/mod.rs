@@ -347,6 +347,17 @@ impl Producer {
             submission.reply.send(Submitted::Rejected(rejection));
             return None;
         }
+        let frees_room = matches!(
+            &*submission.write,
+            Write::Cheat(Cheat::Revert { .. } | Cheat::Rollback { .. } | Cheat::Reset)
+        );
+        if !has_begun
+            && !frees_room
+            && let Err(rejection) = self.log.check_room()
+        {
+            submission.reply.send(Submitted::Rejected(rejection));
+            return None;
+        }
         Some(submission)
     }
 

@@ -134,7 +134,9 @@ async fn branches_share_a_limit_of_memory_which_reverts_and_their_ends_release()
     let error = first.write(mine(100_000)).await.unwrap_err();
     assert!(error.to_string().contains("branch_bytes_max"), "{error}");
     assert!(memory.used() < 2 << 20);
-    assert!(second.write(mine(1)).await.is_err());
+    for write in [mine(1), raw(&cluster, 0, 0)] {
+        assert!(second.write(write).await.is_err());
+    }
 
     let revert = Write::Cheat(Cheat::Revert { id: 1 });
     assert_eq!(first.write(revert).await.unwrap(), Outcome::Flag(true));
