@@ -3,9 +3,10 @@
 use super::api::{Backend, ReadError, Unavailable, WriteError};
 use praline_chain::{
     Chain, ForkRecord, Rejection,
-    command::Write,
+    command::{Outcome, Write},
     dump::{Dump, DumpError},
     load::{LoadPart, LoadStep, STEP_BYTES_MAX, parts},
+    startup::taken,
 };
 use praline_consensus::MAX_ENTRY_BYTES;
 use praline_types::task::block_in_place;
@@ -13,6 +14,9 @@ use std::sync::Arc;
 
 // A part with one step must fit into an entry.
 const _: () = assert!(STEP_BYTES_MAX + (64 << 10) <= MAX_ENTRY_BYTES);
+
+/// The number of a start's attempts to write a part without a leader. Each one waits for the time limit of a write.
+const START_TRIES: usize = 60;
 
 /// The reason for which a dump was not loaded. Earlier parts stay, and the dump can be loaded again.
 #[derive(Debug, thiserror::Error)]
@@ -78,6 +82,11 @@ pub async fn load_dump(backend: &dyn Backend, dump: &Dump) -> Result<(), LoadErr
     }
 }
 
+/// Returns whether a start's write was refused because the start has no claim on the chain.
+pub fn is_taken(error: &WriteError) -> bool {
+    matches!(error, WriteError::Rejected(rejection) if *rejection == taken())
+}
+
 /// Loads a dump at a start that has claimed the chain.
 pub async fn load_first(backend: &dyn Backend, dump: &Dump) -> Result<(), LoadError> {
     let write = |part| Write::LoadFirst { part, newest: None };
@@ -138,7 +147,7 @@ async fn write_parts(
         }
     }
     for (done, part) in parts.iter().enumerate() {
-        match backend.write(write(Arc::clone(part))).await {
+        match write_part(backend, write(Arc::clone(part))).await {
             Ok(_) => {}
             Err(error) if done == 0 => return Err(error),
             Err(error) => {
@@ -148,6 +157,19 @@ async fn write_parts(
         }
     }
     Ok(())
+}
+
+/// Writes a part. A start has no client to repeat it, and a part that has taken effect can be loaded again.
+async fn write_part(backend: &dyn Backend, write: Write) -> Result<Outcome, WriteError> {
+    if matches!(write, Write::LoadFirst { .. }) {
+        for _ in 1..START_TRIES {
+            match backend.write(write.clone()).await {
+                Err(WriteError::Unavailable(_)) => {}
+                decided => return decided,
+            }
+        }
+    }
+    backend.write(write).await
 }
 
 /// Returns the error of a load after the chain has got what `done` names.

@@ -500,15 +500,14 @@ async fn an_interrupted_load_is_repeated() {
         assert!(start.elapsed() < PATIENCE, "no part was loaded");
     }
     cluster.nodes[0].kill().await;
-    let mark = cluster.data(0).join("unfinished-load");
-    assert!(mark.exists(), "the load was complete");
+    let last = cluster.nodes[1].balance(&address(ACCOUNTS)).await;
+    assert_eq!(last, 0, "the load was complete");
     cluster.nodes[0].launch_with(&flags);
     cluster.nodes[0].until_listening().await;
     for node in &cluster.nodes {
         let balance = node.balance(&address(ACCOUNTS)).await;
         assert_eq!(balance, u128::from(ACCOUNTS));
     }
-    assert!(!mark.exists());
 }
 
 /// All members name the same file, as in a config that they share.

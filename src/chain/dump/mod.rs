@@ -21,6 +21,7 @@
 
 mod blocks;
 mod bytecode;
+mod facts;
 mod marks;
 mod read;
 #[cfg(test)]
@@ -39,6 +40,7 @@ use serde::{Deserialize, Deserializer, Serialize, de};
 use serde_json::{Value, value::RawValue};
 use std::{collections::BTreeMap, io};
 
+pub use facts::{FACTS_FORMAT, FactsFile};
 pub use write::{Options, write, write_with};
 
 /// The number of the format that this version writes.
@@ -205,6 +207,12 @@ impl Dump {
     /// Returns the fork that the dumped chain is, if the dump records one.
     pub fn fork(&self) -> Option<&ForkRecord> {
         self.praline.as_ref()?.fork.as_ref()
+    }
+
+    /// Returns the header of the dumped chain's first block, if the dump contains blocks.
+    pub fn first_header(&self) -> Option<&Header> {
+        let chain = self.canonical(None);
+        chain.values().next().map(|(_, block)| &block.header)
     }
 
     /// Returns [`Options::fork_flags`] of the run that wrote the dump.

@@ -6,6 +6,7 @@
 //! ```text
 //! ganache   ganache's spellings → ours        flags/     the flags by group
 //! compat    flags without a meaning here         start      praline, praline node
+//! foreground   signals, banner, end of a run
 //! keys, status, transfer, instances, …   the other commands
 //! ```
 //!
@@ -16,6 +17,7 @@ mod backup;
 mod browser;
 mod compat;
 mod flags;
+pub(crate) mod foreground;
 mod ganache;
 mod http;
 mod instances;

@@ -11,8 +11,8 @@ use super::{
     metrics::NodeCollector,
     no_peers::NoPeers,
     output::NodeOutput,
-    resume::after_reset,
     rpc_setup::{RpcSetup, rpc_setup},
+    start::settings::after_reset,
     storage::NodeStorage,
     watch::{ClusterWatch, watch_failures},
 };

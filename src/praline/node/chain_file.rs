@@ -4,6 +4,7 @@
 
 use super::dump_file::{RETRY_PAUSE, TRIES_MAX};
 use crate::telemetry::{Printer, Progress};
+use alloy::primitives::{B256, Keccak256};
 use praline_chain::import::{DecodeError, ImportedBlock, RawBlock};
 use praline_replica::{
     api::Backend,
@@ -11,7 +12,7 @@ use praline_replica::{
 };
 use std::{
     fs::File,
-    io::{self, BufReader, Read},
+    io::{self, BufRead as _, BufReader, Read},
     path::{Path, PathBuf},
     sync::Arc,
     thread,
@@ -175,6 +176,34 @@ fn recover_all(raw: Vec<RawBlock>) -> Result<Vec<Arc<ImportedBlock>>, DecodeErro
             }
         }
         Ok(all)
+    })
+}
+
+/// Returns the digest of a file. That of a pipe, which can be read only once, is new each time.
+pub(super) async fn digest_of(path: &Path) -> Result<B256, ChainFileError> {
+    let file = path.to_owned();
+    let read = move || {
+        let mut hasher = Keccak256::new();
+        if !file.metadata()?.is_file() {
+            hasher.update(super::clock::now_ms().to_be_bytes());
+            return Ok(hasher.finalize());
+        }
+        let mut input = BufReader::new(File::open(file)?);
+        loop {
+            let bytes = input.fill_buf()?;
+            if bytes.is_empty() {
+                return Ok(hasher.finalize());
+            }
+            hasher.update(bytes);
+            let length = bytes.len();
+            input.consume(length);
+        }
+    };
+    let digest = tokio::task::spawn_blocking(read).await;
+    let digest = digest.unwrap_or_else(|error| Err(io::Error::other(error)));
+    digest.map_err(|source| ChainFileError::Read {
+        path: path.to_owned(),
+        source,
     })
 }
 

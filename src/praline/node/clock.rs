@@ -15,7 +15,7 @@ use std::{
 use tokio::sync::Semaphore;
 
 /// The size of the part that all request ids of one start of a member have in common.
-const PREFIX_BYTES: usize = 8;
+const PREFIX_BYTES: usize = RequestId::ORIGIN_BYTES;
 
 /// Returns the time in Unix milliseconds.
 pub fn now_ms() -> u64 {
@@ -35,11 +35,6 @@ pub fn random_bytes<const N: usize>() -> Result<[u8; N], NodeError> {
     let mut bytes = [0; N];
     getrandom::fill(&mut bytes).map_err(NodeError::Randomness)?;
     Ok(bytes)
-}
-
-/// Returns whether two requests come from the same start of a member.
-pub(super) fn have_one_origin(one: &RequestId, other: &RequestId) -> bool {
-    one.0[..PREFIX_BYTES] == other.0[..PREFIX_BYTES]
 }
 
 /// Provides a replica with the system's clocks and tokio's tasks.

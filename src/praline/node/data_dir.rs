@@ -7,18 +7,20 @@
 //!     cluster.json      the cluster's id, the digest of the config that it began with, its genesis time, and the key of
 //!                       the folder's member: a copy of another member's folder has that member's votes
 //!     rules.json        the rules that the chain began with, without keys
-//!     settings.json     the settings of the last start beside them (see `resume`)
+//!     settings.json     the settings of the last start beside them (see `start::settings`)
 //!     .gitignore        excludes the folder from repositories
 //!     restoring         exists until a backup is restored completely (see `restore`)
 //!     node.keys         the secret keys of all members, if `praline --nodes N` generated them (mode 0600)
 //!     last-dump.json    the files that the member has loaded or dumped last
-//!     unfinished-load   exists until a dump is loaded completely (see `load_mark`)
 //!     …                 the files of `storage`
 //! ```
 //!
 //! *Invariant.* A folder is written only while its lock is held.
 
-use super::{NodeError, clock};
+use super::{
+    NodeError, clock,
+    folder::{Content, Folder},
+};
 use crate::config::{ClusterConfig, sync_name};
 use alloy::primitives::{B256, hex};
 use praline_chain::Divergence;
@@ -26,7 +28,6 @@ use praline_consensus::ClusterId;
 use praline_replica::backup::public_rules;
 use praline_types::PublicKey;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use std::{
     fs::{self, DirBuilder, File, TryLockError},
     io::{self, Write as _},
@@ -39,8 +40,9 @@ const TEMPORARY_PREFIX: &str = "praline-data-";
 /// The age from which the root of a killed process is removed.
 const LEFTOVER_AGE: Duration = Duration::from_mins(1);
 /// The format of a whole folder. Any change that an older program must not touch raises it, and is written afterwards.
-const IDENTITY_FORMAT: u32 = 2;
-const IDENTITY_FILE: &str = "cluster.json";
+/// Format 3 has the log entries of version 0.2.0.
+const IDENTITY_FORMAT: u32 = 3;
+pub(super) const IDENTITY_FILE: &str = "cluster.json";
 /// The settings of the last start.
 pub(super) const SETTINGS_FILE: &str = "settings.json";
 /// The file whose lock a working process holds.
@@ -48,8 +50,8 @@ pub(super) const LOCK_FILE: &str = "lock";
 /// The chain's rules as JSON.
 pub const RULES_FILE: &str = "rules.json";
 /// The file that exists while a backup is being restored. It is empty until the folder is complete.
-const RESTORING_FILE: &str = "restoring";
-const RESTORED: &[u8] = b"complete";
+pub(super) const RESTORING_FILE: &str = "restoring";
+pub(super) const RESTORED: &[u8] = b"complete";
 
 /// The place of a member's data.
 #[derive(Debug)]
@@ -69,9 +71,12 @@ impl DataLocation {
         }
     }
 
-    /// Returns whether it holds a chain from an earlier start, or the beginning of one.
-    pub(super) fn is_used(&self) -> bool {
-        matches!(self, Self::Disk(dir) if dir.is_used())
+    /// Returns the locked folder, if there is one.
+    pub(super) fn dir(&self) -> Option<&NodeDir> {
+        match self {
+            Self::Memory => None,
+            Self::Disk(dir) => Some(dir),
+        }
     }
 }
 
@@ -152,13 +157,6 @@ impl Identity {
     }
 }
 
-/// Does the same as [`NodeDir::is_used`] without the folder's lock.
-pub(super) fn is_used(folder: &Path) -> bool {
-    let names = [IDENTITY_FILE, praline_chain::disk::FILE_NAME, "log"];
-    let is_restored = folder.join(RESTORING_FILE).exists();
-    !is_restored && names.iter().any(|name| folder.join(name).exists())
-}
-
 /// Stores the key of a member that has started, if version 0.1.0 has left it out.
 pub(super) fn add_key(folder: &Path, key: PublicKey) -> Result<(), NodeError> {
     match Identity::read(folder)? {
@@ -232,13 +230,7 @@ impl NodeDir {
 
     /// Returns the time of the genesis block of the chain in the folder.
     pub fn genesis_time(&self) -> Result<Option<u64>, NodeError> {
-        if let Some(identity) = self.identity()? {
-            return Ok(Some(identity.genesis_timestamp));
-        }
-        // `cluster.json` may be lost alone.
-        let rules = self.rules().unwrap_or_default();
-        let rules: Value = serde_json::from_str(&rules).unwrap_or_default();
-        Ok(rules["genesis"]["timestamp"].as_u64())
+        Ok(Folder::read(&self.path)?.genesis_time())
     }
 
     /// Returns the rules that the chain in the folder began with, as JSON.
@@ -253,69 +245,51 @@ impl NodeDir {
         config: &ClusterConfig,
         cluster: Option<ClusterId>,
     ) -> Result<(), NodeError> {
-        let (wanted, found) = (config.cluster_id(), self.identity()?);
+        let folder = Folder::read(&self.path)?;
+        check_owner(config, &folder)?;
+        self.mark(config, cluster, &folder)
+    }
+
+    /// Writes what the surveyed `folder` lacks to be that of this config's member, in the present format.
+    pub(super) fn mark(
+        &self,
+        config: &ClusterConfig,
+        cluster: Option<ClusterId>,
+        folder: &Folder,
+    ) -> Result<(), NodeError> {
         // The file may exist. A node also works without it.
         let _ = File::create_new(self.path.join(".gitignore"))
             .and_then(|mut file| file.write_all(b"*\n"));
-        let name = self.path.file_name().and_then(|name| name.to_str());
-        let own = name.and_then(|name| config.member_named(name));
-        let member_key = own.map(|own| B256::new(own.member.public_key.0));
-        match found {
-            Some(found) if found.config_id() != Some(wanted) => {
-                return Err(NodeError::OtherCluster {
-                    path: self.path.clone(),
-                    config: config.name(),
-                    expected: short(wanted),
-                    found: found.config_id().map(short).unwrap_or_default(),
-                });
-            }
-            Some(found) if found.member_key == member_key => {}
-            // The key stays as it is: a start with a wrong config must change nothing.
-            Some(found) => self.refuse_copy(config, found.member_key)?,
-            None => Identity {
-                format: IDENTITY_FORMAT,
-                cluster_id: cluster,
-                config_id: Some(wanted),
-                member_key,
-                founders: Some(config.initial_members_digest()),
-                is_restored: self.is_restoring(),
-                genesis_timestamp: config.chain.genesis.timestamp,
-            }
-            .write(&self.path)?,
+        // A key stays as it is: a start with a wrong config must change nothing (see `check_key`).
+        let found = folder.identity.unwrap_or_else(|| Identity {
+            format: IDENTITY_FORMAT,
+            cluster_id: None,
+            config_id: Some(config.cluster_id()),
+            member_key: own_key(config, &self.path),
+            founders: Some(config.initial_members_digest()),
+            is_restored: folder.content == Content::HalfRestored,
+            genesis_timestamp: config.chain.genesis.timestamp,
+        });
+        let identity = Identity {
+            format: IDENTITY_FORMAT,
+            cluster_id: cluster.or(found.cluster_id),
+            config_id: found.config_id(),
+            ..found
+        };
+        if folder.identity != Some(identity) {
+            identity.write(&self.path)?;
         }
-        if let Some(cluster) = cluster {
-            join(&self.path, cluster)?;
-        }
-        let rules = self.path.join(RULES_FILE);
-        if rules.exists() {
+        if folder.rules.is_some() {
             return Ok(());
         }
         let text = serde_json::to_string(&public_rules(&config.rules())).unwrap_or_default();
-        write_durably(&rules, text.as_bytes())
-    }
-
-    /// Refuses a folder that belongs to another member of the config.
-    fn refuse_copy(&self, config: &ClusterConfig, key: Option<B256>) -> Result<(), NodeError> {
-        let mut members = config.members.iter();
-        match members.find(|it| Some(B256::new(it.member.public_key.0)) == key) {
-            Some(other) => Err(NodeError::CopiedFolder {
-                path: self.path.clone(),
-                member: other.member.name.clone(),
-            }),
-            // The member has a new key (see `check_key`).
-            None => Ok(()),
-        }
+        write_durably(&self.path.join(RULES_FILE), text.as_bytes())
     }
 
     /// Returns whether it holds a chain, or the beginning of one. A chain that was restored, and has never been started,
     /// does not count.
     pub fn is_used(&self) -> bool {
-        is_used(&self.path)
-    }
-
-    /// Returns whether a restoration was interrupted here.
-    pub(super) fn is_restoring(&self) -> bool {
-        fs::read(self.path.join(RESTORING_FILE)).is_ok_and(|mark| mark != RESTORED)
+        Content::of(&self.path) == Content::Used
     }
 
     /// Marks the folder as complete. The folders of a cluster are complete when all have this mark.
@@ -366,6 +340,38 @@ impl NodeDir {
         };
         end().map_err(NodeError::io("remove", &path))
     }
+}
+
+/// Refuses a folder of another cluster, and the copy of another member's folder.
+pub(super) fn check_owner(config: &ClusterConfig, folder: &Folder) -> Result<(), NodeError> {
+    let Some(found) = folder.identity else {
+        return Ok(());
+    };
+    let (path, wanted) = (folder.path.clone(), config.cluster_id());
+    if found.config_id() != Some(wanted) {
+        return Err(NodeError::OtherCluster {
+            path,
+            config: config.name(),
+            expected: short(wanted),
+            found: found.config_id().map(short).unwrap_or_default(),
+        });
+    }
+    let mut members = config.members.iter().map(|it| &it.member);
+    let owner = members.find(|it| Some(B256::new(it.public_key.0)) == found.member_key);
+    // Without an owner, the member has a new key (see `check_key`).
+    match owner.filter(|_| found.member_key != own_key(config, &path)) {
+        Some(other) => Err(NodeError::CopiedFolder {
+            path,
+            member: other.name.clone(),
+        }),
+        None => Ok(()),
+    }
+}
+
+/// Returns the key of the member after which a folder is named.
+fn own_key(config: &ClusterConfig, folder: &Path) -> Option<B256> {
+    let own = config.member_named(folder.file_name()?.to_str()?)?;
+    Some(B256::new(own.member.public_key.0))
 }
 
 fn short(id: B256) -> String {

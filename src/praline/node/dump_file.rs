@@ -4,10 +4,12 @@
 mod load;
 mod write;
 
-pub(super) use load::FirstDump;
+pub(super) use load::ReadDump;
+pub(super) use write::Dumped;
 
-use super::{NodeError, last_dump::LastDumps};
-use crate::config::FilesConfig;
+use super::{NodeError, forking, last_dump::LastDumps};
+use crate::config::{ClusterConfig, FilesConfig};
+use alloy::primitives::B256;
 use praline_chain::{Chain, dump::DumpError};
 use praline_replica::{
     api::{Backend, ReadError},
@@ -17,7 +19,7 @@ use std::{
     io,
     path::{Path, PathBuf},
     sync::Arc,
-    time::{Duration, Instant},
+    time::Duration,
 };
 use tokio::sync::Mutex;
 
@@ -43,10 +45,8 @@ pub struct DumpFiles {
     pub historical_states: bool,
     /// The file for a fork's facts.
     pub fork_facts: Option<PathBuf>,
-    /// The data folder of the first member, which has the records of dumps. They disappear with its chain.
-    folder: Option<PathBuf>,
-    /// A time before the members of this process ran.
-    started: Option<Instant>,
+    /// The digest of this run's fork flags.
+    fork_flags: Option<B256>,
     /// The last dumps. The writer of the next one holds the lock.
     last: Arc<Mutex<LastDumps>>,
 }
@@ -128,28 +128,27 @@ impl From<&FilesConfig> for DumpFiles {
             interval: seconds.map(|it| Duration::from_secs(it.get())),
             historical_states: files.preserve_historical_states,
             fork_facts: files.fork_facts.clone(),
-            folder: None,
-            started: None,
+            fork_flags: None,
             last: Arc::default(),
         }
     }
 }
 
 impl DumpFiles {
-    /// Sets the data folder, if there is one. The call precedes the start of the members.
-    #[must_use]
-    pub(super) fn recorded_in(self, folder: Option<&Path>) -> Self {
+    /// Returns the files of a config. `folder` is that of the first member, which has the records of dumps; they
+    /// disappear with its chain.
+    pub(super) fn of(config: &ClusterConfig, folder: Option<&Path>) -> Self {
         Self {
-            folder: folder.map(Path::to_owned),
-            started: Some(Instant::now()),
-            last: Arc::new(Mutex::new(LastDumps::read(folder))),
-            ..self
+            fork_flags: Some(forking::digest_of_flags(config)),
+            ..Self::from(&config.files).recorded_in(folder)
         }
     }
 
-    /// Returns the data folder, if there is one.
-    pub(super) fn folder(&self) -> Option<&Path> {
-        self.folder.as_deref()
+    fn recorded_in(self, folder: Option<&Path>) -> Self {
+        Self {
+            last: Arc::new(Mutex::new(LastDumps::read(folder))),
+            ..self
+        }
     }
 }
 
@@ -165,11 +164,6 @@ fn file_at(path: &Path) -> PathBuf {
     } else {
         path.to_owned()
     }
-}
-
-/// Returns whether the chain has changed since its genesis.
-pub(super) fn has_begun(chain: &Chain) -> bool {
-    chain.version() > 0
 }
 
 /// Returns the chain as soon as there is a leader.

@@ -32,6 +32,9 @@ pub enum NodeError {
         /// The reason.
         reason: String,
     },
+    /// Another write has ended this start's claim on the new chain, before a fork or a dump changed it.
+    #[error("another member or a client has written to the new chain")]
+    Taken,
     /// The backup to start with.
     #[error(transparent)]
     Restore(#[from] Box<super::restore::RestoreError>),
@@ -256,7 +259,7 @@ pub enum NodeError {
 }
 
 impl NodeError {
-    pub(super) fn io(
+    pub(crate) fn io(
         action: &'static str,
         path: impl Into<PathBuf>,
     ) -> impl FnOnce(io::Error) -> Self {

@@ -1,31 +1,46 @@
 //! Starts a fork (`--fork-url`), before the members of a new chain answer clients.
 //!
-//! *Invariants.* An existing chain gets only what an interrupted start has left out. Its facts are in its log, so it
-//! needs no network. A file with facts that the fork lacks does not disappear.
+//! *Invariants.* An existing chain needs no network, because its facts are in its log. A dump is loaded on the block from
+//! which its chain forks, unless the flags name another one. A file with facts that the fork lacks does not disappear.
 
 mod facts_file;
 
-use super::{
-    NodeError,
-    dump_file::{RETRY_PAUSE, has_begun, wait_for_chain},
-    last_dump::keep,
-    new_file::NewFile,
-};
+pub(super) use facts_file::FactsFile;
+
+use super::{NodeError, dump_file::RETRY_PAUSE, last_dump::keep, new_file::NewFile};
 use crate::{
     config::{ClusterConfig, ForkConfig},
-    telemetry::Printer,
+    telemetry::{Notice, Printer},
 };
-use facts_file::{AnvilCache, FactsFile};
+use alloy::primitives::{B256, keccak256};
+use facts_file::AnvilCache;
 use praline_chain::{
-    Chain, ForkBase, ForkRecord,
+    Chain, ForkRecord,
     command::Write,
+    dump::Dump,
     facts::{FactKey, Facts},
 };
 use praline_replica::{
     api::{Backend, WriteError},
+    load::{add_facts, is_taken},
     upstream::{ForkTarget, Upstream},
 };
 use std::{collections::BTreeSet, io, iter, path::Path, sync::Arc};
+
+/// What a new chain forks.
+#[derive(Debug)]
+enum Source<'a> {
+    /// Nothing.
+    None,
+    /// The live network.
+    Network,
+    /// The fork of a dump, whose blocks follow.
+    Dumped(&'a ForkRecord),
+    /// The fork of `--fork-facts`.
+    Record(&'a ForkRecord),
+    /// The block of anvil's cache.
+    Anvil(&'a AnvilCache),
+}
 
 /// Makes the client for the live network, which may have no URL yet.
 pub(super) fn upstream(config: &ForkConfig) -> Arc<dyn Upstream> {
@@ -35,55 +50,159 @@ pub(super) fn upstream(config: &ForkConfig) -> Arc<dyn Upstream> {
     ))
 }
 
-/// Forks the live network of the config, if the chain is new, and returns the chain.
+/// Returns the digest of the flags that decide what a new chain forks. It has no URL, which may be a secret.
+pub(super) fn digest_of_flags(config: &ClusterConfig) -> B256 {
+    let has_source = !config.fork.urls.is_empty() || config.files.fork_facts.is_some();
+    keccak256(format!("{:?}", has_source.then_some(&config.fork.target)))
+}
+
+/// Decides what a new chain forks. With the flags of the run that wrote the dump, the dumped chain continues, whatever
+/// `anvil_reset` has made of it. Otherwise the flags count.
+fn choose<'a>(
+    config: &ClusterConfig,
+    file: Option<&'a FactsFile>,
+    dump: Option<&'a Dump>,
+) -> Source<'a> {
+    if let Some(dump) = dump.filter(|dump| dump.fork_flags() == Some(digest_of_flags(config))) {
+        return dump.fork().map_or(Source::None, Source::Dumped);
+    }
+    match file {
+        Some(FactsFile::Record(record)) => Source::Record(record),
+        Some(FactsFile::Anvil(cache)) => Source::Anvil(cache),
+        None if config.fork.urls.is_empty() => Source::None,
+        None => Source::Network,
+    }
+}
+
+/// Makes a claimed chain the fork that the flags and the dump ask for, if any.
 pub(super) async fn begin(
     config: &ClusterConfig,
+    file: Option<&FactsFile>,
+    dump: Option<&Dump>,
     backend: &dyn Backend,
     printer: &Printer,
-) -> Result<Arc<Chain>, NodeError> {
-    let file = read(config)?;
-    if config.fork.urls.is_empty() && file.is_none() {
-        return Ok(backend.local());
-    }
-    let target = &config.fork.target;
-    let url = config.fork.urls.first().map(ToString::to_string);
-    let failed = |reason: String| NodeError::Fork {
-        host: url.clone().unwrap_or_else(|| "a live network".to_owned()),
-        reason,
-    };
-    loop {
-        let chain = wait_for_chain(backend)
-            .await
-            .map_err(|error| failed(error.to_string()))?;
-        if chain.fork().is_none() && has_begun(&chain) {
+) -> Result<(), NodeError> {
+    let source = choose(config, file, dump);
+    if matches!(source, Source::None) {
+        if !config.fork.urls.is_empty() {
             printer.warning(
-                "the data folder has a chain that is no fork, and which continues; use another folder, or `anvil_reset` with `forking`",
+                "the dumped chain was reset and is no fork, and it continues; remove the dump, or call `anvil_reset` with `forking`",
             );
-            return Ok(chain);
+        } else if let Some(record) = dump.and_then(Dump::fork) {
+            printer.warning(&format!(
+                "the dump is of a fork of block {}, and this chain is none: values that the fork had not read are zero \
+                 here; add `--fork-url` to read them",
+                record.base.header.number
+            ));
         }
-        let begun = match (&file, chain.fork()) {
-            (_, Some(fork)) => complete(&chain, &fork.base, file.as_ref(), backend, printer).await,
-            (None, None) => backend.fork(target.clone()).await,
-            (Some(FactsFile::Record(record)), None) => begin_with(record, backend).await,
-            (Some(FactsFile::Anvil(cache)), None) => {
-                begin_with_anvil_cache(cache, config, &chain, backend).await?
-            }
+        return Ok(());
+    }
+    let _notice = Notice::start(printer, format!("Forking {}", host(config)));
+    loop {
+        let begun = match source {
+            Source::None => Ok(()),
+            Source::Network => backend.fork(target(config, dump, backend).await).await,
+            Source::Dumped(record) => begin_with(record, backend, false).await,
+            Source::Record(record) => begin_with(record, backend, true).await,
+            Source::Anvil(cache) => begin_with_anvil_cache(cache, config, backend).await?,
         };
         match begun {
-            Ok(()) => return Ok(backend.local()),
+            Ok(()) => break,
+            // The start has the claim, so it may fork again.
             Err(WriteError::Unavailable(_)) => tokio::time::sleep(RETRY_PAUSE).await,
-            Err(error) => {
-                // Another member may have created the fork, and this one may not have applied it yet.
-                let now = wait_for_chain(backend).await;
-                let now = now.map_err(|error| failed(error.to_string()))?;
-                match now.fork() {
-                    // A list that the chain refuses would be refused again.
-                    Some(_) if !now.lacks_replay() => return Ok(now),
-                    Some(_) if chain.fork().is_none() => {}
-                    _ => return Err(failed(error.to_string())),
-                }
+            Err(error) => return Err(failed(config, &error)),
+        }
+    }
+    match source {
+        Source::Dumped(_) => resume(config, file, backend, printer).await,
+        _ => Ok(()),
+    }
+}
+
+/// Returns the fork of the flags, at the block of the dump if they pin none.
+async fn target(config: &ClusterConfig, dump: Option<&Dump>, backend: &dyn Backend) -> ForkTarget {
+    let target = &config.fork.target;
+    let is_fixed = |block: &String| block.starts_with(|first: char| first.is_ascii_digit());
+    let is_pinned = target.transaction.is_some() || target.block.as_ref().is_some_and(is_fixed);
+    let at = |number: u64| ForkTarget {
+        block: Some(number.to_string()),
+        ..target.clone()
+    };
+    let Some(dump) = dump.filter(|_| !is_pinned) else {
+        return target.clone();
+    };
+    if let Some(record) = dump.fork() {
+        return at(record.base.header.number);
+    }
+    // Dumps of format 1 begin with the network's block, and anvil's with the one after it.
+    let (Some(first), Some(network)) = (dump.first_header(), backend.upstream()) else {
+        return target.clone();
+    };
+    let live = network.base(at(first.number)).await;
+    if live.is_ok_and(|live| live.header == *first) {
+        return at(first.number);
+    }
+    first.number.checked_sub(1).map_or(target.clone(), at)
+}
+
+/// Continues a chain that exists: a fork gets the facts of the file that it lacks.
+pub(super) async fn resume(
+    config: &ClusterConfig,
+    file: Option<&FactsFile>,
+    backend: &dyn Backend,
+    printer: &Printer,
+) -> Result<(), NodeError> {
+    let chain = backend.local();
+    let Some(base) = chain.fork().map(|fork| &fork.base) else {
+        printer.warning(
+            "the data folder has a chain that is no fork, and which continues; use another folder, or `anvil_reset` with `forking`",
+        );
+        return Ok(());
+    };
+    let record = match file {
+        None => return Ok(()),
+        Some(FactsFile::Record(record)) if record.base.hash == base.hash => (**record).clone(),
+        Some(FactsFile::Anvil(cache))
+            if cache.block() == (base.header.number, base.header.timestamp) =>
+        {
+            ForkRecord {
+                base: (**base).clone(),
+                added: cache.facts(base.hash),
             }
         }
+        Some(_) => {
+            printer.warning(
+                "the file of `--fork-facts` was not used: the chain is a fork of another block, and continues; use \
+                 another folder to start from the file",
+            );
+            return Ok(());
+        }
+    };
+    loop {
+        match add_facts(backend, &record).await {
+            Ok(()) => return Ok(()),
+            Err(WriteError::Unavailable(_)) => tokio::time::sleep(RETRY_PAUSE).await,
+            Err(error) => {
+                // A list that the chain refuses would be refused again, and the network has the values, too.
+                printer.warning(&failed(config, &error).to_string());
+                return Ok(());
+            }
+        }
+    }
+}
+
+fn host(config: &ClusterConfig) -> String {
+    let url = config.fork.urls.first();
+    url.map_or_else(|| "a live network".to_owned(), ToString::to_string)
+}
+
+fn failed(config: &ClusterConfig, error: &WriteError) -> NodeError {
+    if is_taken(error) {
+        return NodeError::Taken;
+    }
+    NodeError::Fork {
+        host: host(config),
+        reason: error.to_string(),
     }
 }
 
@@ -93,7 +212,7 @@ fn bad_file(config: &ClusterConfig, reason: String) -> NodeError {
 }
 
 /// Reads the file of `--fork-facts`, if it is there. It must be of the block that the flags name.
-fn read(config: &ClusterConfig) -> Result<Option<FactsFile>, NodeError> {
+pub(super) fn read(config: &ClusterConfig) -> Result<Option<FactsFile>, NodeError> {
     let Some(path) = &config.files.fork_facts else {
         return Ok(None);
     };
@@ -120,51 +239,6 @@ fn read(config: &ClusterConfig) -> Result<Option<FactsFile>, NodeError> {
         )),
         _ => Ok(Some(file)),
     }
-}
-
-/// Adds what an interrupted start has left out of a fork: facts of the file, and the live block.
-async fn complete(
-    chain: &Chain,
-    base: &ForkBase,
-    file: Option<&FactsFile>,
-    backend: &dyn Backend,
-    printer: &Printer,
-) -> Result<(), WriteError> {
-    let block = (base.header.number, base.header.timestamp);
-    let found: Vec<Facts> = match file {
-        None => Vec::new(),
-        Some(FactsFile::Record(record)) if record.base.hash == base.hash => {
-            lists(record).cloned().collect()
-        }
-        Some(FactsFile::Anvil(cache)) if cache.block() == block => cache.facts(base.hash),
-        Some(_) => {
-            printer.warning(
-                "the file of `--fork-facts` was not used: the chain is a fork of another block, and continues; use \
-                 another folder to start from the file",
-            );
-            Vec::new()
-        }
-    };
-    for facts in found {
-        let facts = lacked(facts, chain);
-        if !facts.is_empty() {
-            backend.write(Write::Facts(Arc::new(facts))).await?;
-        }
-    }
-    if chain.lacks_replay() {
-        backend.write(Write::Replay).await?;
-    }
-    Ok(())
-}
-
-/// Leaves only the facts that a chain lacks, so that its log does not grow at each start.
-fn lacked(mut facts: Facts, chain: &Chain) -> Facts {
-    let lacks = |key: FactKey| chain.state().lacks(&key);
-    facts.accounts.retain(|it| lacks(FactKey::Account(it.0)));
-    facts.slots.retain(|it| lacks(FactKey::Slot(it.0, it.1)));
-    let hashes = &mut facts.block_hashes;
-    hashes.retain(|it| lacks(FactKey::BlockHash(it.0)));
-    facts
 }
 
 /// Returns all facts of a record.
@@ -220,19 +294,16 @@ pub(super) fn put_record(
     Ok(())
 }
 
-/// Starts a fork with the facts of an earlier one.
-async fn begin_with(record: &ForkRecord, backend: &dyn Backend) -> Result<(), WriteError> {
-    let base = Arc::new(record.base.clone());
-    backend
-        .write(Write::Fork {
-            base,
-            only_new: true,
-        })
-        .await?;
-    for facts in &record.added {
-        backend.write(Write::Facts(Arc::new(facts.clone()))).await?;
-    }
-    if record.base.replay.is_some() {
+/// Starts a fork with the facts of an earlier one. With `replays`, it executes the live block of the record, if any.
+async fn begin_with(
+    record: &ForkRecord,
+    backend: &dyn Backend,
+    replays: bool,
+) -> Result<(), WriteError> {
+    let (base, only_new) = (Arc::new(record.base.clone()), true);
+    backend.write(Write::Fork { base, only_new }).await?;
+    add_facts(backend, record).await?;
+    if replays && record.base.replay.is_some() {
         backend.write(Write::Replay).await?;
     }
     Ok(())
@@ -242,13 +313,13 @@ async fn begin_with(record: &ForkRecord, backend: &dyn Backend) -> Result<(), Wr
 async fn begin_with_anvil_cache(
     cache: &AnvilCache,
     config: &ClusterConfig,
-    chain: &Chain,
     backend: &dyn Backend,
 ) -> Result<Result<(), WriteError>, NodeError> {
     let refuse = |reason| bad_file(config, reason);
     if config.fork.urls.is_empty() {
-        let record = cache.record(&config.fork.target, chain).map_err(refuse)?;
-        return Ok(begin_with(&record, backend).await);
+        let (new, _) = Chain::genesis(config.rules());
+        let record = cache.record(&config.fork.target, &new).map_err(refuse)?;
+        return Ok(begin_with(&record, backend, true).await);
     }
     let (number, timestamp) = cache.block();
     let target = ForkTarget {

@@ -6,7 +6,8 @@
 
 use super::{
     NodeError, clock,
-    data_dir::{Identity, NodeDir, is_used},
+    data_dir::{Identity, NodeDir},
+    folder::Content,
 };
 use crate::config::{
     ClusterConfig, ConfigError, SecretSource, create_private, public_key_of, read_key_file,
@@ -144,7 +145,7 @@ impl StoredChain {
         for number in 1..=usize::from(u8::MAX) {
             let folder = root.join(member(number));
             let identity = Identity::read(&folder)?;
-            if !is_used(&folder) {
+            if Content::of(&folder) != Content::Used {
                 continue;
             }
             chain.exists = true;

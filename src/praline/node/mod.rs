@@ -1,7 +1,7 @@
-//! Runs nodes as processes: folders, sockets, clocks, signals, and the wiring of all parts.
+//! Runs nodes on this machine: folders, sockets, clocks, and the wiring of all parts.
 //!
 //! ```text
-//! slot ─► data_dir (lock) + listeners ─► assemble: storage, net, consensus, replica, rpc ─► banner ─► signal ─► stop
+//! start: slot, folder, plan ─► assemble: storage, net, consensus, replica, rpc ─► nodes: kill, restart, dump, stop
 //! ```
 //!
 //! *Invariants.* Problems of the machine (a port in use, a locked folder) are reported in one sentence before the
@@ -14,28 +14,25 @@ pub mod data_dir;
 mod dump_file;
 mod engine;
 mod error;
-mod first_rules;
 mod flusher;
+mod folder;
 mod forking;
 mod generated;
 mod identity;
 mod instance;
 mod last_dump;
 pub mod listeners;
-mod load_mark;
 mod metrics;
 pub(crate) mod new_file;
 mod no_peers;
+mod nodes;
 mod output;
 pub mod replay;
-mod restart;
 pub mod restore;
-mod resume;
 mod rpc_setup;
-mod run;
-mod running;
 pub mod signals;
 pub mod slot;
+mod start;
 mod storage;
 pub mod verify;
 mod watch;
@@ -49,4 +46,9 @@ pub use error::NodeError;
 pub use generated::{generated, generated_count};
 pub use instance::{HeldInstance, INSTANCE_VARIABLE, Instance};
 pub use output::Output;
-pub use run::{RunCluster, RunMember, StorageMode, run_cluster, run_member};
+pub(crate) use {
+    nodes::{Event, Nodes, Requests},
+    start::{Members, start},
+};
+// The paths of version 0.1.0.
+pub use crate::cli::foreground::{RunCluster, RunMember, StorageMode, run_cluster, run_member};

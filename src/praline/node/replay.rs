@@ -9,7 +9,13 @@
 
 pub mod rehearsal;
 
-use super::{NodeError, data_dir::RULES_FILE, restore};
+use super::{
+    NodeError,
+    data_dir::RULES_FILE,
+    folder::Folder,
+    restore,
+    start::settings::{FirstRules, resume},
+};
 use crate::{
     config::ClusterConfig,
     telemetry::{Printer, Progress},
@@ -31,11 +37,11 @@ use praline_consensus::{
 use praline_replica::{
     Prepared, StartError,
     api::{Backend, ClusterStatus, ReadError, WriteError},
-    backup::{BackupError, public_rules},
+    backup::BackupError,
 };
 use praline_types::{LogIndex, MemberId, Role};
 use std::{
-    fs::{self, File, TryLockError},
+    fs::{File, TryLockError},
     io,
     path::{Path, PathBuf},
     sync::Arc,
@@ -173,7 +179,7 @@ pub struct StoppedNode {
 }
 
 impl StoppedNode {
-    /// Opens a folder. The rules are those of the config, if there is one, or those in the folder.
+    /// Opens a folder. The rules are those in the folder; the config stands in if it has lost them.
     pub fn open(path: &Path, config: Option<ClusterConfig>) -> Result<Self, ReplayError> {
         let not_a_folder = |missing| ReplayError::NotAFolder {
             path: path.to_owned(),
@@ -186,18 +192,7 @@ impl StoppedNode {
             return Err(not_a_folder(FILE_NAME));
         }
         let lock = lock(path)?;
-        // A config that says `amsterdam` means other rules than such a chain began with.
-        let is_draft =
-            |rules: ChainSpec| rules.forks.activation(Hardfork::AmsterdamDraft).is_some();
-        let spec = match config.filter(|_| !rules(path).is_ok_and(is_draft)) {
-            Some(mut config) => {
-                if let Some(seconds) = genesis_time(path) {
-                    config.settle_genesis_time(seconds);
-                }
-                public_rules(&config.chain)
-            }
-            None => rules(path)?,
-        };
+        let spec = rules(&Folder::read(path)?, config)?;
         Ok(Self {
             path: path.to_owned(),
             spec: Arc::new(spec),
@@ -356,21 +351,30 @@ fn lock(path: &Path) -> Result<Option<File>, ReplayError> {
     }
 }
 
-fn rules(path: &Path) -> Result<ChainSpec, ReplayError> {
+/// Returns the rules that the folder's chain began with. A config may have changed since, so it counts only if the folder
+/// has lost them.
+fn rules(folder: &Folder, config: Option<ClusterConfig>) -> Result<ChainSpec, ReplayError> {
     let refuse = |reason| ReplayError::Rules {
-        path: path.to_owned(),
-        reason,
+        path: folder.path.clone(),
+        reason: format!("{RULES_FILE}: {reason}"),
     };
-    let text = fs::read_to_string(path.join(RULES_FILE))
-        .map_err(|error| refuse(format!("{RULES_FILE}: {error}")))?;
-    serde_json::from_str(&text).map_err(|error| refuse(format!("{RULES_FILE}: {error}")))
-}
-
-/// Returns the genesis time that the folder holds.
-fn genesis_time(path: &Path) -> Option<u64> {
-    let text = fs::read_to_string(path.join("cluster.json")).ok()?;
-    let json: serde_json::Value = serde_json::from_str(&text).ok()?;
-    json["genesisTimestamp"].as_u64()
+    let first = FirstRules::of(folder);
+    let Some(mut config) = config else {
+        let text = folder.rules.as_ref();
+        let text = text.ok_or_else(|| refuse("the file cannot be read".to_owned()))?;
+        let bare = serde_json::from_str(text).map_err(|error| refuse(error.to_string()))?;
+        return Ok(match first {
+            Some(first) => first.spec(&bare)?,
+            None => bare,
+        });
+    };
+    if let Some(seconds) = folder.genesis_time() {
+        config.settle_genesis_time(seconds);
+    }
+    if let Some(first) = first.filter(|it| it.spec(&config.chain).is_ok()) {
+        resume(&mut config, &first)?;
+    }
+    Ok((*config.rules()).clone())
 }
 
 impl Replayed {

@@ -14,9 +14,9 @@
 use super::{
     NodeError,
     data_dir::NodeDir,
-    first_rules::sibling_with_other_digest,
+    folder::Folder,
     generated::store_keys,
-    resume::{self, Difference, difference, follow_config},
+    start::settings::{self, Difference, difference, follow_config},
 };
 use crate::{
     config::{ClusterConfig, Resumed},
@@ -217,6 +217,19 @@ pub async fn restore(mut restore: Restore, printer: &Printer) -> Result<Restored
     })
 }
 
+/// Returns the folder in `root` of a member that has a chain and would refuse one with the digest of this config.
+fn sibling_with_other_digest(config: &ClusterConfig, root: &Path) -> Option<PathBuf> {
+    let mut others = Folder::of_members(config, root)
+        .into_iter()
+        .filter(|folder| {
+            let identity = folder
+                .identity
+                .filter(|it| folder.is_used() && it.has_chain());
+            identity.is_some_and(|it| it.config_id() != Some(config.cluster_id()))
+        });
+    others.next().map(|folder| folder.path)
+}
+
 /// Restores a backup for a cluster that is about to start, and sets its genesis time. If a folder has a chain, the
 /// backup was restored earlier, and nothing happens.
 pub async fn restore_new(
@@ -272,7 +285,7 @@ async fn fill_or_clear(
 }
 
 /// Gives the config the rules of the backup, or refuses a config for another chain. Settings that may change from start
-/// to start follow the config from the first start on; see [`super::resume`].
+/// to start follow the config from the first start on; see `start::settings`.
 fn adopt_rules(
     path: &Path,
     config: &mut ClusterConfig,
@@ -357,7 +370,7 @@ async fn fill(
         }
         store_keys(config, folder)?;
         let rules = config.rules();
-        resume::begin(&rules, &rules, folder.path());
+        settings::begin(&rules, &rules, folder.path());
         folder.claim(config, None)?;
     }
     progress.finish();

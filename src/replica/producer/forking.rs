@@ -96,13 +96,8 @@ fn add_list(lists: &mut Vec<Vec<FactKey>>, keys: Vec<FactKey>) {
 }
 
 impl Producer {
-    /// Replaces the chain with a fork; with `only_new`, a chain that has changed already refuses it.
-    pub(super) async fn fork(
-        &mut self,
-        submission: Submission,
-        base: Arc<ForkBase>,
-        only_new: bool,
-    ) {
+    /// Replaces the chain with a fork.
+    pub(super) async fn fork(&mut self, submission: Submission, base: Arc<ForkBase>) {
         if !self.settle().await {
             return refuse_unproposed(vec![submission.reply]);
         }
@@ -110,12 +105,6 @@ impl Producer {
             let number = base.header.number;
             let reason =
                 format!("block {number} of the network has a header that no Ethereum block has");
-            let rejection = Rejection::InvalidValue(reason);
-            submission.reply.send(Submitted::Rejected(rejection));
-            return;
-        }
-        if only_new && self.tip_chain().is_some_and(|chain| chain.version() > 0) {
-            let reason = "the chain has begun; fork a live network with `anvil_reset`".to_owned();
             let rejection = Rejection::InvalidValue(reason);
             submission.reply.send(Submitted::Rejected(rejection));
             return;

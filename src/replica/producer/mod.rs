@@ -318,7 +318,7 @@ impl Producer {
             Write::Load(part) | Write::LoadFirst { part, .. } => {
                 self.load(submission, Arc::clone(part)).await;
             }
-            Write::Fork { base, .. } => self.fork(submission, Arc::clone(base), false).await,
+            Write::Fork { base, .. } => self.fork(submission, Arc::clone(base)).await,
             Write::Start(step) => self.start_step(submission, Arc::clone(step)).await,
             Write::Facts(facts) => self.add_facts(submission, Arc::clone(facts)).await,
             Write::Replay => self.replay(submission).await,

@@ -13,7 +13,10 @@ use crate::{
     params::Anything,
 };
 use alloy::{eips::BlockId, primitives::hex};
-use praline_chain::command::{Outcome, Write};
+use praline_chain::{
+    command::{Outcome, Write},
+    dump::FactsFile,
+};
 use praline_replica::{CertificateError, api::ClusterStatus};
 use praline_types::{MemberId, MemberStatus};
 
@@ -145,7 +148,7 @@ async fn fork_facts(call: Call) -> Answer {
         let record = chain.fork_record().ok_or_else(|| {
             RpcError::server("this chain forks no live network; start it with `--fork-url`")
         })?;
-        Json::of(&record, limit).map_err(|_| too_large(limit))
+        Json::of(&FactsFile::from(&record), limit).map_err(|_| too_large(limit))
     })
     .await
 }

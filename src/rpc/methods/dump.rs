@@ -16,7 +16,7 @@ use praline_chain::{
     dump::{self, Dump, DumpError},
     history::blocks,
 };
-use praline_replica::load::{LoadError, load, prepare};
+use praline_replica::load::{LoadError, load_dump};
 use std::{
     io::{self, Read as _},
     sync::Arc,
@@ -146,11 +146,9 @@ async fn load_state(call: Call, bytes: Bytes) -> Answer {
     let work = move || {
         let json = decompressed(&bytes, limits.json_bytes)?;
         refuse_dense(&json, limits.loaded_bytes)?;
-        let dump = Dump::parse(&json).map_err(LoadError::from)?;
-        Ok(prepare(&dump)?)
+        Ok(Dump::parse(&json).map_err(LoadError::from)?)
     };
-    let parts = call.run(work).await?;
-    load(&*call.backend, &parts).await?;
+    load_dump(&*call.backend, &call.run(work).await?).await?;
     Ok(Json::bool(true))
 }
 

@@ -1,23 +1,20 @@
 #![allow(clippy::unwrap_used)]
-use super::{
-    load::{LoadPlan, ReadDump, load_part},
-    *,
-};
+use super::*;
 use crate::{
-    node::{last_dump::Stamp, load_mark::LoadMark},
+    config::Settings,
+    node::{last_dump::Stamp, start::FirstData},
     telemetry::{Format, Printer, Style},
 };
-use alloy::primitives::{Address, Bytes, U256};
+use alloy::primitives::{Address, U256};
 use futures::FutureExt as _;
 use praline_chain::{
-    command::{Cheat, Write},
-    load::{LoadPart, LoadStep},
+    command::{StartStep, Write},
     spec::Hardfork,
+    startup::Filling,
     state::StateRead as _,
-    testing::{cheat, spec},
+    testing::spec,
 };
 use praline_replica::testing::TestCluster;
-use praline_types::RequestId;
 use serde_json::Value;
 use std::fs;
 use tempfile::TempDir;
@@ -58,11 +55,26 @@ impl Place {
 
     /// Starts a member, up to the moment when it serves clients.
     async fn start(&self, node: u64, dumps: &DumpFiles) -> Result<(), NodeError> {
-        let mut mark = LoadMark::read(dumps.folder(), request(node));
-        let backend = self.cluster.node(node);
-        let plan = dumps.plan(backend, None, &mut mark).await?;
-        dumps.load_into(backend, plan, &mark, &quiet()).await?;
-        mark.remove()
+        let config = ClusterConfig::generate(&[[1; 32]], 0, &Settings::default()).unwrap();
+        let first = FirstData::read(&config, dumps, &[], false, &quiet()).await?;
+        first
+            .fill(&config, self.cluster.node(node), dumps, &quiet())
+            .await
+    }
+
+    fn dumped(&self, node: u64) -> Dumped {
+        Dumped::of(self.cluster.node(node))
+    }
+
+    /// Claims the chain as a start of this member does.
+    async fn claim(&self, member: u64) {
+        let step = StartStep::Begin {
+            member,
+            replaces: None,
+            resets: true,
+        };
+        let claim = Write::Start(Arc::new(step));
+        self.cluster.node(member).write(claim).await.unwrap();
     }
 
     fn balance(&self) -> U256 {
@@ -72,147 +84,68 @@ impl Place {
     }
 }
 
-/// Returns a request id as the test cluster's member makes them.
-fn request(node: u64) -> RequestId {
-    let mut id = [0; 16];
-    id[..8].copy_from_slice(&node.to_be_bytes());
-    RequestId(id)
-}
-
-/// Returns a dump whose second part every chain refuses.
-fn refused() -> LoadPlan {
-    let no_block = LoadStep::Block {
-        record: Bytes::from_static(b"no block"),
-        has_state: false,
-    };
-    let steps = vec![no_block];
-    dump_of(vec![Arc::default(), Arc::new(LoadPart { steps })])
-}
-
-fn dump_of(parts: Vec<Arc<LoadPart>>) -> LoadPlan {
-    LoadPlan::Load(ReadDump {
-        path: PathBuf::from("chain.json"),
-        stamp: None,
-        parts,
-        blocks: 1,
-        accounts: 0,
-    })
+fn note() -> Write {
+    Write::KvPut {
+        key: "key".to_owned(),
+        value: "1".to_owned(),
+    }
 }
 
 fn quiet() -> Printer {
     Printer::with_outputs(Format::Quiet, Style::default(), io::sink(), io::sink())
 }
 
-#[tokio::test]
-async fn a_dump_that_cannot_be_loaded_leaves_the_chain_to_the_next_start() {
+#[tokio::test(start_paused = true)]
+async fn a_dump_that_cannot_be_read_leaves_the_chain_to_the_next_start() {
     let place = Place::new();
     let dumps = place.dumps(1, "chain.json");
     fs::write(place.path("chain.json"), "{").unwrap();
     let error = place.start(1, &dumps).await.unwrap_err().to_string();
     assert!(error.contains("chain.json` was not loaded"), "{error}");
-    let (node, mark) = (place.cluster.node(1), LoadMark::read(None, request(1)));
-    let loaded = dumps.load_into(node, refused(), &mark, &quiet()).await;
-    assert!(matches!(loaded, Err(DumpFileError::Load { .. })));
-    assert_eq!(place.cluster.node(1).local().version(), 0);
     fs::write(place.path("chain.json"), DUMP).unwrap();
     place.start(2, &place.dumps(2, "chain.json")).await.unwrap();
     assert_eq!(place.balance(), U256::from(7));
     // Now the dump is not needed, so it does not stop the start.
-    let skipped = dumps.load_into(node, refused(), &mark, &quiet()).await;
-    assert!(skipped.is_ok(), "{skipped:?}");
-}
-
-/// The other members serve clients as soon as they see that the chain has begun.
-#[tokio::test]
-async fn a_load_ends_when_a_client_writes_through_another_member() {
-    let place = Place::new();
-    let (loader, other) = (place.cluster.node(1), place.cluster.node(2));
-    let (dumps, printer) = (place.dumps(1, "chain.json"), quiet());
-    let mut mark = LoadMark::read(None, request(1));
-    mark.set(None).unwrap();
-    let client = async {
-        while other.local().version() == 0 {
-            tokio::task::yield_now().await;
-        }
-        let mine = Write::Mine {
-            count: 1,
-            interval_seconds: None,
-            timestamp: None,
-        };
-        other.write(mine).await.unwrap();
-    };
-    let parts = std::iter::repeat_with(Arc::default).take(1000);
-    let plan = dump_of(parts.collect());
-    let loading = dumps.load_into(loader, plan, &mark, &printer);
-    let (loaded, ()) = tokio::join!(loading, client);
-    let is_overtaken = matches!(loaded, Err(DumpFileError::Overtaken(_)));
-    assert!(is_overtaken, "{loaded:?}");
-}
-
-/// The leader of a new cluster may mine at intervals before the dump is loaded.
-#[test]
-fn a_chain_with_more_changes_than_intervals_is_older_than_the_start() {
-    let dumps = DumpFiles {
-        started: Instant::now().checked_sub(Duration::from_secs(10)),
-        ..DumpFiles::default()
-    };
-    let (new, _) = Chain::genesis(spec(Hardfork::LATEST));
-    assert!(!dumps.is_older(&new));
-    for (interval_ms, is_older) in [(0, true), (1_000, false), (60_000, true)] {
-        let changed = cheat(&new, Cheat::SetIntervalMining { interval_ms }).chain;
-        assert_eq!(dumps.is_older(&changed), is_older, "{interval_ms}");
-    }
-}
-
-/// Without a majority, a member does not learn that its request had an effect.
-#[tokio::test]
-async fn a_part_can_be_loaded_again_by_its_own_member() {
-    let place = Place::new();
-    for node in [1, 1, 2] {
-        let mut mark = LoadMark::read(None, request(node));
-        mark.set(None).unwrap();
-        let loaded = load_part(place.cluster.node(node), &Arc::default(), &mark).await;
-        assert_eq!(loaded.unwrap(), node == 1);
-    }
+    fs::write(place.path("chain.json"), "{").unwrap();
+    place.start(1, &dumps).await.unwrap();
+    assert_eq!(place.balance(), U256::from(7));
 }
 
 #[tokio::test]
-async fn an_interrupted_load_is_repeated_unless_others_use_the_chain() {
+async fn an_interrupted_load_is_repeated_by_its_member() {
     let place = Place::new();
-    let dumps = place.dumps(1, "chain.json");
     fs::write(place.path("chain.json"), DUMP).unwrap();
-    let node = place.cluster.node(1);
-    // Each start has request ids of its own, and ends behind a part.
-    for start in [request(1), RequestId([8; 16]), RequestId([9; 16])] {
-        let mut mark = LoadMark::read(dumps.folder(), start);
-        let plan = dumps.plan(node, None, &mut mark).await.unwrap();
-        assert!(matches!(plan, LoadPlan::Load(_)));
-        assert!(load_part(node, &Arc::default(), &mark).await.unwrap());
-    }
-    let note = Write::KvPut {
-        key: "key".to_owned(),
-        value: "1".to_owned(),
-    };
-    place.cluster.node(2).write(note).await.unwrap();
-    let mut mark = LoadMark::read(dumps.folder(), RequestId([10; 16]));
-    assert!(!load_part(node, &Arc::default(), &mark).await.unwrap());
-    let plan = dumps.plan(node, None, &mut mark).await.unwrap();
-    assert!(matches!(plan, LoadPlan::Skip(_)));
+    place.claim(1).await;
+    place.start(1, &place.dumps(1, "chain.json")).await.unwrap();
+    assert_eq!(place.balance(), U256::from(7));
+    let filling = place.cluster.node(1).local().startup().filling;
+    assert_eq!(filling, Filling::Finished);
 }
 
-/// Until then, the leader of a new cluster may mine blocks at intervals.
 #[tokio::test]
-async fn a_dump_that_could_not_be_read_is_loaded_by_a_later_start() {
+async fn an_interrupted_load_is_not_repeated_when_a_client_has_written() {
     let place = Place::new();
-    let (dumps, node) = (place.dumps(1, "chain.json"), place.cluster.node(1));
-    let mut mark = LoadMark::read(dumps.folder(), request(1));
-    let unreadable = Some(Err(DumpFileError::Cancelled));
-    let planning = dumps.plan(node, unreadable, &mut mark);
-    assert!(planning.now_or_never().is_none(), "it waits for others");
     fs::write(place.path("chain.json"), DUMP).unwrap();
-    let mended = Stamp::of(&place.path("chain.json")).unwrap();
-    let next = LoadMark::read(dumps.folder(), RequestId([8; 16]));
-    assert!(next.is_repeated(mended.as_ref(), &node.local()));
+    place.claim(1).await;
+    place.cluster.node(2).write(note()).await.unwrap();
+    place.start(1, &place.dumps(1, "chain.json")).await.unwrap();
+    assert_eq!(place.balance(), U256::ZERO);
+    assert!(place.cluster.node(1).local().kv_entry("key").is_some());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_member_waits_while_another_one_fills_the_chain() {
+    let place = Place::new();
+    fs::write(place.path("chain.json"), DUMP).unwrap();
+    place.claim(1).await;
+    let dumps = place.dumps(2, "chain.json");
+    let mut starting = Box::pin(place.start(2, &dumps));
+    let early = tokio::time::timeout(Duration::from_secs(2), &mut starting).await;
+    assert!(early.is_err(), "it has not waited");
+    let finish = Write::Start(Arc::new(StartStep::Finish));
+    place.cluster.node(1).write(finish).await.unwrap();
+    starting.await.unwrap();
+    assert_eq!(place.balance(), U256::ZERO, "it has loaded its own dump");
 }
 
 #[tokio::test]
@@ -225,7 +158,7 @@ async fn a_file_that_was_not_loaded_is_left_alone_until_the_end_and_then_kept() 
     place.start(1, &own).await.unwrap();
     let copy = place.dumps(2, "copy.json");
     place.start(2, &copy).await.unwrap();
-    let node = place.cluster.node(2);
+    let node = &place.dumped(2);
     let error = copy.dump_from(node, None).await.unwrap_err();
     assert!(matches!(error, DumpFileError::Foreign(_)), "{error}");
     assert_eq!(fs::read_to_string(place.path("copy.json")).unwrap(), DUMP);
@@ -237,7 +170,7 @@ async fn a_file_that_was_not_loaded_is_left_alone_until_the_end_and_then_kept() 
     // Members may share a file.
     let shared = place.dumps(2, "chain.json");
     shared.dump_from(node, Some(&quiet())).await.unwrap();
-    own.dump_from(place.cluster.node(1), None).await.unwrap();
+    own.dump_from(&place.dumped(1), None).await.unwrap();
     assert!(!place.path("chain.json.kept-1").exists());
 }
 
@@ -249,16 +182,11 @@ async fn a_member_that_is_behind_leaves_the_newer_dump_of_another_one() {
     let (ahead, behind) = (place.dumps(1, "chain.json"), place.dumps(2, "chain.json"));
     place.start(1, &ahead).await.unwrap();
     place.cluster.halt(2);
-    let note = Write::KvPut {
-        key: "key".to_owned(),
-        value: "1".to_owned(),
-    };
-    let [one, other] = [1, 2].map(|id| place.cluster.node(id));
-    one.write(note).await.unwrap();
-    ahead.dump_from(one, None).await.unwrap();
+    place.cluster.node(1).write(note()).await.unwrap();
+    ahead.dump_from(&place.dumped(1), None).await.unwrap();
     let newer = Stamp::of(&place.path("chain.json")).unwrap();
     for printer in [None, Some(&printer)] {
-        behind.dump_from(other, printer).await.unwrap();
+        behind.dump_from(&place.dumped(2), printer).await.unwrap();
         assert_eq!(Stamp::of(&place.path("chain.json")).unwrap(), newer);
     }
     // Neither a kept nor a temporary file is there.
@@ -271,7 +199,8 @@ async fn a_signal_that_cancels_the_last_dump_is_an_error() {
     let dumps = place.dumps(1, "chain.json");
     // The dump waits for its turn, as behind an earlier one.
     let _turn = dumps.last.lock().await;
-    let dumping = dumps.dump_last(place.cluster.node(1), &printer, std::future::ready(()));
+    let dumped = place.dumped(1);
+    let dumping = dumps.dump_last(&dumped, &printer, std::future::ready(()));
     let ended = dumping.await;
     assert!(matches!(ended, Err(DumpFileError::Cancelled)), "{ended:?}");
     assert!(!place.path("chain.json").exists());
@@ -285,7 +214,7 @@ async fn a_file_is_recognized_by_each_of_its_names() {
         load: Some(place.path("node1/../chain.json")),
         ..place.dumps(1, "chain.json")
     };
-    let error = dumps.dump_from(place.cluster.node(1), None).await;
+    let error = dumps.dump_from(&place.dumped(1), None).await;
     assert!(matches!(error, Err(DumpFileError::Foreign(_))));
 }
 
@@ -293,7 +222,7 @@ async fn a_file_is_recognized_by_each_of_its_names() {
 async fn a_stop_during_a_dump_leaves_a_complete_file() {
     let place = Place::new();
     let dumps = place.dumps(1, "chain.json");
-    let node = place.cluster.node(1);
+    let node = &place.dumped(1);
     for _ in 0..50 {
         // The signal drops the future, and the thread continues.
         let _ = dumps.dump_from(node, None).now_or_never();

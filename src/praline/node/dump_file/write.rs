@@ -12,6 +12,8 @@ use crate::{
     telemetry::Printer,
 };
 use praline_chain::{
+    Chain,
+    archive::Archive,
     cancel::NEVER_CANCELLED,
     dump::{self, DumpError},
 };
@@ -24,6 +26,22 @@ use std::{
     sync::Arc,
 };
 use tokio::sync::OwnedMutexGuard;
+
+/// A member's chain at one time, with its blocks. It outlives the member.
+#[derive(Clone, Debug)]
+pub(in crate::node) struct Dumped {
+    pub(in crate::node) chain: Arc<Chain>,
+    archive: Arc<Archive>,
+}
+
+impl Dumped {
+    pub(in crate::node) fn of(backend: &dyn Backend) -> Self {
+        Self {
+            chain: backend.local(),
+            archive: Arc::clone(backend.archive()),
+        }
+    }
+}
 
 /// A complete new file, and the lock for writing. The fields are dropped in this order, so the temporary file is removed
 /// before the next dump is written.
@@ -41,16 +59,21 @@ impl DumpFiles {
         check_place(&path).map_err(|source| DumpFileError::Place { path, source })
     }
 
+    /// Returns whether the end of the run writes a file.
+    pub(in crate::node) fn writes_at_end(&self) -> bool {
+        self.dump.is_some() || self.fork_facts.is_some()
+    }
+
     /// Writes the last dump. `signal` cancels it, and then the old file is unchanged.
     pub(in crate::node) async fn dump_last(
         &self,
-        backend: &dyn Backend,
+        source: &Dumped,
         printer: &Printer,
         signal: impl Future<Output = ()>,
     ) -> Result<(), DumpFileError> {
         tokio::select! {
             biased;
-            dumped = self.dump_from(backend, Some(printer)) => dumped,
+            dumped = self.dump_from(source, Some(printer)) => dumped,
             () = signal => Err(DumpFileError::Cancelled),
         }
     }
@@ -59,27 +82,31 @@ impl DumpFiles {
     /// replaces a file that this node has neither loaded nor written, and keeps that under another name.
     pub(super) async fn dump_from(
         &self,
-        backend: &dyn Backend,
+        source: &Dumped,
         printer: Option<&Printer>,
     ) -> Result<(), DumpFileError> {
         // Each file may have a place of its own, and one of them may be read-only.
-        let dumped = self.dump_chain(backend, printer).await;
-        let facts = self.write_fork_facts(backend, printer).await;
+        let dumped = self.dump_chain(source, printer).await;
+        let facts = self.write_fork_facts(source, printer).await;
         dumped.and(facts)
     }
 
     async fn dump_chain(
         &self,
-        backend: &dyn Backend,
+        source: &Dumped,
         printer: Option<&Printer>,
     ) -> Result<(), DumpFileError> {
         let Some(path) = self.dump.as_deref().map(file_at) else {
             return Ok(());
         };
-        let (chain, archive) = (backend.local(), Arc::clone(backend.archive()));
-        let (log_index, historical) = (chain.last_entry().index, self.historical_states);
+        let Dumped { chain, archive } = source.clone();
+        let log_index = chain.last_entry().index;
+        let options = dump::Options {
+            historical_states: self.historical_states,
+            fork_flags: self.fork_flags,
+        };
         let writing = self.write(&path, move |out| {
-            dump::write(&chain, &archive, historical, &NEVER_CANCELLED, out)
+            dump::write_with(&chain, &archive, options, &NEVER_CANCELLED, out)
         });
         let mut written = writing.await?;
         // There is no `await` from here on, so a signal cannot interrupt the replacement of the file.
@@ -118,15 +145,20 @@ impl DumpFiles {
     /// Writes a fork's facts, if there is a file for them.
     async fn write_fork_facts(
         &self,
-        backend: &dyn Backend,
+        source: &Dumped,
         printer: Option<&Printer>,
     ) -> Result<(), DumpFileError> {
-        let (Some(path), Some(record)) = (&self.fork_facts, backend.local().fork_record()) else {
+        let (Some(path), Some(record)) = (&self.fork_facts, source.chain.fork_record()) else {
             return Ok(());
         };
         let record = Arc::new(record);
         let shared = Arc::clone(&record);
-        let writing = self.write(path, move |out| Ok(serde_json::to_writer(out, &*shared)?));
+        let writing = self.write(path, move |out| {
+            Ok(serde_json::to_writer(
+                out,
+                &dump::FactsFile::from(&*shared),
+            )?)
+        });
         let written = writing.await?;
         let finished = block_in_place(|| forking::put_record(written.new, &record, printer));
         finished.map_err(|error| unwritten(path, error))
@@ -155,7 +187,7 @@ impl DumpFiles {
         };
         loop {
             tokio::time::sleep(interval).await;
-            if let Err(error) = self.dump_from(backend, None).await {
+            if let Err(error) = self.dump_from(&Dumped::of(backend), None).await {
                 printer.warning(&error.to_string());
                 if matches!(error, DumpFileError::Foreign(_)) {
                     return std::future::pending().await;

@@ -10,6 +10,7 @@ use alloy::{
 };
 use praline_chain::{
     Chain, ForkBase, ForkRecord,
+    dump::FACTS_FORMAT,
     facts::{FACTS_BYTES_MAX, FactKey, Facts},
     hardfork_at,
     state::{AccountInfo, StateRead as _},
@@ -36,16 +37,21 @@ const ZSTD_MAGIC: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
     untagged,
     expecting = "expected a file that a run wrote with `--fork-facts`, or anvil's `storage.json`"
 )]
-pub(super) enum FactsFile {
+pub(in crate::node) enum FactsFile {
     /// A fork with all its facts.
     Record(Box<ForkRecord>),
     /// anvil's cache of a block.
     Anvil(Box<AnvilCache>),
 }
 
+#[derive(Deserialize)]
+struct Numbered {
+    format: u32,
+}
+
 /// anvil's cache of a block.
 #[derive(Clone, Debug, Deserialize)]
-pub(super) struct AnvilCache {
+pub(in crate::node) struct AnvilCache {
     meta: Meta,
     accounts: BTreeMap<Address, CachedAccount>,
     storage: BTreeMap<Address, BTreeMap<U256, U256>>,
@@ -89,6 +95,13 @@ impl FactsFile {
     /// Reads a file.
     pub(super) fn read(path: &Path) -> Result<Self, String> {
         let text = text(path).map_err(|error| error.to_string())?;
+        if let Ok(Numbered { format }) = serde_json::from_slice(&text)
+            && format > FACTS_FORMAT
+        {
+            return Err(format!(
+                "it has format {format}, and this version reads formats up to {FACTS_FORMAT}; use a newer version"
+            ));
+        }
         serde_json::from_slice(&text).map_err(|error| error.to_string())
     }
 }

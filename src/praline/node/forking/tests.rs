@@ -2,11 +2,11 @@
 use super::*;
 use crate::{
     config::Settings,
-    node::DumpFiles,
+    node::{DumpFiles, dump_file::Dumped},
     telemetry::{Format, Style},
 };
 use alloy::primitives::{Address, B256};
-use praline_chain::{spec::Hardfork, testing::spec};
+use praline_chain::{ForkBase, spec::Hardfork, testing::spec};
 use praline_replica::testing::TestCluster;
 use std::{fs, future::pending};
 
@@ -38,7 +38,7 @@ fn record(block: u8, accounts: &[u8]) -> ForkRecord {
 /// Starts a cluster whose chain is a fork with these facts.
 async fn forked(record: &ForkRecord) -> TestCluster {
     let cluster = TestCluster::new(&spec(Hardfork::LATEST), 30_000);
-    begin_with(record, cluster.node(1)).await.unwrap();
+    begin_with(record, cluster.node(1), true).await.unwrap();
     cluster
 }
 
@@ -56,7 +56,11 @@ async fn facts_that_an_interrupted_start_has_left_out_are_added_by_the_next_one(
     let mut config = ClusterConfig::generate(&[[1; 32]], 0, &Settings::default()).unwrap();
     config.files.fork_facts = Some(path);
     for _ in 0..2 {
-        let chain = begin(&config, cluster.node(1), &quiet()).await.unwrap();
+        let (file, node) = (read(&config).unwrap(), cluster.node(1));
+        resume(&config, file.as_ref(), node, &quiet())
+            .await
+            .unwrap();
+        let chain = node.local();
         // None is there twice.
         assert_eq!(chain.fork_record().unwrap().added, whole.added);
     }
@@ -79,11 +83,27 @@ async fn facts_that_a_fork_lacks_are_left_alone_until_the_end_and_then_kept() {
         assert_eq!(fs::read(&path).unwrap(), old);
         // The second time, the file is this fork's.
         for _ in 0..2 {
-            let ending = files.dump_last(cluster.node(1), &printer, pending());
+            let dumped = Dumped::of(cluster.node(1));
+            let ending = files.dump_last(&dumped, &printer, pending());
             ending.await.unwrap();
         }
         let kept = folder.path().join(format!("facts.json.kept-{number}"));
         assert_eq!(fs::read(kept).unwrap(), old);
     }
     assert_eq!(fs::read_dir(&folder).unwrap().count(), 3);
+}
+
+#[test]
+fn a_facts_file_of_a_later_format_is_refused_by_its_number() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("facts.json");
+    let record = record(1, &[1]);
+    let mut file = serde_json::to_value(praline_chain::dump::FactsFile::from(&record)).unwrap();
+    assert_eq!(file["format"], 2);
+    fs::write(&path, file.to_string()).unwrap();
+    assert!(matches!(FactsFile::read(&path), Ok(FactsFile::Record(_))));
+    file["format"] = 3.into();
+    fs::write(&path, file.to_string()).unwrap();
+    let refusal = FactsFile::read(&path).unwrap_err();
+    assert!(refusal.contains("it has format 3"), "{refusal}");
 }

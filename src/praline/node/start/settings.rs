@@ -2,167 +2,132 @@
 //!
 //! Entries of the log must have the same effect on all members and at each replay. So a chain keeps the rules that it
 //! began with (`rules.json`), also with another config. A config for another chain is refused with the difference.
-//! Mining, prices, accounts and unlocking may change from start to start: differences from the last start
-//! (`settings.json`) become entries of the log, which reach all members. A restart with the same config changes
-//! nothing, so settings that clients have made stay. A reset restores the first settings, and is followed by the
-//! differences from those.
+//! Mining, prices, accounts and unlocking may change from start to start: the differences from the last start
+//! (`settings.json`) become one entry of the log, which has an effect once, however many members restart with that
+//! config. A restart with the same config changes nothing, so settings that clients have made stay. A reset restores the
+//! first settings, and is followed by the differences from those.
 //!
 //! Settings that only matter while a block is built or a transaction is filled follow the config of each node.
 
-use super::{
-    NodeError,
-    data_dir::{Identity, RULES_FILE, SETTINGS_FILE, write_durably},
-};
 use crate::{
     config::{ClusterConfig, Resumed},
+    node::{
+        NodeError,
+        data_dir::{RULES_FILE, SETTINGS_FILE, write_durably},
+        dump_file::RETRY_PAUSE,
+        folder::{Folder, Kept},
+    },
     telemetry::Printer,
 };
-use alloy::primitives::{Address, B256, Bytes, U256};
+use alloy::primitives::{Address, B256, Bytes, U256, keccak256};
 use praline_chain::{
     accounts::DevAccount,
-    command::{Cheat, Write},
+    command::{Cheat, SettingsChange, StartStep, Write},
     keyring::{FOREVER, passphrase_hash},
     spec::{ChainSpec, GenesisAccount},
-    state::StateRead as _,
 };
 use praline_replica::{
     Replica,
-    api::{Backend as _, WriteError},
+    api::{Backend, WriteError},
 };
-use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use std::{
     collections::BTreeSet,
-    fs,
     path::{Path, PathBuf},
     sync::Arc,
-    time::Duration,
 };
 
-/// The pause between attempts without a leader.
-const RETRY_PAUSE: Duration = Duration::from_millis(200);
-
-/// The configs of earlier starts, without keys.
-#[derive(Debug, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct Kept {
-    /// The accounts of the first start.
-    first_accounts: Vec<Address>,
-    /// Those of the last start.
-    accounts: Vec<Address>,
-    /// The rest of the last start's rules, without the first state.
-    rules: Value,
+/// What a chain began with.
+#[derive(Debug)]
+pub(in crate::node) struct FirstRules<'a> {
+    /// The folder or the config that has them.
+    place: &'a Path,
+    /// The rules as JSON, without accounts.
+    text: String,
+    /// The config's digest; `None` if it is lost.
+    digest: Option<B256>,
+    /// The accounts; `None` if version 0.1.0 made the folder.
+    accounts: Option<Vec<Address>>,
+    /// The settings of the last start; `None`: the first ones.
+    last: Option<&'a Kept>,
 }
 
-impl Kept {
-    /// Stores the settings for the next start. Without them, that start compares with the rules that the chain began
-    /// with.
-    fn store(&self, folder: &Path) {
-        let text = serde_json::to_vec(self).unwrap_or_default();
-        if let Err(error) = write_durably(&folder.join(SETTINGS_FILE), &text) {
-            tracing::warn!(%error, "cannot store the settings of this start");
-        }
+impl<'a> FirstRules<'a> {
+    pub(in crate::node) fn of(folder: &'a Folder) -> Option<Self> {
+        let last = folder.settings.as_ref();
+        Some(Self {
+            place: &folder.path,
+            text: folder.rules.clone()?,
+            digest: folder.identity.and_then(|it| it.config_id()),
+            accounts: last.map(|kept| kept.first_accounts.clone()),
+            last,
+        })
+    }
+
+    /// Returns the rules with their accounts. `asked` provides the keys, and values that older versions did not have.
+    pub(in crate::node) fn spec(&self, asked: &ChainSpec) -> Result<ChainSpec, NodeError> {
+        let mut rules = with_defaults(&self.text, asked).map_err(|error| NodeError::Identity {
+            path: self.place.join(RULES_FILE),
+            reason: error.to_string(),
+        })?;
+        let accounts = self.accounts.clone().unwrap_or_else(|| {
+            let is_funded = |address: &Address| rules.genesis.alloc.contains_key(address);
+            addresses(asked).into_iter().filter(is_funded).collect()
+        });
+        rules.accounts = accounts.iter().map(|it| account(it, asked)).collect();
+        Ok(rules)
     }
 }
 
 /// The changes of the config since the last start.
 #[derive(Debug)]
-pub(super) struct Changes {
-    /// The folders that store the settings of this start.
-    pub(super) folders: Vec<PathBuf>,
-    cheats: Vec<Cheat>,
-    /// New accounts with their balances; those that exist keep theirs.
-    funded: Vec<(Address, U256)>,
+pub(in crate::node) struct Changes {
+    pub(super) change: SettingsChange,
     kept: Kept,
 }
 
 /// Gives the config the rules of an existing chain, and returns the other changes.
-pub(super) fn resume(
+pub(in crate::node) fn resume(
     config: &mut ClusterConfig,
-    folder: &Path,
-) -> Result<Option<Changes>, NodeError> {
-    match Identity::read(folder)? {
-        Some(identity) => resume_with(config, folder, identity.config_id()),
-        None => Ok(None),
-    }
-}
-
-/// Does the same in a folder that has lost `cluster.json`, and computes the digest again. That covers the keys of the
-/// first accounts, which the config may lack by now, so the digest in another member's folder counts more.
-pub(super) fn resume_without_digest(
-    config: &mut ClusterConfig,
-    folder: &Path,
-) -> Result<Option<Changes>, NodeError> {
-    resume_with(config, folder, None)
-}
-
-fn resume_with(
-    config: &mut ClusterConfig,
-    folder: &Path,
-    config_id: Option<B256>,
-) -> Result<Option<Changes>, NodeError> {
-    let path = folder.join(RULES_FILE);
-    let Ok(text) = fs::read_to_string(&path) else {
-        return Ok(None);
-    };
+    first: &FirstRules<'_>,
+) -> Result<Changes, NodeError> {
     let asked = config.chain.clone();
-    let mut rules = with_defaults(&text, &asked).map_err(|error| NodeError::Identity {
-        path,
-        reason: error.to_string(),
-    })?;
+    let mut rules = first.spec(&asked)?;
     if let Some(Difference { what, made, asked }) = difference(&rules, &asked) {
         return Err(NodeError::OtherChain {
-            path: folder.to_owned(),
+            path: first.place.to_owned(),
             config: config.name(),
             what,
             made,
             asked,
         });
     }
-    let kept: Option<Kept> = fs::read(folder.join(SETTINGS_FILE))
-        .ok()
-        .and_then(|bytes| serde_json::from_slice(&bytes).ok());
-    let first_accounts = match &kept {
-        Some(kept) => kept.first_accounts.clone(),
-        // Version 0.1.0 stored none, so accounts with funds are used.
-        None => addresses(&asked)
-            .into_iter()
-            .filter(|address| rules.genesis.alloc.contains_key(address))
-            .collect(),
-    };
-    rules.accounts = first_accounts
-        .iter()
-        .map(|it| account(it, &asked))
-        .collect();
-    let (last, accounts) = match &kept {
+    let (last, accounts) = match first.last {
         Some(kept) => (
             with_defaults(&kept.rules.to_string(), &asked).unwrap_or_else(|_| asked.clone()),
             kept.accounts.clone(),
         ),
-        None => (rules.clone(), first_accounts.clone()),
+        None => (rules.clone(), addresses(&rules)),
     };
     let mut cheats = settings(&last, &asked);
     let funded = account_changes(&accounts, &asked, &mut cheats);
-    let config_id = config_id.unwrap_or_else(|| config.digest_with(&rules));
+    let kept = kept(&rules, &asked);
+    let config_id = first.digest.unwrap_or_else(|| config.digest_with(&rules));
     follow_config(&mut rules, &asked);
     config.resumed = Some(Resumed {
         config_id,
         rules: Arc::new(rules),
     });
-    Ok(Some(Changes {
-        folders: vec![folder.to_owned()],
+    let change = SettingsChange {
+        digest: keccak256(format!("{:?} {}", kept.accounts, kept.rules)),
         cheats,
         funded,
-        kept: Kept {
-            first_accounts,
-            accounts: addresses(&asked),
-            rules: without_state(&asked),
-        },
-    }))
+    };
+    Ok(Changes { change, kept })
 }
 
 /// Returns the changes that lead from the chain's start to the config.
-pub(super) fn after_reset(config: &ClusterConfig) -> Vec<Cheat> {
+pub(in crate::node) fn after_reset(config: &ClusterConfig) -> Vec<Cheat> {
     let (first, asked) = (config.rules(), &config.chain);
     let mut cheats = settings(&first, asked);
     for (address, balance) in account_changes(&addresses(&first), asked, &mut cheats) {
@@ -211,14 +176,14 @@ fn account(address: &Address, config: &ChainSpec) -> DevAccount {
 
 /// A property in which a config differs from an existing chain.
 #[derive(Debug)]
-pub(super) struct Difference {
-    pub(super) what: &'static str,
-    pub(super) made: String,
-    pub(super) asked: String,
+pub(in crate::node) struct Difference {
+    pub(in crate::node) what: &'static str,
+    pub(in crate::node) made: String,
+    pub(in crate::node) asked: String,
 }
 
 /// Returns the first property that makes a config one for another chain.
-pub(super) fn difference(made: &ChainSpec, asked: &ChainSpec) -> Option<Difference> {
+pub(in crate::node) fn difference(made: &ChainSpec, asked: &ChainSpec) -> Option<Difference> {
     let mut pairs = facts(made).into_iter().zip(facts(asked));
     let ((what, made), (_, asked)) = pairs.find(|(made, asked)| made != asked)?;
     Some(Difference { what, made, asked })
@@ -275,7 +240,7 @@ fn facts(spec: &ChainSpec) -> Vec<(&'static str, String)> {
 }
 
 /// Takes settings from the config that do not affect log entries.
-pub(super) fn follow_config(rules: &mut ChainSpec, config: &ChainSpec) {
+pub(in crate::node) fn follow_config(rules: &mut ChainSpec, config: &ChainSpec) {
     rules.network_id = config.network_id;
     rules.order = config.order;
     rules.limits.transactions_per_block = config.limits.transactions_per_block;
@@ -390,42 +355,75 @@ fn account_changes(
 }
 
 impl Changes {
-    /// Sends the changes when there is a leader, and stores the config for the next start.
-    pub(super) async fn apply(self, replica: Replica, printer: Printer) {
-        for cheat in self.cheats {
-            change(&replica, cheat, &printer).await;
+    /// Sends the changes when there is a leader, and stores the config in `folders` for the next start.
+    pub(super) async fn apply(self, replica: Replica, folders: Vec<PathBuf>, printer: Printer) {
+        let Self { change, kept } = self;
+        let is_due = replica.local().startup().settings != Some(change.digest);
+        if is_due && !change.cheats.is_empty() {
+            send(&replica, change, &printer).await;
         }
-        for (address, balance) in self.funded {
-            let chain = replica.local();
-            // A fork that lacks the account's facts has not changed it.
-            if !matches!(chain.state().account(address), Ok(Some(_))) {
-                change(&replica, Cheat::SetBalance { address, balance }, &printer).await;
-            }
-        }
-        for folder in &self.folders {
-            self.kept.store(folder);
+        for folder in &folders {
+            store(&kept, folder);
         }
     }
 }
 
-async fn change(replica: &Replica, cheat: Cheat, printer: &Printer) {
+async fn send(backend: &dyn Backend, change: SettingsChange, printer: &Printer) {
+    let warn = |reason: &dyn std::fmt::Display| {
+        printer.warning(&format!("cannot apply a setting of the config: {reason}"));
+    };
+    let step = Write::Start(Arc::new(StartStep::Configure(change.clone())));
+    if decided(backend, step).await.is_ok() {
+        // The entry has skipped these. Accounts are added and unlocked in turn, so they cannot be checked alone.
+        let chain = backend.local();
+        let settings = change.cheats.iter().filter(|it| !is_about_account(it));
+        let refused = settings.filter_map(|cheat| chain.check_cheat(cheat).err());
+        return refused.for_each(|reason| warn(&reason));
+    }
+    // Members of an earlier version know single cheats only.
+    let funding = backend.local().funding(&change);
+    for cheat in change.cheats.into_iter().chain(funding) {
+        if let Err(reason) = decided(backend, Write::Cheat(cheat)).await {
+            warn(&reason);
+        }
+    }
+}
+
+fn is_about_account(cheat: &Cheat) -> bool {
+    matches!(
+        cheat,
+        Cheat::AddAccount { .. } | Cheat::UnlockAccount { .. } | Cheat::RemoveAccount { .. }
+    )
+}
+
+/// Writes as soon as there is a leader.
+async fn decided(backend: &dyn Backend, write: Write) -> Result<(), WriteError> {
     loop {
-        match replica.write(Write::Cheat(cheat.clone())).await {
-            Ok(_) => return,
-            Err(WriteError::Rejected(reason)) => {
-                return printer.warning(&format!("cannot apply a setting of the config: {reason}"));
-            }
+        match backend.write(write.clone()).await {
             Err(WriteError::Unavailable(_)) => tokio::time::sleep(RETRY_PAUSE).await,
+            decided => return decided.map(drop),
         }
     }
 }
 
-/// Stores the settings of a new folder. `first`: the rules that its chain began with; `last`: the settings that hold now.
-pub(super) fn begin(first: &ChainSpec, last: &ChainSpec, folder: &Path) {
-    let kept = Kept {
+/// `first`: the rules that a chain began with; `last`: the settings that hold now.
+pub(super) fn kept(first: &ChainSpec, last: &ChainSpec) -> Kept {
+    Kept {
         first_accounts: addresses(first),
         accounts: addresses(last),
         rules: without_state(last),
-    };
-    kept.store(folder);
+    }
+}
+
+/// Stores the settings of a new folder.
+pub(in crate::node) fn begin(first: &ChainSpec, last: &ChainSpec, folder: &Path) {
+    store(&kept(first, last), folder);
+}
+
+/// Without this file, the next start compares with the rules that the chain began with.
+fn store(kept: &Kept, folder: &Path) {
+    let text = serde_json::to_vec(kept).unwrap_or_default();
+    if let Err(error) = write_durably(&folder.join(SETTINGS_FILE), &text) {
+        tracing::warn!(%error, "cannot store the settings of this start");
+    }
 }

@@ -1,0 +1,214 @@
+//! Runs members as this process: the banner, signals, and the exit.
+
+use crate::{
+    config::{ClusterConfig, create_private},
+    node::{
+        Event, Instance, Members, NodeError, Nodes,
+        data_dir::{DataRoot, TemporaryRoot},
+        signals::{ANSWER_LIMIT, STOP_LIMIT, Signals},
+        start,
+    },
+    telemetry::{Banner, DataPlace, Printer, account_keys, config_out},
+};
+use praline_consensus::BACKUP_SUPERSEDED;
+use std::{
+    fs,
+    io::Write as _,
+    path::{Path, PathBuf},
+    time::Duration,
+};
+
+/// The exit code that a shell shows after SIGKILL.
+const EXIT_KILLED: i32 = 128 + 9;
+/// The time limit for the last lines before an exit or a new start.
+const FLUSH_LIMIT: Duration = Duration::from_secs(1);
+
+/// The place of the data of a cluster in one process.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum StorageMode {
+    /// In memory.
+    Memory,
+    /// In a temporary folder, which is removed at exit.
+    Temporary,
+    /// In a permanent folder.
+    Folder(PathBuf),
+}
+
+/// A whole cluster in one process.
+#[derive(Debug)]
+pub struct RunCluster {
+    /// The cluster.
+    pub config: ClusterConfig,
+    /// The place of the data.
+    pub storage: StorageMode,
+    /// The file that describes a detached program.
+    pub instance: Option<PathBuf>,
+    /// Whether the end of standard input stops it, as SIGTERM does.
+    pub exit_with_stdin: bool,
+    /// A backup to start with.
+    pub restore: Option<PathBuf>,
+}
+
+/// One member as a process.
+#[derive(Debug)]
+pub struct RunMember {
+    /// The cluster.
+    pub config: ClusterConfig,
+    /// The folder of folders.
+    pub data_root: PathBuf,
+    /// Which member; `None`: the first free one.
+    pub node: Option<String>,
+    /// Whether the end of standard input stops it, as SIGTERM does.
+    pub exit_with_stdin: bool,
+}
+
+/// Runs all members until a signal arrives.
+pub async fn run_cluster(run: RunCluster, printer: &Printer) -> Result<(), NodeError> {
+    let mut signals = Signals::catch(run.exit_with_stdin)?;
+    let (root, place) = match run.storage {
+        StorageMode::Memory => (DataRoot::Memory, DataPlace::Memory),
+        StorageMode::Folder(path) => (DataRoot::Kept(path.clone()), DataPlace::Kept(path)),
+        StorageMode::Temporary => {
+            let root = TemporaryRoot::create()?;
+            let place = DataPlace::Temporary(root.path().to_owned());
+            (DataRoot::Temporary(root), place)
+        }
+    };
+    let members = Members::All {
+        root,
+        restore: run.restore,
+    };
+    let nodes = start_or_exit(run.config, members, Some(&place), printer, &mut signals).await?;
+    serve(
+        nodes,
+        &place,
+        run.instance.as_deref(),
+        printer,
+        &mut signals,
+    )
+    .await
+}
+
+/// Runs one member until a signal arrives.
+pub async fn run_member(run: RunMember, printer: &Printer) -> Result<(), NodeError> {
+    let mut signals = Signals::catch(run.exit_with_stdin)?;
+    let members = Members::One {
+        root: run.data_root.clone(),
+        name: run.node,
+    };
+    let running = async {
+        let nodes = start_or_exit(run.config, members, None, printer, &mut signals).await?;
+        let folder = nodes.rows.first().map(|row| run.data_root.join(&row.name));
+        let place = folder.map_or(DataPlace::Memory, DataPlace::Kept);
+        serve(nodes, &place, None, printer, &mut signals).await
+    };
+    match running.await {
+        Err(NodeError::Stopped { reason, .. }) if reason == BACKUP_SUPERSEDED => {
+            Err(start_again(printer))
+        }
+        ended => ended,
+    }
+}
+
+/// Starts the members. A signal meanwhile ends the process, without a dump of the unfinished chain.
+async fn start_or_exit(
+    config: ClusterConfig,
+    members: Members,
+    place: Option<&DataPlace>,
+    printer: &Printer,
+    signals: &mut Signals,
+) -> Result<Nodes, NodeError> {
+    let mut starting = Box::pin(start(config, members, printer));
+    tokio::select! {
+        started = &mut starting => started,
+        () = signals.next() => {
+            if let Some(DataPlace::Temporary(root)) = place {
+                // The next start removes the rest.
+                let _ = fs::remove_dir_all(root);
+            }
+            printer.flush(FLUSH_LIMIT);
+            std::process::exit(0);
+        }
+    }
+}
+
+/// Announces the members, waits for a signal or until none of them runs, and stops them.
+async fn serve(
+    mut nodes: Nodes,
+    place: &DataPlace,
+    instance: Option<&Path>,
+    printer: &Printer,
+    signals: &mut Signals,
+) -> Result<(), NodeError> {
+    write_files(&nodes)?;
+    let chain = nodes.chain();
+    let fork = chain.as_ref().and_then(|chain| chain.fork().cloned());
+    let continued = chain.filter(|_| nodes.continues);
+    Banner {
+        config: nodes.config(),
+        nodes: &nodes.rows,
+        data: place,
+        fork: fork.map(|fork| (fork, nodes.upstream_host())),
+        continues_at: continued.map(|chain| chain.head().header.number),
+    }
+    .print(printer);
+    nodes.watch();
+    let urls = nodes.rows.iter().map(|row| format!("http://{}", row.rpc));
+    let hold = |path| Instance::hold(path, urls.collect()).map_err(NodeError::io("write", path));
+    let _held = instance.map(hold).transpose()?;
+    signals.end_start();
+    let result = loop {
+        let event = tokio::select! {
+            () = signals.next() => break Ok(()),
+            event = nodes.run() => event,
+        };
+        let is_last = nodes.members().is_empty();
+        match event {
+            Event::Killed if is_last => std::process::exit(EXIT_KILLED),
+            Event::Failed(error) if is_last || place.is_removed() => break Err(error),
+            Event::Failed(error) => printer.error(&error.to_string()),
+            Event::Killed | Event::Restarted => {}
+        }
+    };
+    signals.finish(ANSWER_LIMIT, nodes.finish_calls()).await;
+    // A dump may take long, so another signal cancels it.
+    let dumped = nodes.dump(signals.next()).await;
+    signals.finish(STOP_LIMIT, nodes.stop()).await;
+    result.and(dumped)
+}
+
+/// Writes the files that scripts read.
+fn write_files(nodes: &Nodes) -> Result<(), NodeError> {
+    let config = nodes.config();
+    let accounts = config.files.config_out.as_ref();
+    let keys = config.files.account_keys.as_ref();
+    let wanted = [
+        accounts.map(|path| (path, config_out(config, &nodes.rows))),
+        keys.map(|path| (path, account_keys(config))),
+    ];
+    for (path, json) in wanted.into_iter().flatten() {
+        create_private(path)
+            .and_then(|mut file| file.write_all(json.to_string().as_bytes()))
+            .map_err(NodeError::io("write", path))?;
+    }
+    Ok(())
+}
+
+/// Replaces this process with a new start of the program. The call returns only on failure.
+fn start_again(printer: &Printer) -> NodeError {
+    printer.text(
+        "A cluster runs already: leaving the restored backup and syncing from the other members",
+    );
+    printer.flush(FLUSH_LIMIT);
+    let program = match std::env::current_exe() {
+        Ok(program) => program,
+        Err(error) => return NodeError::io("find", "praline")(error),
+    };
+    let mut command = std::process::Command::new(&program);
+    command.args(std::env::args_os().skip(1));
+    #[cfg(unix)]
+    let error = std::os::unix::process::CommandExt::exec(&mut command);
+    #[cfg(not(unix))]
+    let error = std::io::Error::other(BACKUP_SUPERSEDED);
+    NodeError::io("start", program)(error)
+}

@@ -1,0 +1,414 @@
+//! Keeps the members of this process running: prints their events, kills and restarts them, and stops them at the end.
+//!
+//! *Invariants.* A member starts only after its previous instance has released its folder and ports. The last dump is
+//! that of the member that has applied most, also if it was killed.
+
+use super::{
+    NodeError, Output,
+    assemble::{self, Member, Process},
+    data_dir::DataRoot,
+    dump_file::{DumpFiles, Dumped},
+    engine::EngineThread,
+    listeners::{Listeners, PortChoice},
+    slot::Slot,
+};
+use crate::{
+    config::ClusterConfig,
+    telemetry::{self, Format, NodeRow, Printer},
+};
+use futures::{
+    FutureExt as _,
+    future::{BoxFuture, join_all},
+    stream::{FuturesUnordered, StreamExt as _},
+};
+use praline_chain::Chain;
+use praline_consensus::ClusterId;
+use praline_net::LocalPeers;
+use praline_replica::{api::Backend as _, upstream::Upstream};
+use praline_rpc::Restart;
+use std::{
+    collections::HashMap,
+    sync::Arc,
+    time::{Duration, Instant},
+};
+use tokio::{
+    sync::{mpsc, oneshot},
+    task::{AbortHandle, JoinHandle},
+};
+
+/// The time limit for a killed member to release its files, and the interval between attempts.
+const RELEASE_LIMIT: Duration = Duration::from_secs(5);
+const RELEASE_CHECK_INTERVAL: Duration = Duration::from_millis(20);
+/// The time limit for a kill to act after it was answered.
+const KILL_LIMIT: Duration = Duration::from_secs(1);
+/// The number of waiting requests. Each client waits, too.
+const WAITING_MAX: usize = 16;
+
+/// The parts that the members of this process share.
+#[derive(Debug)]
+pub(super) struct Shared {
+    pub(super) config: Arc<ClusterConfig>,
+    /// The cluster's id, if this process runs all members and it is known.
+    pub(super) cluster: Option<ClusterId>,
+    pub(super) local_peers: LocalPeers,
+    pub(super) engine: EngineThread,
+    pub(super) upstream: Arc<dyn Upstream>,
+    pub(super) printer: Printer,
+    pub(super) output: Output,
+    /// The place of the data, if this process runs all members.
+    pub(super) root: Option<DataRoot>,
+}
+
+impl Shared {
+    pub(super) async fn start_member(&self, slot: Slot) -> Result<Member, NodeError> {
+        let process = Process {
+            local_peers: &self.local_peers,
+            engine: self.engine.handle(),
+            printer: &self.printer,
+            output: self.output,
+            upstream: &self.upstream,
+        };
+        let (id, place) = (slot.member, (slot.data, self.cluster));
+        Box::pin(assemble::start_member(
+            &self.config,
+            id,
+            place,
+            slot.listeners,
+            process,
+        ))
+        .await
+    }
+
+    /// Lets a member answer clients.
+    async fn serve(&self, member: &mut Member, requests: &Requests) -> Result<(), NodeError> {
+        if self.root.is_some() {
+            let requests = requests.clone();
+            let restart = move |name| requests.clone().restart(name).boxed();
+            member.set_restart(Restart(Arc::new(restart)));
+        }
+        member.serve().await
+    }
+
+    /// Starts a killed member. Its previous instance may release its files a moment after its end.
+    async fn restart(&self, name: &str, requests: &Requests) -> Result<Member, String> {
+        let (Some(root), Some(config)) = (&self.root, self.config.member_named(name)) else {
+            return Err(format!("{name} is no member of this process"));
+        };
+        let start = async || {
+            let slot = Slot {
+                member: config.id,
+                data: root.member(name)?,
+                listeners: Listeners::bind(&self.config, config, PortChoice::Flag)?,
+            };
+            let mut member = self.start_member(slot).await?;
+            tokio::spawn(member.watch_cluster(&self.config, None));
+            self.serve(&mut member, requests).await?;
+            Ok::<_, NodeError>(member)
+        };
+        let began = Instant::now();
+        loop {
+            match start().await {
+                Err(_) if began.elapsed() < RELEASE_LIMIT => {
+                    tokio::time::sleep(RELEASE_CHECK_INTERVAL).await;
+                }
+                started => return started.map_err(|error| error.to_string()),
+            }
+        }
+    }
+}
+
+/// The sender of a request's outcome, or of the reason for its refusal.
+type Done = oneshot::Sender<Result<(), String>>;
+
+/// A request about a member, by its name.
+#[derive(Debug)]
+enum Request {
+    Kill(String, Done),
+    Restart(String, Done),
+}
+
+/// Sends requests to [`Nodes::run`].
+#[derive(Clone, Debug)]
+pub(crate) struct Requests(mpsc::Sender<Request>);
+
+impl Requests {
+    /// Ends a member without notifying its clients and peers, and returns when it has released its ports.
+    pub(crate) async fn kill(self, name: String) -> Result<(), String> {
+        self.send(|done| Request::Kill(name, done)).await
+    }
+
+    /// Starts a killed member, and returns when it serves clients.
+    pub(crate) async fn restart(self, name: String) -> Result<(), String> {
+        self.send(|done| Request::Restart(name, done)).await
+    }
+
+    async fn send(self, request: impl FnOnce(Done) -> Request) -> Result<(), String> {
+        let (done, outcome) = oneshot::channel();
+        let stopping = || "the node is stopping".to_owned();
+        self.0.send(request(done)).await.map_err(|_| stopping())?;
+        outcome.await.map_err(|_| stopping())?
+    }
+}
+
+/// A change that the owner of [`Nodes`] must decide about.
+#[derive(Debug)]
+pub(crate) enum Event {
+    /// A member was killed.
+    Killed,
+    /// A member runs again.
+    Restarted,
+    /// A member has stopped by itself.
+    Failed(NodeError),
+}
+
+/// The members of this process, which serve clients.
+#[derive(derive_more::Debug)]
+#[debug("Nodes({rows:?})")]
+pub(crate) struct Nodes {
+    members: Vec<Member>,
+    /// The members that have stopped by themselves.
+    stopped: Vec<Member>,
+    /// The killed members by name. Each task ends with its member, and returns the chain if a dump may need it.
+    killed: HashMap<String, JoinHandle<Option<Dumped>>>,
+    kills: FuturesUnordered<BoxFuture<'static, String>>,
+    failures: FuturesUnordered<BoxFuture<'static, (String, String)>>,
+    starting: FuturesUnordered<BoxFuture<'static, (String, Done, Result<Member, String>)>>,
+    /// Requests to restart members whose kill has not acted yet.
+    early: HashMap<String, Done>,
+    /// Resolve with the names of those members when their time is over.
+    early_limits: FuturesUnordered<BoxFuture<'static, String>>,
+    /// Print and dump the chain of the first member.
+    followers: Vec<AbortHandle>,
+    requests: (Requests, mpsc::Receiver<Request>),
+    dumps: DumpFiles,
+    /// The addresses of the members.
+    pub(crate) rows: Vec<NodeRow>,
+    /// Whether the data is from an earlier start.
+    pub(crate) continues: bool,
+    // Dropped last, because it may remove the folders.
+    shared: Arc<Shared>,
+}
+
+impl Nodes {
+    /// Lets started members answer clients.
+    pub(super) async fn serve(
+        shared: Arc<Shared>,
+        members: Vec<Member>,
+        rows: Vec<NodeRow>,
+        dumps: DumpFiles,
+        continues: bool,
+    ) -> Result<Self, NodeError> {
+        let (sender, receiver) = mpsc::channel(WAITING_MAX);
+        let mut nodes = Self {
+            members: Vec::new(),
+            stopped: Vec::new(),
+            killed: HashMap::new(),
+            kills: FuturesUnordered::new(),
+            failures: FuturesUnordered::new(),
+            starting: FuturesUnordered::new(),
+            early: HashMap::new(),
+            early_limits: FuturesUnordered::new(),
+            followers: Vec::new(),
+            requests: (Requests(sender), receiver),
+            dumps,
+            rows,
+            continues,
+            shared,
+        };
+        for mut member in members {
+            nodes.shared.serve(&mut member, &nodes.requests.0).await?;
+            nodes.add(member);
+        }
+        Ok(nodes)
+    }
+
+    /// Returns the config, with the ports that the system chose.
+    pub(crate) fn config(&self) -> &Arc<ClusterConfig> {
+        &self.shared.config
+    }
+
+    /// Returns the running members.
+    pub(crate) fn members(&self) -> &[Member] {
+        &self.members
+    }
+
+    /// Returns the chain of the first running member.
+    pub(crate) fn chain(&self) -> Option<Arc<Chain>> {
+        self.members.first().map(|member| member.backend().local())
+    }
+
+    /// Returns the scheme and host of the live network, if there is a URL.
+    pub(crate) fn upstream_host(&self) -> Option<String> {
+        self.shared.upstream.host()
+    }
+
+    pub(crate) fn requests(&self) -> Requests {
+        self.requests.0.clone()
+    }
+
+    /// Begins to report the cluster's state and the chain's events, and to dump at intervals.
+    pub(crate) fn watch(&mut self) {
+        let shared = &self.shared;
+        for member in &self.members {
+            // The user sees all members of this process.
+            let printer = shared.root.is_none().then(|| shared.printer.clone());
+            tokio::spawn(member.watch_cluster(&shared.config, printer));
+        }
+        self.follow_first();
+    }
+
+    fn follow_first(&mut self) {
+        self.followers.drain(..).for_each(|task| task.abort());
+        let Some(member) = self.members.first() else {
+            return;
+        };
+        let printer = self.shared.printer.clone();
+        if printer.format() != Format::Quiet {
+            let narrating =
+                telemetry::narrate(printer.clone(), member.events(), member.failure_reasons());
+            self.followers.push(tokio::spawn(narrating).abort_handle());
+        }
+        let (dumps, backend) = (self.dumps.clone(), member.backend().clone());
+        let dumping = async move { dumps.dump_regularly(&backend, &printer).await };
+        self.followers.push(tokio::spawn(dumping).abort_handle());
+    }
+
+    fn add(&mut self, mut member: Member) {
+        let (name, killed) = (member.name().to_owned(), member.killed());
+        self.kills.push(killed.map(|()| name).boxed());
+        let (name, stopped) = (member.name().to_owned(), member.stopped());
+        self.failures
+            .push(stopped.map(|reason| (name, reason)).boxed());
+        self.members.push(member);
+    }
+
+    /// Takes a member out of the running ones.
+    fn take(&mut self, name: &str) -> Option<Member> {
+        let index = self.members.iter().position(|it| it.name() == name)?;
+        let member = self.members.remove(index);
+        if index == 0 {
+            self.follow_first();
+        }
+        Some(member)
+    }
+
+    /// Serves requests until the set of running members changes. Dropping the future loses nothing.
+    pub(crate) async fn run(&mut self) -> Event {
+        loop {
+            tokio::select! {
+                Some(name) = self.kills.next() => {
+                    if self.kill(&name, None) {
+                        return Event::Killed;
+                    }
+                }
+                Some(request) = self.requests.1.recv() => match request {
+                    Request::Kill(name, done) => {
+                        if self.kill(&name, Some(done)) {
+                            return Event::Killed;
+                        }
+                    }
+                    Request::Restart(name, done) => self.restart(name, done),
+                },
+                Some(name) = self.early_limits.next() => {
+                    if let Some(done) = self.early.remove(&name) {
+                        // The client may be gone.
+                        let _ = done.send(Err(format!("{name} was not killed, so it cannot be restarted")));
+                    }
+                }
+                Some((name, done, started)) = self.starting.next() => {
+                    let outcome = started.map(|member| self.add(member));
+                    let is_running = outcome.is_ok();
+                    if is_running {
+                        self.shared.printer.text(format!("{name} runs again"));
+                        if self.members.len() == 1 {
+                            self.follow_first();
+                        }
+                    } else {
+                        self.killed.insert(name, tokio::spawn(async { None }));
+                    }
+                    let _ = done.send(outcome);
+                    if is_running {
+                        return Event::Restarted;
+                    }
+                }
+                Some((member, reason)) = self.failures.next() => {
+                    if let Some(stopped) = self.take(&member) {
+                        self.stopped.push(stopped);
+                        return Event::Failed(NodeError::Stopped { member, reason });
+                    }
+                }
+            }
+        }
+    }
+
+    /// Acts like SIGKILL on a member, and returns whether it ran.
+    fn kill(&mut self, name: &str, done: Option<Done>) -> bool {
+        let running = self.take(name);
+        let has_run = running.is_some();
+        let index = self.stopped.iter().position(|it| it.name() == name);
+        let Some(member) = running.or_else(|| Some(self.stopped.remove(index?))) else {
+            let _ = done.map(|done| done.send(Err(format!("{name} does not run"))));
+            return false;
+        };
+        let backend = self.dumps.writes_at_end().then(|| member.backend().clone());
+        let ending = async move {
+            member.stop().await;
+            let _ = done.map(|done| done.send(Ok(())));
+            backend.map(|backend| Dumped::of(&backend))
+        };
+        self.killed.insert(name.to_owned(), tokio::spawn(ending));
+        if let Some(done) = self.early.remove(name) {
+            self.restart(name.to_owned(), done);
+        }
+        has_run
+    }
+
+    fn restart(&mut self, name: String, done: Done) {
+        let Some(ended) = self.killed.remove(&name) else {
+            // `cluster_kill` answers before it acts.
+            self.early.insert(name.clone(), done);
+            let limit = tokio::time::sleep(KILL_LIMIT).map(|()| name);
+            return self.early_limits.push(limit.boxed());
+        };
+        let (shared, requests) = (Arc::clone(&self.shared), self.requests());
+        self.starting.push(Box::pin(async move {
+            // A panic has also released all resources.
+            drop(ended.await);
+            let started = shared.restart(&name, &requests).await;
+            (name, done, started)
+        }));
+    }
+
+    /// Answers the running calls and accepts no others. This is the first step of the end.
+    pub(crate) async fn finish_calls(&mut self) {
+        self.followers.drain(..).for_each(|task| task.abort());
+        if let [member] = self.members.as_slice() {
+            member.transfer_leadership().await;
+        }
+        join_all(self.members.iter_mut().map(Member::finish_calls)).await;
+    }
+
+    /// Writes the last dump, which has all acknowledged writes. `signal` cancels it.
+    pub(crate) async fn dump(&mut self, signal: impl Future<Output = ()>) -> Result<(), NodeError> {
+        if !self.dumps.writes_at_end() {
+            return Ok(());
+        }
+        let killed = join_all(self.killed.drain().map(|(_, ended)| ended)).await;
+        let present = self.members.iter().chain(&self.stopped);
+        let present = present.map(|member| Dumped::of(member.backend()));
+        let all = killed.into_iter().flatten().flatten().chain(present);
+        let Some(newest) = all.max_by_key(|it| it.chain.version()) else {
+            return Ok(());
+        };
+        Ok(self
+            .dumps
+            .dump_last(&newest, &self.shared.printer, signal)
+            .await?)
+    }
+
+    /// Stops all members.
+    pub(crate) async fn stop(mut self) {
+        let members = self.members.drain(..).chain(self.stopped.drain(..));
+        join_all(members.map(Member::stop)).await;
+    }
+}
