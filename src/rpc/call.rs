@@ -1,13 +1,14 @@
 //! Represents one call of a method, with its access to the node and its cancellation.
 
 use super::{
-    access::{Access, Client},
+    access::Access,
+    caller::Caller,
     context::Context,
     error::RpcError,
     format::Json,
     printer::ExecutionPrinter,
-    session::Session,
-    work::{CancelOnDrop, Group, GroupMemory, Share},
+    quota::{Group, Quota},
+    work::CancelOnDrop,
 };
 use alloy::eips::{BlockId, BlockNumberOrTag};
 use praline_chain::{
@@ -23,44 +24,15 @@ use tokio::sync::SemaphorePermit;
 /// The answer of a method.
 pub(crate) type Answer = Result<Json, RpcError>;
 
-/// The connection of a message.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Connection<'a> {
-    /// The client of the connection.
-    pub(crate) client: Client,
-    /// Whether its calls are not printed.
-    pub(crate) is_quiet: bool,
-    /// Its subscriptions, if it supports them.
-    pub(crate) session: Option<&'a Arc<Session>>,
-    /// Its share of the threads for long work; `None`: the node's own.
-    pub(crate) share: Option<&'a Share>,
-}
-
-impl Connection<'static> {
-    /// The connection of a program on this machine.
-    pub(crate) const LOCAL: Self = Self {
-        client: Client::Local,
-        is_quiet: false,
-        session: None,
-        share: None,
-    };
-}
-
 /// A call of a method, with access to the [`Context`].
 #[derive(Clone, Debug)]
 pub(crate) struct Call {
     /// The method's name in the request.
     pub(crate) method: &'static str,
-    /// The subscriptions of the connection, if it supports them.
-    pub(crate) session: Option<Arc<Session>>,
+    /// Who has sent it.
+    pub(crate) caller: Caller,
     /// The state that all calls share.
     pub(crate) context: Arc<Context>,
-    /// The origin of the call.
-    client: Client,
-    /// Whether the call is not printed.
-    is_quiet: bool,
-    /// The connection's share of the threads for long work.
-    share: Share,
     /// Cancels the long work of this call.
     cancel: CancelFlag,
     /// Collects unknown facts of a fork; see [`Self::collecting`].
@@ -80,16 +52,12 @@ impl Call {
     pub(crate) fn new(
         context: &Arc<Context>,
         method: &'static str,
-        connection: Connection<'_>,
+        caller: &Caller,
     ) -> (Self, CancelOnDrop) {
-        let share = connection.share.unwrap_or(context.workers.own());
         let call = Self {
             method,
-            session: connection.session.cloned(),
+            caller: caller.clone(),
             context: Arc::clone(context),
-            client: connection.client,
-            is_quiet: connection.is_quiet,
-            share: share.clone(),
             cancel: CancelFlag::new(),
             missing: None,
         };
@@ -101,11 +69,11 @@ impl Call {
     pub(crate) fn own(context: &Arc<Context>) -> Self {
         Self {
             method: "",
-            session: None,
+            caller: Caller {
+                is_quiet: true,
+                ..Caller::local(context)
+            },
             context: Arc::clone(context),
-            client: Client::Local,
-            is_quiet: true,
-            share: context.workers.own().clone(),
             cancel: CancelFlag::new(),
             missing: None,
         }
@@ -118,29 +86,29 @@ impl Call {
 
     /// Does the same for one use of a method, which the error names.
     pub(crate) fn check_access_for(&self, what: &str, access: Access) -> Result<(), RpcError> {
-        self.policy.check(what, access, self.client)
+        self.policy.check(what, access, self.caller.client)
     }
 
     /// Returns the clients with which this one has limits in common.
     pub(crate) fn group(&self) -> Group {
-        self.share.group
+        self.caller.quota.group
     }
 
     /// Returns the memory that this client and others have in common.
-    pub(crate) fn memory(&self) -> &GroupMemory {
-        &self.share.memory
+    pub(crate) fn memory(&self) -> &Quota {
+        &self.caller.quota
     }
 
     /// Waits until this call may ask the live network. The request keeps the permit until its answer.
     pub(crate) async fn upstream_turn(&self) -> Option<SemaphorePermit<'_>> {
-        self.workers.upstream_turn(self.group()).await
+        self.caller.quota.upstream.acquire().await.ok()
     }
 
     /// Returns the printer for executions of this call.
     pub(crate) fn printer(&self) -> &ExecutionPrinter {
         static SILENT: LazyLock<ExecutionPrinter> = LazyLock::new(ExecutionPrinter::default);
         let has_guesses = self.missing.as_ref().is_some_and(|it| !it.is_empty());
-        if self.is_quiet || has_guesses {
+        if self.caller.is_quiet || has_guesses {
             &SILENT
         } else {
             &self.context.printer
@@ -182,7 +150,7 @@ impl Call {
         &self,
         work: impl FnOnce() -> Result<T, RpcError> + Send + 'static,
     ) -> Result<T, RpcError> {
-        self.workers.run(&self.share, &self.cancel, work).await
+        self.workers.run(&self.caller, &self.cancel, work).await
     }
 
     /// Runs work as [`Self::run`] does if it `is_long`, and otherwise on this thread, because a change of threads takes

@@ -7,7 +7,8 @@
 use super::work::aside;
 use super::{
     answers::{AnswerMemory, Outcome, Reply, too_large},
-    call::{Call, Connection},
+    call::Call,
+    caller::Caller,
     context::Context,
     error::RpcError,
     forked,
@@ -68,22 +69,27 @@ impl Dispatcher {
         control.map(Control::faults)
     }
 
-    /// Answers a message of a client, or applies an injected fault to the answer.
-    pub(crate) async fn answer_client(
-        &self,
-        message: &[u8],
-        connection: Connection<'_>,
-    ) -> Option<Reply> {
+    /// Applies the injected faults to a message of any transport. The error is the status of HTTP that replaces its
+    /// answer.
+    pub(crate) async fn gate(&self, message: &[u8]) -> Result<(), u16> {
         if let Some(faults) = self.faults()
             && faults.hold_clients()
             && !jsonrpc::is_call_of(message, "cluster_")
         {
             faults.answering().await;
-            if matches!(faults.edge(), Some(EdgeFault::Status(_))) {
-                return Some(self.refuse(message));
+            if let Some(EdgeFault::Status(status)) = faults.edge() {
+                return Err(status);
             }
         }
-        self.answer(message, connection).await
+        Ok(())
+    }
+
+    /// Answers a message behind the [gate](Self::gate), for a transport without statuses.
+    pub(crate) async fn answer_client(&self, message: &[u8], caller: &Caller) -> Option<Reply> {
+        match self.gate(message).await {
+            Ok(()) => self.answer(message, caller).await,
+            Err(_) => Some(self.refuse(message)),
+        }
     }
 
     /// Refuses a message because of an injected fault, as a busy provider would.
@@ -117,23 +123,22 @@ impl Dispatcher {
     }
 
     /// Answers a message; `None` if it has only notifications.
-    pub(crate) async fn answer(&self, message: &[u8], connection: Connection<'_>) -> Option<Reply> {
+    pub(crate) async fn answer(&self, message: &[u8], caller: &Caller) -> Option<Reply> {
         #[cfg(feature = "server")]
         if message.len() > LONG_MESSAGE {
-            return aside(self.answer_here(message, connection)).await;
+            return aside(self.answer_here(message, caller)).await;
         }
-        self.answer_here(message, connection).await
+        self.answer_here(message, caller).await
     }
 
-    async fn answer_here(&self, message: &[u8], connection: Connection<'_>) -> Option<Reply> {
+    async fn answer_here(&self, message: &[u8], caller: &Caller) -> Option<Reply> {
         let limits = &self.context.limits;
-        let share = connection.share.unwrap_or(self.context.workers.own());
-        let budget = &share.memory.answers;
+        let budget = &caller.quota.answers;
         match jsonrpc::parse(message, limits.batch_calls) {
             Err(error) => Some(Reply::to_call("null", self.refusal(error))),
             Ok(Message::Single(request)) => {
                 let memory = AnswerMemory::new(budget, usize::MAX);
-                let (id, outcome) = self.answer_one(request, connection, &memory).await?;
+                let (id, outcome) = self.answer_one(request, caller, &memory).await?;
                 Some(Reply::to_call(id, outcome).holding(memory))
             }
             Ok(Message::Batch(requests)) => {
@@ -142,7 +147,7 @@ impl Dispatcher {
                     Ok(memory) => memory,
                     Err(error) => return Some(Reply::to_call("null", self.refusal(error))),
                 };
-                let reply = self.answer_batch(requests, connection, &memory).await?;
+                let reply = self.answer_batch(requests, caller, &memory).await?;
                 Some(reply.holding(memory))
             }
         }
@@ -152,7 +157,7 @@ impl Dispatcher {
     async fn answer_one<'a>(
         &self,
         request: Entry<'a>,
-        connection: Connection<'_>,
+        caller: &Caller,
         memory: &AnswerMemory<'_>,
     ) -> Option<Answered<'a>> {
         let request = match request {
@@ -162,9 +167,7 @@ impl Dispatcher {
                 return Some((id, self.refusal(malformed.error)));
             }
         };
-        let (outcome, was_long) = self
-            .step_by_step(pin!(self.call(&request, connection)))
-            .await;
+        let (outcome, was_long) = self.step_by_step(pin!(self.call(&request, caller))).await;
         let answered = request
             .id
             .map(|id| (id, self.counted(&request, outcome, memory)));
@@ -199,11 +202,10 @@ impl Dispatcher {
     async fn answer_batch<'a>(
         &'a self,
         requests: Vec<&'a RawValue>,
-        connection: Connection<'a>,
+        caller: &'a Caller,
         memory: &'a AnswerMemory<'a>,
     ) -> Option<Reply> {
         let end = self.context.host.uptime() + self.context.limits.run;
-        let share = connection.share.unwrap_or(self.context.workers.own());
         let start = |request: Entry<'a>,
                      permit: Option<OwnedSemaphorePermit>|
          -> BoxFuture<'a, Option<Answered<'a>>> {
@@ -218,7 +220,7 @@ impl Dispatcher {
             };
             Box::pin(async move {
                 let _permit = permit;
-                self.answer_one(request, connection, memory).await
+                self.answer_one(request, caller, memory).await
             })
         };
         let mut reply = Reply::default();
@@ -231,7 +233,7 @@ impl Dispatcher {
                 // Without a permit, the calls run one after another.
                 while concurrency != Concurrency::Alone
                     && running.len() < CONCURRENT_CALLS
-                    && let Some(permit) = share.try_extra()
+                    && let Some(permit) = caller.quota.try_extra()
                     && let Some(next) =
                         waiting.next_if(|next| self.concurrency(next.as_ref().ok()) == concurrency)
                 {
@@ -276,31 +278,31 @@ impl Dispatcher {
     }
 
     /// Runs the method of a request, with logs and metrics.
-    async fn call(&self, request: &Request<'_>, connection: Connection<'_>) -> Outcome {
+    async fn call(&self, request: &Request<'_>, caller: &Caller) -> Outcome {
         let context = &self.context;
         let Some((name, method)) = self.methods.get_key_value(&*request.method) else {
             let name = printable(&request.method);
-            if !connection.is_quiet {
+            if !caller.is_quiet {
                 context.on_request.called(&name);
             }
             return self.refusal(RpcError::method_not_found(&name));
         };
-        if !connection.is_quiet {
+        if !caller.is_quiet {
             context.on_request.called(name);
         }
-        if let Err(error) = context.policy.check(name, method.access, connection.client) {
+        if let Err(error) = context.policy.check(name, method.access, caller.client) {
             return self.refusal(error);
         }
         #[cfg(feature = "server")]
         let begun = context.host.uptime();
-        let result = self.run(name, method, request.params, connection).await;
+        let result = self.run(name, method, request.params, caller).await;
         let result = result.map_err(|error| error.in_profile(context.errors));
         #[cfg(feature = "server")]
         if let Some(metrics) = &context.metrics {
             let took = context.host.uptime().saturating_sub(begun);
             metrics.called(name, result.is_ok(), took);
         }
-        if connection.is_quiet {
+        if caller.is_quiet {
             return Outcome::from(result);
         }
         let failure = result
@@ -335,9 +337,9 @@ impl Dispatcher {
         name: &'static str,
         method: &Method,
         params: Option<&str>,
-        connection: Connection<'_>,
+        caller: &Caller,
     ) -> Result<Vec<u8>, RpcError> {
-        let (call, _cancel) = Call::new(&self.context, name, connection);
+        let (call, _cancel) = Call::new(&self.context, name, caller);
         let span = tracing::debug_span!("rpc", method = name);
         let answering = forked::answer_any(method, call, params).instrument(span);
         let Ok(answer) = AssertUnwindSafe(answering).catch_unwind().await else {

@@ -3,7 +3,7 @@
 use super::{
     Host,
     answers::Reply,
-    call::Connection,
+    caller::Caller,
     cluster_watch::{ClusterStates, PERIOD},
     context::Context,
     dispatch::Dispatcher,
@@ -57,11 +57,8 @@ impl EmbeddedRpc {
 
     /// Answers a call or a batch; `None`: it has only notifications.
     pub async fn answer(&self, message: &[u8]) -> Option<Vec<u8>> {
-        let connection = Connection {
-            session: Some(&self.session),
-            ..Connection::LOCAL
-        };
-        let reply = self.dispatcher.answer_client(message, connection).await;
+        let caller = Caller::local(self.dispatcher.context()).with_session(&self.session);
+        let reply = self.dispatcher.answer_client(message, &caller).await;
         reply.map(Reply::into_text)
     }
 

@@ -1,6 +1,6 @@
 //! Fuzzes the body of a request; see [`crate::fuzzing`].
 
-use super::{Limits, call::Connection, dispatch::Dispatcher, methods, testing::context};
+use super::{Limits, caller::Caller, dispatch::Dispatcher, methods, testing::context};
 use praline_replica::testing::TestCluster;
 use std::cell::RefCell;
 use tokio::runtime::{Builder, Runtime};
@@ -63,9 +63,11 @@ pub fn body(data: &[u8]) {
             return;
         };
         server.answered += 1;
-        let answer = server
-            .runtime
-            .block_on(server.dispatcher.answer(message, Connection::LOCAL));
+        let answer = server.runtime.block_on(
+            server
+                .dispatcher
+                .answer(message, &Caller::local(server.dispatcher.context())),
+        );
         let is_internal = answer.is_some_and(|answer| {
             answer
                 .into_text()

@@ -25,6 +25,7 @@ mod answers;
 mod artifacts;
 mod block_size;
 mod call;
+mod caller;
 mod cluster_watch;
 #[cfg(feature = "server")]
 mod config;
@@ -45,6 +46,7 @@ mod methods;
 mod metrics;
 mod params;
 mod printer;
+mod quota;
 #[cfg(feature = "server")]
 mod reasons;
 mod request_log;

@@ -325,7 +325,7 @@ impl FromCall for ClusterStatus {
 /// Provides the subscriptions of a connection that supports them.
 impl FromCall for Arc<Session> {
     async fn from_call(call: Call) -> Result<Self, RpcError> {
-        let session = call.session;
+        let session = call.caller.session;
         session.ok_or_else(RpcError::notifications_not_supported)
     }
 }

@@ -22,7 +22,7 @@ fn serving(
 
 async fn answer(dispatcher: &Dispatcher, message: &str) -> String {
     let answer = dispatcher
-        .answer(message.as_bytes(), Connection::LOCAL)
+        .answer(message.as_bytes(), &Caller::local(dispatcher.context()))
         .await
         .unwrap();
     String::from_utf8(answer.into_text()).unwrap()
@@ -136,7 +136,8 @@ async fn calls_behind_one_that_waits_take_little_memory() {
     let (_cluster, dispatcher) = serving(Limits::default(), "test_waiting", &WAITING[0]);
     let more = ",1".repeat(7_900);
     let batch = format!(r#"[{{"id":1,"method":"test_waiting"}}{more}]"#);
-    let mut answering = Box::pin(dispatcher.answer(batch.as_bytes(), Connection::LOCAL));
+    let caller = Caller::local(dispatcher.context());
+    let mut answering = Box::pin(dispatcher.answer(batch.as_bytes(), &caller));
     let used = measure(|| assert!(answering.as_mut().now_or_never().is_none()));
     // 16 bytes for each call.
     assert!(used.bytes_current < 200_000, "{used:?}");
@@ -234,7 +235,7 @@ async fn a_long_id_is_not_repeated() {
 #[tokio::test]
 async fn a_batch_without_memory_for_its_refusals_is_refused_as_a_whole() {
     let (_cluster, context) = context(Limits::default());
-    let budget = context.workers.own().memory.answers.clone();
+    let budget = Caller::local(&context).quota.answers.clone();
     let _unread = budget.reserve(budget.limit()).unwrap();
     let dispatcher = Dispatcher::new(context);
     let batch = |count| {

@@ -142,7 +142,7 @@ pub(super) async fn submit(call: &Call, write: Write) -> Result<B256, RpcError> 
     };
     let default_gas = call.backend.local().spec().dev.default_transaction_gas;
     let _preparation = if has_long_preparation(&write, default_gas) {
-        call.workers.preparation_turn(call.group()).await
+        call.caller.quota.preparations.acquire().await.ok()
     } else {
         None
     };

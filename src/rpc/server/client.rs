@@ -4,7 +4,10 @@
 //! page's own host has none. After DNS rebinding this host is the server itself, which `Host` reveals. Browser
 //! extensions, and the pages of all members, do not count as web pages.
 
-use super::super::{Allowed, access::Client};
+use super::{
+    super::{Allowed, access::Client, caller::Caller, quota::Group},
+    shared::{Link, Shared},
+};
 use hyper::{
     HeaderMap,
     header::{self, HeaderValue},
@@ -12,7 +15,7 @@ use hyper::{
 use std::{
     net::{IpAddr, SocketAddr},
     path::Path,
-    sync::LazyLock,
+    sync::{Arc, LazyLock},
 };
 
 /// Headers of proxies. A proxy may forward clients from anywhere, wherever the proxy itself runs.
@@ -24,16 +27,33 @@ const EXTENSIONS: [&str; 3] = [
     "safari-web-extension://",
 ];
 
-/// The sender of a request.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Sender {
-    pub(super) client: Client,
-    /// Whether a member's page sent the request. These frequent requests are not printed.
-    pub(super) is_own_page: bool,
-    /// Whether a page of another site sent the request.
-    pub(super) is_foreign: bool,
-    /// Whether a proxy forwarded the request.
-    pub(super) is_forwarded: bool,
+/// Returns the caller of a request with these headers, which came over this connection.
+pub(super) fn caller(headers: &HeaderMap, link: &Link, shared: &Shared) -> Caller {
+    let context = shared.dispatcher.context();
+    let is_own_page = is_own_page(headers, &shared.hosts, || {
+        let members = context.backend.status().members.into_iter();
+        members.map(|member| member.member.rpc_address).collect()
+    });
+    let client = of(headers, link.is_local, is_own_page);
+    let group = if is_foreign(headers, client) {
+        Group::ForeignPages
+    } else if link.is_local && !is_forwarded(headers) {
+        Group::Local
+    } else {
+        Group::Remote
+    };
+    let quota = context.workers.quota(group);
+    let threads = match group {
+        Group::ForeignPages => &quota.threads,
+        Group::Local | Group::Remote => &link.threads,
+    };
+    Caller {
+        client,
+        is_quiet: is_own_page,
+        threads: Arc::clone(threads),
+        quota: Arc::clone(quota),
+        session: None,
+    }
 }
 
 /// The files that Docker and Podman create in containers.
@@ -54,7 +74,7 @@ fn is_local_where(in_container: bool, caller: SocketAddr, own: Option<SocketAddr
 }
 
 /// Returns the sender of a request with these headers. `is_own_page` is the result of [`is_own_page`].
-pub(super) fn of(headers: &HeaderMap, is_local: bool, is_own_page: bool) -> Client {
+fn of(headers: &HeaderMap, is_local: bool, is_own_page: bool) -> Client {
     if is_from_page(headers, is_own_page) {
         Client::Page
     } else if is_local && !is_forwarded(headers) {
@@ -65,13 +85,13 @@ pub(super) fn of(headers: &HeaderMap, is_local: bool, is_own_page: bool) -> Clie
 }
 
 /// Returns whether a proxy forwarded the request. Its client chooses `Origin`, but cannot remove these headers.
-pub(super) fn is_forwarded(headers: &HeaderMap) -> bool {
+fn is_forwarded(headers: &HeaderMap) -> bool {
     OF_PROXIES.iter().any(|name| headers.contains_key(*name))
 }
 
 /// Returns whether a page of another site sent the request of this client. Pages on this machine, such as a dapp in
 /// development, and browser extensions are the user's own.
-pub(super) fn is_foreign(headers: &HeaderMap, client: Client) -> bool {
+fn is_foreign(headers: &HeaderMap, client: Client) -> bool {
     let origin = headers.get(header::ORIGIN);
     let origin = origin.and_then(|it| it.to_str().ok()).unwrap_or_default();
     let address = origin.split_once("://").map_or("", |(_, address)| address);
@@ -99,7 +119,7 @@ fn is_from_page(headers: &HeaderMap, is_own_page: bool) -> bool {
 
 /// Returns whether the page of a member sent the request. `hosts` are this server's names, and `members` returns the
 /// addresses of all members' servers.
-pub(super) fn is_own_page(
+fn is_own_page(
     headers: &HeaderMap,
     hosts: &Allowed,
     members: impl FnOnce() -> Vec<String>,

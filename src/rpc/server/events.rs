@@ -84,10 +84,10 @@ impl Events {
     }
 
     /// Waits until a message is sent, and takes events meanwhile.
-    pub(super) async fn while_sending<E>(
+    pub(super) async fn while_sending<T, E>(
         &mut self,
-        sending: impl Future<Output = Result<(), E>>,
-    ) -> Result<(), Unread> {
+        sending: impl Future<Output = Result<T, E>>,
+    ) -> Result<T, Unread> {
         let mut sending = pin!(timeout(self.time_max, sending));
         let mut is_open = true;
         loop {

@@ -6,18 +6,18 @@ use super::{
         Allowed,
         access::Client,
         answers::{AnswerMemory, Reply},
-        call::{Call, Connection},
-        jsonrpc,
+        call::Call,
+        caller::Caller,
         limits::Limits,
         metrics::Metrics,
-        work::Share,
     },
     backup::{self, Answer},
     beacon,
-    client::{self, Sender, host_name},
+    client::{self, host_name},
     incoming::{self, Room, SPEED_INTERVAL},
     page,
     parts::Parts,
+    route::Route,
     shared::{Link, Shared},
     websocket,
 };
@@ -50,14 +50,8 @@ pub(super) async fn respond(
     shared: &Arc<Shared>,
     link: &Arc<Link>,
 ) -> Result<Response<Answer>, Infallible> {
-    let is_own_page = client::is_own_page(request.headers(), &shared.hosts, || members(shared));
-    let client = client::of(request.headers(), link.is_local, is_own_page);
-    let sender = Sender {
-        client,
-        is_own_page,
-        is_foreign: client::is_foreign(request.headers(), client),
-        is_forwarded: client::is_forwarded(request.headers()),
-    };
+    let caller = client::caller(request.headers(), link, shared);
+    let (client, is_own_page) = (caller.client, caller.is_quiet);
     let origin = request.headers().get(header::ORIGIN).cloned();
     let preflight = *request.method() == Method::OPTIONS;
     let wanted = request
@@ -69,7 +63,7 @@ pub(super) async fn respond(
         && !websocket::is_upgrade(&request)
         && host_is_allowed(&request, &shared.hosts);
     let mut response = if is_backup {
-        match backup::respond(request.headers(), sender.client, shared).await {
+        match backup::respond(request.headers(), client, shared).await {
             Ok(response) => {
                 // A running backup is not idle.
                 link.slot.activate();
@@ -81,7 +75,7 @@ pub(super) async fn respond(
             }
         }
     } else {
-        let response = route(request, sender, shared, link).await;
+        let response = route(request, caller, shared, link).await;
         response.map(Either::Left)
     };
     let headers = response.headers_mut();
@@ -119,13 +113,6 @@ fn allow_origin(
     }
 }
 
-/// Returns the addresses of all members' RPC servers.
-fn members(shared: &Shared) -> Vec<String> {
-    let status = shared.dispatcher.context().backend.status();
-    let members = status.members.into_iter();
-    members.map(|member| member.member.rpc_address).collect()
-}
-
 /// Returns whether the path is `/backup` behind the configured endpoint. Local clients may leave the endpoint out; for
 /// others it may be a secret.
 fn is_path_of_backup(path: &str, client: Client, shared: &Shared) -> bool {
@@ -138,7 +125,7 @@ fn is_path_of_backup(path: &str, client: Client, shared: &Shared) -> bool {
 /// Returns the response to a request that the config does not allow. `is_page`: it asks for a file of the page.
 fn refusal(
     request: &Request<Incoming>,
-    sender: Sender,
+    caller: &Caller,
     is_page: bool,
     shared: &Shared,
 ) -> Option<Response<Parts>> {
@@ -152,18 +139,8 @@ fn refusal(
             "This Host is not allowed; add its name with `--allowed-hosts` or in the config.\n",
         ));
     }
-    let is_elsewhere = shared.endpoint.as_ref().is_some_and(|one| one != path);
-    let is_health_check = path == HEALTH
-        && matches!(*request.method(), Method::GET | Method::HEAD)
-        && !websocket::is_upgrade(request);
-    if is_elsewhere && !is_health_check && !is_page {
-        return Some(text(
-            StatusCode::NOT_FOUND,
-            "There is no resource at this path.\n",
-        ));
-    }
     let is_call = *request.method() == Method::POST || opens_websocket(request, shared);
-    let is_allowed = client::page_is_allowed(headers, &shared.origins, sender.is_own_page);
+    let is_allowed = client::page_is_allowed(headers, &shared.origins, caller.is_quiet);
     ((is_call || is_page || is_beacon) && !is_allowed).then(|| {
         text(
             StatusCode::FORBIDDEN,
@@ -178,19 +155,29 @@ fn opens_websocket(request: &Request<Incoming>, shared: &Shared) -> bool {
 
 async fn route(
     request: Request<Incoming>,
-    sender: Sender,
+    caller: Caller,
     shared: &Arc<Shared>,
     link: &Arc<Link>,
 ) -> Response<Parts> {
     let page = page::find(&request, shared);
-    if let Some(response) = refusal(&request, sender, page.is_some(), shared) {
+    if let Some(response) = refusal(&request, &caller, page.is_some(), shared) {
         return response;
     }
     if let Some(file) = page {
         return page::answer(file, request.headers());
     }
+    let is_get = matches!(*request.method(), Method::GET | Method::HEAD);
+    if is_get && request.uri().path() == HEALTH && !websocket::is_upgrade(&request) {
+        return text(StatusCode::OK, "ok\n");
+    }
+    let Some(route) = Route::of(request.uri().path(), shared) else {
+        return text(
+            StatusCode::NOT_FOUND,
+            "There is no resource at this path.\n",
+        );
+    };
     match *request.method() {
-        Method::POST => call(request, sender, shared, link).await,
+        Method::POST => call(request, &route, &caller, link).await,
         Method::OPTIONS => plain(StatusCode::OK, Bytes::new(), None),
         Method::GET if opens_websocket(&request, shared) => {
             let edge = shared.dispatcher.faults().and_then(Faults::edge);
@@ -203,16 +190,12 @@ async fn route(
             if !link.slot.activate() {
                 return crowded();
             }
-            websocket::upgrade(request, sender, shared, link)
-        }
-        Method::GET | Method::HEAD if request.uri().path() == HEALTH => {
-            text(StatusCode::OK, "ok\n")
+            websocket::upgrade(request, route, caller, shared, link)
         }
         Method::GET | Method::HEAD if request.uri().path() == "/readyz" => ready(shared),
         Method::GET | Method::HEAD if request.uri().path() == METRICS => metrics(shared),
         Method::GET | Method::HEAD if request.uri().path().starts_with(beacon::PREFIX) => {
-            let share = link.share_of(sender, &shared.dispatcher.context().workers);
-            answer_beacon(&request, shared, share).await
+            answer_beacon(&request, &route, &caller).await
         }
         // Tools that wait for a server ask like this.
         Method::HEAD if request.uri().path() == shared.rpc_path() => text(StatusCode::OK, "ok\n"),
@@ -232,19 +215,20 @@ async fn route(
 /// Answers a request for blobs. The answer may be large, so its memory is reserved until it is sent.
 async fn answer_beacon(
     request: &Request<Incoming>,
-    shared: &Shared,
-    share: &Share,
+    route: &Route,
+    caller: &Caller,
 ) -> Response<Parts> {
-    let context = shared.dispatcher.context();
-    let (status, json) = beacon::answer(request.uri(), &Call::own(context)).await;
-    let memory = AnswerMemory::new(&share.memory.answers, usize::MAX);
+    let context = route.dispatcher.context();
+    let (call, _cancel) = Call::new(context, "", caller);
+    let (status, json) = beacon::answer(request.uri(), &call).await;
+    let memory = AnswerMemory::new(&caller.quota.answers, usize::MAX);
     if memory.take(json.len()).is_err() {
         return text(
             StatusCode::SERVICE_UNAVAILABLE,
             "Too many answers are unread; try again.\n",
         );
     }
-    let parts = parts(Reply::text(json).holding(memory), shared, share);
+    let parts = parts(Reply::text(json).holding(memory), &context.limits, caller);
     plain(status, Bytes::new(), Some(JSON)).map(|_| parts)
 }
 
@@ -335,12 +319,12 @@ fn crowded() -> Response<Parts> {
 
 async fn call(
     request: Request<Incoming>,
-    sender: Sender,
-    shared: &Arc<Shared>,
+    route: &Route,
+    caller: &Caller,
     link: &Link,
 ) -> Response<Parts> {
-    let memory = link.incoming_of(sender, shared);
-    let limits = &shared.dispatcher.context().limits;
+    let (dispatcher, memory) = (&route.dispatcher, &caller.quota.incoming);
+    let limits = &dispatcher.context().limits;
     let (body, _room) = match read_body(request.into_body(), memory, limits).await {
         Ok(whole) => whole,
         Err(response) => return response,
@@ -348,39 +332,25 @@ async fn call(
     if !link.slot.activate() {
         return crowded();
     }
-    let response = answer(&body, sender, shared, link).await;
+    let response = match dispatcher.gate(&body).await {
+        Ok(()) => {
+            let reply = dispatcher.answer(&body, caller).await;
+            let parts = parts(reply.unwrap_or_default(), limits, caller);
+            plain(StatusCode::OK, Bytes::new(), Some(JSON)).map(|_| parts)
+        }
+        Err(status) => text(
+            StatusCode::from_u16(status).unwrap_or(StatusCode::SERVICE_UNAVAILABLE),
+            "Injected fault (cluster_rpcFault).\n",
+        ),
+    };
     link.slot.park();
     response
 }
 
-async fn answer(body: &[u8], sender: Sender, shared: &Arc<Shared>, link: &Link) -> Response<Parts> {
-    if let Some(faults) = shared.dispatcher.faults()
-        && faults.hold_clients()
-        && !jsonrpc::is_call_of(body, "cluster_")
-    {
-        faults.answering().await;
-        if let Some(EdgeFault::Status(status)) = faults.edge() {
-            let status = StatusCode::from_u16(status).unwrap_or(StatusCode::SERVICE_UNAVAILABLE);
-            return text(status, "Injected fault (cluster_rpcFault).\n");
-        }
-    }
-    let share = link.share_of(sender, &shared.dispatcher.context().workers);
-    let connection = Connection {
-        client: sender.client,
-        is_quiet: sender.is_own_page,
-        session: None,
-        share: Some(share),
-    };
-    let reply = shared.dispatcher.answer(body, connection).await;
-    let parts = parts(reply.unwrap_or_default(), shared, share);
-    plain(StatusCode::OK, Bytes::new(), Some(JSON)).map(|_| parts)
-}
-
 /// Returns the body with an answer. A client that reads it slowly must not keep the memory that others need.
-fn parts(reply: Reply, shared: &Shared, share: &Share) -> Parts {
-    let limit = shared.dispatcher.context().limits.send;
+fn parts(reply: Reply, limits: &Limits, caller: &Caller) -> Parts {
     let parts: Parts = reply.into_pieces().map(Bytes::from_owner).collect();
-    parts.within(limit, &share.memory.answers)
+    parts.within(limits.send, &caller.quota.answers)
 }
 
 /// Answers whether the node can serve reads and writes: it must have a leader and few entries to apply.

@@ -37,7 +37,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The memory for unfinished requests, and for those in progress.
 #[derive(Debug)]
-pub(super) struct Incoming {
+pub(crate) struct Incoming {
     budget: ByteBudget,
     /// The permit of the one body that is exempt from the budget. Otherwise unfinished bodies could take all
     /// of it, and wait for each other.
@@ -45,7 +45,7 @@ pub(super) struct Incoming {
 }
 
 impl Incoming {
-    pub(super) fn new(limits: &Limits) -> Self {
+    pub(crate) fn new(limits: &Limits) -> Self {
         Self {
             budget: ByteBudget::new(limits.incoming_bytes.max(limits.request_bytes)),
             exempt: Arc::new(Semaphore::new(1)),
@@ -267,6 +267,11 @@ impl<S> Counted<S> {
             frames: Frames::default(),
             behind: Vec::new(),
         }
+    }
+
+    /// Releases the memory of the unfinished message, and stops counting.
+    pub(super) fn into_inner(self) -> S {
+        self.stream
     }
 }
 

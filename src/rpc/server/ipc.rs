@@ -5,11 +5,15 @@
 //! break, which clients that read lines need.
 
 use super::{
-    super::{access::Client, answers::Reply, call::Connection, session::Session},
-    calls::Calls,
-    events::{Events, Unread},
+    super::{
+        answers::{Outcome, Reply},
+        caller::Caller,
+        error::RpcError,
+        quota::threads_of_connection,
+    },
+    connection::{self, End, Received, Transport},
+    events::Unread,
     incoming::Unfinished,
-    outlet::{Outlet, notify, send_all},
     shared::{ACCEPT_PAUSE, Shared, SocketFile, admit, is_of_client, stopped},
 };
 use praline_net::limiter::{ConnectionLimiter, IdleSlot};
@@ -23,7 +27,7 @@ use std::{
 };
 use tokio::{
     io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _},
-    net::{UnixListener, UnixSocket, UnixStream, unix::OwnedWriteHalf},
+    net::{UnixListener, UnixSocket, UnixStream},
     sync::{OwnedSemaphorePermit, Semaphore},
     time::timeout,
 };
@@ -93,102 +97,75 @@ pub(super) async fn accept(
             return;
         };
         let slot = limiter.register();
-        tokio::spawn(connection(stream, Arc::clone(&shared), slot, permit));
+        tokio::spawn(serve(stream, Arc::clone(&shared), slot, permit));
     }
 }
 
-/// The error of an ended connection.
-struct Gone;
-
-async fn connection(
+async fn serve(
     stream: UnixStream,
     shared: Arc<Shared>,
     slot: IdleSlot,
     _permit: OwnedSemaphorePermit,
 ) {
-    let (mut from, mut to) = stream.into_split();
-    let dispatcher = &shared.dispatcher;
-    let context = dispatcher.context();
-    let session = Session::new(
-        context.limits.subscriptions_per_connection,
-        Arc::clone(&context.host),
-    );
-    let session = Arc::new(session);
-    let mut stopping = shared.stop.clone();
-    let mut states = context.cluster.states();
-    let mut values = Values::new(context.limits.request_bytes, shared.incoming.message());
-    let share = context.workers.share(true);
-    let queue = context.events.subscribe();
-    let mut events = Events::new(queue, &session, &share.memory.events, &context.limits);
+    let context = shared.dispatcher.context();
     // The file's permissions exclude other users.
-    let connection = Connection {
-        client: Client::Local,
-        is_quiet: false,
-        session: Some(&session),
-        share: Some(&share),
+    let caller = Caller {
+        threads: threads_of_connection(&context.limits),
+        ..Caller::local(context)
     };
-    let mut calls = Calls::default();
-    // The last message, until it may begin. Meanwhile no other one is read.
-    let mut next = None;
-    loop {
-        let has_room = calls.len() < context.limits.calls_per_connection;
-        if has_room && next.is_none() {
-            next = values.next().map(|message| (message, values.take_room()));
-        }
-        let is_first = calls.len() == 0;
-        // A connection without a running call may be evicted.
-        if is_first && next.is_none() {
-            slot.park_as(session.is_subscribed());
-        } else if !slot.activate() {
-            break;
-        }
-        let wants_cluster = session.wants_cluster();
-        if !wants_cluster {
-            states.resend();
-        }
-        let step = tokio::select! {
-            biased;
-            () = stopped(&mut stopping) => Err(Gone),
-            () = slot.evicted() => Err(Gone),
-            permit = share.extra(is_first), if next.is_some() => {
-                if let Some((message, room)) = next.take() {
-                    let call = async move {
-                        let _room = room;
-                        dispatcher.answer(&message, connection).await
-                    };
-                    calls.push(call, permit);
-                }
-                Ok(())
-            }
-            answer = calls.next(), if !is_first => match answer {
-                Some(reply) => calls.during(to.send_reply(&mut events, reply)).await.or(Err(Gone)),
-                None => Ok(()),
-            },
-            state = states.next(), if wants_cluster => {
-                let messages = session.cluster_messages(&state);
-                calls.during(send_all(&mut to, &mut events, messages)).await.or(Err(Gone))
-            }
-            event = events.next() => {
-                calls.during(notify(&mut to, (context, &session), &mut events, event)).await.or(Err(Gone))
-            }
-            read = values.read(&mut from), if has_room && next.is_none() => read,
-        };
-        if step.is_err() {
-            break;
-        }
-    }
+    let values = Values::new(
+        context.limits.request_bytes,
+        caller.quota.incoming.message(),
+    );
+    let mut stop = shared.stop.clone();
+    let ended = async {
+        stopped(&mut stop).await;
+        End::Stopping
+    };
+    connection::serve(
+        Socket { stream, values },
+        &shared.dispatcher,
+        caller,
+        &slot,
+        ended,
+    )
+    .await;
 }
 
-impl Outlet for OwnedWriteHalf {
-    async fn send_reply(&mut self, events: &mut Events, mut reply: Reply) -> Result<(), Unread> {
-        reply.write(b"\n");
-        let sending = async {
-            for piece in reply.into_pieces() {
-                self.write_all(piece.as_ref()).await?;
+struct Socket {
+    stream: UnixStream,
+    values: Values,
+}
+
+impl Transport for Socket {
+    async fn receive(&mut self) -> Result<Option<Received>, End> {
+        loop {
+            if let Some(value) = self.values.next() {
+                return Ok(Some((value.into(), self.values.take_room())));
             }
-            io::Result::Ok(())
-        };
-        events.while_sending(sending).await
+            self.values.read(&mut self.stream).await?;
+        }
+    }
+
+    async fn send(&mut self, mut reply: Reply) -> Result<(), Unread> {
+        reply.write(b"\n");
+        for piece in reply.into_pieces() {
+            self.stream
+                .write_all(piece.as_ref())
+                .await
+                .or(Err(Unread))?;
+        }
+        Ok(())
+    }
+
+    /// A refused message gets an error without an id. The protocol has no words for other ends.
+    async fn close(mut self, end: &End) -> impl AsyncRead + Send + Unpin {
+        if matches!(end, End::TooLarge(_) | End::Busy) {
+            let refusal = Outcome::from(Err(RpcError::invalid_request(end.to_string())));
+            let _ = self.send(Reply::to_call("null", refusal)).await;
+        }
+        let _ = self.stream.shutdown().await;
+        self.stream
     }
 }
 
@@ -226,17 +203,21 @@ impl Values {
     }
 
     /// Reads a further part. A value that is too large, or slow while others wait for its memory, is an error.
-    async fn read(&mut self, from: &mut (impl AsyncRead + Unpin)) -> Result<(), Gone> {
+    async fn read(&mut self, from: &mut (impl AsyncRead + Unpin)) -> Result<(), End> {
         self.buffer.reserve(READ_BYTES);
         // The bytes behind a value are copied at its end, so there must be few.
         let mut from = from.take(READ_BYTES as u64);
-        while self.buffer.len() <= self.limit && !self.counted.is_overdue() {
-            if let Ok(read) = timeout(CHECK_INTERVAL, from.read_buf(&mut self.buffer)).await {
-                let is_counted = read.is_ok_and(|read| read > 0 && self.counted.add(read));
-                return is_counted.then_some(()).ok_or(Gone);
+        if self.buffer.len() > self.limit {
+            return Err(End::TooLarge(self.limit));
+        }
+        while !self.counted.is_overdue() {
+            match timeout(CHECK_INTERVAL, from.read_buf(&mut self.buffer)).await {
+                Ok(Ok(0) | Err(_)) => return Err(End::Gone),
+                Ok(Ok(read)) => return self.counted.add(read).then_some(()).ok_or(End::Busy),
+                Err(_) => {}
             }
         }
-        Err(Gone)
+        Err(End::Busy)
     }
 
     /// Returns the next complete value. A value that is no object or array ends with its line.

@@ -6,6 +6,7 @@ mod backup;
 mod beacon;
 mod calls;
 mod client;
+mod connection;
 mod events;
 mod host;
 mod http;
@@ -13,9 +14,9 @@ mod incoming;
 #[cfg(unix)]
 mod ipc;
 mod outgoing;
-mod outlet;
 mod page;
 mod parts;
+mod route;
 mod shared;
 mod websocket;
 
@@ -115,6 +116,7 @@ impl Drop for RpcServer {
 
 pub(super) use client::is_local;
 pub(crate) use host::Tokio;
+pub(crate) use incoming::Incoming;
 pub use page::{File as PageFile, page_files};
 pub(super) use shared::IsLocal;
 

@@ -1,15 +1,7 @@
 //! Holds the state of the server that its connections share, and the state of each connection.
 
-use super::{
-    super::{
-        Allowed, RpcConfig,
-        context::Context,
-        dispatch::Dispatcher,
-        limits::Limits,
-        work::{Group, Share, Workers},
-    },
-    client::Sender,
-    incoming::Incoming,
+use super::super::{
+    Allowed, RpcConfig, context::Context, dispatch::Dispatcher, quota::threads_of_connection,
 };
 use praline_net::limiter::{ConnectionLimiter, IdleSlot};
 use std::{io, net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
@@ -31,7 +23,7 @@ pub(crate) type IsLocal = fn(SocketAddr, Option<SocketAddr>) -> bool;
 /// The state that connections share.
 #[derive(Debug)]
 pub(super) struct Shared {
-    pub(super) dispatcher: Dispatcher,
+    pub(super) dispatcher: Arc<Dispatcher>,
     pub(super) origins: Allowed,
     pub(super) hosts: Allowed,
     pub(super) is_local: IsLocal,
@@ -48,12 +40,6 @@ pub(super) struct Shared {
     pub(super) remote_permits: Arc<Semaphore>,
     /// The permits for backups.
     pub(super) backups: Arc<Semaphore>,
-    /// The memory for large requests of this machine's programs.
-    pub(super) incoming: Incoming,
-    /// The memory for those of other machines. With a published port of Docker, the user's own programs are among them.
-    pub(super) incoming_from_others: Incoming,
-    /// The memory for those of pages of other sites, wherever the browser runs.
-    pub(super) incoming_from_pages: Incoming,
 }
 
 impl Shared {
@@ -64,12 +50,8 @@ impl Shared {
         is_local: IsLocal,
         stop: watch::Receiver<bool>,
     ) -> Arc<Self> {
-        let of_programs = Limits {
-            incoming_bytes: 2 * context.limits.incoming_bytes,
-            ..context.limits.clone()
-        };
         Arc::new(Self {
-            dispatcher: Dispatcher::new(Arc::clone(context)),
+            dispatcher: Arc::new(Dispatcher::new(Arc::clone(context))),
             origins: config.origins.clone(),
             hosts: config.hosts.clone(),
             is_local,
@@ -81,9 +63,6 @@ impl Shared {
             remote_idle: ConnectionLimiter::default(),
             remote_permits: Arc::new(Semaphore::new((context.limits.connections / 2).max(1))),
             backups: Arc::new(Semaphore::new(BACKUPS_MAX)),
-            incoming: Incoming::new(&of_programs),
-            incoming_from_others: Incoming::new(&context.limits),
-            incoming_from_pages: Incoming::new(&context.limits),
         })
     }
 
@@ -106,10 +85,8 @@ pub(super) struct Link {
     pub(super) is_local: bool,
     /// Parked while the connection is idle.
     pub(super) slot: IdleSlot,
-    /// The share of the threads for long work.
-    share: Share,
-    /// The share for requests that a proxy forwards. Its clients count as other machines, wherever it runs.
-    forwarded: Share,
+    /// The threads for long work that the connection may use.
+    pub(super) threads: Arc<Semaphore>,
     /// Held until the connection ends, also as a WebSocket.
     _permits: (OwnedSemaphorePermit, Option<OwnedSemaphorePermit>),
 }
@@ -127,37 +104,11 @@ impl Link {
         } else {
             &shared.remote_idle
         };
-        let workers = &shared.dispatcher.context().workers;
-        let share = workers.share(is_local);
         Self {
             is_local,
             slot: idle.register(),
-            forwarded: workers.forwarded(&share),
-            share,
+            threads: threads_of_connection(&shared.dispatcher.context().limits),
             _permits: (permit, remote_permit),
-        }
-    }
-
-    /// Returns the share for the calls of a sender. All pages of other sites have one together.
-    pub(super) fn share_of<'a>(&'a self, sender: Sender, workers: &'a Workers) -> &'a Share {
-        if sender.is_foreign {
-            workers.foreign_pages()
-        } else if sender.is_forwarded {
-            &self.forwarded
-        } else {
-            &self.share
-        }
-    }
-
-    /// Returns the memory for large requests of a sender.
-    pub(super) fn incoming_of<'a>(&self, sender: Sender, shared: &'a Shared) -> &'a Incoming {
-        match self
-            .share_of(sender, &shared.dispatcher.context().workers)
-            .group
-        {
-            Group::Local => &shared.incoming,
-            Group::Remote => &shared.incoming_from_others,
-            Group::ForeignPages => &shared.incoming_from_pages,
         }
     }
 }

@@ -2,7 +2,7 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
-use crate::{Limits, access::Client, server::client::Sender, testing::context};
+use crate::{Limits, testing::context};
 use allocation_counter::measure;
 use futures::StreamExt as _;
 use praline_replica::testing::TestCluster;
@@ -171,15 +171,17 @@ async fn pages_of_other_sites_leave_memory_for_large_requests_to_other_machines(
     let shared = Shared::new(&config, &context, client::is_local, stopped);
     let permit = || Arc::new(Semaphore::new(1)).try_acquire_owned().unwrap();
     let link = Link::new(&shared, permit(), Some(permit()));
-    let [page, program] = [Client::Page, Client::Remote].map(|client| Sender {
-        client,
-        is_own_page: false,
-        is_foreign: client == Client::Page,
-        is_forwarded: false,
-    });
+    let mut of_page = hyper::HeaderMap::new();
+    of_page.insert("origin", "https://other.example".parse().unwrap());
+    let message = |headers: &hyper::HeaderMap| {
+        client::caller(headers, &link, &shared)
+            .quota
+            .incoming
+            .message()
+    };
     let whole = context.limits.incoming_bytes;
-    let mut of_page = link.incoming_of(page, &shared).message();
-    assert!(of_page.add(whole));
-    assert!(!link.incoming_of(page, &shared).message().add(whole));
-    assert!(link.incoming_of(program, &shared).message().add(whole));
+    let mut first = message(&of_page);
+    assert!(first.add(whole));
+    assert!(!message(&of_page).add(whole));
+    assert!(message(&hyper::HeaderMap::new()).add(whole));
 }

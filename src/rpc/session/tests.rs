@@ -1,6 +1,6 @@
 #![allow(clippy::unwrap_used)]
 use super::*;
-use crate::{Limits, call::Connection, dispatch::Dispatcher, server::Tokio, testing::context};
+use crate::{Limits, caller::Caller, dispatch::Dispatcher, server::Tokio, testing::context};
 use alloy::primitives::Address;
 use praline_types::ByteBudget;
 use serde_json::json;
@@ -44,11 +44,8 @@ async fn subscriptions_of_all_connections_share_the_memory_for_criteria() {
     let dispatcher = Dispatcher::new(context);
     let [first, second] = [(); 2].map(|()| Arc::new(Session::new(2, Arc::new(Tokio::default()))));
     let subscribe = async |session: &Arc<Session>| {
-        let connection = Connection {
-            session: Some(session),
-            ..Connection::LOCAL
-        };
-        let reply = dispatcher.answer(call.as_bytes(), connection).await;
+        let caller = Caller::local(dispatcher.context()).with_session(session);
+        let reply = dispatcher.answer(call.as_bytes(), &caller).await;
         String::from_utf8(reply.unwrap().into_text()).unwrap()
     };
     assert!(subscribe(&first).await.contains("result"));

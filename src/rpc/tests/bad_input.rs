@@ -7,7 +7,7 @@
 pub(super) mod kinds;
 mod noise;
 
-use crate::{Limits, call::Connection, dispatch::Dispatcher, methods, testing::context};
+use crate::{Limits, caller::Caller, dispatch::Dispatcher, methods, testing::context};
 use kinds::{ADDRESS, HASH, Kind, signature_of};
 use noise::Noise;
 use praline_replica::testing::TestCluster;
@@ -44,7 +44,7 @@ impl Server {
         let call = format!(r#"{{"jsonrpc":"2.0","id":1,"method":"{method}","params":{params}}}"#);
         let answer = self
             .dispatcher
-            .answer(call.as_bytes(), Connection::LOCAL)
+            .answer(call.as_bytes(), &Caller::local(self.dispatcher.context()))
             .await;
         serde_json::from_slice(&answer.unwrap().into_text()).unwrap()
     }
@@ -304,7 +304,7 @@ async fn survive(server: &Server, method: &str, params: &[u8]) {
     message.push(b'}');
     let answer = server
         .dispatcher
-        .answer(&message, Connection::LOCAL)
+        .answer(&message, &Caller::local(server.dispatcher.context()))
         .await
         .unwrap()
         .into_text();

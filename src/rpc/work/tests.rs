@@ -1,7 +1,7 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
-use crate::server::Tokio;
+use crate::{access::Client, server::Tokio};
 use futures::{FutureExt as _, future::join_all};
 use praline_chain::cancel::NEVER_CANCELLED;
 use std::{
@@ -23,6 +23,17 @@ fn workers(evm_runs: usize, run: Duration) -> Workers {
         ..Limits::default()
     };
     Workers::new(host(), &limits)
+}
+
+/// Returns a caller on a connection of its own, which may use this number of threads.
+fn connection(workers: &Workers, group: Group, threads: usize) -> Caller {
+    Caller {
+        client: Client::Local,
+        is_quiet: false,
+        quota: Arc::clone(workers.quota(group)),
+        threads: Arc::new(Semaphore::new(threads)),
+        session: None,
+    }
 }
 
 /// How many pieces of work run, and the most that ever did.
@@ -58,7 +69,9 @@ async fn abandoned_work_holds_its_permit_until_it_ends_and_is_cancelled() {
                 Ok(())
             };
             // Each has a connection of its own.
-            workers.run(&workers.share(true), &guard.0, work).await
+            workers
+                .run(&connection(&workers, Group::Local, 2), &guard.0, work)
+                .await
         });
         begins.recv().await.unwrap();
         client.abort();
@@ -73,7 +86,8 @@ async fn abandoned_work_holds_its_permit_until_it_ends_and_is_cancelled() {
 #[tokio::test(flavor = "multi_thread")]
 async fn one_connection_leaves_half_of_the_permits_to_others() {
     let workers = Arc::new(workers(4, LONG));
-    let greedy = workers.share(true);
+    let mut greedy = connection(&workers, Group::Local, 0);
+    greedy.threads = Arc::clone(&greedy.quota.threads);
     let load = Arc::new(Load::default());
     let cancel = CancelFlag::new();
     let calls: Vec<_> = (0..20)
@@ -94,7 +108,7 @@ async fn one_connection_leaves_half_of_the_permits_to_others() {
         tokio::task::yield_now().await;
     }
     for _ in 0..10 {
-        let share = workers.share(true);
+        let share = connection(&workers, Group::Local, 2);
         let other = workers.run(&share, &NEVER_CANCELLED, || Ok(7));
         assert_eq!(other.await.unwrap(), 7);
     }
@@ -110,8 +124,10 @@ async fn other_machines_and_pages_together_leave_a_permit_to_this_machine() {
     let workers = workers(4, LONG);
     let (load, guard) = (Arc::new(Load::default()), CancelOnDrop(CancelFlag::new()));
     let (begun, mut begins) = mpsc::unbounded_channel();
-    let mut shares: Vec<_> = (0..4).map(|_| workers.share(false)).collect();
-    shares.insert(0, workers.foreign_pages().clone());
+    let mut shares: Vec<_> = (0..4)
+        .map(|_| connection(&workers, Group::Remote, 2))
+        .collect();
+    shares.insert(0, connection(&workers, Group::ForeignPages, 2));
     let mut calls = Box::pin(join_all(shares.iter().map(|share| {
         let (load, cancel, begun) = (Arc::clone(&load), guard.0.clone(), begun.clone());
         workers.run(share, &guard.0, move || {
@@ -126,7 +142,7 @@ async fn other_machines_and_pages_together_leave_a_permit_to_this_machine() {
         begins.recv().await.unwrap();
     }
     assert_eq!(workers.permits.available_permits(), 1);
-    let local = workers.share(true);
+    let local = connection(&workers, Group::Local, 2);
     let call = workers.run(&local, &NEVER_CANCELLED, || Ok(7));
     assert_eq!(call.await.unwrap(), 7);
     guard.0.cancel();
@@ -138,7 +154,10 @@ async fn other_machines_and_pages_together_leave_a_permit_to_this_machine() {
 #[tokio::test]
 async fn by_default_pages_leave_a_permit_to_other_machines() {
     let workers = Workers::new(host(), &Limits::default());
-    let of_pages = workers.foreign_pages().threads.available_permits();
+    let of_pages = workers
+        .quota(Group::ForeignPages)
+        .threads
+        .available_permits();
     let outside = workers.outside.available_permits();
     assert!(of_pages < outside, "{of_pages} of {outside}");
     assert!(outside < workers.permits.available_permits());
@@ -148,7 +167,10 @@ async fn by_default_pages_leave_a_permit_to_other_machines() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_call_that_is_not_polled_takes_no_permit() {
     let workers = workers(2, LONG);
-    let (first, second) = (workers.share(true), workers.share(true));
+    let (first, second) = (
+        connection(&workers, Group::Local, 1),
+        connection(&workers, Group::Local, 1),
+    );
     let mut asleep: Vec<_> = [&first, &second, &first, &second]
         .map(|share| Box::pin(workers.run(share, &NEVER_CANCELLED, || Ok(vec![0; 1000]))))
         .into();
@@ -156,7 +178,7 @@ async fn a_call_that_is_not_polled_takes_no_permit() {
         assert!(call.as_mut().now_or_never().is_none());
     }
     for _ in 0..10 {
-        let share = workers.share(true);
+        let share = connection(&workers, Group::Local, 2);
         let other = workers.run(&share, &NEVER_CANCELLED, || Ok(7));
         assert_eq!(other.await.unwrap(), 7);
     }
@@ -174,7 +196,9 @@ async fn work_ends_when_its_time_is_over() {
         until_cancelled(&Load::default(), &watched);
         Ok(())
     };
-    let call = workers.run(&workers.share(true), &cancel, work).await;
+    let call = workers
+        .run(&connection(&workers, Group::Local, 2), &cancel, work)
+        .await;
     let error = call.unwrap_err();
     assert!(error.message().starts_with("execution aborted"));
     assert!(workers.permits.acquire_many(2).await.is_ok());
@@ -183,10 +207,10 @@ async fn work_ends_when_its_time_is_over() {
 #[tokio::test]
 async fn other_machines_and_pages_take_turns_at_the_live_network() {
     let workers = workers(2, LONG);
-    let turn = |group| workers.upstream_turn(group).now_or_never();
+    let turn = |group| workers.quota(group).upstream.acquire().now_or_never();
     let mut held = Vec::new();
     for group in [Group::Remote, Group::ForeignPages] {
-        held.extend((0..OUTSIDE_REQUESTS).map(|_| turn(group).unwrap()));
+        held.extend((0..4).map(|_| turn(group).unwrap()));
         assert!(turn(group).is_none(), "{group:?}");
     }
     assert!(turn(Group::Local).is_some());

@@ -1,6 +1,6 @@
 #![allow(clippy::unwrap_used)]
 use super::*;
-use crate::{Limits, call::Connection, testing::context, work::Group};
+use crate::{Limits, caller::Caller, testing::context, work::Group};
 use futures::future::join_all;
 
 fn transfer(gas: Option<u64>) -> Write {
@@ -14,12 +14,12 @@ fn transfer(gas: Option<u64>) -> Write {
 #[tokio::test]
 async fn estimates_of_pages_wait_for_their_turn_in_order_and_delay_no_other_write() {
     let (_cluster, context) = context(Limits::default());
-    let connection = Connection {
-        share: Some(context.workers.foreign_pages()),
-        ..Connection::LOCAL
+    let caller = Caller {
+        quota: std::sync::Arc::clone(context.workers.quota(Group::ForeignPages)),
+        ..Caller::local(&context)
     };
-    let (page, _cancel) = Call::new(&context, "eth_sendTransaction", connection);
-    let turn = context.workers.preparation_turn(Group::ForeignPages).await;
+    let (page, _cancel) = Call::new(&context, "eth_sendTransaction", &caller);
+    let turn = caller.quota.preparations.acquire().await;
     let mut waiting = pin!(join_all((0..3).map(|_| submit(&page, transfer(None)))));
     let others = pin!(async {
         submit(&Call::own(&context), transfer(None)).await.unwrap();

@@ -103,5 +103,5 @@ async fn an_unfinished_value_is_dropped_if_others_wait() {
     assert!(timeout(patience, values.read(&mut silent)).await.is_err());
     assert!(!incoming.message().add(3 * READ_BYTES));
     let read = timeout(patience, values.read(&mut silent)).await;
-    assert!(matches!(read, Ok(Err(Gone))));
+    assert!(matches!(read, Ok(Err(End::Busy))));
 }

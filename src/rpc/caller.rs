@@ -1,0 +1,50 @@
+//! Describes who sends a request: its rights, its quota and its subscriptions.
+//!
+//! `server/client.rs` makes the caller of an HTTP request or a WebSocket. A client of the socket file and the program
+//! of a tab are local ones.
+
+use super::{
+    access::Client,
+    context::Context,
+    quota::{Group, Quota},
+    session::Session,
+};
+use std::sync::Arc;
+use tokio::sync::Semaphore;
+
+/// The sender of a request.
+#[derive(Clone, Debug)]
+pub(crate) struct Caller {
+    /// Where the request comes from.
+    pub(crate) client: Client,
+    /// Whether its calls are not printed, as the frequent ones of a member's page.
+    pub(crate) is_quiet: bool,
+    /// What it has in common with the other callers of its group.
+    pub(crate) quota: Arc<Quota>,
+    /// The threads for long work that its connection may use.
+    pub(crate) threads: Arc<Semaphore>,
+    /// Its subscriptions, if its connection supports them.
+    pub(crate) session: Option<Arc<Session>>,
+}
+
+impl Caller {
+    /// Returns a program on this machine.
+    pub(crate) fn local(context: &Context) -> Self {
+        let quota = context.workers.quota(Group::Local);
+        Self {
+            client: Client::Local,
+            is_quiet: false,
+            threads: Arc::clone(&quota.threads),
+            quota: Arc::clone(quota),
+            session: None,
+        }
+    }
+
+    /// Returns the same caller on a connection with subscriptions.
+    pub(crate) fn with_session(self, session: &Arc<Session>) -> Self {
+        Self {
+            session: Some(Arc::clone(session)),
+            ..self
+        }
+    }
+}

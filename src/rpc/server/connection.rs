@@ -1,0 +1,219 @@
+//! Serves a connection that stays open, a WebSocket or a client of the socket file: concurrent calls, and the events of
+//! subscriptions.
+//!
+//! One task reads calls, runs them concurrently, and writes answers and events. So the answer to `eth_subscribe`
+//! precedes its first event. A client that does not read is disconnected.
+
+use super::{
+    super::{
+        answers::Reply, caller::Caller, context::Context, dispatch::Dispatcher, session::Session,
+    },
+    calls::Calls,
+    events::{Events, Unread},
+    shared::EVICTION_TIME,
+};
+use hyper::body::Bytes;
+use praline_net::limiter::IdleSlot;
+use praline_replica::api::ChainEvent;
+use praline_types::Reservation;
+use std::{pin::pin, sync::Arc, time::Duration};
+use tokio::{
+    io::{self, AsyncRead},
+    sync::broadcast::error::RecvError,
+    time::{interval, timeout},
+};
+
+/// The time in which a client may finish a refused message.
+const DRAIN_TIME: Duration = Duration::from_secs(5);
+
+/// The text of a message, with the memory of a large one.
+pub(super) type Received = (Bytes, Option<Reservation>);
+
+/// Carries whole messages in both directions.
+pub(super) trait Transport: Send + Sized {
+    /// Waits for a message; `None` if what came needs no answer. Nothing is lost if the future is dropped.
+    fn receive(&mut self) -> impl Future<Output = Result<Option<Received>, End>> + Send;
+
+    /// Sends a message.
+    fn send(&mut self, reply: Reply) -> impl Future<Output = Result<(), Unread>> + Send;
+
+    /// Releases the buffer of a large message.
+    fn shrunk(self) -> impl Future<Output = Result<Self, Unread>> + Send {
+        async { Ok(self) }
+    }
+
+    /// Checks from time to time that the client is still there. `is_idle`: it waits for no answer.
+    fn probe(&mut self, _is_idle: bool) -> impl Future<Output = Result<(), Unread>> + Send {
+        async { Ok(()) }
+    }
+
+    /// Tells the client why the server ends the connection, and returns the bytes that it still sends.
+    fn close(self, end: &End) -> impl Future<Output = impl AsyncRead + Send + Unpin> + Send;
+}
+
+/// The reason for the end of a connection.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub(super) enum End {
+    #[error("the client does not read, or has left")]
+    Gone,
+    #[error("the node is stopping")]
+    Stopping,
+    #[error("there are too many connections (`server.connections_max`)")]
+    Crowded,
+    #[error("the request is larger than {0} bytes (`server.request_bytes_max`)")]
+    TooLarge(usize),
+    #[error("too many large messages are in progress")]
+    Busy,
+    #[error("too many large events are unread")]
+    EventsUnread,
+    #[error("this node has skipped events: subscribe again")]
+    Skipped,
+    #[error("the client reads its events too slowly")]
+    Lagged,
+}
+
+impl From<Unread> for End {
+    fn from(_: Unread) -> Self {
+        Self::Gone
+    }
+}
+
+/// Serves a connection until its client leaves, or `ended` gives another reason.
+pub(super) async fn serve(
+    transport: impl Transport,
+    dispatcher: &Dispatcher,
+    caller: Caller,
+    slot: &IdleSlot,
+    ended: impl Future<Output = End>,
+) {
+    let Some((transport, end)) = exchange(transport, dispatcher, caller, slot, ended).await else {
+        return;
+    };
+    // Another client may wait for this connection's permit.
+    let Ok(mut rest) = timeout(EVICTION_TIME, transport.close(&end)).await else {
+        return;
+    };
+    if matches!(end, End::TooLarge(_) | End::Busy) {
+        // With unread bytes the system would reset the connection, and the client would never read the reason.
+        let _ = timeout(DRAIN_TIME, io::copy(&mut rest, &mut io::sink())).await;
+    }
+}
+
+/// Returns the reason for the end, if the client can still be told.
+async fn exchange<T: Transport>(
+    mut transport: T,
+    dispatcher: &Dispatcher,
+    caller: Caller,
+    slot: &IdleSlot,
+    ended: impl Future<Output = End>,
+) -> Option<(T, End)> {
+    let context = dispatcher.context();
+    let limits = &context.limits;
+    let host = Arc::clone(&context.host);
+    let session = Arc::new(Session::new(limits.subscriptions_per_connection, host));
+    let caller = &caller.with_session(&session);
+    let queue = context.events.subscribe();
+    let mut events = Events::new(queue, &session, &caller.quota.events, limits);
+    let mut states = context.cluster.states();
+    let mut calls = Calls::default();
+    let mut probes = interval(limits.ping);
+    probes.reset();
+    let mut ended = pin!(ended);
+    // The last message, until it may begin. Meanwhile no other one is read.
+    let mut next: Option<Received> = None;
+    loop {
+        let can_read = next.is_none() && calls.len() < limits.calls_per_connection;
+        let is_first = calls.len() == 0;
+        // A connection without a running call may be evicted.
+        if is_first && next.is_none() {
+            slot.park_as(session.is_subscribed());
+        }
+        let wants_cluster = session.wants_cluster();
+        if !wants_cluster {
+            states.resend();
+        }
+        let step = tokio::select! {
+            biased;
+            end = &mut ended => Err(end),
+            () = slot.evicted() => Err(End::Crowded),
+            permit = caller.quota.extra(is_first), if next.is_some() => {
+                if let Some(received) = next.take() {
+                    calls.push(answer(dispatcher, received, caller), permit);
+                }
+                Ok(())
+            }
+            answer = calls.next(), if !is_first => match answer {
+                Some(reply) => calls.during(events.while_sending(transport.send(reply))).await.map_err(End::from),
+                None => Ok(()),
+            },
+            state = states.next(), if wants_cluster => {
+                let messages = session.cluster_messages(&state).into_iter();
+                calls.during(send_all(&mut transport, &mut events, messages)).await
+            }
+            event = events.next() => calls.during(notify(&mut transport, context, &session, &mut events, event)).await,
+            received = transport.receive(), if can_read => match received {
+                Ok(Some(_)) if !slot.activate() => Err(End::Crowded),
+                Ok(received) => {
+                    next = received;
+                    if matches!(next, Some((_, Some(_)))) {
+                        transport = calls.during(events.while_sending(transport.shrunk())).await.ok()?;
+                    }
+                    Ok(())
+                }
+                Err(end) => Err(end),
+            },
+            _ = probes.tick() => calls.during(events.while_sending(transport.probe(is_first))).await.map_err(End::from),
+        };
+        match step {
+            Ok(()) => {}
+            Err(End::Gone) => return None,
+            Err(end) => return Some((transport, end)),
+        }
+    }
+}
+
+/// Answers a message, which keeps its memory until then.
+async fn answer(
+    dispatcher: &Dispatcher,
+    (text, _memory): Received,
+    caller: &Caller,
+) -> Option<Reply> {
+    dispatcher.answer_client(&text, caller).await
+}
+
+/// Sends the messages of all subscriptions for an event.
+async fn notify(
+    to: &mut impl Transport,
+    context: &Context,
+    session: &Session,
+    events: &mut Events,
+    event: Result<ChainEvent, RecvError>,
+) -> Result<(), End> {
+    match event {
+        Err(RecvError::Closed) => Err(End::Stopping),
+        _ if !session.is_subscribed() => Ok(()),
+        // A subscription must not have a gap. After a disconnect, the client can read the state again.
+        Ok(ChainEvent::Replaced) => Err(End::Skipped),
+        Err(RecvError::Lagged(_)) => Err(End::Lagged),
+        Ok(event) => {
+            for subscription in session.subscriptions().iter() {
+                send_all(to, events, subscription.messages(&event, context)).await?;
+                // Matching a block with many logs takes time, even without a result.
+                tokio::task::yield_now().await;
+            }
+            Ok(())
+        }
+    }
+}
+
+async fn send_all(
+    to: &mut impl Transport,
+    events: &mut Events,
+    messages: impl Iterator<Item = Vec<u8>>,
+) -> Result<(), End> {
+    for message in messages {
+        let reply = events.counted(message).or(Err(End::EventsUnread))?;
+        events.while_sending(to.send(reply)).await?;
+    }
+    Ok(())
+}
