@@ -288,7 +288,12 @@ impl Chain {
             Cheat::Impersonate { address } => {
                 settings.impersonated.insert(*address);
             }
+            Cheat::ImpersonateListed { address } => {
+                settings.impersonated.insert(*address);
+                settings.listed.insert(*address);
+            }
             Cheat::StopImpersonating { address } => {
+                settings.listed.remove(address);
                 settings.impersonated.remove(address);
             }
             Cheat::AutoImpersonate { enabled } => settings.auto_impersonate = *enabled,

@@ -7,7 +7,7 @@ use praline_chain::{
     Rejection,
     block::BlockRecord,
     command::{Cheat, Write},
-    load::{LoadPart, LoadStep},
+    load::{AccountChange, LoadPart, LoadStep},
     spec::Hardfork,
 };
 use std::sync::Arc;
@@ -23,12 +23,33 @@ pub(super) fn protocol_of(write: &Write) -> Option<(u32, &'static str)> {
         {
             Some((2, "load blocks of amsterdam"))
         }
+        Write::Load(part) | Write::LoadFirst { part, .. }
+            if part.steps.iter().any(has_empty_account) =>
+        {
+            Some((2, "load an empty account"))
+        }
+        Write::Start(_) => Some((2, "record the steps of a start")),
         _ => None,
     }
 }
 
 fn has_access_list(step: &LoadStep) -> bool {
     matches!(step, LoadStep::Block { record, .. } if BlockRecord::has_access_list(record))
+}
+
+fn has_empty_account(step: &LoadStep) -> bool {
+    let is_empty = |change| matches!(change, &AccountChange::Empty { .. });
+    matches!(step, LoadStep::Accounts(changes) if changes.iter().any(is_empty))
+}
+
+/// Returns the version of the protocol that all members need for a write with an older form, and that form.
+pub(super) fn fallback_of(write: &Write) -> Option<(u32, Write)> {
+    match *write {
+        Write::Cheat(Cheat::ImpersonateListed { address }) => {
+            Some((2, Write::Cheat(Cheat::Impersonate { address })))
+        }
+        _ => None,
+    }
 }
 
 /// Returns the refusal of a write that does `what`. `outdated` has the names of the members that cannot read it.

@@ -14,7 +14,7 @@ use super::{
     log::ReplicatedLog,
     members::Members,
     message::{self, Request, Response, Submitted},
-    older::{downgraded, is_new, protocol_of, unreadable},
+    older::{downgraded, fallback_of, is_new, protocol_of, unreadable},
     prepare::prepare,
     producer::{Submissions, too_large},
     read_index::{ReadIndex, ask, unavailable},
@@ -301,6 +301,11 @@ impl Router {
             if !outdated.is_empty() {
                 return Err(unreadable(what, &names(outdated)).into());
             }
+        }
+        if let Some((protocol, older)) = fallback_of(write)
+            && !self.log.members_before(protocol).await.is_empty()
+        {
+            return Ok(older);
         }
         if !is_new(write) {
             return Ok(write.clone());

@@ -158,3 +158,19 @@ async fn an_instance_is_stopped_without_a_program_named_kill() {
     assert_eq!(ended.status.code(), Some(0), "{}", ended.stderr);
     assert!(folder.path().join("dump.json").exists());
 }
+
+#[tokio::test]
+async fn an_impersonated_account_stays_listed_over_a_restart() {
+    let (folder, stranger) = (tempfile::tempdir().unwrap(), format!("{:#042x}", 0xaa));
+    for is_first in [true, false] {
+        let (program, node) = crate::golden::alone(&[], folder.path()).await;
+        if is_first {
+            node.ask("anvil_impersonateAccount", json!([stranger]))
+                .await;
+        }
+        assert_eq!(node.ask("eth_accounts", json!([])).await[10], stranger);
+        // A clean stop writes a checkpoint.
+        program.signal("TERM");
+        program.ended().await;
+    }
+}

@@ -107,7 +107,7 @@ pub enum Cheat {
         /// The new value.
         value: U256,
     },
-    /// `anvil_impersonateAccount`.
+    /// `hardhat_impersonateAccount` and `--unlock`.
     Impersonate {
         /// The account whose transactions need no key.
         address: Address,
@@ -236,6 +236,11 @@ pub enum Cheat {
     SetPriceBump {
         /// The percentage by which a replacement must raise each fee.
         percent: u64,
+    },
+    /// `anvil_impersonateAccount`: as [`Cheat::Impersonate`], and `eth_accounts` lists the account meanwhile.
+    ImpersonateListed {
+        /// The account.
+        address: Address,
     },
 }
 

@@ -121,8 +121,15 @@ pub(super) async fn set_storage_at(
     Ok(Json::bool(true))
 }
 
+/// anvil lists the account in `eth_accounts`, where ethers' `getSigner` looks for it. Hardhat does not, and its suites
+/// count that list.
 async fn impersonate(call: Call, address: Address) -> Answer {
-    call.done(Cheat::Impersonate { address }).await
+    let cheat = if call.method.starts_with("hardhat_") {
+        Cheat::Impersonate { address }
+    } else {
+        Cheat::ImpersonateListed { address }
+    };
+    call.done(cheat).await
 }
 
 async fn stop_impersonating(call: Call, address: Address) -> Answer {

@@ -41,9 +41,12 @@ const NO_ACCOUNT: AccountInfo = AccountInfo {
     code_hash: KECCAK256_EMPTY,
 };
 
-/// Lists the accounts whose keys the node has. Impersonated accounts are left out, because test suites count the list.
+/// Lists the accounts whose keys the node has, then those of `anvil_impersonateAccount`.
 async fn accounts(chain: Arc<Chain>) -> Answer {
-    Ok(Json::data_list(chain.accounts()))
+    let known = chain.accounts();
+    let listed = chain.settings().listed.iter();
+    let impersonated = listed.filter(|address| !known.contains(address));
+    Ok(Json::data_list(known.iter().chain(impersonated)))
 }
 
 fn info(state: &dyn StateRead, address: Address) -> Result<AccountInfo, RpcError> {

@@ -163,14 +163,28 @@ async fn a_time_beyond_the_range_is_refused() {
     assert_eq!(servers.call(2, "eth_call", call).await, "0x");
 }
 
-/// Impersonated accounts are no accounts of the node: suites count `eth_accounts`.
+/// Hardhat's suites count `eth_accounts`, and anvil's users look for their signer in it.
 #[tokio::test(flavor = "multi_thread")]
-async fn impersonated_accounts_are_not_listed() {
+async fn only_accounts_that_anvils_method_impersonates_are_listed() {
     let servers = Servers::start().await;
     let before = servers.call(1, "eth_accounts", json!([])).await;
     let impersonated = json!([EMPTY_ACCOUNT]);
     servers
         .call(2, "hardhat_impersonateAccount", impersonated)
+        .await;
+    assert_eq!(servers.call(3, "eth_accounts", json!([])).await, before);
+
+    for account in [json!([EMPTY_ACCOUNT]), json!([before[0]])] {
+        servers.call(2, "anvil_impersonateAccount", account).await;
+    }
+    let mut listed = before.as_array().unwrap().clone();
+    listed.push(json!(EMPTY_ACCOUNT));
+    assert_eq!(
+        servers.call(3, "eth_accounts", json!([])).await,
+        json!(listed)
+    );
+    servers
+        .call(1, "anvil_stopImpersonatingAccount", json!([EMPTY_ACCOUNT]))
         .await;
     assert_eq!(servers.call(3, "eth_accounts", json!([])).await, before);
 }

@@ -37,6 +37,9 @@ pub(super) fn write(chain: &Chain, which: RareWrite, value: u64) -> Option<Write
             key: None,
             passphrase: PASSPHRASE,
         }),
+        RareWrite::Account if small >= 900 => {
+            Write::Cheat(Cheat::ImpersonateListed { address: SENDER })
+        }
         RareWrite::Account => Write::Cheat(Cheat::LockAccount { address: SENDER }),
         RareWrite::LoadFirst => Write::LoadFirst {
             part: Arc::new(dump(value)),

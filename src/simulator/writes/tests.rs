@@ -42,7 +42,9 @@ fn number(cheat: &Cheat) -> u64 {
         Cheat::ImpersonateSigner { .. } => 33,
         Cheat::Reset => RESET,
         // These are rare writes.
-        Cheat::SetMixedMining { .. } | Cheat::SetPriceBump { .. } => CHEATS,
+        Cheat::SetMixedMining { .. }
+        | Cheat::SetPriceBump { .. }
+        | Cheat::ImpersonateListed { .. } => CHEATS,
     }
 }
 
@@ -63,8 +65,9 @@ fn rare_name(write: &Write) -> Option<&'static str> {
         Write::Replay => Some("replay"),
         Write::Cheat(Cheat::SetMixedMining { .. }) => Some("mixed mining"),
         Write::Cheat(Cheat::SetPriceBump { .. }) => Some("price bump"),
-        // A node sends facts by itself. The others have an operation of their own.
+        // A node sends facts and the steps of its start by itself. The others have an operation of their own.
         Write::Facts(_)
+        | Write::Start(_)
         | Write::Transaction(_)
         | Write::Unsigned(_)
         | Write::Mine { .. }
