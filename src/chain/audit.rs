@@ -17,7 +17,6 @@ use super::{
 use crate::store::{Order, StoreError};
 use alloy::{
     consensus::{TxReceipt as _, proofs, transaction::SignerRecoverable as _},
-    eips::eip2718::Encodable2718 as _,
     primitives::{Address, Bloom, U256, keccak256},
 };
 use std::{fmt, sync::Arc};
@@ -104,8 +103,7 @@ impl Auditor<'_> {
 
     fn body(&self) -> Result<(), AuditError> {
         let (block, header) = (self.block, &self.block.header);
-        let envelopes: Vec<_> = block.transactions.iter().map(|tx| &tx.envelope).collect();
-        let root = proofs::calculate_transaction_root(&envelopes);
+        let root = crate::l2::transactions_root(&block.transactions);
         let by = "is what its transactions give";
         self.same("transactionsRoot", &header.transactions_root, &root, by)?;
         let root = proofs::calculate_ommers_root(&block.ommers);
@@ -129,13 +127,13 @@ impl Auditor<'_> {
     }
 
     fn transaction(&self, transaction: &SignedTransaction) -> Result<(), AuditError> {
-        let hash = keccak256(transaction.envelope.encoded_2718());
+        let hash = keccak256(transaction.encode_2718());
         let by = "is the hash of the transaction";
         self.same("transactions.hash", transaction.hash(), &hash, by)?;
-        // An impersonated account has no signature (see `accounts::impersonate`).
+        // An impersonated account has no signature (see `accounts::impersonate`), nor has a deposit.
         let signature = transaction.envelope.signature();
         let marked = U256::from_be_slice(transaction.sender.as_slice());
-        if signature.r() == marked && signature.s() == U256::ONE {
+        if (signature.r() == marked && signature.s() == U256::ONE) || transaction.is_deposit() {
             return Ok(());
         }
         let signer = transaction.envelope.recover_signer().ok();
@@ -149,7 +147,7 @@ impl Auditor<'_> {
         let by = "is the number of its transactions";
         self.same("receipts", &count, &block.transactions.len(), by)?;
         let receipts: Vec<_> = block.receipts.iter().map(|it| &it.receipt).collect();
-        let root = proofs::calculate_receipt_root(&receipts);
+        let root = crate::l2::receipts_root(&block.transactions, &block.receipts);
         let by = "is what its receipts give";
         self.same("receiptsRoot", &header.receipts_root, &root, by)?;
         let bloom = receipts

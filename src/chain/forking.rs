@@ -7,6 +7,8 @@
 //!
 //! *Invariant.* The entry holds all that an empty block needs, so that mining alone never needs the network.
 
+mod live;
+mod network;
 mod replay;
 #[cfg(test)]
 mod tests;
@@ -21,18 +23,19 @@ use super::{
     rewind::HASHES,
     settings::Settings,
     snapshot::Snapshots,
-    spec::{ChainSpec, Hardfork},
+    spec::ChainSpec,
     state::{AccountInfo, State, StateError, StateOverlay, StateRead as _},
     time::offset,
 };
 use alloy::{
-    consensus::Header,
     eips::{eip2935::HISTORY_STORAGE_ADDRESS, eip4788::BEACON_ROOTS_ADDRESS, eip7002, eip7251},
     primitives::{Address, B256, Bytes, KECCAK256_EMPTY, U256, address, keccak256, map::HashMap},
 };
-use alloy_hardforks::EthereumHardfork;
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, sync::Arc};
+
+pub use live::{ForkChoices, LiveAnswers, LiveError};
+pub use network::{RulesSource, hardfork_at};
 
 /// The fork that a chain is.
 #[derive(Clone, Debug)]
@@ -71,42 +74,6 @@ pub struct ForkRecord {
     /// Later facts, in lists that fit into log entries.
     #[serde(rename = "learned")]
     pub added: Vec<Facts>,
-}
-
-/// Returns the rules of a live network at one of its blocks: from the schedule of a known network, or else by the
-/// fields of the header.
-pub fn hardfork_at(chain_id: u64, header: &Header) -> Hardfork {
-    let schedule = match chain_id {
-        1 => EthereumHardfork::mainnet().to_vec(),
-        11_155_111 => EthereumHardfork::sepolia().to_vec(),
-        17_000 => EthereumHardfork::holesky().to_vec(),
-        560_048 => EthereumHardfork::hoodi().to_vec(),
-        _ => Vec::new(),
-    };
-    let (time, number) = (header.timestamp, header.number);
-    let is_active = |fork: &&Hardfork| {
-        let mut all = schedule.iter();
-        all.any(|(name, condition)| {
-            *name == fork.ethereum() && condition.active_at_timestamp_or_number(time, number)
-        })
-    };
-    if let Some(newest) = Hardfork::ALL.iter().rev().find(is_active) {
-        return *newest;
-    }
-    // Dev chains and other networks: the newest rules that fit.
-    if header.requests_hash.is_some() {
-        Hardfork::LATEST
-    } else if header.parent_beacon_block_root.is_some() {
-        Hardfork::Cancun
-    } else if header.withdrawals_root.is_some() {
-        Hardfork::Shanghai
-    } else if header.difficulty.is_zero() {
-        Hardfork::Paris
-    } else if header.base_fee_per_gas.is_some() {
-        Hardfork::London
-    } else {
-        Hardfork::Berlin
-    }
 }
 
 /// The first accounts of anvil's, Hardhat's and ganache's mnemonics. Their keys are public.
@@ -193,6 +160,14 @@ impl Chain {
             Some(_) => keccak256(self.head.hash),
             None => B256::ZERO,
         }
+    }
+
+    /// Returns the base fee that the user has chosen for a fork, if its first own block is the next one.
+    pub(super) fn first_base_fee(&self) -> Option<u64> {
+        let base = &self.fork.as_ref()?.base;
+        let last_live = base.header.number + u64::from(base.replay.is_some());
+        let chosen = base.network.as_ref()?.base_fee;
+        chosen.filter(|_| self.head.header.number == last_live)
     }
 
     /// Returns the facts that a fork of this chain needs from the start.

@@ -33,6 +33,7 @@ pub mod history;
 pub mod import;
 pub mod keyring;
 pub mod kv;
+pub mod l2;
 pub mod load;
 mod persistent;
 pub mod pool;
@@ -66,10 +67,13 @@ use std::sync::Arc;
 pub use apply::{AdvancedChain, Applied, ApplyError};
 pub use build::{BuiltBlock, Payload, PayloadAttributes};
 pub use checkpoint::{CheckpointError, CheckpointSummary, without_plain_keys};
-pub use command::{ForkBase, ForkPoint};
+pub use command::{ForkBase, ForkPoint, LiveNetwork};
 pub use divergence::Divergence;
 pub use fork_config::{ForkConfig, ForkConfigs};
-pub use forking::{DevAccountsOnFork, Fork, ForkRecord, hardfork_at};
+pub use forking::{
+    DevAccountsOnFork, Fork, ForkChoices, ForkRecord, LiveAnswers, LiveError, RulesSource,
+    hardfork_at,
+};
 pub use positions::{ChainPoint, Difference, Positions};
 pub use rejection::Rejection;
 pub use rewind::{LaterCheats, REORG_DEPTH_MAX, RewindError};

@@ -155,6 +155,10 @@ impl SignedTransaction {
 
     /// Returns the tip for a unit of gas at `base_fee` (EIP-1559); `None` if the fee cap is below it.
     pub fn effective_tip(&self, base_fee: u64) -> Option<u128> {
+        // A deposit has paid on L1, and comes first.
+        if self.is_deposit() {
+            return Some(u128::MAX);
+        }
         self.envelope.effective_tip_per_gas(base_fee)
     }
 
@@ -165,6 +169,10 @@ impl SignedTransaction {
 
     /// Returns the highest possible cost, wei: gas at the fee cap, value, and blob gas at its fee cap. It saturates.
     pub fn max_cost(&self) -> U256 {
+        // A deposit without funds is mined, and fails.
+        if self.is_deposit() {
+            return U256::ZERO;
+        }
         let gas = U256::from(self.envelope.gas_limit()) * U256::from(self.fee_cap());
         let blob_count = self
             .envelope
@@ -188,7 +196,10 @@ impl SignedTransaction {
 
     /// Returns the canonical encoding (EIP-2718), which has no blobs.
     pub fn encode_2718(&self) -> Bytes {
-        self.envelope.encoded_2718().into()
+        match self.deposit() {
+            Some(deposit) => deposit.encoded_2718().into(),
+            None => self.envelope.encoded_2718().into(),
+        }
     }
 
     /// Returns the encoding with blobs that [`SignedTransaction::decode_network`] reads.

@@ -170,6 +170,9 @@ impl View {
 
     /// Returns the block of a mined transaction, and the transaction's index in it.
     pub fn transaction(&self, hash: B256) -> Result<Option<(Arc<BlockRecord>, usize)>, ViewError> {
+        let network = self.chain().fork().and_then(|it| it.base.network.as_ref());
+        let alias = network.and_then(|it| it.aliases.iter().find(|(live, _)| *live == hash));
+        let hash = alias.map_or(hash, |(_, own)| *own);
         let Some((number, index)) = self.archive.transaction(hash)? else {
             return Ok(None);
         };

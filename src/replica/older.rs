@@ -12,6 +12,9 @@ use praline_chain::{
 };
 use std::sync::Arc;
 
+/// The version of the protocol that knows the rules of other networks.
+pub(super) const NETWORKS: u32 = 2;
+
 /// Returns the version of the protocol that all members need for a write without an older form, and what it does.
 pub(super) fn protocol_of(write: &Write) -> Option<(u32, &'static str)> {
     match write {
@@ -29,6 +32,9 @@ pub(super) fn protocol_of(write: &Write) -> Option<(u32, &'static str)> {
             Some((2, "load an empty account"))
         }
         Write::Start(_) => Some((2, "record the steps of a start")),
+        Write::Fork { base, .. } if base.network.is_some() => {
+            Some((NETWORKS, "fork with this network's rules or these settings"))
+        }
         _ => None,
     }
 }

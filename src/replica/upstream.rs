@@ -5,7 +5,7 @@ mod portion;
 use alloy::primitives::B256;
 use futures::future::BoxFuture;
 use praline_chain::{
-    ForkBase, ForkPoint,
+    ForkBase, ForkChoices, ForkPoint,
     facts::{FactKey, Facts},
 };
 use serde::{Deserialize, Serialize};
@@ -101,6 +101,19 @@ pub struct ForkTarget {
     pub keeps_delegations: bool,
     /// Whether the fork is refused if the chain has changed already.
     pub only_new: bool,
+}
+
+impl ForkTarget {
+    /// Returns the settings of the fork: its own, and else those of the config.
+    pub fn choices(&self, configured: &ForkChoices) -> ForkChoices {
+        ForkChoices {
+            chain_id: self.chain_id.or(configured.chain_id),
+            hardfork: self.hardfork.or(configured.hardfork),
+            gas_limit: self.gas_limit.or(configured.gas_limit),
+            keeps_delegations: self.keeps_delegations || configured.keeps_delegations,
+            ..configured.clone()
+        }
+    }
 }
 
 /// A connection to a live network.

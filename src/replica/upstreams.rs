@@ -242,11 +242,10 @@ impl Upstreams {
         const ROUNDS_MAX: usize = 8;
         let chain = self.shared.head();
         let mut keys = chain.first_facts();
+        keys.extend(base.family().first_facts());
         for _ in 0..ROUNDS_MAX {
-            let mut facts = (*base.facts).clone();
-            facts.extend(own.facts(base.point(), keys).await?);
-            facts.block = base.hash;
-            base.facts = Arc::new(facts);
+            let read = own.facts(base.point(), keys).await?;
+            base.add_first_facts(read);
             let found = Arc::new(base);
             keys = chain.missing_of(&found);
             if keys.is_empty() {

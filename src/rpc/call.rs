@@ -80,11 +80,7 @@ impl Call {
     }
 
     /// Refuses the call if its client lacks an authority that a part of it needs.
-    pub(crate) fn check_access(&self, access: Access) -> Result<(), RpcError> {
-        self.check_access_for(self.method, access)
-    }
-
-    /// Does the same for one use of a method, which the error names.
+    /// `what` is the use of the method that the error names.
     pub(crate) fn check_access_for(&self, what: &str, access: Access) -> Result<(), RpcError> {
         self.policy.check(what, access, self.caller.client)
     }

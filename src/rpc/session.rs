@@ -166,7 +166,9 @@ impl Subscription {
         let one = |json: Json| -> Messages<'a> { Box::new(std::iter::once(self.message(&json))) };
         match (&self.topic, event) {
             (Topic::Heads, ChainEvent::Block(block)) => {
-                one(format::header(&block.header, Some(&block.hash)))
+                let header = format::header(&block.header, Some(&block.hash));
+                let family = context.backend.local().spec().forks.family;
+                one(format::with_l1_block(header, family, block.header.number))
             }
             (Topic::Logs(filter), ChainEvent::Block(block)) => {
                 Box::new(self.logs(filter, block, false))

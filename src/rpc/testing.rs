@@ -67,6 +67,7 @@ pub(crate) fn block_with_logs(number: u64, addresses: &[Address]) -> BlockRecord
             gas_used: 21_000,
             contract_address: None,
             first_log_index: 0,
+            l2: None,
         }],
         version: number,
         from_dump: false,

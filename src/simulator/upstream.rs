@@ -104,6 +104,7 @@ pub(super) fn base() -> ForkBase {
         facts: Arc::default(),
         shown: "{}".to_owned(),
         keeps_delegations: false,
+        network: None,
         replay: None,
         header,
     }

@@ -30,7 +30,7 @@ use cache::Cache;
 use futures::future::BoxFuture;
 use parking_lot::RwLock;
 use praline_chain::{
-    ForkBase, ForkPoint,
+    ForkBase, ForkChoices, ForkPoint,
     facts::{FactKey, Facts},
 };
 use praline_replica::upstream::{ForkTarget, Upstream, UpstreamError};
@@ -56,6 +56,8 @@ pub struct Options {
     pub request_interval: Option<Duration>,
     /// The cache for later runs.
     pub cache: CacheUse,
+    /// The settings of each fork, also of those that `anvil_reset` makes.
+    pub choices: ForkChoices,
 }
 
 /// The place of the cache.
@@ -88,6 +90,7 @@ impl Default for Options {
             compute_units: Some(330),
             request_interval: None,
             cache: CacheUse::None,
+            choices: ForkChoices::default(),
         }
     }
 }

@@ -177,6 +177,7 @@ impl Encodable for OptionalList<'_> {
 
 /// The fields of a stored receipt for decoding; [`ReceiptFieldsRef`] has the same ones for encoding.
 #[derive(RlpDecodable)]
+#[rlp(trailing)]
 struct ReceiptFields {
     tx_type: u8,
     status: Eip658Value,
@@ -185,9 +186,12 @@ struct ReceiptFields {
     gas_used: u64,
     contract_address: Bytes,
     first_log_index: u64,
+    /// Postcard. Only the chains of an L2 have it, whose rules earlier versions cannot read.
+    l2: Option<Bytes>,
 }
 
 #[derive(RlpEncodable)]
+#[rlp(trailing)]
 struct ReceiptFieldsRef<'a> {
     tx_type: u8,
     status: Eip658Value,
@@ -196,6 +200,7 @@ struct ReceiptFieldsRef<'a> {
     gas_used: u64,
     contract_address: &'a [u8],
     first_log_index: u64,
+    l2: Option<Bytes>,
 }
 
 struct LogList<'a>(&'a [Log]);
@@ -223,6 +228,11 @@ impl ReceiptRecord {
                 .as_ref()
                 .map_or(&[], |address| &address[..]),
             first_log_index: self.first_log_index,
+            // Writing into memory cannot fail.
+            l2: self
+                .l2
+                .as_ref()
+                .map(|it| postcard::to_stdvec(it).unwrap_or_default().into()),
         }
     }
 }
@@ -248,6 +258,11 @@ impl Decodable for ReceiptRecord {
             let address = Address::try_from(&fields.contract_address[..]);
             Some(address.map_err(|_| alloy_rlp::Error::UnexpectedLength)?)
         };
+        let l2 = fields
+            .l2
+            .map(|bytes| postcard::from_bytes(&bytes))
+            .transpose();
+        let l2 = l2.map_err(|_| alloy_rlp::Error::Custom("unknown fields of an L2"))?;
         let receipt = Receipt {
             status: fields.status,
             cumulative_gas_used: fields.cumulative_gas_used,
@@ -258,6 +273,7 @@ impl Decodable for ReceiptRecord {
             gas_used: fields.gas_used,
             contract_address,
             first_log_index: fields.first_log_index,
+            l2,
         })
     }
 }

@@ -1,6 +1,6 @@
 //! A block of the chain with the results of its execution.
 
-use crate::transaction::SignedTransaction;
+use crate::{l2::L2Receipt, transaction::SignedTransaction};
 use alloy::{
     consensus::{Header, ReceiptEnvelope},
     eips::eip4895::Withdrawals,
@@ -97,4 +97,6 @@ pub struct ReceiptRecord {
     pub contract_address: Option<Address>,
     /// The number of logs in the block before this receipt's.
     pub first_log_index: u64,
+    /// The fields that an L2 adds.
+    pub l2: Option<Box<L2Receipt>>,
 }

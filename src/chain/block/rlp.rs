@@ -2,7 +2,7 @@
 //! 4.3 and appendix B, EIP-4895). Blobs are not part of it.
 
 use super::BlockRecord;
-use crate::transaction::{Envelope, SignedTransaction};
+use crate::transaction::SignedTransaction;
 use alloy::{consensus::Header, eips::eip4895::Withdrawals};
 use alloy_rlp::{Encodable as _, Header as RlpHeader};
 use std::sync::Arc;
@@ -16,8 +16,20 @@ pub(crate) fn encode_block(
 ) -> Vec<u8> {
     let mut payload = Vec::new();
     header.encode(&mut payload);
-    let envelopes: Vec<_> = transactions.iter().map(|one| &one.envelope).collect();
-    alloy_rlp::encode_list::<_, Envelope>(&envelopes, &mut payload);
+    let mut list = Vec::new();
+    for one in transactions {
+        if one.is_deposit() {
+            one.encode_2718().encode(&mut list);
+        } else {
+            one.envelope.encode(&mut list);
+        }
+    }
+    let head = RlpHeader {
+        list: true,
+        payload_length: list.len(),
+    };
+    head.encode(&mut payload);
+    payload.extend(list);
     alloy_rlp::encode_list(ommers, &mut payload);
     if let Some(withdrawals) = withdrawals {
         withdrawals.encode(&mut payload);

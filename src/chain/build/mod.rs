@@ -20,7 +20,7 @@ use crate::{
     },
     facts::FactKey,
     pool::{Pool, ReadyTransactions},
-    spec::{ForkRules, Hardfork},
+    spec::{ChainSpec, ForkRules, Hardfork},
     state::{State, StateDiff, StateError, StateOverlay},
     transaction::{SignedTransaction, fill},
     work::{self, Work},
@@ -28,8 +28,8 @@ use crate::{
 use alloy::{
     consensus::{BlockHeader as _, EMPTY_OMMER_ROOT_HASH, Header, constants::EMPTY_WITHDRAWALS},
     eips::{
-        eip1559::BaseFeeParams, eip4895::Withdrawals, eip7685::EMPTY_REQUESTS_HASH,
-        eip7840::BlobParams, eip7928::EMPTY_BLOCK_ACCESS_LIST_HASH,
+        eip4895::Withdrawals, eip7685::EMPTY_REQUESTS_HASH, eip7840::BlobParams,
+        eip7928::EMPTY_BLOCK_ACCESS_LIST_HASH,
     },
     primitives::{B256, U256, keccak256},
 };
@@ -300,14 +300,18 @@ impl Chain {
 
     /// Returns the next block's base fee (EIP-1559), or the one that a cheat has set; zero before London.
     pub fn next_base_fee(&self) -> u64 {
-        if let Some(named) = self.settings.next_base_fee {
+        if let Some(named) = self
+            .settings
+            .next_base_fee
+            .or_else(|| self.first_base_fee())
+        {
             return named;
         }
         let parent = &self.head.header;
         // London is activated by block number, so the timestamp does not matter.
         let rules = self.next_rules(parent.timestamp);
         if rules.is_active(Hardfork::London) {
-            expected_base_fee(parent, self.spec.genesis.base_fee)
+            expected_base_fee(parent, &self.spec)
         } else {
             0
         }
@@ -337,10 +341,9 @@ pub(crate) fn is_first_london(rules: &ForkRules, parent: &Header) -> bool {
 }
 
 /// Returns the base fee of the block after `parent`, from London on (EIP-1559).
-pub(crate) fn expected_base_fee(parent: &Header, initial: u64) -> u64 {
-    parent
-        .next_block_base_fee(BaseFeeParams::ethereum())
-        .unwrap_or(initial)
+pub(crate) fn expected_base_fee(parent: &Header, spec: &ChainSpec) -> u64 {
+    let next = spec.forks.family.next_base_fee(parent);
+    next.unwrap_or(spec.genesis.base_fee)
 }
 
 /// Returns the excess blob gas of the block after `parent`, which has the blob parameters `params` (EIP-4844,

@@ -4,9 +4,9 @@
 //! and each node is hashed once. The second thread also computes the roots of transactions and receipts. The result
 //! does not depend on the division of work.
 
-use crate::{evm::execute::ExecutionOutput, state::State};
+use crate::{evm::execute::ExecutionOutput, l2, state::State};
 use alloy::{
-    consensus::{Header, TxReceipt as _, proofs},
+    consensus::{Header, TxReceipt as _},
     primitives::{B256, Bloom, keccak256},
 };
 use std::{panic::resume_unwind, thread};
@@ -53,19 +53,14 @@ struct Lists {
 
 impl Lists {
     fn of(executed: &ExecutionOutput, transactions_root: Option<B256>) -> Self {
-        let transactions_root = transactions_root.unwrap_or_else(|| {
-            let transactions = executed.transactions.iter();
-            let envelopes: Vec<_> = transactions.map(|tx| &tx.envelope).collect();
-            proofs::calculate_transaction_root(&envelopes)
-        });
-        let receipts = executed.receipts.iter();
-        let receipts: Vec<_> = receipts.map(|record| &record.receipt).collect();
+        let (transactions, receipts) = (&executed.transactions, &executed.receipts);
         Self {
-            transactions_root,
-            receipts_root: proofs::calculate_receipt_root(&receipts),
+            transactions_root: transactions_root
+                .unwrap_or_else(|| l2::transactions_root(transactions)),
+            receipts_root: l2::receipts_root(transactions, receipts),
             logs_bloom: receipts
                 .iter()
-                .fold(Bloom::ZERO, |bloom, receipt| bloom | receipt.bloom()),
+                .fold(Bloom::ZERO, |bloom, record| bloom | record.receipt.bloom()),
         }
     }
 }

@@ -3,12 +3,14 @@
 use crate::{
     block::ImportedBlock,
     facts::Facts,
+    forking::RulesSource,
+    l2::Family,
     spec::{ChainSpec, ForkSchedule, GenesisSpec, Hardfork},
     wire,
 };
 use alloy::{consensus::Header, primitives::B256};
 use alloy_rlp::Decodable as _;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::sync::Arc;
 
 /// A block of a live network, from which a chain forks.
@@ -22,6 +24,7 @@ pub struct ForkPoint {
 
 /// All with which a fork begins.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 pub struct ForkBase {
     /// The live network's block.
     #[serde(with = "wire::rlp")]
@@ -44,9 +47,130 @@ pub struct ForkBase {
     /// The beginning of the live network's next block, which the fork executes first.
     #[serde(default)]
     pub replay: Option<Arc<ImportedBlock>>,
+    /// The network's own rules; `None` in the forks of earlier versions, which have Ethereum's.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub network: Option<Arc<LiveNetwork>>,
+}
+
+/// What a fork knows of its live network beside the block, and its settings beside the rules.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LiveNetwork {
+    /// The network's own chain id, for which its transactions are signed.
+    pub chain_id: u64,
+    /// The kind of network.
+    pub family: Family,
+    /// Where the hardfork comes from.
+    pub source: RulesSource,
+    /// Sentences about what is not emulated or not applied.
+    pub warnings: Vec<String>,
+    /// The result of `net_version`; `None`: the fork's chain id.
+    pub network_id: Option<u64>,
+    /// The base fee of the fork's first own block, wei; `None`: it follows from the network's.
+    pub base_fee: Option<u64>,
+    /// The network's hashes of replayed transactions whose encoding has another one, each with that one.
+    pub aliases: Vec<(B256, B256)>,
+}
+
+/// A [`ForkBase`] in postcard, whose structs cannot grow.
+#[derive(Serialize, Deserialize)]
+struct Wire {
+    #[serde(with = "wire::rlp")]
+    header: Header,
+    hash: B256,
+    chain_id: u64,
+    hardfork: Hardfork,
+    gas_limit: u64,
+    facts: Arc<Facts>,
+    shown: String,
+    keeps_delegations: bool,
+    rest: WireRest,
+}
+
+/// The first two variants have the bytes of the `Option` that earlier versions have here.
+#[derive(Serialize, Deserialize)]
+enum WireRest {
+    Nothing,
+    Replay(Arc<ImportedBlock>),
+    Network(
+        Option<Arc<ImportedBlock>>,
+        #[serde(with = "wire::json")] Arc<LiveNetwork>,
+    ),
+}
+
+impl Serialize for ForkBase {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        if serializer.is_human_readable() {
+            return Self::serialize(self, serializer);
+        }
+        let base = self.clone();
+        let wire = Wire {
+            header: base.header,
+            hash: base.hash,
+            chain_id: base.chain_id,
+            hardfork: base.hardfork,
+            gas_limit: base.gas_limit,
+            facts: base.facts,
+            shown: base.shown,
+            keeps_delegations: base.keeps_delegations,
+            rest: match (base.replay, base.network) {
+                (None, None) => WireRest::Nothing,
+                (Some(replay), None) => WireRest::Replay(replay),
+                (replay, Some(network)) => WireRest::Network(replay, network),
+            },
+        };
+        wire.serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for ForkBase {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        if deserializer.is_human_readable() {
+            return Self::deserialize(deserializer);
+        }
+        let wire = Wire::deserialize(deserializer)?;
+        let (replay, network) = match wire.rest {
+            WireRest::Nothing => (None, None),
+            WireRest::Replay(replay) => (Some(replay), None),
+            WireRest::Network(replay, network) => (replay, Some(network)),
+        };
+        Ok(Self {
+            header: wire.header,
+            hash: wire.hash,
+            chain_id: wire.chain_id,
+            hardfork: wire.hardfork,
+            gas_limit: wire.gas_limit,
+            facts: wire.facts,
+            shown: wire.shown,
+            keeps_delegations: wire.keeps_delegations,
+            replay,
+            network,
+        })
+    }
 }
 
 impl ForkBase {
+    /// Returns the kind of network.
+    pub fn family(&self) -> Family {
+        self.network
+            .as_ref()
+            .map(|it| it.family)
+            .unwrap_or_default()
+    }
+
+    /// Returns the sentences about what is not emulated or not applied.
+    pub fn warnings(&self) -> &[String] {
+        self.network.as_ref().map_or(&[], |it| &it.warnings)
+    }
+
+    /// Returns whether the fork is another one without [`Self::network`], which earlier versions cannot read.
+    pub fn needs_network(&self) -> bool {
+        self.network.as_ref().is_some_and(|it| {
+            let has_settings = it.network_id.is_some() || it.base_fee.is_some();
+            let replays_other = self.replay.is_some() && it.chain_id != self.chain_id;
+            !it.family.is_ethereum() || has_settings || replays_other || !it.aliases.is_empty()
+        })
+    }
+
     /// Returns the block from which the chain forks.
     pub fn point(&self) -> ForkPoint {
         ForkPoint {
@@ -68,10 +192,20 @@ impl ForkBase {
     /// Returns the rules of the fork of a chain with these ones.
     pub(crate) fn rules(&self, configured: &ChainSpec) -> ChainSpec {
         let header = &self.header;
+        let network_id = self.network.as_ref().and_then(|it| it.network_id);
+        let mut forks = ForkSchedule::at_genesis(self.hardfork);
+        forks.family = self.family();
+        let mut dev = configured.dev.clone();
+        // Clients of the OP Stack read the parameters of the base fee there.
+        if forks.family.has_deposits() && dev.extra_data.is_empty() && header.extra_data.len() <= 32
+        {
+            dev.extra_data = header.extra_data.clone();
+        }
         ChainSpec {
             chain_id: self.chain_id,
-            network_id: self.chain_id,
-            forks: ForkSchedule::at_genesis(self.hardfork),
+            network_id: network_id.unwrap_or(self.chain_id),
+            forks,
+            dev,
             genesis: GenesisSpec {
                 number: header.number,
                 timestamp: header.timestamp,

@@ -24,7 +24,7 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
 pub use codec::CodecError;
-pub use fork::{ForkBase, ForkPoint};
+pub use fork::{ForkBase, ForkPoint, LiveNetwork};
 pub use start::{SettingsChange, StartStep};
 
 /// A change of the chain other than by transactions and mining, which clients request by its own method.

@@ -143,6 +143,7 @@ pub(super) fn record(
             gas_used: mined.info.gas_used,
             contract_address: mined.info.contract_address,
             first_log_index,
+            l2: mined.l2.clone(),
         });
         first_log_index += mined.receipt.logs().len() as u64;
     }
@@ -212,9 +213,10 @@ pub(super) fn transaction(
     // The oldest dumps name no sender, and their impersonated transactions have no signature either.
     let sender = sender.or(impersonated);
     let sender = sender.or_else(|| envelope.recover_signer().ok());
-    Ok(SignedTransaction {
+    let transaction = SignedTransaction {
         envelope,
         sender: sender.unwrap_or_default(),
         sidecar: None,
-    })
+    };
+    Ok(transaction.with_own_hash())
 }

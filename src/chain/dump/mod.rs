@@ -159,6 +159,9 @@ struct MinedTransaction {
     block_hash: B256,
     #[serde(default, deserialize_with = "optional_number")]
     block_number: Option<u64>,
+    /// The fields that an L2 adds to the receipt; anvil has none.
+    #[serde(default)]
+    l2: Option<Box<crate::l2::L2Receipt>>,
 }
 
 #[derive(Clone, Debug, Deserialize)]

@@ -261,7 +261,7 @@ fn mined_json(block: &BlockRecord, index: usize) -> Value {
     };
     let is_success = record.receipt.status();
     let to = transaction.envelope.to();
-    json!({
+    let mut mined = json!({
         "info": {
             "transaction_hash": anvil_hash(transaction),
             "transaction_index": index,
@@ -277,7 +277,11 @@ fn mined_json(block: &BlockRecord, index: usize) -> Value {
         "receipt": &record.receipt,
         "block_hash": block.hash,
         "block_number": block.header.number,
-    })
+    });
+    if let Some(fields) = &record.l2 {
+        mined["l2"] = json!(fields);
+    }
+    mined
 }
 
 /// Writes the states after all blocks but the newest, each with the cheats before the next block, as anvil does. The

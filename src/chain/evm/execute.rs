@@ -21,6 +21,7 @@ use crate::{
     block::ReceiptRecord,
     cancel::NEVER_CANCELLED,
     facts::{self, FactKey},
+    l2::L2Receipt,
     spec::{ChainSpec, ForkRules, Hardfork},
     state::{BlockHashes, StateError, StateOverlay, Unknown},
     transaction::{Envelope, SignedTransaction},
@@ -41,12 +42,9 @@ use alloy_evm::{
         receipt_builder::{ReceiptBuilder, ReceiptBuilderCtx},
     },
 };
-use revm::{
-    context::{
-        Cfg as _, CfgEnv, TxEnv,
-        result::{ExecutionResult, InvalidTransaction, Output},
-    },
-    primitives::hardfork::SpecId,
+use revm::context::{
+    Cfg as _, CfgEnv, TxEnv,
+    result::{ExecutionResult, InvalidTransaction, Output},
 };
 use std::{borrow::Cow, sync::Arc};
 
@@ -262,6 +260,7 @@ fn most_gas(config: &CfgEnv, header: &Header) -> u64 {
 struct ReceiptDetail {
     gas_used: u64,
     created: Option<Address>,
+    l2: Option<Box<L2Receipt>>,
     /// The state root after the transaction, which receipts had before Byzantium instead of a status (EIP-98, EIP-658).
     root: Option<B256>,
 }
@@ -285,6 +284,7 @@ fn receipt_records(
                 gas_used: detail.gas_used,
                 contract_address: detail.created,
                 first_log_index,
+                l2: detail.l2,
             };
             first_log_index += logs;
             record
@@ -299,7 +299,7 @@ struct ExecutedTransactions {
     console_callers: Vec<B256>,
 }
 
-fn run_transactions<'d, E>(
+fn run_transactions<'d, 'w, E>(
     executor: &mut E,
     source: &mut dyn TransactionSource,
     rules: &ForkRules,
@@ -307,8 +307,7 @@ fn run_transactions<'d, E>(
     stopped: &StopFlag,
 ) -> Result<ExecutedTransactions, ExecutionError>
 where
-    E: BlockExecutor<Transaction = Envelope, Receipt = ReceiptEnvelope>,
-    E::Evm: Evm<DB = OverlayDatabase<'d>, Tx = TxEnv, Spec = SpecId>,
+    E: BlockExecutor<Transaction = Envelope, Receipt = ReceiptEnvelope, Evm = BlockEvm<'d, 'w>>,
 {
     let limit = input.limit;
     let (mut transactions, mut details) = (Vec::new(), Vec::new());
@@ -330,6 +329,7 @@ where
         let mut run = TxEnv::from_recovered_tx(&transaction.envelope, transaction.sender);
         let signed = transaction.envelope.authorization_list();
         ecrecover::impersonate_authorities(&mut run, signed, input.signatures);
+        executor.evm_mut().signed = Some(Arc::clone(&transaction));
         let output = executor.execute_transaction_without_commit((run, recovered));
         let output = output.and_then(|output| with_valid_deposits(rules, output));
         let is_stopped = stopped.take();
@@ -371,6 +371,7 @@ where
         details.push(ReceiptDetail {
             gas_used: gas.tx_gas_used(),
             created,
+            l2: executor.evm_mut().l2_receipt.take().map(Box::new),
             root: (!rules.is_active(Hardfork::Byzantium))
                 .then(|| executor.evm().db().overlay.state().root()),
         });

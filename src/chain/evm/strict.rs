@@ -17,8 +17,10 @@ use super::{
     time_limit::TimeLimitInspector,
 };
 use crate::{
+    l2::{Family, L2Receipt},
     spec::{ChainSpec, ForkRules, Hardfork},
     state::{State, StateRead as _},
+    transaction::SignedTransaction,
     work::{self, Work},
 };
 use alloy::{
@@ -55,7 +57,7 @@ use revm::{
     primitives::hardfork::SpecId,
     state::EvmState,
 };
-use std::marker::PhantomData;
+use std::{marker::PhantomData, sync::Arc};
 
 /// The gas of a system call (EIP-4788 and later ones).
 const SYSTEM_CALL_GAS: u64 = 30_000_000;
@@ -180,6 +182,7 @@ pub(super) struct StrictRules {
     is_strict: bool,
     /// Whether SSTORE has the gas cost of EIP-1283.
     has_net_gas: bool,
+    family: Family,
 }
 
 impl StrictRules {
@@ -188,6 +191,7 @@ impl StrictRules {
         Self {
             is_strict,
             has_net_gas: is_strict && has_net_gas(spec, rules),
+            family: rules.family,
         }
     }
 }
@@ -201,10 +205,16 @@ pub(super) struct BlockEvm<'a, 'w> {
     /// disables that. Contracts see the one of `inner`.
     block: BlockEnv,
     is_strict: bool,
+    family: Family,
+    /// The next transaction as it was signed, which alloy-evm's executor does not pass on.
+    pub(super) signed: Option<Arc<SignedTransaction>>,
+    /// The fields that an L2 adds to the receipt of the last transaction.
+    pub(super) l2_receipt: Option<L2Receipt>,
 }
 
 impl<'a, 'w> BlockEvm<'a, 'w> {
-    pub(super) fn new(mut inner: InnerEvm<'a, 'w>, rules: StrictRules) -> Self {
+    pub(super) fn new(inner: InnerEvm<'a, 'w>, rules: StrictRules) -> Self {
+        let mut inner = rules.family.prepare(inner);
         if rules.has_net_gas {
             inner = with_net_gas(inner);
         }
@@ -218,7 +228,19 @@ impl<'a, 'w> BlockEvm<'a, 'w> {
             inner,
             block,
             is_strict: rules.is_strict,
+            family: rules.family,
+            signed: None,
+            l2_receipt: None,
         }
+    }
+
+    fn run(&mut self, tx: TxEnv) -> Result<ResultAndState, <Self as Evm>::Error> {
+        let Some(signed) = &self.signed else {
+            return self.inner.transact_raw(tx);
+        };
+        let (outcome, receipt) = self.family.transact(&mut self.inner, signed, tx)?;
+        self.l2_receipt = receipt;
+        Ok(outcome)
     }
 
     /// Copies the addresses with storage from the last run to the inspector, and returns whether there are new ones.
@@ -256,10 +278,10 @@ impl<'a, 'w> Evm for BlockEvm<'a, 'w> {
     /// Runs a transaction, and repeats it if the run found new addresses at which a creation collides.
     fn transact_raw(&mut self, tx: TxEnv) -> Result<ResultAndState, Self::Error> {
         if !self.is_strict {
-            return self.inner.transact_raw(tx);
+            return self.run(tx);
         }
         loop {
-            let outcome = self.inner.transact_raw(tx.clone())?;
+            let outcome = self.run(tx.clone())?;
             if !self.record_occupied() {
                 return Ok(outcome);
             }

@@ -99,7 +99,12 @@ impl Chain {
             validation: ValidationMode::DevChain,
             limit,
         };
-        let built = self.run_block(template, &mut source)?;
+        // The transactions are signed for the network, and their contracts read its id.
+        let mut chain = self.clone();
+        if let Some(network) = self.fork.as_ref().and_then(|it| it.base.network.as_ref()) {
+            chain.settings.chain_id = network.chain_id;
+        }
+        let built = chain.run_block(template, &mut source)?;
         if source.missing.is_empty() {
             return Ok(built);
         }

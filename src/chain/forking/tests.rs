@@ -8,11 +8,15 @@ use super::*;
 use crate::{
     audit::{audit_block, audit_states},
     command::{Body, Cheat, Outcome},
+    spec::Hardfork,
     state::MissingValue,
     testing::{NOW_MS, TestNode, assert_same, spec, transaction},
     transaction::SignedTransaction,
 };
-use alloy::primitives::{Bytes, TxKind, bytes};
+use alloy::{
+    consensus::Header,
+    primitives::{Bytes, TxKind, bytes},
+};
 
 /// `sstore(input[0], input[1] + sload(input[0] + 1))`.
 const CODE: Bytes = bytes!("6020355f356001015401" "5f3555" "00");
@@ -97,6 +101,7 @@ fn base(live: &Chain) -> ForkBase {
         facts: Arc::default(),
         shown: String::new(),
         keeps_delegations: false,
+        network: None,
         replay: None,
     }
 }

@@ -121,8 +121,7 @@ fn fork_fields(
 ) -> Result<(), BadBlock> {
     let number = header.number;
     let from = |fork: Hardfork| rules.is_active(fork);
-    let base_fee =
-        from(Hardfork::London).then(|| expected_base_fee(parent, chain.spec().genesis.base_fee));
+    let base_fee = from(Hardfork::London).then(|| expected_base_fee(parent, chain.spec()));
     must_be(number, "baseFeePerGas", &base_fee, &header.base_fee_per_gas)?;
     let excess = rules
         .blobs

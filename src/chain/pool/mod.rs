@@ -332,7 +332,10 @@ impl Pool {
             (Some(new), Some(old)) => enough(new, old),
             _ => true,
         };
-        enough(new.fee_cap(), old.fee_cap()) && enough(new.tip_cap(), old.tip_cap()) && blob_fees
+        !old.is_deposit()
+            && enough(new.fee_cap(), old.fee_cap())
+            && enough(new.tip_cap(), old.tip_cap())
+            && blob_fees
     }
 }
 

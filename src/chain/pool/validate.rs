@@ -43,6 +43,10 @@ pub struct Rules<'a> {
 /// EIP.
 pub fn stateless(transaction: &SignedTransaction, rules: &Rules<'_>) -> Result<(), Rejection> {
     let envelope = &transaction.envelope;
+    rules.forks.family.check_type(transaction)?;
+    if transaction.is_deposit() {
+        return limits(transaction, rules);
+    }
     type_allowed(envelope.ty(), &rules.forks)?;
     if let Some(got) = envelope.chain_id()
         && got != rules.chain_id
@@ -176,7 +180,7 @@ pub fn against_fees(
     base_fee: u64,
     blob_base_fee: u128,
 ) -> Result<(), Rejection> {
-    if transaction.fee_cap() < u128::from(base_fee) {
+    if transaction.effective_tip(base_fee).is_none() {
         return Err(Rejection::FeeCapTooLow {
             address: transaction.sender,
             max_fee: transaction.fee_cap(),

@@ -8,6 +8,7 @@
 //! for blob schedules.
 
 use super::Hardfork;
+use crate::l2::Family;
 use alloy::{
     eips::eip7840::BlobParams,
     primitives::{Address, U256},
@@ -34,6 +35,9 @@ pub struct ForkSchedule {
     blobs: BTreeMap<Hardfork, BlobSchedule>,
     /// The contract whose deposits become requests of the block (EIP-6110), if there is one.
     pub deposit_contract: Option<Address>,
+    /// The kind of network. Ethereum is left out, so that the rules keep their digest.
+    #[serde(default, skip_serializing_if = "Family::is_ethereum")]
+    pub family: Family,
 }
 
 /// An entry of a blob schedule (EIP-7840).
@@ -162,6 +166,7 @@ impl ForkSchedule {
             fork,
             blobs: self.blob_params(fork),
             deposit_contract: self.deposit_contract,
+            family: self.family,
             is_dao_fork: self.dao_fork_block == Some(number),
         }
     }
@@ -201,6 +206,8 @@ pub struct ForkRules {
     pub deposit_contract: Option<Address>,
     /// Whether this block contains the DAO's irregular state change.
     pub is_dao_fork: bool,
+    /// The kind of network.
+    pub family: Family,
 }
 
 impl ForkRules {

@@ -76,11 +76,12 @@ impl Decodable for SignedTransaction {
         if !transaction.is_empty() || !fields.is_empty() {
             return Err(Error::UnexpectedLength);
         }
-        Ok(Self {
+        let decoded = Self {
             envelope,
             sender,
             sidecar,
-        })
+        };
+        Ok(decoded.with_own_hash())
     }
 }
 

@@ -48,7 +48,7 @@ const ALL_KEPT: Action = Action::Warn(
 const LOCK: Action = Action::Warn(
     "dev accounts are unlocked at the start; personal_lockAccount locks one, on all nodes",
 );
-const OTHER_NETWORK: &str = "praline supports only Ethereum's rules; leave the flag out";
+const OTHER_NETWORK: &str = "praline has the rules of Ethereum, and with `--network` those of the OP Stack and Arbitrum; leave the flag out";
 
 const TABLE: &[CompatFlag] = &[
     flag(
@@ -62,11 +62,6 @@ const TABLE: &[CompatFlag] = &[
         Action::Warn("cached values stay valid, because they belong to a block's hash"),
     ),
     flag("celo", Values::None, Action::Refuse(OTHER_NETWORK)),
-    flag(
-        "network",
-        Values::One,
-        Action::Only("ethereum", OTHER_NETWORK),
-    ),
     flag(
         "flavor",
         Values::One,

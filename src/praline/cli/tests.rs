@@ -505,7 +505,6 @@ fn flags_without_effect_are_accepted_with_one_warning() {
     }
     for words in [
         &["--chain.asyncRequestProcessing", "true"][..],
-        &["--network", "ethereum"],
         &["-n", "ethereum"],
         &["--flavor", "ethereum"],
     ] {
@@ -514,7 +513,6 @@ fn flags_without_effect_are_accepted_with_one_warning() {
     }
     for words in [
         &["--celo"][..],
-        &["--network", "optimism"],
         &["-n", "tempo"],
         &["--flavor", "filecoin"],
         &["--fork.network", "mainnet"],

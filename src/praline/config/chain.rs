@@ -10,14 +10,15 @@ use super::{
     values::{AccountAddress, Gas, GenesisTimestamp, Increment, SizeLimit, number},
 };
 use alloy::primitives::{Address, B64, B256, Bytes, U256};
+use praline_chain::l2::Family;
 use praline_chain::spec::{
     ChainSpec, DevOptions, EvmLimits, ForkSchedule, GenesisAccount, GenesisFile, GenesisSpec,
     Hardfork, MiningMode, PRICE_BUMP_PERCENT,
 };
 use std::collections::BTreeMap;
 
-const DEFAULT_CHAIN_ID: u64 = 31_337;
-const DEFAULT_BASE_FEE: u64 = 1_000_000_000;
+pub(super) const DEFAULT_CHAIN_ID: u64 = 31_337;
+pub(super) const DEFAULT_BASE_FEE: u64 = 1_000_000_000;
 
 /// The rules, the source of the genesis time, and the phrase.
 pub(super) struct Resolved {
@@ -45,14 +46,22 @@ pub(super) fn resolve(file: &File, origins: &Provenance<'_>) -> Result<Resolved,
         Some(GenesisTimestamp::Start) | None => GenesisTime::Start,
     };
     let fork = section.hardfork.unwrap_or(Hardfork::LATEST);
-    let base = match &from_file {
+    let mut base = match &from_file {
         Some(file) => file.genesis.clone(),
         None => dev_genesis(fork, alloc),
     };
-    let forks = match from_file {
+    let mut forks = match from_file {
         Some(file) if section.hardfork.is_none() => file.forks,
         _ => ForkSchedule::at_genesis(fork),
     };
+    forks.family = section.network.map(Family::from).unwrap_or_default();
+    if let Some((address, code)) = forks.family.predeploy() {
+        let account = GenesisAccount {
+            code,
+            ..GenesisAccount::default()
+        };
+        base.alloc.entry(address).or_insert(account);
+    }
     let mining = &file.mining;
     let interval_ms = number(mining.interval_ms).unwrap_or(0);
     let spec = ChainSpec {

@@ -12,6 +12,7 @@ use super::{
     },
 };
 use praline_chain::{
+    l2::FamilyName,
     spec::Order,
     spec::{Hardfork, Instamine},
 };
@@ -62,6 +63,8 @@ pub(super) struct ChainSection {
     pub(super) network_id: Option<Number>,
     #[serde(deserialize_with = "parsed")]
     pub(super) hardfork: Option<Hardfork>,
+    #[serde(deserialize_with = "parsed")]
+    pub(super) network: Option<FamilyName>,
     pub(super) genesis_file: Option<PathBuf>,
     pub(super) gas_limit: Option<GasLimit>,
     pub(super) base_fee: Option<Number>,

@@ -2,9 +2,16 @@
 //!
 //! *Invariant.* Members may have different settings here, such as URLs, because the fork itself is an entry of the log.
 
-use super::values::{GasLimit, Number, list, number, parsed};
+use super::{
+    chain::{DEFAULT_BASE_FEE, DEFAULT_CHAIN_ID},
+    file::{ChainSection, Clock},
+    values::{GasLimit, GenesisTimestamp, Number, list, number, parsed},
+};
 use alloy::primitives::B256;
-use praline_chain::spec::Hardfork;
+use praline_chain::{
+    ForkChoices,
+    spec::{GenesisSpec, Hardfork},
+};
 use praline_replica::upstream::ForkTarget;
 use praline_upstream::{BadUrl, CacheUse, Options, UpstreamUrl};
 use serde::Deserialize;
@@ -27,6 +34,8 @@ pub(super) struct ForkSection {
     #[serde(deserialize_with = "parsed")]
     rules: Option<Hardfork>,
     own_gas_limit: Option<GasLimit>,
+    own_network_id: Option<Number>,
+    own_base_fee: Option<Number>,
     #[serde(deserialize_with = "list")]
     headers: Option<Vec<String>>,
     username: Option<String>,
@@ -168,6 +177,68 @@ fn headers(parts: Vec<String>) -> Vec<String> {
 /// The longest time limit of a request to the live network, and the meaning of 0.
 const TIMEOUT_MAX: Duration = Duration::from_mins(10);
 
+impl ForkSection {
+    /// Returns the settings of each fork.
+    fn choices(&self, chain: &ChainSection) -> ForkChoices {
+        ForkChoices {
+            chain_id: number(self.own_chain_id),
+            network_id: number(self.own_network_id),
+            hardfork: self.rules,
+            family: chain.network,
+            gas_limit: number(self.own_gas_limit),
+            base_fee: number(self.own_base_fee),
+            keeps_delegations: self.keep_delegations,
+            unapplied: self.unapplied(chain),
+        }
+    }
+
+    /// Names the keys of `[chain]` that are set, and that a fork takes from its network. Each key is listed here, so a
+    /// new one needs a decision.
+    fn unapplied(&self, chain: &ChainSection) -> Option<String> {
+        #[rustfmt::skip]
+        let ChainSection {
+            chain_id, network_id, hardfork, gas_limit, base_fee, genesis_file, genesis_timestamp, clock,
+            genesis_number, difficulty, create2_deployer,
+            // A fork applies these.
+            network: _, min_gas_price: _, coinbase: _, extra_data: _, auto_impersonate: _, code_size_limit: _,
+            enforce_transaction_gas_limit: _, enforce_block_gas_limit: _, initcode_size_limit: _,
+            memory_limit_bytes: _, default_gas_price: _, default_transaction_gas: _, suggested_tip: _,
+            pool_balance_checks: _, unlocked: _,
+        } = chain;
+        // The shipped configs spell out defaults, and a flag sets both keys.
+        let differs = |set: Option<u64>, usual| set.is_some_and(|it| it != usual);
+        let usual_limit = GenesisSpec::gas_limit_at(Hardfork::LATEST);
+        #[rustfmt::skip]
+        let keys = [
+            (differs(number(*chain_id), DEFAULT_CHAIN_ID) && self.own_chain_id.is_none(), "`chain.chain_id` (a fork's is `fork.own_chain_id`)"),
+            (network_id.is_some() && self.own_network_id.is_none(), "`chain.network_id` (a fork's is `fork.own_network_id`)"),
+            (hardfork.is_some() && self.rules.is_none(), "`chain.hardfork` (a fork's is `fork.rules`)"),
+            (differs(number(*gas_limit), usual_limit) && self.own_gas_limit.is_none(), "`chain.gas_limit` (a fork's is `fork.own_gas_limit`)"),
+            (differs(number(*base_fee), DEFAULT_BASE_FEE) && self.own_base_fee.is_none(), "`chain.base_fee` (a fork's is `fork.own_base_fee`)"),
+            (genesis_file.is_some(), "`--genesis` beside its balances"),
+            (matches!(genesis_timestamp, Some(GenesisTimestamp::At(_))) || *clock == Clock::Genesis, "`--timestamp`"),
+            (genesis_number.is_some(), "`--number`"),
+            (difficulty.is_some(), "`--difficulty`"),
+            (*create2_deployer == Some(false), "`--disable-default-create2-deployer`"),
+        ];
+        let names: Vec<&str> = keys.iter().filter(|it| it.0).map(|it| it.1).collect();
+        (!names.is_empty()).then(|| {
+            format!(
+                "not applied, because a fork continues its network's block and state: {}",
+                names.join(", ")
+            )
+        })
+    }
+
+    /// Checks the section, with the settings of `[chain]` that concern forks.
+    pub(super) fn resolve(self, chain: &ChainSection) -> ForkConfig {
+        let choices = self.choices(chain);
+        let mut config = ForkConfig::from(self);
+        config.options.choices = choices;
+        config
+    }
+}
+
 impl From<ForkSection> for ForkConfig {
     fn from(section: ForkSection) -> Self {
         let usual = Options::default();
@@ -224,6 +295,7 @@ impl From<ForkSection> for ForkConfig {
                 request_interval: rate
                     .map(|rate| Duration::from_secs(1) / u32::try_from(rate).unwrap_or(1)),
                 cache,
+                choices: usual.choices,
             },
         }
     }

@@ -58,7 +58,7 @@ pub(super) fn resolve(
         timing: timing(&file.cluster, &origins)?,
         bootstrap_majority: file.cluster.bootstrap_majority,
         reads: file.cluster.reads,
-        fork: file.fork.into(),
+        fork: file.fork.resolve(&file.chain),
         server,
         peer_host: peer_host.map_err(|sentence| {
             origins.invalid(Key::of("peers", "host"), Problem::Type(sentence))

@@ -318,7 +318,7 @@ async fn begin_with_anvil_cache(
     let refuse = |reason| bad_file(config, reason);
     if config.fork.urls.is_empty() {
         let (new, _) = Chain::genesis(config.rules());
-        let record = cache.record(&config.fork.target, &new).map_err(refuse)?;
+        let record = cache.record(&config.fork, &new).map_err(refuse)?;
         return Ok(begin_with(&record, backend, true).await);
     }
     let (number, timestamp) = cache.block();

@@ -7,7 +7,7 @@
 use super::{printer::Printer, style::Style};
 use crate::config::ClusterConfig;
 use alloy::primitives::{Address, U256, utils::format_ether};
-use praline_chain::Fork;
+use praline_chain::{Fork, l2::Family};
 use serde_json::json;
 use std::{fmt::Write as _, net::SocketAddr, path::PathBuf, sync::Arc};
 
@@ -65,6 +65,12 @@ impl Banner<'_> {
     pub fn print(&self, printer: &Printer) {
         printer.text(self.text(printer.style()));
         printer.json(&self.started());
+        if let Some((fork, _)) = &self.fork {
+            let unmet = self.config.fork.options.choices.unmet_by(&fork.base);
+            for warning in fork.base.warnings().iter().chain(&unmet) {
+                printer.warning(warning);
+            }
+        }
         for node in self.nodes {
             printer.text(format!("Listening on {}", node.rpc));
             printer.json(&json!({
@@ -98,6 +104,7 @@ impl Banner<'_> {
             ));
         }
         if let Some((fork, _)) = &self.fork {
+            facts.push(("Rules", rules(fork)));
             facts.extend(dev_accounts(fork));
         }
         if self.config.members.len() > 1 {
@@ -215,6 +222,25 @@ impl Banner<'_> {
             "members": self.config.members.iter().map(|m| &m.member.name).collect::<Vec<_>>(),
         })
     }
+}
+
+/// Returns the rules of a fork, and where they come from.
+fn rules(fork: &Fork) -> String {
+    let family = match fork.base.family() {
+        Family::Ethereum => "",
+        Family::Optimism(_) => " on the OP Stack",
+        Family::Arbitrum(_) => " on Arbitrum",
+    };
+    let source = fork
+        .base
+        .network
+        .as_ref()
+        .map(|it| format!(", {}", it.source));
+    format!(
+        "{}{family}{}",
+        fork.base.hardfork.name(),
+        source.unwrap_or_default()
+    )
 }
 
 /// Returns notes about dev accounts that have code on the live network.

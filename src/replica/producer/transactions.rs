@@ -276,6 +276,7 @@ fn admit(
             ));
         }
     };
+    let transaction = chain.for_pool(transaction, pool)?;
     if pool.bytes() + transaction.size() > POOL_BYTES_MAX {
         return Err(Rejection::PoolFull);
     }
@@ -294,7 +295,8 @@ fn admit(
         validate::funds(&transaction, account.as_ref())?;
     }
     let is_impersonated = permission == Some(Permission::Impersonation)
-        || settings.is_impersonated(&transaction.sender);
+        || settings.is_impersonated(&transaction.sender)
+        || transaction.is_deposit();
     if !is_impersonated && validate::sender_has_code(chain.state(), account.as_ref())? {
         return Err(Rejection::SenderNotEoa(transaction.sender));
     }

@@ -1,9 +1,10 @@
 //! Replaces the chain with a fork of a live network, in several writes.
 
 use super::{Attempts, Router};
-use crate::{api::WriteError, upstream::ForkTarget};
+use crate::{api::WriteError, older::NETWORKS, upstream::ForkTarget};
 use futures::channel::oneshot;
 use praline_chain::{Rejection, command::Write};
+use std::sync::Arc;
 
 /// The end of the error of a replay.
 const FORKED: &str = "the chain has forked before the transaction's block, so fork again";
@@ -12,7 +13,14 @@ impl Router {
     /// Replaces the chain with a fork.
     pub(crate) async fn fork(&self, target: ForkTarget) -> Result<(), WriteError> {
         let (only_new, has_url) = (target.only_new, target.url.is_some());
-        let base = self.upstreams.base(target).await?;
+        let mut base = self.upstreams.base(target).await?;
+        // The start of a node prints them with its banner.
+        for warning in base.warnings().iter().filter(|_| !only_new) {
+            tracing::warn!("{warning}");
+        }
+        if !base.needs_network() && !self.log.members_before(NETWORKS).await.is_empty() {
+            Arc::make_mut(&mut base).network = None;
+        }
         let has_replay = base.replay.is_some();
         let (router, (sender, forked)) = (self.clone(), oneshot::channel());
         let (attempts, point) = (Attempts::new(self.environment.request_id()), base.point());

@@ -182,6 +182,7 @@ impl Upstream for Network {
             facts: Arc::default(),
             shown: "{}".to_owned(),
             keeps_delegations: false,
+            network: None,
             replay: None,
             header,
         };

@@ -61,6 +61,7 @@ impl Upstream for EmptyNetwork {
             facts: Arc::default(),
             shown: "{}".to_owned(),
             keeps_delegations: false,
+            network: None,
             replay: Some(Arc::new(next)),
             header,
         };

@@ -166,7 +166,13 @@ fn block_size(record: &BlockRecord) -> usize {
     let transactions: usize = record
         .transactions
         .iter()
-        .map(|tx| tx.envelope.length())
+        .map(|tx| {
+            if tx.is_deposit() {
+                tx.encode_2718().length()
+            } else {
+                tx.envelope.length()
+            }
+        })
         .sum();
     let ommers: usize = record.ommers.iter().map(Encodable::length).sum();
     let withdrawals = record

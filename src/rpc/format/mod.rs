@@ -6,6 +6,7 @@
 mod block;
 mod entry;
 mod json;
+mod l2;
 mod log;
 mod receipt;
 mod transaction;
@@ -17,6 +18,7 @@ pub(crate) use entry::{entry, entry_fields};
 pub(crate) use json::{
     Json, Limited, List, Object, Quantity, write_data, write_quantity, write_text,
 };
+pub(crate) use l2::with_l1_block;
 pub(crate) use log::{LogPlace, log};
 pub(crate) use receipt::{receipt, receipts, receipts_bytes, slim_receipt};
 pub(crate) use transaction::{Place, access_list, transaction, typed_transaction};

@@ -4,10 +4,11 @@
 
 use super::{
     json::{Json, List, Object},
+    l2,
     log::{LogPlace, log},
 };
 use alloy::{
-    consensus::{Eip658Value, ReceiptEnvelope, Transaction as _, TxReceipt as _, Typed2718 as _},
+    consensus::{Eip658Value, ReceiptEnvelope, Transaction as _, TxReceipt as _},
     eips::eip7840::BlobParams,
 };
 use praline_chain::block::{BlockRecord, ReceiptRecord};
@@ -78,7 +79,7 @@ fn write_with(
         o.quantity("blockNumber", header.number);
         o.data("from", tx.sender);
         o.data_or_null("to", envelope.to());
-        o.quantity("type", u64::from(record.receipt.ty()));
+        o.quantity("type", u64::from(tx.type_byte()));
         status(o, &record.receipt);
         o.quantity("cumulativeGasUsed", record.receipt.cumulative_gas_used());
         o.quantity("gasUsed", record.gas_used);
@@ -95,6 +96,7 @@ fn write_with(
                 o.quantity("timestamp", header.timestamp);
             }
         }
+        l2::receipt_fields(o, tx, record);
         if let Some(gas) = envelope.blob_gas_used() {
             o.quantity("blobGasUsed", gas);
             if let (Some(params), Some(excess)) = (blobs, header.excess_blob_gas) {

@@ -161,6 +161,7 @@ fn record() -> BlockRecord {
                 gas_used: 21000,
                 contract_address: (index == 1).then_some(Address::repeat_byte(0xdd)),
                 first_log_index: 2 * index as u64,
+                l2: None,
             }
         })
         .collect();

@@ -1,6 +1,9 @@
 //! Writes transactions, mined and pending.
 
-use super::json::{List, Object, write_data};
+use super::{
+    json::{List, Object, write_data},
+    l2,
+};
 use alloy::{
     consensus::{Transaction as _, TypedTransaction},
     eips::{eip2930::AccessList, eip7702::SignedAuthorization},
@@ -72,11 +75,13 @@ fn write_transaction(
     Object::write(out, |o| {
         place_fields(o, place);
         o.data("hash", envelope.hash());
-        common_fields(o, envelope, tx.sender, place.and(base_fee), input);
+        common_fields(o, tx, place.and(base_fee), input);
         if let Some(list) = envelope.authorization_list() {
             authorizations(o, list);
         }
-        signature_fields(o, envelope, envelope.signature());
+        if !l2::deposit_fields(o, tx) {
+            signature_fields(o, envelope, envelope.signature());
+        }
     });
 }
 
@@ -108,18 +113,18 @@ fn place_fields(o: &mut Object<'_>, place: Option<&Place>) {
 
 fn common_fields(
     o: &mut Object<'_>,
-    tx: &Envelope,
-    sender: Address,
+    signed: &SignedTransaction,
     base_fee: Option<u64>,
     input: &[u8],
 ) {
-    o.data("from", sender);
+    let tx = &signed.envelope;
+    o.data("from", signed.sender);
     o.data_or_null("to", tx.to());
     o.quantity("nonce", tx.nonce());
     o.quantity("gas", tx.gas_limit());
     o.quantity("value", tx.value());
     o.data("input", input);
-    o.quantity("type", u64::from(tx.tx_type() as u8));
+    o.quantity("type", u64::from(signed.type_byte()));
     o.quantity_if("chainId", tx.chain_id());
     if tx.is_dynamic_fee() {
         // A mined transaction has its real price, and a pending one its highest possible price.

@@ -6,11 +6,8 @@ use crate::{
     format::Json,
     method::{Method, methods},
 };
-use alloy::{
-    eips::{BlockId, eip2718::Encodable2718 as _},
-    primitives::B256,
-};
-use praline_chain::view::View;
+use alloy::{eips::BlockId, primitives::B256};
+use praline_chain::{l2::encode_receipt, view::View};
 
 pub(super) const METHODS: &[Method] = methods![
     read body "debug_getRawBlock" => raw_block;
@@ -35,8 +32,10 @@ async fn raw_header(call: Call, block: BlockId) -> Answer {
 async fn raw_receipts(call: Call, block: BlockId) -> Answer {
     let block = call.existing_block(block).await?;
     call.run_if(is_large(&block), move || {
-        let receipts = block.receipts.iter();
-        Ok(Json::data_list(receipts.map(|r| r.receipt.encoded_2718())))
+        let pairs = block.transactions.iter().zip(&block.receipts);
+        Ok(Json::data_list(
+            pairs.map(|(tx, record)| encode_receipt(tx, record)),
+        ))
     })
     .await
 }

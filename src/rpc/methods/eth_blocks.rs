@@ -4,6 +4,7 @@ use crate::{
     answers::too_large,
     block_size::is_large,
     call::{Answer, Call, is_pending},
+    context::Context,
     format::{self, BlockBody, Json},
     method::{Method, methods},
     params::Argument,
@@ -100,20 +101,37 @@ async fn show_whole(
 async fn block<B: Argument + Into<BlockId>>(call: Call, block: B, full: Option<bool>) -> Answer {
     let id = block.into();
     if full == Some(true) {
-        let whole =
-            move |b: &BlockRecord| Ok(format::block(b, BlockBody::Transactions, is_pending(id)));
+        let context = Arc::clone(&call.context);
+        let whole = move |b: &BlockRecord| {
+            Ok(in_network(
+                &context,
+                b,
+                format::block(b, BlockBody::Transactions, is_pending(id)),
+            ))
+        };
         return show_whole(&call, id, whole).await;
     }
     show(&call, id, |b| {
-        format::block(b, BlockBody::Hashes, is_pending(id))
+        in_network(
+            &call.context,
+            b,
+            format::block(b, BlockBody::Hashes, is_pending(id)),
+        )
     })
     .await
+}
+
+/// Adds the fields of the chain's network to a block or a header.
+fn in_network(context: &Context, block: &BlockRecord, shown: Json) -> Json {
+    let family = context.backend.local().spec().forks.family;
+    format::with_l1_block(shown, family, block.header.number)
 }
 
 async fn header<B: Argument + Into<BlockId>>(call: Call, block: B) -> Answer {
     let id = block.into();
     show(&call, id, |b| {
-        format::header(&b.header, (!is_pending(id)).then_some(&b.hash))
+        let header = format::header(&b.header, (!is_pending(id)).then_some(&b.hash));
+        in_network(&call.context, b, header)
     })
     .await
 }

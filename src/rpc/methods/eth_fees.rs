@@ -8,7 +8,7 @@ use crate::{
 };
 use alloy::{
     consensus::Transaction as _,
-    eips::{BlockId, BlockNumberOrTag, eip1559::BaseFeeParams, eip7840::BlobParams},
+    eips::{BlockId, BlockNumberOrTag, eip7840::BlobParams},
 };
 use praline_chain::{Chain, block::BlockRecord, transaction::fill::suggested_tip, view::View};
 use std::{cmp::Ordering, sync::Arc};
@@ -163,18 +163,20 @@ fn history(view: &View, count: u64, newest: BlockNumberOrTag, percentiles: &[f64
                 chain.next_blob_base_fee().unwrap_or_default(),
             )
         }
-        Ordering::Greater => {
-            let blobs = view.chain().spec().rules(&newest_block.header).blobs;
-            fees_after(&newest_block, blobs)
-        }
+        Ordering::Greater => fees_after(
+            &newest_block,
+            view.chain().spec().rules(&newest_block.header),
+        ),
     };
     Ok(write_history(oldest, &lines, next, !percentiles.is_empty()))
 }
 
 /// Returns the fees after a block that is not in the chain yet.
-fn fees_after(block: &BlockRecord, blobs: Option<BlobParams>) -> (u128, u128) {
-    let base = block.header.next_block_base_fee(BaseFeeParams::ethereum());
-    let blob = blobs.and_then(|params| block.header.next_block_blob_fee(params));
+fn fees_after(block: &BlockRecord, rules: praline_chain::spec::ForkRules) -> (u128, u128) {
+    let base = rules.family.next_base_fee(&block.header);
+    let blob = rules
+        .blobs
+        .and_then(|params| block.header.next_block_blob_fee(params));
     (base.unwrap_or_default().into(), blob.unwrap_or_default())
 }
 

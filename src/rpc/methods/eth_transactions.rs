@@ -1,5 +1,6 @@
 //! Sends and finds transactions, and returns their receipts.
 
+use super::deposits::{self, Sent};
 use super::{printing, txpool};
 use crate::{
     answers::too_large,
@@ -20,6 +21,7 @@ use praline_chain::{
     block::BlockRecord,
     command::{Outcome, Permission, Write},
     keyring::passphrase_hash,
+    l2::DEPOSIT_TYPE,
     spec::{ForkRules, Hardfork},
     transaction::{SignedTransaction, completed_sidecar},
     view::View,
@@ -57,7 +59,10 @@ impl FromParam for Signed {
 
     fn from_param(params: &Params<'_>, index: usize) -> Result<Self, RpcError> {
         let bytes: Bytes = params.required(index)?;
-        let transaction = SignedTransaction::decode_network(&bytes)?;
+        let transaction = match bytes.first() {
+            Some(&DEPOSIT_TYPE) => SignedTransaction::decode_deposit(&bytes)?,
+            _ => SignedTransaction::decode_network(&bytes)?,
+        };
         Ok(Self(Arc::new(transaction)))
     }
 }
@@ -138,6 +143,10 @@ pub(super) async fn submit(call: &Call, write: Write) -> Result<B256, RpcError> 
         Write::Transaction(transaction) if transaction.is_blob() => {
             Write::Transaction(with_cell_proofs(call, transaction).await?)
         }
+        Write::Transaction(transaction) if transaction.is_deposit() => {
+            deposits::check(call, &transaction).await?;
+            Write::Transaction(transaction)
+        }
         write => write,
     };
     let default_gas = call.backend.local().spec().dev.default_transaction_gas;
@@ -179,9 +188,17 @@ async fn send_raw(call: Call, Signed(transaction): Signed) -> Answer {
     submitted(&call, Write::Transaction(transaction)).await
 }
 
-async fn send(call: Call, request: TransactionRequest) -> Answer {
-    let request = with_blob_proofs(&call, request).await?;
-    submitted(&call, Write::Unsigned(Box::new(request))).await
+/// Returns the write of a request that this node signs.
+async fn write_of(call: &Call, sent: Sent) -> Result<Write, RpcError> {
+    if let Some(deposit) = sent.deposit(call).await? {
+        return Ok(Write::Transaction(deposit));
+    }
+    let request = with_blob_proofs(call, sent.request).await?;
+    Ok(Write::Unsigned(Box::new(request)))
+}
+
+async fn send(call: Call, sent: Sent) -> Answer {
+    submitted(&call, write_of(&call, sent).await?).await
 }
 
 /// Sends a transaction of a locked account with its passphrase. The account stays locked.
@@ -211,9 +228,8 @@ async fn send_raw_sync(call: Call, Signed(transaction): Signed, timeout_ms: Opti
     sync_receipt(&call, hash, timeout_ms).await
 }
 
-async fn send_sync(call: Call, request: TransactionRequest, timeout_ms: Option<u64>) -> Answer {
-    let request = with_blob_proofs(&call, request).await?;
-    let hash = submit(&call, Write::Unsigned(Box::new(request))).await?;
+async fn send_sync(call: Call, sent: Sent, timeout_ms: Option<u64>) -> Answer {
+    let hash = submit(&call, write_of(&call, sent).await?).await?;
     sync_receipt(&call, hash, timeout_ms).await
 }
 

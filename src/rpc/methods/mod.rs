@@ -12,6 +12,7 @@ mod contracts;
 mod debug;
 mod debug_state;
 mod debug_trace;
+mod deposits;
 mod dev_keys;
 mod dump;
 mod erc20;

@@ -231,6 +231,12 @@ async fn raw_transaction(
     TraceKinds(kinds): TraceKinds,
     id: Option<BlockId>,
 ) -> Answer {
+    if transaction.is_deposit() {
+        return Err(
+            praline_chain::transaction::TransactionError::TypeNotSupported(transaction.type_byte())
+                .into(),
+        );
+    }
     let asked = plain(request_of(&transaction));
     traced_calls(&call, id, vec![(asked, kinds)], true).await
 }

@@ -28,6 +28,7 @@ fn block(number: u64, data: usize) -> Arc<BlockRecord> {
             gas_used: 0,
             contract_address: None,
             first_log_index: 0,
+            l2: None,
         }],
         version: number,
         from_dump: false,

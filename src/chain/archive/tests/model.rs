@@ -360,6 +360,7 @@ impl Scenario<'_> {
                 gas_used: 0,
                 contract_address: None,
                 first_log_index: 0,
+                l2: None,
             }],
             version,
             from_dump: false,

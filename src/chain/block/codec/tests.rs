@@ -52,6 +52,7 @@ fn receipt(nonce: u64, logs: usize) -> ReceiptRecord {
         gas_used: 21_000,
         contract_address: (logs > 0).then_some(Address::repeat_byte(4)),
         first_log_index: nonce,
+        l2: None,
     }
 }
 

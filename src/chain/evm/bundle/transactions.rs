@@ -78,7 +78,8 @@ pub fn call_bundle(
         initcode_size: environment.cfg_env.max_initcode_size(),
     };
     let database = StateDatabase::new(context.state, context.block_hash, context.cancel);
-    let evm = EthEvmBuilder::new(database, environment).build();
+    let family = context.spec.forks.family;
+    let evm = family.prepare(EthEvmBuilder::new(database, environment).build());
     let mut evm = cancellable(evm, false);
     let balance = |database: &mut StateDatabase<'_>| -> Result<U256, TraceError> {
         let account = database.basic(author);
@@ -93,8 +94,8 @@ pub fn call_bundle(
         let envelope = &transaction.envelope;
         hasher.update(envelope.hash());
         let run = TxEnv::from_recovered_tx(envelope, transaction.sender);
-        let outcome = evm.transact_raw(run.clone());
-        let outcome = outcome.map_err(|error| failed(error, &run, bounds))?;
+        let outcome = family.transact(&mut evm, transaction, run.clone());
+        let (outcome, _) = outcome.map_err(|error| failed(error, &run, bounds))?;
         if limits.stopwatch.is_over() {
             return Err(TraceError::Timeout);
         }

@@ -16,7 +16,7 @@ use super::{
     reason::revert_reason,
     request::{self, Limits},
 };
-use crate::transaction::fill;
+use crate::{l2::Family, transaction::fill};
 use alloy::{
     eips::eip4844::DATA_GAS_PER_BLOB,
     primitives::{Address, U256},
@@ -49,6 +49,7 @@ pub(in crate::evm) struct CallExecutor<'a> {
     database: StateDatabase<'a>,
     moved_precompiles: MovedPrecompiles,
     signatures: Signatures,
+    family: Family,
     /// The sender's own balance, if each run credits the sender with the fee.
     own_balance: Option<U256>,
     /// The gas of the last run, if that may have called the console.
@@ -96,6 +97,7 @@ impl<'a> CallExecutor<'a> {
             database,
             moved_precompiles,
             signatures: context.signatures.clone(),
+            family: context.spec.forks.family,
             own_balance: None,
             console_run: None,
             cut_to: (request.gas > Some(context.gas_cap)).then_some(context.gas_cap),
@@ -295,7 +297,7 @@ impl<'a> CallExecutor<'a> {
             let spec = self.environment.cfg_env.spec;
             builder = builder.precompiles(overrides::precompiles(spec, &self.moved_precompiles));
         }
-        let mut evm = prepare(builder.build());
+        let mut evm = prepare(self.family.prepare(builder.build()));
         ecrecover::impersonate(evm.precompiles_mut(), &self.signatures);
         let outcome = evm.transact_raw(transaction);
         let evm = evm.into_inner();

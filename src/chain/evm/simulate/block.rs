@@ -20,10 +20,7 @@ use crate::{
 };
 use alloy::{
     consensus::{EMPTY_OMMER_ROOT_HASH, Header, TxReceipt as _, proofs},
-    eips::{
-        eip1559::BaseFeeParams, eip4895::Withdrawals, eip6110::DEPOSIT_REQUEST_TYPE,
-        eip7685::Requests,
-    },
+    eips::{eip4895::Withdrawals, eip6110::DEPOSIT_REQUEST_TYPE, eip7685::Requests},
     primitives::{Address, B256, Bloom, KECCAK256_EMPTY, U256, keccak256},
     rpc::types::TransactionRequest,
 };
@@ -171,9 +168,10 @@ impl Simulation<'_> {
     fn base_fee(&self, parent: &Header, wanted: Option<U256>) -> u64 {
         match wanted {
             Some(fee) => fee.saturating_to(),
-            None if self.request.validation => parent
-                .next_block_base_fee(BaseFeeParams::ethereum())
-                .unwrap_or(INITIAL_BASE_FEE),
+            None if self.request.validation => {
+                let next = self.context.spec.forks.family.next_base_fee(parent);
+                next.unwrap_or(INITIAL_BASE_FEE)
+            }
             None => 0,
         }
     }
@@ -285,7 +283,7 @@ impl Simulation<'_> {
         };
         let evm = EthEvmBuilder::new(database, block.environment.clone()).build();
         // The request may have replaced the contracts' code.
-        let result = run(&mut cancellable(evm, false));
+        let result = run(&mut cancellable(block.rules.family.prepare(evm), false));
         if cancel.is_cancelled() {
             return Err(TraceError::Timeout.into());
         }

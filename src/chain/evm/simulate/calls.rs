@@ -142,12 +142,13 @@ impl Simulation<'_> {
         let evm = EthEvmBuilder::new(database, block.environment.clone())
             .inspector(recorder)
             .build();
-        let mut evm = cancellable(evm, true)
+        let mut evm = cancellable(block.rules.family.prepare(evm), true)
             .into_inner()
             .with_precompiles(PlacedPrecompiles::new(
                 block.environment.cfg_env.spec,
                 &block.moved,
                 self.context.signatures,
+                block.rules.family,
             ));
         let free_blobs = !validation && call.blob_fee_cap() == 0;
         // Without validation the nonce does not matter, but revm rejects the highest one.
@@ -229,6 +230,7 @@ impl Simulation<'_> {
             gas_used: gas.tx_gas_used(),
             contract_address: created,
             first_log_index,
+            l2: None,
         });
         block.next_log_index = recorder.next_index();
         let logs = recorder.into_logs();

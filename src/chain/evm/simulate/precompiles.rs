@@ -7,6 +7,7 @@ use crate::evm::{
     call::overrides::{self, MovedPrecompiles},
     ecrecover::{self, Signatures},
 };
+use crate::l2::Family;
 use alloy::primitives::map::AddressSet;
 use alloy_evm::precompiles::PrecompilesMap;
 use revm::{
@@ -25,9 +26,15 @@ pub(super) struct PlacedPrecompiles {
 }
 
 impl PlacedPrecompiles {
-    pub(super) fn new(spec: SpecId, moved: &MovedPrecompiles, signatures: &Signatures) -> Self {
+    pub(super) fn new(
+        spec: SpecId,
+        moved: &MovedPrecompiles,
+        signatures: &Signatures,
+        family: Family,
+    ) -> Self {
         let mut placed = overrides::precompiles(spec, moved);
         ecrecover::impersonate(&mut placed, signatures);
+        family.add_precompiles(&mut placed);
         let fork = Precompiles::new(PrecompileSpecId::from_spec_id(spec));
         Self {
             placed,

@@ -18,6 +18,7 @@ use super::{
 };
 use crate::{
     block::ReceiptRecord,
+    l2::Family,
     spec::{ForkRules, Hardfork},
     transaction::SignedTransaction,
 };
@@ -49,6 +50,7 @@ pub(super) struct Replay<'a> {
     environment: EvmEnv<SpecId>,
     database: StateDatabase<'a>,
     signatures: Signatures,
+    family: Family,
     /// The receipts from the next transaction on.
     receipts: &'a [ReceiptRecord],
     /// Whether the block has EIP-1283 if it was imported.
@@ -72,6 +74,7 @@ impl<'a> Replay<'a> {
             environment,
             database,
             signatures: block.signatures.clone(),
+            family: rules.family,
             receipts: block.receipts,
             may_have_net_gas: strict::has_net_gas(block.spec, &rules),
             logs: 0,
@@ -87,7 +90,8 @@ impl<'a> Replay<'a> {
         // Only forks have such roots here, and then all that the calls write differs from zero.
         let root = block.header.parent_beacon_block_root;
         database.overwrite(root.is_some_and(|root| !root.is_zero()));
-        let mut evm = EthEvmBuilder::new(database, self.environment.clone()).build();
+        let evm = EthEvmBuilder::new(database, self.environment.clone()).build();
+        let mut evm = self.family.prepare(evm);
         let outcome = SystemCaller::new(rules).apply_pre_execution_changes(block.header, &mut evm);
         self.database = evm.into_inner().ctx.journaled_state.database;
         self.database.overwrite(false);
@@ -235,9 +239,8 @@ impl<'a> Replay<'a> {
         // The EVM owns its database during the run.
         let fresh = self.database.fresh();
         let database = std::mem::replace(&mut self.database, fresh);
-        let mut evm = EthEvmBuilder::new(database, environment)
-            .inspector(inspector)
-            .build();
+        let evm = EthEvmBuilder::new(database, environment).inspector(inspector);
+        let mut evm = self.family.prepare(evm.build());
         if has_net_gas {
             evm = strict::with_net_gas(evm);
         }
@@ -247,7 +250,8 @@ impl<'a> Replay<'a> {
         run.gas_limit = gas_limit;
         let signed = transaction.envelope.authorization_list();
         ecrecover::impersonate_authorities(&mut run, signed, &self.signatures);
-        let outcome = evm.transact_raw(run);
+        let outcome = self.family.transact(&mut evm, transaction, run);
+        let outcome = outcome.map(|(outcome, _)| outcome);
         let evm = evm.into_inner();
         self.database = evm.ctx.journaled_state.database;
         (outcome, evm.inspector)

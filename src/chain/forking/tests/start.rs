@@ -76,8 +76,7 @@ fn a_fork_has_the_rules_of_its_block() {
         let header = Header {
             number,
             timestamp,
-            base_fee_per_gas: Some(1),
-            withdrawals_root: Some(B256::ZERO),
+            difficulty: U256::ONE,
             ..Header::default()
         };
         hardfork_at(chain_id, &header)
@@ -96,8 +95,8 @@ fn a_fork_has_the_rules_of_its_block() {
     }
     // Sepolia had Prague first.
     assert_eq!(at(11_155_111, 7_836_331, 1_741_159_776), Hardfork::Prague);
-    // Of other networks only the header is known.
-    assert_eq!(at(777, 22_431_084, 1_746_612_311), Hardfork::Shanghai);
+    // Nothing says that another network is old.
+    assert_eq!(at(777, 22_431_084, 1_746_612_311), Hardfork::LATEST);
 }
 
 #[test]

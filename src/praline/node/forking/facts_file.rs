@@ -3,19 +3,18 @@
 //! anvil's file has no block header, and lacks system contracts that an empty block reads. Without the network, those
 //! of a new chain are used.
 
+use crate::config::ForkConfig;
 use alloy::{
     consensus::Header,
     primitives::{Address, B256, Bytes, KECCAK256_EMPTY, U256, keccak256},
     rpc::types,
 };
 use praline_chain::{
-    Chain, ForkBase, ForkRecord,
+    Chain, ForkBase, ForkRecord, LiveAnswers,
     dump::FACTS_FORMAT,
     facts::{FACTS_BYTES_MAX, FactKey, Facts},
-    hardfork_at,
     state::{AccountInfo, StateRead as _},
 };
-use praline_replica::upstream::ForkTarget;
 use serde::Deserialize;
 use serde_json::Value;
 use std::{
@@ -209,26 +208,21 @@ impl AnvilCache {
     }
 
     /// Creates a fork from it without the network.
-    pub(super) fn record(&self, target: &ForkTarget, chain: &Chain) -> Result<ForkRecord, String> {
+    pub(super) fn record(&self, config: &ForkConfig, chain: &Chain) -> Result<ForkRecord, String> {
         const ROUNDS_MAX: usize = 8;
+        let target = &config.target;
         let chain_id = target.network.or(target.chain_id);
         let chain_id =
             chain_id.ok_or("anvil's file does not name the chain id; add `--fork-chain-id`")?;
-        let header = self.header();
-        let hash = header.hash_slow();
-        let mut base = ForkBase {
-            hash,
-            chain_id: target.chain_id.unwrap_or(chain_id),
-            hardfork: target
-                .hardfork
-                .unwrap_or_else(|| hardfork_at(chain_id, &header)),
-            gas_limit: target.gas_limit.unwrap_or(header.gas_limit),
-            facts: Arc::default(),
-            shown: shown(&header)?,
-            keeps_delegations: target.keeps_delegations,
-            replay: None,
-            header,
+        let live = LiveAnswers {
+            chain_id,
+            block: &shown(&self.header())?,
+            config: &Value::Null,
+            next: None,
         };
+        let base = ForkBase::of_live(live, &target.choices(&config.options.choices));
+        let mut base = base.map_err(|error| error.to_string())?;
+        let hash = base.hash;
         let mut keys: BTreeSet<FactKey> = chain.first_facts().into_iter().collect();
         for _ in 0..ROUNDS_MAX {
             base.facts = Arc::new(self.first_facts(hash, &keys, chain)?);

@@ -29,6 +29,7 @@ fn record(block: u8, accounts: &[u8]) -> ForkRecord {
             facts: Arc::default(),
             shown: String::new(),
             keeps_delegations: false,
+            network: None,
             replay: None,
         },
         added: accounts.iter().map(read).collect(),

@@ -1,0 +1,243 @@
+//! Finds the rules of a live network at one of its blocks.
+//!
+//! Other networks keep the form of their headers while their EVM follows Ethereum's. So a header can show that rules are
+//! new, but only that of a dev chain shows that they are old.
+
+use crate::{
+    l2::{ArbitrumRules, Family, FamilyName, OpRules},
+    spec::Hardfork,
+};
+use alloy::{
+    consensus::Header,
+    primitives::{Address, U64, address},
+};
+use alloy_hardforks::EthereumHardfork;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::fmt;
+
+/// The chain ids of anvil and Hardhat, and of ganache and geth.
+const DEV_CHAINS: [u64; 2] = [31_337, 1_337];
+const BASE: [u64; 2] = [8_453, 84_532];
+/// OP Mainnet, Unichain, World Chain, Ink, Soneium, Zora, Mode and Lisk, each with its test network.
+const OP_STACK: [u64; 16] = [
+    10,
+    11_155_420,
+    130,
+    1_301,
+    480,
+    4_801,
+    57_073,
+    763_373,
+    1_868,
+    1_946,
+    7_777_777,
+    999_999_999,
+    34_443,
+    919,
+    1_135,
+    4_202,
+];
+/// The beneficiary of the blocks of all networks of the OP Stack.
+const SEQUENCER_FEE_VAULT: Address = address!("4200000000000000000000000000000000000011");
+/// Mantle and Celo with their test networks, which come from the OP Stack and have fees of their own.
+const OWN_FEES: [u64; 4] = [5_000, 5_003, 42_220, 11_142_220];
+const ARBITRUM: [u64; 3] = [42_161, 42_170, 421_614];
+const ZKSYNC: [u64; 3] = [324, 300, 2_741];
+
+/// The fields of Ethereum's blocks up to Amsterdam, and those that clients add.
+const KNOWN_FIELDS: &str = "hash parentHash sha3Uncles miner stateRoot transactionsRoot receiptsRoot logsBloom \
+    difficulty number gasLimit gasUsed timestamp extraData mixHash nonce baseFeePerGas withdrawalsRoot blobGasUsed \
+    excessBlobGas parentBeaconBlockRoot requestsHash blockAccessListHash slotNumber size totalDifficulty transactions \
+    uncles withdrawals blockAccessList author sealFields";
+
+/// Where the hardfork of a fork comes from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum RulesSource {
+    /// The user has named it.
+    Flag,
+    /// The dates of the network's upgrades.
+    Schedule,
+    /// The fields of the block.
+    Header,
+    /// The network's answer to `eth_config` (EIP-7910).
+    Config,
+    /// Nothing says that the network is older than Ethereum.
+    Newest,
+}
+
+impl fmt::Display for RulesSource {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Flag => "by `--hardfork`",
+            Self::Schedule => "by the network's schedule",
+            Self::Header => "by the block's header",
+            Self::Config => "by the network's eth_config",
+            Self::Newest => "the newest, since the network names none; `--hardfork` sets others",
+        })
+    }
+}
+
+/// A block of a live network.
+pub(super) struct Live<'a> {
+    pub(super) chain_id: u64,
+    pub(super) header: &'a Header,
+    /// The block as the network shows it.
+    pub(super) json: &'a Value,
+}
+
+/// Returns the rules of a live network at one of its blocks, by the chain id and the header alone.
+pub fn hardfork_at(chain_id: u64, header: &Header) -> Hardfork {
+    let live = Live {
+        chain_id,
+        header,
+        json: &Value::Null,
+    };
+    live.hardfork(live.family(None), &Value::Null).0
+}
+
+impl Live<'_> {
+    /// Returns the kind of network: the named one, or else by the chain id or the header.
+    pub(super) fn family(&self, named: Option<FamilyName>) -> Family {
+        let (id, header) = (&self.chain_id, self.header);
+        let l1_number = U64::deserialize(&self.json["l1BlockNumber"]).ok();
+        let is_op =
+            OP_STACK.contains(id) || BASE.contains(id) || header.beneficiary == SEQUENCER_FEE_VAULT;
+        let found = if is_op && !OWN_FEES.contains(id) {
+            FamilyName::Optimism
+        } else if ARBITRUM.contains(id) || l1_number.is_some() {
+            FamilyName::Arbitrum
+        } else {
+            FamilyName::Ethereum
+        };
+        match named.unwrap_or(found) {
+            FamilyName::Ethereum => Family::Ethereum,
+            FamilyName::Optimism => Family::Optimism(OpRules::of(*id, header)),
+            FamilyName::Arbitrum => {
+                Family::Arbitrum(ArbitrumRules::of(header, l1_number.map(|it| it.to())))
+            }
+        }
+    }
+
+    /// Returns the newest hardfork that anything shows. `config`: the network's answer to `eth_config`.
+    pub(super) fn hardfork(&self, family: Family, config: &Value) -> (Hardfork, RulesSource) {
+        let shown = by_fields(self.header);
+        let scheduled = self.scheduled().map(|it| (it, RulesSource::Schedule));
+        let configured = configured(config, self.header.timestamp, family);
+        let configured = configured.map(|it| (it, RulesSource::Config));
+        let old = match family {
+            Family::Optimism(rules) => rules.old_hardfork(self.header),
+            Family::Arbitrum(rules) => rules.old_hardfork(),
+            Family::Ethereum => DEV_CHAINS.contains(&self.chain_id).then_some(shown),
+        };
+        // No field tells Prague from the hardforks up to Amsterdam.
+        let old = old.filter(|it| *it != Hardfork::Prague || !family.is_ethereum());
+        let known = match (scheduled, configured) {
+            (Some(first), Some(second)) if second.0 > first.0 => Some(second),
+            (first, second) => first.or(second),
+        };
+        let known = known.or(old.map(|it| (it, RulesSource::Header)));
+        match known.unwrap_or((Hardfork::LATEST, RulesSource::Newest)) {
+            // Every header fits the oldest rules that fields can tell apart.
+            (known, _) if shown > known.max(Hardfork::Berlin) => (shown, RulesSource::Header),
+            known => known,
+        }
+    }
+
+    /// Returns the hardfork by the schedule of one of Ethereum's own networks.
+    fn scheduled(&self) -> Option<Hardfork> {
+        let schedule = match self.chain_id {
+            1 => EthereumHardfork::mainnet().to_vec(),
+            11_155_111 => EthereumHardfork::sepolia().to_vec(),
+            17_000 => EthereumHardfork::holesky().to_vec(),
+            560_048 => EthereumHardfork::hoodi().to_vec(),
+            _ => return None,
+        };
+        let (time, number) = (self.header.timestamp, self.header.number);
+        let is_active = |fork: &Hardfork| {
+            schedule.iter().any(|(name, condition)| {
+                *name == fork.ethereum() && condition.active_at_timestamp_or_number(time, number)
+            })
+        };
+        Hardfork::ALL.iter().copied().rfind(is_active)
+    }
+
+    /// Returns what users must know about the parts of the network that are not emulated.
+    pub(super) fn warning(&self, family: Family) -> Option<String> {
+        let id = &self.chain_id;
+        let fields = self.json.as_object().into_iter().flatten();
+        let is_new = |name: &&str| !KNOWN_FIELDS.split(' ').any(|known| known == *name);
+        let fields = fields.filter(|it| !it.1.is_null()).map(|it| it.0.as_str());
+        // The names are a server's text, and reach a terminal.
+        let new = fields
+            .filter(is_new)
+            .take(8)
+            .map(|name| format!("{:.40}", name.escape_debug().to_string()));
+        let new: Vec<String> = new.collect();
+        let lacking = if self.scheduled().is_some() && !new.is_empty() {
+            return Some(format!(
+                "the network's block has fields that this version of praline does not know ({}): its rules may have changed, and gas may differ; update praline",
+                new.join(", ")
+            ));
+        } else if ZKSYNC.contains(id) || !self.json["l1BatchNumber"].is_null() {
+            "zkSync's virtual machine is not emulated: contracts that were compiled for it fail or give wrong results"
+        } else if matches!(family, Family::Arbitrum(_)) {
+            "Arbitrum's Stylus contracts, its gas for L1 and its precompiles beside ArbSys's block numbers are not emulated: calls of them fail, and transactions use less gas than there"
+        } else if BASE.contains(id) {
+            "Base's native tokens (B20) and its other precompiles are not emulated: calls of them fail or return nothing"
+        } else if OWN_FEES.contains(id) {
+            "this network's own fees and types of transactions are not emulated: the fork has Ethereum's"
+        } else {
+            return None;
+        };
+        Some(lacking.to_owned())
+    }
+}
+
+/// Returns the oldest hardfork of Ethereum whose headers have these fields.
+fn by_fields(header: &Header) -> Hardfork {
+    if header.slot_number.is_some() || header.block_access_list_hash.is_some() {
+        Hardfork::Amsterdam
+    } else if header.requests_hash.is_some() {
+        Hardfork::Prague
+    } else if header.parent_beacon_block_root.is_some() {
+        Hardfork::Cancun
+    } else if header.withdrawals_root.is_some() {
+        Hardfork::Shanghai
+    } else if header.difficulty.is_zero() {
+        Hardfork::Paris
+    } else if header.base_fee_per_gas.is_some() {
+        Hardfork::London
+    } else {
+        Hardfork::Berlin
+    }
+}
+
+/// Returns the hardfork that an answer to `eth_config` shows, if it had begun at this time. The answer has no name, and
+/// exists from Cancun on.
+fn configured(config: &Value, time: u64, family: Family) -> Option<Hardfork> {
+    let current = &config["current"];
+    let number = |json: &Value| U64::deserialize(json).ok().map(|it| it.to::<u64>());
+    if number(&current["activationTime"])? > time {
+        return None;
+    }
+    // Clients have had the names as keys and as values.
+    let names = format!("{}{}", current["precompiles"], current["systemContracts"]);
+    let has = |name: &str| names.contains(name);
+    if has("BUILDER_") {
+        return Some(Hardfork::Amsterdam);
+    }
+    if !family.is_ethereum() {
+        // They have had Osaka's precompile before Osaka, so the answer does not tell.
+        return None;
+    }
+    match (has("BLS12"), has("P256VERIFY")) {
+        (true, true) => Some(match number(&current["blobSchedule"]["max"]) {
+            Some(21..) => Hardfork::Bpo2,
+            Some(15..) => Hardfork::Bpo1,
+            _ => Hardfork::Osaka,
+        }),
+        (true, false) => Some(Hardfork::Prague),
+        (false, _) => has("KZG").then_some(Hardfork::Cancun),
+    }
+}

@@ -1,0 +1,236 @@
+//! What the OP Stack and Arbitrum do otherwise than Ethereum, as far as contracts and clients see it.
+//!
+//! *Invariant.* The rest of the chain knows them through [`Family`] alone, a part of each block's rules. With
+//! [`Family::Ethereum`] each of its functions does nothing, or what Ethereum does.
+//!
+//! Sources: the OP Stack's specification (execution engine and deposits, from Bedrock to Jovian), and Arbitrum's
+//! documentation of its differences from Ethereum.
+
+mod arbitrum;
+mod deposit;
+mod l1_fee;
+mod optimism;
+#[cfg(test)]
+mod tests;
+
+pub use arbitrum::ArbitrumRules;
+pub use deposit::{DEPOSIT_TYPE, Deposit, encode_receipt, receipts_root, transactions_root};
+pub use l1_fee::{L1Fee, L1Prices};
+pub use optimism::{OpRules, OpUpgrade};
+
+use crate::{
+    Chain, Rejection, facts::FactKey, pool::Pool, state::StateRead as _,
+    transaction::SignedTransaction,
+};
+use alloy::{
+    consensus::{Header, Transaction as _},
+    eips::eip1559::BaseFeeParams,
+    primitives::{Address, Bytes},
+};
+use alloy_evm::{
+    Database, Evm as _,
+    eth::{EthEvm, EthEvmContext},
+    precompiles::{DynPrecompile, PrecompileInput, PrecompilesMap},
+};
+use revm::{
+    Inspector,
+    context::{
+        TxEnv,
+        result::{EVMError, ResultAndState},
+    },
+    precompile::secp256r1::P256VERIFY,
+};
+use serde::{Deserialize, Serialize};
+use std::{str::FromStr, sync::Arc};
+
+/// The kind of network whose rules a chain has beside those of its hardfork.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Family {
+    /// Ethereum, and each network that is not emulated otherwise.
+    #[default]
+    Ethereum,
+    /// OP Mainnet, Base and their like.
+    Optimism(OpRules),
+    /// Arbitrum One and its like.
+    Arbitrum(ArbitrumRules),
+}
+
+/// A [`Family`] as `--network` names it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[allow(missing_docs)]
+pub enum FamilyName {
+    Ethereum,
+    Optimism,
+    Arbitrum,
+}
+
+/// An unknown name of a network.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("the rules of `{0}` are not emulated; choose ethereum, optimism or arbitrum")]
+pub struct UnknownFamily(pub String);
+
+impl FromStr for FamilyName {
+    type Err = UnknownFamily;
+
+    fn from_str(name: &str) -> Result<Self, UnknownFamily> {
+        match name.to_ascii_lowercase().as_str() {
+            "ethereum" => Ok(Self::Ethereum),
+            "optimism" | "op" | "base" => Ok(Self::Optimism),
+            "arbitrum" => Ok(Self::Arbitrum),
+            _ => Err(UnknownFamily(name.to_owned())),
+        }
+    }
+}
+
+impl From<FamilyName> for Family {
+    /// Returns the rules of a chain that is no fork.
+    fn from(name: FamilyName) -> Self {
+        match name {
+            FamilyName::Ethereum => Self::Ethereum,
+            FamilyName::Optimism => Self::Optimism(OpRules::default()),
+            FamilyName::Arbitrum => Self::Arbitrum(ArbitrumRules::default()),
+        }
+    }
+}
+
+/// The fields of a receipt that Ethereum's lack.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum L2Receipt {
+    /// What a transaction has paid beside its gas.
+    Optimism(L1Fee),
+    /// The number of L1's block.
+    Arbitrum(u64),
+}
+
+/// The result of a transaction, with the fields for its receipt.
+type Outcome<E> = Result<(ResultAndState, Option<L2Receipt>), EVMError<E>>;
+
+impl Family {
+    /// Returns whether there are no other rules than Ethereum's.
+    pub fn is_ethereum(&self) -> bool {
+        *self == Self::Ethereum
+    }
+
+    /// Returns whether the chain takes deposits.
+    pub fn has_deposits(self) -> bool {
+        matches!(self, Self::Optimism(_))
+    }
+
+    /// Returns the base fee of the block after `parent`; `None`: that has none.
+    pub fn next_base_fee(self, parent: &Header) -> Option<u64> {
+        match self {
+            Self::Optimism(rules) => rules.next_base_fee(parent),
+            _ => parent.next_block_base_fee(BaseFeeParams::ethereum()),
+        }
+    }
+
+    /// Returns `l1BlockNumber` of a block, if blocks have one.
+    pub fn l1_block(self, number: u64) -> Option<u64> {
+        match self {
+            Self::Arbitrum(rules) => Some(rules.l1_block(number)),
+            _ => None,
+        }
+    }
+
+    /// Returns what each transaction reads, so that a fork has it from its start.
+    pub fn first_facts(self) -> Vec<FactKey> {
+        match self {
+            Self::Ethereum => Vec::new(),
+            Self::Optimism(_) => optimism::first_facts(),
+            Self::Arbitrum(_) => vec![FactKey::Account(arbitrum::ARB_SYS)],
+        }
+    }
+
+    /// Returns a contract that the rules need, with its code.
+    pub fn predeploy(self) -> Option<(Address, Bytes)> {
+        matches!(self, Self::Arbitrum(_)).then_some((arbitrum::ARB_SYS, arbitrum::STUB))
+    }
+
+    /// Gives a new EVM the instructions and precompiles. Its inspector must be enabled afterwards.
+    pub(crate) fn prepare<D: Database, I>(
+        self,
+        mut evm: EthEvm<D, I, PrecompilesMap>,
+    ) -> EthEvm<D, I, PrecompilesMap>
+    where
+        I: Inspector<EthEvmContext<D>>,
+    {
+        self.add_precompiles(evm.precompiles_mut());
+        match self {
+            Self::Arbitrum(rules) => arbitrum::with_instructions(rules, evm),
+            _ => evm,
+        }
+    }
+
+    /// Adds RIP-7212, which both have had before Ethereum got it with Osaka.
+    pub(crate) fn add_precompiles(self, precompiles: &mut PrecompilesMap) {
+        let has_p256 = match self {
+            Self::Ethereum => false,
+            Self::Optimism(rules) => rules.upgrade >= OpUpgrade::Fjord,
+            Self::Arbitrum(rules) => rules.has_p256(),
+        };
+        if has_p256 && precompiles.get(P256VERIFY.address()).is_none() {
+            let verify = |input: PrecompileInput<'_>| {
+                P256VERIFY.execute(input.data, input.gas, input.reservoir)
+            };
+            let verify = DynPrecompile::new(P256VERIFY.id().clone(), verify);
+            precompiles.apply_precompile(P256VERIFY.address(), |_| Some(verify));
+        }
+    }
+
+    /// Runs a signed transaction, which `run` describes to the EVM. Calls pay no fees, and run without this.
+    pub(crate) fn transact<D: Database, I>(
+        self,
+        evm: &mut EthEvm<D, I, PrecompilesMap>,
+        signed: &SignedTransaction,
+        run: TxEnv,
+    ) -> Outcome<D::Error>
+    where
+        I: Inspector<EthEvmContext<D>>,
+    {
+        if let Self::Optimism(rules) = self {
+            return optimism::transact(rules, evm, signed, run);
+        }
+        let l1_block = self.l1_block(evm.block().number.saturating_to());
+        Ok((evm.transact_raw(run)?, l1_block.map(L2Receipt::Arbitrum)))
+    }
+
+    /// Refuses the types of transactions that the network lacks.
+    pub(crate) fn check_type(self, transaction: &SignedTransaction) -> Result<(), Rejection> {
+        let is_foreign = transaction.is_deposit() && !self.has_deposits();
+        if is_foreign || (transaction.is_blob() && !self.is_ethereum()) {
+            return Err(Rejection::InvalidTransaction(format!(
+                "transaction type not supported: this network has no type {}",
+                transaction.type_byte()
+            )));
+        }
+        Ok(())
+    }
+}
+
+impl Chain {
+    /// Returns a transaction as it enters `pool`. A deposit gets its sender's next nonce; the sender of another one must
+    /// have the L1 fee, too.
+    pub fn for_pool(
+        &self,
+        transaction: Arc<SignedTransaction>,
+        pool: &Pool,
+    ) -> Result<Arc<SignedTransaction>, Rejection> {
+        let Family::Optimism(rules) = self.spec.forks.family else {
+            return Ok(transaction);
+        };
+        let sender = transaction.sender;
+        if let Some(deposit) = transaction.deposit() {
+            let nonce = pool.next_nonce(sender, self.nonce(sender)?);
+            return Ok(Arc::new(SignedTransaction::of_deposit(&deposit, nonce)));
+        }
+        let read = |slot| self.state.storage(optimism::L1_BLOCK, slot);
+        let fee = L1Prices::read(rules.upgrade, read)?.fee(&transaction.encode_2718());
+        let cost = transaction.max_cost();
+        let cost = cost.saturating_add(fee.total(transaction.envelope.gas_limit()));
+        let balance = self.state.account(sender)?.unwrap_or_default().balance;
+        if balance < cost && self.spec.dev.pool_balance_checks {
+            return Err(Rejection::InsufficientFunds { balance, cost });
+        }
+        Ok(transaction)
+    }
+}

@@ -1,0 +1,141 @@
+//! Which rules a live block gets.
+
+use super::*;
+use Hardfork::{Amsterdam, Bpo2, Cancun, London, Osaka, Prague, Shanghai};
+use RulesSource::{Config, Header, Newest, Schedule};
+
+fn config(activation: u64, precompiles: &[&str]) -> Value {
+    let names: serde_json::Map<_, _> = precompiles
+        .iter()
+        .map(|name| ((*name).to_owned(), json!("0x01")))
+        .collect();
+    json!({"current": {"activationTime": activation, "precompiles": names, "blobSchedule": {"max": 9}}})
+}
+
+#[test]
+fn each_network_gets_its_rules() {
+    let (none, cancun, prague, jovian) = (json!({}), cancun(), prague(), jovian());
+    let amsterdam = json!({"slotNumber": "0x10", "blockAccessListHash": B256::ZERO});
+    let difficulty = |value: u64| json!({"difficulty": format!("{value:#x}")});
+    let (one, two) = (difficulty(1), difficulty(2));
+    let at = |time: u64| json!({"timestamp": format!("{time:#x}")});
+    let (in_2024, in_2025) = (at(1_715_000_000), at(1_750_000_000));
+    let arb_os = |version: u64| json!({"mixHash": B256::from(U256::from_limbs([0, version, 9, 1])), "difficulty": "0x1"});
+    let (arb_os_32, arb_os_51) = (arb_os(32), arb_os(51));
+    let vault = json!({"miner": "0x4200000000000000000000000000000000000011"});
+    let shanghai = json!({"withdrawalsRoot": B256::ZERO});
+    let (of_prague, of_osaka) = (
+        config(0, &["BLS12_G1ADD"]),
+        config(0, &["BLS12_G1ADD", "P256VERIFY"]),
+    );
+    let of_later = config(NOW + 1, &["BLS12_G1ADD", "P256VERIFY"]);
+    #[rustfmt::skip]
+    let table: &[(&str, u64, &[&Value], &Value, Hardfork, RulesSource, FamilyName)] = &[
+        ("mainnet", 1, &[&prague], &none, Bpo2, Schedule, FamilyName::Ethereum),
+        ("mainnet in 2024", 1, &[&cancun, &in_2024], &of_later, Cancun, Schedule, FamilyName::Ethereum),
+        ("mainnet after its schedule", 1, &[&prague, &amsterdam], &none, Amsterdam, Header, FamilyName::Ethereum),
+        ("Polygon", 137, &[&one], &none, Hardfork::LATEST, Newest, FamilyName::Ethereum),
+        ("BSC", 56, &[&prague, &two], &none, Hardfork::LATEST, Newest, FamilyName::Ethereum),
+        ("Avalanche", 43_114, &[&cancun, &one], &none, Hardfork::LATEST, Newest, FamilyName::Ethereum),
+        ("a network at Prague", 100, &[&prague], &of_prague, Prague, Config, FamilyName::Ethereum),
+        ("a network at Osaka", 100, &[&one], &of_osaka, Osaka, Config, FamilyName::Ethereum),
+        ("ganache", 1_337, &[&shanghai], &none, Shanghai, Header, FamilyName::Ethereum),
+        ("anvil at London", 31_337, &[&two], &none, London, Header, FamilyName::Ethereum),
+        ("anvil", 31_337, &[&prague], &none, Hardfork::LATEST, Newest, FamilyName::Ethereum),
+        ("Base", 8_453, &[&prague, &jovian], &none, Hardfork::LATEST, Newest, FamilyName::Optimism),
+        ("OP Mainnet in 2025", 10, &[&prague, &in_2025], &none, Prague, Header, FamilyName::Optimism),
+        ("an unknown OP chain", 777, &[&cancun, &vault, &in_2024], &none, Cancun, Header, FamilyName::Optimism),
+        ("Mantle", 5_000, &[&vault], &none, Hardfork::LATEST, Newest, FamilyName::Ethereum),
+        ("Arbitrum One", 42_161, &[&arb_os_51], &none, Hardfork::LATEST, Newest, FamilyName::Arbitrum),
+        ("Arbitrum One in 2024", 42_161, &[&arb_os_32], &none, Cancun, Header, FamilyName::Arbitrum),
+    ];
+    for (name, chain_id, fields, config, hardfork, source, family) in table {
+        let base = base_of(
+            *chain_id,
+            &live_block(fields),
+            config,
+            &ForkChoices::default(),
+        );
+        let network = base.network.as_ref().unwrap();
+        assert_eq!(
+            (base.hardfork, network.source),
+            (*hardfork, *source),
+            "{name}"
+        );
+        let kind = |family| std::mem::discriminant::<Family>(&family);
+        assert_eq!(kind(network.family), kind((*family).into()), "{name}");
+        // The block of the fork runs by them, too.
+        let spec = base.rules(&crate::testing::spec(Hardfork::LATEST));
+        assert_eq!(spec.rules(&base.header).fork, *hardfork, "{name}");
+        assert_eq!(
+            base.header.excess_blob_gas.is_some(),
+            *hardfork >= Cancun,
+            "{name}"
+        );
+        assert!(base.is_encodable(), "{name}");
+        let bytes = postcard::to_stdvec(&base).unwrap();
+        assert_eq!(
+            postcard::from_bytes::<ForkBase>(&bytes).unwrap(),
+            base,
+            "{name}"
+        );
+        assert_eq!(
+            serde_json::from_value::<ForkBase>(json!(base)).unwrap(),
+            base,
+            "{name}"
+        );
+    }
+}
+
+#[test]
+fn what_is_not_emulated_has_one_warning() {
+    let unknown = json!({"inclusionListRoot": B256::ZERO});
+    for (chain_id, fields, words) in [
+        (1, &unknown, Some("inclusionListRoot")),
+        (1, &json!({"totalDifficulty": "0x1"}), None),
+        (137, &unknown, None),
+        (10, &unknown, None),
+        (8_453, &unknown, Some("B20")),
+        (42_161, &unknown, Some("Stylus")),
+        (7, &json!({"l1BatchNumber": "0x1"}), Some("zkSync")),
+    ] {
+        let base = base_of(
+            chain_id,
+            &live_block(&[fields]),
+            &Value::Null,
+            &ForkChoices::default(),
+        );
+        assert_eq!(
+            base.warnings().len(),
+            usize::from(words.is_some()),
+            "{chain_id}"
+        );
+        assert!(
+            base.warnings()
+                .iter()
+                .zip(words)
+                .all(|(it, words)| it.contains(words)),
+            "{chain_id}"
+        );
+    }
+}
+
+/// Earlier versions end a fork's entry with an `Option` of the replayed block.
+#[test]
+fn a_fork_without_a_network_has_the_bytes_of_earlier_versions() {
+    let mut base = base_of(1, &live_block(&[]), &Value::Null, &ForkChoices::default());
+    base.network = None;
+    let header = Bytes::from(alloy_rlp::encode(&base.header));
+    let ids = (
+        header,
+        base.hash,
+        base.chain_id,
+        base.hardfork,
+        base.gas_limit,
+    );
+    let earlier = (ids, &base.facts, &base.shown, false, None::<u8>);
+    assert_eq!(
+        postcard::to_stdvec(&base).unwrap(),
+        postcard::to_stdvec(&earlier).unwrap()
+    );
+}
