@@ -46,6 +46,21 @@ describe('ethers: identity', () => {
   });
 });
 
+describe('ethers: impersonation', () => {
+  test('`getSigner` finds an impersonated account on another node', async () => {
+    const address = Wallet.createRandom().address;
+    await rpc(urls[0], 'anvil_setBalance', [address, '0xde0b6b3a7640000']);
+    await rpc(urls[0], 'anvil_impersonateAccount', [address]);
+    try {
+      const signer = await providers.at(-1).getSigner(address);
+      const receipt = await (await signer.sendTransaction({ to: ZeroAddress, value: 1n })).wait();
+      assert.equal(receipt.from, address);
+    } finally {
+      await rpc(urls[0], 'anvil_stopImpersonatingAccount', [address]);
+    }
+  });
+});
+
 describe('ethers: contracts', () => {
   for (const node of urls.keys()) {
     test(`deployed through node ${node}, used through each, read on each`, async () => {
