@@ -61,3 +61,38 @@ async fn entries_for_older_members_have_their_form_or_are_refused() {
         "{entry:?}"
     );
 }
+
+#[tokio::test]
+async fn members_without_the_final_amsterdam_get_neither_its_forks_nor_its_blocks() {
+    use praline_chain::{Chain, ForkBase, spec::Hardfork, testing};
+    let chain = Chain::genesis(testing::spec(Hardfork::Amsterdam)).0;
+    let block = testing::block(&chain, &[]).2.block;
+    let base = Arc::new(ForkBase {
+        header: block.header.clone(),
+        hash: block.hash,
+        chain_id: 1,
+        hardfork: Hardfork::Amsterdam,
+        gas_limit: block.header.gas_limit,
+        facts: Arc::default(),
+        shown: "{}".to_owned(),
+        keeps_delegations: false,
+        replay: None,
+    });
+    let steps = vec![LoadStep::Block {
+        record: block.encode().into(),
+        has_state: true,
+    }];
+    let cluster = cluster();
+    cluster.set_protocol(&[3], 1);
+    for write in [
+        Write::Fork {
+            base,
+            only_new: false,
+        },
+        Write::Load(Arc::new(LoadPart { steps })),
+    ] {
+        let refusal = cluster.node(2).write(write).await.unwrap_err().to_string();
+        assert!(refusal.contains("node3 runs an older version"), "{refusal}");
+    }
+    assert_eq!(cluster.entries(), 0);
+}

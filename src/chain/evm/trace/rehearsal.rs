@@ -36,7 +36,10 @@ use alloy::{
 use alloy_evm::EvmEnv;
 use frames::Frames;
 use revm::{
-    context::result::{EVMError, ExecutionResult, ResultAndState},
+    context::{
+        TxEnv,
+        result::{EVMError, ExecutionResult, ResultAndState},
+    },
     primitives::{eip7708::ETH_TRANSFER_LOG_ADDRESS, hardfork::SpecId},
 };
 use std::collections::{BTreeMap, BTreeSet};
@@ -137,7 +140,11 @@ pub fn rehearse(
         Rules::new(&traced, comparison.after, first),
     );
     let mut changes = Vec::new();
-    let mut replay = or_lacking(Replay::new(&traced))?;
+    // A system call would report this as a failure of its own.
+    let mut replay = match state.account(Address::ZERO) {
+        Err(error @ StateError::Unknown(_)) => Err(error.to_string()),
+        _ => or_lacking(Replay::new(&traced))?,
+    };
     for (index, transaction) in block.transactions.iter().enumerate() {
         let change = match &mut replay {
             Ok(replay) => or_lacking(compare(replay, transaction, &rules.0, &rules.1))?,
@@ -229,10 +236,20 @@ impl Run {
         let mut environment = rules.environment.clone();
         // Whether a limit would do does not depend on what the sender can afford.
         environment.cfg_env.disable_balance_check = gas != transaction.envelope.gas_limit();
+        let (spec, base_fee) = (environment.cfg_env.spec, environment.block_env.basefee);
+        let change = |run: &mut TxEnv| {
+            run.gas_limit = gas;
+            // Its sender would have chosen an older type.
+            if matches!(run.tx_type, 1 | 2) && !spec.is_enabled_in(SpecId::LONDON) {
+                run.gas_price = transaction.envelope.effective_gas_price(Some(base_fee));
+                run.gas_priority_fee = None;
+                run.tx_type = u8::from(spec.is_enabled_in(SpecId::BERLIN));
+            }
+        };
         let (result, frames) = replay.transact_in(
             environment,
             transaction,
-            gas,
+            &change,
             Frames::default(),
             true,
             false,

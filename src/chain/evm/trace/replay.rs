@@ -212,23 +212,23 @@ impl<'a> Replay<'a> {
     where
         I: Inspector<EthEvmContext<StateDatabase<'a>>>,
     {
-        let (environment, gas) = (self.environment.clone(), transaction.envelope.gas_limit());
+        let environment = self.environment.clone();
         self.transact_in(
             environment,
             transaction,
-            gas,
+            &|_| {},
             inspector,
             inspect,
             has_net_gas,
         )
     }
 
-    /// Runs a transaction in any environment and with any gas limit, without applying its changes.
+    /// Runs a transaction in any environment and with other fields, without applying its changes.
     pub(super) fn transact_in<I>(
         &mut self,
         environment: EvmEnv<SpecId>,
         transaction: &SignedTransaction,
-        gas_limit: u64,
+        change: &dyn Fn(&mut TxEnv),
         inspector: I,
         inspect: bool,
         has_net_gas: bool,
@@ -247,7 +247,7 @@ impl<'a> Replay<'a> {
         let mut evm = cancellable(evm, inspect);
         ecrecover::impersonate(evm.precompiles_mut(), &self.signatures);
         let mut run = transaction_environment(transaction);
-        run.gas_limit = gas_limit;
+        change(&mut run);
         let signed = transaction.envelope.authorization_list();
         ecrecover::impersonate_authorities(&mut run, signed, &self.signatures);
         let outcome = self.family.transact(&mut evm, transaction, run);

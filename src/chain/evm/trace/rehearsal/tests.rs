@@ -136,3 +136,26 @@ fn any_two_hardforks_are_compared() {
     );
     assert_eq!(compared(20_000_000, Hardfork::Osaka, Hardfork::Osaka), []);
 }
+
+#[test]
+fn a_transaction_of_eip_1559_runs_before_london_too() {
+    // SLOAD costs 800, and then 2,100 (EIP-2929).
+    let mut node = node_with(Hardfork::Osaka, &[(CONTRACT, &hex!("600054"))]);
+    let found = changes(
+        &mut node,
+        CONTRACT,
+        &[22_000],
+        Some(Hardfork::Istanbul),
+        Hardfork::Berlin,
+    );
+    assert!(
+        matches!(
+            found[..],
+            [Change::Breaks {
+                enough_gas: Some(23_103),
+                ..
+            }]
+        ),
+        "{found:?}"
+    );
+}
