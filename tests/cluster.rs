@@ -10,6 +10,8 @@ mod harness;
 
 #[path = "cluster/abuse.rs"]
 mod abuse;
+#[path = "cluster/amsterdam.rs"]
+mod amsterdam;
 #[path = "cluster/backup.rs"]
 mod backup;
 #[path = "cluster/certificates.rs"]
