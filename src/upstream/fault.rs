@@ -33,6 +33,7 @@ pub(crate) const NO_BLOCK: &[&str] = &[
     "block not found",
     "header for hash not found",
     "hash is not currently canonical",
+    "beyond current head",
 ];
 /// Phrases of nodes that have dropped a state.
 pub(crate) const NO_STATE: &[&str] = &[
@@ -115,7 +116,8 @@ impl From<RpcFailure> for Fault {
     fn from(error: RpcFailure) -> Self {
         let has = |phrases| says(&error.message, phrases);
         // The reason of a revert is a contract's text, and may have any of the phrases.
-        let kind = if error.code == REVERTED || has(&["revert"]) || has(TOO_LARGE) {
+        let is_too_large = has(TOO_LARGE) && !has(NO_BLOCK);
+        let kind = if error.code == REVERTED || has(&["revert"]) || is_too_large {
             Kind::Lasting
         } else if LIMIT_CODES.contains(&error.code) || has(LIMIT) {
             Kind::Limit

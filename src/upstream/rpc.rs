@@ -10,6 +10,7 @@
 //! leaves this module.
 
 mod forward;
+mod recent;
 mod tries;
 
 use super::{
@@ -26,6 +27,7 @@ use alloy::primitives::{B256, Bytes, bytes};
 use futures::{StreamExt as _, future::BoxFuture, stream::FuturesUnordered};
 use parking_lot::Mutex;
 use praline_replica::upstream::{Portion, UpstreamError};
+use recent::RecentBlock;
 use serde::de::DeserializeOwned;
 use serde_json::value::RawValue;
 use std::{
@@ -114,6 +116,8 @@ pub(crate) struct Endpoint {
     pub(crate) knows_overrides: AtomicBool,
     /// The last block of a fork that it has shown to have.
     pub(crate) checked: Mutex<B256>,
+    /// The hash of a fork's block, with the blocks up to it that some of its servers may lack.
+    recent: Mutex<Option<(B256, Arc<[RecentBlock]>)>>,
 }
 
 type Results = [Option<Box<RawValue>>];
@@ -145,6 +149,7 @@ impl Endpoint {
             refuses_hashes: AtomicBool::new(false),
             knows_overrides: AtomicBool::new(false),
             checked: Mutex::default(),
+            recent: Mutex::default(),
         }
     }
 

@@ -31,7 +31,10 @@ impl Endpoint {
         let mut has_worked = false;
         loop {
             let mut fault = match self.send_one(&call).await {
-                Ok(json) if exists && json.get() == "null" => {
+                Ok(json)
+                    if json.get() == "null"
+                        && (exists || self.names_recent_hash(&call, at).await?) =>
+                {
                     let fault = Fault::new(Kind::Behind, NO_VALUE);
                     match tries.after_call(&fault).await {
                         Ok(()) => continue,
@@ -40,7 +43,7 @@ impl Endpoint {
                 }
                 Ok(json) => {
                     self.note_answer();
-                    return Ok(json);
+                    return self.with_recent_logs(&call, json, at).await;
                 }
                 Err(fault) => fault,
             };
