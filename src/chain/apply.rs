@@ -390,6 +390,7 @@ impl Chain {
     /// Makes a block that follows the head the new head, without changing the state.
     pub(super) fn set_next_head(&mut self, block: &BlockRecord, built_at_ms: u64) {
         let header = &block.header;
+        self.settings.finality.add_block(header.number);
         self.hashes.insert(header.number, block.hash);
         if let Some(old) = header.number.checked_sub(HASHES) {
             self.hashes.remove(&old);

@@ -114,6 +114,10 @@ impl Chain {
                 self.roll_back(*depth, LaterCheats::Removed, history, changes)?;
             }
             Cheat::Reset => self.reset(history, changes)?,
+            Cheat::SetFinality {
+                slots_in_an_epoch,
+                halted,
+            } => self.set_finality(*slots_in_an_epoch, *halted),
             Cheat::Snapshot => return Ok(self.take_snapshot()),
             Cheat::Revert { id } => return Ok(self.revert(*id, changes)),
             Cheat::SetBalance { .. }

@@ -5,6 +5,7 @@ use super::{
     archive::{Archive, Checkpoint},
     block::RecentAncestors,
     command::EntryInfo,
+    finality::Finality,
     kv::KvEntry,
     pool::Pool,
     session::{Session, Sessions},
@@ -98,6 +99,7 @@ struct Trailer {
     hashes: Vec<Option<HeadHashes>>,
     startup: Startup,
     listed: Vec<Address>,
+    finality: Finality,
 }
 
 /// The hashes of a head and of its ancestors, which a header does not always give.
@@ -215,6 +217,7 @@ fn encode(wire: &WireChain, fork: Option<&Arc<ForkBase>>) -> Result<Vec<u8>, pos
         hashes: wire.heads().map(|head| head.hashes.clone()).collect(),
         startup: wire.startup,
         listed: wire.settings.listed.iter().copied().collect(),
+        finality: wire.settings.finality,
     };
     postcard::to_extend(&(increases, trailer), bytes)
 }
@@ -247,6 +250,7 @@ fn decode(checkpoint: &[u8]) -> Result<(WireChain, Option<Arc<ForkBase>>), Check
         }
         wire.startup = trailer.startup;
         wire.settings.listed = trailer.listed.into_iter().collect();
+        wire.settings.finality = trailer.finality;
     }
     Ok((wire, fork))
 }

@@ -25,6 +25,7 @@ pub mod dump;
 pub mod evm;
 mod executable;
 pub mod facts;
+pub mod finality;
 mod fork_config;
 mod forking;
 mod genesis;

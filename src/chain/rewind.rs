@@ -99,6 +99,24 @@ impl Chain {
         Ok(next)
     }
 
+    /// Returns the chain as a node has it that is `depth` blocks behind, or as far back as states are known. It has this
+    /// chain's pool and settings, and is for reads only.
+    pub fn earlier(&self, depth: u64, history: &dyn History) -> Result<Self, StoreError> {
+        let height = self.head.header.number;
+        let first = self.spec.genesis.number.max(height.saturating_sub(depth));
+        let mut chain = self.clone();
+        for number in first..height {
+            if let Some(block) = history.block(number)?.filter(|it| it.has_state()) {
+                chain.version = last_version(&block, history)?;
+                chain.state = history.state(&self.state, self.version, chain.version)?;
+                chain.state.settle();
+                chain.set_older_head(&block, history)?;
+                break;
+            }
+        }
+        Ok(chain)
+    }
+
     /// Makes the block `depth` below the head the new head; 0 changes nothing. `self.version` is already incremented.
     pub(super) fn roll_back(
         &mut self,

@@ -1,6 +1,7 @@
 //! Settings that cheats change: a part of the replicated chain.
 
 use super::{
+    finality::Finality,
     keyring::Keyring,
     spec::{ChainSpec, Instamine},
 };
@@ -50,6 +51,9 @@ pub struct Settings {
     pub signatures: imbl::OrdMap<Bytes, Address>,
     /// The extra data of blocks, at most 32 bytes (Yellow Paper 4.3.4).
     pub extra_data: Bytes,
+    /// How `safe` and `finalized` follow the head. A checkpoint has it at its end, where older versions do not read.
+    #[serde(skip)]
+    pub finality: Finality,
 }
 
 impl Settings {
@@ -74,6 +78,7 @@ impl Settings {
             keyring: Keyring::default(),
             signatures: imbl::OrdMap::new(),
             extra_data: spec.dev.extra_data.clone(),
+            finality: Finality::new(spec.dev.slots_in_an_epoch),
         }
     }
 

@@ -88,12 +88,13 @@ impl View {
     pub fn archive(&self) -> &Arc<Archive> {
         &self.archive
     }
-    /// Resolves a tag to a block number; `pending` is the number after the head. Blocks up to the head are committed by
-    /// a quorum, so `safe` and `finalized` are the head.
+    /// Resolves a tag to a block number; `pending` is the number after the head.
     pub fn number_of(&self, tag: BlockNumberOrTag) -> u64 {
         let head = self.chain.head().header.number;
         match tag {
-            BlockNumberOrTag::Latest | BlockNumberOrTag::Safe | BlockNumberOrTag::Finalized => head,
+            BlockNumberOrTag::Latest => head,
+            BlockNumberOrTag::Safe => self.chain.safe_number(),
+            BlockNumberOrTag::Finalized => self.chain.finalized_number(),
             BlockNumberOrTag::Pending => head + 1,
             BlockNumberOrTag::Earliest => self.chain.spec().genesis.number,
             BlockNumberOrTag::Number(number) => number,

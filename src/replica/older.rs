@@ -35,6 +35,8 @@ pub(super) fn protocol_of(write: &Write) -> Option<(u32, &'static str)> {
         Write::Fork { base, .. } if base.network.is_some() => {
             Some((NETWORKS, "fork with this network's rules or these settings"))
         }
+        Write::Cheat(Cheat::SetFinality { .. }) => Some((2, "let finality lag")),
+        Write::Remine { .. } => Some((2, "make the reorgs of a chaos URL")),
         _ => None,
     }
 }

@@ -566,7 +566,9 @@ fn mining_ms(write: &Write) -> u64 {
             let empty = (blocks.len() as u64).saturating_mul(MINING_MS_PER_BLOCK);
             empty.saturating_add(gas / GAS_PER_MS_LEAST)
         }
-        Write::Reorg { depth, .. } => depth.saturating_mul(MINING_MS_PER_BLOCK),
+        Write::Reorg { depth, .. } | Write::Remine { depth, .. } => {
+            depth.saturating_mul(MINING_MS_PER_BLOCK)
+        }
         Write::Load(part) | Write::LoadFirst { part, .. } => {
             let bytes: usize = part.steps.iter().map(LoadStep::size).sum();
             bytes as u64 / LOAD_BYTES_PER_MS_LEAST

@@ -42,6 +42,8 @@ pub(super) const RARE_WRITES: &[RareWrite] = &[
     RareWrite::PriceBump,
     RareWrite::ForkInBlock,
     RareWrite::Replay,
+    RareWrite::Finality,
+    RareWrite::Remine,
 ];
 
 /// A write of a rare method, or of a node's start.
@@ -69,6 +71,10 @@ pub(super) enum RareWrite {
     ForkInBlock,
     /// Executes the beginning of that block.
     Replay,
+    /// Lets finality lag, or halts it.
+    Finality,
+    /// Mines the blocks again that are not final.
+    Remine,
 }
 
 /// An operation of a client.

@@ -242,6 +242,13 @@ pub enum Cheat {
         /// The account.
         address: Address,
     },
+    /// Changes how `safe` and `finalized` follow the head; `None` leaves a setting as it is.
+    SetFinality {
+        /// The blocks of an epoch.
+        slots_in_an_epoch: Option<u64>,
+        /// Whether both blocks stay where they are.
+        halted: Option<bool>,
+    },
 }
 
 impl Cheat {
@@ -337,6 +344,14 @@ pub enum Write {
     },
     /// Records what a member's start does once for the whole cluster.
     Start(Arc<StartStep>),
+    /// Replaces the newest blocks by others with the same transactions, as a reorg of a live network does. The leader
+    /// takes them from its own head, so that no transaction is lost to a race.
+    Remine {
+        /// The number of blocks; fewer are replaced if the others are finalized.
+        depth: u64,
+        /// Whether each transaction moves to the block before its own, or to the one after it.
+        earlier: bool,
+    },
 }
 
 /// The outcome of a write, the same on every node.

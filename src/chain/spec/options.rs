@@ -38,6 +38,15 @@ pub struct DevOptions {
     pub memory_bytes: Option<u64>,
     /// The accounts that are impersonated from the start.
     pub unlocked: Vec<Address>,
+    /// The blocks by which `safe` is behind the head, and `finalized` behind `safe`. Without a lag, the rules have the
+    /// digest that they have in earlier versions.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub slots_in_an_epoch: u64,
+}
+
+#[allow(clippy::trivially_copy_pass_by_ref)] // serde's signature
+fn is_zero(number: &u64) -> bool {
+    *number == 0
 }
 
 impl Default for DevOptions {
@@ -55,6 +64,7 @@ impl Default for DevOptions {
             initcode_size: None,
             memory_bytes: None,
             unlocked: Vec::new(),
+            slots_in_an_epoch: 0,
         }
     }
 }

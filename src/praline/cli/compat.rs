@@ -75,11 +75,6 @@ const TABLE: &[CompatFlag] = &[
         Values::One,
         Action::Warn("`--data-dir` selects the folder of the data"),
     ),
-    flag(
-        "slots-in-an-epoch",
-        Values::One,
-        Action::Warn("`safe` and `finalized` are the newest block that a majority has committed"),
-    ),
     CompatFlag {
         aliases: &["tracing"],
         ..flag(

@@ -182,6 +182,7 @@ fn dev_options(
         suggested_tip: number(section.suggested_tip)
             .map_or(DevOptions::default().suggested_tip, u128::from),
         price_bump_percent: number(mining.price_bump_percent).unwrap_or(PRICE_BUMP_PERCENT),
+        slots_in_an_epoch: number(mining.slots_in_an_epoch).unwrap_or_default(),
         pool_balance_checks: section.pool_balance_checks.unwrap_or(true),
         timestamp_increment: match mining.timestamp_increment_seconds {
             Some(Increment::Number(seconds)) => Some(seconds),

@@ -105,6 +105,7 @@ pub(super) struct MiningSection {
     pub(super) instamine: Instamine,
     pub(super) timestamp_increment_seconds: Option<Increment>,
     pub(super) price_bump_percent: Option<Number<0, 1000>>,
+    pub(super) slots_in_an_epoch: Option<Number>,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]

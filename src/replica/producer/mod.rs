@@ -314,7 +314,8 @@ impl Producer {
             Write::Reorg {
                 depth,
                 transactions,
-            } => self.reorg(submission, *depth, transactions).await,
+            } => self.reorg(submission, *depth, transactions, None).await,
+            Write::Remine { depth, earlier } => self.remine(submission, *depth, *earlier).await,
             Write::Load(part) | Write::LoadFirst { part, .. } => {
                 self.load(submission, Arc::clone(part)).await;
             }
@@ -427,6 +428,10 @@ impl Producer {
         let mut cheats = self.shared.after_reset.get().cloned().unwrap_or_default();
         if cheats.iter().any(is_new_cheat) && !self.log.older_members().await.is_empty() {
             cheats.retain(|cheat| !is_new_cheat(cheat));
+        }
+        let sets_finality = |cheat: &Cheat| matches!(cheat, Cheat::SetFinality { .. });
+        if cheats.iter().any(sets_finality) && !self.log.members_before(2).await.is_empty() {
+            cheats.retain(|cheat| !sets_finality(cheat));
         }
         let Some(chain) = self.tip_chain() else {
             return;

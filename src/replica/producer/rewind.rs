@@ -9,7 +9,7 @@ use praline_chain::{
     archive::StoreError,
     block::ProposedBlock,
     cancel::CancelFlag,
-    command::{Answer, Body, Cheat, ReorgTransaction},
+    command::{Answer, Body, Cheat, Outcome, ReorgTransaction},
     evm::time_limit::TimeLimit,
     history::History,
     load::LoadPart,
@@ -83,12 +83,33 @@ impl Producer {
         self.propose_one(submission, body).await;
     }
 
-    /// Replaces the newest blocks.
+    /// Replaces the newest blocks that are not final by blocks with the same transactions.
+    pub(super) async fn remine(&mut self, submission: Submission, depth: u64, earlier: bool) {
+        if !self.settle().await {
+            return refuse_unproposed(vec![submission.reply]);
+        }
+        let Some(chain) = self.tip_chain() else {
+            return refuse_unproposed(vec![submission.reply]);
+        };
+        let last = chain.head().header.number;
+        let depth = depth.min(last - chain.finalized_number());
+        match moved(last, depth, earlier, &*self.shared.archive) {
+            Err(error) => refuse(submission.reply, error),
+            Ok(transactions) => {
+                let first = last - (depth - 1);
+                let outcome = Some(Outcome::Mined { first, last });
+                self.reorg(submission, depth, &transactions, outcome).await;
+            }
+        }
+    }
+
+    /// Replaces the newest blocks, and answers with `outcome`.
     pub(super) async fn reorg(
         &mut self,
         submission: Submission,
         depth: u64,
         transactions: &[(ReorgTransaction, u64)],
+        outcome: Option<Outcome>,
     ) {
         let cheats = self.later_cheats().await;
         if !self.settle().await {
@@ -124,7 +145,7 @@ impl Producer {
                     LaterCheats::Kept => Body::Rewind { depth, blocks },
                     LaterCheats::Removed => Body::Reorg { depth, blocks },
                 };
-                self.propose_one(submission, body).await;
+                self.propose_with(submission, body, outcome).await;
             }
         }
     }
@@ -145,9 +166,13 @@ impl Producer {
     }
 
     pub(super) async fn propose_one(&mut self, submission: Submission, body: Body) {
+        self.propose_with(submission, body, None).await;
+    }
+
+    async fn propose_with(&mut self, submission: Submission, body: Body, outcome: Option<Outcome>) {
         let answer = Answer {
             request: submission.request,
-            outcome: None,
+            outcome,
             complete: true,
         };
         self.propose(vec![answer], body, Vec::new(), vec![submission.reply])
@@ -166,6 +191,34 @@ fn refuse(reply: Reply, error: RewindError) {
             refuse_unproposed(vec![reply]);
         }
     }
+}
+
+/// Returns the transactions of the `depth` blocks up to `last`, in their order, each with the index of the block before
+/// or after its own.
+fn moved(
+    last: u64,
+    depth: u64,
+    earlier: bool,
+    history: &dyn History,
+) -> Result<Vec<(ReorgTransaction, u64)>, RewindError> {
+    let Some(last_index) = depth.checked_sub(1) else {
+        return Err(Rejection::InvalidValue(format!("block {last} is finalized")).into());
+    };
+    let mut transactions = Vec::new();
+    for index in 0..depth {
+        let block = history.block(last - last_index + index)?;
+        let block = block.ok_or_else(|| {
+            Rejection::InvalidValue("the chain lacks a block that is to be replaced".to_owned())
+        })?;
+        let target = if earlier {
+            index.saturating_sub(1)
+        } else {
+            last_index.min(index + 1)
+        };
+        let signed = block.transactions.iter().cloned();
+        transactions.extend(signed.map(|it| (ReorgTransaction::Signed(it), target)));
+    }
+    Ok(transactions)
 }
 
 /// The branch that replaces the newest blocks in a reorg.

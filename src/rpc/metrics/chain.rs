@@ -33,13 +33,13 @@ impl Collector for ChainCollector {
             ("chain_head_block", "The number of the newest block", head),
             (
                 "chain_safe_block",
-                "The newest block with a quorum; clients see no others",
-                head,
+                "The number of the block `safe`",
+                number(chain.safe_number()),
             ),
             (
                 "chain_finalized_block",
-                "The newest final block: the newest one with a quorum",
-                head,
+                "The number of the block `finalized`",
+                number(chain.finalized_number()),
             ),
             (
                 "txpool_pending",

@@ -71,8 +71,10 @@ async fn blobs(call: &Call, id: &str, query: &str) -> Result<Json, Refusal> {
     let limit = call.limits.response_bytes;
     let json = Json::object(|o| {
         o.bool("execution_optimistic", false);
-        // All blocks of the chain are committed by a majority.
-        o.bool("finalized", true);
+        o.bool(
+            "finalized",
+            block.header.number <= view.chain().finalized_number(),
+        );
         write_blobs(o.key("data"), &block, wanted.as_deref());
     });
     if json.as_bytes().len() > limit {
@@ -103,7 +105,8 @@ fn block_id(text: &str) -> Result<BlockId, Refusal> {
     let refuse = || (StatusCode::BAD_REQUEST, format!("Invalid block ID: {text}"));
     Ok(match text {
         "head" | "latest" => BlockId::latest(),
-        "finalized" | "justified" | "safe" => BlockId::finalized(),
+        "finalized" => BlockId::finalized(),
+        "justified" | "safe" => BlockId::safe(),
         "genesis" | "earliest" => BlockId::Number(BlockNumberOrTag::Earliest),
         _ if text.starts_with("0x") => {
             BlockId::read(&format!("\"{text}\"")).map_err(|_| refuse())?

@@ -302,7 +302,12 @@ fn an_interrupted_transfer_finds_writes_that_stay_paused() {
 #[test]
 fn every_rare_write_can_succeed() {
     let funds = [RareWrite::Funds, RareWrite::Account];
-    let writes = funds.iter().chain(RARE_WRITES);
+    // Only blocks that were mined since finality lags can be mined again.
+    let prepared = |write: &'static RareWrite| match write {
+        RareWrite::Remine => &[RareWrite::TimedBlocks, RareWrite::Remine][..],
+        _ => std::slice::from_ref(write),
+    };
+    let writes = funds.iter().chain(RARE_WRITES.iter().flat_map(prepared));
     let send = |write: &RareWrite| Step::Send(2, Operation::Rare(*write, 501));
     let times_ms = (0..).step_by(30);
     let steps = times_ms

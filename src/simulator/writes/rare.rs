@@ -69,6 +69,14 @@ pub(super) fn write(chain: &Chain, which: RareWrite, value: u64) -> Option<Write
             only_new: small < 200,
         },
         RareWrite::Replay => Write::Replay,
+        RareWrite::Finality => Write::Cheat(Cheat::SetFinality {
+            slots_in_an_epoch: Some(small % 4),
+            halted: Some(small > 800),
+        }),
+        RareWrite::Remine => Write::Remine {
+            depth: 1 + value % 3,
+            earlier: small < 500,
+        },
     })
 }
 

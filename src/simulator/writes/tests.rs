@@ -44,6 +44,7 @@ fn number(cheat: &Cheat) -> u64 {
         // These are rare writes.
         Cheat::SetMixedMining { .. }
         | Cheat::SetPriceBump { .. }
+        | Cheat::SetFinality { .. }
         | Cheat::ImpersonateListed { .. } => CHEATS,
     }
 }
@@ -65,6 +66,8 @@ fn rare_name(write: &Write) -> Option<&'static str> {
         Write::Replay => Some("replay"),
         Write::Cheat(Cheat::SetMixedMining { .. }) => Some("mixed mining"),
         Write::Cheat(Cheat::SetPriceBump { .. }) => Some("price bump"),
+        Write::Cheat(Cheat::SetFinality { .. }) => Some("finality"),
+        Write::Remine { .. } => Some("remine"),
         // A node sends facts and the steps of its start by itself. The others have an operation of their own.
         Write::Facts(_)
         | Write::Start(_)
@@ -87,5 +90,5 @@ fn every_other_write_is_a_rare_one() {
         .iter()
         .filter_map(|which| rare::write(&chain, *which, 1));
     let names: BTreeSet<_> = writes.filter_map(|write| rare_name(&write)).collect();
-    assert_eq!(names.len(), 5, "{names:?}");
+    assert_eq!(names.len(), 7, "{names:?}");
 }

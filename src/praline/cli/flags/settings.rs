@@ -112,6 +112,7 @@ const GROUPS: &[(&str, Of, &[Row])] = &[
         ("mining.instamine", "--instamine <MODE>", "Answer eth_sendTransaction after mining (eager) or before it (strict) [default: eager]"),
         ("mining.timestamp_increment_seconds", "--timestamp-increment <SECONDS>", "Seconds between the timestamps of blocks; `clock`: real time [default: clock]"),
         ("mining.price_bump_percent", "--price-bump <PERCENT>", "Minimum price increase of a replacement transaction, in percent [default: 10]"),
+        ("mining.slots_in_an_epoch", "--slots-in-an-epoch <BLOCKS>", "Blocks by which `safe` is behind the newest block, and `finalized` behind `safe` [default: 0]"),
         ("chain.default_transaction_gas", "--default-transaction-gas-limit <GAS>", "Gas of unsigned transactions without a gas limit; `estimate`: the result of eth_estimateGas [default: estimate]"),
     ]),
     ("Server", Of::Nodes, &[

@@ -148,6 +148,9 @@ fn with_defaults(text: &str, config: &ChainSpec) -> Result<ChainSpec, serde_json
         return Ok(rules);
     }
     let known: Map<String, Value> = serde_json::from_str(text)?;
+    let mut config = config.clone();
+    // No version that wrote such rules let finality lag.
+    config.dev.slots_in_an_epoch = 0;
     let mut all = serde_json::to_value(config)?;
     for (section, value) in &known {
         match (all[section].as_object_mut(), value.as_object()) {
@@ -279,6 +282,13 @@ fn settings(last: &ChainSpec, asked: &ChainSpec) -> Vec<Cheat> {
     when(
         last.dev.price_bump_percent != percent,
         Cheat::SetPriceBump { percent },
+    );
+    when(
+        last.dev.slots_in_an_epoch != asked.dev.slots_in_an_epoch,
+        Cheat::SetFinality {
+            slots_in_an_epoch: Some(asked.dev.slots_in_an_epoch),
+            halted: None,
+        },
     );
     let enabled = asked.auto_impersonate;
     when(
