@@ -22,7 +22,8 @@ use tokio::sync::broadcast::{Receiver, Sender, error::RecvError};
 /// Answers the messages of its own program, with subscriptions.
 #[derive(Debug)]
 pub struct EmbeddedRpc {
-    dispatcher: Dispatcher,
+    dispatcher: Arc<Dispatcher>,
+    caller: Caller,
     session: Arc<Session>,
 }
 
@@ -45,20 +46,32 @@ impl EmbeddedRpc {
         host: Arc<dyn Host>,
         faults: Option<Arc<Control>>,
     ) -> Self {
-        let subscriptions = limits.subscriptions_per_connection;
-        let session = Session::new(subscriptions, Arc::clone(&host));
         let mut context = Context::new(backend, events, limits, Arc::new(|_: &str| {}), host);
         context.faults = faults;
+        let caller = Caller::local(&context);
+        Self::of(Arc::new(Dispatcher::new(Arc::new(context))), caller)
+    }
+
+    pub(crate) fn of(dispatcher: Arc<Dispatcher>, caller: Caller) -> Self {
+        let context = dispatcher.context();
+        let subscriptions = context.limits.subscriptions_per_connection;
+        let session = Arc::new(Session::new(subscriptions, Arc::clone(&context.host)));
         Self {
-            dispatcher: Dispatcher::new(Arc::new(context)),
-            session: Arc::new(session),
+            caller: caller.with_session(&session),
+            dispatcher,
+            session,
         }
+    }
+
+    /// Returns the same methods, with subscriptions of their own.
+    #[must_use]
+    pub fn connection(&self) -> Self {
+        Self::of(Arc::clone(&self.dispatcher), self.caller.clone())
     }
 
     /// Answers a call or a batch; `None`: it has only notifications.
     pub async fn answer(&self, message: &[u8]) -> Option<Vec<u8>> {
-        let caller = Caller::local(self.dispatcher.context()).with_session(&self.session);
-        let reply = self.dispatcher.answer_client(message, &caller).await;
+        let reply = self.dispatcher.answer_client(message, &self.caller).await;
         reply.map(Reply::into_text)
     }
 

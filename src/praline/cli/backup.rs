@@ -4,8 +4,8 @@
 
 use super::{
     CliError,
+    client::{self, CallError},
     flags::{BackupFlags, RestoreFlags},
-    http::{self, CallError},
     start,
 };
 use crate::{
@@ -173,7 +173,7 @@ async fn stream(url: &str, path: &Path, printer: &Printer) -> Result<B256, Trans
         path: path.to_owned(),
         source,
     };
-    let mut body = http::download(url, "/backup").await.map_err(of_node)?;
+    let mut body = client::download(url, "/backup").await.map_err(of_node)?;
     let mut file = create_private(path).map_err(unwritable)?;
     let mut progress = Progress::new(printer.clone(), "Saving", 0);
     let mut hasher = BackupHasher::default();
@@ -181,7 +181,7 @@ async fn stream(url: &str, path: &Path, printer: &Printer) -> Result<B256, Trans
         let frame = tokio::time::timeout(PIECE_TIME_LIMIT, body.frame()).await;
         let frame = frame.map_err(|_| of_node(CallError::Timeout(PIECE_TIME_LIMIT.as_secs())))?;
         let Some(frame) = frame else { break };
-        let frame = frame.map_err(|error| of_node(error.into()))?;
+        let frame = frame.map_err(|error| of_node(CallError::of_transport(&error)))?;
         let Ok(bytes) = frame.into_data() else {
             continue;
         };

@@ -1,27 +1,32 @@
 //! `praline member`: lists and changes the members of a running cluster.
 //!
 //! *Invariants.* The cluster decides; any of its nodes forwards the change. The config for a new machine combines the
-//! local config with the identity of the cluster. Its digest must match that of the cluster, so that a wrong file is
+//! local config with the identity of the cluster. It must be one for the cluster's chain, so that a wrong file is
 //! detected here and not on the other machine.
 
 use super::{
     CliError,
+    client::{self, CallError},
     flags::{
         AddFlags, ClusterArgs, ConfigFlags, MachineFlags, MemberCommand, MemberFlags, NameFlags,
     },
-    http::{self, CallError},
     start,
 };
 use crate::{
+    api::{ClusterApiClient as _, Identity, Member, NewMember},
     config::{
         BUILTIN_CONFIG, ClusterConfig, DEFAULT_CONFIG_PATH, Settings, open_private, public_key_of,
         read_key_file,
     },
+    node::continues_first_rules,
     telemetry::{Format, Printer, Target},
 };
-use alloy::primitives::B256;
+use jsonrpsee::{
+    core::{ClientError, client::ClientT as _},
+    http_client::HttpClient,
+    rpc_params,
+};
 use praline_rpc::UNAUTHORIZED;
-use serde::Deserialize;
 use serde_json::{Value, json};
 use std::{
     io,
@@ -37,11 +42,6 @@ pub(super) enum MemberError {
     NoNode(String),
     #[error("{0}")]
     Refused(String),
-    #[error("the answer of `{url}` is not valid: {source}")]
-    Answer {
-        url: String,
-        source: serde_json::Error,
-    },
     #[error(
         "{name} is a member, but {url} has not applied the change within {} s; print its config with `praline member config \
          {name}`",
@@ -112,18 +112,15 @@ pub(super) fn run(flags: MemberFlags, printer: &Printer) -> Result<(), CliError>
     match flags.command {
         MemberCommand::Add(flags) => add(&flags, printer),
         MemberCommand::Config(flags) => config(&flags, printer),
-        MemberCommand::Promote(flags) => change(
-            &flags,
-            "cluster_promoteMember",
-            "votes from now on",
-            printer,
-        ),
-        MemberCommand::Remove(flags) => change(
-            &flags,
-            "cluster_removeMember",
-            "was removed from the cluster: shut it down",
-            printer,
-        ),
+        MemberCommand::Promote(flags) => {
+            let promote = async |node: &HttpClient| node.promote_member(&flags.name).await;
+            change(&flags, promote, "votes from now on", printer)
+        }
+        MemberCommand::Remove(flags) => {
+            let remove = async |node: &HttpClient| node.remove_member(&flags.name).await;
+            let done = "was removed from the cluster: shut it down";
+            change(&flags, remove, done, printer)
+        }
         MemberCommand::List(flags) => start::block_on(async move {
             let cluster = Cluster::find(&flags.place).await?;
             let members = cluster.members().await?;
@@ -134,10 +131,15 @@ pub(super) fn run(flags: MemberFlags, printer: &Printer) -> Result<(), CliError>
 }
 
 /// Changes a member and prints the result.
-fn change(flags: &NameFlags, method: &str, done: &str, printer: &Printer) -> Result<(), CliError> {
+fn change(
+    flags: &NameFlags,
+    call: impl AsyncFn(&HttpClient) -> Result<bool, ClientError>,
+    done: &str,
+    printer: &Printer,
+) -> Result<(), CliError> {
     start::block_on(async move {
         let cluster = Cluster::find(&flags.place).await?;
-        cluster.work(method, &json!([flags.name])).await?;
+        cluster.work(call).await?;
         let text = match printer.format() {
             Format::Json => json!({ "name": flags.name }).to_string(),
             Format::Text | Format::Quiet => format!("{} {done}", flags.name),
@@ -169,12 +171,16 @@ fn add(flags: &AddFlags, printer: &Printer) -> Result<(), CliError> {
     start::block_on(async move {
         let cluster = Cluster::find(&flags.place).await?;
         let base = Base::load(flags.place.config.as_deref())?;
-        let identity = cluster.identity().await?;
-        base.check(&identity, &cluster.members().await?, &cluster.url)?;
-        let new = json!([{
-            "name": flags.name, "publicKey": public_key, "peer": flags.peer, "rpc": flags.rpc
-        }]);
-        cluster.work("cluster_addMember", &new).await?;
+        let identity = cluster.identity(&base).await?;
+        let new = NewMember {
+            name: flags.name.clone(),
+            public_key,
+            peer: flags.peer.clone(),
+            rpc: flags.rpc.clone(),
+        };
+        cluster
+            .work(async |node| node.add_member(&new).await)
+            .await?;
         let members = cluster.members_with(&flags.name).await?;
         let text = base.render(&identity, &members, &flags.name, &key_file)?;
         flags.machine.output(&flags.name, text, printer)
@@ -185,8 +191,7 @@ fn config(flags: &ConfigFlags, printer: &Printer) -> Result<(), CliError> {
     start::block_on(async move {
         let cluster = Cluster::find(&flags.place).await?;
         let base = Base::load(flags.place.config.as_deref())?;
-        let identity = cluster.identity().await?;
-        base.check(&identity, &cluster.members().await?, &cluster.url)?;
+        let identity = cluster.identity(&base).await?;
         let members = match cluster.members_with(&flags.name).await {
             Err(MemberError::Behind { name, .. }) => return Err(MemberError::Unknown(name).into()),
             members => members?,
@@ -212,28 +217,6 @@ struct Cluster {
     others: Vec<String>,
 }
 
-/// The answer to `cluster_identity`.
-#[derive(Debug, Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct Identity {
-    cluster_id: B256,
-    founders: B256,
-    genesis_timestamp: u64,
-}
-
-/// An element of the answer to `cluster_members`.
-#[derive(Clone, Debug, Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct Listed {
-    id: u64,
-    name: String,
-    public_key: String,
-    role: Option<String>,
-    reachable: bool,
-    peer_address: String,
-    rpc_address: String,
-}
-
 impl Cluster {
     /// Finds the first node that answers.
     async fn find(place: &ClusterArgs) -> Result<Self, CliError> {
@@ -248,7 +231,7 @@ impl Cluster {
         let mut reasons = Vec::new();
         let mut urls = urls.into_iter();
         while let Some(url) = urls.next() {
-            match http::call(&url, "cluster_leader").await {
+            match client::ask(&url, client::QUICK, async |node| node.leader().await).await {
                 Ok(_) => {
                     let others = urls.collect();
                     return Ok(Self { url, others });
@@ -260,16 +243,19 @@ impl Cluster {
     }
 
     /// Calls a method at the first node that accepts it from this machine.
-    async fn work(&self, method: &str, params: &Value) -> Result<Value, MemberError> {
-        let refused = match http::work(&self.url, method, params).await {
+    async fn work<T>(
+        &self,
+        call: impl AsyncFn(&HttpClient) -> Result<T, ClientError>,
+    ) -> Result<T, MemberError> {
+        let refused = match client::ask(&self.url, client::LONG, &call).await {
             Ok(answer) => return Ok(answer),
-            Err(CallError::Rpc { code, message }) if code == i64::from(UNAUTHORIZED) => message,
+            Err(CallError::Rpc { code, message }) if code == UNAUTHORIZED => message,
             Err(error) => return Err(failure(&self.url, error)),
         };
         for url in &self.others {
-            match http::work(url, method, params).await {
+            match client::ask(url, client::LONG, &call).await {
                 Ok(answer) => return Ok(answer),
-                Err(CallError::Rpc { code, .. }) if code == i64::from(UNAUTHORIZED) => {}
+                Err(CallError::Rpc { code, .. }) if code == UNAUTHORIZED => {}
                 // This node is down. The answer of the first one has the remedy.
                 Err(CallError::Connect(_)) => {}
                 Err(error) => return Err(failure(url, error)),
@@ -278,24 +264,27 @@ impl Cluster {
         Err(MemberError::Refused(refused))
     }
 
-    async fn read<T: for<'a> Deserialize<'a>>(&self, method: &str) -> Result<T, MemberError> {
-        let answer = self.work(method, &json!([])).await?;
-        serde_json::from_value(answer).map_err(|source| MemberError::Answer {
-            url: self.url.clone(),
-            source,
-        })
+    /// Returns the cluster's identity, if it runs on this config. It has the first rules if the config has changed since.
+    async fn identity(&self, base: &Base) -> Result<Identity, CliError> {
+        let members = self.members().await?;
+        // Earlier versions take no parameter.
+        let plain = async |node: &HttpClient| node.request("cluster_identity", rpc_params![]).await;
+        let identity = self.work(plain).await?;
+        let Err(refusal) = base.check(&identity, &members, &self.url) else {
+            return Ok(identity);
+        };
+        let with_rules = self.work(async |node| node.identity(true).await).await;
+        let identity = with_rules.map_err(|_| refusal)?;
+        base.check(&identity, &members, &self.url)?;
+        Ok(identity)
     }
 
-    async fn identity(&self) -> Result<Identity, MemberError> {
-        self.read("cluster_identity").await
-    }
-
-    async fn members(&self) -> Result<Vec<Listed>, MemberError> {
-        self.read("cluster_members").await
+    async fn members(&self) -> Result<Vec<Member>, MemberError> {
+        self.work(async |node| node.members().await).await
     }
 
     /// Returns the members as soon as `name` is one of them, because the answering node may be behind.
-    async fn members_with(&self, name: &str) -> Result<Vec<Listed>, MemberError> {
+    async fn members_with(&self, name: &str) -> Result<Vec<Member>, MemberError> {
         let end = Instant::now() + LAG_LIMIT;
         loop {
             let members = self.members().await?;
@@ -323,7 +312,7 @@ fn failure(url: &str, error: CallError) -> MemberError {
     }
 }
 
-fn list(members: &[Listed], format: Format) -> String {
+fn list(members: &[Member], format: Format) -> String {
     if format == Format::Json {
         let all = members.iter().map(|it| {
             json!({
@@ -384,12 +373,12 @@ impl Base {
         })
     }
 
-    /// Checks by digest that the cluster uses this config.
-    fn check(&self, identity: &Identity, members: &[Listed], url: &str) -> Result<(), CliError> {
+    /// Checks that the cluster began with this config, or can continue with it.
+    fn check(&self, identity: &Identity, members: &[Member], url: &str) -> Result<(), CliError> {
         let text =
             toml::to_string(&self.joined(identity, members, None)).map_err(MemberError::from)?;
         let config = ClusterConfig::parse(&text, self.file.as_deref(), &Settings::default())?;
-        if config.cluster_id() == identity.cluster_id {
+        if config.cluster_id() == identity.cluster_id || continues_first_rules(&config) {
             return Ok(());
         }
         Err(MemberError::OtherConfig {
@@ -403,7 +392,7 @@ impl Base {
     fn render(
         &self,
         identity: &Identity,
-        members: &[Listed],
+        members: &[Member],
         name: &str,
         key_file: &Path,
     ) -> Result<String, MemberError> {
@@ -423,10 +412,13 @@ impl Base {
 
     /// Returns the config with the cluster's members and identity. `own` is the member for this config, with its key
     /// file.
-    fn joined(&self, identity: &Identity, members: &[Listed], own: Option<(&str, &Path)>) -> Table {
+    fn joined(&self, identity: &Identity, members: &[Member], own: Option<(&str, &Path)>) -> Table {
         let mut table = self.table.clone();
         let founders = Toml::from(identity.founders.to_string());
         set(&mut table, "cluster", "founders", founders);
+        if let Some(rules) = &identity.first_rules {
+            set(&mut table, "cluster", "first_rules", rules.clone().into());
+        }
         if let Ok(seconds) = i64::try_from(identity.genesis_timestamp)
             && !has(&table, "chain", "genesis_file")
         {

@@ -15,11 +15,11 @@
 
 mod backup;
 mod browser;
+mod client;
 mod compat;
 mod flags;
 pub(crate) mod foreground;
 mod ganache;
-mod http;
 mod instances;
 mod keys;
 mod member;

@@ -1,12 +1,12 @@
 //! `praline status`: requests the state of every member, so that the table also shows disagreement.
 
-use super::{CliError, flags::StatusFlags, http, start};
+use super::{CliError, client, flags::StatusFlags, start};
 use crate::{
+    api::{ClusterApiClient as _, Member, Status},
     config::Settings,
     telemetry::{Format, Printer, Target},
 };
 use futures::future::join_all;
-use serde::Deserialize;
 use serde_json::{Value, json};
 use std::{
     collections::BTreeMap,
@@ -30,39 +30,8 @@ pub(super) enum StatusError {
     NoLeader,
 }
 
-/// The used part of the answer to `cluster_status`.
-#[derive(Clone, Debug, Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct Status {
-    node: String,
-    role: Option<String>,
-    leader: Option<String>,
-    term: u64,
-    commit_index: u64,
-    applied_index: u64,
-    head: Head,
-    members: Vec<ListedMember>,
-}
-
-#[derive(Clone, Debug, Deserialize)]
-struct Head {
-    number: Value,
-    hash: String,
-}
-
-#[derive(Clone, Debug, Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct ListedMember {
-    name: String,
-    role: Option<String>,
-    reachable: bool,
-    rpc_address: String,
-}
-
-impl ListedMember {
-    fn votes(&self) -> bool {
-        self.role.as_deref() != Some(LEARNER)
-    }
+fn votes(member: &Member) -> bool {
+    member.role.as_deref() != Some(LEARNER)
 }
 
 /// The time without a change after which a cluster is not starting any more.
@@ -167,10 +136,8 @@ impl StartWait {
 }
 
 async fn request_status(name: String, url: String) -> Row {
-    let answer = match http::call(&url, "cluster_status").await {
-        Ok(value) => serde_json::from_value::<Status>(value).map_err(|error| error.to_string()),
-        Err(error) => Err(error.to_string()),
-    };
+    let answer = client::ask(&url, client::QUICK, async |node| node.status().await).await;
+    let answer = answer.map_err(|error| error.to_string());
     let name = answer.as_ref().map_or(name, |status| status.node.clone());
     Row { name, url, answer }
 }
@@ -183,7 +150,7 @@ async fn follow(rows: &mut Vec<Row>) {
     };
     let members = newest.members.clone();
     rows.retain(|row| row.answer.is_ok() || members.iter().any(|it| it.name == row.name));
-    let is_new = |member: &&ListedMember| {
+    let is_new = |member: &&Member| {
         !member.rpc_address.ends_with(":0") && rows.iter().all(|row| row.name != member.name)
     };
     let new = members
@@ -206,13 +173,13 @@ fn check_agreement(rows: &[Row]) -> Result<(), StatusError> {
     }
     // Before the first election, every member is a learner.
     let has_voters = up.iter().any(|status| {
-        let has_voter = status.members.iter().any(ListedMember::votes);
+        let has_voter = status.members.iter().any(votes);
         status.leader.is_some() || status.term > 0 && has_voter
     });
     let learners = rows.iter().filter(|_| has_voters).filter(|row| {
         let answer = row.answer.as_ref();
         let own = answer.is_ok_and(|status| status.role.as_deref() == Some(LEARNER));
-        let is_learner = |it: &ListedMember| it.name == row.name && !it.votes();
+        let is_learner = |it: &Member| it.name == row.name && !votes(it);
         own || up
             .iter()
             .any(|status| status.members.iter().any(is_learner))
@@ -232,7 +199,7 @@ fn check_agreement(rows: &[Row]) -> Result<(), StatusError> {
         .iter()
         .map(|status| {
             let members = status.members.iter();
-            members.filter(|it| !has_voters || it.votes()).count()
+            members.filter(|it| !has_voters || votes(it)).count()
         })
         .max()
         .unwrap_or(0)
@@ -325,8 +292,8 @@ fn line(row: &Row, status: &Status, newest: u64) -> [String; 10] {
         status.leader.clone().unwrap_or_else(|| "none".to_owned()),
         status.commit_index.to_string(),
         status.applied_index.to_string(),
-        number(&status.head.number),
-        status.head.hash.chars().take(10).collect(),
+        status.head.number.to_string(),
+        status.head.hash.to_string().chars().take(10).collect(),
         newest.saturating_sub(status.applied_index).to_string(),
         format!("{reachable}/{}", others.count()),
     ]
@@ -339,15 +306,6 @@ fn newest_commit(rows: &[Row]) -> u64 {
         .map(|status| status.commit_index.max(status.applied_index))
         .max()
         .unwrap_or(0)
-}
-
-/// Formats a number as decimal, from a JSON number or from hex.
-fn number(value: &Value) -> String {
-    let hex = value.as_str().and_then(|text| text.strip_prefix("0x"));
-    match hex.and_then(|digits| u64::from_str_radix(digits, 16).ok()) {
-        Some(number) => number.to_string(),
-        None => value.to_string(),
-    }
 }
 
 fn as_json(rows: &[Row]) -> Value {

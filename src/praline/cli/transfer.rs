@@ -2,11 +2,12 @@
 
 use super::{
     CliError,
+    client::{self, CallError},
     flags::{ExportFlags, ForkExportFlags, TransferFlags},
-    http::{self, CallError},
     start,
 };
 use crate::{
+    api::ClusterApiClient as _,
     config::sync_name,
     node::{chain_file::BlockReader, new_file::replace},
     telemetry::{Printer, Progress},
@@ -54,7 +55,7 @@ pub(super) fn export_fork(flags: &ForkExportFlags, printer: &Printer) -> Result<
 
 async fn export_facts(flags: &ForkExportFlags, printer: &Printer) -> Result<(), TransferError> {
     let url = &flags.node.url;
-    let asked = http::work(url, "cluster_forkFacts", &json!([])).await;
+    let asked = client::ask(url, client::LONG, async |node| node.fork_facts().await).await;
     let facts = asked.map_err(|source| TransferError::Node {
         url: url.clone(),
         source,
@@ -150,7 +151,7 @@ async fn number(flags: &TransferFlags, method: &str) -> Result<u64, TransferErro
 }
 
 async fn work(flags: &TransferFlags, method: &str, params: &Value) -> Result<Value, TransferError> {
-    let answer = http::work(&flags.node.url, method, params).await;
+    let answer = client::work(&flags.node.url, method, params).await;
     answer.map_err(|source| TransferError::Node {
         url: flags.node.url.clone(),
         source,

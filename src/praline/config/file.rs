@@ -52,6 +52,7 @@ pub(super) struct ClusterSection {
     pub(super) write_timeout_ms: Option<Milliseconds>,
     pub(super) reads: Reads,
     pub(super) founders: Option<String>,
+    pub(super) first_rules: Option<String>,
     pub(super) bootstrap_majority: bool,
 }
 

@@ -135,6 +135,8 @@ pub struct ClusterConfig {
     pub members: Vec<MemberConfig>,
     /// The digest of the initial members, for a member that was added later. Others compute it.
     pub founders: Option<B256>,
+    /// What the chain began with, as JSON, for a member that was added after a change of the config.
+    pub first_rules: Option<String>,
     /// The rules of the chain. Its genesis timestamp is final after [`ClusterConfig::settle_genesis_time`].
     pub chain: ChainSpec,
     /// The rules of an existing chain.

@@ -51,6 +51,7 @@ pub(super) fn resolve(
         file: path.map(Path::to_owned),
         members,
         founders,
+        first_rules: file.cluster.first_rules.clone(),
         chain: rules.spec,
         resumed: None,
         genesis_time: rules.genesis_time,

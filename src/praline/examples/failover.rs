@@ -6,29 +6,31 @@
 
 #![allow(clippy::print_stdout, missing_docs, unreachable_pub)] // an example prints its steps
 
-#[path = "support.rs"]
-mod support;
-
+use praline::{
+    Cluster,
+    jsonrpsee::{core::client::ClientT as _, rpc_params},
+};
 use serde_json::json;
-use support::Praline;
 
 const SHOP: &str = "0x0000000000000000000000000000000000005409";
 
-pub fn main() {
-    let cluster = Praline::start(&["--nodes", "3", "--allow-faults"]);
-    let buyer = cluster.result(0, "eth_accounts", &json!([]))[0].clone();
-    let leader = cluster.result(0, "cluster_leader", &json!([]));
-    let leader = leader.as_str().expect("a name");
-    // The clients use a node that stays.
-    let node = usize::from(leader == "node1");
+#[tokio::main]
+pub async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    let cluster = Cluster::builder().nodes(3).spawn().await?;
+    let leader = cluster.leader().await?;
+    // The client uses a node that stays.
+    let node = cluster.node((leader + 1) % 3);
+    let (client, buyer) = (node.client(), node.accounts()[0].address);
     for payment in 1..=20 {
         if payment == 10 {
-            cluster.result(node, "cluster_kill", &json!([leader]));
+            cluster.kill(leader).await?;
         }
-        let transaction = json!([{"from": buyer, "to": SHOP, "value": "0x1"}]);
-        cluster.result(node, "eth_sendTransaction", &transaction);
+        let transaction = rpc_params![json!({"from": buyer, "to": SHOP, "value": "0x1"})];
+        let _hash: String = client.request("eth_sendTransaction", transaction).await?;
     }
-    let received = cluster.result(node, "eth_getBalance", &json!([SHOP, "latest"]));
+    let received: String = client.request("eth_getBalance", [SHOP, "latest"]).await?;
     assert_eq!(received, "0x14", "20 payments");
-    println!("{leader} was killed after 9 payments; all 20 arrived, each once.");
+    let killed = cluster.node(leader).name();
+    println!("{killed} was killed after 9 payments; all 20 arrived, each once.");
+    Ok(())
 }

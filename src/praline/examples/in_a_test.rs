@@ -6,26 +6,29 @@
 
 #![allow(clippy::print_stdout, missing_docs, unreachable_pub)] // an example prints its steps
 
-#[path = "support.rs"]
-mod support;
+use praline::Cluster;
 
-#[test]
-fn acknowledged_writes_are_visible_on_every_node() {
-    use serde_json::json;
-    let cluster = support::Praline::start(&["--nodes", "3", "--accounts", "2"]);
-    let accounts = cluster.result(0, "eth_accounts", &json!([]));
-    let payment = json!([{"from": accounts[0], "to": accounts[1], "value": "0x1"}]);
-    let hash = cluster.result(1, "eth_sendTransaction", &payment);
-    for node in 0..3 {
-        let receipt = cluster.result(node, "eth_getTransactionReceipt", &json!([hash]));
-        assert_eq!(receipt["status"], "0x1", "at node {node}");
+#[tokio::test]
+async fn acknowledged_writes_are_visible_on_every_node() -> Result<(), praline::Error> {
+    use praline::jsonrpsee::core::client::ClientT as _;
+    use serde_json::{Value, json};
+
+    let cluster = Cluster::builder().nodes(3).spawn().await?;
+    let (client, accounts) = (cluster.node(1).client(), cluster.node(1).accounts());
+    let payment = json!({"from": accounts[0].address, "to": accounts[1].address, "value": "0x1"});
+    let hash: String = client.request("eth_sendTransaction", [payment]).await?;
+    for node in cluster.nodes() {
+        let receipt = node.client().request("eth_getTransactionReceipt", [&hash]);
+        let receipt: Value = receipt.await?;
+        assert_eq!(receipt["status"], "0x1", "at {}", node.name());
     }
+    Ok(())
 }
 
-pub fn main() {
-    let cluster = support::Praline::start(&["--nodes", "1"]);
-    let head = cluster.result(0, "eth_blockNumber", &serde_json::json!([]));
-    println!(
-        "A chain at block {head}. The test is what matters here: `cargo test --example in_a_test`"
-    );
+#[tokio::main]
+pub async fn main() -> Result<(), praline::Error> {
+    let cluster = Cluster::builder().nodes(1).spawn().await?;
+    let url = cluster.node(0).http_url();
+    println!("A chain at {url}. The test is what matters here: `cargo test --example in_a_test`");
+    Ok(())
 }

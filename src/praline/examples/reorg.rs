@@ -6,54 +6,50 @@
 
 #![allow(clippy::print_stdout, missing_docs, unreachable_pub)] // an example prints its steps
 
-#[path = "support.rs"]
-mod support;
-
+use praline::{
+    Cluster, Error, Node,
+    jsonrpsee::{core::client::ClientT as _, rpc_params},
+};
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
-use support::Praline;
 
 /// The state of the indexer under test: the hash of each block that it has read.
 #[derive(Default)]
-struct Indexer(BTreeMap<u64, Value>);
+struct Indexer(Vec<String>);
 
 impl Indexer {
-    /// Reads new blocks, and removes those that have left the chain.
-    fn catch_up(&mut self, chain: &Praline) {
-        let block = |number: u64| {
-            let at = json!([format!("{number:#x}"), false]);
-            chain.result(0, "eth_getBlockByNumber", &at)["hash"].clone()
-        };
-        while let Some((number, hash)) = self.0.pop_last() {
-            if block(number) == hash {
-                self.0.insert(number, hash);
-                break;
-            }
+    /// Removes the blocks that have left the chain, and reads new ones.
+    async fn catch_up(&mut self, node: &Node) -> Result<(), Error> {
+        while let Some(last) = self.0.last()
+            && hash_at(node, self.0.len() - 1).await?.as_ref() != Some(last)
+        {
+            self.0.pop();
         }
-        let mut next = self.0.last_key_value().map_or(0, |(number, _)| number + 1);
-        loop {
-            let hash = block(next);
-            if hash.is_null() {
-                break;
-            }
-            self.0.insert(next, hash);
-            next += 1;
+        while let Some(hash) = hash_at(node, self.0.len()).await? {
+            self.0.push(hash);
         }
+        Ok(())
     }
 }
 
-pub fn main() {
-    let chain = Praline::start(&["--nodes", "1"]);
-    let mut indexer = Indexer::default();
-    chain.result(0, "anvil_mine", &json!(["0x5"]));
-    indexer.catch_up(&chain);
+async fn hash_at(node: &Node, number: usize) -> Result<Option<String>, Error> {
+    let at = rpc_params![format!("{number:#x}"), false];
+    let block: Value = node.client().request("eth_getBlockByNumber", at).await?;
+    Ok(block["hash"].as_str().map(str::to_owned))
+}
+
+#[tokio::main]
+pub async fn main() -> Result<(), Error> {
+    let cluster = Cluster::builder().nodes(1).spawn().await?;
+    let (node, mut indexer) = (cluster.node(0), Indexer::default());
+    let _: Value = node.client().request("anvil_mine", ["0x5"]).await?;
+    indexer.catch_up(node).await?;
     let before = indexer.0.clone();
     // The last three blocks are replaced by others.
-    chain.result(0, "anvil_reorg", &json!([3, []]));
-    indexer.catch_up(&chain);
-    assert_eq!(indexer.0.len(), before.len());
-    let same = |number: &u64| indexer.0[number] == before[number];
-    assert!((0..=2).all(|number| same(&number)), "they stay");
-    assert!(!(3..=5).any(|number| same(&number)), "they were replaced");
+    let reorg = rpc_params![3, json!([])];
+    let _: Value = node.client().request("anvil_reorg", reorg).await?;
+    indexer.catch_up(node).await?;
+    let same: Vec<bool> = indexer.0.iter().zip(&before).map(|(a, b)| a == b).collect();
+    assert_eq!(same, [true, true, true, false, false, false]);
     println!("The indexer has followed a reorg of 3 blocks.");
+    Ok(())
 }

@@ -38,7 +38,7 @@ use praline_replica::{
     follow_members,
     upstream::Upstream,
 };
-use praline_rpc::{Restart, RpcServer};
+use praline_rpc::{EmbeddedRpc, Restart, RpcServer};
 use praline_types::{MemberId, RequestId};
 use std::{
     path::Path,
@@ -432,6 +432,11 @@ impl Member {
     /// Returns the replica that answers clients.
     pub fn backend(&self) -> &Replica {
         &self.replica
+    }
+
+    /// Returns its methods without a socket, while it serves clients.
+    pub fn embedded_rpc(&self) -> Option<EmbeddedRpc> {
+        self.rpc.as_ref().map(RpcServer::embedded)
     }
 
     /// Returns its name.

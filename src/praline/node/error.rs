@@ -7,6 +7,16 @@ use std::{io, net::SocketAddr, path::PathBuf};
 /// The reason for which a node cannot run.
 #[derive(Debug, thiserror::Error)]
 pub enum NodeError {
+    /// The config's record of the chain's first rules cannot be read.
+    #[error(
+        "`first_rules` in {config} is damaged ({source}); print the config again with `praline member config`"
+    )]
+    FirstRules {
+        /// The config.
+        config: String,
+        /// The reason.
+        source: serde_json::Error,
+    },
     /// The config.
     #[error(transparent)]
     Config(#[from] ConfigError),

@@ -48,7 +48,7 @@ pub use instance::{HeldInstance, INSTANCE_VARIABLE, Instance};
 pub use output::Output;
 pub(crate) use {
     nodes::{Event, Nodes, Requests},
-    start::{Members, start},
+    start::{Members, settings::continues_first_rules, start},
 };
 // The paths of version 0.1.0.
 pub use crate::cli::foreground::{RunCluster, RunMember, StorageMode, run_cluster, run_member};

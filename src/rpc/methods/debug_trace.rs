@@ -23,7 +23,7 @@ use praline_chain::{
     block::BlockRecord,
     cancel::CancelFlag,
     evm::trace::{self, Stopwatch, TraceError, TraceLimits, TraceMemory, TracedBlock, TracedCall},
-    state::StateRead,
+    state::{StateError, StateRead},
     transaction::{Envelope, SignedTransaction},
     view::View,
 };
@@ -138,6 +138,10 @@ pub(crate) fn with_block<T>(
     run: impl FnOnce(&TracedBlock<'_>) -> Result<T, RpcError>,
 ) -> Result<T, RpcError> {
     let state = view.state_before(block)?.ok_or(TraceError::Genesis)?;
+    // The EVM would wrap this error in its own words.
+    if let Err(unknown @ StateError::Unknown(_)) = state.account(block.header.beneficiary) {
+        return Err(unknown.into());
+    }
     on_state(view, block, Some(block.hash), state.as_ref(), run)
 }
 

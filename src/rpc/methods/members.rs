@@ -14,8 +14,12 @@ use crate::{
 };
 use alloy::primitives::hex;
 use ed25519_dalek::VerifyingKey;
-use praline_replica::api::{ClusterStatus, MemberChange, MembershipError};
+use praline_replica::{
+    api::{ClusterStatus, MemberChange, MembershipError},
+    backup::public_rules,
+};
 use praline_types::{Member, MemberId, PublicKey};
+use serde_json::json;
 
 pub(super) const METHODS: &[Method] = methods![
     read "cluster_members" => members;
@@ -57,12 +61,22 @@ async fn members(status: ClusterStatus) -> Answer {
     }))
 }
 
-/// Returns the digests that a new machine's config must match. They are not secret.
-async fn identity(call: Call) -> Answer {
+/// Returns the digests that a new machine's config must match. They are not secret. `true` adds the rules and the
+/// accounts that the chain began with.
+async fn identity(call: Call, with_rules: Option<bool>) -> Answer {
     let Some(identity) = call.identity else {
         return Err(RpcError::server("this server belongs to no cluster"));
     };
+    let chain = call.backend.local();
+    let first = with_rules.unwrap_or_default().then(|| {
+        let spec = chain.configured_spec();
+        let accounts: Vec<_> = spec.accounts.iter().map(|it| it.address).collect();
+        json!({"digest": identity.cluster_id, "accounts": accounts, "rules": public_rules(spec)})
+    });
     Ok(Json::object(|o| {
+        if let Some(first) = &first {
+            o.text("firstRules", &first.to_string());
+        }
         o.data("clusterId", identity.cluster_id);
         o.data("founders", identity.founders);
         o.number("genesisTimestamp", identity.genesis_timestamp);

@@ -20,7 +20,10 @@ mod route;
 mod shared;
 mod websocket;
 
-use super::{Listen, RpcConfig, cluster_watch, context::Context, methods::status_json};
+use super::{
+    EmbeddedRpc, Listen, RpcConfig, access::Client, caller::Caller, cluster_watch,
+    context::Context, dispatch::Dispatcher, methods::status_json, quota::Group,
+};
 use futures::future::join;
 use hyper::{server::conn::http1, service::service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
@@ -56,6 +59,7 @@ const MAX_HEAD_BYTES: usize = 64 * 1024;
 #[derive(Debug)]
 pub struct RpcServer {
     local_addr: SocketAddr,
+    context: Arc<Context>,
     stop: watch::Sender<bool>,
     accepting: Vec<JoinHandle<()>>,
     connections: Arc<Semaphore>,
@@ -69,6 +73,19 @@ impl RpcServer {
     /// Returns the main address.
     pub fn local_addr(&self) -> SocketAddr {
         self.local_addr
+    }
+
+    /// Returns its methods for another server, whose clients count as other machines.
+    pub fn embedded(&self) -> EmbeddedRpc {
+        let dispatcher = Dispatcher::new(Arc::clone(&self.context));
+        let quota = self.context.workers.quota(Group::Remote);
+        let caller = Caller {
+            client: Client::Remote,
+            threads: Arc::clone(&quota.threads),
+            quota: Arc::clone(quota),
+            ..Caller::local(&self.context)
+        };
+        EmbeddedRpc::of(Arc::new(dispatcher), caller)
     }
 
     /// Stops accepting connections. Running calls are answered within a time limit.
@@ -143,7 +160,7 @@ pub(super) async fn start(
     let connections = Arc::new(Semaphore::new(max_connections as usize));
     let file_connections = Arc::new(Semaphore::new(max_connections as usize));
     tokio::spawn(watch_cluster(Arc::clone(&context), stopped.clone()));
-    tokio::spawn(tick_filters(context, stopped));
+    tokio::spawn(tick_filters(Arc::clone(&context), stopped));
     let (ipc, file) = start_ipc(config.ipc.as_deref(), &shared, &file_connections)?.unzip();
     let accepting = listeners.into_iter().map(|listener| {
         let (shared, connections) = (Arc::clone(&shared), Arc::clone(&connections));
@@ -151,6 +168,7 @@ pub(super) async fn start(
     });
     Ok(RpcServer {
         local_addr,
+        context,
         stop,
         accepting: accepting.chain(ipc).collect(),
         connections,

@@ -35,11 +35,12 @@ fn identity_of(config: &ClusterConfig) -> Identity {
         cluster_id: config.cluster_id(),
         founders: config.initial_members_digest(),
         genesis_timestamp: config.chain.genesis.timestamp,
+        first_rules: None,
     }
 }
 
 /// The members of [`BASE`] and a third one, the first of them gone.
-fn members() -> Vec<Listed> {
+fn members() -> Vec<Member> {
     [
         (
             2,
@@ -53,7 +54,7 @@ fn members() -> Vec<Listed> {
         ),
     ]
     .into_iter()
-    .map(|(id, name, key)| Listed {
+    .map(|(id, name, key)| Member {
         id,
         name: name.to_owned(),
         public_key: key.to_owned(),
@@ -133,7 +134,7 @@ async fn a_new_member_is_waited_for_at_a_node_that_is_behind() {
                 })
             });
             let listed: Vec<Value> = listed.collect();
-            let body = json!({"jsonrpc": "2.0", "id": 1, "result": listed}).to_string();
+            let body = json!({"jsonrpc": "2.0", "id": 0, "result": listed}).to_string();
             let answer = format!(
                 "HTTP/1.1 200 OK\r\ncontent-length: {}\r\n\r\n{body}",
                 body.len()

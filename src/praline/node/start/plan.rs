@@ -76,6 +76,8 @@ pub(super) fn plan(
     } else if let Some(adopted) = siblings.iter().find_map(|it| with_rules_of(&config, it)) {
         // Changed settings are left to the members that know the last start.
         config = adopted;
+    } else if let Some(first) = FirstRules::of_config(&config)? {
+        resume(&mut config, &first)?;
     } else if let Some(first) = own.iter().find_map(FirstRules::of) {
         changes = Some(resume(&mut config, &first)?);
     }

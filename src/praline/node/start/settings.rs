@@ -30,6 +30,7 @@ use praline_replica::{
     Replica,
     api::{Backend, WriteError},
 };
+use serde::Deserialize;
 use serde_json::{Map, Value};
 use std::{
     collections::BTreeSet,
@@ -62,6 +63,30 @@ impl<'a> FirstRules<'a> {
             accounts: last.map(|kept| kept.first_accounts.clone()),
             last,
         })
+    }
+
+    /// Reads the config's `cluster.first_rules`.
+    pub(super) fn of_config(config: &ClusterConfig) -> Result<Option<Self>, NodeError> {
+        #[derive(Deserialize)]
+        struct Given {
+            digest: B256,
+            accounts: Vec<Address>,
+            rules: Value,
+        }
+        let Some(text) = &config.first_rules else {
+            return Ok(None);
+        };
+        let given: Given = serde_json::from_str(text).map_err(|source| NodeError::FirstRules {
+            config: config.name(),
+            source,
+        })?;
+        Ok(Some(Self {
+            place: Path::new("cluster.first_rules"),
+            text: given.rules.to_string(),
+            digest: Some(given.digest),
+            accounts: Some(given.accounts),
+            last: None,
+        }))
     }
 
     /// Returns the rules with their accounts. `asked` provides the keys, and values that older versions did not have.
@@ -124,6 +149,12 @@ pub(in crate::node) fn resume(
         funded,
     };
     Ok(Changes { change, kept })
+}
+
+/// Returns whether a config can continue the chain of its `cluster.first_rules`.
+pub(crate) fn continues_first_rules(config: &ClusterConfig) -> bool {
+    let first = FirstRules::of_config(config).ok().flatten();
+    first.is_some_and(|first| resume(&mut config.clone(), &first).is_ok())
 }
 
 /// Returns the changes that lead from the chain's start to the config.

@@ -114,11 +114,18 @@ fn each_state_of_the_folders_of_a_whole_cluster_has_its_plan() {
 fn a_single_member_finds_the_first_rules() {
     let sibling = joined(1, json!({}));
     let gas = || config([("chain.gas_limit", "40000000")]);
+    let mut added = gas();
+    added.settle_genesis_time(THEN);
+    let accounts: Vec<_> = first().chain.accounts.iter().map(|it| it.address).collect();
+    let rules = public_rules(&first().chain);
+    let text = json!({"digest": first().cluster_id(), "accounts": accounts, "rules": rules});
+    added.first_rules = Some(text.to_string());
     let stranger = joined(1, json!({"founders": B256::repeat_byte(9)}));
     #[rustfmt::skip]
     let table = [
         (gas(), joined(0, json!({})), vec![], "first rules, open id, changes Some(1)"),
         (gas(), empty("node1"), vec![sibling.clone()], "first rules, open id, changes None"),
+        (added, empty("node1"), vec![], "first rules, open id, changes None"),
         (gas(), empty("node1"), vec![], "new rules, open id, changes None"),
         (gas(), empty("node1"), vec![stranger], "new rules, open id, changes None"),
         (config([("chain.chain_id", "5")]), empty("node1"), vec![sibling], "new rules, open id, changes None"),

@@ -1,0 +1,195 @@
+//! The `cluster_*` methods, typed. [`ClusterApiClient`] extends every jsonrpsee client.
+//!
+//! Members are named as in [`Member::name`]. Faults need `--allow-faults`, and end after `seconds`.
+
+use alloy::primitives::B256;
+use jsonrpsee::proc_macros::rpc;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+/// The methods that control a cluster.
+#[rpc(client, namespace = "cluster")]
+pub trait ClusterApi {
+    /// Returns the cluster's state as this node sees it. It works during any outage.
+    #[method(name = "status")]
+    async fn status(&self) -> RpcResult<Status>;
+
+    /// Returns the leader's name, if this node knows one.
+    #[method(name = "leader")]
+    async fn leader(&self) -> RpcResult<Option<String>>;
+
+    /// Lists the members.
+    #[method(name = "members")]
+    async fn members(&self) -> RpcResult<Vec<Member>>;
+
+    /// Returns the digests that a new machine's config must match, and on request [`Identity::first_rules`].
+    #[method(name = "identity")]
+    async fn identity(&self, with_rules: bool) -> RpcResult<Identity>;
+
+    /// Adds a learner.
+    #[method(name = "addMember")]
+    async fn add_member(&self, member: &NewMember) -> RpcResult<Member>;
+
+    /// Gives a learner a vote.
+    #[method(name = "promoteMember")]
+    async fn promote_member(&self, name: &str) -> RpcResult<bool>;
+
+    /// Removes a member.
+    #[method(name = "removeMember")]
+    async fn remove_member(&self, name: &str) -> RpcResult<bool>;
+
+    /// Transfers the leadership to a member, or to any one, and returns the new leader.
+    #[method(name = "transferLeader")]
+    async fn transfer_leader(&self, to: Option<&str>) -> RpcResult<Option<String>>;
+
+    /// Stores a value under a key in the log.
+    #[method(name = "push")]
+    async fn push(&self, key: &str, value: &Value) -> RpcResult<Note>;
+
+    /// Returns the value under a key.
+    #[method(name = "get")]
+    async fn get(&self, key: &str) -> RpcResult<Option<Note>>;
+
+    /// Returns what a fork has read of its network, as a file for `--fork-facts`.
+    #[method(name = "forkFacts")]
+    async fn fork_facts(&self) -> RpcResult<Value>;
+
+    /// Cuts the connections between groups of members. The others form one more group.
+    #[method(name = "partition")]
+    async fn partition(&self, groups: &[Vec<String>], seconds: Option<f64>) -> RpcResult<Report>;
+
+    /// Delays all messages between members.
+    #[method(name = "delay")]
+    async fn delay(&self, milliseconds: u64) -> RpcResult<Report>;
+
+    /// Drops messages between members with a probability.
+    #[method(name = "drop")]
+    async fn drop_messages(&self, probability: f64) -> RpcResult<Report>;
+
+    /// Suspends a member.
+    #[method(name = "pause")]
+    async fn pause(&self, name: &str, seconds: Option<f64>) -> RpcResult<Report>;
+
+    /// Ends a member's pause.
+    #[method(name = "resume")]
+    async fn resume(&self, name: &str) -> RpcResult<Report>;
+
+    /// Ends all faults.
+    #[method(name = "heal")]
+    async fn heal(&self) -> RpcResult<Report>;
+
+    /// Ends a member, as SIGKILL does.
+    #[method(name = "kill")]
+    async fn kill(&self, name: &str) -> RpcResult<Report>;
+
+    /// Starts a killed member of the same process.
+    #[method(name = "restart")]
+    async fn restart(&self, name: &str) -> RpcResult<Report>;
+}
+
+/// The state of a cluster, as one node sees it.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct Status {
+    /// The node's name.
+    pub node: String,
+    /// Its role: `leader`, `follower`, `candidate` or `learner`.
+    pub role: Option<String>,
+    /// The leader that it follows.
+    pub leader: Option<String>,
+    /// Its Raft term.
+    pub term: u64,
+    /// The last entry that it knows to be committed.
+    pub commit_index: u64,
+    /// The last entry in its chain.
+    pub applied_index: u64,
+    /// Its newest block.
+    pub head: Head,
+    /// The members in its log.
+    pub members: Vec<Member>,
+    /// The reason for which it cannot write now.
+    pub reason: Option<String>,
+}
+
+/// A node's newest block.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+pub struct Head {
+    /// Its number.
+    pub number: u64,
+    /// Its hash.
+    pub hash: B256,
+}
+
+/// A member of a cluster.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct Member {
+    /// Its number, which no other member gets.
+    pub id: u64,
+    /// Its name.
+    pub name: String,
+    /// Its ed25519 key, in hex.
+    pub public_key: String,
+    /// Its role, if the answering node knows it.
+    pub role: Option<String>,
+    /// Whether the answering node has a connection to it.
+    #[serde(default)]
+    pub reachable: bool,
+    /// `host:port` for other members.
+    pub peer_address: String,
+    /// `host:port` for clients.
+    pub rpc_address: String,
+}
+
+/// A member that is to be added.
+#[derive(Clone, Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct NewMember {
+    /// Its name.
+    pub name: String,
+    /// Its ed25519 key, in hex.
+    pub public_key: String,
+    /// `host:port` for other members.
+    pub peer: String,
+    /// `host:port` for clients.
+    pub rpc: String,
+}
+
+/// What the config of a joining machine must match.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct Identity {
+    /// The digest of the settings that the chain began with.
+    pub cluster_id: B256,
+    /// The digest of the initial members.
+    pub founders: B256,
+    /// The time of the genesis block, Unix seconds.
+    pub genesis_timestamp: u64,
+    /// What the chain began with, for `first_rules` in the config's `[cluster]`.
+    pub first_rules: Option<String>,
+}
+
+/// A value under a key.
+#[derive(Clone, Debug, Deserialize)]
+#[non_exhaustive]
+pub struct Note {
+    /// The value.
+    pub value: Value,
+    /// The entry of the log that stored it.
+    pub index: u64,
+    /// That entry's term.
+    pub term: u64,
+}
+
+/// The members that have carried out a command, and the others.
+#[derive(Clone, Debug, Deserialize)]
+#[non_exhaustive]
+pub struct Report {
+    /// Those that have.
+    pub applied: Vec<String>,
+    /// Those that have not answered.
+    pub unreachable: Vec<String>,
+}

@@ -1,0 +1,100 @@
+//! The settings of a [`Cluster`].
+
+use super::{Cluster, Error, Node, driver::Driver};
+use crate::{
+    config::{ClusterConfig, Settings},
+    node,
+};
+use jsonrpsee::http_client::HttpClient;
+use std::{fmt::Display, path::Path, sync::Arc};
+
+/// The number of nodes that survives the loss of one.
+const DEFAULT_NODES: usize = 3;
+
+/// The settings of a [`Cluster`]. It reads neither `PRALINE_…` variables nor a default config file.
+#[derive(Clone, Debug)]
+#[must_use]
+pub struct Builder {
+    nodes: Option<usize>,
+    port: u16,
+    toml: String,
+    settings: Settings,
+}
+
+impl Default for Builder {
+    fn default() -> Self {
+        let builder = Self {
+            nodes: None,
+            port: 0,
+            toml: String::new(),
+            settings: Settings::default(),
+        };
+        builder.set("server.allow_faults", true)
+    }
+}
+
+impl Builder {
+    /// Sets the number of nodes. The default is that of the chain in the data folder, or else 3.
+    pub fn nodes(mut self, count: usize) -> Self {
+        self.nodes = Some(count);
+        self
+    }
+
+    /// Sets the first node's port, which the others follow. The default is 0: free ones.
+    pub fn port(mut self, first: u16) -> Self {
+        self.port = first;
+        self
+    }
+
+    /// Keeps the chain in a folder, or continues the one that is there.
+    pub fn data_dir(self, folder: impl AsRef<Path>) -> Self {
+        self.set("storage.data_dir", folder.as_ref().display())
+    }
+
+    /// Forks a live network; `URL@BLOCK` pins the block.
+    pub fn fork(self, url: impl Display) -> Self {
+        self.set("fork.url", url)
+    }
+
+    /// Sets a key of the config, such as `chain.chain_id`. It counts more than [`Builder::config`].
+    pub fn set(mut self, key: &'static str, value: impl Display) -> Self {
+        self.settings.set_text(key, &value.to_string(), key);
+        self
+    }
+
+    /// Takes the settings of a config file's text, except for its members.
+    pub fn config(mut self, toml: impl Into<String>) -> Self {
+        self.toml = toml.into();
+        self
+    }
+
+    /// Starts the nodes, and returns when all of them serve clients and follow a leader.
+    pub async fn spawn(self) -> Result<Cluster, Error> {
+        let (driver, started) = Driver::start(self.checked()?).await?;
+        let nodes = started.rows.into_iter().map(|row| {
+            let client = HttpClient::builder().max_response_size(u32::MAX);
+            Ok(Node {
+                client: client.build(format!("http://{}", row.rpc))?,
+                name: row.name,
+                address: row.rpc,
+                config: Arc::clone(&started.config),
+                running: started.running.clone(),
+            })
+        });
+        let nodes = nodes.collect::<Result<_, Error>>()?;
+        let cluster = Cluster { nodes, driver };
+        cluster.leader().await?;
+        Ok(cluster)
+    }
+
+    fn checked(&self) -> Result<ClusterConfig, Error> {
+        if self.nodes == Some(0) {
+            return Err(Error::Refused("a cluster needs a node".to_owned()));
+        }
+        let config = ClusterConfig::parse(&self.toml, None, &self.settings)?;
+        let count = node::generated_count(config.storage.data_dir.as_deref(), self.nodes)?;
+        let mut config = node::generated(config, count.unwrap_or(DEFAULT_NODES))?;
+        config.listen_from(self.port)?;
+        Ok(config)
+    }
+}

@@ -1,0 +1,175 @@
+#![allow(clippy::unwrap_used)]
+use super::*;
+use crate::api::NewMember;
+use alloy::primitives::U64;
+use jsonrpsee::{
+    core::{EmptyServerParams, client::ClientT as _},
+    rpc_params,
+};
+use serde_json::{Value, json};
+use std::net::TcpStream;
+
+async fn mine(node: &Node) {
+    let mined = node.client().request::<Value, _>("evm_mine", rpc_params![]);
+    mined.await.unwrap();
+}
+
+async fn height(node: &Node) -> u64 {
+    let number = node.client().request("eth_blockNumber", rpc_params![]);
+    number.await.map(|it: U64| it.to()).unwrap()
+}
+
+#[tokio::test]
+async fn a_killed_leader_comes_back_with_the_chain() {
+    let cluster = Cluster::builder().spawn().await.unwrap();
+    let old = cluster.leader().await.unwrap();
+    mine(cluster.node(old)).await;
+    cluster.kill(old).await.unwrap();
+    assert!(TcpStream::connect(cluster.node(old).address).is_err());
+    let again = cluster.kill(old).await.unwrap_err().to_string();
+    assert!(again.contains("does not run"), "{again}");
+    let new = cluster.leader().await.unwrap();
+    assert_ne!(new, old);
+    mine(cluster.node(new)).await;
+    cluster.restart(old).await.unwrap();
+    assert_eq!(height(cluster.node(old)).await, 2);
+    let unknown = cluster.kill(3).await;
+    assert!(matches!(unknown, Err(Error::NoSuchNode { index: 3, .. })));
+}
+
+#[tokio::test]
+async fn the_majority_of_a_partition_goes_on() {
+    let cluster = Cluster::builder().spawn().await.unwrap();
+    let old = cluster.leader().await.unwrap();
+    cluster.partition(&[&[old]]).await.unwrap();
+    mine(cluster.node((old + 1) % 3)).await;
+    assert_ne!(cluster.leader().await.unwrap(), old);
+    let isolated = cluster.node(old).client().status().await.unwrap();
+    assert_eq!(isolated.head.number, 0);
+    cluster.heal().await.unwrap();
+    assert_eq!(height(cluster.node(old)).await, 1);
+}
+
+#[tokio::test]
+async fn twenty_clusters_run_side_by_side() {
+    let spawn = |id: u64| Cluster::builder().set("chain.chain_id", id).spawn();
+    let clusters = futures::future::try_join_all((1..=20).map(spawn)).await;
+    let clusters = clusters.unwrap();
+    for (cluster, id) in clusters.iter().zip(1..) {
+        mine(cluster.node(0)).await;
+        assert_eq!(height(cluster.node(2)).await, 1);
+        let asked = cluster
+            .node(1)
+            .client()
+            .request("eth_chainId", rpc_params![]);
+        assert_eq!(asked.await.map(|it: U64| it.to::<u64>()).unwrap(), id);
+    }
+}
+
+#[tokio::test]
+async fn a_drop_frees_the_ports_and_the_folder() {
+    let folder = tempfile::tempdir().unwrap();
+    let builder = Cluster::builder().data_dir(&folder);
+    let cluster = builder.clone().nodes(2).spawn().await.unwrap();
+    let node = cluster.node(1).clone();
+    let _module = node.rpc_module();
+    mine(&node).await;
+    drop(cluster);
+    assert!(TcpStream::connect(node.address).is_err());
+    let cluster = builder.spawn().await.unwrap();
+    assert_eq!(cluster.nodes().len(), 2);
+    assert_eq!(height(cluster.node(0)).await, 1);
+}
+
+#[tokio::test]
+async fn the_process_outlives_its_last_node() {
+    let folder = tempfile::tempdir().unwrap();
+    let builder = Cluster::builder().nodes(1).data_dir(&folder);
+    let cluster = builder.spawn().await.unwrap();
+    mine(cluster.node(0)).await;
+    cluster.node(0).client().kill("node1").await.unwrap();
+    cluster.restart(0).await.unwrap();
+    assert_eq!(height(cluster.node(0)).await, 1);
+    cluster.stop().await.unwrap();
+}
+
+#[tokio::test]
+async fn wrong_settings_are_errors() {
+    let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let port = taken.local_addr().unwrap().port();
+    for (builder, wanted) in [
+        (Cluster::builder().nodes(0), "needs a node".to_owned()),
+        (Cluster::builder().set("chain.id", 1), "`id`".to_owned()),
+        (Cluster::builder().nodes(1).port(port), port.to_string()),
+    ] {
+        let error = builder.spawn().await.unwrap_err().to_string();
+        assert!(error.contains(&wanted), "{error}");
+    }
+}
+
+#[tokio::test]
+async fn the_typed_client_reads_every_answer() {
+    let cluster = Cluster::builder().spawn().await.unwrap();
+    let leader = cluster.leader().await.unwrap();
+    let (client, other) = (
+        cluster.node(leader).client(),
+        cluster.node((leader + 1) % 3),
+    );
+    assert_eq!(client.members().await.unwrap().len(), 3);
+    let identity = client.identity(false).await.unwrap();
+    assert_eq!(identity.cluster_id, other.config.cluster_id());
+    let note = client.push("key", &json!([1])).await.unwrap();
+    assert_eq!(client.get("key").await.unwrap().unwrap().index, note.index);
+    assert!(client.get("other").await.unwrap().is_none());
+    assert_eq!(client.delay(1).await.unwrap().applied.len(), 3);
+    assert_eq!(client.drop_messages(0.0).await.unwrap().applied.len(), 3);
+    assert_eq!(
+        client.pause(other.name(), None).await.unwrap().applied,
+        [other.name()]
+    );
+    assert_eq!(
+        client.resume(other.name()).await.unwrap().applied,
+        [other.name()]
+    );
+    client.kill(other.name()).await.unwrap();
+    assert_eq!(
+        client.restart(other.name()).await.unwrap().applied,
+        [other.name()]
+    );
+    let mute = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let new = NewMember {
+        name: "late".to_owned(),
+        public_key: "a757d4dbbeb8564e1a3575ba89a12fccaacf2940d86c453da8b3f881d1fcfdba".to_owned(),
+        peer: mute.local_addr().unwrap().to_string(),
+        rpc: "127.0.0.1:0".to_owned(),
+    };
+    assert_eq!(client.add_member(&new).await.unwrap().name, "late");
+    assert!(client.remove_member("late").await.unwrap());
+    let next = client.transfer_leader(None).await.unwrap().unwrap();
+    assert_ne!(next, cluster.node(leader).name());
+}
+
+#[tokio::test]
+async fn the_module_has_all_methods_and_follows_a_restart() {
+    let cluster = Cluster::builder().spawn().await.unwrap();
+    let module = cluster.node(0).rpc_module();
+    let names: std::collections::BTreeSet<_> = module.method_names().collect();
+    assert_eq!(names, praline_rpc::method_names().collect());
+    let call = async |method| {
+        module
+            .call::<_, Value>(method, EmptyServerParams::new())
+            .await
+    };
+    let heads = module.subscribe_unbounded("eth_subscribe", ["newHeads"]);
+    let mut heads = heads.await.unwrap();
+    call("evm_mine").await.unwrap();
+    let (head, _) = heads.next::<Value>().await.unwrap().unwrap();
+    assert_eq!(head["number"], "0x1");
+    let refused = call("cluster_heal").await.unwrap_err().to_string();
+    assert!(refused.contains("--allow-remote-admin"), "{refused}");
+    cluster.kill(0).await.unwrap();
+    let down = call("eth_blockNumber").await.unwrap_err().to_string();
+    assert!(down.contains("node1 does not run"), "{down}");
+    cluster.restart(0).await.unwrap();
+    assert_eq!(call("eth_blockNumber").await.unwrap(), "0x1");
+}
