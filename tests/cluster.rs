@@ -62,6 +62,8 @@ mod membership;
 mod memory;
 #[path = "cluster/methods.rs"]
 mod methods;
+#[path = "cluster/model.rs"]
+mod model;
 #[path = "cluster/namespaces.rs"]
 mod namespaces;
 #[path = "cluster/node_bindings.rs"]
@@ -76,6 +78,8 @@ mod replay;
 mod rules;
 #[path = "cluster/secrets.rs"]
 mod secrets;
+#[path = "cluster/starts.rs"]
+mod starts;
 #[path = "cluster/transfer.rs"]
 mod transfer;
 #[path = "cluster/writes.rs"]

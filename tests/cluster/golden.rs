@@ -9,15 +9,19 @@
 //! | `methods` | three members' logs after every RPC method that writes, without `chain.redb`: the whole log is executed again |
 //! | `changed` | members 1, 2 and 4 after 4 was added and promoted and 3 removed; short logs behind checkpoints |
 //! | `alone` | `praline --nodes 1 --data-dir data` |
+//! | `fork` | a single node on a fork, between a snapshot and its revert; its facts file, dump and backup. 0.1.0 has none |
 //!
-//! Each has `facts.json`, the results of its version. This makes them for a new version, before its formats change:
+//! Each has `facts.json`, the results of its version. This makes them in a new folder with the file `commit`:
 //!
 //! ```sh
-//! PRALINE_OLD=/path/to/praline cargo test --test cluster golden::make -- --ignored
+//! PRALINE_GOLDEN=VERSION PRALINE_OLD=/path/to/praline cargo test --test cluster golden::make -- --ignored
 //! ```
 //!
 //! The tests named `…upgraded…` need the same variable, which may list several programs as `PATH` does; without it they
 //! count as skipped.
+
+#[path = "golden/fork.rs"]
+mod fork;
 
 use crate::{
     backup::{live, settle},
@@ -45,7 +49,7 @@ const RECIPIENT: &str = "0x00000000000000000000000000000000000000aa";
 const LOADED: &str = "0x00000000000000000000000000000000000010ad";
 const PAID: &str = "0x00000000000000000000000000000000bac00003";
 /// The versions whose data is kept.
-const VERSIONS: [&str; 1] = ["0.1.0"];
+const VERSIONS: [&str; 2] = ["0.1.0", "5780f8d"];
 
 fn archive(version: &str, name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -457,16 +461,13 @@ pub(crate) async fn alone_with(
 async fn make() {
     let old = old_programs().pop().expect("PRALINE_OLD names the program");
     let folder = tempfile::tempdir().unwrap();
-    let said = ended(&old, folder.path(), &["--version"]).await.stdout;
-    let version = said
-        .split_whitespace()
-        .nth(1)
-        .expect("a version")
-        .to_owned();
+    let version = std::env::var("PRALINE_GOLDEN").expect("PRALINE_GOLDEN names the folder");
 
+    fork::make(&old, &version).await;
     let cluster = make_three(&old).await;
     pack(cluster, &version, "three").await;
-    let cluster = methods::after_all(start_old(&old, &Options::default()).await).await;
+    let cluster = start_old(&old, &Options::default()).await;
+    let cluster = methods::after_all(cluster, methods_of(&version).leak()).await;
     pack(cluster, &version, "methods").await;
     let cluster = make_changed(&old).await;
     pack(cluster, &version, "changed").await;
@@ -478,6 +479,15 @@ async fn make() {
     program.signal("TERM");
     program.ended().await;
     pack_folder(folder.path(), &archive(&version, "alone"));
+}
+
+/// Returns the table of methods at the commit that a version's folder names.
+fn methods_of(version: &str) -> String {
+    let commit = fs::read_to_string(archive(version, "").with_file_name("commit")).unwrap();
+    let table = format!("{}:tests/cluster/methods.txt", commit.trim());
+    let shown = Command::new("git").args(["show", &table]).output().unwrap();
+    assert!(shown.status.success(), "no {table}");
+    String::from_utf8(shown.stdout).unwrap()
 }
 
 async fn ended(through: &[String], folder: &Path, args: &[&str]) -> Ended {

@@ -25,7 +25,11 @@ struct Row {
 }
 
 fn rows() -> impl Iterator<Item = Row> {
-    let lines = TABLE
+    rows_of(TABLE)
+}
+
+fn rows_of(table: &'static str) -> impl Iterator<Item = Row> {
+    let lines = table
         .lines()
         .filter(|line| !line.is_empty() && !line.starts_with('#'));
     lines.map(|line| {
@@ -321,9 +325,9 @@ impl Bench {
 }
 
 /// Returns a cluster after all calls of the table.
-pub(crate) async fn after_all(cluster: Cluster) -> Cluster {
+pub(crate) async fn after_all(cluster: Cluster, table: &'static str) -> Cluster {
     let mut bench = Bench::new(cluster).await;
-    for row in rows() {
+    for row in rows_of(table) {
         bench.run(&row).await;
     }
     bench.cluster

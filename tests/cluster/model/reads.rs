@@ -1,0 +1,90 @@
+//! Reads all that the steps can change.
+
+use super::{
+    network::{DEV, FUNDED, RING_SLOTS, RINGS, SLOTS, STORE, stored, word},
+    steps::{FRESH, USED_SLOTS},
+};
+use crate::harness::{Connection, quantity};
+use serde_json::{Map, Value, json};
+
+/// The calls that read a chain.
+pub(super) struct Reads {
+    calls: Vec<(&'static str, Value)>,
+    is_fork: bool,
+}
+
+impl Reads {
+    pub(super) async fn of(node: &mut Connection) -> Self {
+        let info = node.call("anvil_nodeInfo", json!([])).await.unwrap();
+        let forked = info["forkConfig"]["forkBlockNumber"].as_u64();
+        let first = u128::from(forked.unwrap_or(0)) + 1;
+        let mut calls = vec![("eth_blockNumber", json!([])), ("eth_chainId", json!([]))];
+        for account in DEV.into_iter().chain([FUNDED, FRESH, STORE]) {
+            let methods = ["eth_getBalance", "eth_getTransactionCount", "eth_getCode"];
+            calls.extend(methods.map(|method| (method, json!([account, "latest"]))));
+        }
+        let rings = RINGS.map(|ring| (ring, RING_SLOTS));
+        for (contract, slots) in [(STORE, USED_SLOTS)].into_iter().chain(rings) {
+            let read = |slot| ("eth_getStorageAt", json!([contract, word(slot), "latest"]));
+            calls.extend((0..slots).map(read));
+        }
+        for number in first..=quantity(&info["currentBlockNumber"]) {
+            let number = format!("{number:#x}");
+            let block = json!([number, false]);
+            let block = node.call("eth_getBlockByNumber", block).await.unwrap();
+            for hash in block["transactions"].as_array().into_iter().flatten() {
+                calls.push(("eth_getTransactionReceipt", json!([hash])));
+            }
+            calls.push(("eth_getBlockByNumber", json!([number, true])));
+            let range = json!([{"fromBlock": number, "toBlock": number}]);
+            calls.push(("eth_getLogs", range));
+        }
+        let is_fork = forked.is_some();
+        Self { calls, is_fork }
+    }
+
+    pub(super) fn is_fork(&self) -> bool {
+        self.is_fork
+    }
+
+    /// Returns the answers by their calls.
+    pub(super) async fn ask(&self, node: &mut Connection) -> Value {
+        let mut answers = Map::new();
+        for (method, params) in &self.calls {
+            let answer = node.call(method, params.clone()).await;
+            let answer = answer.unwrap_or_else(|error| json!({"error": error.to_string()}));
+            answers.insert(format!("{method} {params}"), answer);
+        }
+        Value::Object(answers)
+    }
+}
+
+/// Asserts equality, and names the place of the first difference.
+pub(super) fn assert_same(place: &str, one: &Value, other: &Value) {
+    match (one, other) {
+        (Value::Object(left), Value::Object(right)) => {
+            for key in left.keys().chain(right.keys()).filter(|_| left != right) {
+                assert_same(&format!("{place}: {key}"), &one[key], &other[key]);
+            }
+        }
+        (Value::Array(left), Value::Array(right)) if left.len() == right.len() => {
+            for (index, (one, other)) in left.iter().zip(right).enumerate() {
+                assert_same(&format!("{place}[{index}]"), one, other);
+            }
+        }
+        _ => assert!(one == other, "{place}:\n{one}\n{other}"),
+    }
+}
+
+/// Asserts the fourth law, for slots that no step has touched.
+pub(super) async fn assert_unwritten(node: &mut Connection, is_fork: bool) {
+    for slot in USED_SLOTS..SLOTS {
+        let read = node.call("eth_getStorageAt", json!([STORE, word(slot), "latest"]));
+        let wanted = if is_fork { stored(slot) } else { word(0) };
+        match read.await {
+            Ok(value) => assert_eq!(value, wanted, "law 4: slot {slot}"),
+            // A fork that a client has made keeps its URL to itself.
+            Err(error) => assert!(error.to_string().contains("--fork-url"), "law 4: {error}"),
+        }
+    }
+}
