@@ -96,3 +96,16 @@ async fn members_without_the_final_amsterdam_get_neither_its_forks_nor_its_block
     }
     assert_eq!(cluster.entries(), 0);
 }
+
+#[tokio::test]
+async fn an_impersonated_account_is_listed_once_all_members_can_read_that() {
+    let cluster = cluster();
+    for (protocol, is_listed) in [(0, false), (1, false), (2, true)] {
+        cluster.set_protocol(&[3], protocol);
+        let cheat = Cheat::ImpersonateListed { address: to() };
+        cluster.node(2).write(Write::Cheat(cheat)).await.unwrap();
+        let settings = cluster.node(2).local().settings().clone();
+        assert!(settings.is_impersonated(&to()));
+        assert_eq!(settings.listed.contains(&to()), is_listed);
+    }
+}
