@@ -23,6 +23,7 @@ use praline_chain::{
     Chain, Positions,
     archive::{Archive, StoreError},
     command::{Cheat, Write},
+    view::View,
 };
 use praline_consensus::AppliedState;
 use praline_types::LogPosition;
@@ -64,6 +65,12 @@ impl BranchPoint {
     /// Returns the chain.
     pub fn chain(&self) -> &Arc<Chain> {
         &self.chain
+    }
+
+    /// Returns the chain with its history.
+    pub fn view(&self) -> View {
+        let now_ms = self.main.environment.now_ms();
+        View::new(Arc::clone(&self.chain), Arc::clone(&self.archive), now_ms)
     }
 
     /// Starts a branch, whose history counts against `memory`. It ends with the last clone of the replica.

@@ -100,6 +100,20 @@ impl Call {
         self.caller.quota.upstream.acquire().await.ok()
     }
 
+    /// Returns the URL of a path such as `/branch/a`, as this call's client reaches it.
+    pub(crate) fn url_of(&self, path: &str) -> String {
+        let configured = || {
+            let status = self.backend.status();
+            let own = status.members.into_iter().find(|it| it.id == status.node);
+            let address = own.map(|own| own.member.rpc_address);
+            format!("http://{}", address.unwrap_or_default())
+        };
+        let server = self.caller.server_url.as_deref();
+        let server = server.map_or_else(configured, str::to_owned);
+        let endpoint = self.endpoint.as_deref().unwrap_or_default();
+        format!("{server}{}{path}", endpoint.trim_end_matches('/'))
+    }
+
     /// Returns the printer for executions of this call.
     pub(crate) fn printer(&self) -> &ExecutionPrinter {
         static SILENT: LazyLock<ExecutionPrinter> = LazyLock::new(ExecutionPrinter::default);

@@ -25,6 +25,8 @@ pub(crate) struct Caller {
     pub(crate) threads: Arc<Semaphore>,
     /// Its subscriptions, if its connection supports them.
     pub(crate) session: Option<Arc<Session>>,
+    /// The URL at which it reaches this node, without a path; `None`: it uses none.
+    pub(crate) server_url: Option<Arc<str>>,
 }
 
 impl Caller {
@@ -37,6 +39,7 @@ impl Caller {
             threads: Arc::clone(&quota.threads),
             quota: Arc::clone(quota),
             session: None,
+            server_url: None,
         }
     }
 

@@ -53,6 +53,8 @@ pub struct RpcConfig {
     pub websockets: bool,
     /// Whether browsers get the page of the cluster.
     pub page: bool,
+    /// Whether paths such as `/1` are branches, as in prool's pool.
+    pub numbered_branches: bool,
     /// The folder of a compiler's artifacts.
     pub artifacts: Option<PathBuf>,
     /// Restarts killed members of this process.
@@ -92,6 +94,7 @@ impl RpcConfig {
             endpoint: None,
             websockets: true,
             page: true,
+            numbered_branches: false,
             artifacts: None,
             restart: None,
             ipc: None,
@@ -159,6 +162,14 @@ pub struct ServerConfig {
     pub filter_changes_max: NonZeroU32,
     /// The time after which an unused filter is removed, seconds.
     pub filter_idle_seconds: NonZeroU64,
+    /// Whether paths such as `/1` are branches, as in prool's pool.
+    pub branches: bool,
+    /// The number of branches of a node.
+    pub branches_max: u32,
+    /// The memory of the history that all branches add, bytes.
+    pub branch_bytes_max: u64,
+    /// The time after which an unused branch is deleted, seconds; 0: never.
+    pub branch_idle_seconds: u64,
     /// Whether clients may change the chain by other means than transactions.
     pub cheats: bool,
     /// Whether clients may inject faults (`cluster_partition` and related methods).
@@ -197,6 +208,10 @@ impl Default for ServerConfig {
             filter_changes_max: count(limits.filter_changes),
             filter_idle_seconds: NonZeroU64::new(limits.filter_idle.as_secs())
                 .unwrap_or(NonZeroU64::MIN),
+            branches: false,
+            branches_max: count(limits.branches).get(),
+            branch_bytes_max: limits.branch_bytes as u64,
+            branch_idle_seconds: limits.branch_idle.as_secs(),
             cheats: true,
             allow_faults: false,
             allow_remote_admin: false,
@@ -233,6 +248,7 @@ impl ServerConfig {
             endpoint: self.rpc_endpoint.clone(),
             websockets: self.websockets,
             page: self.page,
+            numbered_branches: self.branches,
             errors: self.errors,
             failures: if self.vm_errors_on_rpc_response {
                 Failures::AsGanache
@@ -254,6 +270,9 @@ impl ServerConfig {
             batch_calls: self.batch_calls_max.get() as usize,
             calls_per_connection: self.calls_per_connection_max.get() as usize,
             subscriptions_per_connection: self.subscriptions_per_connection_max as usize,
+            branches: self.branches_max as usize,
+            branch_bytes: usize::try_from(self.branch_bytes_max).unwrap_or(usize::MAX),
+            branch_idle: Duration::from_secs(self.branch_idle_seconds),
             filters: self.filters_max as usize,
             filter_changes: self.filter_changes_max.get() as usize,
             filter_idle: Duration::from_secs(self.filter_idle_seconds.get()),

@@ -3,8 +3,10 @@
 use super::{
     access::Policy,
     artifacts::Artifacts,
+    branches::{Branches, BranchesError},
     cluster_watch::ClusterWatch,
     error::{ErrorProfile, Failures, RpcError},
+    event_bus::EventBus,
     filters::Filters,
     host::Host,
     limits::Limits,
@@ -22,8 +24,8 @@ use praline_replica::{
     api::{Backend, ChainEvent},
     faults::Control,
 };
-use std::sync::Arc;
-use tokio::sync::broadcast;
+use std::sync::{Arc, Weak};
+use tokio::sync::{broadcast, watch};
 
 /// Identifies a cluster in the config of a joining machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,12 +46,12 @@ pub struct Restart(pub Arc<RestartMember>);
 /// The function in [`Restart`].
 pub type RestartMember = dyn Fn(String) -> BoxFuture<'static, Result<(), String>> + Send + Sync;
 
-/// The state that all calls share.
+/// The state that all calls to one chain share: the main chain, or a branch.
 #[derive(derive_more::Debug)]
 #[debug("Context(backend: {:?}, limits: {:?})", backend, limits)]
 pub(crate) struct Context {
     pub(crate) backend: Arc<dyn Backend>,
-    pub(crate) events: broadcast::Sender<ChainEvent>,
+    pub(crate) events: EventBus,
     pub(crate) filters: Filters,
     pub(crate) limits: Limits,
     pub(crate) on_request: OnRequest,
@@ -59,7 +61,7 @@ pub(crate) struct Context {
     pub(crate) faults: Option<Arc<Control>>,
     /// The metrics of `GET /metrics`.
     #[cfg(feature = "server")]
-    pub(crate) metrics: Option<super::metrics::Metrics>,
+    pub(crate) metrics: Option<Arc<super::metrics::Metrics>>,
     /// The authorities of clients.
     pub(crate) policy: Policy,
     pub(crate) printer: ExecutionPrinter,
@@ -74,7 +76,15 @@ pub(crate) struct Context {
     /// Restarts killed members of this process.
     pub(crate) restart: Option<Restart>,
     /// The threads for long work.
-    pub(crate) workers: Workers,
+    pub(crate) workers: Arc<Workers>,
+    /// The branches of the node, which its server owns.
+    pub(crate) branches: Weak<Branches>,
+    /// The name of this chain; `None`: it is the main chain.
+    pub(crate) branch: Option<String>,
+    /// The path of the main chain, if the config names one.
+    pub(crate) endpoint: Option<String>,
+    /// Whether this chain is a branch that was deleted or reset.
+    is_closed: watch::Sender<bool>,
 }
 
 impl Context {
@@ -86,9 +96,14 @@ impl Context {
         on_request: OnRequest,
         host: Arc<dyn Host>,
     ) -> Self {
+        let events = EventBus::from(events);
         Self {
             filters: Filters::new(events.clone(), &limits, Arc::clone(&host)),
-            workers: Workers::new(Arc::clone(&host), &limits),
+            workers: Arc::new(Workers::new(Arc::clone(&host), &limits)),
+            branches: Weak::new(),
+            branch: None,
+            endpoint: None,
+            is_closed: watch::Sender::default(),
             backend,
             events,
             limits,
@@ -106,6 +121,62 @@ impl Context {
             errors: ErrorProfile::default(),
             failures: Failures::default(),
         }
+    }
+
+    /// Creates the context of a branch. It has the rights and shares the limits of this one's node.
+    pub(crate) fn for_branch(
+        &self,
+        name: &str,
+        backend: Arc<dyn Backend>,
+        events: EventBus,
+    ) -> Self {
+        let ExecutionPrinter {
+            console, traces, ..
+        } = &self.printer;
+        Self {
+            branch: Some(name.to_owned()),
+            filters: self.filters.beside(events.clone()),
+            backend,
+            events,
+            printer: ExecutionPrinter::new(console.clone(), traces.clone()),
+            cluster: ClusterWatch::default(),
+            is_closed: watch::Sender::default(),
+            limits: self.limits.clone(),
+            on_request: self.on_request.clone(),
+            host: Arc::clone(&self.host),
+            faults: self.faults.clone(),
+            #[cfg(feature = "server")]
+            metrics: self.metrics.clone(),
+            policy: self.policy,
+            errors: self.errors,
+            failures: self.failures,
+            identity: self.identity,
+            artifacts: self.artifacts.clone(),
+            restart: self.restart.clone(),
+            workers: Arc::clone(&self.workers),
+            branches: Weak::clone(&self.branches),
+            endpoint: self.endpoint.clone(),
+        }
+    }
+
+    /// Returns the branches of the node.
+    pub(crate) fn branches(&self) -> Result<Arc<Branches>, BranchesError> {
+        self.branches.upgrade().ok_or(BranchesError::NoServer)
+    }
+
+    /// Ends the connections of a branch.
+    pub(crate) fn close(&self) {
+        self.is_closed.send_replace(true);
+    }
+
+    /// Waits for [`Self::close`].
+    pub(crate) async fn closed(&self) {
+        // The sender lives as long as `self`.
+        let _ = self
+            .is_closed
+            .subscribe()
+            .wait_for(|is_closed| *is_closed)
+            .await;
     }
 
     /// Reads the chain, at least as new as everything acknowledged before.

@@ -30,7 +30,7 @@ use std::{
     collections::HashMap,
     panic::AssertUnwindSafe,
     pin::{Pin, pin},
-    sync::Arc,
+    sync::{Arc, LazyLock},
     time::Duration,
 };
 use tokio::sync::OwnedSemaphorePermit;
@@ -49,11 +49,14 @@ const VERY_SHORT: Duration = Duration::from_micros(200);
 /// The number of concurrent calls of a batch.
 const CONCURRENT_CALLS: usize = 256;
 
-/// Answers the messages of all connections.
+/// All methods by name. Each branch has a dispatcher, so they share the table.
+static METHODS: LazyLock<HashMap<&'static str, &'static Method>> = LazyLock::new(methods::by_name);
+
+/// Answers the messages of all connections to one chain.
 #[derive(Debug)]
 pub(crate) struct Dispatcher {
     context: Arc<Context>,
-    methods: HashMap<&'static str, &'static Method>,
+    methods: &'static HashMap<&'static str, &'static Method>,
 }
 
 /// A call in a message.
@@ -108,7 +111,7 @@ impl Dispatcher {
     pub(crate) fn new(context: Arc<Context>) -> Self {
         Self {
             context,
-            methods: methods::by_name(),
+            methods: &METHODS,
         }
     }
 

@@ -170,7 +170,7 @@ mod tests {
         let answer = rpc.answer(subscribe).await.unwrap();
         let answer: serde_json::Value = serde_json::from_slice(&answer).unwrap();
         let events = rpc.dispatcher.context().events.clone();
-        events.send(ChainEvent::Replaced).unwrap();
+        events.send(ChainEvent::Replaced);
         let messages = notifications.next().await.unwrap();
         let message: serde_json::Value = serde_json::from_slice(&messages[0]).unwrap();
         assert_eq!(message["params"]["subscription"], answer["result"]);

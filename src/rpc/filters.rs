@@ -12,6 +12,7 @@ use super::{
     answers::too_large,
     block_size::{SHORT_BYTES, block_bytes},
     error::RpcError,
+    event_bus::EventBus,
     format::{Json, log, write_data},
     host::{Host, random_id},
     limits::Limits,
@@ -31,7 +32,7 @@ use std::{
 };
 use tokio::sync::{
     OwnedSemaphorePermit, Semaphore,
-    broadcast::{Receiver, Sender, error::TryRecvError},
+    broadcast::{Receiver, error::TryRecvError},
 };
 
 /// The size of an event beside its blocks, bytes.
@@ -79,7 +80,7 @@ struct Filter {
 }
 
 /// The filters that a group of clients may have.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Room {
     count: usize,
     permits: Arc<Semaphore>,
@@ -121,7 +122,7 @@ struct Inner {
 #[derive(Debug)]
 pub(crate) struct Filters {
     inner: Mutex<Inner>,
-    events: Sender<ChainEvent>,
+    events: EventBus,
     /// The memory of the events.
     budget: ByteBudget,
     /// In the order of [`Group`].
@@ -134,16 +135,28 @@ pub(crate) struct Filters {
 
 impl Filters {
     /// Creates an empty set of filters.
-    pub(crate) fn new(events: Sender<ChainEvent>, limits: &Limits, host: Arc<dyn Host>) -> Self {
+    pub(crate) fn new(events: impl Into<EventBus>, limits: &Limits, host: Arc<dyn Host>) -> Self {
         Self {
             inner: Mutex::default(),
-            events,
+            events: events.into(),
             budget: ByteBudget::new(limits.filter_bytes),
             rooms: [1, 2, 4].map(|parts| Room::new(limits, parts)),
             max_changes: limits.filter_changes,
             max_bytes: limits.response_bytes,
             idle: limits.filter_idle,
             host,
+        }
+    }
+
+    /// Creates an empty set for another chain of the node. All sets have the limits together.
+    pub(crate) fn beside(&self, events: EventBus) -> Self {
+        Self {
+            inner: Mutex::default(),
+            events,
+            budget: self.budget.clone(),
+            rooms: self.rooms.clone(),
+            host: Arc::clone(&self.host),
+            ..*self
         }
     }
 

@@ -79,6 +79,12 @@ pub struct Limits {
     /// Bytes of blocks that all filters share. Filters that are too far behind are removed. The blocks that subscribers
     /// have not read have this limit, too.
     pub filter_bytes: usize,
+    /// Branches of this node.
+    pub branches: usize,
+    /// Bytes of the blocks and old values that all branches have added.
+    pub branch_bytes: usize,
+    /// The time after which an unused branch is deleted, unless it has its own.
+    pub branch_idle: Duration,
     /// Bytes of all large requests in progress. Further ones wait, except for one at a time. Other machines have this
     /// number together, the pages of other sites the same, and the programs of this machine twice as much.
     pub incoming_bytes: usize,
@@ -122,6 +128,9 @@ impl Default for Limits {
             filters: 10_000,
             filter_changes: 100_000,
             filter_idle: Duration::from_mins(5),
+            branches: 4_096,
+            branch_bytes: 1024 * 1024 * 1024,
+            branch_idle: Duration::from_hours(1),
             filter_bytes: 128 * 1024 * 1024,
             incoming_bytes: 64 * 1024 * 1024,
             answer_bytes: 192 * 1024 * 1024,

@@ -3,6 +3,7 @@
 use super::{
     access::Policy,
     artifacts::Artifacts,
+    branches::Branches,
     config::RpcConfig,
     context::Context,
     method_names,
@@ -59,14 +60,17 @@ pub(crate) async fn serve_where(
     context.restart = config.restart.take();
     let collectors = std::mem::take(&mut config.collectors);
     let metrics = Metrics::new(method_names(), Arc::clone(&context.backend), collectors);
-    context.metrics = Some(metrics);
+    context.metrics = Some(Arc::new(metrics));
     context.printer = ExecutionPrinter::new(config.console.clone(), config.traces.clone());
     context.errors = config.errors;
     context.failures = config.failures;
+    context.endpoint.clone_from(&config.endpoint);
+    let branches = Arc::new(Branches::new(&config.limits));
+    context.branches = Arc::downgrade(&branches);
     let context = Arc::new(context);
     if context.printer.is_active() {
         let events = context.events.subscribe();
         tokio::spawn(printing::follow(Arc::downgrade(&context), events));
     }
-    server::start(config, context, is_local).await
+    server::start(config, context, branches, is_local).await
 }

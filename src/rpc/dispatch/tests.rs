@@ -16,7 +16,9 @@ fn serving(
 ) -> (TestCluster, Dispatcher) {
     let (cluster, context) = context(limits);
     let mut dispatcher = Dispatcher::new(context);
-    dispatcher.methods.insert(name, method);
+    let mut methods = dispatcher.methods.clone();
+    methods.insert(name, method);
+    dispatcher.methods = Box::leak(Box::new(methods));
     (cluster, dispatcher)
 }
 

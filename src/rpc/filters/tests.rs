@@ -5,7 +5,7 @@ use alloy::primitives::Address;
 use serde_json::Value;
 use tokio::sync::broadcast;
 
-fn filters(capacity: usize, limits: &Limits) -> (Filters, Sender<ChainEvent>) {
+fn filters(capacity: usize, limits: &Limits) -> (Filters, broadcast::Sender<ChainEvent>) {
     let (events, _) = broadcast::channel(capacity);
     (
         Filters::new(events.clone(), limits, Arc::new(Tokio::default())),

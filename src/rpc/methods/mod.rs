@@ -7,6 +7,7 @@ mod anvil;
 mod artifacts;
 mod blobs;
 mod block_access_lists;
+mod branch;
 mod cluster;
 mod contracts;
 mod debug;
@@ -61,6 +62,7 @@ static TABLES: &[&[Method]] = &[
     artifacts::METHODS,
     blobs::METHODS,
     block_access_lists::METHODS,
+    branch::METHODS,
     cluster::METHODS,
     contracts::METHODS,
     debug::METHODS,

@@ -56,15 +56,32 @@ pub(crate) async fn follow(context: Weak<Context>, mut events: Receiver<ChainEve
         let Some(context) = context.upgrade() else {
             return;
         };
-        match event {
-            ChainEvent::Console(hash) if context.printer.console_callers.reported(hash) => {
-                print_console(context, hash).await;
-            }
-            ChainEvent::Block(block) if context.printer.traces.is_some() => {
-                print_traces_of(context, &block).await;
-            }
-            _ => {}
+        print(context, event).await;
+    }
+}
+
+/// Takes an event of a chain that no task follows.
+pub(crate) fn happened(context: &Arc<Context>, event: &ChainEvent) {
+    let is_printed = match event {
+        ChainEvent::Console(_) => context.printer.wants_console(),
+        ChainEvent::Block(_) => context.printer.traces.is_some(),
+        _ => false,
+    };
+    if is_printed {
+        let printing = print(Arc::clone(context), event.clone());
+        context.host.spawn(Box::pin(printing));
+    }
+}
+
+async fn print(context: Arc<Context>, event: ChainEvent) {
+    match event {
+        ChainEvent::Console(hash) if context.printer.console_callers.reported(hash) => {
+            print_console(context, hash).await;
         }
+        ChainEvent::Block(block) if context.printer.traces.is_some() => {
+            print_traces_of(context, &block).await;
+        }
+        _ => {}
     }
 }
 

@@ -53,7 +53,21 @@ pub(super) fn caller(headers: &HeaderMap, link: &Link, shared: &Shared) -> Calle
         threads: Arc::clone(threads),
         quota: Arc::clone(quota),
         session: None,
+        server_url: server_url(headers),
     }
+}
+
+/// Returns the URL to which a request was sent, without its path. A proxy may have ended TLS.
+fn server_url(headers: &HeaderMap) -> Option<Arc<str>> {
+    let host = headers.get(header::HOST)?.to_str().ok()?;
+    let is_secure = headers
+        .get("x-forwarded-proto")
+        .is_some_and(|it| it == "https");
+    Some(
+        [if is_secure { "https://" } else { "http://" }, host]
+            .concat()
+            .into(),
+    )
 }
 
 /// The files that Docker and Podman create in containers.

@@ -58,6 +58,8 @@ pub(super) enum End {
     Gone,
     #[error("the node is stopping")]
     Stopping,
+    #[error("the branch was deleted or reset")]
+    BranchEnded,
     #[error("there are too many connections (`server.connections_max`)")]
     Crowded,
     #[error("the request is larger than {0} bytes (`server.request_bytes_max`)")]

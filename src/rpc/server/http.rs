@@ -17,7 +17,8 @@ use super::{
     incoming::{self, Room, SPEED_INTERVAL},
     page,
     parts::Parts,
-    route::Route,
+    pool,
+    route::{Refusal, Route, Target},
     shared::{Link, Shared},
     websocket,
 };
@@ -117,6 +118,10 @@ fn allow_origin(
 /// others it may be a secret.
 fn is_path_of_backup(path: &str, client: Client, shared: &Shared) -> bool {
     path.strip_suffix("/backup").is_some_and(|before| {
+        let is_branch = !matches!(Target::of(path, shared), Target::Main | Target::Unknown);
+        if is_branch {
+            return false;
+        }
         shared.endpoint.as_ref().is_none_or(|own| own == before)
             || (before.is_empty() && client == Client::Local)
     })
@@ -139,14 +144,28 @@ fn refusal(
             "This Host is not allowed; add its name with `--allowed-hosts` or in the config.\n",
         ));
     }
-    let is_call = *request.method() == Method::POST || opens_websocket(request, shared);
-    let is_allowed = client::page_is_allowed(headers, &shared.origins, caller.is_quiet);
+    // A `GET` starts and stops an instance, and the images of a page send one without an origin.
+    let is_of_pool = matches!(
+        Target::of(path, shared),
+        Target::Instance(_) | Target::Command(..)
+    ) && *request.method() != Method::OPTIONS;
+    let hides_origin = caller.client == Client::Page && !headers.contains_key(header::ORIGIN);
+    let is_call =
+        *request.method() == Method::POST || opens_websocket(request, shared) || is_of_pool;
+    let is_allowed = client::page_is_allowed(headers, &shared.origins, caller.is_quiet)
+        && !(is_of_pool && hides_origin);
     ((is_call || is_page || is_beacon) && !is_allowed).then(|| {
         text(
             StatusCode::FORBIDDEN,
             "This Origin is not allowed; name it with `--allow-origin` or in the config.\n",
         )
     })
+}
+
+impl From<Refusal> for Response<Parts> {
+    fn from(Refusal { status, sentence }: Refusal) -> Self {
+        plain(status, format!("{sentence}\n").into(), Some(TEXT))
+    }
 }
 
 fn opens_websocket(request: &Request<Incoming>, shared: &Shared) -> bool {
@@ -159,26 +178,45 @@ async fn route(
     shared: &Arc<Shared>,
     link: &Arc<Link>,
 ) -> Response<Parts> {
-    let page = page::find(&request, shared);
+    let path = request.uri().path();
+    let target = Target::of(path, shared);
+    let is_chain = match target {
+        Target::Main => path == shared.rpc_path(),
+        Target::Branch(_) | Target::Instance(_) => true,
+        Target::Command(..) | Target::Unknown => false,
+    };
+    let page = page::find(&request, is_chain, shared);
     if let Some(response) = refusal(&request, &caller, page.is_some(), shared) {
         return response;
     }
-    if let Some(file) = page {
+    let is_preflight = *request.method() == Method::OPTIONS;
+    if is_preflight && target != Target::Unknown {
+        return plain(StatusCode::OK, Bytes::new(), None);
+    }
+    if let Some(file) = page.filter(|_| !is_chain) {
         return page::answer(file, request.headers());
     }
     let is_get = matches!(*request.method(), Method::GET | Method::HEAD);
-    if is_get && request.uri().path() == HEALTH && !websocket::is_upgrade(&request) {
+    let is_health = path == HEALTH || (shared.numbered_branches && path == pool::HEALTH);
+    if is_get && is_health && !websocket::is_upgrade(&request) {
         return text(StatusCode::OK, "ok\n");
     }
-    let Some(route) = Route::of(request.uri().path(), shared) else {
-        return text(
-            StatusCode::NOT_FOUND,
-            "There is no resource at this path.\n",
-        );
+    if let Target::Command(name, command) = target {
+        let (main, _cancel) = Call::new(shared.dispatcher.context(), "", &caller);
+        return match pool::command(&main, name, command).await {
+            Ok(json) => plain(StatusCode::OK, json.to_string().into(), Some(JSON)),
+            Err(refusal) => refusal.into(),
+        };
+    }
+    let route = match Route::to(target, &caller, shared).await {
+        Ok(route) => route,
+        Err(refusal) => return refusal.into(),
     };
+    if let Some(file) = page {
+        return page::answer(file, request.headers());
+    }
     match *request.method() {
         Method::POST => call(request, &route, &caller, link).await,
-        Method::OPTIONS => plain(StatusCode::OK, Bytes::new(), None),
         Method::GET if opens_websocket(&request, shared) => {
             let edge = shared.dispatcher.faults().and_then(Faults::edge);
             if edge == Some(EdgeFault::CloseWebSockets) {
@@ -198,7 +236,7 @@ async fn route(
             answer_beacon(&request, &route, &caller).await
         }
         // Tools that wait for a server ask like this.
-        Method::HEAD if request.uri().path() == shared.rpc_path() => text(StatusCode::OK, "ok\n"),
+        Method::HEAD if is_chain => text(StatusCode::OK, "ok\n"),
         Method::GET | Method::HEAD => text(
             StatusCode::BAD_REQUEST,
             "This is a JSON-RPC endpoint: POST a request, or open a WebSocket.\n",
@@ -367,7 +405,7 @@ fn ready(shared: &Shared) -> Response<Parts> {
 }
 
 fn metrics(shared: &Shared) -> Response<Parts> {
-    let metrics = shared.dispatcher.context().metrics.as_ref();
+    let metrics = shared.dispatcher.context().metrics.as_deref();
     match metrics.map(Metrics::page) {
         Some(Ok(page)) => plain(StatusCode::OK, page.into(), Some(OPENMETRICS)),
         _ => text(StatusCode::NOT_FOUND, "This server keeps no metrics.\n"),

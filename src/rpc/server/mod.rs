@@ -16,13 +16,14 @@ mod ipc;
 mod outgoing;
 mod page;
 mod parts;
+mod pool;
 mod route;
 mod shared;
 mod websocket;
 
 use super::{
-    EmbeddedRpc, Listen, RpcConfig, access::Client, caller::Caller, cluster_watch,
-    context::Context, dispatch::Dispatcher, methods::status_json, quota::Group,
+    EmbeddedRpc, Listen, RpcConfig, access::Client, branches::Branches, caller::Caller,
+    cluster_watch, context::Context, dispatch::Dispatcher, methods::status_json, quota::Group,
 };
 use futures::future::join;
 use hyper::{server::conn::http1, service::service_fn};
@@ -67,6 +68,8 @@ pub struct RpcServer {
     file_connections: Arc<Semaphore>,
     max_connections: u32,
     _file: Option<SocketFile>,
+    /// The branches, which end with the server.
+    _branches: Arc<Branches>,
 }
 
 impl RpcServer {
@@ -141,6 +144,7 @@ pub(super) use shared::IsLocal;
 pub(super) async fn start(
     config: RpcConfig,
     context: Arc<Context>,
+    branches: Arc<Branches>,
     is_local: IsLocal,
 ) -> io::Result<RpcServer> {
     let (stop, stopped) = watch::channel(false);
@@ -175,6 +179,7 @@ pub(super) async fn start(
         file_connections,
         max_connections,
         _file: file,
+        _branches: branches,
     })
 }
 
@@ -223,13 +228,21 @@ fn start_ipc(
     }
 }
 
+/// Visits the main chain and its branches.
+fn each_chain(main: &Context, visit: impl Fn(&Context)) {
+    visit(main);
+    if let Ok(branches) = main.branches() {
+        branches.map(|_, _, branch| visit(branch));
+    }
+}
+
 async fn watch_cluster(context: Arc<Context>, mut stop: watch::Receiver<bool>) {
     let mut ticks = tokio::time::interval(cluster_watch::PERIOD);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         tokio::select! {
             () = stopped(&mut stop) => return,
-            _ = ticks.tick() => context.cluster.update(|| status_json(&context)),
+            _ = ticks.tick() => each_chain(&context, |chain| chain.cluster.update(|| status_json(chain))),
         }
     }
 }
@@ -239,7 +252,10 @@ async fn tick_filters(context: Arc<Context>, mut stop: watch::Receiver<bool>) {
     loop {
         tokio::select! {
             () = stopped(&mut stop) => return,
-            _ = ticks.tick() => context.filters.tick(),
+            _ = ticks.tick() => each_chain(&context, |chain| chain.filters.tick()),
+        }
+        if let Ok(branches) = context.branches() {
+            branches.expire(context.host.uptime());
         }
     }
 }

@@ -59,8 +59,12 @@ const SECURITY: [(HeaderName, &str); 4] = [
     ),
 ];
 
-/// Returns the file for a request, if it belongs to the page.
-pub(super) fn find(request: &Request<Incoming>, shared: &Shared) -> Option<&'static File> {
+/// Returns the file for a request, if it belongs to the page. `is_chain`: its path is the URL of a chain.
+pub(super) fn find(
+    request: &Request<Incoming>,
+    is_chain: bool,
+    shared: &Shared,
+) -> Option<&'static File> {
     let is_head = *request.method() == Method::HEAD;
     if !shared.page
         || !(is_head || *request.method() == Method::GET)
@@ -69,7 +73,7 @@ pub(super) fn find(request: &Request<Incoming>, shared: &Shared) -> Option<&'sta
         return None;
     }
     let path = request.uri().path();
-    if path == shared.rpc_path() {
+    if is_chain {
         // Tools that wait for a server send `HEAD` and accept any type.
         let is_wanted = is_head || names(request.headers(), &header::ACCEPT, "text/html");
         return FILES.iter().find(|file| is_wanted && file.name == INDEX);

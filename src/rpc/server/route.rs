@@ -1,9 +1,86 @@
 //! Finds what answers at a path. HTTP and WebSocket take the same route.
+//!
+//! *Invariant.* A path that looks like a branch's never leads to the main chain.
 
-use super::{super::dispatch::Dispatcher, shared::Shared};
+use super::{
+    super::{
+        branches::{self, BranchesError},
+        call::Call,
+        caller::Caller,
+        dispatch::Dispatcher,
+    },
+    pool,
+    shared::Shared,
+};
+use hyper::StatusCode;
 use std::sync::Arc;
 
-/// The target of a request.
+/// What a path names.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Target<'a> {
+    /// The main chain. Without an endpoint in the config, this is any other path.
+    Main,
+    /// A branch.
+    Branch(&'a str),
+    /// An instance of prool's pool, which is a branch that its first use makes.
+    Instance(&'a str),
+    /// A command for such an instance, such as `/stop`.
+    Command(&'a str, &'a str),
+    /// Nothing.
+    Unknown,
+}
+
+impl<'a> Target<'a> {
+    /// Reads a path. Those of branches lie behind the endpoint of the config.
+    pub(super) fn of(path: &'a str, shared: &Shared) -> Self {
+        let endpoint = shared.endpoint.as_deref();
+        let before = endpoint.unwrap_or_default().trim_end_matches('/');
+        let Some(rest) = path.strip_prefix(before) else {
+            return Self::Unknown;
+        };
+        let rest = rest.strip_suffix('/').unwrap_or(rest);
+        if let Some(name) = rest.strip_prefix(branches::PREFIX) {
+            return Self::Branch(name);
+        }
+        match pool::instance_of(rest).filter(|_| shared.numbered_branches) {
+            Some((name, "")) => Self::Instance(name),
+            Some((name, command)) => Self::Command(name, command),
+            // A client has appended an empty name.
+            None if branches::PREFIX.strip_suffix('/') == Some(rest) => Self::Unknown,
+            None if endpoint.is_none_or(|own| own == path) => Self::Main,
+            None => Self::Unknown,
+        }
+    }
+}
+
+/// The response to a path at which nothing answers.
+#[derive(Debug)]
+pub(super) struct Refusal {
+    pub(super) status: StatusCode,
+    pub(super) sentence: String,
+}
+
+impl Refusal {
+    pub(super) fn no_resource() -> Self {
+        Self {
+            status: StatusCode::NOT_FOUND,
+            sentence: "There is no resource at this path.".to_owned(),
+        }
+    }
+}
+
+impl From<BranchesError> for Refusal {
+    fn from(error: BranchesError) -> Self {
+        let status = match error {
+            BranchesError::Unknown(_) | BranchesError::NoServer => StatusCode::NOT_FOUND,
+            _ => StatusCode::SERVICE_UNAVAILABLE,
+        };
+        let sentence = error.to_string();
+        Self { status, sentence }
+    }
+}
+
+/// The way of a request's calls.
 #[derive(Clone, Debug)]
 pub(super) struct Route {
     /// Answers its calls.
@@ -11,11 +88,19 @@ pub(super) struct Route {
 }
 
 impl Route {
-    /// Returns the route of a path; `None` if the config names another endpoint.
-    pub(super) fn of(path: &str, shared: &Shared) -> Option<Self> {
-        let is_endpoint = shared.endpoint.as_ref().is_none_or(|own| own == path);
-        is_endpoint.then(|| Self {
-            dispatcher: Arc::clone(&shared.dispatcher),
-        })
+    /// Returns the route to a target.
+    pub(super) async fn to(
+        target: Target<'_>,
+        caller: &Caller,
+        shared: &Shared,
+    ) -> Result<Self, Refusal> {
+        let main = shared.dispatcher.context();
+        let dispatcher = match target {
+            Target::Main => Arc::clone(&shared.dispatcher),
+            Target::Branch(name) => main.branches()?.get(name)?,
+            Target::Instance(name) => pool::started(&Call::new(main, "", caller).0, name).await?,
+            Target::Command(..) | Target::Unknown => return Err(Refusal::no_resource()),
+        };
+        Ok(Self { dispatcher })
     }
 }

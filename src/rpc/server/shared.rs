@@ -31,6 +31,8 @@ pub(super) struct Shared {
     pub(super) websockets: bool,
     /// Whether browsers get the page.
     pub(super) page: bool,
+    /// Whether paths such as `/1` are branches.
+    pub(super) numbered_branches: bool,
     pub(super) stop: watch::Receiver<bool>,
     /// The idle connections of this machine.
     pub(super) local_idle: ConnectionLimiter,
@@ -58,6 +60,7 @@ impl Shared {
             endpoint: config.endpoint.clone(),
             websockets: config.websockets,
             page: config.page,
+            numbered_branches: config.numbered_branches,
             stop,
             local_idle: ConnectionLimiter::default(),
             remote_idle: ConnectionLimiter::default(),

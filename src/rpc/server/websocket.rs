@@ -136,6 +136,7 @@ async fn serve(
     let ended = async {
         tokio::select! {
             () = stopped(&mut stop) => End::Stopping,
+            () = dispatcher.context().closed() => End::BranchEnded,
             () = closed_by_fault => End::Stopping,
         }
     };
@@ -211,7 +212,7 @@ impl Transport for Socket {
 
     async fn close(mut self, end: &End) -> impl AsyncRead + Send + Unpin {
         let code = match end {
-            End::Gone | End::Stopping => CloseCode::Away,
+            End::Gone | End::Stopping | End::BranchEnded => CloseCode::Away,
             End::TooLarge(_) => CloseCode::Size,
             End::Lagged => CloseCode::Policy,
             End::Crowded | End::Busy | End::EventsUnread | End::Skipped => CloseCode::Again,

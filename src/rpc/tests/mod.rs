@@ -2,6 +2,7 @@
 //! Servers over real sockets, in front of three replicas.
 
 mod bad_input;
+mod branches;
 mod chain_changes;
 mod cheats;
 mod clients;

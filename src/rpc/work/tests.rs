@@ -33,6 +33,7 @@ fn connection(workers: &Workers, group: Group, threads: usize) -> Caller {
         quota: Arc::clone(workers.quota(group)),
         threads: Arc::new(Semaphore::new(threads)),
         session: None,
+        server_url: None,
     }
 }
 

@@ -125,6 +125,7 @@ const GROUPS: &[(&str, Of, &[Row])] = &[
         ("server.allow_remote_admin", "--allow-remote-admin", "Allow other machines to change members, inject faults, take backups and import keys"),
         ("server.allowed_hosts", "--allowed-hosts <NAME>...", "Host names of this server for browsers, besides localhost and IP addresses; `*`: any [default: `*` if `--host` allows other machines]"),
         ("server.rpc_endpoint", "--rpc-endpoint <PATH>", "Path of the RPC endpoint, for example /rpc [default: any path]"),
+        ("server.branches", "--branches", "Answer at prool's paths: /1, /2, … are branches of the chain, made at their first use"),
         ("server.page=false", "--no-page", "Do not serve the web page"),
         ("files.artifacts", "--artifacts <DIR>", "Foundry's out/ or Hardhat's artifacts/, for names of contracts and source lines on the web page"),
         ("server.websockets=false", "--no-ws", "Refuse WebSocket connections"),

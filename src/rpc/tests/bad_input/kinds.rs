@@ -364,6 +364,16 @@ fn member(name: &str) -> Row {
                 {"name": "node9", "publicKey": &HASH[2..], "peer": "nowhere", "rpc": "127.0.0.1:2"},
             ]),
         ),
+        "BranchName" => (
+            "name",
+            json!("a"),
+            json!([1, true, [], {}, "", "a/b", "a".repeat(65)]),
+        ),
+        "BranchOptions" => (
+            "{name?, from?, block?, ttl?}",
+            json!({"ttl": 60}),
+            json!([1, true, "a", [], {"name": 1}, {"from": ""}, {"block": true}, {"ttl": -1}, {"form": "a"}]),
+        ),
         "MemberKey" => (
             "name or number",
             json!("node9"),
