@@ -25,7 +25,7 @@
 pub mod api;
 mod cluster;
 
-pub use cluster::{Builder, Cluster, Error, Node};
+pub use cluster::{Branch, Builder, Cluster, Error, Node};
 pub use jsonrpsee;
 pub use praline_chain::accounts::DevAccount;
 

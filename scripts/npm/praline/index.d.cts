@@ -290,6 +290,8 @@ export interface Provider extends EventEmitter {
   getOptions(): Record<string, Record<string, any>>;
   /** Returns the accounts by address. Blocks until the node has started, which takes some 50 ms. */
   getInitialAccounts(): Record<string, InitialAccount>;
+  /** Makes a copy of the chain. */
+  branch(options?: BranchOptions): Promise<Branch>;
   /** Closes the connection, and stops the node if this provider started it. */
   disconnect(): Promise<void>;
   on<Name extends keyof ProviderEvents>(event: Name, listener: (...args: ProviderEvents[Name]) => void): this;
@@ -299,6 +301,31 @@ export interface Provider extends EventEmitter {
   /** Resolves to the value of the next event. */
   once<Name extends keyof ProviderEvents>(event: Name): Promise<ProviderEvents[Name][0]>;
   off<Name extends keyof ProviderEvents>(event: Name, listener: (...args: ProviderEvents[Name]) => void): this;
+}
+
+export interface BranchOptions {
+  /** 1 to 64 letters, digits, `-` and `_`. Default: a random name. */
+  readonly name?: string;
+  /** The branch to copy. Default: the chain of the provider. */
+  readonly from?: string;
+  /** The last block to copy: a number, a hash or a tag. Default: the newest one. */
+  readonly block?: number | string;
+  /** The seconds without use after which the node deletes the branch; 0: never. Default: an hour. */
+  readonly ttl?: number;
+}
+
+/** The type of `Symbol.asyncDispose`, where the project's `lib` has it. */
+type AsyncDispose = SymbolConstructor extends { readonly asyncDispose: infer Key extends symbol } ? Key : never;
+
+/** A copy of a chain, in the memory of one node. `await using` deletes it at the end of the scope. */
+export interface Branch extends Provider, Record<AsyncDispose, () => Promise<void>> {
+  readonly name: string;
+  readonly url: string;
+  readonly webSocketUrl: string;
+  /** Makes the branch what it was at its beginning. Its subscriptions and filters end. */
+  reset(): Promise<void>;
+  /** Deletes the branch, as `disconnect` does. */
+  close(): Promise<void>;
 }
 
 /** ganache's name of the type. */
@@ -322,6 +349,8 @@ export interface Server extends EventEmitter {
   listen(port: number | string, host?: string): Promise<void>;
   listen(port: number | string, callback: (error: Error | null) => void): void;
   listen(port: number | string, host: string, callback: (error: Error | null) => void): void;
+  /** Makes a copy of the chain. */
+  branch(options?: BranchOptions): Promise<Branch>;
   address(): { address: string; family: string; port: number } | undefined;
   close(): Promise<void>;
   on(event: 'open' | 'close', listener: () => void): this;
@@ -346,6 +375,8 @@ export interface Cluster extends EventEmitter {
   getInitialAccounts(): Record<string, InitialAccount>;
   /** Returns the number of the leader; `undefined` without a leader. */
   leader(): Promise<number | undefined>;
+  /** Makes a copy of the chain in the memory of a node, by default the first. */
+  branch(options?: BranchOptions, node?: number): Promise<Branch>;
   /** Kills a node, as in a crash. It takes the result of `leader`, and rejects `undefined`. */
   kill(node: number | undefined): Promise<void>;
   /** Stops a node if it runs, and starts it again on its data. */

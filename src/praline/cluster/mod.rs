@@ -3,12 +3,14 @@
 //! *Invariants.* It has threads of its own, so it also works under a tokio runtime with one thread. It touches no
 //! signal, prints nothing and never ends the process.
 
+mod branch;
 mod builder;
 mod driver;
 mod rpc_module;
 #[cfg(test)]
 mod tests;
 
+pub use branch::Branch;
 pub use builder::Builder;
 
 use crate::{

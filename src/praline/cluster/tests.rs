@@ -173,3 +173,23 @@ async fn the_module_has_all_methods_and_follows_a_restart() {
     cluster.restart(0).await.unwrap();
     assert_eq!(call("eth_blockNumber").await.unwrap(), "0x1");
 }
+
+#[tokio::test]
+async fn branches_are_chains_of_their_own_until_they_are_dropped() {
+    let ask = async |client: &HttpClient, method: &str| -> Value {
+        client.request(method, rpc_params![]).await.unwrap()
+    };
+    let cluster = Cluster::builder().nodes(1).spawn().await.unwrap();
+    mine(cluster.node(0)).await;
+    let chain = cluster.branch().await.unwrap();
+    ask(chain.client(), "evm_mine").await;
+    let child = chain.branch().await.unwrap();
+    chain.reset().await.unwrap();
+    assert_eq!(ask(chain.client(), "eth_blockNumber").await, "0x1");
+    drop(chain);
+    while ask(child.client(), "branch_list").await.get(1).is_some() {
+        tokio::task::yield_now().await;
+    }
+    assert_eq!(ask(child.client(), "eth_blockNumber").await, "0x2");
+    assert_eq!(height(cluster.node(0)).await, 1);
+}

@@ -160,6 +160,11 @@ class Cluster extends EventEmitter {
     return undefined;
   }
 
+  /** Makes a branch in the memory of a node: a copy of the chain with a provider of its own. */
+  async branch(options, index = 0) {
+    return this.providers[this.#node(index).index].branch(options);
+  }
+
   /** Kills a node with SIGKILL, as in a crash. Acknowledged writes are on disk. */
   async kill(index) {
     await this.#node(index).process.kill();

@@ -173,9 +173,20 @@ class Provider extends Emitter {
     return this._initialAccounts();
   }
 
+  /** Makes a branch: a copy of the chain with a provider of its own. */
+  branch(options) {
+    // A branch is a provider, so its module needs this one first.
+    return require('./branch.cjs').makeBranch(this, options);
+  }
+
   /** Closes the connection, and stops the node if this provider started it. */
   async disconnect() {
     this._isClosed = true;
+    await this._closeSocket();
+    await this._stop();
+  }
+
+  async _closeSocket() {
     const connection = await this._connection?.catch(() => undefined);
     if (connection) {
       const closed = new Promise((resolve) => connection.socket.once('close', resolve));
@@ -185,8 +196,7 @@ class Provider extends Emitter {
       await closed;
       clearTimeout(timer);
     }
-    await this._stop();
   }
 }
 
-module.exports = { Provider, ProviderRpcError };
+module.exports = { DISCONNECTED, Provider, ProviderRpcError };

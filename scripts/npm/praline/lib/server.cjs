@@ -87,6 +87,11 @@ class Server extends Emitter {
     return this.status === ServerStatus.open ? this.#address : undefined;
   }
 
+  /** Makes a branch: a copy of the chain with a provider of its own. */
+  branch(options) {
+    return this.provider.branch(options);
+  }
+
   close() {
     this.#closing ??= this.#close();
     return this.#closing;

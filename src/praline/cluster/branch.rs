@@ -1,0 +1,100 @@
+//! Branches: a chain for each test, from one cluster.
+
+use super::{Cluster, Error, Node};
+use jsonrpsee::{core::client::ClientT as _, http_client::HttpClient, rpc_params};
+use serde::Deserialize;
+use serde_json::{Value, json};
+use tokio::runtime::Handle;
+
+/// A copy of a chain at a URL of its own, in the memory of one node. Dropping it deletes it.
+#[derive(derive_more::Debug)]
+#[debug("Branch({url})")]
+pub struct Branch {
+    name: String,
+    url: String,
+    client: HttpClient,
+    /// The client of its node's main chain.
+    node: HttpClient,
+}
+
+impl Cluster {
+    /// Makes a branch of the chain at the first running node.
+    pub async fn branch(&self) -> Result<Branch, Error> {
+        Branch::create(self.any_running()?, None).await
+    }
+}
+
+impl Node {
+    /// Makes a branch of the chain, which ends when this node is killed.
+    pub async fn branch(&self) -> Result<Branch, Error> {
+        Branch::create(&self.client, None).await
+    }
+}
+
+impl Branch {
+    async fn create(node: &HttpClient, from: Option<&str>) -> Result<Self, Error> {
+        #[derive(Deserialize)]
+        struct Made {
+            name: String,
+            url: String,
+        }
+        let options = json!({ "from": from });
+        let Made { name, url } = node.request("branch_create", rpc_params![options]).await?;
+        let client = HttpClient::builder().max_response_size(u32::MAX);
+        Ok(Self {
+            client: client.build(&url)?,
+            name,
+            url,
+            node: node.clone(),
+        })
+    }
+
+    /// Returns its name in `branch_list`.
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
+    /// Returns its URL for JSON-RPC over HTTP.
+    pub fn http_url(&self) -> String {
+        self.url.clone()
+    }
+
+    /// Returns its URL for WebSockets.
+    pub fn ws_url(&self) -> String {
+        self.url.replacen("http", "ws", 1)
+    }
+
+    /// Returns a client of it.
+    pub fn client(&self) -> &HttpClient {
+        &self.client
+    }
+
+    /// Makes a branch of this one, which outlives it.
+    pub async fn branch(&self) -> Result<Self, Error> {
+        Self::create(&self.node, Some(&self.name)).await
+    }
+
+    /// Makes it what it was at its beginning. Its filters end, and its WebSockets are closed.
+    pub async fn reset(&self) -> Result<(), Error> {
+        let _: Value = self
+            .node
+            .request("branch_reset", rpc_params![&self.name])
+            .await?;
+        Ok(())
+    }
+}
+
+impl Drop for Branch {
+    /// Deletes the branch in a task. If the runtime ends before, the branch expires or ends with its node.
+    fn drop(&mut self) {
+        let (node, name) = (self.node.clone(), std::mem::take(&mut self.name));
+        if let Ok(runtime) = Handle::try_current() {
+            runtime.spawn(async move {
+                // The node may be gone, and the branch with it.
+                let _ = node
+                    .request::<Value, _>("branch_delete", rpc_params![name])
+                    .await;
+            });
+        }
+    }
+}
