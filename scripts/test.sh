@@ -96,6 +96,8 @@ if [[ -x "$target_folder/debug/praline" && -d tests/clients/node_modules ]]; the
     fi
     step clients-on-two-of-three node tests/clients/run.mjs two-of-three
     step clients-on-three-in-one node tests/clients/run.mjs three-in-one ethers
+    step clients-on-branch node tests/clients/run.mjs branch
+    step recipes-install npm ci --prefix tests/recipes --ignore-scripts --no-audit --no-fund && step recipes node --test tests/recipes/recipes.test.mjs
     step web3.py-own-on-three node tests/clients/run.mjs three web3_integration
     step npm-package npm ci --prefix tests/npm --ignore-scripts --no-audit --no-fund && step npm-runs node tests/npm/run.mjs
     if step projects-install node tests/projects/install.mjs; then

@@ -1,4 +1,5 @@
-// Starts what the suites run against: anvil, or Praline as one node, as three in a process, as three processes, or as a fork.
+// Starts what the suites run against: anvil, or Praline as one node, as three in a process, as three processes, as a fork,
+// or as a branch.
 
 import { spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -7,6 +8,7 @@ import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { rpc } from './nodes.mjs';
 
 /** Where the project is. */
 export const root = fileURLToPath(new URL('../../../', import.meta.url));
@@ -115,6 +117,10 @@ export function start(command, args, options) {
  * the clock and not for each transaction.
  */
 export async function serve(target, { chainId, blockTimeSeconds } = {}) {
+  if (target === 'branch') {
+    const parent = await serve('three-in-one', { chainId, blockTimeSeconds });
+    return { ...parent, urls: [(await rpc(parent.urls[1], 'branch_create')).url] };
+  }
   const folder = mkdtempSync(join(tmpdir(), 'praline-clients-'));
   const programs = [];
   const listening = /Listening on /g;
@@ -167,7 +173,7 @@ export async function serve(target, { chainId, blockTimeSeconds } = {}) {
       for (let index = 0; index < count; index += 1) restart(index);
       await Promise.all(programs.map((program) => program.until(listening)));
     } else {
-      throw new Error(`unknown target ${target}: anvil, one, three, three-in-one or fork`);
+      throw new Error(`unknown target ${target}: anvil, one, three, three-in-one, fork or branch`);
     }
     const addresses = Array.from({ length: count }, (_, step) => `http://127.0.0.1:${port + step}`);
     return { urls: addresses, programs, stop, restart };
