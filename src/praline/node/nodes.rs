@@ -120,6 +120,9 @@ impl Shared {
 /// The sender of a request's outcome, or of the reason for its refusal.
 type Done = oneshot::Sender<Result<(), String>>;
 
+/// The end of a restart: the member's name, the request, and the member or the reason for its absence.
+type Restarted = (String, Done, Result<Member, String>);
+
 /// A request about a member, by its name.
 #[derive(Debug)]
 enum Request {
@@ -172,7 +175,7 @@ pub(crate) struct Nodes {
     killed: HashMap<String, JoinHandle<Option<Dumped>>>,
     kills: FuturesUnordered<BoxFuture<'static, String>>,
     failures: FuturesUnordered<BoxFuture<'static, (String, String)>>,
-    starting: FuturesUnordered<BoxFuture<'static, (String, Done, Result<Member, String>)>>,
+    starting: FuturesUnordered<BoxFuture<'static, Restarted>>,
     /// Requests to restart members whose kill has not acted yet.
     early: HashMap<String, Done>,
     /// Resolve with the names of those members when their time is over.

@@ -95,10 +95,10 @@ fn already_mined(chain: &Chain, submission: &mut Submission) -> Option<(u64, u64
 
 /// Refuses a request, or the rest of it. Interval mining has no client, so the log gets the reason.
 fn refuse(submission: Option<Submission>, rejection: Rejection) {
-    match submission {
-        Some(submission) => submission.reply.send(Submitted::Rejected(rejection)),
-        None => tracing::warn!(%rejection, "no block is mined at this interval"),
-    }
+    let Some(submission) = submission else {
+        return tracing::warn!(%rejection, "no block is mined at this interval");
+    };
+    submission.reply.send(Submitted::Rejected(rejection));
 }
 
 /// Returns the refusal of a write whose block fails apart from its transactions, as in a system call.
@@ -121,11 +121,10 @@ impl Producer {
     }
 
     /// Mines a plan for a request, or without one for interval mining.
-    pub(super) async fn mine(&mut self, submission: Option<Submission>, plan: Plan) {
+    pub(super) async fn mine(&mut self, mut submission: Option<Submission>, plan: Plan) {
         let Some(chain) = self.tip_chain() else {
             return;
         };
-        let mut submission = submission;
         let first_number = chain.head().header.number + 1;
         let done = submission.as_mut().and_then(|it| already_mined(chain, it));
         // The check before the first attempt also covers the rest.
@@ -143,8 +142,7 @@ impl Producer {
         let first_number = first_number - already;
         let end_ms = self.environment.monotonic_ms().saturating_add(SLICE_MS);
         let mut left = plan.count.saturating_sub(already);
-        let mut first = already == 0;
-        let mut has_mined = false;
+        let (mut first, mut has_mined) = (already == 0, false);
         while left > 0 {
             self.take_finished().await;
             self.wait_for_slot(ENTRIES_MAX).await;
@@ -181,14 +179,12 @@ impl Producer {
             first = false;
             has_mined = true;
             left -= built.len() as u64;
-            let last = built
-                .last()
-                .map_or(first_number, |one| one.block.header.number);
+            let last = built.last().map(|one| one.block.header.number);
             let answers = submission.as_ref().map(|submission| Answer {
                 request: submission.request,
                 outcome: Some(Outcome::Mined {
                     first: first_number,
-                    last,
+                    last: last.unwrap_or(first_number),
                 }),
                 complete: left == 0 || failpoint::is_enabled(Failpoint::MiningCompletedEarly),
             });

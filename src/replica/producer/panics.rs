@@ -46,7 +46,9 @@ impl Producer {
     pub(super) async fn guarded_group(&mut self, group: Vec<Submission>) {
         let requests: Vec<RequestId> = group.iter().map(|it| it.request).collect();
         let work = async {
-            group.iter().for_each(|it| panic_at_failpoint(&it.write));
+            for submission in &group {
+                panic_at_failpoint(&submission.write);
+            }
             self.transactions(group).await;
         };
         let result = AssertUnwindSafe(work).catch_unwind().await;

@@ -215,11 +215,16 @@ async fn while_filling(
                 .await,
         )
     };
-    members.iter().for_each(|member| member.set_filling(true));
+    let set_filling = |is_filling| {
+        for member in members {
+            member.set_filling(is_filling);
+        }
+    };
+    set_filling(true);
     tokio::select! {
         filled = filling => filled?,
         Some(error) = watch => return Err(error),
     }
-    members.iter().for_each(|member| member.set_filling(false));
+    set_filling(false);
     Ok(())
 }

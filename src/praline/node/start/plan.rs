@@ -69,9 +69,9 @@ pub(super) fn plan(
     if let Some(seconds) = time {
         config.settle_genesis_time(seconds);
     }
-    let with_digest = own.iter().filter(|it| it.identity.is_some());
+    let mut with_digest = own.iter().filter(|it| it.identity.is_some());
     let mut changes = None;
-    if let Some(first) = with_digest.filter_map(FirstRules::of).next() {
+    if let Some(first) = with_digest.find_map(FirstRules::of) {
         changes = Some(resume(&mut config, &first)?);
     } else if let Some(adopted) = siblings.iter().find_map(|it| with_rules_of(&config, it)) {
         // Changed settings are left to the members that know the last start.
