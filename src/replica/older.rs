@@ -32,6 +32,9 @@ pub(super) fn protocol_of(write: &Write) -> Option<(u32, &'static str)> {
             Some((2, "load an empty account"))
         }
         Write::Start(_) => Some((2, "record the steps of a start")),
+        Write::Load(part) | Write::LoadFirst { part, .. } if part.steps.iter().any(is_of_l2) => {
+            Some((NETWORKS, "load blocks of the OP Stack or Arbitrum"))
+        }
         Write::Fork { base, .. } if base.network.is_some() => {
             Some((NETWORKS, "fork with this network's rules or these settings"))
         }
@@ -43,6 +46,10 @@ pub(super) fn protocol_of(write: &Write) -> Option<(u32, &'static str)> {
 
 fn has_access_list(step: &LoadStep) -> bool {
     matches!(step, LoadStep::Block { record, .. } if BlockRecord::has_access_list(record))
+}
+
+fn is_of_l2(step: &LoadStep) -> bool {
+    matches!(step, LoadStep::Block { record, .. } if BlockRecord::is_of_l2(record))
 }
 
 fn has_empty_account(step: &LoadStep) -> bool {

@@ -19,14 +19,15 @@ const FORMAT_FROM_DUMP: u8 = 2;
 /// The same two formats with one more field, the access list.
 const FORMAT_WITH_LIST: u8 = 3;
 const FORMAT_FROM_DUMP_WITH_LIST: u8 = 4;
+/// Added to each of them for a block with a deposit, or with the fields of an L2 in a receipt.
+const OF_L2: u8 = 4;
+const FORMAT_MAX: u8 = FORMAT_FROM_DUMP_WITH_LIST + OF_L2;
 
 /// A stored block that cannot be decoded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BlockCodecError {
     /// Another version of the program wrote the block.
-    #[error(
-        "a block in format {0:?}, but this version reads formats {FORMAT} to {FORMAT_FROM_DUMP_WITH_LIST}"
-    )]
+    #[error("a block in format {0:?}, but this version reads formats {FORMAT} to {FORMAT_MAX}")]
     Format(Option<u8>),
     /// The RLP is damaged.
     #[error("a block that cannot be decoded: {0}")]
@@ -49,12 +50,15 @@ impl BlockRecord {
         let fields = fields.into_iter().chain(list);
         let payload_length = fields.clone().map(Encodable::length).sum();
         let mut out = Vec::with_capacity(payload_length + 10);
-        out.push(match (self.from_dump, list.is_some()) {
+        let format = match (self.from_dump, list.is_some()) {
             (false, false) => FORMAT,
             (true, false) => FORMAT_FROM_DUMP,
             (false, true) => FORMAT_WITH_LIST,
             (true, true) => FORMAT_FROM_DUMP_WITH_LIST,
-        });
+        };
+        let is_l2 = self.receipts.iter().any(|it| it.l2.is_some())
+            || self.transactions.iter().any(|it| it.is_deposit());
+        out.push(if is_l2 { format + OF_L2 } else { format });
         alloy_rlp::Header {
             list: true,
             payload_length,
@@ -75,9 +79,14 @@ impl BlockRecord {
     /// Returns whether the bytes of [`BlockRecord::encode`] have an access list, which version 0.1.0 cannot decode.
     pub fn has_access_list(bytes: &[u8]) -> bool {
         matches!(
-            bytes.first(),
-            Some(&(FORMAT_WITH_LIST | FORMAT_FROM_DUMP_WITH_LIST))
+            plain_format(bytes),
+            Some(FORMAT_WITH_LIST | FORMAT_FROM_DUMP_WITH_LIST)
         )
+    }
+
+    /// Returns whether those bytes have parts of an L2, which version 0.1.0 cannot decode either.
+    pub fn is_of_l2(bytes: &[u8]) -> bool {
+        plain_format(bytes) != bytes.first().copied()
     }
 
     /// Decodes only the version of the state from the bytes of [`BlockRecord::encode`].
@@ -115,11 +124,18 @@ impl BlockRecord {
 
 /// Returns whether a stored block is from a dump, and its RLP.
 fn split(bytes: &[u8]) -> Result<(bool, &[u8]), BlockCodecError> {
-    match bytes.split_first() {
-        Some((&(FORMAT | FORMAT_WITH_LIST), rlp)) => Ok((false, rlp)),
-        Some((&(FORMAT_FROM_DUMP | FORMAT_FROM_DUMP_WITH_LIST), rlp)) => Ok((true, rlp)),
-        other => Err(BlockCodecError::Format(other.map(|(format, _)| *format))),
+    match plain_format(bytes) {
+        Some(FORMAT | FORMAT_WITH_LIST) => Ok((false, &bytes[1..])),
+        Some(FORMAT_FROM_DUMP | FORMAT_FROM_DUMP_WITH_LIST) => Ok((true, &bytes[1..])),
+        other => Err(BlockCodecError::Format(other)),
     }
+}
+
+/// Returns the format of a stored block without [`OF_L2`].
+fn plain_format(bytes: &[u8]) -> Option<u8> {
+    let format = *bytes.first()?;
+    let is_l2 = (FORMAT + OF_L2..=FORMAT_MAX).contains(&format);
+    Some(if is_l2 { format - OF_L2 } else { format })
 }
 
 fn decode_fields(
@@ -186,7 +202,7 @@ struct ReceiptFields {
     gas_used: u64,
     contract_address: Bytes,
     first_log_index: u64,
-    /// Postcard. Only the chains of an L2 have it, whose rules earlier versions cannot read.
+    /// Postcard; see [`OF_L2`].
     l2: Option<Bytes>,
 }
 

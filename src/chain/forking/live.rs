@@ -234,6 +234,10 @@ fn read_transaction(json: &Value, kind: u8) -> Result<SignedTransaction, String>
     let transaction = if kind == DEPOSIT_TYPE {
         let mut fields = json.as_object().cloned().unwrap_or_default();
         fields.retain(|_, value| !value.is_null());
+        // op-geth writes a boolean, and op-alloy reads a quantity.
+        if let Some(Value::Bool(is_system)) = fields.get("isSystemTx") {
+            fields["isSystemTx"] = json!(U64::from(*is_system));
+        }
         let deposit = serde_json::from_value::<Deposit>(fields.into()).map_err(text)?;
         SignedTransaction::of_deposit(
             &deposit,

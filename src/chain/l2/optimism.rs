@@ -62,10 +62,10 @@ pub struct OpRules {
 }
 
 impl Default for OpRules {
-    /// The values of OP Mainnet from Canyon until blocks had their own.
+    /// The values of OP Mainnet from Canyon until blocks had their own, with the fees that anvil and Hardhat have.
     fn default() -> Self {
         Self {
-            upgrade: OpUpgrade::Jovian,
+            upgrade: OpUpgrade::Isthmus,
             denominator: 250,
             elasticity: 6,
             min_base_fee: 0,

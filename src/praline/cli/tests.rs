@@ -512,7 +512,6 @@ fn flags_without_effect_are_accepted_with_one_warning() {
     }
     for words in [
         &["--celo"][..],
-        &["-n", "tempo"],
         &["--flavor", "filecoin"],
         &["--fork.network", "mainnet"],
     ] {
@@ -578,4 +577,18 @@ fn the_commands_of_containers_are_understood() {
     );
     let config = ClusterConfig::load(&folder.join("cluster.toml"), &Settings::default()).unwrap();
     assert_eq!(config.members.len(), 3);
+}
+
+#[test]
+fn a_network_whose_rules_are_not_emulated_is_refused() {
+    assert!(
+        config_of(&["-n", "optimism"])
+            .unwrap()
+            .chain
+            .forks
+            .family
+            .has_deposits()
+    );
+    let error = config_of(&["-n", "tempo"]).unwrap_err().to_string();
+    assert!(error.contains("`tempo` are not emulated"), "{error}");
 }

@@ -156,3 +156,41 @@ async fn what_anvil_has_read_is_enough_without_the_network() {
     assert_eq!(Chain::at(port + 2).await.sum().await, sum);
     stop(third).await;
 }
+
+/// anvil's hash of an impersonated transaction is not that of its bytes.
+#[tokio::test]
+async fn all_members_know_a_replayed_transaction_by_the_network_s_hash() {
+    let folder = tempfile::tempdir().unwrap();
+    let Some((_anvil, anvil_port)) = anvil(folder.path(), &["--auto-impersonate"]).await else {
+        return;
+    };
+    let mut network = Chain::at(anvil_port).await;
+    network
+        .call("anvil_setBalance", json!([FUNDED, "0xffffffffffffffff"]))
+        .await;
+    let sent = json!([{"from": FUNDED, "to": WRITER, "value": "0x5"}]);
+    let hash = network.call("eth_sendTransaction", sent).await;
+    receipt(&mut network, &hash).await;
+    let url = format!("http://127.0.0.1:{anvil_port}");
+    let flags = [
+        "--ephemeral",
+        "--fork-url",
+        &url,
+        "--fork-transaction-hash",
+        hash.as_str().unwrap(),
+    ];
+    let (forked, port) = program(folder.path(), "3", &flags).await;
+    let mut seen = Vec::new();
+    for index in 0..3 {
+        let mut node = Chain::at(port + index).await;
+        let block = node
+            .call("eth_getBlockByNumber", json!(["latest", false]))
+            .await;
+        let receipt = node.call("eth_getTransactionReceipt", json!([hash])).await;
+        assert_eq!(receipt["transactionHash"], block["transactions"][0]);
+        assert_eq!(receipt["status"], "0x1");
+        seen.push((block, receipt));
+    }
+    assert!(seen.iter().all(|it| *it == seen[0]), "{seen:?}");
+    stop(forked).await;
+}

@@ -1,5 +1,8 @@
 //! Tests the flags that select a live network, its block and the options of requests.
 
+#[path = "networks.rs"]
+mod networks;
+
 use super::{proxy::Delivery, *};
 
 /// Forks with these flags, and returns the number of the fork block.

@@ -32,11 +32,13 @@ fn mine(node: &mut TestNode, transactions: &[Arc<SignedTransaction>]) -> Arc<Blo
     assert_same(&node.chain, &restarted.chain);
     let block = restarted.view().block(hash.into()).unwrap().unwrap();
     assert_eq!(block.transactions, transactions);
+    let number = block.header.number;
+    let parent = restarted.view().block((number - 1).into()).unwrap();
     audit_block(
         &restarted.archive,
         &restarted.chain,
-        block.header.number,
-        None,
+        number,
+        parent.as_deref(),
     )
     .unwrap();
     block
@@ -44,7 +46,10 @@ fn mine(node: &mut TestNode, transactions: &[Arc<SignedTransaction>]) -> Arc<Blo
 
 #[test]
 fn each_wei_of_a_transaction_reaches_a_vault() {
-    let mut node = node(FamilyName::Optimism.into());
+    let mut node = node(Family::Optimism(OpRules {
+        upgrade: OpUpgrade::Jovian,
+        ..OpRules::default()
+    }));
     let operator = (U256::from(3) << 64) | U256::from(500);
     for (slot, value) in [
         (1, U256::from(1_000_000_000)),

@@ -84,3 +84,59 @@ fn flags_of_display_and_storage_beat_the_config() {
         (Some("x".into()), false)
     );
 }
+
+/// Returns all of a config that a fork goes by: its choices, and the rules that it does not take from its network.
+fn applied_by_forks(config: &ClusterConfig) -> String {
+    let mut choices = config.fork.options.choices.clone();
+    choices.unapplied = None;
+    let (spec, mut dev) = (&config.chain, config.chain.dev.clone());
+    (dev.clock_from_genesis, dev.create2_deployer) = (false, true);
+    let pool = (spec.order, spec.min_gas_price, spec.auto_impersonate);
+    let rules = (spec.mining, pool, &spec.limits, dev, spec.genesis.coinbase);
+    format!("{choices:?} {rules:?}")
+}
+
+#[test]
+fn a_fork_applies_each_flag_of_the_chain_or_says_that_it_does_not() {
+    let folder = tempfile::tempdir().unwrap();
+    let genesis = folder.path().join("genesis.json");
+    let text =
+        r#"{"config":{"chainId":31337},"gasLimit":"0x1c9c380","difficulty":"0x1","alloc":{}}"#;
+    std::fs::write(&genesis, text).unwrap();
+    let plain = config_of(&[]).unwrap();
+    assert_eq!(plain.fork.options.choices.unapplied, None);
+    let describes_chain = |key: &str| key.starts_with("chain.") || key.starts_with("mining.");
+    let rows = flags::keys().filter(|(_, key)| describes_chain(key));
+    let rows: BTreeSet<&str> = rows.map(|(row, _)| row).collect();
+    assert!(rows.len() > 30, "{rows:?}");
+    for row in rows {
+        let flag = row.split(' ').find(|it| it.starts_with("--")).unwrap();
+        let value = row
+            .split_once('<')
+            .map(|(_, name)| match name.trim_end_matches(['>', '.']) {
+                "FORK" => "cancun",
+                "NAME" => "optimism",
+                "FILE" => genesis.to_str().unwrap(),
+                "ADDRESS" => "0x00000000000000000000000000000000000000aa",
+                "HEX" => "0x01",
+                "ORDER" => "fifo",
+                "MODE" => "strict",
+                "GAS" | "BYTES" => "100000",
+                _ => "7",
+            });
+        let mut words: Vec<&str> = [flag].into_iter().chain(value).collect();
+        if flag == "--mixed-mining" {
+            words.extend(["--block-time", "1"]);
+        }
+        let config = config_of(&words).unwrap();
+        let unapplied = config.fork.options.choices.unapplied.as_ref();
+        match unapplied {
+            Some(sentence) => assert!(sentence.contains(flag), "{flag}: {sentence}"),
+            None => assert_ne!(
+                applied_by_forks(&config),
+                applied_by_forks(&plain),
+                "{flag}"
+            ),
+        }
+    }
+}

@@ -1,0 +1,221 @@
+//! Forks of the OP Stack and of Arbitrum, and the settings of a fork.
+
+use crate::fork::{Chain, FIRST, FUNDED, WRITER, live, program, stop};
+use crate::harness::{quantity, run, unpack};
+use serde_json::{Value, json};
+
+const L1_BLOCK: &str = "0x4200000000000000000000000000000000000015";
+
+fn word(value: u128) -> String {
+    format!("{value:#066x}")
+}
+
+/// Returns the fields of a receipt that do not depend on the hash of its block.
+async fn receipt(chain: &mut Chain, hash: &Value) -> Value {
+    let mut receipt = chain.call("eth_getTransactionReceipt", json!([hash])).await;
+    receipt["blockHash"] = Value::Null;
+    receipt
+}
+
+#[tokio::test]
+async fn a_block_of_the_op_stack_is_replayed_under_another_chain_id_and_is_kept() {
+    let folder = tempfile::tempdir().unwrap();
+    let flags = [
+        "--ephemeral",
+        "--optimism",
+        "--chain-id",
+        "8453",
+        "--no-mining",
+    ];
+    let (network, network_port) = program(folder.path(), "1", &flags).await;
+    let mut origin = Chain::at(network_port).await;
+    // The contract stores its input as L1's base fee.
+    origin
+        .call("anvil_setCode", json!([L1_BLOCK, "0x5f3560015500"]))
+        .await;
+    origin
+        .call(
+            "anvil_setStorageAt",
+            json!([L1_BLOCK, "0x3", word(2_000 << 96)]),
+        )
+        .await;
+    origin.call("evm_mine", json!([])).await;
+    let transfer = json!([{"from": FIRST, "to": WRITER, "value": "0x1"}]);
+    let sent = origin.call("eth_sendTransaction", transfer.clone()).await;
+    let request = json!([{
+        "type": "0x7e", "sourceHash": word(1), "from": FUNDED, "to": L1_BLOCK, "mint": "0x9", "data": word(1_000_000_000),
+    }]);
+    let deposit = origin.call("eth_sendTransaction", request.clone()).await;
+    origin.call("evm_mine", json!([])).await;
+    assert!(
+        origin
+            .error("eth_sendTransaction", request)
+            .await
+            .contains("already known")
+    );
+    let wanted = [
+        receipt(&mut origin, &deposit).await,
+        receipt(&mut origin, &sent).await,
+    ];
+    assert_eq!(
+        (&wanted[0]["type"], &wanted[0]["transactionIndex"]),
+        (&json!("0x7e"), &json!("0x0"))
+    );
+    assert_eq!(quantity(&wanted[1]["l1Fee"]), 3_200_000_000);
+
+    let url = format!("http://127.0.0.1:{network_port}");
+    let fork = [
+        "--fork-url",
+        &url,
+        "--chain-id",
+        "31337",
+        "--fork-transaction-hash",
+        sent.as_str().unwrap(),
+    ];
+    let same = async |port: u16| {
+        let mut node = Chain::at(port).await;
+        assert_eq!(
+            [
+                receipt(&mut node, &deposit).await,
+                receipt(&mut node, &sent).await
+            ],
+            wanted
+        );
+        assert_eq!(
+            node.call("eth_getBalance", json!([FUNDED, "latest"])).await,
+            "0x9"
+        );
+        node
+    };
+    let flags = [&fork[..], &["--data-dir", "data"]].concat();
+    let (forked, port) = program(folder.path(), "3", &flags).await;
+    for index in 0..3 {
+        same(port + index).await;
+    }
+    let printed = forked.kill().await;
+    assert!(
+        printed.stdout.contains("on the OP Stack"),
+        "{}",
+        printed.stdout
+    );
+    assert_eq!((printed.stdout + &printed.stderr).matches("B20").count(), 1);
+    let flags = [&flags[..], &["--dump-state", "dump.json"]].concat();
+    let (forked, port) = program(folder.path(), "3", &flags).await;
+    let mut node = same(port + 1).await;
+    let trace = node
+        .call(
+            "debug_traceTransaction",
+            json!([deposit, {"tracer": "callTracer"}]),
+        )
+        .await;
+    assert_eq!(trace["gasUsed"], wanted[0]["gasUsed"]);
+    assert_eq!(
+        node.send(transfer[0].clone()).await["l1Fee"],
+        wanted[1]["l1Fee"]
+    );
+    stop(forked).await;
+    let flags = [&fork[..], &["--ephemeral", "--load-state", "dump.json"]].concat();
+    let (loaded, port) = program(folder.path(), "1", &flags).await;
+    same(port).await;
+    stop(loaded).await;
+    stop(network).await;
+}
+
+#[tokio::test]
+async fn a_fork_of_arbitrum_has_both_numbers() {
+    let folder = tempfile::tempdir().unwrap();
+    let (network, network_port) =
+        program(folder.path(), "1", &["--ephemeral", "--chain-id", "42161"]).await;
+    let url = format!("http://127.0.0.1:{network_port}");
+    let (forked, port) = program(folder.path(), "1", &["--ephemeral", "--fork-url", &url]).await;
+    let mut node = Chain::at(port).await;
+    let receipt = node.send(json!({"from": FIRST, "to": WRITER})).await;
+    let block = node
+        .call("eth_getBlockByNumber", json!(["latest", false]))
+        .await;
+    assert_eq!(
+        (&receipt["l1BlockNumber"], &block["l1BlockNumber"]),
+        (&json!("0x1"), &json!("0x1"))
+    );
+    let call = |data| json!([{"to": "0x0000000000000000000000000000000000000064", "data": data}, "latest"]);
+    assert_eq!(
+        node.call("eth_call", call("0xd127f54a")).await,
+        word(42_161)
+    );
+    assert!(
+        node.error("eth_call", call("0x25e16063"))
+            .await
+            .contains("is not emulated")
+    );
+    stop(forked).await;
+    stop(network).await;
+}
+
+#[tokio::test]
+async fn settings_hold_at_the_start_and_after_a_reset() {
+    let folder = tempfile::tempdir().unwrap();
+    let (network, network_port) = live(folder.path()).await;
+    let url = format!("http://127.0.0.1:{network_port}");
+    let settings = "--ephemeral --chain-id 31337 --network-id 5 --gas-limit 50000000 --hardfork cancun --base-fee 1000 --number 9";
+    let settings: Vec<&str> = settings.split(' ').collect();
+    for start in [&["--fork-url", &url][..], &[]] {
+        let (forked, port) = program(folder.path(), "1", &[&settings, start].concat()).await;
+        let mut node = Chain::at(port).await;
+        for is_reset in [start.is_empty(), true] {
+            if is_reset {
+                node.call(
+                    "anvil_reset",
+                    json!([{"forking": {"jsonRpcUrl": url, "blockNumber": 1}}]),
+                )
+                .await;
+            }
+            node.send(json!({"from": FIRST, "to": FUNDED, "gasPrice": "0x3e8"}))
+                .await;
+            let block = node
+                .call("eth_getBlockByNumber", json!(["latest", false]))
+                .await;
+            assert_eq!(
+                (
+                    quantity(&block["gasLimit"]),
+                    quantity(&block["baseFeePerGas"])
+                ),
+                (50_000_000, 1_000)
+            );
+            assert_eq!(block["requestsHash"], Value::Null);
+            assert_eq!(node.call("eth_chainId", json!([])).await, "0x7a69");
+            assert_eq!(node.call("net_version", json!([])).await, "5");
+        }
+        let printed = stop(forked).await;
+        assert!(
+            printed.contains("not applied") && printed.contains("`--number`"),
+            "{printed}"
+        );
+    }
+    stop(network).await;
+}
+
+/// The archive has two folders with forks of one block of the OP Stack: `before` is of the last build without its rules,
+/// and `with` of the first build with them. Each has a transfer, and the second one a deposit, too.
+#[tokio::test]
+async fn forks_of_earlier_builds_replay_and_continue_by_their_own_rules() {
+    let folder = tempfile::tempdir().unwrap();
+    let golden = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cluster/golden");
+    unpack(&golden.join("op-forks.tar.gz"), folder.path());
+    let receipts = std::fs::read(folder.path().join("receipts.json")).unwrap();
+    let receipts: Value = serde_json::from_slice(&receipts).unwrap();
+    for name in ["before", "with"] {
+        let receipts = receipts[name].as_array().unwrap();
+        let ended = run(folder.path(), ["replay", &format!("{name}/node1")]).await;
+        let head = receipts.last().unwrap()["blockHash"].as_str().unwrap();
+        assert!(ended.stdout.contains(head), "{name}: {}", ended.stderr);
+        let (forked, port) = program(folder.path(), "1", &["--data-dir", name]).await;
+        let mut node = Chain::at(port).await;
+        for wanted in receipts {
+            let hash = json!([wanted["transactionHash"]]);
+            assert_eq!(node.call("eth_getTransactionReceipt", hash).await, *wanted);
+        }
+        let next = node.send(json!({"from": FIRST, "to": FIRST})).await;
+        assert_eq!(next["l1Fee"], receipts[0]["l1Fee"], "{name}");
+        stop(forked).await;
+    }
+}

@@ -1,0 +1,170 @@
+//! Deep reads, and providers that answer less than a node of one's own.
+
+use crate::fork::{
+    CONTRACTS, Chain, FIRST, FUNDED, live, program,
+    proxy::{Delivery, Proxy},
+    stop,
+};
+use crate::harness::{PATIENCE, quantity};
+use serde_json::{Value, json};
+use std::time::{Duration, Instant};
+
+const LIST: &str = "0x000000000000000000000000000000000000c0d1";
+/// Follows the slots from the one in its input until one is zero, and logs and returns the last one.
+const WALK: &str = "0x5f355b805480156010579050600256005b505f5260205fa060205ff3";
+/// The length of each list: more than any number of rounds was allowed to be.
+const DEPTH: u64 = 100;
+
+fn word(value: u64) -> String {
+    format!("{value:#066x}")
+}
+
+fn refusal(call: &Value, message: &str) -> Value {
+    json!({"id": call["id"], "error": {"code": -32020, "message": message}})
+}
+
+#[tokio::test]
+async fn dependent_reads_have_no_limit_of_depth() {
+    let folder = tempfile::tempdir().unwrap();
+    let (network, network_port) = live(folder.path()).await;
+    let mut origin = Chain::at(network_port).await;
+    origin.call("anvil_setCode", json!([LIST, WALK])).await;
+    for slot in [1_000, 2_000, 3_000, 4_000]
+        .into_iter()
+        .flat_map(|first| first..first + DEPTH)
+    {
+        origin
+            .call(
+                "anvil_setStorageAt",
+                json!([LIST, word(slot), word(slot + 1)]),
+            )
+            .await;
+    }
+    origin.call("evm_mine", json!([])).await;
+    let proxy = Proxy::start(network_port, Duration::ZERO).await;
+    proxy.rule(|request| {
+        if request.has("eth_createAccessList") {
+            return request.answer(|call| refusal(call, "no such method"));
+        }
+        Delivery::Passed(Duration::ZERO)
+    });
+    let (forked, port) = program(
+        folder.path(),
+        "1",
+        &["--ephemeral", "--fork-url", &proxy.url()],
+    )
+    .await;
+    let mut node = Chain::at(port).await;
+    let walk = |first| json!({"from": FIRST, "to": LIST, "data": word(first), "gas": "0x100000"});
+    assert_eq!(
+        node.call("eth_call", json!([walk(1_000)])).await,
+        word(1_000 + DEPTH)
+    );
+    assert_eq!(
+        node.send(walk(2_000)).await["logs"][0]["data"],
+        word(2_000 + DEPTH)
+    );
+
+    node.call("evm_setAutomine", json!([false])).await;
+    let hash = node.call("eth_sendTransaction", json!([walk(3_000)])).await;
+    node.call("evm_mine", json!([])).await;
+    let receipt = node.call("eth_getTransactionReceipt", json!([hash])).await;
+    assert_eq!(receipt["logs"][0]["data"], word(3_000 + DEPTH));
+
+    // The values are fetched although no block is due.
+    node.call("evm_setIntervalMining", json!([3_600])).await;
+    proxy.seen();
+    node.call("eth_sendTransaction", json!([walk(4_000)])).await;
+    let (last, start) = (json!(format!("{:#x}", 4_000 + DEPTH)), Instant::now());
+    while !proxy
+        .seen()
+        .iter()
+        .flat_map(|it| &it.calls)
+        .any(|call| call["params"][1] == last)
+    {
+        assert!(start.elapsed() < PATIENCE, "the list is not read");
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
+    stop(forked).await;
+    stop(network).await;
+}
+
+/// geth charges its gas cap in `eth_createAccessList`, and dev accounts own nothing on a live network.
+#[tokio::test]
+async fn reads_are_predicted_where_the_prediction_costs_fees() {
+    let folder = tempfile::tempdir().unwrap();
+    let (network, network_port) = live(folder.path()).await;
+    let proxy = Proxy::start(network_port, Duration::ZERO).await;
+    proxy.rule(|request| {
+        // The length of a quantity of more than 1,000 ether.
+        let is_rich = |call: &Value| {
+            call["params"][2][FIRST]["balance"]
+                .as_str()
+                .is_some_and(|it| it.len() > 20)
+        };
+        if request.has("eth_createAccessList") && !request.calls.iter().any(is_rich) {
+            return request
+                .answer(|call| refusal(call, "insufficient funds for gas * price + value"));
+        }
+        Delivery::Passed(Duration::ZERO)
+    });
+    let (forked, port) = program(
+        folder.path(),
+        "1",
+        &["--ephemeral", "--fork-url", &proxy.url()],
+    )
+    .await;
+    assert_eq!(proxy.seen().len(), 2);
+    let call = json!([{"from": FIRST, "to": CONTRACTS[0]}]);
+    let sum = Chain::at(network_port).await.sum().await;
+    assert_eq!(Chain::at(port).await.call("eth_call", call).await, sum);
+    assert_eq!(proxy.seen().len(), 3);
+    stop(forked).await;
+    stop(network).await;
+}
+
+#[tokio::test]
+async fn earlier_blocks_are_reached_in_full() {
+    let folder = tempfile::tempdir().unwrap();
+    let (network, network_port) = live(folder.path()).await;
+    let mut origin = Chain::at(network_port).await;
+    origin.call("anvil_mine", json!([1_000])).await;
+    let proxy = Proxy::start(network_port, Duration::ZERO).await;
+    proxy.rule(|request| {
+        let filter = &request.calls[0]["params"][0];
+        if request.has("eth_getLogs")
+            && quantity(&filter["toBlock"]) - quantity(&filter["fromBlock"]) >= 10
+        {
+            return Delivery::Answered(500, refusal(&request.calls[0], "oops").to_string());
+        }
+        Delivery::Passed(Duration::ZERO)
+    });
+    let (forked, port) = program(
+        folder.path(),
+        "1",
+        &["--ephemeral", "--fork-url", &proxy.url()],
+    )
+    .await;
+    let mut node = Chain::at(port).await;
+    let long = format!("0x{}", "00".repeat(600_000));
+    let call = json!({"to": CONTRACTS[0]});
+    for (method, params) in [
+        ("eth_getLogs", json!([{"fromBlock": "0x0"}])),
+        ("eth_call", json!([{"to": FUNDED, "data": long}, "0x1"])),
+        ("trace_callMany", json!([[[call, ["trace"]]], "0x1"])),
+        (
+            "eth_callMany",
+            json!([[{"transactions": [call]}], {"blockNumber": "0x1"}]),
+        ),
+    ] {
+        let wanted = origin.call(method, params.clone()).await;
+        assert_eq!(node.call(method, params).await, wanted, "{method}");
+    }
+    // Reverts with the word 7.
+    let reverting = json!([{"data": "0x60075f5260205ffd"}, "0x1"]);
+    let error = node.error("eth_call", reverting.clone()).await;
+    assert!(error.contains(&word(7)), "{error}");
+    assert_eq!(error, origin.error("eth_call", reverting).await);
+    stop(forked).await;
+    stop(network).await;
+}
