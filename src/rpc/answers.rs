@@ -104,6 +104,8 @@ impl<'a> AnswerMemory<'a> {
 pub(crate) struct Outcome {
     member: &'static str,
     json: Vec<u8>,
+    /// See [`RpcError::status`].
+    status: Option<u16>,
 }
 
 impl From<Result<Vec<u8>, RpcError>> for Outcome {
@@ -112,10 +114,12 @@ impl From<Result<Vec<u8>, RpcError>> for Outcome {
             Ok(json) => Self {
                 member: "result",
                 json,
+                status: None,
             },
             Err(error) => Self {
                 member: "error",
                 json: error.to_json(),
+                status: error.status(),
             },
         }
     }
@@ -142,6 +146,8 @@ impl Outcome {
 /// The answer to a message.
 #[derive(Debug, Default)]
 pub(crate) struct Reply {
+    /// The status of HTTP for a single call, if it is not the usual one.
+    pub(crate) status: Option<u16>,
     pieces: Vec<Vec<u8>>,
     counted: Option<Reservation>,
 }
@@ -149,7 +155,10 @@ pub(crate) struct Reply {
 impl Reply {
     /// Creates the answer to a single call.
     pub(crate) fn to_call(id: &str, outcome: Outcome) -> Self {
-        let mut reply = Self::default();
+        let mut reply = Self {
+            status: outcome.status,
+            ..Self::default()
+        };
         reply.add(id, outcome);
         reply
     }
@@ -159,7 +168,7 @@ impl Reply {
     pub(crate) fn text(text: Vec<u8>) -> Self {
         Self {
             pieces: vec![text],
-            counted: None,
+            ..Self::default()
         }
     }
 

@@ -33,6 +33,8 @@ pub(crate) struct Call {
     pub(crate) caller: Caller,
     /// The state that all calls share.
     pub(crate) context: Arc<Context>,
+    /// The blocks by which its reads are behind the chain, at a chaos URL.
+    pub(crate) behind: u64,
     /// Cancels the long work of this call.
     cancel: CancelFlag,
     /// Collects unknown facts of a fork; see [`Self::collecting`].
@@ -58,6 +60,7 @@ impl Call {
             method,
             caller: caller.clone(),
             context: Arc::clone(context),
+            behind: 0,
             cancel: CancelFlag::new(),
             missing: None,
         };
@@ -74,6 +77,7 @@ impl Call {
                 ..Caller::local(context)
             },
             context: Arc::clone(context),
+            behind: 0,
             cancel: CancelFlag::new(),
             missing: None,
         }
@@ -135,7 +139,10 @@ impl Call {
 
     /// Reads the chain, at least as new as everything acknowledged before.
     pub(crate) async fn chain(&self) -> Result<Arc<Chain>, RpcError> {
-        let chain = self.context.chain().await?;
+        let mut chain = self.context.chain().await?;
+        if self.behind > 0 {
+            chain = Arc::new(chain.earlier(self.behind, &**self.backend.archive())?);
+        }
         Ok(match &self.missing {
             Some(missing) if chain.fork().is_some() => Arc::new(chain.collecting(missing)),
             _ => chain,

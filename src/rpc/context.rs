@@ -4,6 +4,7 @@ use super::{
     access::Policy,
     artifacts::Artifacts,
     branches::{Branches, BranchesError},
+    chaos::Providers,
     cluster_watch::ClusterWatch,
     error::{ErrorProfile, Failures, RpcError},
     event_bus::EventBus,
@@ -79,6 +80,8 @@ pub(crate) struct Context {
     pub(crate) workers: Arc<Workers>,
     /// The branches of the node, which its server owns.
     pub(crate) branches: Weak<Branches>,
+    /// The chaos URLs of the node.
+    pub(crate) providers: Arc<Providers>,
     /// The name of this chain; `None`: it is the main chain.
     pub(crate) branch: Option<String>,
     /// The path of the main chain, if the config names one.
@@ -101,6 +104,7 @@ impl Context {
             filters: Filters::new(events.clone(), &limits, Arc::clone(&host)),
             workers: Arc::new(Workers::new(Arc::clone(&host), &limits)),
             branches: Weak::new(),
+            providers: Arc::default(),
             branch: None,
             endpoint: None,
             is_closed: watch::Sender::default(),
@@ -155,6 +159,7 @@ impl Context {
             restart: self.restart.clone(),
             workers: Arc::clone(&self.workers),
             branches: Weak::clone(&self.branches),
+            providers: Arc::clone(&self.providers),
             endpoint: self.endpoint.clone(),
         }
     }

@@ -9,6 +9,7 @@ use super::{
     answers::{AnswerMemory, Outcome, Reply, too_large},
     call::Call,
     caller::Caller,
+    chaos::Provider,
     context::Context,
     error::RpcError,
     forked,
@@ -57,6 +58,8 @@ static METHODS: LazyLock<HashMap<&'static str, &'static Method>> = LazyLock::new
 pub(crate) struct Dispatcher {
     context: Arc<Context>,
     methods: &'static HashMap<&'static str, &'static Method>,
+    /// The faults of a chaos URL, with the honest dispatcher: a branch does not expire while that one is held.
+    chaos: Option<(Arc<Provider>, Arc<Self>)>,
 }
 
 /// A call in a message.
@@ -112,7 +115,22 @@ impl Dispatcher {
         Self {
             context,
             methods: &METHODS,
+            chaos: None,
         }
+    }
+
+    /// Returns a dispatcher of the same chain with the faults of a provider.
+    pub(crate) fn behind(self: Arc<Self>, provider: Arc<Provider>) -> Self {
+        Self {
+            context: Arc::clone(&self.context),
+            methods: self.methods,
+            chaos: Some((provider, self)),
+        }
+    }
+
+    /// Returns the provider of a chaos URL.
+    pub(crate) fn provider(&self) -> Option<&Arc<Provider>> {
+        self.chaos.as_ref().map(|(provider, _)| provider)
     }
 
     /// Returns the context of the methods.
@@ -145,6 +163,9 @@ impl Dispatcher {
                 Some(Reply::to_call(id, outcome).holding(memory))
             }
             Ok(Message::Batch(requests)) => {
+                if let Some(Err(error)) = self.provider().map(|it| it.admit_batch(requests.len())) {
+                    return Some(Reply::to_call("null", self.refusal(error)));
+                }
                 let ids = requests.iter().copied().map(id_bytes);
                 let memory = match AnswerMemory::for_batch(budget, limits.response_bytes, ids) {
                     Ok(memory) => memory,
@@ -344,7 +365,12 @@ impl Dispatcher {
     ) -> Result<Vec<u8>, RpcError> {
         let (call, _cancel) = Call::new(&self.context, name, caller);
         let span = tracing::debug_span!("rpc", method = name);
-        let answering = forked::answer_any(method, call, params).instrument(span);
+        let answering = match self.provider() {
+            // The box keeps the future of an honest call small.
+            Some(provider) => provider.answer(method, call, params).boxed().left_future(),
+            None => forked::answer_any(method, call, params).right_future(),
+        };
+        let answering = answering.instrument(span);
         let Ok(answer) = AssertUnwindSafe(answering).catch_unwind().await else {
             tracing::error!(method = name, "a method panicked");
             return Err(RpcError::internal("the method failed inside the node"));

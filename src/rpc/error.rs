@@ -96,6 +96,8 @@ enum Cause {
     UnknownTransaction(B256),
     /// An error with ganache's text.
     AsGanache,
+    /// A refusal in the words of another provider, with its status of HTTP.
+    Imitated(u16),
 }
 
 /// The data of an outage error.
@@ -137,6 +139,24 @@ impl RpcError {
         match profile {
             ErrorProfile::Geth => self,
             ErrorProfile::Ganache => self.into_ganache(),
+        }
+    }
+
+    /// Returns a refusal of another provider, for a chaos URL.
+    pub(crate) fn imitated(
+        status: u16,
+        code: i32,
+        message: &str,
+        data: Option<serde_json::Value>,
+    ) -> Self {
+        Self::from(ErrorObjectOwned::owned(code, message, data)).because(Cause::Imitated(status))
+    }
+
+    /// Returns the status of HTTP that an imitated provider gives with this error.
+    pub(crate) fn status(&self) -> Option<u16> {
+        match self.cause.as_deref() {
+            Some(Cause::Imitated(status)) => Some(*status),
+            _ => None,
         }
     }
 

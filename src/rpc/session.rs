@@ -124,6 +124,11 @@ impl Session {
         ended.iter().map(|it| it.message(&Json::null())).collect()
     }
 
+    /// Ends all subscriptions without a message.
+    pub(crate) fn mute(&self) {
+        *self.subscriptions.lock() = Arc::default();
+    }
+
     /// Returns whether there are subscriptions.
     pub(crate) fn is_subscribed(&self) -> bool {
         !self.subscriptions.lock().is_empty()

@@ -9,6 +9,8 @@
 mod anvil;
 #[path = "fork/boundary.rs"]
 mod boundary;
+#[path = "fork/chaos.rs"]
+mod chaos;
 #[path = "fork/failures.rs"]
 mod failures;
 #[path = "fork/proxy.rs"]

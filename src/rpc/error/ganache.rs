@@ -111,7 +111,7 @@ impl RpcError {
             {
                 ErrorObjectOwned::owned(PLAIN_ERROR, object.message(), object.data())
             }
-            None | Some(Cause::AsGanache) => object,
+            None | Some(Cause::AsGanache | Cause::Imitated(_)) => object,
         };
         Self { object, cause }
     }

@@ -28,7 +28,7 @@ pub(super) const METHODS: &[Method] = methods![
 ];
 
 /// Finds logs, on a fork also those of the live network.
-async fn find(call: Call, criteria: FilterCriteria) -> Answer {
+pub(crate) async fn find(call: Call, criteria: FilterCriteria) -> Answer {
     let view = call.view().await?;
     let Some(Earlier {
         logs,

@@ -138,7 +138,7 @@ fn has_long_preparation(write: &Write, default_gas: Option<u64>) -> bool {
 
 /// Sends a transaction and returns its hash. Its turns end with the write, which waits neither for other transactions
 /// nor for a later block.
-pub(super) async fn submit(call: &Call, write: Write) -> Result<B256, RpcError> {
+pub(crate) async fn submit(call: &Call, write: Write) -> Result<B256, RpcError> {
     let write = match write {
         Write::Transaction(transaction) if transaction.is_blob() => {
             Write::Transaction(with_cell_proofs(call, transaction).await?)

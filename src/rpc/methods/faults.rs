@@ -225,6 +225,9 @@ enum ClientFault {
 impl Argument for ClientFault {
     fn read(json: &str) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
+        fields
+            .only(&["status", "hang", "closeWebSockets", "lagBlocks"])
+            .map_err(|problem| format!("{problem}. For faults of some calls, use chaos_create"))?;
         if let Some(blocks) = fields.get(&["lagBlocks"])? {
             return Ok(Self::Lag(blocks));
         }

@@ -8,6 +8,7 @@ mod artifacts;
 mod blobs;
 mod block_access_lists;
 mod branch;
+mod chaos;
 mod cluster;
 mod contracts;
 mod debug;
@@ -54,7 +55,8 @@ use std::collections::HashMap;
 pub(crate) use cluster::status_json;
 #[cfg(feature = "server")]
 pub(crate) use debug_trace::Deadline;
-pub(crate) use eth_filters::remove_drained_filter;
+pub(crate) use eth_filters::{find as find_logs, remove_drained_filter};
+pub(crate) use eth_transactions::submit;
 
 /// All tables. A constant would compile every method again in each crate that lists them.
 static TABLES: &[&[Method]] = &[
@@ -63,6 +65,7 @@ static TABLES: &[&[Method]] = &[
     blobs::METHODS,
     block_access_lists::METHODS,
     branch::METHODS,
+    chaos::METHODS,
     cluster::METHODS,
     contracts::METHODS,
     debug::METHODS,

@@ -19,6 +19,17 @@ impl<'a> Fields<'a> {
             .map_err(|_| "not a JSON object".to_owned())
     }
 
+    /// Refuses members with other names, for an object in which a misspelt one would change the result unnoticed.
+    pub(crate) fn only(&self, names: &[&str]) -> Result<(), String> {
+        match self.0.keys().find(|name| !names.contains(&name.as_str())) {
+            Some(name) => Err(format!(
+                "unknown key \"{name:.80}\"; the keys are {}",
+                names.join(", ")
+            )),
+            None => Ok(()),
+        }
+    }
+
     /// Returns the first of `names` that exists and is not `null`, as JSON text.
     pub(crate) fn raw(&self, names: &[&str]) -> Option<&'a str> {
         names

@@ -6,7 +6,7 @@
 
 use super::{
     super::{
-        answers::Reply, caller::Caller, context::Context, dispatch::Dispatcher, session::Session,
+        answers::Reply, caller::Caller, chaos::SocketFault, dispatch::Dispatcher, session::Session,
     },
     calls::Calls,
     events::{Events, Unread},
@@ -60,6 +60,10 @@ pub(super) enum End {
     Stopping,
     #[error("the branch was deleted or reset")]
     BranchEnded,
+    #[error("the chaos URL was deleted")]
+    ChaosEnded,
+    #[error("injected fault")]
+    Injected,
     #[error("there are too many connections (`server.connections_max`)")]
     Crowded,
     #[error("the request is larger than {0} bytes (`server.request_bytes_max`)")]
@@ -152,7 +156,7 @@ async fn exchange<T: Transport>(
                 let messages = session.cluster_messages(&state).into_iter();
                 calls.during(send_all(&mut transport, &mut events, messages)).await
             }
-            event = events.next() => calls.during(notify(&mut transport, context, &session, &mut events, event)).await,
+            event = events.next() => calls.during(notify(&mut transport, dispatcher, &session, &mut events, event)).await,
             received = transport.receive(), if can_read => match received {
                 Ok(Some(_)) if !slot.activate() => Err(End::Crowded),
                 Ok(received) => {
@@ -186,7 +190,7 @@ async fn answer(
 /// Sends the messages of all subscriptions for an event.
 async fn notify(
     to: &mut impl Transport,
-    context: &Context,
+    dispatcher: &Dispatcher,
     session: &Session,
     events: &mut Events,
     event: Result<ChainEvent, RecvError>,
@@ -198,8 +202,20 @@ async fn notify(
         Ok(ChainEvent::Replaced) => Err(End::Skipped),
         Err(RecvError::Lagged(_)) => Err(End::Lagged),
         Ok(event) => {
+            let provider = dispatcher.provider();
+            match provider.and_then(|it| it.socket_fault(&event)) {
+                Some(SocketFault::Close) => return Err(End::Injected),
+                Some(SocketFault::Mute) => session.mute(),
+                None => {}
+            }
             for subscription in session.subscriptions().iter() {
-                send_all(to, events, subscription.messages(&event, context)).await?;
+                let messages = subscription.messages(&event, dispatcher.context());
+                let recorded = messages.inspect(|message| {
+                    if let Some(provider) = provider {
+                        provider.notified(message);
+                    }
+                });
+                send_all(to, events, recorded).await?;
                 // Matching a block with many logs takes time, even without a result.
                 tokio::task::yield_now().await;
             }

@@ -182,7 +182,7 @@ async fn route(
     let target = Target::of(path, shared);
     let is_chain = match target {
         Target::Main => path == shared.rpc_path(),
-        Target::Branch(_) | Target::Instance(_) => true,
+        Target::Branch(_) | Target::Chaos(_) | Target::Instance(_) => true,
         Target::Command(..) | Target::Unknown => false,
     };
     let page = page::find(&request, is_chain, shared);
@@ -372,16 +372,35 @@ async fn call(
     }
     let response = match dispatcher.gate(&body).await {
         Ok(()) => {
-            let reply = dispatcher.answer(&body, caller).await;
-            let parts = parts(reply.unwrap_or_default(), limits, caller);
-            plain(StatusCode::OK, Bytes::new(), Some(JSON)).map(|_| parts)
+            let reply = dispatcher.answer(&body, caller).await.unwrap_or_default();
+            let status = reply.status;
+            let parts = parts(reply, limits, caller);
+            with_fault(
+                plain(StatusCode::OK, Bytes::new(), Some(JSON)).map(|_| parts),
+                status,
+            )
         }
-        Err(status) => text(
-            StatusCode::from_u16(status).unwrap_or(StatusCode::SERVICE_UNAVAILABLE),
-            "Injected fault (cluster_rpcFault).\n",
+        Err(status) => with_fault(
+            text(StatusCode::OK, "Injected fault (cluster_rpcFault).\n"),
+            Some(status),
         ),
     };
     link.slot.park();
+    response
+}
+
+/// Gives a response the status of an injected fault.
+fn with_fault(mut response: Response<Parts>, status: Option<u16>) -> Response<Parts> {
+    if let Some(status) = status {
+        *response.status_mut() =
+            StatusCode::from_u16(status).unwrap_or(StatusCode::SERVICE_UNAVAILABLE);
+    }
+    if response.status() == StatusCode::TOO_MANY_REQUESTS {
+        let headers = response.headers_mut();
+        headers.insert(header::RETRY_AFTER, HeaderValue::from_static("1"));
+        let exposed = HeaderValue::from_name(header::RETRY_AFTER);
+        headers.insert(header::ACCESS_CONTROL_EXPOSE_HEADERS, exposed);
+    }
     response
 }
 

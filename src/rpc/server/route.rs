@@ -7,6 +7,7 @@ use super::{
         branches::{self, BranchesError},
         call::Call,
         caller::Caller,
+        chaos,
         dispatch::Dispatcher,
     },
     pool,
@@ -22,6 +23,8 @@ pub(super) enum Target<'a> {
     Main,
     /// A branch.
     Branch(&'a str),
+    /// A chaos URL.
+    Chaos(&'a str),
     /// An instance of prool's pool, which is a branch that its first use makes.
     Instance(&'a str),
     /// A command for such an instance, such as `/stop`.
@@ -42,11 +45,19 @@ impl<'a> Target<'a> {
         if let Some(name) = rest.strip_prefix(branches::PREFIX) {
             return Self::Branch(name);
         }
+        if let Some(name) = rest.strip_prefix(chaos::PREFIX) {
+            return Self::Chaos(name);
+        }
         match pool::instance_of(rest).filter(|_| shared.numbered_branches) {
             Some((name, "")) => Self::Instance(name),
             Some((name, command)) => Self::Command(name, command),
             // A client has appended an empty name.
-            None if branches::PREFIX.strip_suffix('/') == Some(rest) => Self::Unknown,
+            None if [branches::PREFIX, chaos::PREFIX]
+                .iter()
+                .any(|it| it.strip_suffix('/') == Some(rest)) =>
+            {
+                Self::Unknown
+            }
             None if endpoint.is_none_or(|own| own == path) => Self::Main,
             None => Self::Unknown,
         }
@@ -98,6 +109,17 @@ impl Route {
         let dispatcher = match target {
             Target::Main => Arc::clone(&shared.dispatcher),
             Target::Branch(name) => main.branches()?.get(name)?,
+            Target::Chaos(name) => {
+                let provider = main.providers.get(name).map_err(|error| Refusal {
+                    status: StatusCode::NOT_FOUND,
+                    sentence: error.message().to_owned(),
+                })?;
+                let honest = match &provider.branch {
+                    Some(branch) => main.branches()?.get(branch)?,
+                    None => Arc::clone(&shared.dispatcher),
+                };
+                Arc::new(honest.behind(provider))
+            }
             Target::Instance(name) => pool::started(&Call::new(main, "", caller).0, name).await?,
             Target::Command(..) | Target::Unknown => return Err(Refusal::no_resource()),
         };

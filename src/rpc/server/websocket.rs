@@ -132,12 +132,19 @@ async fn serve(
             None => std::future::pending().await,
         }
     };
+    let deleted = async {
+        match dispatcher.provider() {
+            Some(provider) => provider.deleted().await,
+            None => std::future::pending().await,
+        }
+    };
     let mut stop = shared.stop.clone();
     let ended = async {
         tokio::select! {
             () = stopped(&mut stop) => End::Stopping,
             () = dispatcher.context().closed() => End::BranchEnded,
-            () = closed_by_fault => End::Stopping,
+            () = deleted => End::ChaosEnded,
+            () = closed_by_fault => End::Injected,
         }
     };
     connection::serve(socket, dispatcher, caller, &link.slot, ended).await;
@@ -212,7 +219,9 @@ impl Transport for Socket {
 
     async fn close(mut self, end: &End) -> impl AsyncRead + Send + Unpin {
         let code = match end {
-            End::Gone | End::Stopping | End::BranchEnded => CloseCode::Away,
+            End::Gone | End::Stopping | End::BranchEnded | End::ChaosEnded | End::Injected => {
+                CloseCode::Away
+            }
             End::TooLarge(_) => CloseCode::Size,
             End::Lagged => CloseCode::Policy,
             End::Crowded | End::Busy | End::EventsUnread | End::Skipped => CloseCode::Again,

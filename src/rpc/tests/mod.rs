@@ -4,6 +4,7 @@
 mod bad_input;
 mod branches;
 mod chain_changes;
+mod chaos;
 mod cheats;
 mod clients;
 mod cluster_view;

@@ -394,10 +394,30 @@ fn member(name: &str) -> Row {
             json!({"from": ["node1"], "seconds": 1}),
             json!([1, true, "x", [], {"from": 1}, {"to": [1]}, {"jitter": "x"}, {"seconds": "x"}]),
         ),
+        "Creation" | "Change" => (
+            "faults",
+            json!({"errors": 0.5}),
+            json!([1, true, "x", [], {"error": 1}, {"errors": 2}, {"seed": "x"}, {"profile": "x"}, {"logs": 1}]),
+        ),
+        "Order" => (
+            "fault",
+            json!({"fault": "error"}),
+            json!([1, true, "x", [], {}, {"fault": "x"}, {"fault": "lose", "method": "eth_call"}]),
+        ),
+        "LogCheck" => (
+            "filter and seen logs",
+            json!({"seen": [{"blockHash": HASH, "logIndex": 0}]}),
+            json!([1, true, "x", [], {"filter": {"adress": ADDRESS}}, {"seen": [{"logIndex": 0}]}]),
+        ),
+        "FinalityChange" => (
+            "settings",
+            json!({"halted": false}),
+            json!([1, true, "x", [], {"slots": 1}, {"slotsInAnEpoch": -1}, {"halted": 1}]),
+        ),
         "ClientFault" => (
             "fault",
             json!({"status": 429}),
-            json!([1, true, "x", [], {}, {"status": 200}, {"lagBlocks": "x"}, {"hang": false}]),
+            json!([1, true, "x", [], {}, {"status": 200}, {"lagBlocks": "x"}, {"hang": false}, {"status": 429, "probability": 0.3}]),
         ),
         _ => return None,
     })
