@@ -20,9 +20,10 @@
 //! # }
 //! ```
 //!
-//! [`Cluster`] and [`api`] are the library. The hidden modules are the parts of the program.
+//! [`Cluster`], [`api`] and [`chaos`] are the library. The hidden modules are the parts of the program.
 
 pub mod api;
+pub mod chaos;
 mod cluster;
 
 pub use cluster::{Branch, Builder, Cluster, Error, Node};

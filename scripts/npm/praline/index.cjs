@@ -3,6 +3,7 @@
 'use strict';
 
 const { Chain } = require('./lib/chain.cjs');
+const { chaos } = require('./lib/chaos.cjs');
 const { Cluster } = require('./lib/cluster.cjs');
 const { OptionError } = require('./lib/options.cjs');
 const { Provider, ProviderRpcError } = require('./lib/provider.cjs');
@@ -29,7 +30,7 @@ function cluster(options) {
   return Cluster.start(options);
 }
 
-const praline = { server, provider, cluster, OptionError, ProviderRpcError, ServerStatus };
+const praline = { server, provider, cluster, chaos, OptionError, ProviderRpcError, ServerStatus };
 // The default export for ES modules and TypeScript.
 praline.default = praline;
 module.exports = praline;

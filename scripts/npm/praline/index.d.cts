@@ -392,6 +392,98 @@ export interface Cluster extends EventEmitter {
   on(event: 'exit', listener: (node: number, end: NodeEnd) => void): this;
 }
 
+/** What a chaos URL does wrong. `null` ends a fault. */
+export interface ChaosFaults {
+  /** Replaces all faults; the other keys change it. */
+  profile?: 'load-balanced' | 'free-tier' | 'hostile' | 'geth' | 'alchemy' | 'infura' | null;
+  seed?: number;
+  /** The form of refusals. */
+  dialect?: 'geth' | 'alchemy' | 'infura' | null;
+  /** The methods whose calls have faults; all by default. */
+  methods?: readonly string[] | null;
+  /** The blocks that each backend is behind. */
+  backends?: readonly number[] | null;
+  /** The probability of status 503. */
+  errors?: number | null;
+  latency?: { ms?: number | null; jitter?: number | null } | null;
+  rateLimit?: { perSecond?: number | null } | null;
+  batch?: { max?: number | null } | null;
+  logs?: { maxRange?: number | null; maxResults?: number | null; pastHead?: 'empty' | 'error' | null } | null;
+  /** Probabilities at each new block. */
+  socket?: { mute?: number | null; close?: number | null } | null;
+  /** `lose` and `failAfterAccept` are probabilities. */
+  send?: { lose?: number | null; delayBlocks?: number | null; failAfterAccept?: number | null } | null;
+  /** `rate` is a probability at each new block. Needs finality that lags: `flags: ['--slots-in-an-epoch', '4']`. */
+  reorg?: { rate?: number | null; depth?: number | null } | null;
+}
+
+export interface ChaosOptions extends ChaosFaults {
+  name?: string;
+  /** The name of the branch that it serves. */
+  branch?: string;
+}
+
+export type ChaosFault = 'rateLimit' | 'error' | 'hang' | 'behind' | 'lose' | 'failAfterAccept' | 'mute' | 'close' | 'reorg';
+
+export interface ChaosEntry {
+  readonly index: number;
+  readonly fault: ChaosFault | 'batch' | 'maxRange' | 'maxResults' | 'pastHead' | 'delayBlocks' | 'noReorg';
+  readonly detail: string;
+  readonly method?: string;
+  /** The beginning of the parameters, as JSON. */
+  readonly params?: string;
+  /** The number of equal calls before this one. */
+  readonly repetition?: number;
+}
+
+/** A log of viem, ethers or plain JSON-RPC. It needs its index and one of the hashes. */
+export interface SeenLog {
+  readonly blockNumber?: number | bigint | string | null;
+  readonly blockHash?: string | null;
+  readonly transactionHash?: string | null;
+  readonly logIndex?: number | bigint | string | null;
+  readonly index?: number;
+}
+
+export interface ChaosCheck {
+  /** As in `eth_getLogs`, but from the first block on by default. */
+  filter?: {
+    address?: string | readonly string[];
+    topics?: ReadonlyArray<string | readonly string[] | null>;
+    fromBlock?: number | bigint | string;
+    toBlock?: number | bigint | string;
+    blockHash?: string;
+  };
+  /** The logs that the app has kept; by default those that the URL has served. */
+  seen?: readonly SeenLog[];
+}
+
+/** Logs in the form of JSON-RPC. */
+export interface ChaosLosses {
+  readonly missing: Array<Record<string, any>>;
+  readonly doubled: Array<Record<string, any>>;
+  readonly removed: Array<Record<string, any>>;
+}
+
+/** A URL of a node that misbehaves like a real provider. */
+export interface Chaos extends Record<AsyncDispose, () => Promise<void>> {
+  readonly name: string;
+  readonly url: string;
+  readonly webSocketUrl: string;
+  readonly seed: number;
+  /** Changes the given faults. */
+  set(faults: ChaosFaults): Promise<void>;
+  /** Orders a fault for the next call of a method, or for the next call, socket or block that can have it. */
+  next(fault: ChaosFault, method?: string): Promise<void>;
+  /** Returns the newest 1,000 faults, oldest first. */
+  journal(): Promise<ChaosEntry[]>;
+  /** Compares an app's logs with those of the true chain. */
+  check(options?: ChaosCheck): Promise<ChaosLosses>;
+  delete(): Promise<void>;
+}
+
+/** Makes a chaos URL at a node, which is given by its URL or a provider. */
+export function chaos(node: string | URL | { request(args: any): Promise<any> }, options?: ChaosOptions): Promise<Chaos>;
 /** Creates a server, whose node starts with `listen`. */
 export function server(options?: ServerOptions): Server;
 /** Starts a node for this program only. It stops with `disconnect`, or with this program. */
@@ -403,6 +495,7 @@ declare const praline: {
   readonly server: typeof server;
   readonly provider: typeof provider;
   readonly cluster: typeof cluster;
+  readonly chaos: typeof chaos;
   readonly OptionError: typeof OptionError;
   readonly ProviderRpcError: typeof ProviderRpcError;
   readonly ServerStatus: typeof ServerStatus;

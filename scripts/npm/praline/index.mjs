@@ -1,4 +1,4 @@
 import api from './index.cjs';
 
-export const { server, provider, cluster, OptionError, ProviderRpcError, ServerStatus } = api;
+export const { server, provider, cluster, chaos, OptionError, ProviderRpcError, ServerStatus } = api;
 export default api;

@@ -1,0 +1,73 @@
+/** Shows the node's chaos URLs, each with the newest entries of its journal. */
+
+import { html, redraw } from '../draw.js';
+import { grouped, printable } from '../format.js';
+import { copy, rpcUrl, snippet } from '../parts.js';
+import { call } from '../rpc.js';
+import { sh } from '../shell.js';
+
+/** @typedef {{ index: number, fault: string, detail: string, method?: string, params?: string }} Entry */
+/** @typedef {{ name: string, url: string, seed: number, profile: ?string, branch: ?string, calls: number, injected: number }} Listed */
+
+const PERIOD_MS = 1000;
+const ENTRIES_SHOWN = 30;
+
+/** @type {Listed[]} */
+let urls = [];
+/** The name of the URL whose journal is shown. */
+let chosen = '';
+/** @type {{ name: string, entries: Entry[] }} */
+let journal = { name: '', entries: [] };
+
+async function refresh() {
+  try {
+    urls = await call('chaos_list');
+    const { name } = urls.find((url) => url.name === chosen) ?? urls[0] ?? {};
+    if (name) journal = { name, entries: await call('chaos_journal', name) };
+  } catch {
+    return; // an outage has its own notice, and a URL may be deleted between the two calls
+  }
+  redraw();
+}
+
+/** Keeps the list up to date, and returns the function that ends this. */
+export function watchChaos() {
+  const timer = setInterval(refresh, PERIOD_MS);
+  refresh();
+  return () => clearInterval(timer);
+}
+
+/** @param {string} name */
+function choose(name) {
+  chosen = name;
+  return refresh();
+}
+
+/** @param {Listed} listed */
+const row = ({ name, url, seed, profile, branch, calls, injected }) => html`<tr>
+  <td><code>${url}</code> ${copy(url, 'Copy URL')}</td>
+  <td>${profile ?? 'own faults'}${branch && `, on branch ${branch}`}</td>
+  <td class="number">${seed}</td>
+  <td class="number">${grouped(calls)}</td>
+  <td class="number">${grouped(injected)}</td>
+  <td><button class="plain" ?disabled=${name === journal.name} @click=${() => choose(name)}>Journal</button></td>
+</tr>`;
+
+/** @param {Entry} entry */
+const line = ({ index, fault, detail, method, params }) =>
+  html`<li><span class="quiet number">${index}</span> <b>${fault}</b> ${method && html`<code>${method} ${printable(params, 120)}</code>`} <span class="quiet">${printable(detail)}</span></li>`;
+
+const lesson = () => html`<div class="lesson">
+  <p>Give your app a URL of this chain that lags, fails and loses events like a real provider:</p>
+  ${snippet(sh`cast rpc chaos_create ${'{"profile":"load-balanced"}'} -r ${rpcUrl()}`)}
+</div>`;
+
+const listing = () => html`
+  <table>
+    <tr><th>URL</th><th>Profile</th><th>Seed</th><th>Calls</th><th>Faults</th><td></td></tr>
+    ${urls.map(row)}
+  </table>
+  <p class="quiet">${journal.entries.length ? `The newest faults of ${journal.name}:` : `${journal.name} has had no fault yet.`}</p>
+  <ol class="journal">${journal.entries.slice(-ENTRIES_SHOWN).reverse().map(line)}</ol>`;
+
+export const chaos = () => html`<section class="chaos"><h2>Chaos URLs</h2>${urls.length ? listing() : lesson()}</section>`;

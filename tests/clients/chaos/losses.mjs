@@ -1,0 +1,123 @@
+// Measures which events real clients lose behind chaos URLs, and prints the table of docs/testing.md:
+//
+//   npm ci --prefix tests/clients && npm ci --prefix tests/clients/chaos     the second one has Ponder
+//   node tests/clients/chaos/losses.mjs [CLIENT…]                            CLIENT: a part of a row's name
+//
+// Each client listens as its manual shows, and drops a log that comes back as `removed`. PRALINE: the program.
+
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { Contract, JsonRpcProvider, WebSocketProvider } from 'ethers';
+import { createPublicClient, encodeFunctionData, http, webSocket } from 'viem';
+import { chaos } from '../../../scripts/npm/praline/lib/chaos.cjs';
+import { Counter } from '../lib/contracts.mjs';
+import { accounts, rpc } from '../lib/nodes.mjs';
+import { freePorts, serve, start } from '../lib/serve.mjs';
+
+const EVENTS = 40;
+const BLOCK_MS = 500;
+const POLL_MS = 500;
+/** The empty blocks after the last event, in which clients may catch up. */
+const QUIET_BLOCKS = 30;
+const FAULTS = {
+  honest: {},
+  'load-balanced': { profile: 'load-balanced' },
+  'free-tier': { profile: 'free-tier' },
+  hostile: { profile: 'hostile' },
+  reorgs: { reorg: { rate: 0.1, depth: 3 } },
+};
+
+const here = (path) => fileURLToPath(new URL(path, import.meta.url));
+
+/** Returns the logs of an app, and the function that adds or removes one. */
+function store() {
+  const logs = [];
+  const add = ({ blockHash, logIndex, index = logIndex, removed }) => {
+    if (!removed) return logs.push({ blockHash, index });
+    const at = logs.findIndex((log) => log.blockHash === blockHash && log.index === index);
+    return at >= 0 && logs.splice(at, 1);
+  };
+  return { logs, add };
+}
+
+function viem(transport, address) {
+  const { logs, add } = store();
+  const client = createPublicClient({ transport, pollingInterval: POLL_MS });
+  const unwatch = client.watchContractEvent({ address, abi: Counter.abi, onLogs: (some) => some.forEach(add), onError: () => {} });
+  return async () => (unwatch(), logs);
+}
+
+function ethers(provider, address) {
+  const { logs, add } = store();
+  const contract = new Contract(address, Counter.abi, provider);
+  contract.on('Changed', (_by, _value, { log }) => add(log));
+  return async () => (await provider.destroy(), logs);
+}
+
+async function ponder(url, address) {
+  const [port, folder] = [await freePorts(1), mkdtempSync(join(tmpdir(), 'praline-ponder-'))];
+  const env = { ...process.env, CHAOS_URL: url, CONTRACT: address, DATABASE: folder, PONDER_TELEMETRY_DISABLED: '1' };
+  const args = [here('node_modules/.bin/ponder'), 'start', '--schema', 'chaos', '--hostname', '127.0.0.1', '--port', `${port}`];
+  const program = start(process.execPath, args, { cwd: here('ponder'), env });
+  await program.until(/Started live indexing/g);
+  return async () => {
+    const logs = await (await fetch(`http://127.0.0.1:${port}/logs`)).json();
+    await program.stop();
+    rmSync(folder, { recursive: true, force: true });
+    return logs;
+  };
+}
+
+/** Each client starts listening, and returns the function that ends it and gives its logs. */
+const CLIENTS = {
+  'viem, HTTP': { seeds: 5, listen: (faulty, address) => viem(http(faulty.url), address) },
+  'viem, WebSocket': { seeds: 5, listen: (faulty, address) => viem(webSocket(faulty.webSocketUrl), address) },
+  'ethers, HTTP': { seeds: 5, listen: (faulty, address) => ethers(new JsonRpcProvider(faulty.url, 31337, { pollingInterval: POLL_MS }), address) },
+  'ethers, WebSocket': { seeds: 5, listen: (faulty, address) => ethers(new WebSocketProvider(faulty.webSocketUrl, 31337), address) },
+  'Ponder, HTTP': { seeds: 1, listen: (faulty, address) => ponder(faulty.url, address) },
+};
+
+/** Runs one client under one seed on a chain of its own; returns the numbers of missing, doubled and removed logs. */
+async function run(listen, faults, seed) {
+  const { urls: [node], stop } = await serve('one');
+  try {
+    const from = accounts[0].address;
+    const send = (transaction) => rpc(node, 'eth_sendTransaction', [{ from, gas: '0x100000', gasPrice: '0x77359400', ...transaction }]);
+    await rpc(node, 'chaos_setFinality', [{ slotsInAnEpoch: 4 }]);
+    const created = await send({ data: Counter.bytecode + '0'.repeat(64) });
+    const { contractAddress: address } = await rpc(node, 'eth_getTransactionReceipt', [created]);
+    await rpc(node, 'anvil_mine', [8]);
+    const faulty = await chaos(node, { ...faults, seed });
+    const finish = await listen(faulty, address);
+    await sleep(4 * POLL_MS);
+    const data = encodeFunctionData({ abi: Counter.abi, functionName: 'increment' });
+    for (let block = 0; block < EVENTS + QUIET_BLOCKS; block += 1) {
+      await (block < EVENTS ? send({ to: address, data }) : rpc(node, 'evm_mine'));
+      await sleep(BLOCK_MS);
+    }
+    const { missing, doubled, removed } = await faulty.check({ filter: { address }, seen: await finish() });
+    return [missing.length, doubled.length, removed.length];
+  } finally {
+    await stop();
+  }
+}
+
+// ethers reports failed polls in this way, which would end an app without such a handler.
+process.on('unhandledRejection', () => {});
+
+const wanted = process.argv.slice(2);
+console.log(`| client | events | ${Object.keys(FAULTS).join(' | ')} |\n|${' --- |'.repeat(Object.keys(FAULTS).length + 2)}`);
+for (const [name, { seeds, listen }] of Object.entries(CLIENTS)) {
+  if (wanted.length > 0 && !wanted.some((part) => name.includes(part))) continue;
+  const cell = async (faults) => {
+    const runs = await Promise.all(Array.from({ length: seeds }, (_, seed) => run(listen, faults, seed + 1)));
+    return [0, 1, 2].map((kind) => runs.reduce((sum, losses) => sum + losses[kind], 0)).join(' / ');
+  };
+  const cells = await Promise.all(Object.values(FAULTS).map(cell));
+  console.log(`| ${name} | ${seeds * EVENTS} | ${cells.join(' | ')} |`);
+}
+// The clients' sockets would try to reconnect for a while.
+process.exit(0);
