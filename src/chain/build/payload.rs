@@ -8,7 +8,7 @@ use crate::{
     block::{BYTES_ROOM, BlockRecord, GAS_LIMIT_BOUND_DIVISOR},
     evm::{
         environment::ValidationMode,
-        execute::{BlockInput, ExecutionError, execute_block},
+        execute::{BlockInput, ExecutionError, ExecutionOutput, execute_block},
         given_transactions::GivenTransactions,
         time_limit::TimeLimit,
     },
@@ -17,7 +17,7 @@ use crate::{
     transaction::SignedTransaction,
 };
 use alloy::{
-    consensus::{BlockHeader as _, Transaction as _, proofs},
+    consensus::{BlockHeader as _, Header, Transaction as _, proofs},
     eips::{eip4895::Withdrawals, eip7685::Requests},
     primitives::{Address, B256, Bytes, U256},
 };
@@ -60,6 +60,17 @@ const GAS_LIMIT_WANTED: u64 = 60_000_000;
 fn towards(limit: u64, wanted: u64) -> u64 {
     let step = (limit / GAS_LIMIT_BOUND_DIVISOR).saturating_sub(1);
     wanted.clamp(limit.saturating_sub(step), limit.saturating_add(step))
+}
+
+/// Returns what a block's transactions pay to its beneficiary.
+fn tips(header: &Header, executed: &ExecutionOutput) -> U256 {
+    let base_fee = header.base_fee_per_gas().unwrap_or_default();
+    let all = executed.transactions.iter().zip(&executed.receipts);
+    all.map(|(tx, receipt)| {
+        let tip = tx.envelope.effective_tip_per_gas(base_fee);
+        U256::from(tip.unwrap_or_default()) * U256::from(receipt.gas_used)
+    })
+    .sum()
 }
 
 impl Chain {
@@ -120,14 +131,7 @@ impl Chain {
             execute_block(&input, &mut overlay, &mut source)?
         };
         seal(&mut header, &executed, overlay.state(), None);
-        let tips = executed.transactions.iter().zip(&executed.receipts);
-        let value = tips
-            .map(|(tx, receipt)| {
-                let base_fee = header.base_fee_per_gas().unwrap_or_default();
-                let tip = tx.envelope.effective_tip_per_gas(base_fee);
-                U256::from(tip.unwrap_or_default()) * U256::from(receipt.gas_used)
-            })
-            .sum();
+        let value = tips(&header, &executed);
         let block = BlockRecord {
             hash: header.hash_slow(),
             header,

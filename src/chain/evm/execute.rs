@@ -147,6 +147,20 @@ pub(crate) fn execute_block(
     execute_recording(input, overlay, source, None)
 }
 
+fn execution_context<'a>(input: &BlockInput<'a>) -> EthBlockExecutionCtx<'a> {
+    EthBlockExecutionCtx {
+        parent_hash: input.header.parent_hash,
+        parent_beacon_block_root: input.header.parent_beacon_block_root,
+        ommers: input.ommers,
+        withdrawals: input
+            .withdrawals
+            .map(|withdrawals| Cow::Borrowed(&withdrawals.0[..])),
+        extra_data: input.header.extra_data.clone(),
+        tx_count_hint: None,
+        slot_number: input.header.slot_number,
+    }
+}
+
 /// Executes a block on `overlay`, and records what it reads.
 pub(crate) fn execute_recording(
     input: &BlockInput<'_>,
@@ -188,18 +202,7 @@ pub(crate) fn execute_recording(
         limit_precompiles(evm.precompiles_mut(), &stopped);
     }
     let evm = BlockEvm::new(evm, StrictRules::new(input.validation, input.spec, &rules));
-    let context = EthBlockExecutionCtx {
-        parent_hash: input.header.parent_hash,
-        parent_beacon_block_root: input.header.parent_beacon_block_root,
-        ommers: input.ommers,
-        withdrawals: input
-            .withdrawals
-            .map(|withdrawals| Cow::Borrowed(&withdrawals.0[..])),
-        extra_data: input.header.extra_data.clone(),
-        tx_count_hint: None,
-        slot_number: input.header.slot_number,
-    };
-    let mut executor = EthBlockExecutor::new(evm, context, rules, Receipts);
+    let mut executor = EthBlockExecutor::new(evm, execution_context(input), rules, Receipts);
     executor
         .apply_pre_execution_changes()
         .map_err(block_error)?;
@@ -358,13 +361,8 @@ where
         if console::is_touched(&output.result().state) {
             console_callers.push(*transaction.hash());
         }
-        logged += output
-            .result()
-            .result
-            .logs()
-            .iter()
-            .map(log_bytes)
-            .sum::<usize>();
+        let logs = output.result().result.logs();
+        logged += logs.iter().map(log_bytes).sum::<usize>();
         let created = created_address(&output.result().result, &transaction);
         let gas = executor.commit_transaction(output);
         executor.evm_mut().db_mut().end_step();

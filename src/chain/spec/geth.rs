@@ -36,7 +36,6 @@ pub enum GenesisFileError {
     #[error("`{0}` is too large")]
     TooLarge(&'static str),
     /// No longer returned: Amsterdam is supported.
-    #[doc(hidden)]
     #[error("`config.amsterdamTime` is not supported")]
     Amsterdam,
     /// The chain uses another consensus.

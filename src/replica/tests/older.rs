@@ -77,6 +77,7 @@ async fn members_without_the_final_amsterdam_get_neither_its_forks_nor_its_block
         shown: "{}".to_owned(),
         keeps_delegations: false,
         replay: None,
+        network: None,
     });
     let steps = vec![LoadStep::Block {
         record: block.encode().into(),

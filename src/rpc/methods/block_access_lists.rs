@@ -83,7 +83,7 @@ fn account_fields(o: &mut Object<'_>, account: &AccountChanges) {
                     .iter()
                     .map(|it| (it.block_access_index, it.new_value));
                 changes(o, "changes", values, |o, value| {
-                    o.data("value", B256::from(value))
+                    o.data("value", B256::from(value));
                 });
             });
         }
@@ -98,14 +98,14 @@ fn account_fields(o: &mut Object<'_>, account: &AccountChanges) {
         .iter()
         .map(|it| (it.block_access_index, it.post_balance));
     changes(o, "balanceChanges", balances, |o, balance| {
-        o.quantity("value", balance)
+        o.quantity("value", balance);
     });
     let nonces = account
         .nonce_changes
         .iter()
         .map(|it| (it.block_access_index, it.new_nonce));
     changes(o, "nonceChanges", nonces, |o, nonce| {
-        o.quantity("value", nonce)
+        o.quantity("value", nonce);
     });
     let codes = account
         .code_changes

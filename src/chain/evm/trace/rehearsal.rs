@@ -268,7 +268,7 @@ impl Run {
         match result {
             Ok(result) => run.record(result),
             Err(EVMError::Transaction(reason)) => {
-                run.outcome.ending = Ending::Invalid(reason.to_string())
+                run.outcome.ending = Ending::Invalid(reason.to_string());
             }
             Err(error) => return Err(replay::failed(error)),
         }
@@ -284,7 +284,7 @@ impl Run {
                     .retain(|log| log.address != ETH_TRANSFER_LOG_ADDRESS);
             }
             ExecutionResult::Revert { output, .. } => {
-                self.outcome.ending = Ending::Revert(describe_revert(&output))
+                self.outcome.ending = Ending::Revert(describe_revert(&output));
             }
             ExecutionResult::Halt { reason, .. } => {
                 self.outcome.ending = Ending::Halt(halt_message(&reason, LastStep::default()));

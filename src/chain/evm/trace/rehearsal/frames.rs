@@ -36,7 +36,7 @@ struct Frame {
 #[derive(Debug, Default)]
 pub(super) struct Frames {
     /// In the order of their starts.
-    frames: Vec<Frame>,
+    all: Vec<Frame>,
     /// The index of the running frame.
     running: Option<usize>,
     /// The indices of the frames that failed, in the order of their ends: a cause comes before its effects.
@@ -56,32 +56,32 @@ impl Frames {
             *left = left.saturating_sub(1);
             is_new
         });
-        let path = std::iter::successors(Some(*new?), |index| self.frames[*index].parent);
-        let mut calls: Vec<Call> = path.map(|index| self.frames[index].call.clone()).collect();
+        let path = std::iter::successors(Some(*new?), |index| self.all[*index].parent);
+        let mut calls: Vec<Call> = path.map(|index| self.all[index].call.clone()).collect();
         calls.reverse();
         Some(calls)
     }
 
     /// Returns the transaction's own call.
     pub(super) fn outermost(&self) -> Call {
-        let first = self.frames.first();
+        let first = self.all.first();
         first.map(|frame| frame.call.clone()).unwrap_or_default()
     }
 
     /// Returns what identifies a frame in two runs that may take different paths.
     fn place(&self, index: usize) -> (Option<Address>, Option<Selector>, bool) {
-        let Frame { call, parent } = &self.frames[index];
+        let Frame { call, parent } = &self.all[index];
         (call.to, call.selector, parent.is_none())
     }
 
     fn enter(&mut self, call: Call) {
-        let parent = self.running.replace(self.frames.len());
-        self.frames.push(Frame { call, parent });
+        let parent = self.running.replace(self.all.len());
+        self.all.push(Frame { call, parent });
     }
 
     fn exit(&mut self, result: InstructionResult) {
         let Some(index) = self.running else { return };
-        let frame = &mut self.frames[index];
+        let frame = &mut self.all[index];
         frame.call.is_out_of_gas = is_out_of_gas(result);
         self.running = frame.parent;
         if !result.is_ok() {
@@ -93,7 +93,7 @@ impl Frames {
 impl<C: ContextTr> Inspector<C> for Frames {
     fn initialize_interp(&mut self, interpreter: &mut Interpreter, _: &mut C) {
         if let Some(index) = self.running {
-            self.frames[index].call.code = interpreter.bytecode.original_bytes();
+            self.all[index].call.code = interpreter.bytecode.original_bytes();
         }
     }
 
