@@ -80,6 +80,8 @@ mod rules;
 mod secrets;
 #[path = "cluster/starts.rs"]
 mod starts;
+#[path = "cluster/tokens.rs"]
+mod tokens;
 #[path = "cluster/transfer.rs"]
 mod transfer;
 #[path = "cluster/writes.rs"]

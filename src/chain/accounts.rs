@@ -26,6 +26,9 @@ use std::sync::Arc;
 
 /// The mnemonic of the well-known dev accounts of Hardhat and anvil.
 pub const DEFAULT_MNEMONIC: &str = "test test test test test test test test test test test junk";
+/// The phrase of `ganache --deterministic`.
+pub const GANACHE_MNEMONIC: &str =
+    "myth like bonus scare over problem client lizard pioneer submit female collect";
 /// The derivation path of a mnemonic's accounts, to which 0, 1, … is appended (BIP-44, coin type 60).
 pub const DEFAULT_PATH: &str = "m/44'/60'/0'/0/";
 /// The largest number of accounts from one mnemonic. Each takes some 100 µs at the start of every node.

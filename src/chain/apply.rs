@@ -185,6 +185,11 @@ impl Chain {
                 self.version += 1;
                 self.put_kv(key, value)
             }
+            Body::Token(change) => {
+                self.version += 1;
+                self.tokens.apply(change).map_err(ApplyError::Refused)?;
+                Outcome::Done
+            }
             Body::Fork(base) => {
                 self.version += 1;
                 self.fork_from(base, entry.proposed_at_ms, changes);

@@ -118,7 +118,11 @@ impl Chain {
                 slots_in_an_epoch,
                 halted,
             } => self.set_finality(*slots_in_an_epoch, *halted),
-            Cheat::Snapshot => return Ok(self.take_snapshot()),
+            Cheat::Snapshot => {
+                self.snapshots.make_room();
+                return Ok(self.take_snapshot());
+            }
+            Cheat::FurtherSnapshot => return Ok(self.take_snapshot()),
             Cheat::Revert { id } => return Ok(self.revert(*id, changes)),
             Cheat::SetBalance { .. }
             | Cheat::AddBalance { .. }

@@ -14,6 +14,7 @@ use super::{
     spec::ChainSpec,
     startup::Startup,
     state::State,
+    tokens::Tokens,
 };
 use crate::store::StoreError;
 use alloy::{
@@ -78,6 +79,9 @@ struct WireChain {
     /// A part of the [`Trailer`].
     #[serde(skip)]
     startup: Startup,
+    /// Stored behind the [`Trailer`], if there are any.
+    #[serde(skip)]
+    tokens: Tokens,
 }
 
 impl WireChain {
@@ -161,6 +165,7 @@ impl Checkpoint for Chain {
             position: self.position,
             last_entry: self.last_entry,
             startup: self.startup,
+            tokens: self.tokens.clone(),
         };
         // Writing into memory cannot fail. An empty checkpoint would be rejected at the next start.
         encode(&wire, self.fork.as_ref().map(|fork| &fork.base)).unwrap_or_default()
@@ -219,7 +224,11 @@ fn encode(wire: &WireChain, fork: Option<&Arc<ForkBase>>) -> Result<Vec<u8>, pos
         listed: wire.settings.listed.iter().copied().collect(),
         finality: wire.settings.finality,
     };
-    postcard::to_extend(&(increases, trailer), bytes)
+    let bytes = postcard::to_extend(&(increases, trailer), bytes)?;
+    if wire.tokens.is_empty() {
+        return Ok(bytes);
+    }
+    postcard::to_extend(&wire.tokens, bytes)
 }
 
 fn decode(checkpoint: &[u8]) -> Result<(WireChain, Option<Arc<ForkBase>>), CheckpointError> {
@@ -244,7 +253,10 @@ fn decode(checkpoint: &[u8]) -> Result<(WireChain, Option<Arc<ForkBase>>), Check
         head.increased_to = increased_to;
     }
     if !rest.is_empty() {
-        let trailer: Trailer = postcard::from_bytes(rest).map_err(malformed)?;
+        let (trailer, rest): (Trailer, _) = postcard::take_from_bytes(rest).map_err(malformed)?;
+        if !rest.is_empty() {
+            wire.tokens = postcard::from_bytes(rest).map_err(malformed)?;
+        }
         for (head, hashes) in wire.heads_mut().zip(trailer.hashes) {
             head.hashes = hashes;
         }
@@ -287,6 +299,7 @@ impl Chain {
                 next_id: wire.next_snapshot,
             },
             sessions: Sessions::from_list(wire.sessions),
+            tokens: wire.tokens,
             kv_entries: wire.kv_entries.into_iter().collect(),
             version: wire.version,
             position: wire.position,

@@ -54,6 +54,7 @@ pub mod testing;
 #[cfg(test)]
 mod tests;
 mod time;
+pub mod tokens;
 pub mod transaction;
 pub mod view;
 mod wire;
@@ -78,6 +79,7 @@ pub use forking::{
 pub use positions::{ChainPoint, Difference, Positions};
 pub use rejection::Rejection;
 pub use rewind::{LaterCheats, REORG_DEPTH_MAX, RewindError};
+pub use snapshot::SNAPSHOTS_MAX;
 
 /// A whole chain at one point of the log, as a persistent value.
 #[derive(Clone, Debug)]
@@ -95,6 +97,7 @@ pub struct Chain {
     snapshots: snapshot::Snapshots,
     sessions: session::Sessions,
     kv_entries: kv::KvEntries,
+    tokens: tokens::Tokens,
     startup: startup::Startup,
     version: u64,
     position: B256,
@@ -141,6 +144,7 @@ impl Chain {
             snapshots: snapshot::Snapshots::default(),
             sessions: session::Sessions::default(),
             kv_entries: kv::KvEntries::default(),
+            tokens: tokens::Tokens::default(),
             startup: startup::Startup::default(),
             version: 0,
             position: block.hash,

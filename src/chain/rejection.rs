@@ -127,7 +127,10 @@ pub enum Rejection {
     #[error("already known")]
     AlreadyKnown,
     /// The pool has reached its limit of transactions or bytes.
-    #[error("txpool is full")]
+    #[error(
+        "txpool is full: it holds {} transactions or 256 MiB; mine or drop some",
+        crate::pool::MAX_TRANSACTIONS
+    )]
     PoolFull,
     /// The transaction was signed for another chain (EIP-155).
     #[error("invalid chain id for signer: have {got} want {want}")]

@@ -231,6 +231,7 @@ impl Chain {
             },
             sessions: self.sessions.clone(),
             kv_entries: self.kv_entries.clone(),
+            tokens: self.tokens.clone(),
             startup: self.startup,
             version: self.version,
             position: self.position,

@@ -15,8 +15,9 @@ use super::{
 use alloy::primitives::{Address, B256};
 use std::sync::Arc;
 
-/// The number of snapshots that are kept. One more removes the oldest.
-pub(super) const SNAPSHOTS_MAX: usize = 16_384;
+/// The number of snapshots beyond which a plain `Cheat::Snapshot` removes the oldest, as old logs rely on. A leader
+/// refuses it there; `Cheat::FurtherSnapshot` removes none.
+pub const SNAPSHOTS_MAX: usize = 16_384;
 
 /// The snapshots to which a revert is possible, by id.
 #[derive(Clone, Debug)]
@@ -81,13 +82,14 @@ impl Snapshots {
         let id = self.next_id;
         self.next_id += 1;
         self.live.insert(id, snapshot);
-        if self.live.len() > SNAPSHOTS_MAX
-            && let Some((oldest, _)) = self.live.get_min()
-        {
-            let oldest = *oldest;
-            self.live.remove(&oldest);
-        }
         id
+    }
+
+    /// Makes room for a plain `Cheat::Snapshot`.
+    pub(super) fn make_room(&mut self) {
+        if self.live.len() >= SNAPSHOTS_MAX {
+            self.live = self.live.without_min().1;
+        }
     }
 
     /// Removes the snapshots that were taken after a version of the chain.
@@ -131,9 +133,36 @@ impl super::Chain {
         )))
     }
 
+    /// Returns the number of snapshots to which a revert is possible.
+    pub fn snapshot_count(&self) -> usize {
+        self.snapshots.live.len()
+    }
+
     /// Returns the snapshots to which a revert is possible: id, and number and hash of the newest block.
     pub fn live_snapshots(&self) -> impl Iterator<Item = (u64, u64, B256)> + '_ {
         let live = self.snapshots.live.iter();
         live.map(|(id, snapshot)| (*id, snapshot.head.header.number, snapshot.head.hash))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::SNAPSHOTS_MAX;
+    use crate::{
+        command::{Cheat, Outcome},
+        spec::Hardfork,
+        testing::{TestNode, spec},
+    };
+
+    #[test]
+    fn no_snapshot_is_dropped_to_make_room() {
+        let mut node = TestNode::new(spec(Hardfork::LATEST));
+        for _ in 0..SNAPSHOTS_MAX {
+            node.cheat(Cheat::Snapshot);
+        }
+        assert!(node.chain.resolve_cheat(Cheat::Snapshot, 0).is_err());
+        assert!(node.chain.resolve_cheat(Cheat::FurtherSnapshot, 0).is_ok());
+        node.cheat(Cheat::FurtherSnapshot);
+        assert_eq!(node.cheat(Cheat::Revert { id: 1 }), Outcome::Flag(true));
     }
 }

@@ -85,7 +85,7 @@ impl Startup {
             return;
         }
         let is_neutral = match &entry.body {
-            Body::Facts(_) => true,
+            Body::Facts(_) | Body::Token(_) => true,
             Body::Start(step) => matches!(**step, StartStep::Begin { .. }),
             _ => false,
         };

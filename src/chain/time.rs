@@ -229,7 +229,15 @@ impl Chain {
     ) -> Result<(Cheat, Option<Outcome>), Rejection> {
         match cheat {
             Cheat::IncreaseTime { seconds } => self.increased(seconds, now_ms),
-            Cheat::Snapshot => self.check_snapshot_room().map(|()| (cheat, None)),
+            Cheat::Snapshot if self.snapshot_count() >= crate::SNAPSHOTS_MAX => {
+                Err(Rejection::InvalidValue(
+                    "another client took a snapshot at the same time; take this one again"
+                        .to_owned(),
+                ))
+            }
+            Cheat::Snapshot | Cheat::FurtherSnapshot => {
+                self.check_snapshot_room().map(|()| (cheat, None))
+            }
             other => self.check_cheat(&other).map(|()| (other, None)),
         }
     }

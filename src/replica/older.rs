@@ -40,6 +40,8 @@ pub(super) fn protocol_of(write: &Write) -> Option<(u32, &'static str)> {
         }
         Write::Cheat(Cheat::SetFinality { .. }) => Some((2, "let finality lag")),
         Write::Remine { .. } => Some((2, "make the reorgs of a chaos URL")),
+        Write::Token(_) => Some((2, "keep tokens")),
+        Write::Cheat(Cheat::FurtherSnapshot) => Some((2, "keep more than 16,384 snapshots")),
         _ => None,
     }
 }

@@ -1,29 +1,30 @@
-//! Defines which clients may call a method: each method needs an authority, and each request has one by its origin.
+//! Defines which callers may call a method: each method needs an authority, and each caller has a role.
 //!
-//! | method | a program on the node's machine | another machine | a web page |
-//! |---|---|---|---|
-//! | [`Access::Read`], [`Access::Send`] | yes | yes | yes |
-//! | [`Access::Cheat`] | unless the node runs with `--no-cheats` | the same | the same |
-//! | [`Access::Admin`] | yes | with `--allow-remote-admin` | no |
-//! | [`Access::Secret`] | yes | no | no |
-//!
-//! A dev chain is as open as anvil: all clients of the port can use its accounts. Members, leadership, faults, backups
-//! and private keys belong to programs that could also start the node. A web page is not such a program, because any
-//! site can send requests to a loopback address. `server/client.rs` determines the origin of a request.
+//! A token names the role. Without one, a program on the node's machine is an admin, and all others have the role of
+//! `--anonymous`. By default a dev chain is as open as anvil: all clients of the port can use its accounts. Members,
+//! leadership, faults, backups and private keys belong to programs that could also start the node. A web page is not
+//! such a program, because any site can send requests to a loopback address. `docs/security.md` has the whole table.
 
-use super::error::RpcError;
+use super::{caller::Caller, error::RpcError};
+use praline_chain::tokens::Role;
 
 /// The authority that a method needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Access {
     /// Changes nothing that others see. Filters and subscriptions belong to their client.
     Read,
-    /// Sends a transaction, or signs with an unlocked account.
+    /// Sends a transaction that its client has signed.
     Send,
+    /// Signs with an unlocked account, also to send the transaction.
+    Sign,
     /// Changes the chain by other means than a transaction of its sender.
     Cheat,
     /// Changes the cluster, or takes a private key.
     Admin,
+    /// Reads the contracts of `--artifacts`, without their sources.
+    Names,
+    /// Creates, lists or revokes tokens.
+    Tokens,
     /// Returns private keys.
     Secret,
 }
@@ -39,6 +40,21 @@ pub(crate) enum Client {
     Page,
 }
 
+/// The role of callers without a token, except for programs on the node's machine.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Anonymous {
+    /// They are refused.
+    None,
+    /// [`Role::Read`].
+    Read,
+    /// [`Role::Send`].
+    Send,
+    /// [`Role::Cheat`].
+    #[default]
+    Cheat,
+}
+
 /// The authorities that a node's flags grant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Policy {
@@ -46,6 +62,7 @@ pub(crate) struct Policy {
     pub(crate) cheats: bool,
     /// Whether other machines have [`Access::Admin`].
     pub(crate) remote_admin: bool,
+    pub(crate) anonymous: Anonymous,
 }
 
 impl Default for Policy {
@@ -53,44 +70,60 @@ impl Default for Policy {
         Self {
             cheats: true,
             remote_admin: false,
+            anonymous: Anonymous::default(),
         }
     }
 }
 
 impl Policy {
-    /// Returns whether this client may change the cluster.
-    pub(crate) fn lets_administer(self, client: Client) -> bool {
-        match client {
-            Client::Local => true,
-            Client::Remote => self.remote_admin,
-            Client::Page => false,
+    /// Returns the role of a caller; `None`: it may do nothing.
+    pub(crate) fn role_of(self, caller: &Caller) -> Option<Role> {
+        if let Some(grant) = &caller.grant {
+            return Some(grant.role());
+        }
+        match (caller.client, self.anonymous) {
+            (Client::Local, _) => Some(Role::Admin),
+            (_, Anonymous::None) => None,
+            (_, Anonymous::Read) => Some(Role::Read),
+            (_, Anonymous::Send) => Some(Role::Send),
+            (Client::Remote, Anonymous::Cheat) if self.remote_admin => Some(Role::Admin),
+            (_, Anonymous::Cheat) => Some(Role::Cheat),
         }
     }
 
-    /// Refuses a call without the necessary authority.
-    pub(crate) fn check(
-        self,
-        method: &str,
-        access: Access,
-        client: Client,
-    ) -> Result<(), RpcError> {
-        match access {
-            Access::Read | Access::Send => Ok(()),
-            Access::Cheat if self.cheats => Ok(()),
-            Access::Cheat => Err(RpcError::method_not_found(method)),
-            Access::Secret if client == Client::Local => Ok(()),
-            Access::Secret => Err(RpcError::unauthorized(format!(
-                "{method} is for programs on the node's own machine; call it there"
-            ))),
-            Access::Admin if self.lets_administer(client) => Ok(()),
-            Access::Admin => Err(RpcError::unauthorized(format!(
-                "{method} is for programs on the node's own machine; {}",
-                match client {
-                    Client::Page => "web pages may not call it",
-                    Client::Local | Client::Remote =>
-                        "call it there, or start the node with `--allow-remote-admin`",
-                }
-            ))),
-        }
+    /// Refuses a caller without the authority for `what`.
+    pub(crate) fn check(self, what: &str, access: Access, caller: &Caller) -> Result<(), RpcError> {
+        let has_token = caller.grant.is_some();
+        let is_local = caller.client == Client::Local && !has_token;
+        let needed = match access {
+            Access::Cheat if !self.cheats => return Err(RpcError::method_not_found(what)),
+            Access::Read => Role::Read,
+            Access::Names if has_token => Role::Read,
+            Access::Send => Role::Send,
+            Access::Sign | Access::Cheat => Role::Cheat,
+            Access::Names | Access::Admin | Access::Tokens | Access::Secret => Role::Admin,
+        };
+        let has_role = self.role_of(caller) >= Some(needed);
+        let local = "is for programs on the node's own machine";
+        let reason = match access {
+            _ if is_local => return Ok(()),
+            Access::Secret => format!("{local}; call it there, without a token"),
+            // `--allow-remote-admin` trusts a network. A token would outlast that trust.
+            Access::Tokens if !has_token => {
+                format!("{local}; call it there, or with a token of the role `admin`")
+            }
+            _ if has_role => return Ok(()),
+            _ if has_token => format!("needs the role `{needed}`, which this token lacks"),
+            _ if needed < Role::Admin => {
+                format!("needs a token of the role `{needed}` on this node")
+            }
+            _ if caller.client == Client::Page => {
+                format!("{local}; web pages may not call it without a token")
+            }
+            _ => format!(
+                "{local}; call it there or with a token, or start the node with `--allow-remote-admin`"
+            ),
+        };
+        Err(RpcError::unauthorized(format!("{what} {reason}")))
     }
 }

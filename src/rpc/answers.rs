@@ -20,7 +20,7 @@ const HEAD: &[u8] = br#"{"jsonrpc":"2.0","id":"#;
 /// Returns the error for an answer beyond the limit.
 pub(crate) fn too_large(limit: usize) -> RpcError {
     RpcError::server(format!(
-        "response too large: more than {limit} bytes; ask for less at once"
+        "response too large: more than {limit} bytes (`server.response_bytes_max`); ask for less at once"
     ))
 }
 
@@ -32,7 +32,7 @@ pub(crate) fn count_unfinished(budget: &ByteBudget, bytes: usize) -> Result<Rese
 
 fn busy(budget: &ByteBudget) -> RpcError {
     RpcError::limit_exceeded(format!(
-        "the node is busy: answers that clients have not read yet take {} bytes; ask again, or for less",
+        "the node is busy: answers that clients have not read yet take {} bytes (`server.answer_bytes_max`); ask again, or for less",
         budget.limit()
     ))
 }

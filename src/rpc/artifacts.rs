@@ -240,6 +240,10 @@ fn read_file(full: &Path, path: &str, limit: u64) -> Result<Vec<u8>, ArtifactErr
         source,
     };
     let metadata = fs::metadata(full).map_err(failed)?;
+    // A pipe or a device has no length.
+    if !metadata.is_file() {
+        return Err(failed(std::io::Error::other("it is no regular file")));
+    }
     let bytes = metadata.len();
     if bytes > limit {
         return Err(ArtifactError::TooLarge {

@@ -83,10 +83,9 @@ impl Call {
         }
     }
 
-    /// Refuses the call if its client lacks an authority that a part of it needs.
-    /// `what` is the use of the method that the error names.
+    /// Refuses the call if its client lacks an authority for one use of the method, which the error names.
     pub(crate) fn check_access_for(&self, what: &str, access: Access) -> Result<(), RpcError> {
-        self.policy.check(what, access, self.caller.client)
+        self.policy.check(what, access, &self.caller)
     }
 
     /// Returns the clients with which this one has limits in common.

@@ -9,6 +9,8 @@ use super::{
     quota::{Group, Quota},
     session::Session,
 };
+use praline_chain::tokens::{Role, Token};
+use praline_replica::api::Backend;
 use std::sync::Arc;
 use tokio::sync::Semaphore;
 
@@ -17,6 +19,8 @@ use tokio::sync::Semaphore;
 pub(crate) struct Caller {
     /// Where the request comes from.
     pub(crate) client: Client,
+    /// Its token, which replaces the rights of its origin.
+    pub(crate) grant: Option<Arc<Grant>>,
     /// Whether its calls are not printed, as the frequent ones of a member's page.
     pub(crate) is_quiet: bool,
     /// What it has in common with the other callers of its group.
@@ -35,6 +39,7 @@ impl Caller {
         let quota = context.workers.quota(Group::Local);
         Self {
             client: Client::Local,
+            grant: None,
             is_quiet: false,
             threads: Arc::clone(&quota.threads),
             quota: Arc::clone(quota),
@@ -49,5 +54,32 @@ impl Caller {
             session: Some(Arc::clone(session)),
             ..self
         }
+    }
+}
+
+/// A token that a caller has shown.
+#[derive(derive_more::Debug)]
+#[debug("Grant({})", token.name)]
+pub(crate) struct Grant {
+    token: Token,
+    /// The member whose chain has the token. The caller may use another chain, such as a branch.
+    issuer: Arc<dyn Backend>,
+}
+
+impl Grant {
+    /// Finds the token with this secret in the chain that a member has applied.
+    pub(crate) fn find(secret: &[u8], issuer: &Arc<dyn Backend>) -> Option<Self> {
+        Some(Self {
+            token: issuer.local().tokens().find(secret)?.clone(),
+            issuer: Arc::clone(issuer),
+        })
+    }
+
+    pub(crate) fn role(&self) -> Role {
+        self.token.role
+    }
+
+    pub(crate) fn is_revoked(&self) -> bool {
+        !self.issuer.local().tokens().contains(&self.token)
     }
 }

@@ -1,6 +1,9 @@
 //! Defines the settings of a server, and the config section `[server]`. Each setting is a field.
 
-use super::{CallGas, ClusterIdentity, ErrorProfile, Failures, Limits, Print, Restart, Traces};
+use super::{
+    Anonymous, CallGas, ClusterIdentity, ErrorProfile, Failures, Limits, Print, Restart, Traces,
+};
+use crate::limits::{Amount, table};
 use praline_replica::faults::Control;
 use prometheus_client::collector::Collector;
 use serde::{Deserialize, Deserializer, de};
@@ -9,7 +12,6 @@ use std::{
     num::{NonZeroU32, NonZeroU64},
     path::PathBuf,
     sync::Arc,
-    time::Duration,
 };
 
 /// Names of this machine for itself and its containers.
@@ -71,6 +73,8 @@ pub struct RpcConfig {
     pub cheats: bool,
     /// Whether other machines may change the cluster, take backups and import keys.
     pub remote_admin: bool,
+    /// The role of callers without a token, except for programs on this machine.
+    pub anonymous: Anonymous,
     /// Further metrics for `GET /metrics`.
     pub collectors: Vec<Box<dyn Collector>>,
     /// The identity of the cluster; `None`: it is not published.
@@ -106,118 +110,99 @@ impl RpcConfig {
             collectors: Vec::new(),
             cheats: true,
             remote_admin: false,
+            anonymous: Anonymous::default(),
             console: None,
             traces: None,
         }
     }
 }
 
-/// The settings of the server. `chain-config/cluster.toml` explains the keys to users.
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-#[allow(clippy::struct_excessive_bools)] // independent switches
-pub struct ServerConfig {
-    /// The addresses of this machine for listening, all with the same port.
-    #[serde(deserialize_with = "hosts")]
-    pub host: Vec<IpAddr>,
-    /// Whether web pages may call.
-    pub cors: bool,
-    /// The allowed origins: `*`, or a list with commas.
-    pub allow_origin: String,
-    /// The host names that pages may use, beside IP addresses and the names of this machine.
-    #[serde(deserialize_with = "names")]
-    pub allowed_hosts: Option<Vec<String>>,
-    /// The only path that answers requests.
-    #[serde(deserialize_with = "endpoint")]
-    pub rpc_endpoint: Option<String>,
-    /// Whether WebSocket connections are accepted.
-    pub websockets: bool,
-    /// Whether browsers get the page of the cluster.
-    pub page: bool,
-    /// The socket file of the first member. The others have `-2`, `-3`, … before the extension.
-    pub ipc: Option<PathBuf>,
-    /// The style of errors.
-    pub errors: ErrorProfile,
-    /// Whether a failed transaction is answered with ganache's error.
-    pub vm_errors_on_rpc_response: bool,
-    /// Whether a failed transaction is answered with Hardhat's error.
-    pub throw_on_transaction_failures: bool,
-    /// The gas limit of calls; `None`: 50 million, or a larger block gas limit.
-    pub call_gas_limit: Option<u64>,
-    /// The largest request, bytes.
-    pub request_bytes_max: NonZeroU32,
-    /// The largest answer, bytes.
-    pub response_bytes_max: NonZeroU32,
-    /// The number of concurrent connections.
-    pub connections_max: NonZeroU32,
-    /// The number of calls in a batch.
-    pub batch_calls_max: NonZeroU32,
-    /// The number of concurrent calls of a connection.
-    pub calls_per_connection_max: NonZeroU32,
-    /// The number of subscriptions of a connection.
-    pub subscriptions_per_connection_max: u32,
-    /// The number of filters of a node.
-    pub filters_max: u32,
-    /// The number of changes that a filter collects.
-    pub filter_changes_max: NonZeroU32,
-    /// The time after which an unused filter is removed, seconds.
-    pub filter_idle_seconds: NonZeroU64,
-    /// Whether paths such as `/1` are branches, as in prool's pool.
-    pub branches: bool,
-    /// The number of branches of a node.
-    pub branches_max: u32,
-    /// The memory of the history that all branches add, bytes.
-    pub branch_bytes_max: u64,
-    /// The time after which an unused branch is deleted, seconds; 0: never.
-    pub branch_idle_seconds: u64,
-    /// Whether clients may change the chain by other means than transactions.
-    pub cheats: bool,
-    /// Whether clients may inject faults (`cluster_partition` and related methods).
-    pub allow_faults: bool,
-    /// Whether other machines may change the cluster, take backups and import keys.
-    pub allow_remote_admin: bool,
-}
-
-impl Default for ServerConfig {
-    fn default() -> Self {
-        let limits = Limits::default();
-        let count = |limit: usize| {
-            let limit = u32::try_from(limit).ok().and_then(NonZeroU32::new);
-            limit.unwrap_or(NonZeroU32::MAX)
-        };
-        Self {
-            host: vec![Ipv4Addr::LOCALHOST.into()],
-            cors: true,
-            allow_origin: "*".to_owned(),
-            allowed_hosts: None,
-            rpc_endpoint: None,
-            websockets: true,
-            page: true,
-            ipc: None,
-            errors: ErrorProfile::default(),
-            vm_errors_on_rpc_response: false,
-            throw_on_transaction_failures: false,
-            call_gas_limit: None,
-            request_bytes_max: count(limits.request_bytes),
-            response_bytes_max: count(limits.response_bytes),
-            connections_max: count(limits.connections),
-            batch_calls_max: count(limits.batch_calls),
-            calls_per_connection_max: count(limits.calls_per_connection),
-            subscriptions_per_connection_max: count(limits.subscriptions_per_connection).get(),
-            filters_max: count(limits.filters).get(),
-            filter_changes_max: count(limits.filter_changes),
-            filter_idle_seconds: NonZeroU64::new(limits.filter_idle.as_secs())
-                .unwrap_or(NonZeroU64::MIN),
-            branches: false,
-            branches_max: count(limits.branches).get(),
-            branch_bytes_max: limits.branch_bytes as u64,
-            branch_idle_seconds: limits.branch_idle.as_secs(),
-            cheats: true,
-            allow_faults: false,
-            allow_remote_admin: false,
+/// Defines the section, with a key for each row of the table of limits.
+macro_rules! server_config {
+    ($($(#[doc = $doc:literal])+ $field:ident: $_type:ty, $key:ident: $key_type:ty = $default:expr, $_parts:expr;)*) => {
+        /// The settings of the server. `chain-config/cluster.toml` explains the keys to users.
+        #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+        #[serde(deny_unknown_fields, default)]
+        #[allow(clippy::struct_excessive_bools)] // independent switches
+        pub struct ServerConfig {
+            /// The addresses of this machine for listening, all with the same port.
+            #[serde(deserialize_with = "hosts")]
+            pub host: Vec<IpAddr>,
+            /// Whether web pages may call.
+            pub cors: bool,
+            /// The allowed origins: `*`, or a list with commas.
+            pub allow_origin: String,
+            /// The host names that pages may use, beside IP addresses and the names of this machine.
+            #[serde(deserialize_with = "names")]
+            pub allowed_hosts: Option<Vec<String>>,
+            /// The only path that answers requests.
+            #[serde(deserialize_with = "endpoint")]
+            pub rpc_endpoint: Option<String>,
+            /// Whether WebSocket connections are accepted.
+            pub websockets: bool,
+            /// Whether browsers get the page of the cluster.
+            pub page: bool,
+            /// The socket file of the first member. The others have `-2`, `-3`, … before the extension.
+            pub ipc: Option<PathBuf>,
+            /// The style of errors.
+            pub errors: ErrorProfile,
+            /// Whether a failed transaction is answered with ganache's error.
+            pub vm_errors_on_rpc_response: bool,
+            /// Whether a failed transaction is answered with Hardhat's error.
+            pub throw_on_transaction_failures: bool,
+            /// The gas limit of calls; `None`: 50 million, or a larger block gas limit.
+            pub call_gas_limit: Option<u64>,
+            /// Whether paths such as `/1` are branches, as in prool's pool.
+            pub branches: bool,
+            /// Whether clients may change the chain by other means than transactions.
+            pub cheats: bool,
+            /// Whether clients may inject faults (`cluster_partition` and related methods).
+            pub allow_faults: bool,
+            /// Whether other machines may change the cluster, take backups and import keys.
+            pub allow_remote_admin: bool,
+            /// The role of callers without a token, except for programs on this machine.
+            pub anonymous: Anonymous,
+            $($(#[doc = $doc])+ pub $key: $key_type,)*
         }
-    }
+
+        impl Default for ServerConfig {
+            fn default() -> Self {
+                Self {
+                    host: vec![Ipv4Addr::LOCALHOST.into()],
+                    cors: true,
+                    allow_origin: "*".to_owned(),
+                    allowed_hosts: None,
+                    rpc_endpoint: None,
+                    websockets: true,
+                    page: true,
+                    ipc: None,
+                    errors: ErrorProfile::default(),
+                    vm_errors_on_rpc_response: false,
+                    throw_on_transaction_failures: false,
+                    call_gas_limit: None,
+                    branches: false,
+                    cheats: true,
+                    allow_faults: false,
+                    allow_remote_admin: false,
+                    anonymous: Anonymous::default(),
+                    $($key: Amount::of($default),)*
+                }
+            }
+        }
+
+        impl ServerConfig {
+            fn limits(&self) -> Limits {
+                let fixed = |least| CallGas { least, is_fixed: true, ..CallGas::default() };
+                Limits {
+                    $($field: Amount::of(self.$key.number()),)*
+                    call_gas: self.call_gas_limit.map_or_else(CallGas::default, fixed),
+                    ..Limits::default()
+                }
+            }
+        }
+    };
 }
+table!(server_config);
 
 impl ServerConfig {
     /// Returns the host names that browsers may use. This protects against DNS rebinding, like geth's `--http.vhosts`.
@@ -245,6 +230,7 @@ impl ServerConfig {
             hosts: self.names(own),
             cheats: self.cheats,
             remote_admin: self.allow_remote_admin,
+            anonymous: self.anonymous,
             endpoint: self.rpc_endpoint.clone(),
             websockets: self.websockets,
             page: self.page,
@@ -259,31 +245,6 @@ impl ServerConfig {
             },
             limits: self.limits(),
             ..RpcConfig::new(listen)
-        }
-    }
-
-    fn limits(&self) -> Limits {
-        Limits {
-            connections: self.connections_max.get() as usize,
-            request_bytes: self.request_bytes_max.get() as usize,
-            response_bytes: self.response_bytes_max.get() as usize,
-            batch_calls: self.batch_calls_max.get() as usize,
-            calls_per_connection: self.calls_per_connection_max.get() as usize,
-            subscriptions_per_connection: self.subscriptions_per_connection_max as usize,
-            branches: self.branches_max as usize,
-            branch_bytes: usize::try_from(self.branch_bytes_max).unwrap_or(usize::MAX),
-            branch_idle: Duration::from_secs(self.branch_idle_seconds),
-            filters: self.filters_max as usize,
-            filter_changes: self.filter_changes_max.get() as usize,
-            filter_idle: Duration::from_secs(self.filter_idle_seconds.get()),
-            call_gas: self
-                .call_gas_limit
-                .map_or_else(CallGas::default, |least| CallGas {
-                    least,
-                    is_fixed: true,
-                    ..CallGas::default()
-                }),
-            ..Limits::default()
         }
     }
 }

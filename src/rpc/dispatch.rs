@@ -285,8 +285,8 @@ impl Dispatcher {
         let seconds = self.context.limits.run.as_secs();
         Malformed {
             id: request.id,
-            error: RpcError::limit_exceeded(format!(
-                "the earlier calls of this batch took {seconds} s; send fewer calls at once"
+            error: RpcError::server(format!(
+                "the earlier calls of this batch took {seconds} s (`server.run_seconds`); send fewer calls at once"
             )),
         }
     }
@@ -314,7 +314,7 @@ impl Dispatcher {
         if !caller.is_quiet {
             context.on_request.called(name);
         }
-        if let Err(error) = context.policy.check(name, method.access, caller.client) {
+        if let Err(error) = context.policy.check(name, method.access, caller) {
             return self.refusal(error);
         }
         #[cfg(feature = "server")]
@@ -403,7 +403,8 @@ impl Dispatcher {
             } else {
                 outcome.json()
             };
-            log.answered(name, params, &json);
+            // A result may be a new token, or a URL with one.
+            log.answered(name, params, &praline_chain::tokens::hide(&json));
         }
         match failure {
             Some(_) if is_hidden => {

@@ -15,7 +15,7 @@ use super::{
     event_bus::EventBus,
     format::{Json, log, write_data},
     host::{Host, random_id},
-    limits::Limits,
+    limits::{Limit, Limits},
     logs,
     params::{FilterCriteria, FilterRange},
     work::Group,
@@ -82,28 +82,30 @@ struct Filter {
 /// The filters that a group of clients may have.
 #[derive(Clone, Debug)]
 struct Room {
-    count: usize,
+    count: Limit,
+    criteria_bytes: Limit,
     permits: Arc<Semaphore>,
     /// The memory of the criteria, also of subscriptions, so that they leave room for events.
     criteria_budget: ByteBudget,
 }
 
 impl Room {
-    /// Creates the room of a group that has the limits divided by `parts`.
-    fn new(limits: &Limits, parts: usize) -> Self {
-        let count = limits.filters / parts;
+    fn new(limits: &Limits, group: Group) -> Self {
+        let (count, criteria_bytes) = (limits.filters(group), limits.criteria_bytes(group));
         Self {
             count,
-            permits: Arc::new(Semaphore::new(count)),
-            criteria_budget: ByteBudget::new(limits.filter_bytes / 4 / parts),
+            criteria_bytes,
+            permits: Arc::new(Semaphore::new(count.value)),
+            criteria_budget: ByteBudget::new(criteria_bytes.value),
         }
     }
 
     fn reserve(&self, bytes: usize) -> Result<Reservation, RpcError> {
         self.criteria_budget.reserve(bytes).ok_or_else(|| {
-            RpcError::limit_exceeded(
-                "the filters and subscriptions of this node take too much memory; remove some",
-            )
+            RpcError::server(format!(
+                "the filters and subscriptions of this node take too much memory: the limit in bytes is {}; remove some",
+                self.criteria_bytes
+            ))
         })
     }
 }
@@ -140,7 +142,7 @@ impl Filters {
             inner: Mutex::default(),
             events: events.into(),
             budget: ByteBudget::new(limits.filter_bytes),
-            rooms: [1, 2, 4].map(|parts| Room::new(limits, parts)),
+            rooms: Group::ALL.map(|group| Room::new(limits, group)),
             max_changes: limits.filter_changes,
             max_bytes: limits.response_bytes,
             idle: limits.filter_idle,
@@ -187,7 +189,7 @@ impl Filters {
         };
         let mut inner = self.current();
         let Ok(permit) = Arc::clone(&room.permits).try_acquire_owned() else {
-            return Err(RpcError::limit_exceeded(format!(
+            return Err(RpcError::server(format!(
                 "too many filters: the limit of this node is {}; uninstall some",
                 room.count
             )));
@@ -429,7 +431,10 @@ impl Changes {
     fn check(&self) -> Result<(), RpcError> {
         if self.count > self.max_count {
             // Clients handle this error by creating the filter again.
-            return Err(not_found());
+            return Err(RpcError::server(format!(
+                "filter not found: it was removed with more than {} changes (`server.filter_changes_max`)",
+                self.max_count
+            )));
         }
         if self.out.len() > self.max_bytes {
             return Err(too_large(self.max_bytes));

@@ -38,7 +38,7 @@ pub(crate) use network::{joined, with_facts};
 const PARSED_BYTES_MAX: usize = 1 << 20;
 
 fn changes_nothing(method: &Method) -> bool {
-    matches!(method.access, Access::Read | Access::Send) && method.concurrency == Concurrency::Reads
+    matches!(method.access, Access::Read | Access::Sign) && method.concurrency == Concurrency::Reads
 }
 
 /// Answers a call on a fork.
@@ -54,7 +54,7 @@ pub(crate) async fn answer(method: &Method, call: Call, params: Option<&str>) ->
             Reach::State | Reach::Body => blocks::earlier(method, &call, &parsed).await?,
             Reach::Mined => earlier_transaction(method.names[0], &call, &parsed).await?,
             _ if !is_short => {
-                return Err(RpcError::limit_exceeded(format!(
+                return Err(RpcError::invalid_params(format!(
                     "on a fork, the parameters of a search may take {PARSED_BYTES_MAX} bytes of memory; ask for less at once"
                 )));
             }

@@ -88,8 +88,11 @@ pub(crate) fn entry(text: &RawValue) -> Result<Request<'_>, Malformed<'_>> {
 /// Divides a batch into its calls.
 fn entries(text: &str, max: usize) -> Result<Vec<&RawValue>, RpcError> {
     let entries = list(text, max).map_err(|error| syntax_error(&error))?;
-    entries
-        .ok_or_else(|| RpcError::invalid_request(format!("batch too large: more than {max} calls")))
+    entries.ok_or_else(|| {
+        RpcError::invalid_request(format!(
+            "batch too large: more than {max} calls (`server.batch_calls_max`)"
+        ))
+    })
 }
 
 /// Reads a list; `None` if it has more than `max` entries.

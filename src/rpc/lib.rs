@@ -63,6 +63,7 @@ mod session;
 mod testing;
 mod work;
 
+pub use access::Anonymous;
 pub use artifacts::ContractNames;
 pub use context::{ClusterIdentity, Restart, RestartMember};
 pub use embedded::{EmbeddedRpc, Notifications};

@@ -1,8 +1,100 @@
-//! Defines the limits of the server. Each queue, message and list has one.
+//! Defines the limits of the server in one table. The fields of [`Limits`], the config's keys and the table in
+//! `docs/limits.md` are generated from it.
 
-use crate::work::Group;
+use crate::{error::RpcError, quota::Group};
 use praline_chain::spec::{CALL_GAS_MIN, ChainSpec};
-use std::time::Duration;
+use std::{
+    fmt,
+    num::{NonZeroU32, NonZeroU64},
+    time::Duration,
+};
+
+/// Passes the rows to a macro. A row has a field, its key in `[server]`, and its default. The numbers in brackets divide
+/// the value for local programs, other machines and pages of other sites; 0 exempts a group.
+macro_rules! table {
+    ($then:ident) => {
+        $then! {
+            /// Bytes of a request: an HTTP body, or a message of a WebSocket or the socket file.
+            request_bytes: usize, request_bytes_max: NonZeroU32 = 50 << 20, [1, 1, 1];
+            /// Bytes of a response, or of all responses of a batch.
+            response_bytes: usize, response_bytes_max: NonZeroU32 = 160 << 20, [1, 1, 1];
+            /// Calls in a batch.
+            batch_calls: usize, batch_calls_max: NonZeroU32 = 10_000, [1, 1, 1];
+            /// Addresses of a filter for logs, or alternatives of one topic.
+            log_alternatives: usize, log_alternatives_max: NonZeroU32 = 100_000, [1, 1, 1];
+            /// Slots in `eth_getProof` or `eth_getStorageValues`.
+            slots: usize, slots_max: NonZeroU32 = 16_384, [1, 16, 16];
+            /// Calls in `eth_callMany`, `eth_callBundle` or `trace_callMany`.
+            bundle_calls: usize, bundle_calls_max: NonZeroU32 = 1_000, [1, 1, 1];
+            /// Transactions of a block in a request.
+            block_transactions: usize, block_transactions_max: NonZeroU32 = 50_000, [1, 1, 1];
+            /// Blocks in `trace_filter`.
+            trace_filter_blocks: u64, trace_filter_blocks_max: NonZeroU32 = 10_000, [1, 1, 1];
+            /// Blocks in `eth_feeHistory`. As in geth, a longer range is cut, and `oldestBlock` shows it.
+            fee_history_blocks: u64, fee_history_blocks_max: NonZeroU32 = 1_024, [1, 1, 1];
+            /// Percentiles in `eth_feeHistory`.
+            percentiles: usize, percentiles_max: NonZeroU32 = 1_010, [1, 10, 10];
+            /// Accounts and slots that one call fetches from the live network of a fork.
+            fork_facts: usize, fork_facts_max: NonZeroU32 = praline_chain::facts::REQUEST_FACTS_MAX as u64, [1, 1, 5];
+            /// Requests to the live network for one search of logs.
+            fork_log_requests: usize, fork_log_requests_max: NonZeroU32 = 10_000, [1, 1, 20];
+            /// Bytes of a decompressed dump for `anvil_loadState`. `--load-state` takes any.
+            dump_bytes: usize, dump_bytes_max: NonZeroU32 = 1 << 30, [1, 8, 8];
+            /// Bytes of memory that loading it takes.
+            dump_memory_bytes: usize, dump_memory_bytes_max: NonZeroU32 = 768 << 20, [0, 1, 1];
+            /// Blocks with historical states in `anvil_dumpState`.
+            dump_blocks: usize, dump_blocks_max: NonZeroU32 = 20_000, [0, 1, 1];
+            /// Snapshots (`evm_snapshot`) that no revert has removed yet.
+            snapshots: usize, snapshots_max: NonZeroU32 = 65_536, [1, 4, 4];
+            /// Seconds for a call or a search, and for all traces of a request. No call of a batch begins later.
+            run: Duration, run_seconds: NonZeroU32 = 120, [1, 1, 1];
+            /// Seconds for a transaction's trace without a `timeout`.
+            trace_transaction: Duration, trace_transaction_seconds: NonZeroU32 = 5, [1, 1, 1];
+            /// Branches of a node.
+            branches: usize, branches_max: u32 = 4_096, [1, 1, 1];
+            /// Bytes of the blocks and old values that all branches have added.
+            branch_bytes: usize, branch_bytes_max: u64 = 1 << 30, [1, 1, 1];
+            /// Seconds after which an unused branch is deleted, unless it has its own `ttl`; 0: never.
+            branch_idle: Duration, branch_idle_seconds: u64 = 3_600, [1, 1, 1];
+            /// Filters of a node.
+            filters: usize, filters_max: u32 = 10_000, [1, 2, 4];
+            /// Unfetched changes of a filter. A filter with more is removed.
+            filter_changes: usize, filter_changes_max: NonZeroU32 = 100_000, [1, 1, 1];
+            /// Seconds after which an unused filter is removed.
+            filter_idle: Duration, filter_idle_seconds: NonZeroU64 = 300, [1, 1, 1];
+            /// Bytes of the blocks that filters or subscribers have not read. Those that are further behind end.
+            filter_bytes: usize, filter_bytes_max: NonZeroU32 = 128 << 20, [1, 1, 1];
+            /// Bytes of the addresses and topics of all filters and subscriptions.
+            criteria_bytes: usize, criteria_bytes_max: NonZeroU32 = 32 << 20, [1, 2, 4];
+            /// Subscriptions of a connection.
+            subscriptions_per_connection: usize, subscriptions_per_connection_max: u32 = 1_024, [1, 1, 1];
+            /// Connections, of which other machines may have half, and as many to the socket file. A further one replaces
+            /// the longest idle one, or waits.
+            connections: usize, connections_max: NonZeroU32 = 4_096, [1, 1, 1];
+            /// Concurrent calls of a WebSocket or a client of the socket file. Further ones wait.
+            calls_per_connection: usize, calls_per_connection_max: NonZeroU32 = 256, [1, 1, 1];
+            /// Concurrent calls beside the first one of each connection and batch. Further ones wait.
+            extra_calls: usize, extra_calls_max: NonZeroU32 = 4_096, [1, 1, 4];
+            /// Concurrent EVM runs and searches; by default one for each core, if that is more. Further ones wait. A
+            /// connection has half of them, and one is kept for local programs.
+            evm_runs: usize, evm_runs_max: NonZeroU32 = $crate::limits::default_evm_runs(), [1, 1, 1];
+            /// Concurrent transactions without `gas`, or with blobs. Further ones wait.
+            preparations: usize, preparations_max: NonZeroU32 = 4, [0, 1, 4];
+            /// Concurrent requests to the live network. Further ones wait.
+            fork_requests: usize, fork_requests_max: NonZeroU32 = 4, [0, 1, 1];
+            /// Bytes of all large requests in progress. Further ones wait over HTTP, and end a WebSocket.
+            incoming_bytes: usize, incoming_bytes_max: NonZeroU32 = 128 << 20, [1, 2, 2];
+            /// Bytes of all large responses that clients have not read yet.
+            answer_bytes: usize, answer_bytes_max: NonZeroU32 = 192 << 20, [1, 1, 1];
+            /// Seconds for the head and for the body of a request, and for an idle HTTP connection.
+            idle: Duration, idle_seconds: NonZeroU32 = 120, [1, 1, 1];
+            /// Seconds for which a response or an event may stay unread.
+            send: Duration, send_seconds: NonZeroU32 = 30, [1, 1, 1];
+        }
+    };
+}
+#[cfg(feature = "server")]
+pub(crate) use table;
 
 /// The least default of concurrent runs: one each for pages of other sites, other machines and this machine. With two,
 /// one page would stop all clients of a container.
@@ -51,98 +143,125 @@ impl CallGas {
     }
 }
 
-/// The limits of the server. Usual clients stay below the defaults.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Limits {
-    /// Concurrent connections, and as many to the socket file. A further one replaces the longest idle one, or waits.
-    pub connections: usize,
-    /// Bytes of a request: an HTTP body or a WebSocket message.
-    pub request_bytes: usize,
-    /// Bytes of an answer, or of all answers of a batch.
-    pub response_bytes: usize,
-    /// Calls in one batch.
-    pub batch_calls: usize,
-    /// Concurrent calls of a WebSocket connection. Further ones wait in the socket.
-    pub calls_per_connection: usize,
-    /// Concurrent calls beside the first one of each connection and batch. Further ones wait. The programs of this
-    /// machine have this number together, other machines the same, and the pages of other sites a quarter of it.
-    pub extra_calls: usize,
-    /// Subscriptions of one WebSocket connection.
-    pub subscriptions_per_connection: usize,
-    /// Filters of this node (`eth_newFilter` and related methods). The programs of this machine have this number
-    /// together, other machines half of it, and the pages of other sites a quarter.
-    pub filters: usize,
-    /// Changes that a filter collects. A filter beyond the limit is removed.
-    pub filter_changes: usize,
-    /// The time after which an unused filter is removed.
-    pub filter_idle: Duration,
-    /// Bytes of blocks that all filters share. Filters that are too far behind are removed. The blocks that subscribers
-    /// have not read have this limit, too.
-    pub filter_bytes: usize,
-    /// Branches of this node.
-    pub branches: usize,
-    /// Bytes of the blocks and old values that all branches have added.
-    pub branch_bytes: usize,
-    /// The time after which an unused branch is deleted, unless it has its own.
-    pub branch_idle: Duration,
-    /// Bytes of all large requests in progress. Further ones wait, except for one at a time. Other machines have this
-    /// number together, the pages of other sites the same, and the programs of this machine twice as much.
-    pub incoming_bytes: usize,
-    /// Bytes of all large unread answers. Further ones are errors. The programs of this machine, other machines, and
-    /// the pages of other sites have this number each.
-    pub answer_bytes: usize,
-    /// Concurrent EVM runs and searches. Further ones wait. One connection has at most half of them, and so have the
-    /// pages of other sites together. These pages and other machines leave one to the programs of this machine.
-    pub evm_runs: usize,
-    /// The time limit of an EVM run or search, and of all traces of a request together. No call of a batch begins later.
-    pub run: Duration,
-    /// The gas limit of a call.
-    pub call_gas: CallGas,
-    /// The time limit of a transaction's trace without a `timeout` (geth's default).
-    pub trace_transaction: Duration,
-    /// Blocks in one `trace_filter`.
-    pub trace_filter_blocks: u64,
-    /// Blocks in one `eth_feeHistory` (geth's limit).
-    pub fee_history_blocks: u64,
-    /// The time limit for the head and the body of a request, and for an idle connection.
-    pub idle: Duration,
-    /// The time for which an answer or message may stay unread.
-    pub send: Duration,
-    /// The time without traffic after which a WebSocket connection is pinged.
-    pub ping: Duration,
+/// Returns the default of concurrent runs.
+pub(crate) fn default_evm_runs() -> u64 {
+    let cores = std::thread::available_parallelism().map_or(2, usize::from);
+    cores.max(EVM_RUNS_MIN).number()
 }
 
-impl Default for Limits {
-    fn default() -> Self {
-        let cores = std::thread::available_parallelism().map_or(2, usize::from);
-        Self {
-            connections: 4_096,
-            // anvil's 2 MB are too little for deployments in batches.
-            request_bytes: 50 * 1024 * 1024,
-            // Traces and logs of whole ranges need this size.
-            response_bytes: 160 * 1024 * 1024,
-            batch_calls: 10_000,
-            calls_per_connection: 256,
-            extra_calls: 4_096,
-            subscriptions_per_connection: 1_024,
-            filters: 10_000,
-            filter_changes: 100_000,
-            filter_idle: Duration::from_mins(5),
-            branches: 4_096,
-            branch_bytes: 1024 * 1024 * 1024,
-            branch_idle: Duration::from_hours(1),
-            filter_bytes: 128 * 1024 * 1024,
-            incoming_bytes: 64 * 1024 * 1024,
-            answer_bytes: 192 * 1024 * 1024,
-            evm_runs: cores.max(EVM_RUNS_MIN),
-            run: Duration::from_mins(2),
-            call_gas: CallGas::default(),
-            trace_transaction: Duration::from_secs(5),
-            trace_filter_blocks: 10_000,
-            fee_history_blocks: 1_024,
-            idle: Duration::from_mins(2),
-            send: Duration::from_secs(30),
-            ping: Duration::from_secs(30),
+macro_rules! limits {
+    ($($(#[doc = $doc:literal])+ $field:ident: $type:ty, $key:ident: $_key_type:ty = $default:expr, $parts:expr;)*) => {
+        /// The limits of the server. Usual clients stay below the defaults.
+        #[derive(Clone, Debug, PartialEq, Eq)]
+        pub struct Limits {
+            $($(#[doc = $doc])+ pub $field: $type,)*
+            /// The gas limit of a call.
+            pub call_gas: CallGas,
+            /// The time without traffic after which a WebSocket connection is pinged.
+            pub ping: Duration,
+        }
+
+        impl Default for Limits {
+            fn default() -> Self {
+                Self {
+                    $($field: Amount::of($default),)*
+                    call_gas: CallGas::default(),
+                    ping: Duration::from_secs(30),
+                }
+            }
+        }
+
+        #[allow(dead_code)] // a limit that refuses nothing is read as a field
+        impl Limits {
+            $($(#[doc = $doc])+ pub(crate) fn $field(&self, group: Group) -> Limit {
+                Limit::new(stringify!($key), self.$field.number(), $parts[group as usize])
+            })*
+
+            /// Returns the description of each row, with its limit for each group.
+            #[cfg(test)]
+            fn rows(&self) -> Vec<(&'static str, [Limit; 3])> {
+                vec![$((concat!($($doc),+), Group::ALL.map(|group| self.$field(group)))),*]
+            }
+        }
+    };
+}
+table!(limits);
+
+/// A limit for one group of callers. It is shown with its key.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Limit {
+    pub(crate) value: usize,
+    key: &'static str,
+    /// The number by which the key's value was divided.
+    parts: u64,
+}
+
+impl Limit {
+    /// The value for an exempt group: the most that a semaphore counts.
+    pub(crate) const NONE: usize = tokio::sync::Semaphore::MAX_PERMITS;
+
+    fn new(key: &'static str, whole: u64, parts: u64) -> Self {
+        let value = if parts == 0 {
+            Self::NONE
+        } else {
+            usize::of(whole.div_ceil(parts))
+        };
+        Self { value, key, parts }
+    }
+
+    /// Refuses a request with more of `what` than the limit.
+    pub(crate) fn check(self, count: usize, what: &str) -> Result<(), RpcError> {
+        if count <= self.value {
+            return Ok(());
+        }
+        let sentence = format!("too many {what}: {count}, and the limit is {self}");
+        Err(RpcError::invalid_params(sentence))
+    }
+}
+
+impl fmt::Display for Limit {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { value, key, parts } = self;
+        match parts {
+            0 | 1 => write!(out, "{value} (`server.{key}`)"),
+            _ => write!(
+                out,
+                "{value} (1/{parts} of `server.{key}` for this kind of client)"
+            ),
         }
     }
 }
+
+/// The type of a limit or of its key. Conversions saturate, and times are seconds.
+pub(crate) trait Amount {
+    fn of(number: u64) -> Self;
+    fn number(&self) -> u64;
+}
+
+macro_rules! amounts {
+    ($($type:ty: $of:expr, $number:expr;)*) => {
+        $(impl Amount for $type {
+            fn of(number: u64) -> Self {
+                let of: fn(u64) -> Self = $of;
+                of(number)
+            }
+
+            fn number(&self) -> u64 {
+                let number: fn(Self) -> u64 = $number;
+                number(*self)
+            }
+        })*
+    };
+}
+
+amounts! {
+    u64: |it| it, |it| it;
+    u32: |it| it.try_into().unwrap_or(Self::MAX), u64::from;
+    usize: |it| it.try_into().unwrap_or(Self::MAX), |it| it as u64;
+    NonZeroU32: |it| Self::new(u32::of(it)).unwrap_or(Self::MIN), |it| it.get().into();
+    NonZeroU64: |it| Self::new(it).unwrap_or(Self::MIN), Self::get;
+    Duration: Self::from_secs, |it| it.as_secs();
+}
+
+#[cfg(test)]
+mod tests;

@@ -12,7 +12,7 @@ use praline_chain::{Chain, view::View};
 use praline_replica::api::ClusterStatus;
 use std::{any::type_name, sync::Arc};
 
-/// Defines a table of methods. A row has words for the authority (`read`, `sign`, `send`, `cheat`, `admin`, `local`)
+/// Defines a table of methods. A row has words for the authority (`read`, `sign`, `send`, `cheat`, `admin`, `local`, ...)
 /// and for special properties, then the names, then the function:
 ///
 /// ```text
@@ -123,12 +123,27 @@ impl Method {
 
     /// Marks a method that signs with an unlocked account.
     pub(crate) const fn sign(self) -> Self {
-        self.needs(Access::Send, Concurrency::Reads)
+        self.needs(Access::Sign, Concurrency::Reads)
     }
 
-    /// Marks a method that sends a transaction.
+    /// Marks a method that signs a transaction with an unlocked account, and sends it.
     pub(crate) const fn send(self) -> Self {
+        self.needs(Access::Sign, Concurrency::Sends)
+    }
+
+    /// Marks a method that sends a transaction which its client has signed.
+    pub(crate) const fn send_raw(self) -> Self {
         self.needs(Access::Send, Concurrency::Sends)
+    }
+
+    /// Marks a method that shows the names and interfaces of the user's contracts.
+    pub(crate) const fn names(self) -> Self {
+        self.needs(Access::Names, Concurrency::Reads)
+    }
+
+    /// Marks a method that manages tokens. A user may pass a secret in place of a name.
+    pub(crate) const fn tokens(self) -> Self {
+        self.needs(Access::Tokens, Concurrency::Alone).secret()
     }
 
     /// Marks a method that changes the chain by other means than transactions.

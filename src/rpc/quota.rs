@@ -51,24 +51,18 @@ pub(crate) struct Quota {
 
 impl Quota {
     pub(crate) fn new(group: Group, limits: &Limits) -> Self {
-        let of = |row: [usize; 3]| row[group as usize];
-        let (any, calls) = (Semaphore::MAX_PERMITS, limits.extra_calls);
         Self {
             group,
             #[cfg(feature = "server")]
-            incoming: Incoming::new(&Limits {
-                incoming_bytes: of([2, 1, 1]) * limits.incoming_bytes,
-                ..limits.clone()
-            }),
+            incoming: Incoming::new(limits.incoming_bytes(group).value.max(limits.request_bytes)),
             answers: ByteBudget::new(limits.answer_bytes.max(limits.response_bytes)),
             // The largest trace, as records and as text.
             traces: ByteBudget::new(2 * limits.response_bytes + TRACES_FREE_BYTES),
             events: ByteBudget::new(limits.filter_bytes),
             threads: threads_of_connection(limits),
-            upstream: Semaphore::new(of([any, 4, 4])),
-            // One leaves a core to the other groups, also on a machine with two.
-            preparations: Semaphore::new(of([any, 4, 1])),
-            extra_calls: Arc::new(Semaphore::new(of([calls, calls, calls / 4]))),
+            upstream: Semaphore::new(limits.fork_requests(group).value),
+            preparations: Semaphore::new(limits.preparations(group).value),
+            extra_calls: Arc::new(Semaphore::new(limits.extra_calls(group).value)),
         }
     }
 

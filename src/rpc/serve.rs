@@ -54,6 +54,7 @@ pub(crate) async fn serve_where(
     context.policy = Policy {
         cheats: config.cheats,
         remote_admin: config.remote_admin,
+        anonymous: config.anonymous,
     };
     context.identity = config.identity;
     context.artifacts = config.artifacts.take().map(Artifacts::new);

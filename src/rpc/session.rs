@@ -43,9 +43,6 @@ pub(crate) struct Subscription {
     _reservation: Arc<Reservation>,
 }
 
-/// The largest size of all addresses and topics of a connection.
-const CRITERIA_BYTES_MAX: usize = 2 << 20;
-
 impl Topic {
     /// Returns the approximate size of the criteria in memory.
     pub(crate) fn bytes(&self) -> usize {
@@ -86,15 +83,9 @@ impl Session {
         let id = random_id(&*self.host)?;
         let mut subscriptions = self.subscriptions.lock();
         if subscriptions.len() >= self.limit {
-            return Err(RpcError::limit_exceeded(format!(
-                "too many subscriptions: at most {} on one connection",
+            return Err(RpcError::server(format!(
+                "too many subscriptions: at most {} on one connection (`server.subscriptions_per_connection_max`)",
                 self.limit
-            )));
-        }
-        let others: usize = subscriptions.iter().map(|it| it.topic.bytes()).sum();
-        if others + topic.bytes() > CRITERIA_BYTES_MAX {
-            return Err(RpcError::limit_exceeded(format!(
-                "too many addresses and topics: at most {CRITERIA_BYTES_MAX} bytes on one connection"
             )));
         }
         Arc::make_mut(&mut subscriptions).push(Subscription {

@@ -153,7 +153,7 @@ async fn run(
         Either::Right(_) => {
             cancel.cancel();
             Err(RpcError::server(format!(
-                "execution aborted (timeout = {}s)",
+                "execution aborted (timeout = {}s); the limit is `server.run_seconds`",
                 limit.as_secs()
             )))
         }

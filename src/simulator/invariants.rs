@@ -293,6 +293,7 @@ fn body_name(body: &Body) -> &'static str {
         Body::Fork(_) => "a fork of a live network",
         Body::Facts(_) => "facts of a live network",
         Body::Replay => "a part of a live network's block",
+        Body::Token(_) => "a token",
         Body::Start(_) => "a step of a start",
     }
 }

@@ -337,3 +337,24 @@ async fn a_killed_member_of_one_process_comes_back() {
 async fn a_killed_member_comes_back_without_its_memory() {
     restarts(&["--ephemeral"]).await;
 }
+
+#[tokio::test]
+async fn an_injected_fault_reaches_the_socket_file() {
+    use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
+    let flags = ["--allow-faults", "--ipc", "one.ipc"];
+    let (_program, folder, _) = crate::command_line::single(&flags, &[]).await;
+    let stream = tokio::net::UnixStream::connect(folder.path().join("one.ipc")).await;
+    let mut stream = BufReader::new(stream.unwrap());
+    for (call, expected) in [
+        (
+            r#"{"id":1,"method":"cluster_rpcFault","params":["node1",{"status":429}]}"#,
+            "result",
+        ),
+        (r#"{"id":2,"method":"eth_chainId"}"#, "injected fault"),
+    ] {
+        stream.write_all(call.as_bytes()).await.unwrap();
+        let mut answer = String::new();
+        stream.read_line(&mut answer).await.unwrap();
+        assert!(answer.contains(expected), "{answer}");
+    }
+}

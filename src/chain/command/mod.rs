@@ -13,6 +13,7 @@ use crate::{
     block::{ImportedBlock, ProposedBlock},
     command::load::LoadPart,
     rejection::BadBlock,
+    tokens::TokenChange,
     wire,
 };
 use alloy::{
@@ -249,6 +250,8 @@ pub enum Cheat {
         /// Whether both blocks stay where they are.
         halted: Option<bool>,
     },
+    /// `evm_snapshot` beyond [`SNAPSHOTS_MAX`](crate::SNAPSHOTS_MAX), where [`Cheat::Snapshot`] would remove the oldest.
+    FurtherSnapshot,
 }
 
 impl Cheat {
@@ -352,6 +355,8 @@ pub enum Write {
         /// Whether each transaction moves to the block before its own, or to the one after it.
         earlier: bool,
     },
+    /// Creates or revokes a token.
+    Token(TokenChange),
 }
 
 /// The outcome of a write, the same on every node.
@@ -454,7 +459,7 @@ impl Body {
             | Self::Replay => true,
             Self::Cheat(cheat) => cheat.needs_history() || matches!(cheat, Cheat::Revert { .. }),
             Self::Facts(facts) => facts.size() > LONG_FACTS_BYTES,
-            Self::Admit(_) | Self::KvPut { .. } => false,
+            Self::Admit(_) | Self::KvPut { .. } | Self::Token(_) => false,
         }
     }
 
@@ -515,4 +520,6 @@ pub enum Body {
     },
     /// A step of a member's start.
     Start(Arc<StartStep>),
+    /// Creates or revokes a token.
+    Token(TokenChange),
 }

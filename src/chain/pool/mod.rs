@@ -31,8 +31,8 @@ pub use ready::ReadyTransactions;
 
 /// The largest number of transactions.
 pub const MAX_TRANSACTIONS: usize = 65_536;
-/// The largest number of transactions from one sender.
-pub const MAX_TRANSACTIONS_PER_SENDER: usize = 4_096;
+/// The largest number of transactions from one sender: a load test may fill the whole pool.
+pub const MAX_TRANSACTIONS_PER_SENDER: usize = MAX_TRANSACTIONS;
 /// The largest sum of all transactions in bytes, blobs included. All members must agree on it: a logged transaction is
 /// added on each of them.
 pub const MAX_BYTES: usize = 512 << 20;
@@ -102,9 +102,7 @@ impl Pool {
                 return Err(Rejection::ReplacementUnderpriced);
             }
             Some(old) => old.size(),
-            None if self.index.len() >= MAX_TRANSACTIONS
-                || queue.is_some_and(|queue| queue.len() >= MAX_TRANSACTIONS_PER_SENDER) =>
-            {
+            None if self.index.len() >= MAX_TRANSACTIONS => {
                 return Err(Rejection::PoolFull);
             }
             None => 0,

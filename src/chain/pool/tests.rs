@@ -140,25 +140,12 @@ fn a_used_nonce_is_refused_with_the_next_one() {
 }
 
 #[test]
-fn a_sender_can_fill_its_own_share_only() {
+fn one_sender_may_have_thousands_of_transactions() {
     let mut pool = Pool::default();
-    for nonce in 0..MAX_TRANSACTIONS_PER_SENDER as u64 {
+    for nonce in 0..5_000 {
         pool.insert(transaction(1, nonce, 10, 1), 0).unwrap();
     }
-    let beyond = transaction(1, MAX_TRANSACTIONS_PER_SENDER as u64, 10, 1);
-    assert_eq!(pool.insert(beyond, 0), Err(Rejection::PoolFull));
-    assert!(
-        pool.insert(transaction(1, 0, 20, 2), 0).unwrap().is_some(),
-        "it may still replace"
-    );
-    assert!(
-        pool.insert(transaction(2, 0, 10, 1), 0).is_ok(),
-        "others are not concerned"
-    );
-    assert_eq!(
-        pool.next_nonce(sender(1), 0),
-        MAX_TRANSACTIONS_PER_SENDER as u64
-    );
+    assert_eq!(pool.next_nonce(sender(1), 0), 5_000);
 }
 
 #[test]

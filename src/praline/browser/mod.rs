@@ -153,10 +153,14 @@ fn cluster_configs(run: &RunBrowser, relay: SocketAddr) -> Result<ClusterConfigs
         public_tabs.push(tab);
         tabs.push(with_secrets);
     }
+    let mut public_rules = (*config.rules()).clone();
+    for account in &mut public_rules.accounts {
+        account.key = B256::ZERO;
+    }
     let mut cluster = json!({
         "name": config.name(),
         "configId": config.cluster_id(),
-        "rules": *config.rules(),
+        "rules": public_rules,
         "members": config.membership(),
         "heartbeatIntervalMs": config.timing.heartbeat_interval_ms,
         "electionTimeoutMinMs": config.timing.election_timeout_min_ms,
@@ -169,6 +173,7 @@ fn cluster_configs(run: &RunBrowser, relay: SocketAddr) -> Result<ClusterConfigs
     });
     let public = cluster.to_string();
     cluster["tabs"] = json!(tabs);
+    cluster["rules"] = json!(*config.rules());
     let token = hex::encode(&hasher.finalize()[..TOKEN_BYTES]);
     Ok(ClusterConfigs {
         with_secrets: cluster.to_string(),

@@ -27,6 +27,7 @@ mod replay;
 mod sim;
 mod start;
 mod status;
+mod token;
 mod transfer;
 mod verify;
 
@@ -56,6 +57,8 @@ enum CliError {
     Transfer(#[from] transfer::TransferError),
     #[error(transparent)]
     Status(#[from] status::StatusError),
+    #[error(transparent)]
+    Token(#[from] token::TokenError),
     #[error(transparent)]
     Instance(#[from] instances::InstanceError),
     #[error(transparent)]
@@ -131,7 +134,8 @@ pub fn main() -> ExitCode {
     };
     let result = task.and_then(|task| run(task, &printer));
     if let Err(error) = &result {
-        printer.error(&error.to_string());
+        // An error may name a URL.
+        printer.error(&praline_chain::tokens::hide(&error.to_string()));
     }
     printer.flush(FLUSH_LIMIT);
     result.map_or_else(|error| error.code().into(), |()| ExitCode::SUCCESS)
@@ -197,6 +201,7 @@ fn run(task: Task, printer: &Printer) -> Result<(), CliError> {
         Command::Keys(keys) => keys::run(&keys, printer),
         Command::Status(status) => status::run(&status, printer),
         Command::Member(member) => member::run(member, printer),
+        Command::Token(action) => token::run(&action, printer),
         Command::Import(import) => transfer::import(&import, printer),
         Command::Export(export) => transfer::export(&export, printer),
         Command::Fork(ForkAction::Export(export)) => transfer::export_fork(&export, printer),

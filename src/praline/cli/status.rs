@@ -139,6 +139,8 @@ async fn request_status(name: String, url: String) -> Row {
     let answer = client::ask(&url, client::QUICK, async |node| node.status().await).await;
     let answer = answer.map_err(|error| error.to_string());
     let name = answer.as_ref().map_or(name, |status| status.node.clone());
+    // A node that `--url` names has the URL as its name, too.
+    let [name, url] = [name, url].map(|text| praline_chain::tokens::hide(&text));
     Row { name, url, answer }
 }
 

@@ -7,7 +7,9 @@
 use super::{printer::Printer, style::Style};
 use crate::config::ClusterConfig;
 use alloy::primitives::{Address, U256, utils::format_ether};
+use praline_chain::accounts::{DEFAULT_MNEMONIC, GANACHE_MNEMONIC};
 use praline_chain::{Fork, l2::Family};
+use praline_rpc::Anonymous;
 use serde_json::json;
 use std::{fmt::Write as _, net::SocketAddr, path::PathBuf, sync::Arc};
 
@@ -65,6 +67,12 @@ impl Banner<'_> {
     pub fn print(&self, printer: &Printer) {
         printer.text(self.text(printer.style()));
         printer.json(&self.started());
+        if self.has_public_keys_behind_roles() {
+            printer.warning(
+                "the keys of the dev accounts are public, so roles do not protect them: whoever may send transactions \
+                 can spend their ether; start a new chain with `--mnemonic-random`",
+            );
+        }
         if let Some((fork, _)) = &self.fork {
             let unmet = self.config.fork.options.choices.unmet_by(&fork.base);
             for warning in fork.base.warnings().iter().chain(&unmet) {
@@ -77,6 +85,16 @@ impl Banner<'_> {
                 "event": "listening", "node": node.name, "address": node.rpc.to_string(),
             }));
         }
+    }
+
+    /// Returns whether a node with restricted roles and a published phrase is open to other machines, or named for a proxy.
+    fn has_public_keys_behind_roles(&self) -> bool {
+        let (server, wallet) = (&self.config.server, self.config.wallet.as_ref());
+        let is_reachable =
+            server.allowed_hosts.is_some() || server.host.iter().any(|host| !host.is_loopback());
+        let is_public =
+            wallet.is_some_and(|it| [DEFAULT_MNEMONIC, GANACHE_MNEMONIC].contains(&&*it.mnemonic));
+        is_reachable && is_public && server.anonymous != Anonymous::Cheat
     }
 
     /// Returns everything but the `Listening on` lines.

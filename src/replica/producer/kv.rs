@@ -1,13 +1,23 @@
-//! Proposes values for the key-value store (`cluster_push`).
+//! Proposes values for the key-value store (`cluster_push`), and tokens.
 
 use super::{Producer, Submission, Submitted};
 use praline_chain::{
     Rejection,
     command::{Answer, Body},
     kv::{KV_BYTES_MAX, KV_ENTRIES_MAX, KV_ENTRY_BYTES_MAX},
+    tokens::TokenChange,
 };
 
 impl Producer {
+    /// Creates or revokes a token.
+    pub(super) async fn change_token(&mut self, submission: Submission, change: TokenChange) {
+        let Some(tip) = &self.tip else { return };
+        match tip.chain().tokens().check(&change) {
+            Ok(()) => self.propose_one(submission, Body::Token(change)).await,
+            Err(rejection) => submission.reply.send(Submitted::Rejected(rejection)),
+        }
+    }
+
     /// Stores a value under a key.
     pub(super) async fn put_kv(&mut self, submission: Submission, key: String, value: String) {
         let Some(tip) = &self.tip else { return };

@@ -323,6 +323,7 @@ impl Producer {
             Write::Start(step) => self.start_step(submission, Arc::clone(step)).await,
             Write::Facts(facts) => self.add_facts(submission, Arc::clone(facts)).await,
             Write::Replay => self.replay(submission).await,
+            Write::Token(change) => self.change_token(submission, change.clone()).await,
             Write::KvPut { key, value } => {
                 self.put_kv(submission, key.clone(), value.clone()).await;
             }

@@ -130,11 +130,15 @@ impl Artifacts {
     fn source(&self, path: &str, metadata: &Metadata) -> Option<String> {
         let expected = &metadata.sources.get(path)?.keccak256;
         let root = self.root.canonicalize().ok()?;
-        root.ancestors().take(PROJECT_DEPTH).find_map(|folder| {
-            let text = read_file(&folder.join(path), path, SOURCE_BYTES_MAX).ok()?;
-            let is_compiled = hex::encode_prefixed(keccak256(&text)) == *expected;
-            String::from_utf8(text).ok().filter(|_| is_compiled)
-        })
+        let folders = root.ancestors().take(PROJECT_DEPTH);
+        let inside = inside_project(path, root.parent()?)?;
+        folders
+            .filter(|folder| folder.parent().is_some())
+            .find_map(|folder| {
+                let text = read_file(&folder.join(&inside), path, SOURCE_BYTES_MAX).ok()?;
+                let is_compiled = hex::encode_prefixed(keccak256(&text)) == *expected;
+                String::from_utf8(text).ok().filter(|_| is_compiled)
+            })
     }
 
     fn of_hardhat(&self, path: &str, file: &File) -> Result<Option<Sources>, ArtifactError> {
@@ -234,5 +238,36 @@ impl Sources {
                 }
             });
         })
+    }
+}
+
+/// Returns the path of a source in a form that cannot leave a folder. A leading `..` is dropped, because the folders
+/// above the project are searched anyway.
+fn inside_project(path: &str, project: &std::path::Path) -> Option<std::path::PathBuf> {
+    use std::path::{Component, Path};
+    let path = Path::new(path);
+    let parts = path.strip_prefix(project).unwrap_or(path).components();
+    let parts = parts.skip_while(|part| matches!(part, Component::ParentDir | Component::CurDir));
+    parts
+        .map(|part| matches!(part, Component::Normal(_)).then_some(part))
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::{Path, PathBuf};
+
+    #[test]
+    fn an_artifact_names_no_source_outside_its_project() {
+        for (path, expected) in [
+            ("src/A.sol", Some("src/A.sol")),
+            ("../lib/A.sol", Some("lib/A.sol")),
+            ("/home/a/project/src/A.sol", Some("src/A.sol")),
+            ("/home/a/other/A.sol", None),
+            ("src/../../../A.sol", None),
+        ] {
+            let inside = super::inside_project(path, Path::new("/home/a/project"));
+            assert_eq!(inside, expected.map(PathBuf::from), "{path}");
+        }
     }
 }

@@ -214,7 +214,7 @@ async fn a_batch_ends_with_its_time() {
     let answers: Vec<serde_json::Value> = serde_json::from_str(&answers).unwrap();
     assert_eq!(answers.len(), 2_000);
     assert_eq!(answers[1_999]["id"], 7);
-    assert_eq!(answers[1_999]["error"]["code"], -32005);
+    assert_eq!(answers[1_999]["error"]["code"], -32000);
 }
 
 #[test]

@@ -112,7 +112,7 @@ fn limits_hold() {
             .create(FilterKind::Blocks, Group::Local)
             .unwrap_err()
             .code(),
-        -32005
+        -32000
     );
     for byte in 0..4 {
         events
@@ -144,7 +144,7 @@ fn each_group_of_clients_has_its_part_of_the_filters_and_of_their_memory() {
         ..Limits::default()
     };
     let small = Limits {
-        filter_bytes: 4 * 8 * criteria.filter.bytes(),
+        criteria_bytes: 8 * criteria.filter.bytes(),
         ..Limits::default()
     };
     for (kind, limits) in [

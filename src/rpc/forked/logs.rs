@@ -12,7 +12,6 @@ use crate::{
     error::RpcError,
     format::Json,
     params::{FilterCriteria, FilterRange, LogFilter},
-    work::Group,
 };
 use alloy::eips::{BlockId, BlockNumberOrTag};
 use praline_chain::view::View;
@@ -21,10 +20,6 @@ use praline_types::Reservation;
 use serde_json::{Value, json};
 use std::sync::Arc;
 
-/// The number of requests to the live network for one search.
-const REQUESTS_MAX: u64 = 10_000;
-/// The same for a page of another site.
-const FOREIGN_REQUESTS_MAX: u64 = 500;
 /// The number of requests after which the network's limit is known well enough to refuse a search that cannot end.
 const TRIAL_REQUESTS: u64 = 64;
 
@@ -98,10 +93,8 @@ async fn within(
     filter: &LogFilter,
     range: (u64, u64),
 ) -> Result<(Json, Option<Reservation>), RpcError> {
-    let limit = match call.group() {
-        Group::Local | Group::Remote => REQUESTS_MAX,
-        Group::ForeignPages => FOREIGN_REQUESTS_MAX,
-    };
+    let named = call.limits.fork_log_requests(call.group());
+    let limit = named.value as u64;
     let (mut found, mut bytes) = (Json::raw("[]"), 0);
     let mut counted: Option<Reservation> = None;
     let (mut from, last) = range;
@@ -141,8 +134,8 @@ async fn within(
             Err(error) => return Err(error.into()),
         }
     }
-    Err(RpcError::limit_exceeded(format!(
-        "the live network searches {widest} blocks at once, so blocks {} to {last} take more than {limit} requests; ask \
+    Err(RpcError::server(format!(
+        "the live network searches {widest} blocks at once, so blocks {} to {last} take more requests than {named}; ask \
          for fewer blocks at once",
         range.0
     )))

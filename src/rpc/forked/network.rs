@@ -1,19 +1,10 @@
 //! Asks the live network from which the chain forks, and joins its answers with the chain's.
 
-use crate::{call::Call, error::RpcError, format::Json, params::Params, work::Group};
+use crate::{call::Call, error::RpcError, format::Json, limits::Limit, params::Params};
 use alloy::primitives::U64;
-use praline_chain::{
-    ForkPoint,
-    facts::{MissingFacts, REQUEST_FACTS_MAX},
-    view::View,
-};
+use praline_chain::{ForkPoint, facts::MissingFacts, view::View};
 use serde::Deserialize;
 use serde_json::{Value, json};
-
-/// The number of facts that one call may fetch. Each round brings new ones, so this bounds the rounds, too.
-const FACTS_MAX: usize = REQUEST_FACTS_MAX;
-/// The same for a page of another site.
-const FOREIGN_FACTS_MAX: usize = 5_000;
 
 /// Repeats a read, and fetches its missing facts, until it has all of them. `hint`: a call (a JSON object) with the
 /// same reads.
@@ -33,22 +24,18 @@ pub(crate) async fn with_facts<T, F: Future<Output = Result<T, RpcError>>>(
         // The answer used default values.
         drop(answer);
         facts += keys.len();
-        check_facts(facts, call.group())?;
+        check_facts(facts, call.limits.fork_facts(call.group()))?;
         let _turn = call.upstream_turn().await;
         call.backend.fetch_facts(keys, hint.take()).await?;
     }
 }
 
 /// Refuses a call that has lacked more facts than a client of this group may fetch.
-fn check_facts(facts: usize, group: Group) -> Result<(), RpcError> {
-    let limit = match group {
-        Group::Local | Group::Remote => FACTS_MAX,
-        Group::ForeignPages => FOREIGN_FACTS_MAX,
-    };
-    if facts <= limit {
+fn check_facts(facts: usize, limit: Limit) -> Result<(), RpcError> {
+    if facts <= limit.value {
         return Ok(());
     }
-    Err(RpcError::limit_exceeded(format!(
+    Err(RpcError::server(format!(
         "the call needs {facts} new accounts and slots of the live network, and one call may fetch {limit}; split it \
          into smaller calls"
     )))
@@ -131,16 +118,18 @@ pub(crate) fn joined(first: Json, second: Json) -> Json {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::quota::Group;
 
     #[test]
     fn the_facts_of_one_call_have_a_limit() {
         for (group, limit) in [
-            (Group::Local, FACTS_MAX),
-            (Group::Remote, FACTS_MAX),
-            (Group::ForeignPages, FOREIGN_FACTS_MAX),
+            (Group::Local, 25_000),
+            (Group::Remote, 25_000),
+            (Group::ForeignPages, 5_000),
         ] {
-            assert!(check_facts(limit, group).is_ok());
-            let refused = check_facts(limit + 1, group);
+            let of_group = crate::Limits::default().fork_facts(group);
+            assert!(check_facts(limit, of_group).is_ok());
+            let refused = check_facts(limit + 1, of_group);
             assert!(refused.is_err_and(|error| error.message().contains(&limit.to_string())));
         }
     }

@@ -1,4 +1,4 @@
-//! `cluster_artifacts` and related methods: the contracts in the folder of `--artifacts`. Web pages get no access,
+//! `cluster_artifacts` and related methods: the contracts in the folder of `--artifacts`. Web pages need a token,
 //! because the project may be private.
 
 use crate::{
@@ -10,8 +10,8 @@ use crate::{
 };
 
 pub(super) const METHODS: &[Method] = methods![
-    admin beside_reads "cluster_artifacts" => list;
-    admin beside_reads "cluster_artifact" => artifact;
+    names "cluster_artifacts" => list;
+    names "cluster_artifact" => artifact;
     admin beside_reads "cluster_artifactSources" => sources;
 ];
 

@@ -37,9 +37,6 @@ pub(super) const METHODS: &[Method] = methods![
     read "debug_traceBlock" => trace_raw_block;
 ];
 
-/// The number of transactions in a block from a client: more transfers than a billion gas pays for.
-const MAX_TRANSACTIONS: usize = 50_000;
-
 /// The time limits of traces.
 #[derive(Debug)]
 pub(crate) struct Deadline {
@@ -221,6 +218,7 @@ async fn trace_block<B: Argument + Into<BlockId>>(
 }
 
 async fn trace_raw_block(call: Call, bytes: Bytes, config: Option<TraceConfig>) -> Answer {
+    let limit = call.limits.block_transactions(call.group());
     let config = config.unwrap_or_default();
     run_traced(&call, timeout(&config)?, move |view, limits, server| {
         let traced = |block: &TracedBlock<'_>| {
@@ -229,7 +227,7 @@ async fn trace_raw_block(call: Call, bytes: Bytes, config: Option<TraceConfig>) 
         let undecodable =
             |problem: String| RpcError::server(format!("could not decode block: {problem}"));
         let mut rest = bytes.as_ref();
-        refuse_long_block(count_transactions(rest).unwrap_or_default())?;
+        limit.check(count_transactions(rest).unwrap_or_default(), "transactions")?;
         let block = Block::<Envelope>::decode(&mut rest)
             .map_err(|problem| undecodable(problem.to_string()))?;
         if !rest.is_empty() {
@@ -270,16 +268,6 @@ pub(super) fn refuse_gas_above(most: u64, transaction: &Envelope) -> Result<(), 
     let hash = transaction.hash();
     Err(RpcError::invalid_params(format!(
         "transaction {hash} has {gas} gas, and calls have at most {most}; raise the limit with `--call-gas-limit`"
-    )))
-}
-
-/// Returns an error if a block from outside has too many transactions.
-pub(super) fn refuse_long_block(count: usize) -> Result<(), RpcError> {
-    if count <= MAX_TRANSACTIONS {
-        return Ok(());
-    }
-    Err(RpcError::invalid_params(format!(
-        "{count} transactions; a block in a request has at most {MAX_TRANSACTIONS}, so send fewer"
     )))
 }
 

@@ -5,8 +5,8 @@ use crate::{
     call::{Answer, Call},
     error::RpcError,
     format::{Json, Limited},
+    limits::Limit,
     method::{Method, methods},
-    work::Group,
 };
 use alloy::primitives::Bytes;
 use flate2::{Compression, read::GzDecoder, write::GzEncoder};
@@ -38,49 +38,17 @@ const VALUE_BYTES: usize = 200;
 /// The number of attempts for a dump, because a revert interrupts it.
 const TRIES: usize = 3;
 
-/// The limits of a client's dumps. Larger ones go through a file.
-#[derive(Clone, Copy)]
-struct DumpLimits {
-    /// The size of a decompressed dump, bytes.
-    json_bytes: u64,
-    /// The memory of a dump while it is loaded, bytes.
-    loaded_bytes: usize,
-    /// The number of blocks in a dump with historical states, which are all in memory at once.
-    historical_blocks: usize,
-}
-
-impl DumpLimits {
-    /// A local program could also start a node with the file, so only the size of the text is limited.
-    const LOCAL: Self = Self {
-        json_bytes: 1 << 30,
-        loaded_bytes: usize::MAX,
-        historical_blocks: usize::MAX,
-    };
-    const OTHERS: Self = Self {
-        json_bytes: 128 << 20,
-        loaded_bytes: 768 << 20,
-        historical_blocks: 20_000,
-    };
-
-    fn of(call: &Call) -> Self {
-        match call.group() {
-            Group::Local => Self::LOCAL,
-            Group::Remote | Group::ForeignPages => Self::OTHERS,
-        }
-    }
-}
-
 /// Creates a dump; `true` adds the state after every block.
 async fn dump_state(call: Call, historical: Option<bool>) -> Answer {
     let historical = historical.unwrap_or_default();
     let limit = call.limits.response_bytes;
-    let blocks_max = DumpLimits::of(&call).historical_blocks;
+    let blocks_max = call.limits.dump_blocks(call.group());
     for _ in 0..TRIES {
         let chain = call.chain().await?;
         let archive = Arc::clone(call.backend.archive());
         let cancel = call.cancel_flag().clone();
         let work = move || {
-            if historical && blocks_max < usize::MAX {
+            if historical && blocks_max.value < Limit::NONE {
                 let all = chain.spec().genesis.number..=chain.head().header.number;
                 refuse_long_history(blocks(&*archive, all, Order::Descending), blocks_max)?;
             }
@@ -111,12 +79,12 @@ async fn dump_state(call: Call, historical: Option<bool>) -> Answer {
 
 /// Refuses the historical states of too many blocks. They are counted, because a loaded dump may leave a gap in their
 /// numbers.
-fn refuse_long_history(mut blocks: impl Iterator, most: usize) -> Result<(), RpcError> {
-    if blocks.nth(most).is_none() {
+fn refuse_long_history(mut blocks: impl Iterator, most: Limit) -> Result<(), RpcError> {
+    if blocks.nth(most.value).is_none() {
         return Ok(());
     }
     Err(RpcError::server(format!(
-        "the chain has more than {most} blocks, the limit for historical states in an answer; dump it \
+        "the chain has more blocks than {most}, the limit for historical states in an answer; dump it \
          without them, or start the node with `--dump-state FILE --preserve-historical-states`"
     )))
 }
@@ -142,10 +110,13 @@ impl<W: io::Write> io::Write for Cancellable<W> {
 
 /// Loads compressed or plain JSON in hex.
 async fn load_state(call: Call, bytes: Bytes) -> Answer {
-    let limits = DumpLimits::of(&call);
+    let (text, memory) = (
+        call.limits.dump_bytes(call.group()),
+        call.limits.dump_memory_bytes(call.group()),
+    );
     let work = move || {
-        let json = decompressed(&bytes, limits.json_bytes)?;
-        refuse_dense(&json, limits.loaded_bytes)?;
+        let json = decompressed(&bytes, text)?;
+        refuse_dense(&json, memory)?;
         Ok(Dump::parse(&json).map_err(LoadError::from)?)
     };
     load_dump(&*call.backend, &call.run(work).await?).await?;
@@ -153,7 +124,7 @@ async fn load_state(call: Call, bytes: Bytes) -> Answer {
 }
 
 /// Refuses JSON of very short values, which take many times their text in memory, and of too many values in all.
-fn refuse_dense(json: &[u8], most: usize) -> Result<(), RpcError> {
+fn refuse_dense(json: &[u8], most: Limit) -> Result<(), RpcError> {
     let count = |mark: u8| json.split(|byte| *byte == mark).count();
     let (values, objects) = (count(b','), count(b'{'));
     if values > json.len() / VALUE_BYTES_MIN + FREE_VALUES {
@@ -163,16 +134,17 @@ fn refuse_dense(json: &[u8], most: usize) -> Result<(), RpcError> {
         )));
     }
     let bytes = objects.saturating_mul(OBJECT_BYTES);
-    if bytes.saturating_add(values.saturating_mul(VALUE_BYTES)) > most {
+    if bytes.saturating_add(values.saturating_mul(VALUE_BYTES)) > most.value {
         return Err(RpcError::invalid_params(format!(
-            "the dump has {values} values in {objects} objects, which take more than {most} bytes of memory; \
+            "the dump has {values} values in {objects} objects, which take more bytes of memory than {most}; \
              start the node with `--load-state FILE`"
         )));
     }
     Ok(())
 }
 
-fn decompressed(bytes: &[u8], most: u64) -> Result<Vec<u8>, RpcError> {
+fn decompressed(bytes: &[u8], limit: Limit) -> Result<Vec<u8>, RpcError> {
+    let most = limit.value as u64;
     let mut decoder = GzDecoder::new(bytes);
     if decoder.header().is_none() {
         return Ok(bytes.to_vec());
@@ -181,7 +153,7 @@ fn decompressed(bytes: &[u8], most: u64) -> Result<Vec<u8>, RpcError> {
         RpcError::invalid_argument(
             0,
             format!(
-                "the decompressed dump has more than {most} bytes; start the node with `--load-state FILE`"
+                "the decompressed dump has more bytes than {limit}; start the node with `--load-state FILE`"
             ),
         )
     };
@@ -221,7 +193,7 @@ mod tests {
         let dump = |maps| {
             refuse_dense(
                 &br#""0x1":{"0":0},"#.repeat(maps),
-                DumpLimits::OTHERS.loaded_bytes,
+                crate::Limits::default().dump_memory_bytes(crate::quota::Group::Remote),
             )
         };
         assert!(dump(500_000).is_ok());
@@ -230,8 +202,13 @@ mod tests {
 
     #[test]
     fn historical_states_of_a_long_chain_are_refused() {
-        assert!(refuse_long_history(0..20, 20).is_ok());
-        let refused = refuse_long_history(0..=20, 20);
+        let limits = crate::Limits {
+            dump_blocks: 20,
+            ..crate::Limits::default()
+        };
+        let most = limits.dump_blocks(crate::quota::Group::Remote);
+        assert!(refuse_long_history(0..20, most).is_ok());
+        let refused = refuse_long_history(0..=20, most);
         assert!(
             refused.is_err_and(
                 |error| error.code() == -32000 && error.message().contains("--dump-state")

@@ -26,8 +26,6 @@ pub(super) const METHODS: &[Method] = methods![
     read state "eth_callBundle" => bundle;
 ];
 
-/// The number of calls in `eth_callMany`, and of transactions in a bundle.
-const MAX_CALLS: usize = 1_000;
 /// The seconds between the block of a bundle's state and the bundle's block (Flashbots, reth).
 const SECONDS_A_BLOCK: u64 = 12;
 
@@ -43,7 +41,9 @@ async fn many(
         return Err(RpcError::invalid_params("bundles are empty."));
     }
     let count: usize = bundles.iter().map(|bundle| bundle.calls.len()).sum();
-    refuse_too_many(count.max(bundles.len()))?;
+    call.limits
+        .bundle_calls(call.group())
+        .check(count.max(bundles.len()), "calls")?;
     run_traced(&call, None, move |view, limits, server| {
         let at = view.block_and_state(place.block)?;
         let (header, before) = (&at.block.header, at.state.as_ref());
@@ -74,15 +74,6 @@ async fn many(
     .await
 }
 
-fn refuse_too_many(count: usize) -> Result<(), RpcError> {
-    if count > MAX_CALLS {
-        return Err(RpcError::invalid_params(format!(
-            "{count} calls; at most {MAX_CALLS} are made at once"
-        )));
-    }
-    Ok(())
-}
-
 /// Runs signed transactions in a hypothetical block.
 async fn bundle(call: Call, asked: BundleCall) -> Answer {
     if asked.transactions.is_empty() {
@@ -91,7 +82,9 @@ async fn bundle(call: Call, asked: BundleCall) -> Answer {
     if asked.block_number == 0 {
         return Err(RpcError::invalid_params("bundle missing blockNumber"));
     }
-    refuse_too_many(asked.transactions.len())?;
+    call.limits
+        .bundle_calls(call.group())
+        .check(asked.transactions.len(), "calls")?;
     run_traced(&call, None, move |view, limits, server| {
         let transactions = asked.transactions.iter();
         let transactions: Vec<_> = transactions

@@ -18,7 +18,7 @@ use alloy::{
 use praline_chain::{Chain, command::Write, state::StateRead as _, transaction::SignedTransaction};
 
 pub(super) const METHODS: &[Method] = methods![
-    send alone "eth_sendRawTransactionConditional" => send_conditional;
+    send_raw alone "eth_sendRawTransactionConditional" => send_conditional;
     send alone "eth_resend" => resend;
 ];
 

@@ -21,9 +21,6 @@ pub(super) const METHODS: &[Method] = methods![
     read fees "eth_feeHistory" => fee_history;
 ];
 
-/// The number of percentiles in a request (geth's limit).
-const MAX_PERCENTILES: usize = 100;
-
 /// Returns the suggested price of a legacy transaction. The default of the config is used if it is high enough, and
 /// otherwise the next base fee with the suggested tip. The pool's minimum is respected.
 pub(super) fn suggested_price(chain: &Chain) -> u128 {
@@ -61,6 +58,8 @@ async fn fee_history(
     percentiles: Option<Vec<f64>>,
 ) -> Answer {
     let percentiles = percentiles.unwrap_or_default();
+    let limit = call.limits.percentiles(call.group());
+    limit.check(percentiles.len(), "percentiles")?;
     check_percentiles(&percentiles)?;
     let count = count.min(call.limits.fee_history_blocks);
     if count == 0 {
@@ -75,11 +74,6 @@ async fn fee_history(
 
 /// Refuses percentiles that are not ascending numbers from 0 to 100.
 fn check_percentiles(values: &[f64]) -> Result<(), RpcError> {
-    if values.len() > MAX_PERCENTILES {
-        return Err(RpcError::invalid_params(format!(
-            "over the query limit {MAX_PERCENTILES}"
-        )));
-    }
     let mut previous = 0.0;
     for (index, value) in values.iter().enumerate() {
         if !(0.0..=100.0).contains(value) {

@@ -29,6 +29,9 @@ pub(super) const METHODS: &[Method] = methods![
 
 /// Finds logs, on a fork also those of the live network.
 pub(crate) async fn find(call: Call, criteria: FilterCriteria) -> Answer {
+    criteria
+        .filter
+        .check(call.limits.log_alternatives(call.group()))?;
     let view = call.view().await?;
     let Some(Earlier {
         logs,
@@ -64,7 +67,11 @@ async fn create(call: &Call, kind: FilterKind) -> Answer {
 }
 
 async fn new_filter(call: Call, criteria: Option<FilterCriteria>) -> Answer {
-    create(&call, FilterKind::Logs(criteria.unwrap_or_default())).await
+    let criteria = criteria.unwrap_or_default();
+    criteria
+        .filter
+        .check(call.limits.log_alternatives(call.group()))?;
+    create(&call, FilterKind::Logs(criteria)).await
 }
 
 async fn new_block_filter(call: Call) -> Answer {

@@ -31,9 +31,6 @@ pub(super) const METHODS: &[Method] = methods![
     read state "eth_getAccountInfo" => account_info;
 ];
 
-/// The number of slots in a proof or in `eth_getStorageValues` (geth's limit for the latter).
-const MAX_SLOTS: usize = 1024;
-
 /// The values of an account that does not exist.
 const NO_ACCOUNT: AccountInfo = AccountInfo {
     nonce: 0,
@@ -127,12 +124,7 @@ async fn storage_values(
 ) -> Answer {
     match wanted.iter().map(|(_, slots)| slots.len()).sum() {
         0 => return Err(RpcError::invalid_params("empty request")),
-        count if count > MAX_SLOTS => {
-            return Err(RpcError::invalid_params(format!(
-                "too many slots (max {MAX_SLOTS})"
-            )));
-        }
-        _ => {}
+        count => call.limits.slots(call.group()).check(count, "slots")?,
     }
     call.read_state(block, move |state| {
         let mut accounts = Vec::new();
@@ -161,10 +153,7 @@ async fn proof(
     block: Option<BlockId>,
 ) -> Answer {
     let keys = keys.unwrap_or_default();
-    if keys.len() > MAX_SLOTS {
-        let sentence = format!("too many slots (max {MAX_SLOTS})");
-        return Err(RpcError::invalid_argument(1, sentence));
-    }
+    call.limits.slots(call.group()).check(keys.len(), "slots")?;
     let slots: Vec<U256> = keys.iter().map(|key| key.slot).collect();
     let proof = prove(&call, block, address, slots).await?;
     let account = proof.account.unwrap_or(NO_ACCOUNT);

@@ -32,6 +32,9 @@ async fn subscribe(call: Call, topic: String, options: Option<Anything>) -> Answ
             ));
         }
     };
+    if let Topic::Logs(filter) = &topic {
+        filter.check(call.limits.log_alternatives(call.group()))?;
+    }
     let reservation = call.filters.reserve(topic.bytes(), call.group())?;
     Ok(Json::text(&session.subscribe(topic, reservation)?))
 }

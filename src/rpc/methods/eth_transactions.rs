@@ -31,11 +31,11 @@ use std::{pin::pin, sync::Arc, time::Duration};
 use tokio::sync::{broadcast::error::RecvError, watch};
 
 pub(super) const METHODS: &[Method] = methods![
-    send "eth_sendRawTransaction" => send_raw;
+    send_raw "eth_sendRawTransaction" => send_raw;
     send "eth_sendTransaction" => send;
     send secret "personal_sendTransaction" => personal_send;
     cheat beside_sends "eth_sendUnsignedTransaction" => send_unsigned;
-    send alone "eth_sendRawTransactionSync" => send_raw_sync;
+    send_raw alone "eth_sendRawTransactionSync" => send_raw_sync;
     send alone "eth_sendTransactionSync" => send_sync;
     read mined "eth_getTransactionByHash" => by_hash;
     read mined "eth_getTransactionReceipt" => receipt;

@@ -122,7 +122,16 @@ async fn mine_detailed(call: Call, options: Option<MineOptions>) -> Answer {
 }
 
 async fn snapshot(call: Call) -> Answer {
-    match call.cheat(Cheat::Snapshot).await? {
+    let count = call.backend.local().snapshot_count();
+    call.limits
+        .snapshots(call.group())
+        .check(count + 1, "snapshots")?;
+    let cheat = if count < praline_chain::SNAPSHOTS_MAX {
+        Cheat::Snapshot
+    } else {
+        Cheat::FurtherSnapshot
+    };
+    match call.cheat(cheat).await? {
         Outcome::Snapshot(id) => Ok(Json::quantity(id)),
         outcome => Err(unexpected(&outcome)),
     }

@@ -44,6 +44,7 @@ mod restart;
 mod rewind;
 mod settings;
 mod testing;
+mod tokens;
 mod trace;
 mod txpool;
 mod wallet;
@@ -98,6 +99,7 @@ static TABLES: &[&[Method]] = &[
     rewind::METHODS,
     settings::METHODS,
     testing::METHODS,
+    tokens::METHODS,
     trace::METHODS,
     txpool::METHODS,
     wallet::METHODS,

@@ -1,6 +1,6 @@
 //! `testing_*` of execution-apis: builds blocks without adding them.
 
-use super::debug_trace::{recover_all, refuse_long_block};
+use super::debug_trace::recover_all;
 use crate::{
     call::{Answer, Call},
     error::RpcError,
@@ -45,7 +45,8 @@ async fn build_block(
             ),
         ));
     }
-    refuse_long_block(raw.as_ref().map_or(0, Vec::len))?;
+    let limit = call.limits.block_transactions(call.group());
+    limit.check(raw.as_ref().map_or(0, Vec::len), "transactions")?;
     let view = call.view().await?;
     let chain = view.chain();
     let head = chain.head();

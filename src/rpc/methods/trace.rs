@@ -51,9 +51,6 @@ pub(super) const METHODS: &[Method] = methods![
     read body "trace_blockOpcodeGas" => block_opcode_gas;
 ];
 
-/// The number of calls in `trace_callMany`.
-const MAX_CALLS: usize = 1_000;
-
 /// Serializes a result to at most `limit` bytes.
 fn answer(result: &impl Serialize, limit: usize) -> Answer {
     Json::of(result, limit).map_err(|problem| {
@@ -122,7 +119,7 @@ async fn filter(call: Call, criteria: TraceCriteria) -> Answer {
         let most = server.trace_filter_blocks;
         if last.saturating_sub(first) >= most {
             return Err(RpcError::invalid_params(format!(
-                "block range is too large: {} blocks, at most {most} are searched at once",
+                "block range is too large: {} blocks, at most {most} are searched at once (`server.trace_filter_blocks_max`)",
                 last - first + 1
             )));
         }
@@ -212,12 +209,9 @@ fn plain(request: TransactionRequest) -> TracedCall {
 }
 
 async fn call_many(call: Call, calls: Vec<CallAndTypes>, id: Option<BlockId>) -> Answer {
-    if calls.len() > MAX_CALLS {
-        return Err(RpcError::invalid_params(format!(
-            "{} calls; at most {MAX_CALLS} are traced at once",
-            calls.len()
-        )));
-    }
+    call.limits
+        .bundle_calls(call.group())
+        .check(calls.len(), "calls")?;
     let calls = calls
         .into_iter()
         .map(|CallAndTypes(CallRequest(request), kinds)| (plain(request), kinds.0));

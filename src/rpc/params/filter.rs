@@ -1,26 +1,27 @@
 //! Reads filters for logs: the parameter of `eth_getLogs`, `eth_newFilter` and `eth_subscribe("logs")`.
 
 use super::{Argument, Fields, json_kind};
+use crate::{error::RpcError, limits::Limit};
 use alloy::{
     eips::BlockNumberOrTag,
     primitives::{Address, B256, Bloom, BloomInput, Log, keccak256},
 };
 use std::sync::Arc;
 
-/// The number of alternatives for a topic, and of addresses (geth's limits).
-const MAX_ALTERNATIVES: usize = 1000;
+/// The number of alternatives above which a test of each against a bloom costs more than reading the logs.
+const BLOOM_ALTERNATIVES: usize = 1000;
 /// The number of topics of a log.
 const MAX_TOPICS: usize = 4;
 
 /// The properties of matching logs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct LogFilter {
-    /// The addresses; an empty list matches all.
+    /// The addresses, sorted; an empty list matches all.
     pub(crate) addresses: Vec<Address>,
-    /// The alternatives for each position; an empty list matches all.
+    /// The alternatives for each position, sorted; an empty list matches all.
     pub(crate) topics: Vec<Vec<B256>>,
-    /// The hashes of the addresses, then those of the topics at each position: blooms are made of them.
-    hashes: Vec<Vec<B256>>,
+    /// The hashes of the addresses, then those of the topics at each position: blooms are made of them. `None`: too many.
+    hashes: Vec<Option<Vec<B256>>>,
 }
 
 /// The blocks of a filter.
@@ -49,14 +50,22 @@ pub(crate) struct FilterCriteria {
 impl LogFilter {
     /// Returns the approximate size in memory.
     pub(crate) fn bytes(&self) -> usize {
-        let values = self.topics.iter().chain(&self.hashes).map(Vec::len);
+        let values = self
+            .topics
+            .iter()
+            .chain(self.hashes.iter().flatten())
+            .map(Vec::len);
         values.sum::<usize>() * size_of::<B256>() + self.addresses.len() * size_of::<Address>()
     }
 
     /// Creates a filter. An empty list at a position matches all.
-    pub(crate) fn new(addresses: Vec<Address>, topics: Vec<Vec<B256>>) -> Self {
-        let of_addresses = addresses.iter().map(keccak256).collect();
-        let of_topics = topics.iter().map(|any| any.iter().map(keccak256).collect());
+    pub(crate) fn new(mut addresses: Vec<Address>, mut topics: Vec<Vec<B256>>) -> Self {
+        fn prepare<T: Ord + AsRef<[u8]>>(any: &mut [T]) -> Option<Vec<B256>> {
+            any.sort_unstable();
+            (any.len() <= BLOOM_ALTERNATIVES).then(|| any.iter().map(keccak256).collect())
+        }
+        let of_addresses = prepare(&mut addresses);
+        let of_topics = topics.iter_mut().map(|any| prepare(any));
         Self {
             hashes: std::iter::once(of_addresses).chain(of_topics).collect(),
             addresses,
@@ -64,24 +73,32 @@ impl LogFilter {
         }
     }
 
+    /// Refuses a filter with too many addresses, or alternatives of a topic.
+    pub(crate) fn check(&self, limit: Limit) -> Result<(), RpcError> {
+        limit.check(self.addresses.len(), "addresses")?;
+        let mut topics = self.topics.iter();
+        topics.try_for_each(|any| limit.check(any.len(), "alternatives of a topic"))
+    }
+
     /// Returns whether a block or receipt with this bloom may have matching logs.
     pub(crate) fn may_match(&self, bloom: &Bloom) -> bool {
         let has = |hash: &B256| bloom.contains_input(BloomInput::Hash(*hash));
-        self.hashes
-            .iter()
-            .all(|any| any.is_empty() || any.iter().any(has))
+        self.hashes.iter().all(|any| match any {
+            Some(any) => any.is_empty() || any.iter().any(has),
+            None => !bloom.is_zero(),
+        })
     }
 
     /// Returns whether a log matches.
     pub(crate) fn matches(&self, log: &Log) -> bool {
         let topics = log.topics();
-        (self.addresses.is_empty() || self.addresses.contains(&log.address))
+        (self.addresses.is_empty() || self.addresses.binary_search(&log.address).is_ok())
             && self.topics.len() <= topics.len()
             && self
                 .topics
                 .iter()
                 .zip(topics)
-                .all(|(any, topic)| any.is_empty() || any.contains(topic))
+                .all(|(any, topic)| any.is_empty() || any.binary_search(topic).is_ok())
     }
 }
 
@@ -133,17 +150,10 @@ impl Argument for FilterCriteria {
 }
 
 fn one_or_many<T: Argument>(json: &str) -> Result<Vec<T>, String> {
-    let values = match json.as_bytes().first() {
-        Some(b'[') => Vec::<T>::read(json)?,
-        _ => vec![T::read(json)?],
-    };
-    if values.len() > MAX_ALTERNATIVES {
-        return Err(format!(
-            "{} alternatives, at most {MAX_ALTERNATIVES} are allowed",
-            values.len()
-        ));
+    match json.as_bytes().first() {
+        Some(b'[') => Vec::<T>::read(json),
+        _ => Ok(vec![T::read(json)?]),
     }
-    Ok(values)
 }
 
 /// An alternative at a position; `null` matches all.
@@ -171,12 +181,6 @@ impl Argument for TopicChoice {
             return Ok(Self(Alternative::read(json)?.0.into_iter().collect()));
         }
         let values: Vec<Alternative> = Vec::read(json)?;
-        if values.len() > MAX_ALTERNATIVES {
-            return Err(format!(
-                "{} alternatives, at most {MAX_ALTERNATIVES} are allowed",
-                values.len()
-            ));
-        }
         let topics: Option<Vec<B256>> = values.into_iter().map(|one| one.0).collect();
         Ok(Self(topics.unwrap_or_default()))
     }

@@ -42,9 +42,9 @@ const PARSED_BYTES_MAX: usize = 256 << 20;
 /// Refuses parameters that would take too much memory.
 fn check_values(json: &str) -> Result<(), RpcError> {
     if json.len() > SHORT_BYTES && parsed_json_bytes(json.as_bytes()) > PARSED_BYTES_MAX {
-        return Err(RpcError::invalid_params(
-            "the parameters have too many values; send fewer at once",
-        ));
+        return Err(RpcError::invalid_params(format!(
+            "the parameters have too many values: they may take {PARSED_BYTES_MAX} bytes of memory; send fewer at once"
+        )));
     }
     Ok(())
 }

@@ -392,7 +392,7 @@ impl Argument for BlockNumberOrTag {
 /// The largest size of a list in memory, as a multiple of its text.
 const EXPANSION_MAX: usize = 10;
 /// The size by which a list, with those in it, may be larger, bytes.
-const FREE_LIST_BYTES: usize = 64 * 1024;
+const FREE_LIST_BYTES: usize = 1 << 20;
 
 thread_local! {
     /// The number of lists that are being read in one another, and what is left of [`FREE_LIST_BYTES`].
@@ -409,7 +409,10 @@ impl ListRoom {
         let free = if depth == 0 { FREE_LIST_BYTES } else { left };
         let more = (count * size_of::<T>()).saturating_sub(text_bytes * EXPANSION_MAX);
         let Some(left) = free.checked_sub(more) else {
-            return Err(format!("{count} elements with hardly any content"));
+            return Err(format!(
+                "{count} elements with hardly any content: lists may take {EXPANSION_MAX} times their text in memory, and \
+                 {FREE_LIST_BYTES} bytes more"
+            ));
         };
         LISTS.set((depth + 1, left));
         Ok(Self)

@@ -7,7 +7,7 @@
 //! *Invariant.* Memory holds a few chunks of at most 1 MiB, independent of the chain's size and the client's speed.
 
 use super::{
-    super::access::Client,
+    super::{access::Access, caller::Caller},
     client::{is_browser, is_own_name},
     parts::Parts,
     shared::Shared,
@@ -58,7 +58,7 @@ impl Body for Pieces {
 /// Answers `GET /backup`; an error has a status and a text.
 pub(super) async fn respond(
     headers: &HeaderMap,
-    client: Client,
+    caller: &Caller,
     shared: &Arc<Shared>,
 ) -> Result<Response<Answer>, (StatusCode, String)> {
     let host = headers.get(header::HOST);
@@ -68,10 +68,12 @@ pub(super) async fn respond(
     let policy = shared.dispatcher.context().policy;
     // A page that may read the answer is known by its `Origin` or that name. An image at a plain http address has
     // neither: its page reads nothing but would start a backup, and cannot change the `User-Agent` of this request.
-    if !policy.lets_administer(client) || is_browser(headers) || !is_named {
-        let sentence = if is_named {
-            "A backup is for programs on the node's own machine: run `praline backup` there, or start the node with \
-             `--allow-remote-admin`."
+    let has_token = caller.grant.is_some();
+    let may_be_page = !has_token && (is_browser(headers) || !is_named);
+    if may_be_page || policy.check("a backup", Access::Admin, caller).is_err() {
+        let sentence = if is_named || has_token {
+            "A backup is for programs on the node's own machine: run `praline backup` there or with a token of the role \
+             `admin`, or start the node with `--allow-remote-admin`."
         } else {
             "A backup is not given to a name that may be a web page's: use the node's address, or name it with \
              `--allowed-hosts`."

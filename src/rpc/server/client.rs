@@ -5,7 +5,12 @@
 //! extensions, and the pages of all members, do not count as web pages.
 
 use super::{
-    super::{Allowed, access::Client, caller::Caller, quota::Group},
+    super::{
+        Allowed,
+        access::Client,
+        caller::{Caller, Grant},
+        quota::Group,
+    },
     shared::{Link, Shared},
 };
 use hyper::{
@@ -27,17 +32,24 @@ const EXTENSIONS: [&str; 3] = [
     "safari-web-extension://",
 ];
 
-/// Returns the caller of a request with these headers, which came over this connection.
-pub(super) fn caller(headers: &HeaderMap, link: &Link, shared: &Shared) -> Caller {
+/// Returns the caller of a request with these headers and this token, which came over this connection.
+pub(super) fn caller(
+    headers: &HeaderMap,
+    grant: Option<Grant>,
+    link: &Link,
+    shared: &Shared,
+) -> Caller {
     let context = shared.dispatcher.context();
     let is_own_page = is_own_page(headers, &shared.hosts, || {
         let members = context.backend.status().members.into_iter();
         members.map(|member| member.member.rpc_address).collect()
     });
     let client = of(headers, link.is_local, is_own_page);
-    let group = if is_foreign(headers, client) {
+    let is_foreign = is_foreign(headers, client);
+    // A page with a token is no stranger.
+    let group = if is_foreign && grant.is_none() {
         Group::ForeignPages
-    } else if link.is_local && !is_forwarded(headers) {
+    } else if link.is_local && !is_foreign && !is_forwarded(headers) {
         Group::Local
     } else {
         Group::Remote
@@ -49,6 +61,7 @@ pub(super) fn caller(headers: &HeaderMap, link: &Link, shared: &Shared) -> Calle
     };
     Caller {
         client,
+        grant: grant.map(Arc::new),
         is_quiet: is_own_page,
         threads: Arc::clone(threads),
         quota: Arc::clone(quota),

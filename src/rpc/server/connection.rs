@@ -11,6 +11,7 @@ use super::{
     calls::Calls,
     events::{Events, Unread},
     shared::EVICTION_TIME,
+    token,
 };
 use hyper::body::Bytes;
 use praline_net::limiter::IdleSlot;
@@ -68,14 +69,16 @@ pub(super) enum End {
     Crowded,
     #[error("the request is larger than {0} bytes (`server.request_bytes_max`)")]
     TooLarge(usize),
-    #[error("too many large messages are in progress")]
+    #[error("too many large messages are in progress (`server.incoming_bytes_max`)")]
     Busy,
-    #[error("too many large events are unread")]
+    #[error("too many large events are unread (`server.filter_bytes_max`)")]
     EventsUnread,
     #[error("this node has skipped events: subscribe again")]
     Skipped,
     #[error("the client reads its events too slowly")]
     Lagged,
+    #[error("the token was revoked")]
+    Revoked,
 }
 
 impl From<Unread> for End {
@@ -125,6 +128,7 @@ async fn exchange<T: Transport>(
     let mut probes = interval(limits.ping);
     probes.reset();
     let mut ended = pin!(ended);
+    let mut revoked = pin!(token::revoked(caller.grant.clone()));
     // The last message, until it may begin. Meanwhile no other one is read.
     let mut next: Option<Received> = None;
     loop {
@@ -141,6 +145,7 @@ async fn exchange<T: Transport>(
         let step = tokio::select! {
             biased;
             end = &mut ended => Err(end),
+            () = &mut revoked => Err(End::Revoked),
             () = slot.evicted() => Err(End::Crowded),
             permit = caller.quota.extra(is_first), if next.is_some() => {
                 if let Some(received) = next.take() {

@@ -5,9 +5,10 @@ use super::{
     super::{
         Allowed,
         access::Client,
-        answers::{AnswerMemory, Reply},
+        answers::{AnswerMemory, Outcome, Reply},
         call::Call,
         caller::Caller,
+        error::RpcError,
         limits::Limits,
         metrics::Metrics,
     },
@@ -20,6 +21,7 @@ use super::{
     pool,
     route::{Refusal, Route, Target},
     shared::{Link, Shared},
+    token::{self, Denied},
     websocket,
 };
 use http_body_util::{BodyExt as _, Either, LengthLimitError, Limited};
@@ -41,17 +43,19 @@ const JSON: HeaderValue = HeaderValue::from_static("application/json");
 const METRICS: &str = "/metrics";
 const OPENMETRICS: HeaderValue =
     HeaderValue::from_static("application/openmetrics-text; version=1.0.0; charset=utf-8");
+/// The path that says whether the node can serve.
+const READY: &str = "/readyz";
 /// The number of entries that a ready node may be behind.
 const READY_LAG_MAX: u64 = 100;
 const TEXT: HeaderValue = HeaderValue::from_static("text/plain; charset=utf-8");
 
 /// Answers one HTTP request.
 pub(super) async fn respond(
-    request: Request<Incoming>,
+    mut request: Request<Incoming>,
     shared: &Arc<Shared>,
     link: &Arc<Link>,
 ) -> Result<Response<Answer>, Infallible> {
-    let caller = client::caller(request.headers(), link, shared);
+    let (caller, denied) = admit(&mut request, link, shared).await;
     let (client, is_own_page) = (caller.client, caller.is_quiet);
     let origin = request.headers().get(header::ORIGIN).cloned();
     let preflight = *request.method() == Method::OPTIONS;
@@ -63,8 +67,10 @@ pub(super) async fn respond(
         && is_path_of_backup(request.uri().path(), client, shared)
         && !websocket::is_upgrade(&request)
         && host_is_allowed(&request, &shared.hosts);
-    let mut response = if is_backup {
-        match backup::respond(request.headers(), client, shared).await {
+    let mut response = if let Some(denied) = denied {
+        deny(&denied).map(Either::Left)
+    } else if is_backup {
+        match backup::respond(request.headers(), &caller, shared).await {
             Ok(response) => {
                 // A running backup is not idle.
                 link.slot.activate();
@@ -88,6 +94,55 @@ pub(super) async fn respond(
         headers.insert(header::ACCESS_CONTROL_MAX_AGE, PREFLIGHT_SECONDS);
     }
     Ok(response)
+}
+
+/// Returns the caller of a request, and the reason if it may not enter.
+async fn admit(
+    request: &mut Request<Incoming>,
+    link: &Link,
+    shared: &Shared,
+) -> (Caller, Option<Denied>) {
+    let context = shared.dispatcher.context();
+    // The page at `/t/TOKEN` finds its scripts at `/t/page/…`.
+    let is_asset = shared.page && page::asset(request.uri().path()).is_some();
+    let is_in_path = request.uri().path().starts_with(token::PATH);
+    let secret = if is_asset { None } else { token::take(request) };
+    let is_probe = is_asset || [HEALTH, READY].contains(&request.uri().path());
+    let is_public = match *request.method() {
+        // A browser sends no credentials with a preflight.
+        Method::OPTIONS => true,
+        Method::GET | Method::HEAD => is_probe && !websocket::is_upgrade(request),
+        _ => false,
+    };
+    let (grant, denied) = match secret.as_deref().filter(|_| !is_public) {
+        Some(secret) => match token::grant(secret, context).await {
+            Ok(grant) => (grant, None),
+            Err(denied) => (None, Some(denied)),
+        },
+        None => (None, None),
+    };
+    let mut caller = client::caller(request.headers(), grant, link, shared);
+    if let (true, Some(secret), Some(url)) = (is_in_path, secret, &mut caller.server_url) {
+        // The URL of a new branch must work for the client that asks for it.
+        *url = [&**url, token::PATH, &secret].concat().into();
+    }
+    let is_missing = !is_public && context.policy.role_of(&caller).is_none();
+    (caller, denied.or(is_missing.then_some(Denied::Missing)))
+}
+
+/// Returns the response for a caller that may not enter. Some clients show the status, others the error in the body.
+fn deny(denied: &Denied) -> Response<Parts> {
+    let error = match denied {
+        Denied::Missing | Denied::Unknown => RpcError::unauthorized(denied.to_string()),
+        Denied::Unconfirmed => RpcError::limit_exceeded(denied.to_string()),
+    };
+    let body = Reply::to_call("null", Outcome::from(Err(error))).into_text();
+    let mut response = plain(denied.status(), body.into(), Some(JSON));
+    let scheme = HeaderValue::from_static("Bearer");
+    response
+        .headers_mut()
+        .insert(header::WWW_AUTHENTICATE, scheme);
+    response
 }
 
 /// Adds the CORS headers; returns `false` if the page may not read the answer.
@@ -230,7 +285,7 @@ async fn route(
             }
             websocket::upgrade(request, route, caller, shared, link)
         }
-        Method::GET | Method::HEAD if request.uri().path() == "/readyz" => ready(shared),
+        Method::GET | Method::HEAD if request.uri().path() == READY => ready(shared),
         Method::GET | Method::HEAD if request.uri().path() == METRICS => metrics(shared),
         Method::GET | Method::HEAD if request.uri().path().starts_with(beacon::PREFIX) => {
             answer_beacon(&request, &route, &caller).await
@@ -263,7 +318,7 @@ async fn answer_beacon(
     if memory.take(json.len()).is_err() {
         return text(
             StatusCode::SERVICE_UNAVAILABLE,
-            "Too many answers are unread; try again.\n",
+            "Too many answers are unread (`server.answer_bytes_max`); try again.\n",
         );
     }
     let parts = parts(Reply::text(json).holding(memory), &context.limits, caller);
@@ -292,7 +347,9 @@ async fn read_body(
         Ok(Ok(whole)) => Ok(whole),
         Ok(Err(Unread::TooLarge)) => Err(plain(
             StatusCode::PAYLOAD_TOO_LARGE,
-            Bytes::from(format!("The request is larger than {limit} bytes.\n")),
+            Bytes::from(format!(
+                "The request is larger than {limit} bytes (`server.request_bytes_max`).\n"
+            )),
             Some(TEXT),
         )),
         Ok(Err(Unread::Broken)) => Err(text(
@@ -301,11 +358,11 @@ async fn read_body(
         )),
         Ok(Err(Unread::Evicted)) => Err(text(
             StatusCode::SERVICE_UNAVAILABLE,
-            "Too many large requests are in progress; try again.\n",
+            "Too many large requests are in progress (`server.incoming_bytes_max`); try again.\n",
         )),
         Err(_) => Err(text(
             StatusCode::REQUEST_TIMEOUT,
-            "The body did not arrive in time.\n",
+            "The body did not arrive in time (`server.idle_seconds`).\n",
         )),
     }
 }
@@ -351,7 +408,7 @@ async fn receive(
 fn crowded() -> Response<Parts> {
     text(
         StatusCode::SERVICE_UNAVAILABLE,
-        "There are too many connections.\n",
+        "There are too many connections (`server.connections_max`).\n",
     )
 }
 

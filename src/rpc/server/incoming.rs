@@ -3,9 +3,8 @@
 //!
 //! *Invariants.* Only bytes that have arrived take memory, not those that a client has announced. The programs of this
 //! machine, other machines and the pages of other sites have an [`Incoming`] each. So all large requests together take
-//! at most four times [`Limits::incoming_bytes`], and one exempt body each.
+//! at most twice [`Limits::incoming_bytes`](crate::Limits), and one exempt body each.
 
-use super::super::limits::Limits;
 use praline_types::{ByteBudget, Reservation};
 use std::{
     io,
@@ -45,9 +44,9 @@ pub(crate) struct Incoming {
 }
 
 impl Incoming {
-    pub(crate) fn new(limits: &Limits) -> Self {
+    pub(crate) fn new(bytes: usize) -> Self {
         Self {
-            budget: ByteBudget::new(limits.incoming_bytes.max(limits.request_bytes)),
+            budget: ByteBudget::new(bytes),
             exempt: Arc::new(Semaphore::new(1)),
         }
     }
@@ -323,17 +322,9 @@ mod tests {
     use super::*;
     use futures::future::join_all;
 
-    fn incoming(bytes: usize) -> Incoming {
-        Incoming::new(&Limits {
-            incoming_bytes: bytes,
-            request_bytes: 0,
-            ..Limits::default()
-        })
-    }
-
     #[tokio::test]
     async fn announced_bytes_take_no_memory() {
-        let incoming = incoming(1_000_000);
+        let incoming = Incoming::new(1_000_000);
         let mut slow: Vec<_> = (0..100).map(|_| incoming.body(900_000)).collect();
         for body in &mut slow {
             body.add(b"[").await;
@@ -354,7 +345,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn unfinished_bodies_do_not_wait_for_each_other() {
-        let incoming = incoming(1_000_000);
+        let incoming = Incoming::new(1_000_000);
         let all = join_all((0..20).map(|_| read(&incoming)));
         assert_eq!(all.await, [900_000; 20]);
         assert!(incoming.refusals() > 0);
@@ -363,7 +354,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_slow_body_is_dropped_within_seconds_if_others_wait() {
-        let incoming = incoming(10_000_000);
+        let incoming = Incoming::new(10_000_000);
         let (mut slow, mut fast) = (incoming.body(5_000_000), incoming.body(5_000_000));
         let part = vec![0; SPEED_BYTES];
         slow.add(&part).await;
@@ -382,7 +373,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_slow_body_with_little_memory_has_half_a_minute() {
-        let incoming = incoming(1_000_000);
+        let incoming = Incoming::new(1_000_000);
         let mut slow = incoming.body(100_000);
         slow.add(&vec![0; 50_000]).await;
         assert!(incoming.budget.reserve(1_000_000).is_none());
@@ -394,7 +385,7 @@ mod tests {
 
     #[test]
     fn a_message_is_counted_while_it_grows() {
-        let incoming = incoming(1_000_000);
+        let incoming = Incoming::new(1_000_000);
         let mut message = incoming.message();
         assert!(message.add(UNCOUNTED) && message.counted.is_none());
         assert!(message.add(900_000));

@@ -19,6 +19,7 @@ mod parts;
 mod pool;
 mod route;
 mod shared;
+mod token;
 mod websocket;
 
 use super::{

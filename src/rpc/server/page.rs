@@ -78,6 +78,11 @@ pub(super) fn find(
         let is_wanted = is_head || names(request.headers(), &header::ACCEPT, "text/html");
         return FILES.iter().find(|file| is_wanted && file.name == INDEX);
     }
+    asset(path)
+}
+
+/// Returns the script or style at a path. They are the same on every node, so they need no token.
+pub(super) fn asset(path: &str) -> Option<&'static File> {
     let (_, path) = path.split_once("/page/")?;
     let name = path.strip_prefix(DIGEST)?.strip_prefix('/')?;
     FILES.iter().find(|file| file.name == name)

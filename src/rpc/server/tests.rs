@@ -174,12 +174,12 @@ async fn pages_of_other_sites_leave_memory_for_large_requests_to_other_machines(
     let mut of_page = hyper::HeaderMap::new();
     of_page.insert("origin", "https://other.example".parse().unwrap());
     let message = |headers: &hyper::HeaderMap| {
-        client::caller(headers, &link, &shared)
+        client::caller(headers, None, &link, &shared)
             .quota
             .incoming
             .message()
     };
-    let whole = context.limits.incoming_bytes;
+    let whole = context.limits.incoming_bytes / 2;
     let mut first = message(&of_page);
     assert!(first.add(whole));
     assert!(!message(&of_page).add(whole));

@@ -223,7 +223,7 @@ impl Transport for Socket {
                 CloseCode::Away
             }
             End::TooLarge(_) => CloseCode::Size,
-            End::Lagged => CloseCode::Policy,
+            End::Lagged | End::Revoked => CloseCode::Policy,
             End::Crowded | End::Busy | End::EventsUnread | End::Skipped => CloseCode::Again,
         };
         let reason = end.to_string().into();

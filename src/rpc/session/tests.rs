@@ -13,7 +13,7 @@ fn subscriptions_have_ids_and_a_limit() {
     let first = subscribe(Topic::Heads).unwrap();
     let second = subscribe(Topic::Syncing).unwrap();
     assert!(first.starts_with("0x") && first != second);
-    assert_eq!(subscribe(Topic::Heads).unwrap_err().code(), -32005);
+    assert_eq!(subscribe(Topic::Heads).unwrap_err().code(), -32000);
     assert!(session.unsubscribe(&first));
     assert!(!session.unsubscribe(&first));
     assert!(session.is_subscribed());
@@ -37,7 +37,7 @@ async fn subscriptions_of_all_connections_share_the_memory_for_criteria() {
         json!({"id": 1, "method": "eth_subscribe", "params": ["logs", {"address": addresses}]});
     let call = call.to_string();
     let limits = Limits {
-        filter_bytes: 4 * LogFilter::new(addresses, Vec::new()).bytes(),
+        criteria_bytes: LogFilter::new(addresses, Vec::new()).bytes(),
         ..Limits::default()
     };
     let (_cluster, context) = context(limits);
@@ -49,7 +49,7 @@ async fn subscriptions_of_all_connections_share_the_memory_for_criteria() {
         String::from_utf8(reply.unwrap().into_text()).unwrap()
     };
     assert!(subscribe(&first).await.contains("result"));
-    assert!(subscribe(&second).await.contains("-32005"));
+    assert!(subscribe(&second).await.contains("-32000"));
     drop(first);
     assert!(subscribe(&second).await.contains("result"));
 }

@@ -176,10 +176,10 @@ eth_getCode | [ADDRESS, FAR] | -32000 header not found
 eth_getStorageAt | [ADDRESS, "0x0", FAR] | -32000 header not found
 eth_getStorageValues | [{ADDRESS: ["0x0"]}, FAR] | -32000 header not found
 eth_getStorageValues | [{}] | -32602 empty request
-eth_getStorageValues | [{ADDRESS: MANY}] | -32602 too many slots (max 1024)
+eth_getStorageValues | [{ADDRESS: MANY}] | -32602 too many slots
 eth_getProof | [ADDRESS, [], FAR] | -32000 header not found
 eth_getProof | [ADDRESS, [], {"blockHash": HASH, "requireCanonical": true}] | -32000 hash is not currently canonical
-eth_getProof | [ADDRESS, MANY, "latest"] | -32602 invalid argument 1: too many slots
+eth_getProof | [ADDRESS, MANY, "latest"] | -32602 too many slots
 eth_call | [{}, FAR] | -32000 header not found
 eth_call | [{}, "latest", {}, {"beaconRoot": HASH}] | -32000 block override "beaconRoot" is not supported
 eth_call | [{}, "latest", {ADDRESS: {"state": {}, "stateDiff": {}}}] | -32000 account 0x
@@ -272,7 +272,7 @@ fn calls(table: &str) -> impl Iterator<Item = (&str, Value, &str)> {
             .replace("ADDRESS", &json!(ADDRESS).to_string())
             .replace("HASH", &json!(HASH).to_string())
             .replace("PAYLOAD", PAYLOAD)
-            .replace("MANY", &json!(vec!["0x0"; 1025]).to_string())
+            .replace("MANY", &json!(vec!["0x0"; 16_385]).to_string())
             .replace("FAR", r#""0xffffff""#);
         let params = serde_json::from_str(&params).unwrap();
         (method, params, parts.next().unwrap_or_default())

@@ -251,7 +251,21 @@ async fn a_message_beyond_the_limit_ends_the_connection_alone() {
     })
     .await;
     let mut ipc = Ipc::open(&path).await;
-    ipc.send(&format!("[{}", " ".repeat(100_000))).await;
+    // More than the system buffers, so the server must read on after its refusal.
+    let large = format!("[{}", " ".repeat(10_000_000));
+    ipc.send(&large).await;
+    let refusal = ipc.next().await["error"].take();
+    assert_eq!(refusal["code"], -32600);
+    assert!(refusal["message"].to_string().contains("request_bytes_max"));
+    let mut socket = servers.websocket(1).await;
+    futures::SinkExt::send(&mut socket, large.into())
+        .await
+        .unwrap();
+    let end = futures::StreamExt::next(&mut socket)
+        .await
+        .unwrap()
+        .unwrap();
+    assert!(end.is_close() && end.to_string().contains("request_bytes_max"));
     let ended = tokio::time::timeout(Duration::from_mins(1), ipc.lines.next_line());
     assert!(!matches!(ended.await.unwrap(), Ok(Some(_))));
     let mut again = Ipc::open(&path).await;

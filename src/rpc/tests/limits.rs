@@ -452,7 +452,7 @@ async fn the_transactions_of_a_given_block_are_counted_before_they_are_decoded()
     let block = format!("0xf9c355c0f9c351{}", "c0".repeat(50_001));
     let (code, sentence) = servers.error(1, "debug_traceBlock", json!([block])).await;
     assert_eq!(code, -32602);
-    assert!(sentence.contains("50001 transactions"), "{sentence}");
+    assert!(sentence.contains("transactions: 50001"), "{sentence}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -54,6 +54,9 @@ fn word(access: Access) -> &'static str {
     match access {
         Access::Read => "read",
         Access::Send => "send",
+        Access::Sign => "sign",
+        Access::Names => "token",
+        Access::Tokens => "tokens",
         Access::Cheat => "cheat",
         Access::Admin => "admin",
         Access::Secret => "local",

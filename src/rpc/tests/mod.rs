@@ -20,6 +20,7 @@ mod profiles;
 mod protocol;
 mod reads;
 mod subscriptions;
+mod tokens;
 mod traces;
 mod untrusted;
 

@@ -1,9 +1,10 @@
 //! Tests what each kind of client may do. The table of docs/security.md is measured here, with every method of
 //! each kind; `PRALINE_REWRITE=1 cargo test --lib untrusted` writes it.
 
-use super::EMPTY_ACCOUNT;
+use super::{EMPTY_ACCOUNT, tokens};
 use crate::{
-    Allowed, Limits, UNAUTHORIZED, access::Access, method::Method, methods, testing::Servers,
+    Allowed, Anonymous, Limits, UNAUTHORIZED, access::Access, method::Method, methods,
+    testing::Servers,
 };
 use futures::{SinkExt as _, StreamExt as _};
 use serde_json::{Value, json};
@@ -23,45 +24,53 @@ struct Column {
     headers: &'static str,
     remote_admin: bool,
     pages: bool,
+    anonymous: Anonymous,
+    /// The role of the client's token.
+    role: Option<&'static str>,
 }
 
+const REMOTE: Column = Column {
+    title: "another machine (`--host 0.0.0.0`)",
+    is_local: false,
+    headers: "",
+    remote_admin: false,
+    pages: true,
+    anonymous: Anonymous::Cheat,
+    role: None,
+};
+const WEB_PAGE: Column = Column {
+    title: "a web page",
+    is_local: true,
+    headers: PAGE,
+    remote_admin: true,
+    ..REMOTE
+};
+
+#[rustfmt::skip]
 const COLUMNS: [Column; 5] = [
-    Column {
-        title: "a program on the node's machine",
-        is_local: true,
-        headers: "",
-        remote_admin: false,
-        pages: true,
-    },
-    Column {
-        title: "another machine (`--host 0.0.0.0`)",
-        is_local: false,
-        headers: "",
-        remote_admin: false,
-        pages: true,
-    },
-    Column {
-        title: "another machine, `--allow-remote-admin`",
-        is_local: false,
-        headers: "",
-        remote_admin: true,
-        pages: true,
-    },
-    Column {
-        title: "a web page",
-        is_local: true,
-        headers: PAGE,
-        remote_admin: true,
-        pages: true,
-    },
-    Column {
-        title: "a web page, `--no-cors`",
-        is_local: true,
-        headers: PAGE,
-        remote_admin: true,
-        pages: false,
-    },
+    Column { title: "a program on the node's machine", is_local: true, anonymous: Anonymous::None, ..REMOTE },
+    REMOTE,
+    Column { title: "another machine, `--allow-remote-admin`", remote_admin: true, ..REMOTE },
+    WEB_PAGE,
+    Column { title: "a web page, `--no-cors`", pages: false, ..WEB_PAGE },
 ];
+
+#[rustfmt::skip]
+const ROLES: [Column; 7] = [
+    Column { title: "`--anonymous none`", anonymous: Anonymous::None, ..PROXIED },
+    Column { title: "`--anonymous read`", anonymous: Anonymous::Read, ..PROXIED },
+    Column { title: "`--anonymous send`", anonymous: Anonymous::Send, ..PROXIED },
+    Column { title: "token `read`", role: Some("read"), ..PROXIED },
+    Column { title: "token `send`", role: Some("send"), ..PROXIED },
+    Column { title: "token `cheat`", role: Some("cheat"), anonymous: Anonymous::None, ..PROXIED },
+    Column { title: "token `admin`", role: Some("admin"), anonymous: Anonymous::None, ..PROXIED },
+];
+const PROXIED: Column = Column {
+    is_local: true,
+    headers: tokens::PROXY,
+    remote_admin: true,
+    ..REMOTE
+};
 
 fn here(_: SocketAddr, _: Option<SocketAddr>) -> bool {
     true
@@ -71,19 +80,27 @@ fn elsewhere(_: SocketAddr, _: Option<SocketAddr>) -> bool {
     false
 }
 
-async fn start(column: Column, cheats: bool) -> Servers {
+/// Returns the servers, and the headers of the client.
+async fn start(column: Column, cheats: bool) -> (Servers, String) {
     let is_local = if column.is_local { here } else { elsewhere };
-    Servers::for_clients(is_local, |config, _| {
+    let servers = Servers::for_clients(is_local, |config, _| {
         config.cheats = cheats;
         config.remote_admin = column.remote_admin;
+        config.anonymous = column.anonymous;
         if !column.pages {
             config.origins = Allowed::Only(Vec::new());
         }
     })
-    .await
+    .await;
+    let mut headers = column.headers.to_owned();
+    if let Some(role) = column.role {
+        let token = tokens::create(&servers, role).await;
+        write!(headers, "authorization: Bearer {token}\r\n").unwrap();
+    }
+    (servers, headers)
 }
 
-fn request(verb: &str, path: &str, headers: &str, body: &str) -> String {
+pub(super) fn request(verb: &str, path: &str, headers: &str, body: &str) -> String {
     let length = body.len();
     format!(
         "{verb} {path} HTTP/1.1\r\nhost: 127.0.0.1\r\nconnection: close\r\ncontent-length: {length}\r\n{headers}\r\n{body}"
@@ -102,10 +119,10 @@ async fn error(servers: &Servers, headers: &str, method: &str, params: Value) ->
 }
 
 /// Whether the client may call the method, whatever comes of it.
-async fn may_call(servers: &Servers, column: Column, method: &Method) -> bool {
+async fn may_call(servers: &Servers, headers: &str, method: &Method) -> bool {
     let name = method.names[0];
     // Without parameters most calls fail, but not for want of authority.
-    let Some(error) = error(servers, column.headers, name, json!([])).await else {
+    let Some(error) = error(servers, headers, name, json!([])).await else {
         return true;
     };
     let is_hidden =
@@ -115,10 +132,10 @@ async fn may_call(servers: &Servers, column: Column, method: &Method) -> bool {
 
 /// Whether all methods of this kind may be called; a kind that is half open is none.
 async fn may(access: Access, column: Column, cheats: bool) -> bool {
-    let servers = start(column, cheats).await;
+    let (servers, headers) = start(column, cheats).await;
     let mut all = None;
     for method in methods::all().filter(|method| method.access == access) {
-        let may = may_call(&servers, column, method).await;
+        let may = may_call(&servers, &headers, method).await;
         let name = method.names[0];
         assert_eq!(
             *all.get_or_insert(may),
@@ -130,31 +147,33 @@ async fn may(access: Access, column: Column, cheats: bool) -> bool {
 }
 
 async fn may_get(path: &str, column: Column) -> bool {
-    let servers = start(column, true).await;
-    let (status, head, _) = servers
-        .http(1, &request("GET", path, column.headers, ""))
-        .await;
+    let (servers, headers) = start(column, true).await;
+    let (status, head, _) = servers.http(1, &request("GET", path, &headers, "")).await;
     // A page is given nothing that its browser hides from it.
-    let is_readable = column.headers.is_empty() || head.contains("access-control-allow-origin");
-    assert!(matches!(status, 200 | 403), "{path}: {status}, {column:?}");
+    let is_readable = column.headers != PAGE || head.contains("access-control-allow-origin");
+    assert!(
+        matches!(status, 200 | 401 | 403),
+        "{path}: {status}, {column:?}"
+    );
     status == 200 && is_readable
 }
 
-async fn table() -> String {
-    let mut out = format!("{BEGIN}\n| |");
-    for column in COLUMNS {
+async fn table(columns: &[Column]) -> String {
+    let mut out = "| |".to_owned();
+    for &column in columns {
         write!(out, " {} |", column.title).unwrap();
     }
-    out.push_str("\n|---|:-:|:-:|:-:|:-:|:-:|\n");
+    writeln!(out, "\n|---|{}", ":-:|".repeat(columns.len())).unwrap();
     for (title, access, cheats) in [
         (
             "read the chain and the state of the cluster",
             Access::Read,
             true,
         ),
+        ("send signed transactions", Access::Send, true),
         (
             "send transactions and sign with accounts that are open (all dev accounts)",
-            Access::Send,
+            Access::Sign,
             true,
         ),
         (
@@ -164,10 +183,16 @@ async fn table() -> String {
         ),
         ("the same, `--no-cheats`", Access::Cheat, false),
         (
-            "change members or the leader, import blocks or private keys, order faults (`--allow-faults`)",
+            "change members or the leader, import blocks or private keys, read sources, order faults (`--allow-faults`)",
             Access::Admin,
             true,
         ),
+        (
+            "read the names and ABIs of `--artifacts`",
+            Access::Names,
+            true,
+        ),
+        ("create, list and revoke tokens", Access::Tokens, true),
         (
             "read the private keys of the dev accounts",
             Access::Secret,
@@ -175,7 +200,7 @@ async fn table() -> String {
         ),
     ] {
         write!(out, "| {title} |").unwrap();
-        for column in COLUMNS {
+        for &column in columns {
             let may = may(access, column, cheats).await;
             write!(out, " {} |", if may { "✓" } else { "" }).unwrap();
         }
@@ -186,13 +211,13 @@ async fn table() -> String {
         ("read `/metrics`", "/metrics"),
     ] {
         write!(out, "| {title} |").unwrap();
-        for column in COLUMNS {
+        for &column in columns {
             let may = may_get(path, column).await;
             write!(out, " {} |", if may { "✓" } else { "" }).unwrap();
         }
         out.push('\n');
     }
-    out + END
+    out
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -201,7 +226,10 @@ async fn readme_lists_the_rights_of_each_client() {
     let readme = fs::read_to_string(&path).unwrap();
     let start = readme.find(BEGIN).unwrap();
     let end = readme.find(END).unwrap() + END.len();
-    let table = table().await;
+    let (origins, roles) = (table(&COLUMNS).await, table(&ROLES).await);
+    let table = format!(
+        "{BEGIN}\nBy default:\n\n{origins}\nOther machines and web pages, by role:\n\n{roles}{END}"
+    );
     if std::env::var_os("PRALINE_REWRITE").is_some() {
         let written = format!("{}{table}{}", &readme[..start], &readme[end..]);
         fs::write(&path, written).unwrap();
@@ -317,7 +345,9 @@ fn no_document_opens_a_port_to_the_whole_network() {
     ] {
         let text = fs::read_to_string(root.join(name)).unwrap();
         // A user and a group look like two ports.
-        let lines = text.lines().filter(|line| !line.starts_with("USER "));
+        let lines = text
+            .lines()
+            .filter(|line| !line.starts_with("USER ") && !line.contains("--chown"));
         let found = lines
             .flat_map(|line| line.split([' ', '"', '=']))
             .find(|word| is_open(word));

@@ -29,6 +29,7 @@ fn workers(evm_runs: usize, run: Duration) -> Workers {
 fn connection(workers: &Workers, group: Group, threads: usize) -> Caller {
     Caller {
         client: Client::Local,
+        grant: None,
         is_quiet: false,
         quota: Arc::clone(workers.quota(group)),
         threads: Arc::new(Semaphore::new(threads)),

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 /// Returns the number of a cheat; a new one has to be added here, and to [`cheat`].
 fn number(cheat: &Cheat) -> u64 {
     match cheat {
-        Cheat::Snapshot => SNAPSHOT,
+        Cheat::Snapshot | Cheat::FurtherSnapshot => SNAPSHOT,
         Cheat::Revert { .. } => REVERT,
         Cheat::AddBalance { .. } => ADD_BALANCE,
         Cheat::SetAutomine { .. } => SET_AUTOMINE,
@@ -71,6 +71,7 @@ fn rare_name(write: &Write) -> Option<&'static str> {
         // A node sends facts and the steps of its start by itself. The others have an operation of their own.
         Write::Facts(_)
         | Write::Start(_)
+        | Write::Token(_)
         | Write::Transaction(_)
         | Write::Unsigned(_)
         | Write::Mine { .. }

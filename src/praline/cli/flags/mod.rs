@@ -29,7 +29,7 @@ pub(super) use member::{
 pub(super) use proof::{BackupFlags, ReplayFlags, RestoreFlags, VerifyFlags};
 pub(super) use tools::{
     BrowserFlags, ConfigFlag, ExportFlags, ForkAction, ForkExportFlags, InstancesAction, KeysFlags,
-    SimFlags, StatusFlags, TransferFlags,
+    SimFlags, StatusFlags, TokenAction, TransferFlags,
 };
 
 const EXAMPLES: &str = "\
@@ -132,6 +132,9 @@ pub(super) enum Command {
     Restore(Box<RestoreFlags>),
     /// Add, promote, remove and list the members of a running cluster
     Member(MemberFlags),
+    /// Create, list and revoke the tokens of a running cluster
+    #[command(subcommand)]
+    Token(TokenAction),
     /// List and stop instances in the background (`praline --detach`)
     #[command(subcommand)]
     Instances(InstancesAction),

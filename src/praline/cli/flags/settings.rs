@@ -123,6 +123,7 @@ const GROUPS: &[(&str, Of, &[Row])] = &[
         ("server.cheats=false", "--no-cheats", "Refuse methods that change the chain without a transaction: evm_, anvil_, hardhat_, …"),
         ("server.allow_faults", "--allow-faults", "Allow fault injection: cluster_partition, cluster_delay, cluster_kill, …"),
         ("server.allow_remote_admin", "--allow-remote-admin", "Allow other machines to change members, inject faults, take backups and import keys"),
+        ("server.anonymous", "--anonymous <ROLE>", "Role of clients without a token, except programs on this machine: none, read, send (signed transactions) or cheat [default: cheat]"),
         ("server.allowed_hosts", "--allowed-hosts <NAME>...", "Host names of this server for browsers, besides localhost and IP addresses; `*`: any [default: `*` if `--host` allows other machines]"),
         ("server.rpc_endpoint", "--rpc-endpoint <PATH>", "Path of the RPC endpoint, for example /rpc [default: any path]"),
         ("server.branches", "--branches", "Answer at prool's paths: /1, /2, … are branches of the chain, made at their first use"),

@@ -1,6 +1,7 @@
 //! Defines the flags of commands that create keys, call running nodes, or manage detached ones.
 
 use clap::{Args, Subcommand};
+use praline_chain::tokens::Role;
 use std::{
     net::{IpAddr, Ipv4Addr},
     path::PathBuf,
@@ -92,10 +93,36 @@ pub(in crate::cli) struct TransferFlags {
     pub(in crate::cli) node: OneNode,
 }
 
+#[derive(Debug, Subcommand)]
+pub(in crate::cli) enum TokenAction {
+    /// Create a token and print it; it cannot be shown again
+    Create {
+        /// Its name, for example that of a person or a job
+        name: String,
+        /// What its bearer may do: read, send signed transactions, use dev accounts and cheats, or change the cluster
+        #[arg(long, value_name = "ROLE", value_parser = Role::ALL.map(Role::name))]
+        role: String,
+        #[command(flatten)]
+        node: OneNode,
+    },
+    /// Show the names and roles of all tokens
+    List {
+        #[command(flatten)]
+        node: OneNode,
+    },
+    /// Revoke a token, and close its connections
+    Revoke {
+        /// Its name
+        name: String,
+        #[command(flatten)]
+        node: OneNode,
+    },
+}
+
 /// Names the running node.
 #[derive(Debug, Args)]
 pub(in crate::cli) struct OneNode {
-    /// A running node; for a backup, one on this machine
+    /// A running node; http://HOST:PORT/t/TOKEN sends a token
     #[arg(
         short,
         long,

@@ -2,14 +2,11 @@
 
 use crate::node::clock;
 use alloy::primitives::{U256, utils::format_ether};
+use praline_chain::accounts::GANACHE_MNEMONIC;
 use praline_chain::accounts::{
     mnemonic_from_entropy, mnemonic_from_ganache_seed, mnemonic_from_seed,
 };
 use toml::{Table, Value};
-
-/// The phrase of `ganache --deterministic`.
-const GANACHE_MNEMONIC: &str =
-    "myth like bonus scare over problem client lizard pioneer submit female collect";
 
 /// The value for a key.
 pub(super) enum Given {

@@ -6,7 +6,7 @@ use crate::testing::block_with_fees;
 fn percentiles_must_ascend_from_0_to_100() {
     assert!(check_percentiles(&[]).is_ok());
     assert!(check_percentiles(&[0.0, 50.5, 50.5, 100.0]).is_ok());
-    for bad in [&[101.0][..], &[-1.0], &[50.0, 49.0], &[1.0; 101]] {
+    for bad in [&[101.0][..], &[-1.0], &[50.0, 49.0]] {
         assert_eq!(check_percentiles(bad).unwrap_err().code(), -32602);
     }
 }

@@ -1,10 +1,9 @@
 #![allow(clippy::unwrap_used)]
 
 use super::{super::incoming::Incoming, *};
-use crate::Limits;
 
 fn cut(pieces: &[&str]) -> Vec<String> {
-    let incoming = Incoming::new(&Limits::default());
+    let incoming = Incoming::new(1 << 20);
     let mut values = Values::new(1_000, incoming.message());
     let mut found = Vec::new();
     for piece in pieces {
@@ -73,11 +72,7 @@ async fn the_socket_takes_no_connection_before_its_file_is_private() {
 }
 
 fn small_memory() -> Incoming {
-    Incoming::new(&Limits {
-        incoming_bytes: 4 * READ_BYTES,
-        request_bytes: 0,
-        ..Limits::default()
-    })
+    Incoming::new(4 * READ_BYTES)
 }
 
 #[tokio::test]

@@ -364,6 +364,11 @@ fn member(name: &str) -> Row {
                 {"name": "node9", "publicKey": &HASH[2..], "peer": "nowhere", "rpc": "127.0.0.1:2"},
             ]),
         ),
+        "NewToken" => (
+            "{name, role}",
+            json!({"name": "ci", "role": "read"}),
+            json!([1, "a", [], {}, {"name": "a"}, {"name": 1, "role": "read"}, {"name": "a", "role": "root"}]),
+        ),
         "BranchName" => (
             "name",
             json!("a"),

@@ -1,0 +1,73 @@
+//! `praline token`: creates, lists and revokes the tokens of a running cluster.
+
+use super::{
+    CliError,
+    client::{self, CallError},
+    flags::TokenAction,
+    start,
+};
+use crate::telemetry::Printer;
+use serde::{Deserialize, de::DeserializeOwned};
+use serde_json::{Value, json};
+
+/// The reason for which a node did not do what it was asked.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum TokenError {
+    #[error("{url}: {source}{}", source.advice())]
+    Node { url: String, source: CallError },
+    #[error("the answer of {url} is not that of Praline")]
+    Answer { url: String },
+}
+
+#[derive(Deserialize)]
+struct Created {
+    token: String,
+}
+
+#[derive(Deserialize)]
+struct Listed {
+    name: String,
+    role: String,
+}
+
+pub(super) fn run(action: &TokenAction, printer: &Printer) -> Result<(), CliError> {
+    start::block_on(ask(action, printer))
+}
+
+async fn ask(action: &TokenAction, printer: &Printer) -> Result<(), TokenError> {
+    match action {
+        TokenAction::Create { name, role, node } => {
+            let params = json!([{"name": name, "role": role}]);
+            let Created { token } = call(&node.url, "cluster_createToken", params).await?;
+            // The token is the whole output, so that a script can capture it.
+            printer.text(token.clone());
+            printer.json(&json!({"name": name, "role": role, "token": token}));
+        }
+        TokenAction::List { node } => {
+            let tokens: Vec<Listed> = call(&node.url, "cluster_tokens", json!([])).await?;
+            let width = tokens.iter().map(|it| it.name.len()).max().unwrap_or(0);
+            for Listed { name, role } in tokens {
+                printer.text(format!("{name:width$}  {role}"));
+                printer.json(&json!({"name": name, "role": role}));
+            }
+        }
+        TokenAction::Revoke { name, node } => {
+            call::<bool>(&node.url, "cluster_revokeToken", json!([name])).await?;
+            printer.text(format!("Revoked the token `{name}`"));
+            printer.json(&json!({"name": name, "revoked": true}));
+        }
+    }
+    Ok(())
+}
+
+async fn call<T: DeserializeOwned>(
+    url: &str,
+    method: &str,
+    params: Value,
+) -> Result<T, TokenError> {
+    let url = url.to_owned();
+    match client::work(&url, method, &params).await {
+        Ok(result) => serde_json::from_value(result).or(Err(TokenError::Answer { url })),
+        Err(source) => Err(TokenError::Node { url, source }),
+    }
+}

@@ -1,0 +1,194 @@
+//! Tests tokens with the program: its commands, its output, a restart, and the manual's proxy.
+
+use crate::{
+    command_line::single,
+    harness::{Program, free_ports, run, skip},
+};
+use std::{fs, path::Path, process::Stdio, time::Duration};
+use tokio::{net::TcpStream, process::Command};
+
+/// Runs `praline token` with these words, and returns what it printed.
+async fn token(folder: &Path, url: &str, words: &[&str]) -> Result<String, String> {
+    let ended = run(folder, [&["token"], words, &["--url", url]].concat()).await;
+    if ended.status.success() {
+        Ok(ended.stdout.trim().to_owned())
+    } else {
+        Err(ended.stderr)
+    }
+}
+
+#[tokio::test]
+async fn tokens_outlive_a_restart_and_are_in_no_output_or_file() {
+    let folder = tempfile::tempdir().unwrap();
+    let (folder, port) = (folder.path(), free_ports(1).to_string());
+    let url = format!("http://127.0.0.1:{port}");
+    let start = async || {
+        let flags =
+            "--nodes 1 --data-dir chain --anonymous none --log-bodies --log-file node.log --port";
+        let mut program = Program::start_with(folder, flags.split(' ').chain([&*port]), &[]);
+        program.until_printed("Listening on", 1).await;
+        program
+    };
+    let program = start().await;
+    let admin = token(folder, &url, &["create", "ops", "--role", "admin"])
+        .await
+        .unwrap();
+    let as_admin = format!("{url}/t/{admin}");
+    let reader = token(folder, &as_admin, &["create", "ci", "--role", "read"])
+        .await
+        .unwrap();
+    let refusal = token(folder, &format!("{url}/t/{reader}"), &["list"])
+        .await
+        .unwrap_err();
+    assert!(
+        refusal.contains("role `admin`") && !refusal.contains(&reader),
+        "{refusal}"
+    );
+    program.signal("TERM");
+    program.ended().await;
+
+    let program = start().await;
+    assert_eq!(
+        token(folder, &as_admin, &["list"]).await.unwrap(),
+        "ci   read\nops  admin"
+    );
+    let saved = run(folder, ["backup", "chain.backup", "--url", &as_admin]).await;
+    assert!(saved.status.success(), "{}", saved.stderr);
+    token(folder, &as_admin, &["revoke", "ops"]).await.unwrap();
+    let refusal = token(folder, &as_admin, &["list"]).await.unwrap_err();
+    assert!(
+        refusal.contains("401") && !refusal.contains(&admin),
+        "{refusal}"
+    );
+    program.signal("TERM");
+    program.ended().await;
+
+    assert!(
+        fs::read_to_string(folder.join("node.log"))
+            .unwrap()
+            .contains("cluster_createToken")
+    );
+    let mut search = Command::new("grep");
+    let found = search
+        .args(["-rlF", "-e", &admin, "-e", &reader])
+        .arg(folder)
+        .output()
+        .await
+        .unwrap();
+    assert_eq!(found.status.code(), Some(1), "{found:?}");
+}
+
+#[tokio::test]
+async fn restricted_roles_with_public_keys_are_warned_of() {
+    for (flags, is_warned) in [
+        ("--anonymous send --allowed-hosts chain.example", true),
+        (
+            "--anonymous send --allowed-hosts chain.example --mnemonic-random",
+            false,
+        ),
+        ("--anonymous send", false),
+        ("--allowed-hosts chain.example", false),
+    ] {
+        let (program, _folder, _) = single(&flags.split(' ').collect::<Vec<_>>(), &[]).await;
+        program.signal("TERM");
+        let stderr = program.ended().await.stderr;
+        assert_eq!(
+            stderr.contains("are public"),
+            is_warned,
+            "{flags}: {stderr}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn the_manual_s_proxy_gives_tls_and_no_local_rights() {
+    for (program, flag) in [
+        ("nginx", "-v"),
+        ("openssl", "version"),
+        ("curl", "--version"),
+    ] {
+        if Command::new(program).arg(flag).output().await.is_err() {
+            return skip(&format!("{program} is not installed"));
+        }
+    }
+    let flags = ["--anonymous", "none", "--allowed-hosts", "chain.example"];
+    let (_program, folder, port) = single(&flags, &[]).await;
+    let (folder, front) = (folder.path(), free_ports(1));
+    let url = format!("http://127.0.0.1:{port}");
+    let secret = token(folder, &url, &["create", "ci", "--role", "cheat"])
+        .await
+        .unwrap();
+    let certify = "req -x509 -newkey rsa:2048 -nodes -subj /CN=chain.example -keyout chain.example.key -out chain.example.crt";
+    let made = Command::new("openssl")
+        .args(certify.split(' '))
+        .current_dir(folder)
+        .output()
+        .await
+        .unwrap();
+    assert!(made.status.success(), "{made:?}");
+
+    let (_, recipe) = include_str!("../../docs/security.md")
+        .split_once("```nginx")
+        .unwrap();
+    let (recipe, _) = recipe.split_once("```").unwrap();
+    let recipe = recipe
+        .replace(":8545", &format!(":{port}"))
+        .replace("listen 443", &format!("listen 127.0.0.1:{front}"));
+    let paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
+        .map(|it| format!("{it}_temp_path temp;"))
+        .concat();
+    let config = format!(
+        "daemon off; master_process off; pid nginx.pid; events {{}} http {{ access_log off; {paths} {recipe} }}"
+    );
+    fs::write(folder.join("nginx.conf"), config).unwrap();
+    let mut proxy = Command::new("nginx");
+    proxy
+        .args(["-e", "stderr", "-c", "nginx.conf", "-p"])
+        .arg(folder);
+    let mut proxy = proxy
+        .stdin(Stdio::null())
+        .kill_on_drop(true)
+        .spawn()
+        .unwrap();
+    while TcpStream::connect(("127.0.0.1", front)).await.is_err() {
+        assert!(proxy.try_wait().unwrap().is_none());
+        tokio::time::sleep(Duration::from_millis(20)).await;
+    }
+
+    let curl = async |path: &str, more: &[&str]| {
+        let mut curl = Command::new("curl");
+        curl.args([
+            "-si",
+            "--http1.1",
+            "--noproxy",
+            "*",
+            "--cacert",
+            "chain.example.crt",
+            "--resolve",
+        ]);
+        curl.arg(format!("chain.example:{front}:127.0.0.1"));
+        curl.arg(format!("https://chain.example:{front}{path}"))
+            .args(more);
+        String::from_utf8_lossy(&curl.current_dir(folder).output().await.unwrap().stdout)
+            .into_owned()
+    };
+    let mine = r#"{"id":1,"method":"evm_mine"}"#;
+    let (path, header) = (
+        format!("/t/{secret}"),
+        format!("Authorization: Bearer {secret}"),
+    );
+    // Without a key, only the node's WebSocket code answers with an empty 400.
+    let upgrade = ["-H", "Connection: Upgrade", "-H", "Upgrade: websocket"];
+    for (answer, expected) in [
+        (curl("/", &["-d", mine]).await, "401 Unauthorized"),
+        (curl(&path, &["-d", mine]).await, r#""result""#),
+        (curl("/", &["-d", mine, "-H", &header]).await, r#""result""#),
+        (
+            curl(&path, &["-d", r#"{"id":1,"method":"cluster_devKeys"}"#]).await,
+            "4100",
+        ),
+        (curl(&path, &upgrade).await, "Content-Length: 0"),
+    ] {
+        assert!(answer.contains(expected), "{expected}: {answer}");
+    }
+}
