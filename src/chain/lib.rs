@@ -36,6 +36,7 @@ pub mod keyring;
 pub mod kv;
 pub mod l2;
 pub mod load;
+pub mod pending;
 mod persistent;
 pub mod pool;
 mod positions;

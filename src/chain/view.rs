@@ -5,7 +5,7 @@ use super::{
     archive::Archive,
     block::BlockRecord,
     cancel::{CancelFlag, NEVER_CANCELLED},
-    evm::{execute::ExecutionError, time_limit::TimeLimit},
+    evm::execute::ExecutionError,
     spec::ForkRules,
     state::{AccountInfo, State, StateError, StateRead, hashed_address},
 };
@@ -280,10 +280,8 @@ impl View {
     /// Builds the block that would be mined now.
     pub fn build_pending(&self) -> Result<BuiltBlock, ViewError> {
         let timestamp = self.chain.next_timestamp(self.now_ms);
-        let is_cancelled = || self.cancel.is_cancelled();
-        let limit = Some(TimeLimit::new(&is_cancelled));
-        let pool = self.chain.pool();
-        Ok(self.chain.build_block_within(pool, timestamp, limit)?)
+        let pending = self.archive.pending_block();
+        Ok(pending.block(&self.chain, timestamp, &self.cancel)?)
     }
 
     fn known_block(&self, id: BlockId) -> Result<Arc<BlockRecord>, ViewError> {

@@ -10,10 +10,8 @@ use praline_chain::{
     Chain, Rejection,
     cancel::CancelFlag,
     command::{Permission, Write},
-    evm::{
-        call::{CallContext, CallError, estimate_gas},
-        time_limit::TimeLimit,
-    },
+    evm::call::{CallContext, CallError, estimate_gas},
+    pending::PendingBlock,
     pool::validate::{self, Rules},
     spec::Hardfork,
     state::{StateError, StateRead},
@@ -21,12 +19,21 @@ use praline_chain::{
 };
 use praline_types::task::block_in_place_if;
 
-/// Checks and completes a write on this node's chain. `cancel` stops the estimate of its gas.
+/// What an estimate of gas needs beside the chain.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Estimator<'a> {
+    /// The transactions that come before.
+    pub(super) pending: &'a PendingBlock,
+    /// Stops the estimate.
+    pub(super) cancel: &'a CancelFlag,
+}
+
+/// Checks and completes a write on this node's chain.
 pub(super) fn prepare(
     chain: &Chain,
     write: Write,
     now_ms: u64,
-    cancel: &CancelFlag,
+    estimator: Estimator<'_>,
 ) -> Result<Write, WriteError> {
     match write {
         Write::Transaction(transaction) => {
@@ -44,14 +51,14 @@ pub(super) fn prepare(
             Ok(Write::Transaction(transaction))
         }
         Write::Unsigned(mut request) => {
-            complete(chain, &mut request, None, (now_ms, cancel))?;
+            complete(chain, &mut request, None, now_ms, estimator)?;
             Ok(Write::Unsigned(request))
         }
         Write::Permitted {
             mut request,
             permission,
         } => {
-            complete(chain, &mut request, Some(permission), (now_ms, cancel))?;
+            complete(chain, &mut request, Some(permission), now_ms, estimator)?;
             Ok(Write::Permitted {
                 request,
                 permission,
@@ -66,7 +73,8 @@ fn complete(
     chain: &Chain,
     request: &mut TransactionRequest,
     permission: Option<Permission>,
-    (now_ms, cancel): (u64, &CancelFlag),
+    now_ms: u64,
+    estimator: Estimator<'_>,
 ) -> Result<(), Rejection> {
     if request.blob_versioned_hashes.is_some() && request.sidecar.is_none() {
         let missing = BlobError::Missing.to_string();
@@ -78,7 +86,7 @@ fn complete(
         request.gas = Some(match dev.default_transaction_gas {
             Some(gas) => gas,
             None => block_in_place_if(runs_code(chain, request)?, || {
-                estimate(chain, request, now_ms, cancel)
+                estimate(chain, request, now_ms, estimator)
             })?,
         });
     }
@@ -116,18 +124,14 @@ pub(super) fn estimate(
     chain: &Chain,
     request: &TransactionRequest,
     now_ms: u64,
-    cancel: &CancelFlag,
+    Estimator { pending, cancel }: Estimator<'_>,
 ) -> Result<u64, Rejection> {
     let failed = |reason: String| Rejection::InvalidTransaction(reason);
     let timestamp = chain.next_timestamp(now_ms);
     let pending = if chain.pool().is_empty() {
         None
     } else {
-        let is_over = || cancel.is_cancelled();
-        let built = chain
-            .build_block_within(chain.pool(), timestamp, Some(TimeLimit::new(&is_over)))
-            .map_err(Rejection::from)?;
-        Some(built.state)
+        Some(pending.state(chain, timestamp, cancel)?)
     };
     let block_hash = |number| chain.ancestor_hash(number);
     let gas_limit = chain.settings().block_gas_limit;

@@ -15,7 +15,7 @@ use super::{
     members::Members,
     message::{self, Request, Response, Submitted},
     older::{downgraded, fallback_of, is_new, protocol_of, unreadable},
-    prepare::prepare,
+    prepare::{Estimator, prepare},
     producer::{Submissions, too_large},
     read_index::{ReadIndex, ask, unavailable},
     shared::Shared,
@@ -341,7 +341,10 @@ impl Router {
                 &self.shared.head(),
                 write.clone(),
                 self.environment.now_ms(),
-                &NEVER_CANCELLED,
+                Estimator {
+                    pending: self.shared.archive.pending_block(),
+                    cancel: &NEVER_CANCELLED,
+                },
             )
         {
             return Ok(prepared);
@@ -356,9 +359,14 @@ impl Router {
         let cancel = CancelOnDrop(CancelFlag::new());
         let flag = cancel.0.clone();
         let (sender, prepared) = oneshot::channel();
+        let archive = Arc::clone(&self.shared.archive);
         let work = move || {
+            let estimator = Estimator {
+                pending: archive.pending_block(),
+                cancel: &flag,
+            };
             // The client may have hung up.
-            let _ = sender.send(prepare_on(&head, write, now_ms, &flag));
+            let _ = sender.send(prepare_on(&head, write, now_ms, estimator));
         };
         let computed = Box::pin(async {
             self.environment.compute(Box::new(work)).await;
@@ -525,13 +533,13 @@ fn prepare_on(
     head: &Chain,
     write: Write,
     now_ms: u64,
-    cancel: &CancelFlag,
+    estimator: Estimator<'_>,
 ) -> Result<Write, WriteError> {
     if head.fork().is_none() {
-        return prepare(head, write, now_ms, cancel);
+        return prepare(head, write, now_ms, estimator);
     }
     let missing = MissingFacts::default();
-    let prepared = prepare(&head.collecting(&missing), write, now_ms, cancel);
+    let prepared = prepare(&head.collecting(&missing), write, now_ms, estimator);
     match missing.take() {
         keys if keys.is_empty() => prepared,
         keys => Err(Rejection::MissingFacts(keys).into()),

@@ -37,6 +37,7 @@ pub use snapshot::ArchiveSnapshot;
 use super::{
     block::BlockRecord,
     facts::Facts,
+    pending::PendingBlock,
     state::{State, StateDiff},
 };
 use alloy::primitives::B256;
@@ -119,6 +120,7 @@ pub struct Archive {
     checkpoint_bytes: AtomicUsize,
     /// The unflushed bytes with which a branch began; `None`: this archive is no branch.
     inherited_bytes: Option<usize>,
+    pending_block: PendingBlock,
 }
 
 /// The data in memory above the store.
@@ -154,6 +156,7 @@ impl Archive {
             epoch: AtomicU64::new(0),
             checkpoint_bytes: AtomicUsize::new(0),
             inherited_bytes: None,
+            pending_block: PendingBlock::default(),
         }
     }
 
@@ -171,6 +174,9 @@ impl Archive {
             Some(point) => self.blocks_above(point.block_number)?,
             None => Some(Vec::new()),
         };
+        if changes.revert.is_some() {
+            self.pending_block.clear();
+        }
         let head = Head {
             state: head.clone(),
             version: changes.version,
@@ -198,6 +204,11 @@ impl Archive {
             self.flush()?;
         }
         Ok(removed)
+    }
+
+    /// Returns the block after the last one, which all readers of the chain share as they share the others.
+    pub fn pending_block(&self) -> &PendingBlock {
+        &self.pending_block
     }
 
     /// Returns the approximate number of unflushed bytes.

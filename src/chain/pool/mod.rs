@@ -23,7 +23,7 @@ use alloy::{
     consensus::Transaction as _,
     primitives::{Address, B256},
 };
-use imbl::OrdMap;
+use imbl::{OrdMap, ordmap::DiffItem};
 use std::sync::Arc;
 
 pub use codec::PoolDecodeError;
@@ -200,6 +200,23 @@ impl Pool {
         self.senders
             .values()
             .flat_map(|queue| queue.values().map(|waiting| &waiting.transaction))
+    }
+
+    /// Returns the transactions that an earlier pool lacks, in the order of their arrival; `None` if it has others. The
+    /// cost depends on the difference.
+    pub(crate) fn added_since(&self, earlier: &Self) -> Option<Vec<Arc<SignedTransaction>>> {
+        let mut added = Vec::new();
+        for change in earlier.index.diff(&self.index) {
+            let DiffItem::Add(_, (sender, nonce)) = change else {
+                return None;
+            };
+            added.push(self.senders.get(sender)?.get(nonce)?);
+        }
+        // Otherwise one was removed and added again, which changes the order.
+        let count = self.next_arrival.checked_sub(earlier.next_arrival)?;
+        added.sort_by_key(|waiting| waiting.arrival);
+        let transactions = added.iter().map(|waiting| Arc::clone(&waiting.transaction));
+        (count == added.len() as u64).then(|| transactions.collect())
     }
 
     /// Returns the transactions of one sender, by nonce.

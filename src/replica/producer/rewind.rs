@@ -2,7 +2,7 @@
 //! be applied first.
 
 use super::{Producer, Reply, Submission, Submitted, refuse_unproposed, transactions::sign};
-use crate::prepare::{estimate, sender_of};
+use crate::prepare::{Estimator, estimate, sender_of};
 use alloy::{consensus::Transaction as _, rpc::types::TransactionRequest};
 use praline_chain::{
     BuiltBlock, Chain, LaterCheats, REORG_DEPTH_MAX, Rejection, RewindError,
@@ -13,6 +13,7 @@ use praline_chain::{
     evm::time_limit::TimeLimit,
     history::History,
     load::LoadPart,
+    pending::PendingBlock,
     spec::ForkRules,
     transaction::SignedTransaction,
 };
@@ -338,7 +339,8 @@ fn completed(
     let mut request = request.clone();
     request.from = Some(sender_of(branch, &request, None, now_ms)?);
     if request.gas.is_none() {
-        let estimated = estimate(branch, &request, now_ms, cancel);
+        let pending = &PendingBlock::default();
+        let estimated = estimate(branch, &request, now_ms, Estimator { pending, cancel });
         request.gas = Some(estimated.unwrap_or(branch.settings().block_gas_limit));
     }
     Ok(request)

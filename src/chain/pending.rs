@@ -1,0 +1,186 @@
+//! Keeps the pending block of a chain, so that a request does not execute the whole pool.
+//!
+//! The same chain at the same time has the same block. For an estimate its state is enough, and that is extended by
+//! the transactions that were added since, if a new block would have them at its end. Any other change builds the
+//! block anew. So does a fork, whose runs collect unknown facts.
+
+use super::{
+    BuiltBlock, Chain,
+    cancel::CancelFlag,
+    evm::{execute::ExecutionError, time_limit::TimeLimit},
+    spec::Order,
+    state::State,
+    transaction::SignedTransaction,
+};
+use alloy::consensus::Transaction as _;
+use parking_lot::Mutex;
+use std::sync::Arc;
+
+/// The last pending block that was built.
+#[derive(Debug, Default)]
+pub struct PendingBlock(Mutex<Option<Arc<Kept>>>);
+
+/// The execution of a chain's pool.
+#[derive(Debug)]
+struct Kept {
+    chain: Chain,
+    timestamp: u64,
+    state: State,
+    /// The block, unless the state was extended.
+    built: Option<BuiltBlock>,
+    /// The end of the block; `None`: it has left out a transaction of the pool.
+    end: Option<End>,
+}
+
+/// What decides whether a block takes one more transaction, as its last.
+#[derive(Clone, Copy, Debug)]
+struct End {
+    gas_left: u64,
+    lowest_tip: u128,
+}
+
+impl PendingBlock {
+    /// Returns the block that `chain` would mine with this timestamp.
+    pub fn block(
+        &self,
+        chain: &Chain,
+        timestamp: u64,
+        cancel: &CancelFlag,
+    ) -> Result<BuiltBlock, ExecutionError> {
+        let kept = self.kept_for(chain, timestamp);
+        let same = kept.filter(|kept| {
+            kept.chain.version == chain.version && kept.chain.position == chain.position
+        });
+        if let Some(built) = same.and_then(|kept| kept.built.clone()) {
+            return Ok(built);
+        }
+        let is_cancelled = || cancel.is_cancelled();
+        let built = chain.build_block_within(
+            &chain.pool,
+            timestamp,
+            Some(TimeLimit::new(&is_cancelled)),
+        )?;
+        // A cancelled block lacks transactions, and an empty one is cheap.
+        if chain.fork.is_none() && !chain.pool.is_empty() && !cancel.is_cancelled() {
+            let empty = End {
+                gas_left: built.block.header.gas_limit,
+                lowest_tip: u128::MAX,
+            };
+            let has_all = built.block.transactions.len() == chain.pool.len();
+            self.keep(Kept {
+                chain: chain.clone(),
+                timestamp,
+                state: built.state.clone(),
+                end: has_all.then(|| empty.after(&built)),
+                built: Some(built.clone()),
+            });
+        }
+        Ok(built)
+    }
+
+    /// Returns the state after the transactions of that block.
+    pub fn state(
+        &self,
+        chain: &Chain,
+        timestamp: u64,
+        cancel: &CancelFlag,
+    ) -> Result<State, ExecutionError> {
+        let kept = self.kept_for(chain, timestamp);
+        match kept.and_then(|kept| self.extend(&kept, chain, cancel)) {
+            Some(state) => Ok(state),
+            None => Ok(self.block(chain, timestamp, cancel)?.state),
+        }
+    }
+
+    /// Returns the last execution, if its chain differs from this one in the pool alone.
+    fn kept_for(&self, chain: &Chain, timestamp: u64) -> Option<Arc<Kept>> {
+        let kept = self.0.lock().clone()?;
+        let other = &kept.chain;
+        let is_alike = kept.timestamp == timestamp
+            && chain.fork.is_none()
+            && other.head.hash == chain.head.hash
+            && other.settings == chain.settings
+            && other.state.root() == chain.state.root();
+        is_alike.then_some(kept)
+    }
+
+    /// Executes the transactions that `chain` has beyond those of `kept`; `None` if the block has to be built anew.
+    fn extend(&self, kept: &Kept, chain: &Chain, cancel: &CancelFlag) -> Option<State> {
+        let added = chain.pool.added_since(&kept.chain.pool)?;
+        if added.is_empty() {
+            return Some(kept.state.clone());
+        }
+        let end = kept
+            .end
+            .filter(|end| end.takes(&added, chain, kept.timestamp))?;
+        let midway = Chain {
+            state: kept.state.clone(),
+            ..chain.clone()
+        };
+        let is_cancelled = || cancel.is_cancelled();
+        let limit = Some(TimeLimit::new(&is_cancelled));
+        let rest = midway.build_block_of(&added, kept.timestamp, limit).ok()?;
+        self.keep(Kept {
+            chain: chain.clone(),
+            timestamp: kept.timestamp,
+            state: rest.state.clone(),
+            built: None,
+            end: Some(end.after(&rest)),
+        });
+        Some(rest.state)
+    }
+
+    /// Drops the block. After a revert, a pool may get the same transactions in another order.
+    pub(crate) fn clear(&self) {
+        let _old = self.0.lock().take();
+    }
+
+    fn keep(&self, kept: Kept) {
+        // The old one is freed after the lock.
+        let _old = self.0.lock().replace(Arc::new(kept));
+    }
+}
+
+impl End {
+    /// Returns the end behind the transactions of `built`.
+    fn after(self, built: &BuiltBlock) -> Self {
+        let header = &built.block.header;
+        let base_fee = header.base_fee_per_gas.unwrap_or_default();
+        let tips = built
+            .block
+            .transactions
+            .iter()
+            .filter_map(|it| it.effective_tip(base_fee));
+        Self {
+            gas_left: self.gas_left.saturating_sub(header.gas_used),
+            lowest_tip: tips.fold(self.lowest_tip, u128::min),
+        }
+    }
+
+    /// Returns whether the next block of `chain` has these transactions last, and in this order.
+    fn takes(mut self, added: &[Arc<SignedTransaction>], chain: &Chain, timestamp: u64) -> bool {
+        let header = chain.next_header(timestamp);
+        let most = chain.spec.limits.transactions_per_block;
+        // The miner of a block with proof of work would get its reward twice.
+        if !header.difficulty.is_zero() || most.is_some_and(|most| chain.pool.len() > most) {
+            return false;
+        }
+        let base_fee = header.base_fee_per_gas.unwrap_or_default();
+        added.iter().all(|transaction| {
+            let tip = transaction.effective_tip(base_fee);
+            let tip = tip.filter(|tip| chain.spec.order == Order::Fifo || *tip <= self.lowest_tip);
+            let gas_left = self.gas_left.checked_sub(transaction.envelope.gas_limit());
+            let Some((lowest_tip, gas_left)) = tip.zip(gas_left) else {
+                return false;
+            };
+            self = Self {
+                gas_left,
+                lowest_tip,
+            };
+            !transaction.is_blob()
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests;
