@@ -451,12 +451,7 @@ impl Backend for Replica {
     }
 
     fn fork(&self, target: ForkTarget) -> BoxFuture<'_, Result<(), WriteError>> {
-        Box::pin(async move {
-            if target.url.is_some() {
-                self.0.router.check_url_change()?;
-            }
-            self.0.router.fork(target).await
-        })
+        Box::pin(self.0.router.fork(target))
     }
 
     fn call_upstream(

@@ -121,6 +121,11 @@ pub trait Upstream: Send + Sync + fmt::Debug + 'static {
     /// Returns the scheme and host of the URL, without secrets; `None` without a URL.
     fn host(&self) -> Option<String>;
 
+    /// Returns whether this URL is in use.
+    fn uses(&self, _url: &str) -> bool {
+        false
+    }
+
     /// Returns whether headers with keys would go to whichever host a client names.
     fn sends_keys_anywhere(&self) -> bool {
         false

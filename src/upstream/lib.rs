@@ -272,6 +272,11 @@ fn parsed(url: &str) -> Result<UpstreamUrl, UpstreamError> {
 }
 
 impl Upstream for Client {
+    fn uses(&self, url: &str) -> bool {
+        let endpoints = self.endpoints.read();
+        parsed(url).is_ok_and(|url| endpoints.list.iter().any(|one| one.url == url))
+    }
+
     fn host(&self) -> Option<String> {
         let endpoints = self.endpoints().ok()?;
         Some(endpoints.first()?.url.to_string())

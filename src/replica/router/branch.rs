@@ -2,7 +2,10 @@
 //! so it is fetched once for all branches, and stored.
 
 use super::Router;
-use crate::{api::WriteError, upstream::UpstreamError};
+use crate::{
+    api::WriteError,
+    upstream::{ForkTarget, UpstreamError},
+};
 use futures::future::{BoxFuture, FutureExt as _};
 use praline_chain::{
     Chain,
@@ -49,6 +52,20 @@ impl Router {
         Err(UpstreamError::Failed(
             "a branch uses the main chain's URL of the live network; change it there".to_owned(),
         ))
+    }
+
+    /// Returns the target of a fork. A branch may name the URL that is in use, as scripts for anvil do.
+    pub(super) fn allowed_target(&self, target: ForkTarget) -> Result<ForkTarget, UpstreamError> {
+        let (Some(url), Some(_)) = (&target.url, &self.main) else {
+            return Ok(target);
+        };
+        if !self.upstreams.own.get().is_some_and(|own| own.uses(url)) {
+            self.check_url_change()?;
+        }
+        Ok(ForkTarget {
+            url: None,
+            ..target
+        })
     }
 }
 

@@ -12,6 +12,7 @@ const FORKED: &str = "the chain has forked before the transaction's block, so fo
 impl Router {
     /// Replaces the chain with a fork.
     pub(crate) async fn fork(&self, target: ForkTarget) -> Result<(), WriteError> {
+        let target = self.allowed_target(target)?;
         let (only_new, has_url) = (target.only_new, target.url.is_some());
         let mut base = self.upstreams.base(target).await?;
         // The start of a node prints them with its banner.
