@@ -5,10 +5,14 @@
 //! 3. a new node with the same flags and the dump gives the same answers, and writes the same dump;
 //! 4. a value that nobody wrote is the network's.
 //!
+//! `model/branches.rs` adds a law for branches.
+//!
 //! ```sh
 //! PRALINE_MODEL_SEEDS=100..400 cargo test --test cluster model::
 //! ```
 
+#[path = "model/branches.rs"]
+mod branches;
 #[path = "model/network.rs"]
 pub(crate) mod network;
 #[path = "model/reads.rs"]

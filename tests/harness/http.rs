@@ -67,6 +67,7 @@ impl From<io::Error> for CallError {
 pub(crate) struct Connection {
     stream: BufReader<TcpStream>,
     host: SocketAddr,
+    path: String,
     last_id: u64,
     /// The HTTP status of the last response.
     status: u16,
@@ -81,10 +82,16 @@ impl Connection {
         Ok(Self {
             stream: BufReader::with_capacity(64 * 1024, stream),
             host,
+            path: "/".to_owned(),
             last_id: 0,
             status: 0,
             line: String::new(),
         })
+    }
+
+    /// Returns the same connection for calls to another path.
+    pub(crate) fn at(self, path: String) -> Self {
+        Self { path, ..self }
     }
 
     /// Calls a method.
@@ -111,7 +118,8 @@ impl Connection {
     /// Posts a body unchanged, and returns the body of the response, whatever its status.
     pub(crate) async fn post(&mut self, body: &str) -> io::Result<Vec<u8>> {
         let request = format!(
-            "POST / HTTP/1.1\r\nHost: {}\r\nContent-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}",
+            "POST {} HTTP/1.1\r\nHost: {}\r\nContent-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}",
+            self.path,
             self.host,
             body.len()
         );

@@ -7,6 +7,8 @@ import { test } from 'node:test';
 import { ed25519 } from '@noble/curves/ed25519';
 import { accounts, pralineOnly, rpc, urls } from '../lib/nodes.mjs';
 
+const onBranch = urls[0].includes('/branch/') && 'no quorum signs the blocks of a branch';
+
 const DOMAIN = 'praline commit certificate 1\n';
 const hex = (text) => Buffer.from(text.replace(/^0x/, ''), 'hex');
 
@@ -40,7 +42,7 @@ function signers(certificate, keys, isSigned) {
 }
 
 for (const [name, isSigned] of [['node:crypto', isSignedByNode], ['@noble/curves', isSignedByNoble]]) {
-  test(`a certificate is checked by ${name}`, { skip: pralineOnly }, async () => {
+  test(`a certificate is checked by ${name}`, { skip: pralineOnly || onBranch }, async () => {
     const [{ address: from }, { address: to }] = accounts;
     await rpc(urls[0], 'eth_sendTransaction', [{ from, to, value: '0x1' }]);
     const block = await rpc(urls[0], 'eth_getBlockByNumber', ['latest', false]);
