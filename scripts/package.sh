@@ -27,7 +27,7 @@ target_folder=${CARGO_TARGET_DIR:-$PWD/target}
 # Builds the binaries, and sets `built` to their directory.
 build() {
     local profile=${PRALINE_PROFILE:-dist} host
-    local flags=(--locked --profile "$profile" --package praline --package simulator --bins)
+    local flags=(--locked --profile "$profile" --package praline --package simulator --bins --features praline/js-tracer)
     [[ -n "${PRALINE_EMBED_TAB+set}" ]] || PRALINE_EMBED_TAB=$(scripts/browser.sh --build-tab)
     export PRALINE_EMBED_TAB
     host=$(rustc -vV | sed -n 's/^host: //p')

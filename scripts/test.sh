@@ -103,6 +103,7 @@ if [[ -x "$target_folder/debug/praline" && -d tests/clients/node_modules ]]; the
     if step projects-install node tests/projects/install.mjs; then
         step projects-on-one node tests/projects/run.mjs one
         step projects-on-three node tests/projects/run.mjs three
+        step drop-in node tests/projects/alone.mjs drop-in.test.mjs stacks/test.mjs
     fi
 fi
 

@@ -28,6 +28,8 @@ jobs:
             run: cargo install --locked cargo-fuzz && scripts/fuzz.sh 300
           - name: JavaScript tracers
             run: cargo test --locked -p praline-chain -p praline-rpc --features praline-chain/js-tracer,praline-rpc/js-tracer
+          - name: real tools
+            run: cargo build --locked && scripts/test_tools.sh
           - name: cargo install
             run: scripts/test_install.sh
           - name: packages

@@ -21,6 +21,7 @@ use alloy::{
         coins_bip39::{English, Entropy, Mnemonic},
     },
 };
+use coins_bip32::xkeys::{Parent as _, XPriv};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
@@ -111,6 +112,33 @@ impl DevAccount {
                     address: signer.address(),
                     key: signer.to_bytes(),
                 })
+            })
+            .collect()
+    }
+
+    /// Does the same as [`Self::from_mnemonic`] for any text, as ganache does: BIP-39's seed needs no list of words.
+    pub fn from_any_phrase(
+        phrase: &str,
+        path: &str,
+        count: usize,
+    ) -> Result<Vec<Self>, AccountError> {
+        const ROUNDS: u32 = 2048;
+        let refused = match Self::from_mnemonic(phrase, path, count) {
+            Err(refused @ AccountError::Mnemonic(..)) => refused,
+            result => return result,
+        };
+        let seed =
+            pbkdf2::pbkdf2_hmac_array::<sha2::Sha512, 64>(phrase.as_bytes(), b"mnemonic", ROUNDS);
+        let parent = XPriv::root_from_seed(&seed, None)
+            .and_then(|root| root.derive_path(path.trim().trim_end_matches('/')))
+            .map_err(|_| refused)?;
+        (0..count)
+            .map(|index| {
+                let child = parent
+                    .derive_child(index as u32)
+                    .map_err(|_| AccountError::Key)?;
+                let key: &k256::ecdsa::SigningKey = child.as_ref();
+                Self::from_key(B256::from_slice(&key.to_bytes()))
             })
             .collect()
     }

@@ -34,6 +34,8 @@ pub struct Startup {
     pub imported: Option<B256>,
     /// The digest of the last settings that a start has applied.
     pub settings: Option<B256>,
+    /// How often the chain has begun anew, by a reset or a fork.
+    pub resets: u64,
 }
 
 /// The state of a chain's first data.
@@ -81,6 +83,10 @@ impl Startup {
 
     /// Follows an entry before it is applied.
     pub(super) fn observe(&mut self, entry: &Entry) {
+        self.resets += u64::from(matches!(
+            entry.body,
+            Body::Cheat(Cheat::Reset) | Body::Fork(_)
+        ));
         if !matches!(self.filling, Filling::Claimed(_) | Filling::Abandoned) {
             return;
         }

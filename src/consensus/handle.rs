@@ -4,6 +4,7 @@ use super::{
     adapter::StateMachine,
     conflict,
     failure::Failure,
+    identity::{ClusterId, Identity},
     lease::Lease,
     message::{PeerStatus, Probe},
     peers::{MessageKind, Transport},
@@ -36,6 +37,7 @@ use std::{sync::Arc, time::Duration};
 pub struct Consensus<RT: AsyncRuntime> {
     pub(super) raft: Raft<TypeConfig<RT>, StateMachine>,
     pub(super) id: MemberId,
+    pub(super) identity: Identity,
     pub(super) proposals: Proposals<RT>,
     pub(super) progress: Progress,
     pub(super) failure: Failure,
@@ -56,6 +58,7 @@ impl<RT: AsyncRuntime> Clone for Consensus<RT> {
         Self {
             raft: self.raft.clone(),
             id: self.id,
+            identity: self.identity.clone(),
             proposals: self.proposals.clone(),
             progress: self.progress.clone(),
             failure: self.failure.clone(),
@@ -129,6 +132,11 @@ impl<RT: AsyncRuntime> Consensus<RT> {
     /// Returns the id of this member.
     pub fn id(&self) -> MemberId {
         self.id
+    }
+
+    /// Returns the random id of the cluster, once this member belongs to one.
+    pub fn cluster_id(&self) -> Option<ClusterId> {
+        self.identity.settled()
     }
 
     /// Returns the state of the consensus, as this node sees it.

@@ -136,6 +136,7 @@ impl<RT: AsyncRuntime> Consensus<RT> {
             changing: Arc::default(),
             raft,
             id: parts.id,
+            identity: identity.clone(),
             progress,
             failure,
             voting: VotingState::new(votes, is_complete),

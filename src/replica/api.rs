@@ -178,6 +178,10 @@ pub trait Backend: Send + Sync + fmt::Debug + 'static {
     fn archive(&self) -> &Arc<Archive>;
     /// Returns the state of the cluster, as this node sees it.
     fn status(&self) -> ClusterStatus;
+    /// Returns the random id that the cluster drew at its first start.
+    fn cluster_id(&self) -> Option<B256> {
+        None
+    }
     /// Returns the signatures of a quorum for a block of this node's chain. The call has a time limit.
     fn certificate(
         &self,

@@ -1,6 +1,6 @@
 //! Defines the replicated log and the peers without type parameters.
 
-use alloy::primitives::Bytes;
+use alloy::primitives::{B256, Bytes};
 use futures::future::BoxFuture;
 use praline_chain::Rejection;
 use praline_consensus::{LeaderView, MemberChange, Membership, MembershipError, ProposeError};
@@ -58,6 +58,10 @@ pub trait ReplicatedLog: Send + Sync + fmt::Debug + 'static {
     }
     /// Returns the current state.
     fn status(&self) -> LogStatus;
+    /// Returns the random id that the cluster drew at its first start.
+    fn cluster_id(&self) -> Option<B256> {
+        None
+    }
     /// Returns the current leader.
     fn view(&self) -> LeaderView;
     /// Waits until the role, the leader or the term changes.

@@ -1,7 +1,7 @@
 //! Implements [`ReplicatedLog`] with the consensus and its transport.
 
 use super::log::{LogStatus, PeerFailure, ReplicatedLog};
-use alloy::primitives::Bytes;
+use alloy::primitives::{B256, Bytes};
 use futures::future::{BoxFuture, FutureExt};
 use openraft::AsyncRuntime;
 use praline_consensus::{
@@ -123,6 +123,10 @@ impl<RT: AsyncRuntime> ReplicatedLog for RaftLog<RT> {
     fn members_before(&self, protocol: u32) -> BoxFuture<'static, Vec<MemberId>> {
         let consensus = self.consensus.clone();
         async move { consensus.members_before(protocol).await }.boxed()
+    }
+
+    fn cluster_id(&self) -> Option<B256> {
+        self.consensus.cluster_id()
     }
 
     fn reachable(&self, member: MemberId) -> bool {

@@ -393,6 +393,10 @@ impl Backend for Replica {
         &self.0.shared.archive
     }
 
+    fn cluster_id(&self) -> Option<B256> {
+        self.0.log.cluster_id()
+    }
+
     fn status(&self) -> ClusterStatus {
         let inner = &self.0;
         let status = inner.log.status();

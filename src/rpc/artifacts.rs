@@ -1,21 +1,29 @@
-//! Reads a compiler's artifacts: Foundry's `out/` or Hardhat's `artifacts/`. They name contracts, calls and errors, and
-//! locate the Solidity line of an instruction.
+//! Reads a compiler's artifacts: Foundry's `out/`, Hardhat's `artifacts/` or Truffle's `build/contracts/`. They name
+//! contracts, calls and errors, and locate the Solidity line of an instruction.
 //!
 //! The list has each file's modification time, so that clients read only changed files again. Number, depth and size of
 //! files are limited. Links are not followed, so no other file of the machine is accessible.
 
 mod names;
+mod project;
 mod sources;
+mod truffle;
 
 pub use names::ContractNames;
+pub(crate) use {
+    names::tuple,
+    project::{Compiled, Project},
+};
 
 use crate::format::{Json, Object};
-use serde::Deserialize;
+use parking_lot::Mutex;
+use serde::{Deserialize, Deserializer, de::IgnoredAny};
 use serde_json::Value;
 use std::{
     collections::HashMap,
     fs, io,
     path::{Component, Path, PathBuf},
+    sync::Arc,
     time::UNIX_EPOCH,
 };
 
@@ -76,6 +84,8 @@ pub(crate) struct Listed {
 #[derive(Clone, Debug)]
 pub(crate) struct Artifacts {
     root: PathBuf,
+    /// The contracts when they were last read.
+    project: Arc<Mutex<Arc<Project>>>,
 }
 
 /// The used fields of Foundry's and Hardhat's artifacts.
@@ -100,10 +110,18 @@ struct File {
     #[serde(default)]
     build_info_id: Option<String>,
     /// The metadata in Foundry's artifacts.
-    #[serde(default)]
+    #[serde(default, deserialize_with = "unless_text")]
     metadata: Option<Metadata>,
+    /// The mark of Truffle's artifacts.
+    #[serde(default)]
+    schema_version: Option<IgnoredAny>,
     #[serde(default)]
     id: Option<u32>,
+}
+
+/// Reads Foundry's metadata, and skips Truffle's, which is a text.
+fn unless_text<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Metadata>, D::Error> {
+    Ok(Metadata::deserialize(Value::deserialize(deserializer)?).ok())
 }
 
 /// The bytecode as hex, or with a source map.
@@ -181,7 +199,8 @@ impl File {
 impl Artifacts {
     /// Creates the reader of a folder, which may not exist yet.
     pub(crate) fn new(root: PathBuf) -> Self {
-        Self { root }
+        let project = Arc::default();
+        Self { root, project }
     }
 
     /// Returns all artifacts, ordered by path.

@@ -1,7 +1,8 @@
 //! Defines the settings of a server, and the config section `[server]`. Each setting is a field.
 
 use super::{
-    Anonymous, CallGas, ClusterIdentity, ErrorProfile, Failures, Limits, Print, Restart, Traces,
+    Anonymous, CallGas, ClusterIdentity, ErrorProfile, Failures, Like, Limits, Print, Restart,
+    Traces,
 };
 use crate::limits::{Amount, table};
 use praline_replica::faults::Control;
@@ -63,6 +64,8 @@ pub struct RpcConfig {
     pub restart: Option<Restart>,
     /// The socket file for local clients.
     pub ipc: Option<PathBuf>,
+    /// The node that this one stands in for.
+    pub like: Option<Like>,
     /// The style of errors.
     pub errors: ErrorProfile,
     /// The answer for a transaction that was mined and failed.
@@ -85,6 +88,8 @@ pub struct RpcConfig {
     pub console: Option<Print>,
     /// The printed executions; `None` also saves the work.
     pub traces: Option<Traces>,
+    /// The receiver of failures in Solidity's words, which need `artifacts`.
+    pub stack_traces: Option<Print>,
 }
 
 impl RpcConfig {
@@ -113,6 +118,8 @@ impl RpcConfig {
             anonymous: Anonymous::default(),
             console: None,
             traces: None,
+            stack_traces: None,
+            like: None,
         }
     }
 }
@@ -144,6 +151,8 @@ macro_rules! server_config {
             pub page: bool,
             /// The socket file of the first member. The others have `-2`, `-3`, … before the extension.
             pub ipc: Option<PathBuf>,
+            /// The node that this one stands in for.
+            pub like: Option<Like>,
             /// The style of errors.
             pub errors: ErrorProfile,
             /// Whether a failed transaction is answered with ganache's error.
@@ -176,6 +185,7 @@ macro_rules! server_config {
                     websockets: true,
                     page: true,
                     ipc: None,
+                    like: None,
                     errors: ErrorProfile::default(),
                     vm_errors_on_rpc_response: false,
                     throw_on_transaction_failures: false,
@@ -235,6 +245,7 @@ impl ServerConfig {
             websockets: self.websockets,
             page: self.page,
             numbered_branches: self.branches,
+            like: self.like,
             errors: self.errors,
             failures: if self.vm_errors_on_rpc_response {
                 Failures::AsGanache

@@ -10,6 +10,7 @@ use super::{
     event_bus::EventBus,
     filters::Filters,
     host::Host,
+    like::{self, Like, Persona},
     limits::Limits,
     printer::ExecutionPrinter,
     request_log::OnRequest,
@@ -25,7 +26,10 @@ use praline_replica::{
     api::{Backend, ChainEvent},
     faults::Control,
 };
-use std::sync::{Arc, Weak};
+use std::{
+    sync::{Arc, Weak},
+    time::Duration,
+};
 use tokio::sync::{broadcast, watch};
 
 /// Identifies a cluster in the config of a joining machine.
@@ -66,6 +70,7 @@ pub(crate) struct Context {
     /// The authorities of clients.
     pub(crate) policy: Policy,
     pub(crate) printer: ExecutionPrinter,
+    pub(crate) like: Option<Like>,
     pub(crate) errors: ErrorProfile,
     pub(crate) failures: Failures,
     /// The identity of this cluster.
@@ -84,6 +89,8 @@ pub(crate) struct Context {
     pub(crate) providers: Arc<Providers>,
     /// The name of this chain; `None`: it is the main chain.
     pub(crate) branch: Option<String>,
+    /// The uptime at which a branch was created or reset, which tells its histories apart; zero for the main chain.
+    pub(crate) branch_started: Duration,
     /// The path of the main chain, if the config names one.
     pub(crate) endpoint: Option<String>,
     /// Whether this chain is a branch that was deleted or reset.
@@ -106,6 +113,7 @@ impl Context {
             branches: Weak::new(),
             providers: Arc::default(),
             branch: None,
+            branch_started: Duration::ZERO,
             endpoint: None,
             is_closed: watch::Sender::default(),
             backend,
@@ -122,6 +130,7 @@ impl Context {
             #[cfg(feature = "server")]
             metrics: None,
             printer: ExecutionPrinter::default(),
+            like: None,
             errors: ErrorProfile::default(),
             failures: Failures::default(),
         }
@@ -134,15 +143,13 @@ impl Context {
         backend: Arc<dyn Backend>,
         events: EventBus,
     ) -> Self {
-        let ExecutionPrinter {
-            console, traces, ..
-        } = &self.printer;
         Self {
             branch: Some(name.to_owned()),
+            branch_started: self.host.uptime(),
             filters: self.filters.beside(events.clone()),
             backend,
             events,
-            printer: ExecutionPrinter::new(console.clone(), traces.clone()),
+            printer: self.printer.beside(),
             cluster: ClusterWatch::default(),
             is_closed: watch::Sender::default(),
             limits: self.limits.clone(),
@@ -152,6 +159,7 @@ impl Context {
             #[cfg(feature = "server")]
             metrics: self.metrics.clone(),
             policy: self.policy,
+            like: self.like,
             errors: self.errors,
             failures: self.failures,
             identity: self.identity,
@@ -182,6 +190,11 @@ impl Context {
             .subscribe()
             .wait_for(|is_closed| *is_closed)
             .await;
+    }
+
+    /// Returns what tools expect of this node.
+    pub(crate) fn persona(&self) -> &'static Persona {
+        self.like.map_or(&like::OWN, Like::persona)
     }
 
     /// Reads the chain, at least as new as everything acknowledged before.

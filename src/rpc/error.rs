@@ -5,8 +5,14 @@
 //! -32005, because viem repeats those requests. An outage of the cluster is -32005, which clients repeat, and -32002
 //! after a longer time without a majority. Profiles such as ganache's replace codes and texts at the end.
 
+mod anvil;
 mod ganache;
+mod hardhat;
+mod wallet;
 
+pub(crate) use wallet::BatchError;
+
+use crate::solidity;
 use alloy::primitives::{B256, Bytes};
 use jsonrpsee::types::{
     ErrorObjectOwned,
@@ -58,6 +64,10 @@ pub enum ErrorProfile {
     Geth,
     /// ganache's codes and texts.
     Ganache,
+    /// anvil's codes and texts.
+    Anvil,
+    /// Hardhat's texts.
+    Hardhat,
 }
 
 /// The answer for a transaction that was mined and failed.
@@ -78,6 +88,8 @@ pub(crate) struct RpcError {
     object: ErrorObjectOwned,
     /// The cause, where another profile has its own text.
     cause: Option<Box<Cause>>,
+    /// The cause of a revert or halt in Solidity's words.
+    inferred: Option<Box<solidity::Cause>>,
 }
 
 /// The cause of an error, before its text.
@@ -94,8 +106,8 @@ enum Cause {
     NoNotifications,
     Undecodable(String),
     UnknownTransaction(B256),
-    /// An error with ganache's text.
-    AsGanache,
+    /// An error with ganache's text, and the data of its failure.
+    AsGanache(Bytes),
     /// A refusal in the words of another provider, with its status of HTTP.
     Imitated(u16),
 }
@@ -139,6 +151,8 @@ impl RpcError {
         match profile {
             ErrorProfile::Geth => self,
             ErrorProfile::Ganache => self.into_ganache(),
+            ErrorProfile::Anvil => self.into_anvil(),
+            ErrorProfile::Hardhat => self.into_hardhat(),
         }
     }
 
@@ -160,11 +174,32 @@ impl RpcError {
         }
     }
 
+    /// Returns the returned data, if the error is that of a revert or a halt.
+    pub(crate) fn failure_data(&self) -> Option<Bytes> {
+        match self.cause.as_deref()? {
+            Cause::Reverted { data, .. } | Cause::AsGanache(data) => Some(data.clone()),
+            Cause::Halted(_) => Some(Bytes::new()),
+            _ => None,
+        }
+    }
+
+    /// Adds what the artifacts say about a revert or a halt.
+    pub(crate) fn explained(self, inferred: solidity::Cause) -> Self {
+        let inferred = Some(Box::new(inferred));
+        Self { inferred, ..self }
+    }
+
+    /// Returns the error with another code and text, and the same data.
+    fn reworded(self, code: i32, message: impl Into<String>) -> Self {
+        let object = ErrorObjectOwned::owned(code, message, self.object.data());
+        Self { object, ..self }
+    }
+
     /// Returns the error for a transaction that was mined and failed.
     pub(crate) fn failed_transaction(hash: B256, failure: &Failure, style: Failures) -> Self {
         if style == Failures::AsGanache {
             return Self::from(ganache::transaction_failure(hash, failure))
-                .because(Cause::AsGanache);
+                .because(Cause::AsGanache(failure.output.clone()));
         }
         match &failure.halt {
             Some(words) => Self::new(SERVER_ERROR, words).because(Cause::Halted(words.clone())),
@@ -174,7 +209,8 @@ impl RpcError {
 
     /// Returns ganache's error for a failed estimate.
     pub(crate) fn failed_estimate(failure: &Failure) -> Self {
-        Self::from(ganache::estimate_failure(failure)).because(Cause::AsGanache)
+        Self::from(ganache::estimate_failure(failure))
+            .because(Cause::AsGanache(failure.output.clone()))
     }
 
     fn with_data(code: i32, message: impl Into<String>, data: impl Serialize) -> Self {
@@ -342,6 +378,11 @@ impl RpcError {
         self.object.message()
     }
 
+    /// Returns whether the cluster did not answer.
+    pub(crate) fn is_outage(&self) -> bool {
+        matches!(self.code(), LIMIT_EXCEEDED | RESOURCE_UNAVAILABLE)
+    }
+
     /// Returns whether the message was not JSON.
     pub(crate) fn is_parse_error(&self) -> bool {
         self.object.code() == PARSE_ERROR
@@ -359,6 +400,7 @@ impl From<ErrorObjectOwned> for RpcError {
         Self {
             object,
             cause: None,
+            inferred: None,
         }
     }
 }

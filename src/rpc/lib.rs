@@ -41,6 +41,7 @@ mod forked;
 mod format;
 mod host;
 mod jsonrpc;
+mod like;
 mod limits;
 mod logs;
 mod method;
@@ -59,6 +60,7 @@ mod serve;
 #[cfg(feature = "server")]
 mod server;
 mod session;
+mod solidity;
 #[cfg(any(test, feature = "fuzzing"))]
 mod testing;
 mod work;
@@ -69,6 +71,7 @@ pub use context::{ClusterIdentity, Restart, RestartMember};
 pub use embedded::{EmbeddedRpc, Notifications};
 pub use error::{ErrorProfile, Failures, UNAUTHORIZED};
 pub use host::Host;
+pub use like::{Like, Persona};
 pub use limits::{CallGas, Limits};
 pub use printer::{Print, Traces, Trees};
 pub use request_log::{OnRequest, RequestLog};

@@ -1,7 +1,10 @@
 //! Selects the printed parts of executions: Solidity's `console.log`, and traces. `methods::printing` prints those of
 //! mined transactions.
 
-use super::seen::SeenTransactions;
+use super::{
+    seen::SeenTransactions,
+    solidity::{RecentFailures, StackTrace},
+};
 use praline_chain::evm::trace::tree::TreeStyle;
 use std::sync::Arc;
 
@@ -39,6 +42,11 @@ pub(crate) struct ExecutionPrinter {
     pub(crate) console_callers: SeenTransactions,
     /// Matches mined transactions.
     pub(crate) mined: SeenTransactions,
+    /// The receiver of stack traces.
+    pub(crate) stack_traces: Option<Print>,
+    /// Matches mined transactions that failed.
+    pub(crate) failed: SeenTransactions,
+    pub(crate) failed_calls: RecentFailures,
 }
 
 impl ExecutionPrinter {
@@ -51,9 +59,17 @@ impl ExecutionPrinter {
         }
     }
 
+    /// Creates a printer with the same receivers, for another chain.
+    pub(crate) fn beside(&self) -> Self {
+        Self {
+            stack_traces: self.stack_traces.clone(),
+            ..Self::new(self.console.clone(), self.traces.clone())
+        }
+    }
+
     /// Returns whether anything is printed.
     pub(crate) fn is_active(&self) -> bool {
-        self.console.is_some() || self.traces.is_some()
+        self.console.is_some() || self.traces.is_some() || self.stack_traces.is_some()
     }
 
     /// Returns whether `console.log` is printed.
@@ -73,6 +89,13 @@ impl ExecutionPrinter {
             for line in lines {
                 print(line);
             }
+        }
+    }
+
+    /// Prints a failure in Solidity's words.
+    pub(crate) fn print_stack_trace(&self, trace: &StackTrace) {
+        if let Some(Print(print)) = &self.stack_traces {
+            print(&format!("{trace}\n"));
         }
     }
 

@@ -63,6 +63,9 @@ pub(crate) async fn serve_where(
     let metrics = Metrics::new(method_names(), Arc::clone(&context.backend), collectors);
     context.metrics = Some(Arc::new(metrics));
     context.printer = ExecutionPrinter::new(config.console.clone(), config.traces.clone());
+    context.printer.stack_traces =
+        (config.stack_traces.take()).filter(|_| context.artifacts.is_some());
+    context.like = config.like;
     context.errors = config.errors;
     context.failures = config.failures;
     context.endpoint.clone_from(&config.endpoint);

@@ -8,6 +8,7 @@ use alloy::{
     genesis::{ChainConfig, Genesis},
     primitives::{B64, U256},
 };
+use serde::{Deserialize, de::IgnoredAny};
 
 /// A chain that a genesis file describes.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,6 +27,9 @@ pub enum GenesisFileError {
     /// The file is not JSON, or not in geth's format.
     #[error("it is not a genesis file as geth reads it: {0}")]
     Json(#[from] serde_json::Error),
+    /// A key is missing for which any default would be a surprise.
+    #[error("it is not a genesis file: it has no `{0}` (keys are case-sensitive)")]
+    Missing(&'static str),
     /// The forks are out of order.
     #[error(transparent)]
     Order(#[from] ForkOrderError),
@@ -53,7 +57,12 @@ const INITIAL_BASE_FEE: u64 = 1_000_000_000;
 impl GenesisFile {
     /// Parses the text of a file.
     pub fn parse(text: &str) -> Result<Self, GenesisFileError> {
-        let file: Genesis = serde_json::from_str(text)?;
+        let text = with_long_numbers_quoted(text);
+        let keys: RequiredKeys = serde_json::from_str(&text)?;
+        let chain_id = keys.config.and_then(|config| config.chain_id);
+        chain_id.ok_or(GenesisFileError::Missing("config.chainId"))?;
+        keys.alloc.ok_or(GenesisFileError::Missing("alloc"))?;
+        let file: Genesis = serde_json::from_str(&text)?;
         let forks = forks(&file.config)?;
         let base_fee = match file.base_fee_per_gas {
             None => INITIAL_BASE_FEE,
@@ -96,6 +105,35 @@ impl GenesisFile {
             },
         })
     }
+}
+
+/// The keys for which alloy has defaults: mainnet's chain id, and an empty state.
+#[derive(Deserialize)]
+struct RequiredKeys {
+    config: Option<RequiredConfig>,
+    alloc: Option<IgnoredAny>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct RequiredConfig {
+    chain_id: Option<IgnoredAny>,
+}
+
+/// Puts quotes around whole numbers above `u64`. geth reads them exactly, and `serde_json` as floating point.
+fn with_long_numbers_quoted(json: &str) -> String {
+    let mut out = String::with_capacity(json.len());
+    for piece in json.split_inclusive([':', ',', '}']) {
+        let number = piece.trim_end_matches([',', '}']).trim();
+        let is_long =
+            number.parse::<u64>().is_err() && number.bytes().all(|it| it.is_ascii_digit());
+        if is_long && !number.is_empty() && out.trim_end_matches([':', ' ']).ends_with('"') {
+            out.push_str(&piece.replacen(number, &format!("\"{number}\""), 1));
+        } else {
+            out.push_str(piece);
+        }
+    }
+    out
 }
 
 fn forks(config: &ChainConfig) -> Result<ForkSchedule, GenesisFileError> {

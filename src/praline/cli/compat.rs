@@ -101,6 +101,11 @@ const TABLE: &[CompatFlag] = &[
         Values::One,
         Action::Unless("auto", "WebSocket messages are text"),
     ),
+    flag(
+        "no-fork-node-info",
+        Values::None,
+        Action::Warn("a fork takes its rules from the network's blocks"),
+    ),
     flag("lock", Values::None, LOCK),
     flag("passphrase", Values::One, LOCK),
     flag(

@@ -107,7 +107,7 @@ fn spawn(record: &Path, log: &Path) -> Result<Child, InstanceError> {
     let errors = output.try_clone().map_err(file_error(log))?;
     let mut command = Command::new(&program);
     command
-        .args(env::args_os().skip(1))
+        .args(super::like::arguments().iter().skip(1))
         .env(INSTANCE_VARIABLE, record)
         .stdin(Stdio::null())
         .stdout(output)

@@ -22,6 +22,7 @@ pub(crate) mod foreground;
 mod ganache;
 mod instances;
 mod keys;
+mod like;
 mod member;
 mod replay;
 mod sim;
@@ -41,7 +42,12 @@ use crate::{
 };
 use clap::FromArgMatches as _;
 use flags::{Cli, Command, ForkAction};
-use std::{io, path::PathBuf, process::ExitCode, time::Duration};
+use std::{
+    io::{self, Write as _},
+    path::PathBuf,
+    process::ExitCode,
+    time::Duration,
+};
 
 /// The time limit for printing the last lines.
 const FLUSH_LIMIT: Duration = Duration::from_millis(200);
@@ -108,7 +114,12 @@ impl CliError {
 /// Runs the program.
 pub fn main() -> ExitCode {
     praline_chain::state::limit_hash_cache();
-    let mut words = std::env::args_os();
+    let words = like::arguments();
+    if let Some(version) = like::version(&words) {
+        let written = writeln!(io::stdout(), "{version}");
+        return ExitCode::from(u8::from(written.is_err()));
+    }
+    let mut words = words.into_iter();
     let program = words.next();
     let words = program.into_iter().chain(ganache::translate(words));
     let words: Vec<_> = words.collect();

@@ -32,7 +32,9 @@ pub(super) struct Cluster {
 impl Cluster {
     pub(super) fn new(flags: RunFlags, settings: &Settings) -> Result<Self, CliError> {
         let path = flags.config.path.as_deref();
-        let asked = flags.nodes.map(usize::from);
+        // The nodes that this one may stand in for are single ones.
+        let stands_in = path.is_none() && settings.has("server.like");
+        let asked = flags.nodes.map(usize::from).or(stands_in.then_some(1));
         let mut config = match (asked, path) {
             (None, path) => load(path, settings)?,
             (Some(_), Some(path)) => ClusterConfig::load(path, settings)?,

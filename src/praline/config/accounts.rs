@@ -70,16 +70,19 @@ impl Accounts {
             .balance_ether
             .unwrap_or_else(|| Ether::whole(DEFAULT_BALANCE_ETHER))
             .0;
+        let derive = match section.check_mnemonic {
+            Some(false) => DevAccount::from_any_phrase,
+            Some(true) | None => DevAccount::from_mnemonic,
+        };
         let accounts =
-            DevAccount::from_mnemonic(&wallet.mnemonic, &wallet.derivation_path, count as usize)
-                .map_err(|error| {
-                    let name = if section.mnemonic.is_some() {
-                        "mnemonic"
-                    } else {
-                        "derivation_path"
-                    };
-                    origins.invalid(Key::of("accounts", name), Problem::Account(error))
-                })?;
+            derive(&wallet.mnemonic, &wallet.derivation_path, count as usize).map_err(|error| {
+                let name = if section.mnemonic.is_some() {
+                    "mnemonic"
+                } else {
+                    "derivation_path"
+                };
+                origins.invalid(Key::of("accounts", name), Problem::Account(error))
+            })?;
         for account in accounts {
             let genesis = GenesisAccount {
                 balance,
@@ -89,6 +92,19 @@ impl Accounts {
             self.signers.push(account);
         }
         self.wallet = Some(wallet);
+        let mut funded = section.funded.iter().flat_map(|list| list.split(','));
+        funded
+            .try_for_each(|pair| self.fund(pair.trim()))
+            .map_err(|problem| origins.invalid(Key::of("accounts", "funded"), problem))
+    }
+
+    /// Sets a balance from anvil's `ADDRESS:ETHER`.
+    fn fund(&mut self, pair: &str) -> Result<(), Problem> {
+        let refuse = || Problem::Type(format!("`{pair}` is not `ADDRESS:ETHER`"));
+        let (address, ether) = pair.split_once(':').ok_or_else(refuse)?;
+        let Ether(balance) = toml::Value::from(ether).try_into().map_err(|_| refuse())?;
+        let AccountAddress(address) = address.parse()?;
+        self.alloc.entry(address).or_default().balance = balance;
         Ok(())
     }
 

@@ -148,7 +148,7 @@ fn genesis_file(
         let key = Key::of("chain", "genesis_file");
         origins.invalid(key, Problem::GenesisFile { path, reason })
     };
-    let text = std::fs::read_to_string(path).map_err(|error| refuse(error.to_string()))?;
+    let text = super::text::read(path).map_err(|error| refuse(error.to_string()))?;
     let file = GenesisFile::parse(&text).map_err(|error| refuse(error.to_string()))?;
     Ok(Some(file))
 }

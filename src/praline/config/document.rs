@@ -5,6 +5,7 @@
 use super::{
     error::{ConfigError, Place, Problem},
     file::File,
+    original, text,
 };
 use std::{borrow::Cow, ops::Range, path::Path};
 use toml::{
@@ -76,6 +77,22 @@ impl Document {
         }
     }
 
+    /// Takes a config in TOML, or the original cluster's in JSON.
+    pub(super) fn of_file(path: Option<&Path>, text: &str) -> Result<Self, ConfigError> {
+        let document = Self::new(path, text);
+        if !text.trim_start().starts_with('{') {
+            return Ok(document);
+        }
+        let name = document.name;
+        match original::to_toml(text) {
+            Ok(text) => Ok(Self {
+                name: format!("{name} (converted to TOML)"),
+                text,
+            }),
+            Err(reason) => Err(ConfigError::Json { name, reason }),
+        }
+    }
+
     /// Returns the values of the file.
     pub(super) fn read(&self) -> Result<File, ConfigError> {
         toml::from_str(&self.text).map_err(|error| self.explain(&error))
@@ -118,7 +135,9 @@ impl Document {
             .map_or_else(String::new, |found| found.keys.join("."));
         let message = error.message().replace('\n', "; ");
         let problem = if is_syntax {
-            Problem::Syntax(format!("this is not TOML: {message}"))
+            let line = self.text.lines().nth(self.line_at(offset) - 1);
+            let hint = line.and_then(|line| text::hint(line, &message));
+            Problem::Syntax(format!("this is not TOML: {}", hint.unwrap_or(&message)))
         } else if let Some(rest) = message.strip_prefix("unknown field ") {
             // The text of serde is: unknown field `x`, expected one of `a`, `b`.
             let expected = rest.split_once(", ").map_or("", |(_, expected)| expected);

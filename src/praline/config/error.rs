@@ -41,6 +41,16 @@ pub enum ConfigError {
         /// The system's error.
         source: io::Error,
     },
+    /// The file is JSON, but not the config of the original cluster.
+    #[error(
+        "{name}: {reason}; a config is TOML, or JSON with `nodes` that have `publicKey`, `secretKey`, `ganache`, `port` and `balance`"
+    )]
+    Json {
+        /// The file.
+        name: String,
+        /// The first difference.
+        reason: String,
+    },
     /// A value is not valid.
     #[error("{place}: {problem}")]
     Invalid {

@@ -113,6 +113,8 @@ pub(super) struct MiningSection {
 #[serde(deny_unknown_fields, default)]
 pub(super) struct AccountsSection {
     pub(super) mnemonic: Option<String>,
+    pub(super) check_mnemonic: Option<bool>,
+    pub(super) funded: Option<String>,
     pub(super) derivation_path: Option<String>,
     pub(super) count: Option<Number<0, 10_000>>,
     pub(super) balance_ether: Option<Ether>,

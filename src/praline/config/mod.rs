@@ -16,10 +16,12 @@ mod file;
 mod fork;
 mod identity;
 mod members;
+mod original;
 mod private_file;
 mod process;
 mod resolve;
 mod settings;
+pub(crate) mod text;
 mod values;
 
 #[cfg(test)]
@@ -170,7 +172,7 @@ pub struct ClusterConfig {
 impl ClusterConfig {
     /// Reads a file, applies the flags and checks the result.
     pub fn load(path: &Path, settings: &Settings) -> Result<Self, ConfigError> {
-        let text = std::fs::read_to_string(path).map_err(|source| ConfigError::Read {
+        let text = text::read(path).map_err(|source| ConfigError::Read {
             path: path.to_owned(),
             source,
         })?;
@@ -183,7 +185,7 @@ impl ClusterConfig {
         path: Option<&Path>,
         settings: &Settings,
     ) -> Result<Self, ConfigError> {
-        let document = document::Document::new(path, text);
+        let document = document::Document::of_file(path, text)?;
         let folder = path.and_then(Path::parent).unwrap_or(Path::new(""));
         let file = settings.over(&document, folder)?;
         resolve::resolve(&document, file, path, settings)

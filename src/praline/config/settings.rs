@@ -6,6 +6,7 @@ use super::{
     file::File,
     process::DisplayConfig,
 };
+use praline_rpc::Like;
 use std::path::Path;
 use toml::{Table, Value};
 
@@ -101,6 +102,12 @@ impl Settings {
         self.set(key, Some(value), flag);
     }
 
+    /// Returns whether a key gets a value.
+    pub(crate) fn has(&self, key: &str) -> bool {
+        let mut given = self.0.iter().filter(|it| it.value.is_some());
+        given.any(|it| key.split_once('.') == Some((it.table, it.name)))
+    }
+
     /// Reads a config that has only these keys.
     fn as_file(&self) -> Result<File, toml::de::Error> {
         let mut table = Table::new();
@@ -136,6 +143,7 @@ impl Settings {
         for setting in &self.0 {
             setting.lay_over(&mut table);
         }
+        add_defaults_of_like(&mut table);
         table
             .try_into()
             .map_err(|error| self.explain(document, &error))
@@ -156,6 +164,33 @@ impl Settings {
         });
         let problem = Problem::Type(message);
         ConfigError::Invalid { place, problem }
+    }
+}
+
+/// Sets the keys that have no value to the defaults of the node that `server.like` names.
+fn add_defaults_of_like(table: &mut Table) {
+    let value = |section: &str, name: &str| table.get(section)?.get(name).cloned();
+    // A wrong name is reported with all other values.
+    let Some(like) = value("server", "like").and_then(|it| it.try_into::<Like>().ok()) else {
+        return;
+    };
+    let mut defaults = Settings::default();
+    for (key, text) in like.persona().defaults {
+        defaults.set_text(key, text, "--like");
+    }
+    defaults.0.retain(|it| {
+        let is_replaced = match it.table {
+            "chain" => {
+                value("chain", "genesis_file").is_some() && OF_GENESIS_FILE.contains(&it.name)
+            }
+            // The section would add the accounts of a phrase to the listed ones.
+            "accounts" => table.contains_key("account") && !table.contains_key("accounts"),
+            _ => false,
+        };
+        !is_replaced && value(it.table, it.name).is_none()
+    });
+    for setting in &defaults.0 {
+        setting.lay_over(table);
     }
 }
 

@@ -2,6 +2,7 @@
 //! intervals.
 
 mod load;
+mod saved;
 mod write;
 
 pub(super) use load::ReadDump;

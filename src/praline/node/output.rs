@@ -81,6 +81,13 @@ impl NodeOutput {
         Some(Print(Arc::new(print)))
     }
 
+    /// Returns the printer of failures in Solidity's words.
+    pub(super) fn stack_traces(&self) -> Option<Print> {
+        let node = self.clone();
+        let print = move |text: &str| node.printer.trace(node.node.as_deref(), text);
+        (self.printer.format() != Format::Quiet).then(|| Print(Arc::new(print)))
+    }
+
     /// Returns the printer of traces.
     pub(super) fn traces(&self) -> Option<Traces> {
         let Output { trees, opcodes, .. } = self.output;

@@ -24,6 +24,7 @@ pub(super) fn rpc_setup(
         config: RpcConfig {
             console: output.console(),
             traces: output.traces(),
+            stack_traces: output.stack_traces(),
             ipc: config.ipc_path(me),
             artifacts: config.files.artifacts.clone(),
             more_listeners,

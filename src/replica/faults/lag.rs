@@ -12,6 +12,7 @@ use crate::{
     certificate::Certificate,
     upstream::{ForkTarget, Upstream, UpstreamError},
 };
+use alloy::primitives::B256;
 use futures::future::{BoxFuture, Either, FutureExt, pending, select};
 use parking_lot::Mutex;
 use praline_chain::{
@@ -103,6 +104,10 @@ impl Backend for LaggingBackend {
 
     fn archive(&self) -> &Arc<Archive> {
         self.inner.archive()
+    }
+
+    fn cluster_id(&self) -> Option<B256> {
+        self.inner.cluster_id()
     }
 
     fn status(&self) -> ClusterStatus {

@@ -1,6 +1,6 @@
 //! Names contracts by their code, and functions by their selectors.
 
-use super::{ARTIFACT_BYTES_MAX, Artifacts, Code, parse};
+use super::{ARTIFACT_BYTES_MAX, Artifacts, Code, File, parse};
 use alloy::primitives::{Selector, hex, keccak256};
 use serde_json::Value;
 use std::{collections::HashMap, path::Path};
@@ -15,8 +15,33 @@ pub struct ContractNames {
 #[derive(Debug)]
 struct Contract {
     name: String,
+    code: Templates,
+}
+
+/// The two codes of a contract, with zeros for what differs between deployments.
+#[derive(Debug)]
+pub(super) struct Templates {
     creation: Vec<u8>,
     deployed: Vec<u8>,
+}
+
+impl Templates {
+    pub(super) fn of(file: &File) -> Self {
+        Self {
+            creation: template(file.bytecode.as_ref()),
+            deployed: template(file.deployed_bytecode.as_ref()),
+        }
+    }
+
+    /// Returns whether this is the contract's code, or its init code, which ends with arguments.
+    pub(super) fn fit(&self, code: &[u8], is_creation: bool) -> bool {
+        if is_creation {
+            code.get(..self.creation.len())
+                .is_some_and(|start| fits(start, &self.creation))
+        } else {
+            fits(code, &self.deployed)
+        }
+    }
 }
 
 impl ContractNames {
@@ -41,8 +66,7 @@ impl ContractNames {
             }
             names.contracts.push(Contract {
                 name: file.name(&listed.path),
-                creation: template(file.bytecode.as_ref()),
-                deployed: template(file.deployed_bytecode.as_ref()),
+                code: Templates::of(&file),
             });
         }
         names
@@ -55,14 +79,8 @@ impl ContractNames {
 
     /// Returns the name of the contract with this code, or with this init code, which ends with arguments.
     pub fn contract(&self, code: &[u8], is_creation: bool) -> Option<&str> {
-        let found = self.contracts.iter().find(|contract| {
-            if is_creation {
-                code.get(..contract.creation.len())
-                    .is_some_and(|start| fits(start, &contract.creation))
-            } else {
-                fits(code, &contract.deployed)
-            }
-        });
+        let mut contracts = self.contracts.iter();
+        let found = contracts.find(|contract| contract.code.fit(code, is_creation));
         found.map(|contract| contract.name.as_str())
     }
 
@@ -73,7 +91,7 @@ impl ContractNames {
 }
 
 /// Returns the types of parameters as a signature has them.
-fn tuple(parameters: &Value) -> String {
+pub(crate) fn tuple(parameters: &Value) -> String {
     let types = parameters
         .as_array()
         .into_iter()

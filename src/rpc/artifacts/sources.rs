@@ -69,24 +69,33 @@ struct SourceId {
 
 /// Source maps with the texts for their numbers.
 #[derive(Debug, Default)]
-struct Sources {
-    creation: Option<String>,
-    runtime: Option<String>,
+pub(super) struct Sources {
+    pub(super) creation: Option<String>,
+    pub(super) runtime: Option<String>,
     /// The path and text of each source, by number.
-    texts: BTreeMap<u32, (String, String)>,
+    pub(super) texts: BTreeMap<u32, (String, String)>,
 }
 
 impl Artifacts {
     /// Returns the source maps of an artifact, with their texts.
     pub(crate) fn sources(&self, path: &str) -> Result<Json, ArtifactError> {
+        Ok(self.read_sources(path)?.json())
+    }
+
+    /// Reads the source maps of an artifact, and the texts that they name.
+    pub(super) fn read_sources(&self, path: &str) -> Result<Sources, ArtifactError> {
         let text = self.text(path, ARTIFACT_BYTES_MAX)?;
         let file = parse(path, &text)?;
         let found = match &file.metadata {
             Some(_) => self.of_foundry(file),
+            None if file.schema_version.is_some() => self.of_truffle(path),
             None => self.of_hardhat(path, &file)?,
         };
-        let sources = found.ok_or_else(|| ArtifactError::NoSourceMap(path.to_owned()))?;
-        Ok(sources.json())
+        let mut sources = found.ok_or_else(|| ArtifactError::NoSourceMap(path.to_owned()))?;
+        let mut used = numbers(sources.creation.as_ref());
+        used.append(&mut numbers(sources.runtime.as_ref()));
+        sources.texts.retain(|id, _| used.contains(id));
+        Ok(sources)
     }
 
     fn of_foundry(&self, file: File) -> Option<Sources> {
@@ -224,13 +233,11 @@ fn numbers(map: Option<&String>) -> BTreeSet<u32> {
 
 impl Sources {
     fn json(&self) -> Json {
-        let mut used = numbers(self.creation.as_ref());
-        used.append(&mut numbers(self.runtime.as_ref()));
         Json::object(|o| {
             super::text_or_null(o, "creation", self.creation.as_deref());
             super::text_or_null(o, "runtime", self.runtime.as_deref());
             o.object("sources", |o| {
-                for (id, (path, text)) in self.texts.iter().filter(|(id, _)| used.contains(id)) {
+                for (id, (path, text)) in &self.texts {
                     Object::write(o.key(&id.to_string()), |o| {
                         o.text("path", path);
                         o.text("text", text);

@@ -68,7 +68,11 @@ fn runtime_error(hash: Option<B256>, failure: &Failure, result: &Bytes) -> Error
 impl RpcError {
     /// Returns the error with ganache's code and text.
     pub(super) fn into_ganache(self) -> Self {
-        let Self { object, cause } = self;
+        let Self {
+            object,
+            cause,
+            inferred,
+        } = self;
         let plain = |code: i32, text: String| ErrorObjectOwned::owned(code, text, None::<()>);
         let object = match cause.as_deref() {
             Some(Cause::Reverted { reason, data }) => {
@@ -111,9 +115,13 @@ impl RpcError {
             {
                 ErrorObjectOwned::owned(PLAIN_ERROR, object.message(), object.data())
             }
-            None | Some(Cause::AsGanache | Cause::Imitated(_)) => object,
+            None | Some(Cause::AsGanache(_) | Cause::Imitated(_)) => object,
         };
-        Self { object, cause }
+        Self {
+            object,
+            cause,
+            inferred,
+        }
     }
 }
 

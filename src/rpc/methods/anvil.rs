@@ -11,7 +11,7 @@ use crate::{
     method::{Method, methods},
     params::{Number, Slot, Word},
 };
-use alloy::primitives::{Address, B256, Bytes, U256};
+use alloy::primitives::{Address, B256, Bytes, U256, keccak256};
 use praline_chain::{
     Chain,
     command::{Cheat, Outcome, Write},
@@ -21,13 +21,13 @@ use std::sync::Arc;
 
 pub(super) const METHODS: &[Method] = methods![
     cheat "anvil_mine" | "hardhat_mine" => mine;
-    cheat "anvil_setBalance" | "hardhat_setBalance" | "tenderly_setBalance" => set_balance;
-    cheat "anvil_addBalance" | "hardhat_addBalance" | "tenderly_addBalance" => add_balance;
-    cheat "anvil_setCode" | "hardhat_setCode" => set_code;
+    cheat "anvil_setBalance" | "hardhat_setBalance" => set_balance;
+    cheat "anvil_addBalance" | "hardhat_addBalance" => add_balance;
+    cheat "anvil_setCode" | "hardhat_setCode" | "tenderly_setCode" => set_code;
     cheat "anvil_setNonce" | "hardhat_setNonce" => set_nonce;
-    cheat "anvil_setStorageAt" | "hardhat_setStorageAt" => set_storage_at;
-    cheat "anvil_impersonateAccount" | "hardhat_impersonateAccount" => impersonate;
-    cheat "anvil_stopImpersonatingAccount" | "hardhat_stopImpersonatingAccount" => stop_impersonating;
+    cheat "anvil_setStorageAt" | "hardhat_setStorageAt" | "tenderly_setStorageAt" => set_storage_at;
+    cheat "anvil_impersonateAccount" | "hardhat_impersonateAccount" | "evm_unlockUnknownAccount" => impersonate;
+    cheat "anvil_stopImpersonatingAccount" | "hardhat_stopImpersonatingAccount" | "evm_lockUnknownAccount" => stop_impersonating;
     cheat "anvil_autoImpersonateAccount" | "hardhat_autoImpersonateAccount" => auto_impersonate;
     cheat "anvil_setCoinbase" | "hardhat_setCoinbase" => set_coinbase;
     cheat "anvil_setNextBlockBaseFeePerGas" | "hardhat_setNextBlockBaseFeePerGas" => set_next_base_fee;
@@ -58,7 +58,9 @@ impl Call {
 
     /// Returns the answer of a cheat without a result: `true` for Hardhat and ganache, `null` for anvil.
     pub(super) fn nothing(&self) -> Json {
-        if self.method.starts_with("hardhat_") || self.method.starts_with("evm_setAccount") {
+        if self.method.starts_with("hardhat_")
+            || (self.method.starts_with("evm_") && self.method.contains("Account"))
+        {
             Json::bool(true)
         } else {
             Json::null()
@@ -268,16 +270,25 @@ async fn node_info(call: Call) -> Answer {
     }))
 }
 
-/// Returns the members of anvil and Hardhat together. The instance id belongs to the chain, so all nodes return the
-/// same.
-async fn metadata(chain: Arc<Chain>) -> Answer {
+/// Identifies a history: it is equal on all nodes and over restarts, and new with each cluster and each reset. Hardhat
+/// Ignition discards its journal when it changes.
+fn instance_id(call: &Call, chain: &Chain) -> B256 {
+    let cluster = call.backend.cluster_id().unwrap_or_default();
+    let resets = chain.startup().resets.to_be_bytes();
+    let branch = call.branch_started.as_nanos().to_be_bytes();
+    keccak256([&cluster[..], &chain.genesis_hash()[..], &resets, &branch].concat())
+}
+
+/// Returns the members of anvil and Hardhat together.
+async fn metadata(call: Call) -> Answer {
+    let chain = call.chain().await?;
     let head = chain.head();
     Ok(Json::object(|o| {
-        o.text("clientVersion", &web3::version());
+        o.text("clientVersion", &web3::version(&call));
         o.text("clientSemver", env!("CARGO_PKG_VERSION"));
         o.null("clientCommitSha");
         o.number("chainId", chain.settings().chain_id);
-        o.data("instanceId", chain.genesis_hash());
+        o.data("instanceId", instance_id(&call, &chain));
         o.number("latestBlockNumber", head.header.number);
         o.data("latestBlockHash", head.hash);
         match chain.fork() {

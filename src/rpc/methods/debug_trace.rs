@@ -186,7 +186,9 @@ pub(crate) fn find_transaction(
 }
 
 async fn trace_transaction(call: Call, hash: B256, config: Option<TraceConfig>) -> Answer {
-    let config = config.unwrap_or_default();
+    let config = config
+        .unwrap_or_default()
+        .in_form(call.persona().struct_logs);
     trace_mined(
         &call,
         timeout(&config)?,
@@ -203,7 +205,10 @@ async fn trace_block<B: Argument + Into<BlockId>>(
     block: B,
     config: Option<TraceConfig>,
 ) -> Answer {
-    let (id, config) = (block.into(), config.unwrap_or_default());
+    let id = block.into();
+    let config = config
+        .unwrap_or_default()
+        .in_form(call.persona().struct_logs);
     run_traced(&call, timeout(&config)?, move |view, limits, _| {
         let traced = |block: &TracedBlock<'_>| {
             Ok(trace::trace_block(block, &config.tracer, limits).map(Json::raw)?)
@@ -212,14 +217,21 @@ async fn trace_block<B: Argument + Into<BlockId>>(
             let block = view.build_pending()?.block;
             return on_state(view, &block, None, view.chain().state(), traced);
         }
-        with_block(view, &*find_block(view, id)?, traced)
+        let block = find_block(view, id)?;
+        // geth refuses the genesis block, at which indexers such as Ponder stop.
+        if block.transactions.is_empty() {
+            return Ok(Json::raw("[]".to_owned()));
+        }
+        with_block(view, &block, traced)
     })
     .await
 }
 
 async fn trace_raw_block(call: Call, bytes: Bytes, config: Option<TraceConfig>) -> Answer {
     let limit = call.limits.block_transactions(call.group());
-    let config = config.unwrap_or_default();
+    let config = config
+        .unwrap_or_default()
+        .in_form(call.persona().struct_logs);
     run_traced(&call, timeout(&config)?, move |view, limits, server| {
         let traced = |block: &TracedBlock<'_>| {
             Ok(trace::trace_block(block, &config.tracer, limits).map(Json::raw)?)
@@ -325,7 +337,8 @@ async fn trace_call(
     block: Option<BlockId>,
     config: Option<TraceCallConfig>,
 ) -> Answer {
-    let (id, config) = (block.unwrap_or_default(), config.unwrap_or_default());
+    let (id, mut config) = (block.unwrap_or_default(), config.unwrap_or_default());
+    config.trace = config.trace.in_form(call.persona().struct_logs);
     if is_pending(id) {
         return Err(RpcError::server(
             "tracing on top of pending is not supported",

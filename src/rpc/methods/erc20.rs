@@ -4,11 +4,12 @@
 //! The slot is found by trial, as in anvil: each slot that the call reads is overridden, until the call returns the new
 //! value. Only the slot and its value go into the log.
 
-use super::eth_call::with_context;
+use super::{eth_call::with_context, tenderly::Accounts};
 use crate::{
     call::{Answer, Call},
     error::RpcError,
     forked::with_facts,
+    format::Json,
     method::{Method, methods},
     params::Number,
 };
@@ -30,6 +31,7 @@ use serde_json::json;
 
 pub(super) const METHODS: &[Method] = methods![
     cheat "anvil_dealERC20" | "anvil_dealErc20" | "anvil_setERC20Balance" | "hardhat_dealERC20" => deal;
+    cheat "tenderly_setErc20Balance" => deal_as_tenderly;
     cheat "anvil_setERC20Allowance" | "anvil_setErc20Allowance" => set_allowance;
 ];
 
@@ -49,6 +51,19 @@ async fn deal(
 ) -> Answer {
     let input = balanceOfCall { account }.abi_encode();
     write(&call, token, input.into(), balance, "balance").await
+}
+
+/// Does the same with Tenderly's order of parameters, for one account or several.
+async fn deal_as_tenderly(
+    call: Call,
+    token: Address,
+    Accounts(accounts): Accounts,
+    Number(balance): Number<U256>,
+) -> Answer {
+    for account in accounts {
+        deal(call.clone(), account, token, Number(balance)).await?;
+    }
+    Ok(Json::null())
 }
 
 async fn set_allowance(

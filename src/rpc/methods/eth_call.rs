@@ -1,5 +1,6 @@
 //! Calls that change nothing: `eth_call`, `eth_estimateGas`, `eth_createAccessList`.
 
+use super::stack_trace::report_call;
 use crate::{
     call::{Answer, Call},
     error::{ErrorProfile, RpcError},
@@ -17,11 +18,12 @@ use alloy::{
 use praline_chain::{
     evm::{
         call::{self, CallContext, CallError, CallResult},
-        trace::{failure::call_failure, tree::call_with_tree},
+        trace::{TracedCall, failure::call_failure, tree::call_with_tree},
     },
     state::{StateError, StateRead},
     view::View,
 };
+use std::sync::Arc;
 
 pub(super) const METHODS: &[Method] = methods![
     read state "eth_call" => eth_call;
@@ -89,7 +91,7 @@ pub(super) fn with_context<T>(
 }
 
 /// Runs work at a block.
-fn at<T>(
+pub(super) fn at<T>(
     view: &View,
     id: BlockId,
     call_gas: CallGas,
@@ -144,18 +146,31 @@ async fn eth_call(
     state: Option<StateOverride>,
     CallBlock(block): CallBlock,
 ) -> Answer {
+    let asked = Arc::new(TracedCall {
+        request,
+        state,
+        block,
+    });
     let id = id.unwrap_or_default();
-    if let Some(result) = run_briefly(&call, id, &request, state.as_ref(), block.as_ref()).await? {
+    match run_call(&call, Arc::clone(&asked), id).await {
+        Err(error) => Err(report_call(&call, asked, id, error).await),
+        answer => answer,
+    }
+}
+
+async fn run_call(call: &Call, asked: Arc<TracedCall>, id: BlockId) -> Answer {
+    let (state, block) = (asked.state.as_ref(), asked.block.as_ref());
+    if let Some(result) = run_briefly(call, id, &asked.request, state, block).await? {
         return Ok(Json::data(result.output));
     }
     let (style, console) = (call.printer().tree_style(), call.printer().wants_console());
-    let (called, tree) = run_at(&call, id, move |context| {
-        let (state, block) = (state.as_ref(), block.as_ref());
+    let (called, tree) = run_at(call, id, move |context| {
+        let (request, state, block) = (&asked.request, asked.state.as_ref(), asked.block.as_ref());
         if let Some(style) = style {
-            let (called, tree) = call_with_tree(context, &request, state, block, style)?;
+            let (called, tree) = call_with_tree(context, request, state, block, style)?;
             return Ok((called, Some(tree)));
         }
-        let called = call::call_with_console(context, &request, state, block, console);
+        let called = call::call_with_console(context, request, state, block, console);
         Ok((called, None))
     })
     .await?;
@@ -174,15 +189,27 @@ async fn estimate_gas(
     state: Option<StateOverride>,
     CallBlock(block): CallBlock,
 ) -> Answer {
+    let asked = Arc::new(TracedCall {
+        request,
+        state,
+        block,
+    });
+    let id = id.unwrap_or(BlockId::pending());
+    match estimate(&call, Arc::clone(&asked), id).await {
+        Err(error) => Err(report_call(&call, asked, id, error).await),
+        answer => answer,
+    }
+}
+
+async fn estimate(call: &Call, asked: Arc<TracedCall>, id: BlockId) -> Answer {
     let wants_failure = call.errors == ErrorProfile::Ganache;
     let console = call.printer().wants_console();
-    let id = id.unwrap_or(BlockId::pending());
-    let (estimated, failure) = run_at(&call, id, move |context| {
-        let (state, block) = (state.as_ref(), block.as_ref());
-        let estimated = call::estimate_gas_with_console(context, &request, state, block, console);
+    let (estimated, failure) = run_at(call, id, move |context| {
+        let (request, state, block) = (&asked.request, asked.state.as_ref(), asked.block.as_ref());
+        let estimated = call::estimate_gas_with_console(context, request, state, block, console);
         let failure = match estimated.result {
             Err(CallError::Reverted { .. } | CallError::Halted(_)) if wants_failure => {
-                call_failure(context, &request, state, block)?
+                call_failure(context, request, state, block)?
             }
             _ => None,
         };

@@ -1,7 +1,7 @@
 //! Sends and finds transactions, and returns their receipts.
 
 use super::deposits::{self, Sent};
-use super::{printing, txpool};
+use super::{printing, stack_trace, txpool};
 use crate::{
     answers::too_large,
     call::{Answer, Call, is_pending},
@@ -162,7 +162,14 @@ pub(crate) async fn submit(call: &Call, write: Write) -> Result<B256, RpcError> 
     } else {
         None
     };
-    match call.write(write).await? {
+    let estimated = stack_trace::estimated_call(call, &write);
+    let outcome = match (call.write(write).await, estimated) {
+        (Err(error), Some(asked)) => {
+            return Err(stack_trace::report_call(call, asked, BlockId::pending(), error).await);
+        }
+        (outcome, _) => outcome?,
+    };
+    match outcome {
         Outcome::Transaction(hash) => {
             printing::sent(&call.context, hash);
             Ok(hash)
@@ -179,7 +186,8 @@ async fn submitted(call: &Call, write: Write) -> Answer {
     if call.failures != Failures::InReceipts
         && let Some(failure) = printing::failure_of(call, hash).await?
     {
-        return Err(RpcError::failed_transaction(hash, &failure, call.failures));
+        let error = RpcError::failed_transaction(hash, &failure, call.failures);
+        return Err(stack_trace::with_cause(call, hash, error).await);
     }
     Ok(Json::data(hash))
 }

@@ -43,11 +43,14 @@ mod raft;
 mod restart;
 mod rewind;
 mod settings;
+mod stack_trace;
+mod tenderly;
 mod testing;
 mod tokens;
 mod trace;
 mod txpool;
 mod wallet;
+mod wallet_calls;
 mod web3;
 
 use crate::method::Method;
@@ -98,11 +101,14 @@ static TABLES: &[&[Method]] = &[
     restart::METHODS,
     rewind::METHODS,
     settings::METHODS,
+    stack_trace::METHODS,
+    tenderly::METHODS,
     testing::METHODS,
     tokens::METHODS,
     trace::METHODS,
     txpool::METHODS,
     wallet::METHODS,
+    wallet_calls::METHODS,
     web3::METHODS,
 ];
 

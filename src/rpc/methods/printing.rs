@@ -5,7 +5,10 @@
 //! executed again only if both conditions hold. Traces work the same way with the block's event. The formats of console
 //! calls and traces do not belong here.
 
-use super::debug_trace::{find_transaction, run_traced, trace_mined, with_block};
+use super::{
+    debug_trace::{find_transaction, run_traced, trace_mined, with_block},
+    stack_trace,
+};
 use crate::{
     call::Call,
     context::Context,
@@ -38,6 +41,10 @@ pub(crate) fn sent(context: &Arc<Context>, hash: B256) {
         let printing = print_console(Arc::clone(context), hash);
         context.host.spawn(Box::pin(printing));
     }
+    if printer.stack_traces.is_some() && printer.failed.sent(hash) {
+        let printing = print_stack_trace(Arc::clone(context), hash);
+        context.host.spawn(Box::pin(printing));
+    }
     if printer.traces.is_some() && printer.mined.sent(hash) {
         let printing = print_traces(Arc::clone(context), hash);
         context.host.spawn(Box::pin(printing));
@@ -64,7 +71,11 @@ pub(crate) async fn follow(context: Weak<Context>, mut events: Receiver<ChainEve
 pub(crate) fn happened(context: &Arc<Context>, event: &ChainEvent) {
     let is_printed = match event {
         ChainEvent::Console(_) => context.printer.wants_console(),
-        ChainEvent::Block(_) => context.printer.traces.is_some(),
+        ChainEvent::Block(block) => {
+            let has_failure = || block.receipts.iter().any(|it| !it.receipt.status());
+            let printer = &context.printer;
+            printer.traces.is_some() || (printer.stack_traces.is_some() && has_failure())
+        }
         _ => false,
     };
     if is_printed {
@@ -78,18 +89,31 @@ async fn print(context: Arc<Context>, event: ChainEvent) {
         ChainEvent::Console(hash) if context.printer.console_callers.reported(hash) => {
             print_console(context, hash).await;
         }
-        ChainEvent::Block(block) if context.printer.traces.is_some() => {
-            print_traces_of(context, &block).await;
-        }
+        ChainEvent::Block(block) => print_traces_of(context, &block).await,
         _ => {}
     }
 }
 
 async fn print_traces_of(context: Arc<Context>, block: &BlockRecord) {
-    for transaction in &block.transactions {
+    let printer = &context.printer;
+    for (transaction, record) in block.transactions.iter().zip(&block.receipts) {
         let hash = *transaction.hash();
-        if context.printer.mined.reported(hash) {
+        let has_failed = !record.receipt.status();
+        if has_failed && printer.stack_traces.is_some() && printer.failed.reported(hash) {
+            print_stack_trace(Arc::clone(&context), hash).await;
+        }
+        if printer.traces.is_some() && printer.mined.reported(hash) {
             print_traces(Arc::clone(&context), hash).await;
+        }
+    }
+}
+
+async fn print_stack_trace(context: Arc<Context>, hash: B256) {
+    match stack_trace::of_transaction(&Call::own(&context), hash).await {
+        Ok(Some(trace)) => context.printer.print_stack_trace(&trace),
+        Ok(None) => {}
+        Err(error) => {
+            tracing::debug!(%hash, ?error, "cannot print the stack trace of a transaction");
         }
     }
 }

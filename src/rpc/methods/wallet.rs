@@ -7,7 +7,7 @@ use crate::{
     error::RpcError,
     format::{Json, List, Object, write_data},
     method::{Method, methods},
-    params::{Anything, Argument, Fields},
+    params::{Anything, Argument, Fields, Number},
 };
 use alloy::primitives::Address;
 use praline_chain::Chain;
@@ -28,6 +28,15 @@ struct RequestedChain(u64);
 impl Argument for RequestedChain {
     fn read(json: &str) -> Result<Self, String> {
         Fields::parse(json)?.need("chainId").map(Self)
+    }
+}
+
+/// The chains that a dapp asks about.
+struct ChainIds(Vec<Number<u64>>);
+
+impl Argument for ChainIds {
+    fn read(json: &str) -> Result<Self, String> {
+        Argument::read(json).map(Self)
     }
 }
 
@@ -71,13 +80,15 @@ async fn revoke_permissions(_: Call, _given: Anything) -> Answer {
     Ok(Json::null())
 }
 
-/// Returns that atomic batches of calls are not supported.
-async fn capabilities(chain: Arc<Chain>, _: Address, _chains: Option<Anything>) -> Answer {
-    let id = format!("{:#x}", chain.settings().chain_id);
+/// Returns that atomic batches of calls are not supported. Other chains than the node's are left out.
+async fn capabilities(chain: Arc<Chain>, _: Address, chains: Option<ChainIds>) -> Answer {
+    let id = chain.settings().chain_id;
     Ok(Json::object(|o| {
-        o.object(&id, |o| {
-            o.object("atomic", |o| o.text("status", "unsupported"));
-        });
+        if chains.is_none_or(|ChainIds(ids)| ids.is_empty() || ids.iter().any(|it| it.0 == id)) {
+            o.object(&format!("{id:#x}"), |o| {
+                o.object("atomic", |o| o.text("status", "unsupported"));
+            });
+        }
     }))
 }
 

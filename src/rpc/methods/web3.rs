@@ -15,19 +15,19 @@ pub(super) const METHODS: &[Method] = methods![
     read "rpc_modules" => modules;
 ];
 
-/// Returns the node's name and version. It starts with `anvil`, because Hardhat's network helpers accept only known
-/// names.
-pub(super) fn version() -> String {
+/// Returns the node's name and version, behind those of the node that it stands in for.
+pub(super) fn version(call: &Call) -> String {
     format!(
-        "anvil-compatible/praline/v{}/{}-{}/rust",
+        "{}/praline/v{}/{}-{}/rust",
+        call.persona().client,
         env!("CARGO_PKG_VERSION"),
         std::env::consts::OS,
         std::env::consts::ARCH
     )
 }
 
-async fn client_version(_: Call) -> Answer {
-    Ok(Json::text(&version()))
+async fn client_version(call: Call) -> Answer {
+    Ok(Json::text(&version(&call)))
 }
 
 async fn sha3(_: Call, data: Bytes) -> Answer {

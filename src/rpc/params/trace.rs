@@ -15,7 +15,7 @@ use alloy::{
     },
 };
 use praline_chain::evm::trace::{
-    CallTracerOptions, Erc7562Options, FlatCallTracerOptions, PrestateTracerOptions,
+    CallTracerOptions, Erc7562Options, FlatCallTracerOptions, PrestateTracerOptions, StructLogForm,
     StructLogOptions, TracerOptions, parity::TraceTypes,
 };
 use praline_types::parsed_json_bytes;
@@ -35,6 +35,21 @@ pub(crate) struct TraceConfig {
     pub(crate) tracer: TracerOptions,
     /// The time limit of a transaction's trace, as text.
     pub(crate) timeout: Option<String>,
+    /// Whether struct logs in the padded form leave out the memory, which they have by default.
+    disable_memory: bool,
+}
+
+impl TraceConfig {
+    /// Returns the options for struct logs of this form.
+    pub(crate) fn in_form(mut self, form: StructLogForm) -> Self {
+        if let (TracerOptions::StructLogs(options), StructLogForm::Padded) =
+            (&mut self.tracer, form)
+        {
+            options.form = form;
+            options.enable_memory = !self.disable_memory;
+        }
+        self
+    }
 }
 
 impl Default for TraceConfig {
@@ -42,6 +57,7 @@ impl Default for TraceConfig {
         Self {
             tracer: TracerOptions::StructLogs(StructLogOptions::default()),
             timeout: None,
+            disable_memory: false,
         }
     }
 }
@@ -63,6 +79,7 @@ fn read_config(fields: &Fields<'_>) -> Result<TraceConfig, String> {
             limit: fields
                 .get::<u64>(&["limit"])?
                 .map_or(0, |limit| usize::try_from(limit).unwrap_or(usize::MAX)),
+            form: StructLogForm::Geth,
         }),
         Some(name) => {
             let config = fields.raw(&["tracerConfig"]);
@@ -75,6 +92,8 @@ fn read_config(fields: &Fields<'_>) -> Result<TraceConfig, String> {
     Ok(TraceConfig {
         tracer,
         timeout: fields.get(&["timeout"])?,
+        disable_memory: fields.raw(&["disableMemory"]) == Some("true")
+            || fields.raw(&["enableMemory"]) == Some("false"),
     })
 }
 

@@ -21,6 +21,7 @@ mod protocol;
 mod reads;
 mod subscriptions;
 mod tokens;
+mod tools;
 mod traces;
 mod untrusted;
 

@@ -307,7 +307,6 @@ async fn untraceable_requests_have_the_errors_of_geth() {
         ("debug_traceTransaction", json!([UNKNOWN, null]), server("transaction not found")),
         ("debug_traceBlockByHash", json!([UNKNOWN]), server(&format!("block {UNKNOWN} not found"))),
         ("debug_traceBlockByNumber", json!(["0x99"]), server("block #153 not found")),
-        ("debug_traceBlockByNumber", json!(["0x0"]), server("genesis is not traceable")),
         ("debug_traceTransaction", json!([hash, {"timeout": "soon"}]), server("time: invalid duration \"soon\"")),
         ("trace_transaction", json!([UNKNOWN]), server("transaction not found")),
         ("trace_replayTransaction", json!([UNKNOWN, ["trace"]]), server("transaction not found")),

@@ -202,6 +202,7 @@ class Provider {
 
   on(name, listener) {
     if (name === 'chainChanged' && !this.#listeners.has(name)) this.#watchChainId();
+    if (name === 'connect' && !this.#listeners.has(name)) this.#announce();
     this.#listeners.set(name, [...(this.#listeners.get(name) ?? []), listener]);
     return this;
   }
@@ -225,6 +226,11 @@ class Provider {
     const renewed = this.#renewed.get(id);
     this.#renewed.delete(id);
     return this.#member.unlisten((await renewed) ?? id);
+  }
+
+  /** Emits `connect` when the node has answered (EIP-1193). A node that fails emits `disconnect` instead. */
+  #announce() {
+    this.request({ method: 'eth_chainId' }).then((chainId) => this.#emit('connect', { chainId }), () => {});
   }
 
   /** Reads the chain's id after each log entry, because a cheat can change it. */

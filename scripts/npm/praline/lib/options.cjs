@@ -337,6 +337,8 @@ function readOptions(options, { defaults = {}, isCluster = false } = {}) {
     const own = Object.entries({ own_chain_id: chain_id, rules: hardfork, own_gas_limit: gas_limit, block });
     config.fork = { ...config.fork, ...Object.fromEntries(own.filter(([, value]) => value !== undefined)) };
   }
+  // ganache takes any text.
+  if (flat.has('wallet.mnemonic')) config.accounts.check_mnemonic = false;
   if (config.mining?.interval_ms > 0n) config.mining.automine = false;
   const accounts = local.accounts ? accountEntries(local.accounts) : [];
   if (accounts.length > 0) {

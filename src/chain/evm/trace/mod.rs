@@ -12,6 +12,7 @@
 //! otterscan    ots_*                                position     the state between two transactions
 //! console      Solidity's console.log               failure      the reason of a failure
 //! tree         frames as text, as in anvil          rehearsal    the same transaction under other rules
+//! failed_run   the way to a failure, for stack traces
 //! ```
 //!
 //! Struct logs are written as JSON while the transaction runs, so a trace needs no more memory than its text. Where
@@ -24,6 +25,7 @@
 mod calls;
 pub mod console;
 mod erc7562;
+pub mod failed_run;
 pub mod failure;
 mod geth;
 mod keccak;
@@ -58,7 +60,7 @@ pub use geth::{TracedCall, trace_block, trace_call, trace_transaction};
 pub use limits::{Stopwatch, TraceLimits, TraceMemory};
 pub use prestate::PrestateTracerOptions;
 pub(super) use replay::replay_to;
-pub use struct_log::StructLogOptions;
+pub use struct_log::{StructLogForm, StructLogOptions};
 pub use tracer::TracerOptions;
 
 /// The error of a trace, with geth's message.

@@ -42,6 +42,27 @@ pub struct StructLogOptions {
     pub enable_return_data: bool,
     /// Bytes after which no further entry is written; 0 for no limit.
     pub limit: usize,
+    /// The form of entries.
+    pub form: StructLogForm,
+}
+
+/// The form of the entries.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum StructLogForm {
+    /// That of geth today.
+    #[default]
+    Geth,
+    /// That of ganache and Hardhat 2: words have 64 digits and no `0x`, and each entry has the storage.
+    Padded,
+}
+
+impl StructLogForm {
+    fn prefix(self) -> &'static str {
+        match self {
+            Self::Geth => "0x",
+            Self::Padded => "",
+        }
+    }
 }
 
 /// An inspector that writes struct logs.
@@ -92,9 +113,11 @@ impl StructLogger {
             other => other.output().cloned().unwrap_or_default(),
         };
         format!(
-            r#"{{"gas":{}{more},"failed":{},"returnValue":"{output}","structLogs":[{}]}}"#,
+            r#"{{"gas":{}{more},"failed":{},"returnValue":"{}{}","structLogs":[{}]}}"#,
             result.tx_gas_used(),
             !result.is_success(),
+            self.options.form.prefix(),
+            hex::encode(output),
             self.out,
         )
     }
@@ -155,10 +178,12 @@ impl StructLogger {
             let _ = write!(out, r#","refund":{refund}"#);
         }
         if !self.options.disable_stack {
-            write_stack(out, stack);
+            write_stack(out, stack, self.options.form);
         }
-        if self.options.enable_memory && interpreter.memory.size() > 0 {
-            write_memory(out, &interpreter.memory.slice(0..interpreter.memory.size()));
+        if self.options.enable_memory {
+            // geth leaves out an empty memory, at which Truffle's debugger stops.
+            let memory = interpreter.memory.slice(0..interpreter.memory.size());
+            write_memory(out, &memory, self.options.form);
         }
         let returned = interpreter.return_data.buffer();
         if self.options.enable_return_data && !returned.is_empty() {
@@ -214,11 +239,11 @@ impl StructLogger {
             let slots = self.storage.entry(entry.contract).or_default();
             slots.insert(slot, (*value).into());
         }
-        if !self.options.disable_storage
-            && matches!(entry.opcode, opcode::SLOAD | opcode::SSTORE)
-            && let Some(slots) = self.storage.get(&entry.contract)
-        {
-            write_storage(&mut self.out, slots);
+        let (form, slots) = (self.options.form, self.storage.get(&entry.contract));
+        let has_storage = form == StructLogForm::Padded
+            || (matches!(entry.opcode, opcode::SLOAD | opcode::SSTORE) && slots.is_some());
+        if has_storage && !self.options.disable_storage {
+            write_storage(&mut self.out, slots.unwrap_or(&BTreeMap::new()), form);
         }
         let _ = write!(self.out, r#","gasCost":{cost}"#);
         let state_cost = interpreter.gas.state_gas_spent() - entry.state_gas;
@@ -256,16 +281,19 @@ fn refused(result: InstructionResult, entry: OpenEntry) -> Option<String> {
     })
 }
 
-fn write_stack(out: &mut String, stack: &[U256]) {
+fn write_stack(out: &mut String, stack: &[U256], form: StructLogForm) {
     out.push_str(r#","stack":["#);
     for (index, word) in stack.iter().enumerate() {
         let comma = if index == 0 { "" } else { "," };
-        let _ = write!(out, r#"{comma}"{word:#x}""#);
+        let _ = match form {
+            StructLogForm::Geth => write!(out, r#"{comma}"{word:#x}""#),
+            StructLogForm::Padded => write!(out, r#"{comma}"{:x}""#, B256::from(*word)),
+        };
     }
     out.push(']');
 }
 
-fn write_memory(out: &mut String, memory: &[u8]) {
+fn write_memory(out: &mut String, memory: &[u8], form: StructLogForm) {
     out.push_str(r#","memory":["#);
     for (index, chunk) in memory.chunks(32).enumerate() {
         if index > 0 {
@@ -273,18 +301,20 @@ fn write_memory(out: &mut String, memory: &[u8]) {
         }
         let mut word = [0; 32];
         word[..chunk.len()].copy_from_slice(chunk);
-        out.push_str("\"0x");
+        out.push('"');
+        out.push_str(form.prefix());
         out.push_str(hex::Buffer::<32, false>::new().format(&word));
         out.push('"');
     }
     out.push(']');
 }
 
-fn write_storage(out: &mut String, slots: &BTreeMap<B256, B256>) {
+fn write_storage(out: &mut String, slots: &BTreeMap<B256, B256>, form: StructLogForm) {
+    let prefix = form.prefix();
     out.push_str(r#","storage":{"#);
     for (index, (slot, value)) in slots.iter().enumerate() {
         let comma = if index == 0 { "" } else { "," };
-        let _ = write!(out, r#"{comma}"{slot}":"{value}""#);
+        let _ = write!(out, r#"{comma}"{prefix}{slot:x}":"{prefix}{value:x}""#);
     }
     out.push('}');
 }

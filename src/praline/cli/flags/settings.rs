@@ -38,6 +38,9 @@ const GROUPS: &[(&str, Of, &[Row])] = &[
         ("cluster.reads", "--reads <MODE>", "Consistency of reads of `latest`: linearizable (the state of the whole cluster) or local (that of this node) [default: linearizable]"),
         ("cluster.write_timeout_ms", "--write-timeout <MS>", "Time limit of a request without a leader, in milliseconds [default: 5000]"),
     ]),
+    ("Cluster", Of::Cluster, &[
+        ("server.like", "--like <NODE>", "Stand in for anvil, ganache or hardhat: one node, with that one's version, errors and defaults [default: by the program's name]"),
+    ]),
     ("Cluster", Of::Node, &[
         ("peers.host", "--peer-host <IP>", "IP address for connections of peers; 0.0.0.0 allows other machines [default: 127.0.0.1]"),
         ("cluster.bootstrap_majority", "--bootstrap-majority", "Start a new cluster with a majority of its members. This is safe only if the others have never run"),
@@ -93,6 +96,7 @@ const GROUPS: &[(&str, Of, &[Row])] = &[
         ("-accounts account", "--account <KEY,WEI>...", "Dev account with a balance in wei, in place of those of a phrase"),
         ("accounts.count", "-a --accounts <NUM>", "Number of dev accounts [default: 10]"),
         ("accounts.balance_ether", "-e --balance <ETHER>", "Balance of each dev account, in ether [default: 10000]"),
+        ("accounts.funded", "--fund-accounts <ADDRESS:ETHER>...", "Balances of further accounts, in ether"),
         ("accounts.mnemonic", "-m --mnemonic <PHRASE>", "BIP-39 phrase of the dev accounts [default: test test … junk]"),
         ("accounts.mnemonic", "--mnemonic-random [WORDS=12]", "Generate a phrase with this number of words [default: 12]"),
         ("accounts.mnemonic", "--mnemonic-seed-unsafe <SEED>", "Generate the phrase as anvil does with this seed"),
@@ -128,11 +132,11 @@ const GROUPS: &[(&str, Of, &[Row])] = &[
         ("server.rpc_endpoint", "--rpc-endpoint <PATH>", "Path of the RPC endpoint, for example /rpc [default: any path]"),
         ("server.branches", "--branches", "Answer at prool's paths: /1, /2, … are branches of the chain, made at their first use"),
         ("server.page=false", "--no-page", "Do not serve the web page"),
-        ("files.artifacts", "--artifacts <DIR>", "Foundry's out/ or Hardhat's artifacts/, for names of contracts and source lines on the web page"),
+        ("files.artifacts", "--artifacts <DIR>", "Foundry's out/, Hardhat's artifacts/ or Truffle's build/contracts/, for stack traces of failures and names on the web page"),
         ("server.websockets=false", "--no-ws", "Refuse WebSocket connections"),
         ("server.ipc", "--ipc --ipcpath [PATH=/tmp/praline.ipc]", "Path of a socket file for local clients; node 2 adds -2 [default without a path: /tmp/praline.ipc]"),
         ("server.call_gas_limit", "--call-gas-limit <GAS>", "Gas limit of eth_call and eth_estimateGas [default: 50000000, or a higher block gas limit]"),
-        ("server.errors", "--errors <WHOSE>", "Style of error codes and texts: geth or ganache [default: geth]"),
+        ("server.errors", "--errors <WHOSE>", "Style of error codes and texts: geth, anvil, ganache or hardhat [default: geth]"),
         ("server.vm_errors_on_rpc_response", "--vm-errors-on-rpc-response", "Return ganache's error for a failed transaction instead of its hash"),
         ("server.throw_on_transaction_failures", "--throw-on-transaction-failures", "Return Hardhat's error (code 3) for a failed transaction instead of its hash"),
     ]),
@@ -219,7 +223,13 @@ impl Flag {
         let value = self.written.trim_end_matches("...").split(' ').next_back();
         let value = value.unwrap_or_default();
         let arg = if let Some(name) = value.strip_prefix('<') {
+            let most = if self.name() == "fund-accounts" {
+                usize::MAX
+            } else {
+                1
+            };
             arg.value_name(name.trim_end_matches('>'))
+                .num_args(1..=most)
                 .allow_negative_numbers(self.name() == "fork-block-number")
         } else if let Some(value) = value.strip_prefix('[') {
             let (name, missing) = value.split_once('=').unwrap_or((value, ""));

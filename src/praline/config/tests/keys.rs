@@ -51,7 +51,7 @@ fn keys_of_servers_and_chains_are_checked() {
         ),
         (
             "[server]\nerrors = \"parity\"",
-            "unknown variant `parity`, expected `geth` or `ganache`",
+            "unknown variant `parity`, expected one of `geth`, `ganache`, `anvil`, `hardhat`",
         ),
         (
             "[storage]\ndata_dir = \"x\"\nephemeral = true",

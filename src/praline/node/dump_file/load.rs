@@ -1,11 +1,10 @@
 //! Reads and loads the dump of a start.
 
-use super::{DumpFileError, DumpFiles, file_at};
+use super::{DumpFileError, DumpFiles, file_at, saved};
 use crate::{
     node::{NodeError, last_dump::Stamp},
     telemetry::{Notice, Printer},
 };
-use flate2::read::GzDecoder;
 use praline_chain::{dump::Dump, startup::Filling};
 use praline_replica::{
     api::Backend,
@@ -13,12 +12,9 @@ use praline_replica::{
 };
 use std::{
     fs::File,
-    io::{self, BufReader, Read as _},
+    io::{self, BufReader},
     path::{Path, PathBuf},
 };
-
-/// The magic bytes of gzip (RFC 1952).
-const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
 
 /// A dump in memory.
 #[derive(Debug)]
@@ -97,15 +93,8 @@ impl ReadDump {
         };
         // A file that changes from now on is another one.
         let stamp = Stamp::of(&path).map_err(unreadable)?;
-        let mut file = BufReader::new(File::open(&path).map_err(unreadable)?);
-        let mut magic = [0; 2];
-        let length = file.read(&mut magic).map_err(unreadable)?;
-        let whole = io::Read::chain(&magic[..length], file);
-        let parsed = if magic == GZIP_MAGIC {
-            Dump::read(BufReader::new(GzDecoder::new(whole)))
-        } else {
-            Dump::read(whole)
-        };
+        let file = BufReader::new(File::open(&path).map_err(unreadable)?);
+        let parsed = Dump::read(saved::json(Box::new(file)).map_err(unreadable)?);
         let dump = parsed.map_err(|error| unloadable(&path, error))?;
         Ok(Self { path, stamp, dump })
     }

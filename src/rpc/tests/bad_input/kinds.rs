@@ -302,6 +302,22 @@ fn trace(name: &str) -> Row {
 
 fn cheat(name: &str) -> Row {
     Some(match name {
+        "Accounts" => (
+            "address or addresses",
+            json!([ADDRESS]),
+            json!([1, true, {}, "0x12", [1], ["0x12"]]),
+        ),
+        "HashOrCall" => (
+            "hash or call",
+            json!({"to": ADDRESS}),
+            json!([1, true, [], "0x12", {"to": 1}]),
+        ),
+        "ChainIds" => ("chain ids", json!(["0x1"]), json!([1, true, {}, ["one"]])),
+        "Batch" => (
+            "calls",
+            json!({"calls": [{"to": ADDRESS}]}),
+            json!([1, true, [], {}, {"calls": []}, {"calls": [{"to": 1}]}, {"calls": [{}], "id": "0x1"}]),
+        ),
         "MineOptions" => (
             "timestamp or options",
             json!({"blocks": 1}),

@@ -1,0 +1,109 @@
+//! Holds the contracts of a folder for stack traces. They are read at the first failure, and again when a file changes.
+
+use super::{ARTIFACT_BYTES_MAX, Artifacts, Listed, names::Templates, parse};
+use crate::solidity::{Abi, Source};
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, OnceLock},
+};
+
+/// The contracts of a folder at one time.
+#[derive(Debug, Default)]
+pub(crate) struct Project {
+    /// `None` for a node without artifacts.
+    folder: Option<Artifacts>,
+    files: Vec<Listed>,
+    contracts: Vec<Compiled>,
+}
+
+/// A contract of a project.
+#[derive(Debug)]
+pub(crate) struct Compiled {
+    pub(crate) name: String,
+    pub(crate) abi: Abi,
+    path: String,
+    code: Templates,
+    /// Read when it is needed, because a build file may have hundreds of megabytes.
+    maps: OnceLock<Option<Maps>>,
+}
+
+#[derive(Debug)]
+struct Maps {
+    creation: Option<String>,
+    runtime: Option<String>,
+    sources: BTreeMap<u32, Source>,
+}
+
+impl Artifacts {
+    /// Returns the contracts that the folder has now. Files that are no artifacts are skipped.
+    pub(crate) fn project(&self) -> Arc<Project> {
+        let files = self.list();
+        let known = Arc::clone(&self.project.lock());
+        if known.files == files {
+            return known;
+        }
+        let compiled = |Listed { path, .. }: &Listed| {
+            let file = parse(path, &self.text(path, ARTIFACT_BYTES_MAX).ok()?).ok()?;
+            Some(Compiled {
+                name: file.name(path),
+                abi: Abi::new(&file.abi),
+                path: path.clone(),
+                code: Templates::of(&file),
+                maps: OnceLock::new(),
+            })
+        };
+        let project = Arc::new(Project {
+            folder: Some(Self::new(self.root.clone())),
+            contracts: files.iter().filter_map(compiled).collect(),
+            files,
+        });
+        *self.project.lock() = Arc::clone(&project);
+        project
+    }
+}
+
+impl Project {
+    pub(crate) fn contracts(&self) -> &[Compiled] {
+        &self.contracts
+    }
+
+    /// Returns the contract with this code or init code, unless it is that of several.
+    pub(crate) fn contract(&self, code: &[u8], is_creation: bool) -> Option<&Compiled> {
+        let mut found = (self.contracts.iter()).filter(|it| it.code.fit(code, is_creation));
+        let first = found.next()?;
+        found.all(|other| other.name == first.name).then_some(first)
+    }
+
+    /// Returns the source map of a contract's code or init code, with the sources by number.
+    pub(crate) fn source_map<'a>(
+        &self,
+        contract: &'a Compiled,
+        is_creation: bool,
+    ) -> Option<(&'a str, &'a BTreeMap<u32, Source>)> {
+        let maps = contract.maps.get_or_init(|| {
+            let found = self.folder.as_ref()?.read_sources(&contract.path).ok()?;
+            let outlined =
+                |(id, (path, text)): (u32, (String, String))| (id, Source::new(&path, text));
+            Some(Maps {
+                creation: found.creation,
+                runtime: found.runtime,
+                sources: found.texts.into_iter().map(outlined).collect(),
+            })
+        });
+        let maps = maps.as_ref()?;
+        let map = if is_creation {
+            &maps.creation
+        } else {
+            &maps.runtime
+        };
+        Some((map.as_deref()?, &maps.sources))
+    }
+}
+
+impl Compiled {
+    /// Returns the sources that [`Project::source_map`] has read.
+    pub(crate) fn sources(&self) -> impl Iterator<Item = &Source> {
+        let maps = self.maps.get().into_iter().flatten();
+        maps.flat_map(|maps| maps.sources.values())
+    }
+}

@@ -1,0 +1,38 @@
+//! Implements `--errors anvil`: the codes and texts of anvil 1.7.1 where they differ from geth's, for test suites that
+//! compare them. anvil's -32603 for a halt is left out, because viem repeats such a request.
+
+use super::{Cause, INVALID_PARAMS, METHOD_NOT_FOUND, RpcError, TRANSACTION_REJECTED};
+use praline_chain::{Rejection, evm::trace::failure::Failure};
+
+impl RpcError {
+    /// Returns the error with anvil's code and text.
+    pub(super) fn into_anvil(self) -> Self {
+        let (code, text) = match self.cause.as_deref() {
+            Some(Cause::Reverted { data, .. }) if !data.is_empty() => {
+                let failure = Failure {
+                    output: data.clone(),
+                    ..Failure::default()
+                };
+                let (code, reason) = (self.code(), failure.anvil_message());
+                return self.reworded(code, format!("execution reverted: {reason}"));
+            }
+            Some(Cause::Rejected(rejection)) => match rejection {
+                Rejection::NonceTooLow { .. } => (TRANSACTION_REJECTED, "nonce too low"),
+                Rejection::InsufficientFunds { .. }
+                | Rejection::InsufficientFundsForCall { .. } => (
+                    TRANSACTION_REJECTED,
+                    "Insufficient funds for gas * price + value",
+                ),
+                Rejection::AlreadyKnown => (TRANSACTION_REJECTED, "transaction already imported"),
+                Rejection::UnknownAccount(_) => (INVALID_PARAMS, "No Signer available"),
+                _ => return self,
+            },
+            Some(Cause::MethodNotFound(_) | Cause::NoNotifications) => {
+                (METHOD_NOT_FOUND, "Method not found")
+            }
+            Some(Cause::Undecodable(_)) => (INVALID_PARAMS, "Failed to decode transaction"),
+            _ => return self,
+        };
+        self.reworded(code, text)
+    }
+}

@@ -1,0 +1,89 @@
+//! Defines what `--like` changes: one entry for each node that Praline can stand in for.
+
+use praline_chain::evm::trace::StructLogForm;
+use serde::Deserialize;
+
+/// The node that Praline stands in for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Like {
+    /// Foundry's anvil.
+    Anvil,
+    /// Truffle's ganache.
+    Ganache,
+    /// Hardhat's node.
+    Hardhat,
+}
+
+/// What tools expect of a node.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Persona {
+    /// The value of `--like`.
+    pub name: &'static str,
+    /// The names of programs, or of links, that select it.
+    pub programs: &'static [&'static str],
+    /// The first line of `--version`.
+    pub version: &'static str,
+    /// The config keys with other defaults, and their values as flags have them.
+    pub defaults: &'static [(&'static str, &'static str)],
+    /// The start of `web3_clientVersion`.
+    pub(crate) client: &'static str,
+    pub(crate) struct_logs: StructLogForm,
+}
+
+/// Praline as itself. Hardhat's network helpers accept only clients whose name begins with a known one.
+pub(crate) const OWN: Persona = Persona {
+    name: "praline",
+    programs: &[],
+    version: "",
+    defaults: &[],
+    client: "anvil-compatible",
+    struct_logs: StructLogForm::Geth,
+};
+
+impl Like {
+    /// All of them.
+    pub const ALL: [Self; 3] = [Self::Anvil, Self::Ganache, Self::Hardhat];
+
+    /// Returns what tools expect of this node.
+    pub const fn persona(self) -> &'static Persona {
+        match self {
+            Self::Anvil => &Persona {
+                name: "anvil",
+                programs: &["anvil"],
+                version: "anvil Version: 1.7.1",
+                defaults: &[("server.errors", "anvil")],
+                client: "anvil/v1.7.1",
+                struct_logs: StructLogForm::Geth,
+            },
+            Self::Ganache => &Persona {
+                name: "ganache",
+                programs: &["ganache", "ganache-cli"],
+                version: "ganache v7.9.2",
+                defaults: &[
+                    ("server.errors", "ganache"),
+                    ("chain.chain_id", "1337"),
+                    ("chain.default_gas_price", "2000000000"),
+                    ("chain.default_transaction_gas", "90000"),
+                    ("accounts.balance_ether", "1000"),
+                    ("accounts.check_mnemonic", "false"),
+                ],
+                client: "Ganache/v7.9.2/EthereumJS TestRPC/v7.9.2/ethereum-js",
+                struct_logs: StructLogForm::Padded,
+            },
+            Self::Hardhat => &Persona {
+                name: "hardhat",
+                programs: &[],
+                version: "3.17.0",
+                defaults: &[
+                    ("server.errors", "hardhat"),
+                    ("server.throw_on_transaction_failures", "true"),
+                    ("chain.gas_limit", "60000000"),
+                ],
+                client: "HardhatNetwork/3.17.0",
+                struct_logs: StructLogForm::Padded,
+            },
+        }
+    }
+}

@@ -1,0 +1,177 @@
+//! Maps the instructions of a code to Solidity, and a path through the code to a stack of functions.
+//!
+//! The optimizer merges equal blocks of code, and the source map then has the place of only one of them. So a place is
+//! believed only if the way to it is plausible:
+//!
+//! - A jump's target belongs to the statement that pushed its address, or begins a function. Other targets are merged
+//!   blocks, whose places are skipped.
+//! - A function is entered only from one that names it. This also finds modifiers and inlined functions, which no jump
+//!   announces.
+//!
+//! Recursive calls and calls through a variable give fewer frames.
+
+use super::outline::{CONSTRUCTOR, Function, Source};
+use std::{
+    collections::{BTreeMap, HashMap},
+    ops::{Range, RangeInclusive},
+    ptr,
+};
+
+const PUSH1: u8 = 0x60;
+const PUSH4: u8 = 0x63;
+const PUSH32: u8 = 0x7f;
+
+/// The instructions of a code, in order.
+#[derive(Debug)]
+pub(super) struct CodeMap<'a>(Vec<Instruction<'a>>);
+
+#[derive(Debug)]
+struct Instruction<'a> {
+    pc: u32,
+    opcode: u8,
+    /// The number that it pushes, if that may be a jump's target.
+    pushed: Option<u32>,
+    /// `None` outside of functions, as for code that the compiler added.
+    place: Option<Place<'a>>,
+}
+
+/// Bytes in a function.
+#[derive(Clone, Debug)]
+pub(super) struct Place<'a> {
+    pub(super) source: &'a Source,
+    pub(super) function: &'a Function,
+    pub(super) bytes: Range<usize>,
+}
+
+impl Place<'_> {
+    /// Returns whether it names no statement, but the whole function.
+    pub(super) fn is_whole(&self) -> bool {
+        self.bytes == self.function.range
+    }
+
+    pub(super) fn text(&self) -> &str {
+        self.source.text.get(self.bytes.clone()).unwrap_or_default()
+    }
+
+    fn overlaps(&self, other: &Self) -> bool {
+        ptr::eq(self.source, other.source)
+            && self.bytes.start < other.bytes.end
+            && other.bytes.start < self.bytes.end
+    }
+}
+
+impl<'a> CodeMap<'a> {
+    /// Reads solc's source map of a code: `start:length:source:…` for each instruction, where an empty field repeats.
+    pub(super) fn new(code: &[u8], map: &str, sources: &'a BTreeMap<u32, Source>) -> Self {
+        let mut entries = map.split(';');
+        let mut fields = [None::<usize>; 3];
+        let mut instructions = Vec::new();
+        let mut pc = 0;
+        while let Some(&opcode) = code.get(pc) {
+            let place = entries.next().and_then(|entry| {
+                for (field, text) in fields.iter_mut().zip(entry.split(':')) {
+                    if !text.is_empty() {
+                        *field = text.parse().ok();
+                    }
+                }
+                let [start, length, number] = fields;
+                let source = sources.get(&u32::try_from(number?).ok()?)?;
+                let bytes = start?..start?.checked_add(length?)?;
+                let function = source.function_at(&bytes)?;
+                Some(Place {
+                    source,
+                    function,
+                    bytes,
+                })
+            });
+            let length = match opcode {
+                PUSH1..=PUSH32 => usize::from(opcode - PUSH1) + 1,
+                _ => 0,
+            };
+            let data = code.get(pc + 1..pc + 1 + length);
+            let data = data.filter(|_| (PUSH1..=PUSH4).contains(&opcode));
+            instructions.push(Instruction {
+                pc: pc as u32,
+                opcode,
+                pushed: data.map(|it| it.iter().fold(0, |all, byte| all << 8 | u32::from(*byte))),
+                place,
+            });
+            pc += 1 + length;
+        }
+        Self(instructions)
+    }
+
+    fn stretch(&self, stretch: &RangeInclusive<u32>) -> &[Instruction<'a>] {
+        let first = self.0.partition_point(|it| it.pc < *stretch.start());
+        let end = self.0.partition_point(|it| it.pc <= *stretch.end());
+        self.0.get(first..end).unwrap_or_default()
+    }
+
+    /// Returns the place of an instruction.
+    pub(super) fn place(&self, pc: u32) -> Option<&Place<'a>> {
+        self.stretch(&(pc..=pc)).first()?.place.as_ref()
+    }
+
+    /// Returns the opcodes of a stretch.
+    pub(super) fn opcodes(
+        &self,
+        stretch: &RangeInclusive<u32>,
+    ) -> impl DoubleEndedIterator<Item = u8> + use<'_, 'a> {
+        self.stretch(stretch).iter().map(|it| it.opcode)
+    }
+
+    /// Returns the places of the functions that run at the end of a path, the outermost first. `entry` is the name of
+    /// the called function, if it is known.
+    pub(super) fn stack(
+        &self,
+        path: impl Iterator<Item = RangeInclusive<u32>>,
+        entry: Option<&str>,
+    ) -> Vec<&Place<'a>> {
+        let mut stack = Vec::new();
+        // For each number, the place of its last push, and whether that was in a merged block.
+        let mut pushes: HashMap<u32, (Option<&Place<'a>>, bool)> = HashMap::new();
+        for stretch in path {
+            let instructions = self.stretch(&stretch);
+            let target = instructions.first().and_then(|it| it.place.as_ref());
+            let is_merged = match (pushes.get(stretch.start()), target) {
+                (Some((_, true)), _) => true,
+                (Some((Some(from), _)), Some(to)) => !to.is_whole() && !from.overlaps(to),
+                _ => false,
+            };
+            for instruction in instructions {
+                let place = instruction.place.as_ref();
+                if let Some(number) = instruction.pushed {
+                    pushes.insert(number, (place, is_merged));
+                }
+                if let Some(place) = place.filter(|_| !is_merged) {
+                    visit(&mut stack, place, entry);
+                }
+            }
+        }
+        stack
+    }
+}
+
+/// Moves the stack to a place, unless that is implausible.
+fn visit<'p, 'a>(stack: &mut Vec<&'p Place<'a>>, place: &'p Place<'a>, entry: Option<&str>) {
+    let function = place.function;
+    if let Some(depth) = stack.iter().rposition(|it| ptr::eq(it.function, function)) {
+        stack.truncate(depth + 1);
+        if !place.is_whole() {
+            stack[depth] = place;
+        }
+        return;
+    }
+    let is_called = |caller: &&Place<'_>| {
+        let caller = caller.function;
+        caller.mentions.contains(&function.name)
+            || (caller.name == CONSTRUCTOR && function.name == CONSTRUCTOR)
+    };
+    // Modifiers and inlined functions follow each other without an instruction of their caller.
+    if let Some(depth) = stack.iter().rposition(is_called) {
+        stack.truncate(depth + 1);
+        stack.push(place);
+    } else if stack.is_empty() && entry.is_none_or(|name| name == function.name) {
+        stack.push(place);
+    }
+}

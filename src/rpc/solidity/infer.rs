@@ -1,0 +1,292 @@
+//! Follows a failure down to the frame in which it began, and finds its cause.
+//!
+//! Solidity's own checks revert without data. Their cause follows from the ABI and from the last instructions.
+
+use super::{
+    Cause, Location, StackFrame, StackTrace,
+    abi::Item,
+    code_map::{CodeMap, Place},
+    outline::{CONSTRUCTOR, FALLBACK, Owner},
+};
+use crate::artifacts::{Compiled, Project};
+use alloy::primitives::Bytes;
+use praline_chain::evm::trace::failed_run::{End, Frame, Position};
+use std::collections::BTreeMap;
+
+const RETURNDATASIZE: u8 = 0x3d;
+const JUMPI: u8 = 0x57;
+/// The first instructions of a library, which compare its own address: `PUSH20`, and `ADDRESS` behind the data.
+const LIBRARY_GUARD: [(usize, u8); 2] = [(0, 0x73), (21, 0x30)];
+
+/// Explains the outermost frame of a failed run.
+pub(crate) fn explain(root: &Frame, project: &Project) -> StackTrace {
+    let mut frames = Vec::new();
+    let mut frame = root;
+    loop {
+        let run = Run::new(frame, project);
+        let Some((position, inner)) = run.passed_on() else {
+            let cause = run.cause(project);
+            frames.extend(run.frames(&run.last_stack(&cause)));
+            frames.reverse();
+            let data = match root.end {
+                End::Revert => root.output.clone(),
+                _ => Bytes::new(),
+            };
+            return StackTrace {
+                cause,
+                data,
+                frames,
+            };
+        };
+        frames.extend(run.frames(&run.stack(position)));
+        frame = inner;
+    }
+}
+
+/// Returns the lines that the source map has for instructions of a code or init code.
+pub(crate) fn locate(
+    project: &Project,
+    code: &[u8],
+    is_creation: bool,
+    counters: &[u64],
+) -> Vec<Option<Location>> {
+    let contract = project.contract(code, is_creation);
+    let map = contract.and_then(|contract| project.source_map(contract, is_creation));
+    let map = map.map(|(map, sources)| CodeMap::new(code, map, sources));
+    let location = |pc: &u64| {
+        let place = map.as_ref()?.place(u32::try_from(*pc).ok()?)?;
+        Some(Location::new(place.source, place.bytes.start))
+    };
+    counters.iter().map(location).collect()
+}
+
+/// A failed frame with what is known of its code.
+struct Run<'a> {
+    frame: &'a Frame,
+    contract: Option<&'a Compiled>,
+    /// The called item of the ABI.
+    entry: Option<&'a Item>,
+    map: CodeMap<'a>,
+}
+
+impl<'a> Run<'a> {
+    fn new(frame: &'a Frame, project: &'a Project) -> Self {
+        static NO_SOURCES: BTreeMap<u32, super::Source> = BTreeMap::new();
+        let is_creation = frame.address.is_none();
+        let contract = project.contract(&frame.code, is_creation);
+        let (map, sources) = contract
+            .and_then(|contract| project.source_map(contract, is_creation))
+            .unwrap_or(("", &NO_SOURCES));
+        let entry = contract.and_then(|contract| match frame.address {
+            Some(_) => contract.abi.called(&frame.input),
+            None => contract.abi.constructor(),
+        });
+        Self {
+            frame,
+            contract,
+            entry,
+            map: CodeMap::new(&frame.code, map, sources),
+        }
+    }
+
+    fn entry_name(&self) -> Option<&str> {
+        let of_creation = self.frame.address.is_none().then_some(CONSTRUCTOR);
+        of_creation.or(self.entry.map(|entry| entry.name.as_str()))
+    }
+
+    fn stack(&self, end: Position) -> Vec<Place<'a>> {
+        // Without an entry only the dispatcher runs, whose constants may have the places of any function.
+        if self.entry_name().is_none() && !self.is_library() {
+            return Vec::new();
+        }
+        let stack = self.map.stack(self.frame.path(end), self.entry_name());
+        stack.into_iter().cloned().collect()
+    }
+
+    /// Returns the stack at the frame's own failure.
+    fn last_stack(&self, cause: &Cause) -> Vec<Place<'a>> {
+        let mut stack = self.stack(self.frame.position);
+        let is_of_call = matches!(cause, Cause::InvalidReturnData { .. } | Cause::NoCode(_));
+        match stack.last_mut() {
+            // No statement is at fault.
+            _ if *cause == Cause::CodeTooLarge => return Vec::new(),
+            // A later statement has failed, for which the IR pipeline has left no place.
+            Some(top) if !is_of_call && self.is_at_last_call(top) => {
+                top.bytes = top.function.range.clone()
+            }
+            _ => {}
+        }
+        stack
+    }
+
+    fn is_at_last_call(&self, place: &Place<'_>) -> bool {
+        let call = self.frame.last_call.as_ref();
+        let call = call.and_then(|(position, _)| self.stack(*position).pop());
+        call.is_some_and(|it| std::ptr::eq(it.function, place.function) && it.bytes == place.bytes)
+    }
+
+    /// A library's ABI lacks the functions that change the state, and a library ignores the value.
+    fn is_library(&self) -> bool {
+        let mut guard = LIBRARY_GUARD.iter();
+        guard.all(|(at, opcode)| self.frame.code.get(*at) == Some(opcode))
+    }
+
+    /// Returns the executed opcodes behind a position, the last one first.
+    fn opcodes_since(&self, start: Position) -> impl Iterator<Item = u8> {
+        let end = self.frame.position;
+        let count = end.jumps - start.jumps;
+        let stretches = self.frame.path(end).rev().take(count + 1).enumerate();
+        stretches.flat_map(move |(index, stretch)| {
+            let first = if index == count {
+                start.pc + 1
+            } else {
+                *stretch.start()
+            };
+            self.map.opcodes(&(first..=*stretch.end())).rev()
+        })
+    }
+
+    /// Returns the last inner frame, if this one only passed on its failure.
+    fn passed_on(&self) -> Option<(Position, &'a Frame)> {
+        let (position, inner) = self.frame.last_call.as_ref()?;
+        let is_same = match (&self.frame.end, &inner.end) {
+            (_, End::Success) => false,
+            (End::Halt(own), End::Halt(theirs)) => own == theirs && own == super::OUT_OF_GAS,
+            (End::Halt(_), _) => false,
+            (_, End::Revert) if !inner.output.is_empty() => self.frame.output == inner.output,
+            // Empty data may be a coincidence. Code that passes data on asks for its size after the last decision.
+            _ => {
+                let mut last = self.opcodes_since(*position).take_while(|it| *it != JUMPI);
+                self.frame.output.is_empty() && last.any(|opcode| opcode == RETURNDATASIZE)
+            }
+        };
+        is_same.then_some((*position, inner))
+    }
+
+    fn cause(&self, project: &Project) -> Cause {
+        let data = &self.frame.output;
+        match &self.frame.end {
+            End::Halt(message) => Cause::of_halt(message),
+            _ if data.is_empty() => self.failed_check().unwrap_or(Cause::NoReason),
+            _ => {
+                let own = self.contract.into_iter();
+                let mut errors = own.chain(project.contracts()).filter_map(|contract| {
+                    let error = contract.abi.error(data)?;
+                    let (name, arguments) = (error.name.clone(), error.arguments(data)?);
+                    Some(Cause::CustomError { name, arguments })
+                });
+                match Cause::of_revert(data) {
+                    unknown @ Cause::UnknownError(_) => errors.next().unwrap_or(unknown),
+                    known => known,
+                }
+            }
+        }
+    }
+
+    /// Returns the check of the compiler that reverted.
+    fn failed_check(&self) -> Option<Cause> {
+        self.contract?;
+        let stack = self.stack(self.frame.position);
+        match stack
+            .last()
+            .filter(|top| stack.len() > 1 || !top.is_whole())
+        {
+            Some(statement) => self.failed_call(statement),
+            None if self.frame.last_call.is_none() => self.failed_entry(),
+            None => None,
+        }
+    }
+
+    /// Returns the check that failed before the called function began.
+    fn failed_entry(&self) -> Option<Cause> {
+        let Frame { input, value, .. } = self.frame;
+        if self.is_library() {
+            return None;
+        }
+        let is_creation = self.frame.address.is_none();
+        if self.entry.is_none() && !is_creation {
+            let selector = input.slice(..input.len().min(4));
+            return Some(Cause::UnknownSelector(selector));
+        }
+        if !value.is_zero() && !self.entry.is_some_and(|entry| entry.is_payable) {
+            return Some(Cause::NotPayable {
+                value: *value,
+                is_fallback: self.entry_name() == Some(FALLBACK),
+            });
+        }
+        let is_invalid = !is_creation && self.entry?.arguments(input).is_none();
+        is_invalid.then_some(Cause::InvalidArguments)
+    }
+
+    /// Returns the check that failed before or after an external call.
+    fn failed_call(&self, statement: &Place<'_>) -> Option<Cause> {
+        let word = statement.text().split(['(', ' ']).next();
+        if matches!(word, Some("require" | "revert")) {
+            return None;
+        }
+        if let Some((position, address)) = self.frame.without_code {
+            let decisions = self.opcodes_since(position).filter(|it| *it == JUMPI);
+            if decisions.count() == 1 {
+                return Some(Cause::NoCode(address));
+            }
+        }
+        let (_, inner) = self.frame.last_call.as_ref()?;
+        let is_decoding = inner.end == End::Success && self.is_at_last_call(statement);
+        is_decoding.then_some(Cause::InvalidReturnData {
+            address: inner.address?,
+            has_code: !inner.code.is_empty(),
+            bytes: inner.output.len(),
+        })
+    }
+
+    /// Returns the frames of a stack, the outermost first.
+    fn frames(&self, stack: &[Place<'_>]) -> Vec<StackFrame> {
+        let contract = self.contract.map(|contract| contract.name.clone());
+        let address = self.frame.address;
+        let frame = |place: &Place<'_>| StackFrame {
+            contract: match &place.function.owner {
+                Owner::File => None,
+                Owner::Contract => contract.clone(),
+                Owner::Library(name) => Some(name.clone()),
+            },
+            function: Some(place.function.name.clone()),
+            location: Some(Location::new(place.source, place.bytes.start)),
+            address,
+        };
+        let frames: Vec<_> = stack.iter().map(frame).collect();
+        if !frames.is_empty() {
+            return frames;
+        }
+        vec![StackFrame {
+            function: self.entry_name().map(str::to_owned),
+            location: (self.contract).and_then(|it| self.declaration(it)),
+            contract,
+            address,
+        }]
+    }
+
+    /// Returns the place of the called function, or else of its contract, if no other has the same name.
+    fn declaration(&self, contract: &Compiled) -> Option<Location> {
+        let (source, start) = only(contract.sources().flat_map(|source| {
+            let named = source.contracts.iter().filter(|it| it.0 == contract.name);
+            named.map(move |(_, start)| (source, *start))
+        }))?;
+        let mut starts = source.contracts.iter().map(|it| it.1);
+        let own = start..starts.find(|next| *next > start).unwrap_or(usize::MAX);
+        let functions = source.functions.iter().filter(|it| {
+            own.contains(&it.range.start)
+                && it.owner != Owner::File
+                && Some(it.name.as_str()) == self.entry_name()
+        });
+        let start = match only(functions) {
+            Some(function) => function.range.start,
+            None if self.entry.is_none() => start,
+            None => return None,
+        };
+        Some(Location::new(source, start))
+    }
+}
+
+fn only<T>(mut items: impl Iterator<Item = T>) -> Option<T> {
+    items.next().filter(|_| items.next().is_none())
+}

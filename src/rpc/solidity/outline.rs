@@ -1,0 +1,166 @@
+//! Finds the contracts and functions in the text of a Solidity file.
+//!
+//! Foundry's artifacts have no syntax tree by default, so this reads the text. The compiler has accepted it; therefore
+//! keywords and brackets are enough.
+
+use std::{collections::HashSet, ops::Range};
+
+/// The names of functions that have none in the source.
+pub(super) const CONSTRUCTOR: &str = "constructor";
+pub(super) const FALLBACK: &str = "fallback";
+pub(super) const RECEIVE: &str = "receive";
+
+/// A compiled file.
+#[derive(Debug)]
+pub(crate) struct Source {
+    pub(super) path: String,
+    pub(super) text: String,
+    /// The names of contracts and libraries, with their first bytes.
+    pub(super) contracts: Vec<(String, usize)>,
+    /// The functions and modifiers that have a body, in order.
+    pub(super) functions: Vec<Function>,
+}
+
+/// A function or a modifier.
+#[derive(Debug)]
+pub(super) struct Function {
+    pub(super) name: String,
+    pub(super) owner: Owner,
+    /// Its bytes, from the keyword to the last brace.
+    pub(super) range: Range<usize>,
+    /// The words behind its name. All that it calls by name is among them.
+    pub(super) mentions: HashSet<String>,
+}
+
+/// What declares a function.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Owner {
+    File,
+    Contract,
+    Library(String),
+}
+
+/// A word or a sign, with its first byte.
+type Token<'a> = (usize, &'a str);
+
+impl Source {
+    pub(crate) fn new(path: &str, text: String) -> Self {
+        let (mut contracts, mut functions) = (Vec::new(), Vec::new());
+        let tokens: Vec<_> = tokens(&text).collect();
+        for declaration in declarations(&tokens) {
+            let (owner, name) = match declaration {
+                [(_, "abstract"), _, (_, name), ..] | [(_, "contract"), (_, name), ..] => {
+                    (Owner::Contract, name)
+                }
+                [(_, "library"), (_, name), ..] => (Owner::Library((*name).to_owned()), name),
+                _ => {
+                    functions.extend(function(declaration, &Owner::File));
+                    continue;
+                }
+            };
+            contracts.push(((*name).to_owned(), declaration[0].0));
+            let members = declarations(body(declaration));
+            functions.extend(members.filter_map(|member| function(member, &owner)));
+        }
+        // Hardhat and Truffle put a prefix before the paths of the project.
+        let own = ["project/", "project:/"].map(|prefix| path.strip_prefix(prefix));
+        Self {
+            path: own.into_iter().flatten().next().unwrap_or(path).to_owned(),
+            text,
+            contracts,
+            functions,
+        }
+    }
+
+    /// Returns the function that contains these bytes.
+    pub(super) fn function_at(&self, bytes: &Range<usize>) -> Option<&Function> {
+        let after = (self.functions).partition_point(|it| it.range.start <= bytes.start);
+        let function = self.functions.get(after.checked_sub(1)?)?;
+        (bytes.end <= function.range.end).then_some(function)
+    }
+
+    /// Returns the line of a byte, from 1.
+    pub(super) fn line(&self, byte: usize) -> usize {
+        let before = self.text.bytes().take(byte);
+        1 + before.filter(|byte| *byte == b'\n').count()
+    }
+}
+
+fn function(declaration: &[Token<'_>], owner: &Owner) -> Option<Function> {
+    let (name, rest) = match declaration {
+        // Before Solidity 0.6.
+        [(_, "function"), (_, "("), rest @ ..] => (FALLBACK, rest),
+        [(_, "function" | "modifier"), (_, name), rest @ ..]
+        | [(_, name @ (CONSTRUCTOR | FALLBACK | RECEIVE)), rest @ ..] => (*name, rest),
+        _ => return None,
+    };
+    let (last, "}") = *rest.last()? else {
+        return None;
+    };
+    Some(Function {
+        name: name.to_owned(),
+        owner: owner.clone(),
+        range: declaration[0].0..last + 1,
+        mentions: rest.iter().map(|(_, word)| (*word).to_owned()).collect(),
+    })
+}
+
+/// Splits tokens behind each `;` and `}` that is outside of all brackets.
+fn declarations<'a>(tokens: &'a [Token<'a>]) -> impl Iterator<Item = &'a [Token<'a>]> {
+    let mut depth = 0;
+    tokens.split_inclusive(move |(_, token)| {
+        depth += nesting(token);
+        depth == 0 && matches!(*token, ";" | "}")
+    })
+}
+
+/// Returns the tokens behind the first brace that is in no other bracket.
+fn body<'a>(declaration: &'a [Token<'a>]) -> &'a [Token<'a>] {
+    let mut depth = 0;
+    let brace = declaration.iter().position(|(_, token)| {
+        depth += nesting(token);
+        depth == 1 && *token == "{"
+    });
+    brace.map_or(&[], |brace| &declaration[brace + 1..])
+}
+
+fn nesting(token: &str) -> i32 {
+    match token {
+        "{" | "(" => 1,
+        "}" | ")" => -1,
+        _ => 0,
+    }
+}
+
+/// Returns the words and signs outside of comments and strings.
+fn tokens(text: &str) -> impl Iterator<Item = Token<'_>> {
+    let is_word = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == '$';
+    let mut at = 0;
+    std::iter::from_fn(move || {
+        loop {
+            let (start, rest) = (at, &text[at..]);
+            let first = rest.chars().next()?;
+            let (length, is_token) = match first {
+                '/' if rest.starts_with("//") => (rest.find('\n'), false),
+                '/' if rest.starts_with("/*") => (rest[2..].find("*/").map(|end| end + 4), false),
+                '"' | '\'' => (string_length(rest, first), false),
+                _ if is_word(first) => (rest.find(|c| !is_word(c)), true),
+                _ => (Some(first.len_utf8()), !first.is_whitespace()),
+            };
+            at += length.unwrap_or(rest.len());
+            if is_token {
+                return Some((start, &text[start..at]));
+            }
+        }
+    })
+}
+
+fn string_length(text: &str, quote: char) -> Option<usize> {
+    let mut is_escaped = false;
+    let end = text.char_indices().skip(1).find(|(_, c)| {
+        let ends = *c == quote && !is_escaped;
+        is_escaped = *c == '\\' && !is_escaped;
+        ends
+    });
+    end.map(|(at, _)| at + 1)
+}

@@ -1,0 +1,3 @@
+import { onchainTable } from 'ponder';
+
+export const puts = onchainTable('puts', (column) => ({ id: column.text().primaryKey() }));

@@ -1,0 +1,3 @@
+import { ponder } from 'ponder:registry';
+
+ponder.on('Box.put()', ({ event }) => console.log(`indexed put(${event.args[0]})`));
