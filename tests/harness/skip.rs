@@ -7,10 +7,10 @@ use std::{
 
 /// Reports that the running test ends without its checks. `scripts/test.sh` names a file in `PRALINE_SKIPS`, and counts
 /// the tests in it as skipped instead of passed.
+#[allow(clippy::explicit_write)] // `eprint!` is captured
 pub(crate) fn skip(reason: &str) {
     let thread = std::thread::current();
     let line = format!("{}: {reason}\n", thread.name().unwrap_or("a test"));
-    // Unlike `eprint!`, this is not captured.
     write!(io::stderr(), "skipped {line}").unwrap();
     if let Some(path) = std::env::var_os("PRALINE_SKIPS") {
         let file = OpenOptions::new().create(true).append(true).open(path);
