@@ -1,6 +1,6 @@
 //! Tests the data that earlier versions wrote for a fork. The live network is gone.
 
-use super::{VERSIONS, archive, ended, kept_facts, pack_folder, unpack};
+use super::{VERSIONS, archive, ended, kept_facts, make::pack_folder, unpack};
 use crate::{
     harness::run,
     model::{
