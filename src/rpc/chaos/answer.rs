@@ -26,7 +26,7 @@ use serde::Deserialize;
 use std::{sync::Arc, time::Duration};
 
 /// The time after which a call that hangs gets an error. Clients give up sooner, except ethers with its five minutes.
-const HANG_TIME: Duration = Duration::from_secs(120);
+const HANG_TIME: Duration = Duration::from_mins(2);
 /// The size of an answer whose logs are read without a thread of their own, bytes.
 const SHORT_BYTES: usize = 64 * 1024;
 

@@ -218,7 +218,7 @@ impl Faults {
             o.number("jitter", self.jitter_ms);
         });
         o.object("rateLimit", |o| {
-            limit(o, "perSecond", self.calls_per_second)
+            limit(o, "perSecond", self.calls_per_second);
         });
         o.object("batch", |o| limit(o, "max", self.batch_max));
         o.object("logs", |o| {

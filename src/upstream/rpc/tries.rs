@@ -1,7 +1,7 @@
 //! The pauses between requests without results, and the end of the attempts.
 
 use super::Endpoint;
-use crate::fault::{Fault, Kind};
+use crate::fault::{Fault, Kind, NO_STATE, says};
 use praline_replica::upstream::UpstreamError;
 use std::{sync::atomic::Ordering::Relaxed, time::Duration};
 
@@ -11,11 +11,15 @@ const UNITS_PER_CALL: u64 = 20;
 const PAUSE_MAX: Duration = Duration::from_secs(30);
 /// How many times shorter the pauses are for a server that lacks a block. It catches up soon, or never.
 const BEHIND_SPEED: u32 = 4;
+/// The number of requests in one attempt at a missing block. Behind a load balancer, each may meet another server.
+const BEHIND_REQUESTS: u32 = 8;
 
 /// The attempts since the last result.
 pub(super) struct Tries<'a> {
     endpoint: &'a Endpoint,
     count: u32,
+    /// The requests that have met a server without the block.
+    behind: u32,
     pause: Duration,
     /// [`Endpoint::answered`] before the last attempt.
     answered: usize,
@@ -26,6 +30,7 @@ impl<'a> Tries<'a> {
         Self {
             endpoint,
             count: 0,
+            behind: 0,
             pause: endpoint.options.backoff,
             answered: endpoint.answered.load(Relaxed),
         }
@@ -59,8 +64,17 @@ impl<'a> Tries<'a> {
             self.after_progress(fault).await;
             return Ok(());
         }
-        self.count += 1;
         let is_behind = fault.kind == Kind::Behind;
+        let mut pause = self.pause / if is_behind { BEHIND_SPEED } else { 1 };
+        if is_behind && endpoint.options.retries > 0 && !says(&fault.reason, NO_STATE) {
+            pause /= BEHIND_REQUESTS;
+            self.behind += 1;
+            if !self.behind.is_multiple_of(BEHIND_REQUESTS) {
+                self.sleep(pause).await;
+                return Ok(());
+            }
+        }
+        self.count += 1;
         if self.count > endpoint.options.retries || endpoint.is_failing.load(Relaxed) {
             endpoint.is_failing.fetch_or(!is_behind, Relaxed);
             return Err(self.last_error(fault));
@@ -69,7 +83,6 @@ impl<'a> Tries<'a> {
             let reason = endpoint.redacted(&fault.reason);
             tracing::warn!(host = %endpoint.url, reason, "the live network does not answer; trying again");
         }
-        let pause = self.pause / if is_behind { BEHIND_SPEED } else { 1 };
         self.sleep(fault.after.unwrap_or(pause)).await;
         self.pause = self.pause.saturating_mul(2);
         Ok(())
