@@ -176,6 +176,7 @@ async fn compared(folder: &Path, args: &[&str]) -> (Option<i32>, Vec<Value>) {
 }
 
 #[tokio::test]
+#[allow(clippy::too_many_lines)] // one story
 async fn the_rehearsal_lists_what_breaks_also_if_it_was_reverted() {
     let mut cluster = Cluster::start(&Options {
         nodes: 1,

@@ -88,7 +88,7 @@ fn each_state_of_the_folders_of_a_whole_cluster_has_its_plan() {
     let restored = json!({"clusterId": null, "isRestored": true, "configId": other});
     let gas = || config([("chain.gas_limit", "40000000")]);
     #[rustfmt::skip]
-    let table = [
+    let table = vec![
         (config([]), vec![], "new rules, drawn id, changes None"),
         (config([]), vec![empty("node1"), empty("node2")], "new rules, drawn id, changes None"),
         (config([]), vec![one.clone(), two.clone()], "first rules, kept id, changes Some(0)"),
@@ -122,7 +122,7 @@ fn a_single_member_finds_the_first_rules() {
     added.first_rules = Some(text.to_string());
     let stranger = joined(1, json!({"founders": B256::repeat_byte(9)}));
     #[rustfmt::skip]
-    let table = [
+    let table = vec![
         (gas(), joined(0, json!({})), vec![], "first rules, open id, changes Some(1)"),
         (gas(), empty("node1"), vec![sibling.clone()], "first rules, open id, changes None"),
         (added, empty("node1"), vec![], "first rules, open id, changes None"),
