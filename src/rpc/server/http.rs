@@ -275,10 +275,8 @@ async fn route(
         Method::GET if opens_websocket(&request, shared) => {
             let edge = shared.dispatcher.faults().and_then(Faults::edge);
             if edge == Some(EdgeFault::CloseWebSockets) {
-                return text(
-                    StatusCode::SERVICE_UNAVAILABLE,
-                    "Injected fault (cluster_rpcFault).\n",
-                );
+                let sentence = "Injected fault (cluster_rpcFault).\n";
+                return text(StatusCode::SERVICE_UNAVAILABLE, sentence);
             }
             if !link.slot.activate() {
                 return crowded();

@@ -32,8 +32,12 @@ async fn run(seed: u64) {
         Running::start(folder.path(), 1, &with(&flags, &["--data-dir", "data"])).await;
     let address = ([127, 0, 0, 1], branching.port).into();
     let (mut chain, mut parent) = (branching.nodes.remove(0), None);
+    // A reset may name the network's URL, which a branch accepts only if its node uses it.
+    let lacks_url = !flags.iter().any(|flag| flag.starts_with("--fork-url"));
     let mut next_call = || loop {
-        if let Step::Call(method, params) = Step::draw(&mut dice, &network, false) {
+        if let Step::Call(method, params) = Step::draw(&mut dice, &network, false)
+            && !(lacks_url && params[0]["forking"].is_object())
+        {
             break (method, params);
         }
     };
