@@ -59,7 +59,9 @@ impl Secrets {
             secrets.push(part.to_owned());
         }
         secrets.retain(|secret| secret.len() >= LENGTH_MIN);
-        secrets.iter_mut().for_each(|it| it.make_ascii_lowercase());
+        for secret in &mut secrets {
+            secret.make_ascii_lowercase();
+        }
         // A secret that is a part of another one must not be removed first: the rest would stay.
         secrets.sort_by_key(|secret| std::cmp::Reverse(secret.len()));
         Self(secrets)

@@ -54,7 +54,7 @@ pub struct ForkChoices {
 impl ForkChoices {
     /// Returns a sentence about those that a fork lacks, because it is from a file or from an earlier start.
     pub fn unmet_by(&self, base: &ForkBase) -> Option<String> {
-        fn differs<T: PartialEq>(chosen: Option<T>, own: Option<T>) -> bool {
+        fn differs<T: Copy + PartialEq>(chosen: Option<T>, own: Option<T>) -> bool {
             chosen.is_some() && chosen != own
         }
         let network = base.network.as_deref();
@@ -219,7 +219,11 @@ impl LiveNetwork {
                 "{skipped} of the transactions before {last} have types that are not emulated, and were left out: the state lacks their changes"
             ));
         }
-        let header = completed(header, hardfork, self.family);
+        let mut header = completed(header, hardfork, self.family);
+        // No block of a fork has the root zero; see `Chain::beacon_root`.
+        if header.parent_beacon_block_root == Some(B256::ZERO) {
+            header.parent_beacon_block_root = Some(keccak256(header.parent_hash));
+        }
         Ok(ImportedBlock {
             withdrawals: header.withdrawals_root.map(|_| Withdrawals::default()),
             ommers: Vec::new(),

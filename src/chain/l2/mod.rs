@@ -95,6 +95,7 @@ impl From<FamilyName> for Family {
 
 /// The fields of a receipt that Ethereum's lack.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[allow(clippy::large_enum_variant, reason = "receipts hold it in a box")]
 pub enum L2Receipt {
     /// What a transaction has paid beside its gas.
     Optimism(L1Fee),

@@ -6,6 +6,9 @@ use praline_chain::{ForkPoint, facts::MissingFacts, view::View};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+/// The number of rounds without progress. A shared fetch may end early, but not again and again.
+const REPEATS_MAX: usize = 8;
+
 /// Repeats a read, and fetches its missing facts, until it has all of them. `hint`: a call (a JSON object) with the
 /// same reads.
 pub(crate) async fn with_facts<T, F: Future<Output = Result<T, RpcError>>>(
@@ -13,7 +16,7 @@ pub(crate) async fn with_facts<T, F: Future<Output = Result<T, RpcError>>>(
     mut hint: Option<String>,
     read: impl Fn(Call) -> F,
 ) -> Result<T, RpcError> {
-    let mut facts = 0;
+    let (mut facts, mut repeats, mut last) = (0, 0, Vec::new());
     loop {
         let missing = MissingFacts::default();
         let answer = read(call.collecting(&missing)).await;
@@ -23,6 +26,14 @@ pub(crate) async fn with_facts<T, F: Future<Output = Result<T, RpcError>>>(
         }
         // The answer used default values.
         drop(answer);
+        repeats = if keys == last { repeats + 1 } else { 0 };
+        if repeats > REPEATS_MAX {
+            return Err(RpcError::server(format!(
+                "cannot read {} as it was at that block",
+                keys[0]
+            )));
+        }
+        last.clone_from(&keys);
         facts += keys.len();
         check_facts(facts, call.limits.fork_facts(call.group()))?;
         let _turn = call.upstream_turn().await;

@@ -131,11 +131,14 @@ async fn earlier_blocks_are_reached_in_full() {
     origin.call("anvil_mine", json!([1_000])).await;
     let proxy = Proxy::start(network_port, Duration::ZERO).await;
     proxy.rule(|request| {
-        let filter = &request.calls[0]["params"][0];
-        if request.has("eth_getLogs")
-            && quantity(&filter["toBlock"]) - quantity(&filter["fromBlock"]) >= 10
-        {
-            return Delivery::Answered(500, refusal(&request.calls[0], "oops").to_string());
+        let is_wide = |call: &&Value| {
+            let filter = &call["params"][0];
+            call["method"] == "eth_getLogs"
+                && filter["blockHash"].is_null()
+                && quantity(&filter["toBlock"]) - quantity(&filter["fromBlock"]) >= 10
+        };
+        if let Some(call) = request.calls.iter().find(is_wide) {
+            return Delivery::Answered(500, refusal(call, "oops").to_string());
         }
         Delivery::Passed(Duration::ZERO)
     });

@@ -4,6 +4,17 @@ use super::*;
 use Hardfork::{Amsterdam, Bpo2, Cancun, London, Osaka, Prague, Shanghai};
 use RulesSource::{Config, Header, Newest, Schedule};
 
+/// A name, the chain id, the fields of the header and `eth_config`, and the rules that follow.
+type Row<'a> = (
+    &'a str,
+    u64,
+    &'a [&'a Value],
+    &'a Value,
+    Hardfork,
+    RulesSource,
+    FamilyName,
+);
+
 fn config(activation: u64, precompiles: &[&str]) -> Value {
     let names: serde_json::Map<_, _> = precompiles
         .iter()
@@ -30,7 +41,7 @@ fn each_network_gets_its_rules() {
     );
     let of_later = config(NOW + 1, &["BLS12_G1ADD", "P256VERIFY"]);
     #[rustfmt::skip]
-    let table: &[(&str, u64, &[&Value], &Value, Hardfork, RulesSource, FamilyName)] = &[
+    let table: &[Row<'_>] = &[
         ("mainnet", 1, &[&prague], &none, Bpo2, Schedule, FamilyName::Ethereum),
         ("mainnet in 2024", 1, &[&cancun, &in_2024], &of_later, Cancun, Schedule, FamilyName::Ethereum),
         ("mainnet after its schedule", 1, &[&prague, &amsterdam], &none, Amsterdam, Header, FamilyName::Ethereum),
