@@ -152,9 +152,8 @@ impl<RT: AsyncRuntime> Consensus<RT> {
         consensus.serve(parts.spool, identity.clone(), parts.members.clone());
         consensus.spawn_leader_tasks(&parts.config, &parts.members);
         if !is_complete {
-            let majority_starts = parts.config.bootstrap_majority;
-            let (members, marker) = (parts.members, parts.marker);
-            consensus.bootstrap(members, marker, identity, prior, majority_starts);
+            let by_majority = parts.config.bootstrap_majority;
+            consensus.bootstrap(parts.members, parts.marker, identity, prior, by_majority);
         } else if let Some(lease) = earlier_lease {
             let (raft, voting) = (consensus.raft.clone(), consensus.voting.clone());
             drop(RT::spawn(wait_for_lease(raft, lease, term, voting)));

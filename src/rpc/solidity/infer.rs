@@ -112,7 +112,7 @@ impl<'a> Run<'a> {
             _ if *cause == Cause::CodeTooLarge => return Vec::new(),
             // A later statement has failed, for which the IR pipeline has left no place.
             Some(top) if !is_of_call && self.is_at_last_call(top) => {
-                top.bytes = top.function.range.clone()
+                top.bytes = top.function.range.clone();
             }
             _ => {}
         }
@@ -150,9 +150,8 @@ impl<'a> Run<'a> {
     fn passed_on(&self) -> Option<(Position, &'a Frame)> {
         let (position, inner) = self.frame.last_call.as_ref()?;
         let is_same = match (&self.frame.end, &inner.end) {
-            (_, End::Success) => false,
             (End::Halt(own), End::Halt(theirs)) => own == theirs && own == super::OUT_OF_GAS,
-            (End::Halt(_), _) => false,
+            (_, End::Success) | (End::Halt(_), _) => false,
             (_, End::Revert) if !inner.output.is_empty() => self.frame.output == inner.output,
             // Empty data may be a coincidence. Code that passes data on asks for its size after the last decision.
             _ => {
