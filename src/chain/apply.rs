@@ -134,6 +134,7 @@ impl Chain {
     }
 
     /// Applies the entry's body.
+    #[allow(clippy::too_many_lines)] // an arm for each kind of entry
     fn apply_body(
         &mut self,
         entry: &Entry,

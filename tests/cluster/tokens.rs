@@ -100,24 +100,8 @@ async fn restricted_roles_with_public_keys_are_warned_of() {
     }
 }
 
-#[tokio::test]
-async fn the_manual_s_proxy_gives_tls_and_no_local_rights() {
-    for (program, flag) in [
-        ("nginx", "-v"),
-        ("openssl", "version"),
-        ("curl", "--version"),
-    ] {
-        if Command::new(program).arg(flag).output().await.is_err() {
-            return skip(&format!("{program} is not installed"));
-        }
-    }
-    let flags = ["--anonymous", "none", "--allowed-hosts", "chain.example"];
-    let (_program, folder, port) = single(&flags, &[]).await;
-    let (folder, front) = (folder.path(), free_ports(1));
-    let url = format!("http://127.0.0.1:{port}");
-    let secret = token(folder, &url, &["create", "ci", "--role", "cheat"])
-        .await
-        .unwrap();
+/// Starts nginx with the manual's config, at the port `front`, before the node at `port`.
+async fn start_proxy(folder: &Path, front: u16, port: &str) -> tokio::process::Child {
     let certify = "req -x509 -newkey rsa:2048 -nodes -subj /CN=chain.example -keyout chain.example.key -out chain.example.crt";
     let made = Command::new("openssl")
         .args(certify.split(' '))
@@ -154,7 +138,28 @@ async fn the_manual_s_proxy_gives_tls_and_no_local_rights() {
         assert!(proxy.try_wait().unwrap().is_none());
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
+    proxy
+}
 
+#[tokio::test]
+async fn the_manual_s_proxy_gives_tls_and_no_local_rights() {
+    for (program, flag) in [
+        ("nginx", "-v"),
+        ("openssl", "version"),
+        ("curl", "--version"),
+    ] {
+        if Command::new(program).arg(flag).output().await.is_err() {
+            return skip(&format!("{program} is not installed"));
+        }
+    }
+    let flags = ["--anonymous", "none", "--allowed-hosts", "chain.example"];
+    let (_program, folder, port) = single(&flags, &[]).await;
+    let (folder, front) = (folder.path(), free_ports(1));
+    let url = format!("http://127.0.0.1:{port}");
+    let secret = token(folder, &url, &["create", "ci", "--role", "cheat"])
+        .await
+        .unwrap();
+    let _proxy = start_proxy(folder, front, &port).await;
     let curl = async |path: &str, more: &[&str]| {
         let mut curl = Command::new("curl");
         curl.args([

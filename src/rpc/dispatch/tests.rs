@@ -155,7 +155,7 @@ async fn an_answer_beyond_the_limit_is_an_error_that_names_it() {
     let dispatcher = Dispatcher::new(context);
     assert_eq!(
         answer(&dispatcher, r#"{"id":-1,"method":"eth_accounts"}"#).await,
-        r#"{"jsonrpc":"2.0","id":-1,"error":{"code":-32000,"message":"response too large: more than 64 bytes; ask for less at once"}}"#
+        r#"{"jsonrpc":"2.0","id":-1,"error":{"code":-32000,"message":"response too large: more than 64 bytes (`server.response_bytes_max`); ask for less at once"}}"#
     );
 }
 

@@ -121,7 +121,7 @@ fn limits_hold() {
     }
     assert_eq!(
         filters.changes(&first).unwrap_err().message(),
-        "filter not found",
+        "filter not found: it was removed with more than 3 changes (`server.filter_changes_max`)",
         "it overflowed"
     );
     let again = filters

@@ -60,6 +60,9 @@ fn methods_that_take_a_passphrase_or_a_key_are_marked() {
         "evm_addAccount",
         "evm_removeAccount",
         "cluster_devKeys",
+        "cluster_createToken",
+        "cluster_tokens",
+        "cluster_revokeToken",
         "anvil_reset",
         "anvil_setRpcUrl",
     ];

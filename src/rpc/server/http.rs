@@ -244,8 +244,7 @@ async fn route(
     if let Some(response) = refusal(&request, &caller, page.is_some(), shared) {
         return response;
     }
-    let is_preflight = *request.method() == Method::OPTIONS;
-    if is_preflight && target != Target::Unknown {
+    if *request.method() == Method::OPTIONS && target != Target::Unknown {
         return plain(StatusCode::OK, Bytes::new(), None);
     }
     if let Some(file) = page.filter(|_| !is_chain) {

@@ -18,8 +18,8 @@ const LONG: Duration = Duration::from_mins(1);
 
 fn workers(evm_runs: usize, run: Duration) -> Workers {
     let limits = Limits {
-        evm_runs,
         run,
+        evm_runs,
         ..Limits::default()
     };
     Workers::new(host(), &limits)
