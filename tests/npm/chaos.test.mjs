@@ -35,5 +35,5 @@ test('a URL makes one, too, and the logs of ethers can be checked', async () => 
   const seen = await reader.getLogs({ fromBlock: 0 });
   reader.destroy();
   assert.equal((await faulty.check({ seen: [...seen, seen[0]] })).doubled.length, 1);
-  await assert.rejects(faulty.set({ error: 1 }), { code: -32602, message: /unknown key "error"/ });
+  await assert.rejects(faulty.set({ error: 1 }), { name: 'ProviderRpcError', message: /unknown key "error"/ });
 });

@@ -64,7 +64,7 @@ const lesson = () => html`<div class="lesson">
 
 const listing = () => html`
   <table>
-    <tr><th>URL</th><th>Profile</th><th>Seed</th><th>Calls</th><th>Faults</th><td></td></tr>
+    <tr><th>URL</th><th>Profile</th><th>Seed</th><th>Calls</th><th>Faults</th><th>Show</th></tr>
     ${urls.map(row)}
   </table>
   <p class="quiet">${journal.entries.length ? `The newest faults of ${journal.name}:` : `${journal.name} has had no fault yet.`}</p>

@@ -12,7 +12,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { Contract, JsonRpcProvider, WebSocketProvider } from 'ethers';
 import { createPublicClient, encodeFunctionData, http, webSocket } from 'viem';
-import { chaos } from '../../../scripts/npm/praline/lib/chaos.cjs';
 import { Counter } from '../lib/contracts.mjs';
 import { accounts, rpc } from '../lib/nodes.mjs';
 import { freePorts, serve, start } from '../lib/serve.mjs';
@@ -80,29 +79,28 @@ const CLIENTS = {
   'Ponder, HTTP': { seeds: 1, listen: (faulty, address) => ponder(faulty.url, address) },
 };
 
-/** Runs one client under one seed on a chain of its own; returns the numbers of missing, doubled and removed logs. */
+const server = await serve('one');
+
+/** Runs one client under one seed on a branch of its own; returns the numbers of missing, doubled and removed logs. */
 async function run(listen, faults, seed) {
-  const { urls: [node], stop } = await serve('one');
-  try {
-    const from = accounts[0].address;
-    const send = (transaction) => rpc(node, 'eth_sendTransaction', [{ from, gas: '0x100000', gasPrice: '0x77359400', ...transaction }]);
-    await rpc(node, 'chaos_setFinality', [{ slotsInAnEpoch: 4 }]);
-    const created = await send({ data: Counter.bytecode + '0'.repeat(64) });
-    const { contractAddress: address } = await rpc(node, 'eth_getTransactionReceipt', [created]);
-    await rpc(node, 'anvil_mine', [8]);
-    const faulty = await chaos(node, { ...faults, seed });
-    const finish = await listen(faulty, address);
-    await sleep(4 * POLL_MS);
-    const data = encodeFunctionData({ abi: Counter.abi, functionName: 'increment' });
-    for (let block = 0; block < EVENTS + QUIET_BLOCKS; block += 1) {
-      await (block < EVENTS ? send({ to: address, data }) : rpc(node, 'evm_mine'));
-      await sleep(BLOCK_MS);
-    }
-    const { missing, doubled, removed } = await faulty.check({ filter: { address }, seen: await finish() });
-    return [missing.length, doubled.length, removed.length];
-  } finally {
-    await stop();
+  const { url: node } = await rpc(server.urls[0], 'branch_create');
+  const from = accounts[0].address;
+  const send = (transaction) => rpc(node, 'eth_sendTransaction', [{ from, gas: '0x100000', gasPrice: '0x77359400', ...transaction }]);
+  await rpc(node, 'chaos_setFinality', [{ slotsInAnEpoch: 4 }]);
+  const created = await send({ data: Counter.bytecode + '0'.repeat(64) });
+  const { contractAddress: address } = await rpc(node, 'eth_getTransactionReceipt', [created]);
+  await rpc(node, 'anvil_mine', [8]);
+  const { name, url } = await rpc(node, 'chaos_create', [{ ...faults, seed }]);
+  const faulty = { url, webSocketUrl: url.replace(/^http/, 'ws') };
+  const finish = await listen(faulty, address);
+  await sleep(4 * POLL_MS);
+  const data = encodeFunctionData({ abi: Counter.abi, functionName: 'increment' });
+  for (let block = 0; block < EVENTS + QUIET_BLOCKS; block += 1) {
+    await (block < EVENTS ? send({ to: address, data }) : rpc(node, 'evm_mine'));
+    await sleep(BLOCK_MS);
   }
+  const { missing, doubled, removed } = await rpc(node, 'chaos_check', [name, { filter: { address }, seen: await finish() }]);
+  return [missing.length, doubled.length, removed.length];
 }
 
 // ethers reports failed polls in this way, which would end an app without such a handler.
@@ -119,5 +117,6 @@ for (const [name, { seeds, listen }] of Object.entries(CLIENTS)) {
   const cells = await Promise.all(Object.values(FAULTS).map(cell));
   console.log(`| ${name} | ${seeds * EVENTS} | ${cells.join(' | ')} |`);
 }
+await server.stop();
 // The clients' sockets would try to reconnect for a while.
 process.exit(0);
