@@ -13,7 +13,7 @@ use praline_chain::command::Cheat;
 use std::sync::Arc;
 
 pub(super) const METHODS: &[Method] = methods![
-    send alone object "chaos_create" => create;
+    send alone "chaos_create" => create;
     send alone "chaos_set" => set;
     send alone "chaos_next" => next;
     send alone "chaos_delete" => delete;

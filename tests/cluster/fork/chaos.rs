@@ -52,6 +52,8 @@ async fn a_fork_reads_rightly_under_every_profile() {
         let flags = [
             "--ephemeral",
             "--no-storage-caching",
+            "--retries=10",
+            "--fork-retry-backoff=20",
             "--fork-url",
             url,
             "--fork-block-number",
