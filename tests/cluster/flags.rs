@@ -122,7 +122,7 @@ async fn variables_stand_for_flags_and_foreign_flags_are_refused_in_one_sentence
         &["--fork.network", "mainnet"][..],
         &["-f", "mainnet"],
         &["--celo"],
-        &["-n", "optimism"],
+        &["-n", "tempo"],
     ] {
         let ended = run(folder.path(), words).await;
         assert_eq!(ended.status.code(), Some(2), "{}", ended.stderr);
