@@ -1,4 +1,4 @@
-//! Carries the messages of a [connection](super::connection) over a WebSocket (RFC 6455).
+//! Carries the messages of a [`connection`] over a WebSocket (RFC 6455).
 
 use super::{
     super::{answers::Reply, caller::Caller},
