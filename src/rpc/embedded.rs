@@ -9,7 +9,7 @@ use super::{
     dispatch::Dispatcher,
     limits::Limits,
     methods::status_json,
-    session::Session,
+    session::{Session, Subscription},
 };
 use futures::future::{Either, select};
 use praline_replica::{
@@ -34,6 +34,8 @@ pub struct Notifications {
     session: Arc<Session>,
     events: Receiver<ChainEvent>,
     states: ClusterStates,
+    /// The subscriptions that have had the state of the cluster.
+    informed: Arc<Vec<Subscription>>,
 }
 
 impl EmbeddedRpc {
@@ -81,6 +83,7 @@ impl EmbeddedRpc {
         Notifications {
             events: context.events.subscribe(),
             states: context.cluster.states(),
+            informed: Arc::default(),
             session: Arc::clone(&self.session),
             context: Arc::clone(context),
         }
@@ -119,8 +122,13 @@ impl Notifications {
     }
 
     fn cluster_messages(&mut self) -> Vec<Vec<u8>> {
-        if !self.session.wants_cluster() {
+        let subscriptions = self.session.subscriptions();
+        // A new subscription begins with the present state.
+        if !Arc::ptr_eq(&self.informed, &subscriptions) {
+            self.informed = subscriptions;
             self.states.resend();
+        }
+        if !self.session.wants_cluster() {
             return Vec::new();
         }
         self.context.cluster.update(|| status_json(&self.context));
@@ -192,5 +200,16 @@ mod tests {
             message["params"]["result"]["members"].is_array(),
             "{message}"
         );
+    }
+
+    #[tokio::test]
+    async fn a_second_subscription_gets_the_state_of_a_quiet_cluster() {
+        let (_cluster, rpc) = rpc();
+        let mut notifications = rpc.notifications();
+        for count in 1..=2 {
+            let subscribe = br#"{"id":1,"method":"eth_subscribe","params":["cluster"]}"#;
+            rpc.answer(subscribe).await.unwrap();
+            assert_eq!(notifications.next().await.unwrap().len(), count);
+        }
     }
 }

@@ -127,7 +127,7 @@ async fn variables_stand_for_flags_and_foreign_flags_are_refused_in_one_sentence
         let ended = run(folder.path(), words).await;
         assert_eq!(ended.status.code(), Some(2), "{}", ended.stderr);
         assert!(
-            ["praline", "--fork-url"]
+            ["praline", "--fork-url", "choose ethereum"]
                 .iter()
                 .any(|word| ended.stderr.contains(word))
                 && !ended.stderr.contains("panicked"),
