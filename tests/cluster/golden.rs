@@ -49,7 +49,7 @@ const RECIPIENT: &str = "0x00000000000000000000000000000000000000aa";
 const LOADED: &str = "0x00000000000000000000000000000000000010ad";
 const PAID: &str = "0x00000000000000000000000000000000bac00003";
 /// The versions whose data is kept.
-const VERSIONS: [&str; 2] = ["0.1.0", "5780f8d"];
+const VERSIONS: [&str; 3] = ["0.1.0", "5780f8d", "0.2.0"];
 
 fn archive(version: &str, name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))

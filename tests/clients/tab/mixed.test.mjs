@@ -5,6 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { TabCluster, push, rpc } from './cluster.mjs';
 
 const folder = mkdtempSync(join(tmpdir(), 'praline-mixed-'));
@@ -23,6 +24,8 @@ before(async () => {
     if (error) throw new Error(error.message);
     return result;
   };
+  // On a busy machine, tabs may load for longer than a request waits for them.
+  while (!(await native('cluster_leader'))) await sleep(50);
 });
 
 after(async () => {
