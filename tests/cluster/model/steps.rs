@@ -44,6 +44,7 @@ pub(super) async fn setting(folder: &Path, dice: &mut Dice) -> (Network, Vec<Str
     }
     let mut flags = vec!["--timestamp-increment=1".to_owned()];
     let fork = format!("--fork-url={}", network.url);
+    // A fork needs it, too, because a reset leads to the genesis block.
     let start = "--timestamp=1800000000".to_owned();
     flags.extend(match dice.below(6) {
         0 => vec![start, rules],
@@ -51,8 +52,8 @@ pub(super) async fn setting(folder: &Path, dice: &mut Dice) -> (Network, Vec<Str
             start,
             format!("--hardfork={}", dice.pick(&["homestead", "berlin"])),
         ],
-        2 | 3 => vec![fork, rules],
-        _ => vec![fork, rules, format!("--fork-block-number={HEIGHT}")],
+        2 | 3 => vec![start, fork, rules],
+        _ => vec![start, fork, rules, format!("--fork-block-number={HEIGHT}")],
     });
     (network, flags)
 }
