@@ -8,6 +8,7 @@
 mod anvil;
 mod ganache;
 mod hardhat;
+mod simulate;
 mod wallet;
 
 pub(crate) use wallet::BatchError;
@@ -28,7 +29,7 @@ use praline_chain::{
     archive::StoreError,
     evm::{
         call::CallError,
-        simulate::{CallFailure, SimulateError, Violation},
+        simulate::CallFailure,
         trace::{TraceError, failure::Failure},
     },
     state::StateError,
@@ -428,44 +429,6 @@ impl From<Rejection> for RpcError {
             _ => Self::new(TRANSACTION_REJECTED, rejection.to_string())
                 .because(Cause::Rejected(rejection)),
         }
-    }
-}
-
-impl From<SimulateError> for RpcError {
-    /// Uses the codes of execution-apis (`eth_simulateV1`).
-    fn from(error: SimulateError) -> Self {
-        let code = match &error {
-            SimulateError::EmptyInput => INVALID_PARAMS,
-            SimulateError::TooManyBlocks => -38026,
-            SimulateError::BlockNumberOrder { .. } => -38020,
-            SimulateError::BlockTimestampOrder { .. } => -38021,
-            SimulateError::BlockGasLimitReached { .. } => -38015,
-            SimulateError::InvalidOverride(_)
-            | SimulateError::InvalidCall(_)
-            | SimulateError::Execution(_)
-            | SimulateError::Limit(_) => SERVER_ERROR,
-            SimulateError::InvalidTransaction { violation, .. }
-            | SimulateError::GasCapReached { violation, .. } => violation_code(violation),
-            SimulateError::State(_) => INTERNAL_ERROR,
-        };
-        Self::new(code, error.to_string())
-    }
-}
-
-fn violation_code(violation: &Violation) -> i32 {
-    match violation {
-        Violation::NonceTooLow { .. } => -38010,
-        Violation::NonceTooHigh { .. } => -38011,
-        Violation::FeeCapTooLow { .. } => -38012,
-        Violation::IntrinsicGas { .. } | Violation::FloorDataGas { .. } => -38013,
-        Violation::InsufficientFunds { .. } => -38014,
-        Violation::InitcodeSize { .. } => -38025,
-        Violation::TipAboveFeeCap { .. }
-        | Violation::Blobs(_)
-        | Violation::EmptyAuthorizationList(_)
-        | Violation::Other(_) => INVALID_PARAMS,
-        // geth and the public test suite use this code.
-        Violation::NonceMax { .. } => INTERNAL_ERROR,
     }
 }
 
