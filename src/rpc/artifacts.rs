@@ -4,6 +4,7 @@
 //! The list has each file's modification time, so that clients read only changed files again. Number, depth and size of
 //! files are limited. Links are not followed, so no other file of the machine is accessible.
 
+mod hardhat;
 mod names;
 mod project;
 mod sources;
@@ -83,9 +84,16 @@ pub(crate) struct Listed {
 /// The folder with the artifacts.
 #[derive(Clone, Debug)]
 pub(crate) struct Artifacts {
-    root: PathBuf,
+    place: Place,
     /// The contracts when they were last read.
     project: Arc<Mutex<Arc<Project>>>,
+}
+
+#[derive(Clone, Debug)]
+enum Place {
+    Folder(PathBuf),
+    /// A Hardhat project, which may be compiled after the start.
+    Project(PathBuf),
 }
 
 /// The used fields of Foundry's and Hardhat's artifacts.
@@ -199,14 +207,28 @@ impl File {
 impl Artifacts {
     /// Creates the reader of a folder, which may not exist yet.
     pub(crate) fn new(root: PathBuf) -> Self {
+        let (place, project) = (Place::Folder(root), Arc::default());
+        Self { place, project }
+    }
+
+    /// Creates the reader for the Hardhat project that contains a folder, if there is one.
+    pub(crate) fn of_hardhat_project(folder: &Path) -> Option<Self> {
+        let place = Place::Project(hardhat::project_around(folder)?.to_owned());
         let project = Arc::default();
-        Self { root, project }
+        Some(Self { place, project })
+    }
+
+    fn root(&self) -> PathBuf {
+        match &self.place {
+            Place::Folder(root) => root.clone(),
+            Place::Project(project) => hardhat::artifacts_of(project),
+        }
     }
 
     /// Returns all artifacts, ordered by path.
     pub(crate) fn list(&self) -> Vec<Listed> {
         let mut found = Vec::new();
-        list(&self.root, "", DEPTH_MAX, &mut found);
+        list(&self.root(), "", DEPTH_MAX, &mut found);
         found.sort_by(|a, b| a.path.cmp(&b.path));
         found
     }
@@ -235,7 +257,7 @@ impl Artifacts {
         if !is_json(path) || !Path::new(path).components().all(is_plain) {
             return Err(unknown());
         }
-        let root = self.root.canonicalize().map_err(|_| unknown())?;
+        let root = self.root().canonicalize().map_err(|_| unknown())?;
         // A link may lead out of the folder.
         let full = root.join(path).canonicalize().map_err(|_| unknown())?;
         if !full.starts_with(&root) {

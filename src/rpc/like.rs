@@ -27,6 +27,10 @@ pub struct Persona {
     pub version: &'static str,
     /// The config keys with other defaults, and their values as flags have them.
     pub defaults: &'static [(&'static str, &'static str)],
+    /// Whether a chain that is not kept has accounts of a random phrase.
+    pub has_random_accounts: bool,
+    /// Whether the artifacts are those of the Hardhat project around the working directory.
+    pub(crate) finds_artifacts: bool,
     /// The start of `web3_clientVersion`.
     pub(crate) client: &'static str,
     pub(crate) struct_logs: StructLogForm,
@@ -38,6 +42,8 @@ pub(crate) const OWN: Persona = Persona {
     programs: &[],
     version: "",
     defaults: &[],
+    has_random_accounts: false,
+    finds_artifacts: false,
     client: "anvil-compatible",
     struct_logs: StructLogForm::Geth,
 };
@@ -54,6 +60,8 @@ impl Like {
                 programs: &["anvil"],
                 version: "anvil Version: 1.7.1",
                 defaults: &[("server.errors", "anvil")],
+                has_random_accounts: false,
+                finds_artifacts: false,
                 client: "anvil/v1.7.1",
                 struct_logs: StructLogForm::Geth,
             },
@@ -64,11 +72,15 @@ impl Like {
                 defaults: &[
                     ("server.errors", "ganache"),
                     ("chain.chain_id", "1337"),
+                    ("fork.own_chain_id", "1337"),
+                    ("chain.hardfork", "shanghai"),
                     ("chain.default_gas_price", "2000000000"),
                     ("chain.default_transaction_gas", "90000"),
                     ("accounts.balance_ether", "1000"),
                     ("accounts.check_mnemonic", "false"),
                 ],
+                has_random_accounts: true,
+                finds_artifacts: false,
                 client: "Ganache/v7.9.2/EthereumJS TestRPC/v7.9.2/ethereum-js",
                 struct_logs: StructLogForm::Padded,
             },
@@ -80,7 +92,16 @@ impl Like {
                     ("server.errors", "hardhat"),
                     ("server.throw_on_transaction_failures", "true"),
                     ("chain.gas_limit", "60000000"),
+                    (
+                        "chain.coinbase",
+                        "0xc014ba5ec014ba5ec014ba5ec014ba5ec014ba5e",
+                    ),
+                    ("fork.own_chain_id", "31337"),
+                    ("fork.own_gas_limit", "60000000"),
+                    ("accounts.count", "20"),
                 ],
+                has_random_accounts: false,
+                finds_artifacts: true,
                 client: "HardhatNetwork/3.17.0",
                 struct_logs: StructLogForm::Padded,
             },

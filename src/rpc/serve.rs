@@ -57,7 +57,10 @@ pub(crate) async fn serve_where(
         anonymous: config.anonymous,
     };
     context.identity = config.identity;
-    context.artifacts = config.artifacts.take().map(Artifacts::new);
+    context.artifacts = config.artifacts.take().map(Artifacts::new).or_else(|| {
+        config.like.filter(|like| like.persona().finds_artifacts)?;
+        Artifacts::of_hardhat_project(&std::env::current_dir().ok()?)
+    });
     context.restart = config.restart.take();
     let collectors = std::mem::take(&mut config.collectors);
     let metrics = Metrics::new(method_names(), Arc::clone(&context.backend), collectors);

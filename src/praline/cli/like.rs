@@ -1,5 +1,7 @@
 //! Chooses the node that the program stands in for by the name that it is called by, and prints that node's version.
 
+use super::{CliError, flags::random_phrase};
+use crate::config::Settings;
 use praline_rpc::{Like, Persona};
 use std::{env, ffi::OsString, path::Path};
 
@@ -28,6 +30,28 @@ pub(super) fn version(words: &[OsString]) -> Option<String> {
     let name = flag_in(words).or_else(|| env::var("PRALINE_LIKE").ok())?;
     let theirs = personas().find(|it| it.name == name)?.version;
     Some(format!("{theirs}\npraline {}", env!("CARGO_PKG_VERSION")))
+}
+
+/// The keys that name the accounts, or a chain whose balances belong to the accounts of earlier starts.
+const WITH_ACCOUNTS: [&str; 6] = [
+    "accounts.mnemonic",
+    "account",
+    "chain.genesis_file",
+    "storage.data_dir",
+    "files.state",
+    "files.load_state",
+];
+
+/// Sets a random phrase, if the node of `--like` has one and no flag decides on the accounts.
+pub(super) fn draw_accounts(settings: &mut Settings) -> Result<(), CliError> {
+    let name = settings.get("server.like").and_then(|it| it.as_str());
+    let is_random = personas().any(|it| Some(it.name) == name && it.has_random_accounts);
+    if is_random && WITH_ACCOUNTS.iter().all(|key| settings.get(key).is_none()) {
+        let flag = "--like";
+        let phrase = random_phrase("12").map_err(|reason| CliError::Flag { flag, reason })?;
+        settings.set_text("accounts.mnemonic", &phrase, flag);
+    }
+    Ok(())
 }
 
 fn flag_in(words: &[OsString]) -> Option<String> {

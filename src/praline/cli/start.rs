@@ -3,7 +3,7 @@
 use super::{
     CliError,
     flags::{NodeFlags, RunFlags},
-    instances,
+    instances, like,
 };
 use crate::{
     config::{BUILTIN_CONFIG, ClusterConfig, ConfigError, DEFAULT_CONFIG_PATH, Settings},
@@ -33,7 +33,12 @@ impl Cluster {
     pub(super) fn new(flags: RunFlags, settings: &Settings) -> Result<Self, CliError> {
         let path = flags.config.path.as_deref();
         // The nodes that this one may stand in for are single ones.
-        let stands_in = path.is_none() && settings.has("server.like");
+        let stands_in = path.is_none() && settings.get("server.like").is_some();
+        let mut settings = settings.clone();
+        if stands_in {
+            like::draw_accounts(&mut settings)?;
+        }
+        let settings = &settings;
         let asked = flags.nodes.map(usize::from).or(stands_in.then_some(1));
         let mut config = match (asked, path) {
             (None, path) => load(path, settings)?,

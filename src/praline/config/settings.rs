@@ -102,10 +102,11 @@ impl Settings {
         self.set(key, Some(value), flag);
     }
 
-    /// Returns whether a key gets a value.
-    pub(crate) fn has(&self, key: &str) -> bool {
-        let mut given = self.0.iter().filter(|it| it.value.is_some());
-        given.any(|it| key.split_once('.') == Some((it.table, it.name)))
+    /// Returns the value that a key gets.
+    pub(crate) fn get(&self, key: &str) -> Option<&Value> {
+        let key = key.split_once('.').unwrap_or((key, ""));
+        let last = self.0.iter().rfind(|it| (it.table, it.name) == key);
+        last?.value.as_ref()
     }
 
     /// Reads a config that has only these keys.
@@ -178,11 +179,17 @@ fn add_defaults_of_like(table: &mut Table) {
     for (key, text) in like.persona().defaults {
         defaults.set_text(key, text, "--like");
     }
+    let is_fork = ["url", "url_file"]
+        .iter()
+        .any(|key| value("fork", key).is_some());
     defaults.0.retain(|it| {
         let is_replaced = match it.table {
+            // A fork needs the rules of its network, whose contracts use newer instructions.
+            "chain" if it.name == "hardfork" && is_fork => true,
             "chain" => {
                 value("chain", "genesis_file").is_some() && OF_GENESIS_FILE.contains(&it.name)
             }
+            "fork" => value("chain", it.name.trim_start_matches("own_")).is_some(),
             // The section would add the accounts of a phrase to the listed ones.
             "accounts" => table.contains_key("account") && !table.contains_key("accounts"),
             _ => false,

@@ -37,13 +37,14 @@ struct Maps {
 impl Artifacts {
     /// Returns the contracts that the folder has now. Files that are no artifacts are skipped.
     pub(crate) fn project(&self) -> Arc<Project> {
-        let files = self.list();
+        let folder = Self::new(self.root());
+        let files = folder.list();
         let known = Arc::clone(&self.project.lock());
         if known.files == files {
             return known;
         }
         let compiled = |Listed { path, .. }: &Listed| {
-            let file = parse(path, &self.text(path, ARTIFACT_BYTES_MAX).ok()?).ok()?;
+            let file = parse(path, &folder.text(path, ARTIFACT_BYTES_MAX).ok()?).ok()?;
             Some(Compiled {
                 name: file.name(path),
                 abi: Abi::new(&file.abi),
@@ -53,8 +54,8 @@ impl Artifacts {
             })
         };
         let project = Arc::new(Project {
-            folder: Some(Self::new(self.root.clone())),
             contracts: files.iter().filter_map(compiled).collect(),
+            folder: Some(folder),
             files,
         });
         *self.project.lock() = Arc::clone(&project);

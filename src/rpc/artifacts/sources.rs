@@ -117,7 +117,7 @@ impl Artifacts {
 
     /// Returns the sources by number, from the newest build in which a source has this number.
     fn paths_of_build(&self, (id, path): &(u32, String)) -> Option<BTreeMap<u32, String>> {
-        let mut builds: Vec<(SystemTime, PathBuf)> = fs::read_dir(self.root.join("build-info"))
+        let mut builds: Vec<(SystemTime, PathBuf)> = fs::read_dir(self.root().join("build-info"))
             .ok()?
             .flatten()
             .filter_map(|entry| Some((entry.metadata().ok()?.modified().ok()?, entry.path())))
@@ -138,7 +138,7 @@ impl Artifacts {
     /// Returns the text of a source in the project, if it is the compiled one.
     fn source(&self, path: &str, metadata: &Metadata) -> Option<String> {
         let expected = &metadata.sources.get(path)?.keccak256;
-        let root = self.root.canonicalize().ok()?;
+        let root = self.root().canonicalize().ok()?;
         let folders = root.ancestors().take(PROJECT_DEPTH);
         let inside = inside_project(path, root.parent()?)?;
         folders

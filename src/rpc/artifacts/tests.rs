@@ -143,3 +143,22 @@ fn no_other_file_can_be_named() {
     }
     assert_eq!(Artifacts::new(secret).list(), []);
 }
+
+#[test]
+fn the_artifacts_of_a_hardhat_project_are_found_after_its_compilation() {
+    let project = Project::new(&[("test/deep/a.json", json!({}))]);
+    let inside = project.0.path().join("test/deep");
+    assert!(Artifacts::of_hardhat_project(&inside).is_none());
+    project.write("hardhat.config.ts", "");
+    let artifacts = Artifacts::of_hardhat_project(&inside).unwrap();
+    let compile = |folder: &str, name: &str| {
+        project.write(&format!("{folder}/build-info/1.json"), "{}");
+        project.write(&format!("{folder}/{name}"), "{}");
+        let listed = artifacts.list().into_iter();
+        listed.map(|it| it.path).collect::<Vec<_>>()
+    };
+    assert!(compile("node_modules/artifacts", "Foreign.json").is_empty());
+    assert_eq!(compile("abis", "Any.json"), ["Any.json"]);
+    assert_eq!(compile("build/artifacts", "Moved.json"), ["Moved.json"]);
+    assert_eq!(compile("artifacts", "Usual.json"), ["Usual.json"]);
+}

@@ -31,6 +31,7 @@ pub(super) use tools::{
     BrowserFlags, ConfigFlag, ExportFlags, ForkAction, ForkExportFlags, InstancesAction, KeysFlags,
     SimFlags, StatusFlags, TokenAction, TransferFlags,
 };
+pub(super) use values::random_phrase;
 
 const EXAMPLES: &str = "\
 Examples:

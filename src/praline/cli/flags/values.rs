@@ -34,7 +34,8 @@ pub(super) fn given(flag: &str, text: &str) -> Result<Given, String> {
     Ok(Given::Text(text))
 }
 
-fn random_phrase(words: &str) -> Result<String, String> {
+/// Draws a phrase with this number of words.
+pub(in crate::cli) fn random_phrase(words: &str) -> Result<String, String> {
     let refuse = || format!("a phrase has 12, 15, 18, 21 or 24 words, not {words}");
     let count: usize = words.parse().map_err(|_| refuse())?;
     if !(12..=24).contains(&count) || !count.is_multiple_of(3) {
