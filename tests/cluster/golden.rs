@@ -10,6 +10,7 @@
 //! | `changed` | members 1, 2 and 4 after 4 was added and promoted and 3 removed; short logs behind checkpoints |
 //! | `alone` | `praline --nodes 1 --data-dir data` |
 //! | `fork` | a single node on a fork, between a snapshot and its revert; its facts file, dump and backup. 0.1.0 has none |
+//! | `tokens` | a single node with tokens, from 0.2.0 on; `golden::tokens::make` makes it |
 //!
 //! Each has `facts.json`, the results of its version. This makes them in a new folder with the file `commit`:
 //!
@@ -24,6 +25,8 @@
 mod fork;
 #[path = "golden/make.rs"]
 mod make;
+#[path = "golden/tokens.rs"]
+mod tokens;
 
 use crate::{
     backup::settle,
