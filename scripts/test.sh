@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs all tests:
 #   - format, lints and documentation, also of JavaScript, shell scripts, Python and workflows
-#   - the Rust tests: units, properties, clusters
+#   - the Rust tests: units, properties, clusters; nginx is fetched for the manual's proxy if it is missing
 #   - client libraries (ethers, viem, web3, cast, web3.py with its own tests) against one node and against three
 #   - the page, in Chromium, which is installed if it is missing
 #   - clusters of browser tabs, whose node is built as WebAssembly
@@ -66,12 +66,26 @@ python_environment() {
     fi
 }
 
+apt() {
+    local root=()
+    [[ $(id -u) -eq 0 ]] || root=(sudo -n)
+    "${root[@]}" apt-get update -qq && "${root[@]}" apt-get -qq "$@" >/dev/null
+}
+
 # A browser for the tests of the page. Without one, and without the right to install it, they fail and say so.
 browser() {
     [[ -n "${CHROMIUM:-}" || -x /usr/bin/chromium || -x /usr/bin/chromium-browser || -x /usr/bin/google-chrome ]] && return
-    local root=()
-    [[ $(id -u) -eq 0 ]] || root=(sudo -n)
-    "${root[@]}" apt-get update -qq && "${root[@]}" apt-get install --yes -qq --no-install-recommends chromium >/dev/null
+    apt install --yes --no-install-recommends chromium
+}
+
+# The tools for the test of the manual's proxy, which is skipped without them. nginx is only unpacked, because its
+# installation would start a server on port 80.
+proxy() {
+    local unpacked
+    unpacked="$(cd "$target_folder" && pwd)/nginx"
+    PATH="$PATH:/usr/sbin:$unpacked/usr/sbin"
+    hash curl openssl 2>/dev/null || apt install --yes --no-install-recommends curl openssl
+    hash nginx 2>/dev/null || (cd "$log" && apt download nginx && dpkg -x nginx_*.deb "$unpacked")
 }
 
 # The program contains the node for browser tabs, as released ones do.
@@ -81,6 +95,7 @@ step check check
 step lints scripts/lint.sh
 # Before the Rust tests: some of them use cast and anvil.
 step npm npm ci --prefix tests/clients --ignore-scripts --no-audit --no-fund
+proxy
 step rust-runs rust_tests
 # The clients use the program that the Rust tests were built with.
 if [[ -x "$target_folder/debug/praline" && -d tests/clients/node_modules ]]; then

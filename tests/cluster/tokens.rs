@@ -192,6 +192,17 @@ async fn the_manual_s_proxy_gives_tls_and_no_local_rights() {
             curl(&path, &["-d", r#"{"id":1,"method":"cluster_devKeys"}"#]).await,
             "4100",
         ),
+        (
+            curl(
+                &path,
+                &[
+                    "-d",
+                    r#"{"id":1,"method":"branch_create","params":[{"name":"a"}]}"#,
+                ],
+            )
+            .await,
+            &format!("https://chain.example:{front}{path}/branch/a"),
+        ),
         (curl(&path, &upgrade).await, "Content-Length: 0"),
     ] {
         assert!(answer.contains(expected), "{expected}: {answer}");
