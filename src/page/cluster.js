@@ -46,7 +46,7 @@ export function watchCluster() {
 }
 
 function hear(url) {
-  if (stops.has(url) || performance.now() - (tried.get(url) ?? -RETRY_MS) < RETRY_MS) return;
+  if (via.isRevoked || stops.has(url) || performance.now() - (tried.get(url) ?? -RETRY_MS) < RETRY_MS) return;
   tried.set(url, performance.now());
   const tell = (view) => {
     if (!view) stops.delete(url);
@@ -130,6 +130,7 @@ function finish() {
 /** Describes the current service of the cluster for clients. */
 export function verdict() {
   const { members, leader, blocked } = cluster;
+  if (via.isRevoked) return { title: 'The token was revoked', detail: 'Open the page with another one.', tone: 'bad' };
   if (!members.length) return { title: 'Connecting to the cluster', detail: '' };
   const voters = members.filter((member) => member.voter);
   const sick = members.filter((member) => !isWell(member));

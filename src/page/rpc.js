@@ -12,7 +12,7 @@
 export const home = location.origin + location.pathname;
 
 /** The node for the page's requests: the one that served it, or another one during an outage. `cluster.js` selects it. */
-export const via = { url: home };
+export const via = { url: home, isRevoked: false };
 
 const nodes = new Map(); // by address
 
@@ -37,6 +37,7 @@ export class RpcError extends Error {
 
 const resultOf = ({ result, error }) => (error ? Promise.reject(new RpcError(error)) : result);
 
+const REVOKED = 'the token was revoked'; // the node's reason for closing a WebSocket
 const TIMEOUT_MS = 12_000;
 const BATCH = 200; // calls that travel together
 
@@ -64,7 +65,10 @@ class Port {
       if (params) listener(params.result);
       else if (error) socket.close();
     };
-    socket.onclose = () => listener(null);
+    socket.onclose = ({ reason }) => {
+      if (reason === REVOKED) via.isRevoked = true;
+      listener(null);
+    };
     return () => {
       socket.onclose = null;
       socket.close();
