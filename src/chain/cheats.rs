@@ -212,6 +212,7 @@ impl Chain {
         }
         let (state, diff) = overlay.finish();
         self.state = state;
+        self.pool.follow(&self.state, &diff);
         changes.diffs.push((self.version, diff));
         if let Cheat::SetNonce { address, nonce } = cheat {
             self.pool.remove_stale(*address, *nonce);

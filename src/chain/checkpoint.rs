@@ -286,18 +286,14 @@ impl Chain {
         let percent = spec.dev.price_bump_percent;
         let origin = (archive, base.as_deref());
         let live = snapshots(wire.snapshots, &state, wire.version, origin, percent)?;
-        let pool = Pool::decode(&wire.pool).map_err(malformed)?;
         Ok(Self {
             genesis_hash: configured,
             head: head(&wire.head, base.as_deref())?,
             hashes: wire.hashes.into_iter().collect(),
-            pool: pool.with_price_bump(percent),
+            pool: pool(&wire.pool, &state, percent)?,
             state,
             settings: wire.settings,
-            snapshots: Snapshots {
-                live,
-                next_id: wire.next_snapshot,
-            },
+            snapshots: Snapshots::new(live, wire.next_snapshot),
             sessions: Sessions::from_list(wire.sessions),
             tokens: wire.tokens,
             kv_entries: wire.kv_entries.into_iter().collect(),
@@ -330,15 +326,19 @@ fn snapshots(
             head: head(&wire.head, fork)?,
             hashes: wire.hashes.into_iter().collect(),
             state: state.clone(),
-            pool: Pool::decode(&wire.pool)
-                .map_err(malformed)?
-                .with_price_bump(price_bump_percent),
+            pool: pool(&wire.pool, &state, price_bump_percent)?,
             next_block: wire.next_block,
             version,
         };
         live.insert(id, snapshot);
     }
     Ok(live)
+}
+
+fn pool(bytes: &[u8], state: &State, price_bump_percent: u64) -> Result<Pool, CheckpointError> {
+    let mut pool = Pool::decode(bytes).map_err(malformed)?;
+    pool.follow_all(state);
+    Ok(pool.with_price_bump(price_bump_percent))
 }
 
 fn wire(snapshot: &Snapshot) -> WireSnapshot {

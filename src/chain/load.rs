@@ -271,6 +271,7 @@ impl Chain {
         if let Some(overlay) = overlay {
             let (state, diff) = overlay.finish();
             self.state = state;
+            self.pool.follow(&self.state, &diff);
             changes.diffs.push((self.version, diff));
         }
     }

@@ -110,6 +110,7 @@ impl Chain {
                 chain.version = last_version(&block, history)?;
                 chain.state = history.state(&self.state, self.version, chain.version)?;
                 chain.state.settle();
+                chain.pool.follow_all(&chain.state);
                 chain.set_older_head(&block, history)?;
                 break;
             }
@@ -136,6 +137,7 @@ impl Chain {
         changes.add_later_facts(&self.state, state_version);
         self.state = history.state(&self.state, self.version - 1, state_version)?;
         self.state.settle();
+        self.pool.follow_all(&self.state);
         changes.revert = Some(RevertPoint {
             block_number: target.header.number,
             version: state_version,

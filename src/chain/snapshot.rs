@@ -24,14 +24,13 @@ pub const SNAPSHOTS_MAX: usize = 16_384;
 pub(super) struct Snapshots {
     pub(super) live: imbl::OrdMap<u64, Snapshot>,
     pub(super) next_id: u64,
+    /// The sum of their pools, bytes.
+    pub(super) pool_bytes: usize,
 }
 
 impl Default for Snapshots {
     fn default() -> Self {
-        Self {
-            live: imbl::OrdMap::new(),
-            next_id: 1,
-        }
+        Self::new(imbl::OrdMap::new(), 1)
     }
 }
 
@@ -77,18 +76,29 @@ impl NextBlock {
 }
 
 impl Snapshots {
+    pub(super) fn new(live: imbl::OrdMap<u64, Snapshot>, next_id: u64) -> Self {
+        Self {
+            pool_bytes: live.values().map(|it| pool_size(&it.pool)).sum(),
+            live,
+            next_id,
+        }
+    }
+
     /// Adds a snapshot and returns its id.
     pub(super) fn take(&mut self, snapshot: Snapshot) -> u64 {
         let id = self.next_id;
         self.next_id += 1;
+        self.pool_bytes += pool_size(&snapshot.pool);
         self.live.insert(id, snapshot);
         id
     }
 
     /// Makes room for a plain `Cheat::Snapshot`.
     pub(super) fn make_room(&mut self) {
-        if self.live.len() >= SNAPSHOTS_MAX {
-            self.live = self.live.without_min().1;
+        if self.live.len() >= SNAPSHOTS_MAX
+            && let Some(oldest) = self.live.get_min().map(|(id, _)| *id)
+        {
+            self.remove(oldest);
         }
     }
 
@@ -98,14 +108,22 @@ impl Snapshots {
         let later = self.live.iter().rev();
         let later = later.take_while(|(_, snapshot)| snapshot.version > version);
         for id in later.map(|(id, _)| *id).collect::<Vec<_>>() {
-            self.live.remove(&id);
+            self.remove(id);
         }
     }
 
     /// Removes a snapshot and all later ones, and returns it.
     pub(super) fn revert(&mut self, id: u64) -> Option<Snapshot> {
+        let snapshot = self.remove(id)?;
+        for (_, later) in take_above(&mut self.live, id) {
+            self.pool_bytes -= pool_size(&later.pool);
+        }
+        Some(snapshot)
+    }
+
+    fn remove(&mut self, id: u64) -> Option<Snapshot> {
         let snapshot = self.live.remove(&id)?;
-        take_above(&mut self.live, id);
+        self.pool_bytes -= pool_size(&snapshot.pool);
         Some(snapshot)
     }
 }
@@ -115,16 +133,18 @@ const POOL_BYTES_MAX: usize = 256 << 20;
 /// The memory of a transaction besides its bytes. After a restart, the snapshots do not share their transactions.
 const TRANSACTION_BYTES: usize = 1024;
 
+fn pool_size(pool: &Pool) -> usize {
+    pool.bytes() + pool.len() * TRANSACTION_BYTES
+}
+
 impl super::Chain {
     /// Checks that a snapshot with the current pool fits into the checkpoints.
     pub(super) fn check_snapshot_room(&self) -> Result<(), Rejection> {
         if self.pool.is_empty() {
             return Ok(());
         }
-        let live = self.snapshots.live.iter();
-        let size = |pool: &Pool| pool.bytes() + pool.len() * TRANSACTION_BYTES;
-        let held: usize = live.map(|(_, snapshot)| size(&snapshot.pool)).sum();
-        if held + size(&self.pool) <= POOL_BYTES_MAX {
+        let held = self.snapshots.pool_bytes;
+        if held + pool_size(&self.pool) <= POOL_BYTES_MAX {
             return Ok(());
         }
         Err(Rejection::InvalidValue(format!(

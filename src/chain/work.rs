@@ -11,6 +11,8 @@ pub enum Work {
     Step,
     /// A system call that the EVM executes (EIP-2935, 4788, 7002, 7251).
     SystemCall,
+    /// A look at one sender of the pool, for a block.
+    Sender,
 }
 
 #[cfg(any(test, feature = "test-utils"))]
@@ -19,7 +21,7 @@ mod counts {
     use std::cell::Cell;
 
     thread_local! {
-        static COUNTS: [Cell<u64>; 3] = const { [Cell::new(0), Cell::new(0), Cell::new(0)] };
+        static COUNTS: [Cell<u64>; 4] = const { [const { Cell::new(0) }; 4] };
     }
 
     pub(super) fn add(work: Work) {

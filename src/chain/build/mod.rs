@@ -110,7 +110,8 @@ impl Chain {
         forks.rules(self.head.header.number + 1, timestamp, merged)
     }
 
-    /// Builds the next block from the best transactions of `pool`, as many as fit, without changing the chain.
+    /// Builds the next block from the best transactions of `pool`, as many as fit, without changing the chain. The pool
+    /// must have this chain's nonces, from its insertions or from [`Pool::follow`].
     pub fn build_block(&self, pool: &Pool, timestamp: u64) -> Result<BuiltBlock, ExecutionError> {
         self.build_block_within(pool, timestamp, None)
     }
@@ -147,7 +148,7 @@ impl Chain {
 
     /// Returns the transactions of `pool` that a block with this header can take.
     fn ready_in(&self, pool: &Pool, header: &Header) -> Result<ReadyTransactions, StateError> {
-        pool.ready(
+        pool.ready_now(
             |sender| self.nonce(sender),
             header.base_fee_per_gas.unwrap_or_default(),
             self.spec.order,

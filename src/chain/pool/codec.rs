@@ -26,9 +26,7 @@ impl Pool {
     /// Encodes the pool. Equal pools have equal bytes.
     pub fn encode(&self) -> Vec<u8> {
         let transactions = self
-            .senders
-            .values()
-            .flat_map(|queue| queue.values())
+            .all()
             .map(|waiting| (waiting.arrival, waiting.transaction.to_bytes().into()))
             .collect();
         let stored = StoredPool {
@@ -44,7 +42,7 @@ impl Pool {
         bytes
     }
 
-    /// Decodes the bytes of [`Pool::encode`].
+    /// Decodes the bytes of [`Pool::encode`]. They lack the nonces of the accounts, which a chain adds.
     pub fn decode(bytes: &[u8]) -> Result<Self, PoolDecodeError> {
         let Some((&FORMAT, rest)) = bytes.split_first() else {
             return Err(PoolDecodeError("unknown format".into()));
@@ -76,10 +74,7 @@ impl Pool {
         self.bytes += waiting.transaction.size();
         self.index
             .insert(*waiting.transaction.hash(), (sender, nonce));
-        self.senders
-            .entry(sender)
-            .or_default()
-            .insert(nonce, waiting);
+        self.change(sender, |queue| queue.insert(nonce, waiting));
     }
 }
 

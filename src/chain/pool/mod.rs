@@ -4,10 +4,12 @@
 //! are passed in as arguments, and [`validate`] holds the rules of admission. The rules for order and replacement are
 //! those of geth's `legacypool` and `blobpool`.
 //!
-//! *Invariant.* The pool depends on the order of insertions alone, not on hash order or a clock. A transaction is in
-//! both its sender's queue and the index, or in neither.
+//! *Invariants.* The pool depends on the order of insertions alone, not on hash order or a clock. A transaction is in
+//! both its sender's queue and the index, or in neither. Whoever changes the state tells the pool ([`Pool::follow`]),
+//! so a block need not look at the senders that wait behind a gap or for a lower base fee.
 
 mod codec;
+mod queue;
 mod ready;
 #[cfg(test)]
 mod tests;
@@ -16,14 +18,15 @@ pub mod validate;
 use super::{
     Rejection,
     spec::{Order, PRICE_BUMP_PERCENT},
-    state::StateError,
+    state::{State, StateDiff, StateError},
     transaction::SignedTransaction,
 };
 use alloy::{
     consensus::Transaction as _,
     primitives::{Address, B256},
 };
-use imbl::{OrdMap, ordmap::DiffItem};
+use imbl::{OrdMap, OrdSet, ordmap::DiffItem};
+use queue::Queue;
 use std::sync::Arc;
 
 pub use codec::PoolDecodeError;
@@ -46,6 +49,10 @@ const BLOB_PRICE_BUMP_PERCENT: u128 = 100;
 pub struct Pool {
     senders: OrdMap<Address, Queue>,
     index: OrdMap<B256, (Address, u64)>,
+    /// The senders whose next transaction is here, by the highest base fee that it pays.
+    ready: OrdSet<(u128, Address)>,
+    /// The number of transactions without a nonce gap before them.
+    pending: usize,
     /// The number of the next insertion.
     next_arrival: u64,
     bytes: usize,
@@ -55,9 +62,6 @@ pub struct Pool {
     /// The percentage that a log entry has set. It overrides the config's, and is stored.
     pub(crate) changed_price_bump: Option<u64>,
 }
-
-/// The transactions of one sender, by nonce.
-type Queue = OrdMap<u64, Waiting>;
 
 /// A transaction in the pool.
 #[derive(Clone, Debug)]
@@ -93,10 +97,7 @@ impl Pool {
                 got: nonce,
             });
         }
-        let queue = self.senders.get(&sender);
-        let old = queue
-            .and_then(|queue| queue.get(&nonce))
-            .map(|waiting| &waiting.transaction);
+        let old = self.by_nonce(sender, nonce);
         let freed = match old {
             Some(old) if !self.outbids(&transaction, old) => {
                 return Err(Rejection::ReplacementUnderpriced);
@@ -119,13 +120,14 @@ impl Pool {
         self.index.insert(*transaction.hash(), (sender, nonce));
         let arrival = self.next_arrival;
         self.next_arrival += 1;
-        self.senders.entry(sender).or_default().insert(
-            nonce,
-            Waiting {
-                transaction,
-                arrival,
-            },
-        );
+        let waiting = Waiting {
+            transaction,
+            arrival,
+        };
+        self.change(sender, |queue| {
+            queue.set_account_nonce(account_nonce);
+            queue.insert(nonce, waiting);
+        });
         Ok(replaced)
     }
 
@@ -137,37 +139,58 @@ impl Pool {
 
     /// Returns the transaction of `sender` with this nonce.
     pub fn by_nonce(&self, sender: Address, nonce: u64) -> Option<&Arc<SignedTransaction>> {
-        self.senders
-            .get(&sender)?
-            .get(&nonce)
-            .map(|waiting| &waiting.transaction)
+        let waiting = self.waiting_of(sender)?.get(&nonce)?;
+        Some(&waiting.transaction)
     }
 
     /// Removes a transaction. The sender's later ones stay and are queued until the gap is closed.
     pub fn remove(&mut self, hash: &B256) -> Option<Arc<SignedTransaction>> {
         let (sender, nonce) = *self.index.get(hash)?;
-        self.take(sender, nonce)
+        let waiting = self.change(sender, |queue| queue.remove(nonce))?;
+        Some(self.forget(waiting))
     }
 
     /// Removes all transactions of one sender.
     pub fn remove_sender(&mut self, sender: Address) -> Vec<Arc<SignedTransaction>> {
-        let Some(queue) = self.senders.remove(&sender) else {
-            return Vec::new();
-        };
-        queue
-            .into_iter()
-            .map(|(_, waiting)| self.forget(waiting))
-            .collect()
+        let queue = self.change(sender, std::mem::take);
+        let all = queue.by_nonce().values();
+        all.map(|waiting| self.forget(waiting.clone())).collect()
     }
 
     /// Removes the transactions of `sender` with a nonce below `account_nonce`.
     pub fn remove_stale(&mut self, sender: Address, account_nonce: u64) {
-        while let Some(nonce) = self
-            .first_nonce(sender)
-            .filter(|nonce| *nonce < account_nonce)
-        {
-            self.take(sender, nonce);
+        if !self.senders.contains_key(&sender) {
+            return;
         }
+        let stale = self.change(sender, |queue| {
+            queue.set_account_nonce(account_nonce);
+            queue.remove_stale()
+        });
+        for waiting in stale {
+            self.forget(waiting);
+        }
+    }
+
+    /// Takes over the nonces of the accounts that a step has changed. `state` is the one after it.
+    pub fn follow(&mut self, state: &State, diff: &StateDiff) {
+        for address in diff.accounts.keys() {
+            if self.senders.contains_key(address) {
+                self.follow_sender(state, *address);
+            }
+        }
+    }
+
+    /// Takes over the nonces of all senders, from a state whose difference is not known.
+    pub(crate) fn follow_all(&mut self, state: &State) {
+        for sender in self.senders.clone().keys() {
+            self.follow_sender(state, *sender);
+        }
+    }
+
+    fn follow_sender(&mut self, state: &State, sender: Address) {
+        // A fork has read each sender's account for its admission.
+        let nonce = state.stored_account(sender).map_or(0, |it| it.nonce);
+        self.change(sender, |queue| queue.set_account_nonce(nonce));
     }
 
     /// Removes all transactions. Later insertions still continue the numbering.
@@ -185,6 +208,11 @@ impl Pool {
         self.index.len()
     }
 
+    /// Returns the number of transactions without a nonce gap before them.
+    pub fn pending_len(&self) -> usize {
+        self.pending
+    }
+
     /// Returns the sum of all transactions in bytes, blobs included.
     pub fn bytes(&self) -> usize {
         self.bytes
@@ -197,9 +225,7 @@ impl Pool {
 
     /// Returns all transactions, by sender and nonce.
     pub fn iter(&self) -> impl Iterator<Item = &Arc<SignedTransaction>> {
-        self.senders
-            .values()
-            .flat_map(|queue| queue.values().map(|waiting| &waiting.transaction))
+        self.all().map(|waiting| &waiting.transaction)
     }
 
     /// Returns the transactions that an earlier pool lacks, in the order of their arrival; `None` if it has others. The
@@ -210,7 +236,7 @@ impl Pool {
             let DiffItem::Add(_, (sender, nonce)) = change else {
                 return None;
             };
-            added.push(self.senders.get(sender)?.get(nonce)?);
+            added.push(self.waiting_of(*sender)?.get(nonce)?);
         }
         // Otherwise one was removed and added again, which changes the order.
         let count = self.next_arrival.checked_sub(earlier.next_arrival)?;
@@ -221,8 +247,7 @@ impl Pool {
 
     /// Returns the transactions of one sender, by nonce.
     pub fn of_sender(&self, sender: Address) -> impl Iterator<Item = &Arc<SignedTransaction>> {
-        self.senders
-            .get(&sender)
+        self.waiting_of(sender)
             .into_iter()
             .flat_map(|queue| queue.values().map(|waiting| &waiting.transaction))
     }
@@ -233,7 +258,7 @@ impl Pool {
         sender: Address,
         nonces: std::ops::Range<u64>,
     ) -> impl Iterator<Item = &Arc<SignedTransaction>> {
-        let queue = self.senders.get(&sender).filter(|_| !nonces.is_empty());
+        let queue = self.waiting_of(sender).filter(|_| !nonces.is_empty());
         queue
             .into_iter()
             .flat_map(move |queue| queue.range(nonces.clone()))
@@ -259,36 +284,34 @@ impl Pool {
         Ok(all.filter_map(|(pending, transaction)| (!pending).then_some(transaction)))
     }
 
-    /// Returns an iterator over the transactions that a block can take; see [`ReadyTransactions`].
+    /// Returns an iterator over the transactions that a block can take with any nonces, at the cost of a step for each
+    /// sender; see [`ReadyTransactions`].
     pub fn ready(
         &self,
         account_nonce: impl Fn(Address) -> Result<u64, StateError>,
         base_fee: u64,
         order: Order,
     ) -> Result<ReadyTransactions, StateError> {
-        ReadyTransactions::new(self.senders.clone(), account_nonce, base_fee, order)
+        let senders = self.senders.keys().copied();
+        ReadyTransactions::new(self, senders, account_nonce, base_fee, order)
+    }
+
+    /// Does the same on the state that the pool follows, where only the senders with such a transaction cost a step.
+    pub(crate) fn ready_now(
+        &self,
+        account_nonce: impl Fn(Address) -> Result<u64, StateError>,
+        base_fee: u64,
+        order: Order,
+    ) -> Result<ReadyTransactions, StateError> {
+        let paying = self.ready.range((u128::from(base_fee), Address::ZERO)..);
+        let senders = paying.map(|(_, sender)| *sender);
+        ReadyTransactions::new(self, senders, account_nonce, base_fee, order)
     }
 
     /// Returns the nonce after the last transaction of `sender` without a gap before it.
     pub fn next_nonce(&self, sender: Address, account_nonce: u64) -> u64 {
-        let Some(queue) = self.senders.get(&sender) else {
-            return account_nonce;
-        };
-        // The common case needs no iteration: no stale transaction and no gap.
-        if let (Some((first, _)), Some((last, _))) = (queue.get_min(), queue.get_max())
-            && *first == account_nonce
-            && last - first + 1 == queue.len() as u64
-        {
-            return last.saturating_add(1);
-        }
-        let mut next = account_nonce;
-        for (nonce, _) in queue.range(account_nonce..) {
-            if *nonce != next {
-                break;
-            }
-            next = next.saturating_add(1);
-        }
-        next
+        let queue = self.senders.get(&sender);
+        queue.map_or(account_nonce, |queue| queue.gap_from(account_nonce))
     }
 
     /// Returns each transaction, and whether there is no nonce gap before it.
@@ -302,25 +325,40 @@ impl Pool {
         let queues = self.senders.values().zip(first_gaps);
         Ok(queues.flat_map(|(queue, first_gap)| {
             queue
+                .by_nonce()
                 .iter()
                 .map(move |(nonce, waiting)| (*nonce < first_gap, &waiting.transaction))
         }))
     }
 
-    fn first_nonce(&self, sender: Address) -> Option<u64> {
-        self.senders
-            .get(&sender)?
-            .get_min()
-            .map(|(nonce, _)| *nonce)
+    fn all(&self) -> impl Iterator<Item = &Waiting> {
+        let queues = self.senders.values();
+        queues.flat_map(|queue| queue.by_nonce().values())
     }
 
-    fn take(&mut self, sender: Address, nonce: u64) -> Option<Arc<SignedTransaction>> {
-        let queue = self.senders.get_mut(&sender)?;
-        let waiting = queue.remove(&nonce)?;
-        if queue.is_empty() {
+    fn waiting_of(&self, sender: Address) -> Option<&OrdMap<u64, Waiting>> {
+        self.senders.get(&sender).map(Queue::by_nonce)
+    }
+
+    /// Changes a sender's queue, and what the pool knows of all queues.
+    fn change<T>(&mut self, sender: Address, change: impl FnOnce(&mut Queue) -> T) -> T {
+        let queue = self.senders.entry(sender).or_default();
+        let (pending, old_cap) = (queue.pending_len(), queue.next_fee_cap());
+        let result = change(queue);
+        self.pending = self.pending - pending + queue.pending_len();
+        let new_cap = queue.next_fee_cap();
+        if queue.by_nonce().is_empty() {
             self.senders.remove(&sender);
         }
-        Some(self.forget(waiting))
+        if new_cap != old_cap {
+            if let Some(cap) = old_cap {
+                self.ready.remove(&(cap, sender));
+            }
+            if let Some(cap) = new_cap {
+                self.ready.insert((cap, sender));
+            }
+        }
+        result
     }
 
     fn forget(&mut self, waiting: Waiting) -> Arc<SignedTransaction> {

@@ -1,7 +1,11 @@
 //! The order in which a block takes transactions from the pool.
 
-use super::{Queue, SignedTransaction, Waiting};
-use crate::{spec::Order, state::StateError};
+use super::{Pool, Queue, SignedTransaction, Waiting};
+use crate::{
+    spec::Order,
+    state::StateError,
+    work::{self, Work},
+};
 use alloy::primitives::Address;
 use imbl::OrdMap;
 use std::{cmp::Reverse, collections::BTreeSet, collections::BinaryHeap, sync::Arc};
@@ -9,8 +13,8 @@ use std::{cmp::Reverse, collections::BTreeSet, collections::BinaryHeap, sync::Ar
 /// An iterator over the transactions that a block can take. It returns each sender's transactions by nonce, without a
 /// gap. A transaction whose fee cap is below the base fee is skipped, with its successors.
 ///
-/// It is a heap over the senders. The start costs one step per sender, and each transaction the logarithm of that, so a
-/// full block pays only for what it took.
+/// It is a heap over the senders. The start costs one step for each sender that is ready, and each transaction the
+/// logarithm of that.
 #[derive(Debug)]
 pub struct ReadyTransactions {
     senders: OrdMap<Address, Queue>,
@@ -32,23 +36,20 @@ struct Candidate {
 
 impl ReadyTransactions {
     pub(super) fn new(
-        senders: OrdMap<Address, Queue>,
+        pool: &Pool,
+        senders: impl Iterator<Item = Address>,
         account_nonce: impl Fn(Address) -> Result<u64, StateError>,
         base_fee: u64,
         order: Order,
     ) -> Result<Self, StateError> {
         let mut heads = Vec::new();
-        for (sender, queue) in &senders {
-            let pays = |waiting: &Waiting| waiting.transaction.effective_tip(base_fee).is_some();
-            // This check of the fees is cheaper than reading the account's nonce.
-            if queue.len() == 1 && !queue.values().all(pays) {
-                continue;
-            }
-            let nonce = account_nonce(*sender)?;
-            heads.extend(candidate(queue, *sender, nonce, base_fee, order));
+        for sender in senders {
+            work::count(Work::Sender);
+            let (nonce, queue) = (account_nonce(sender)?, pool.senders.get(&sender));
+            heads.extend(queue.and_then(|it| candidate(it, sender, nonce, base_fee, order)));
         }
         Ok(Self {
-            senders,
+            senders: pool.senders.clone(),
             heads: heads.into(),
             skipped: BTreeSet::new(),
             base_fee,
@@ -84,6 +85,7 @@ impl Iterator for ReadyTransactions {
                 self.heads.push(next);
             }
             return queue
+                .by_nonce()
                 .get(&nonce)
                 .map(|waiting| Arc::clone(&waiting.transaction));
         }
@@ -101,7 +103,7 @@ fn candidate(
     let Waiting {
         transaction,
         arrival,
-    } = queue.get(&nonce)?;
+    } = queue.by_nonce().get(&nonce)?;
     let tip = transaction.effective_tip(base_fee)?;
     let tip = match order {
         Order::Fees => tip,

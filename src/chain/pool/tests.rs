@@ -2,8 +2,13 @@
 
 use super::*;
 use crate::{
-    accounts::impersonate, build::pool_transactions::PoolTransactions,
+    accounts::impersonate,
+    build::pool_transactions::PoolTransactions,
+    command::{Body, Cheat},
     evm::execute::TransactionSource as _,
+    spec::Hardfork,
+    testing::{TestNode, spec},
+    work::{Work, done},
 };
 use alloy::{
     consensus::{TxEip1559, TxEip4844, TxEip4844Variant, TxLegacy, TypedTransaction},
@@ -439,8 +444,13 @@ proptest! {
                 places(pool.ready(nonce_of, base_fee, order).unwrap()),
                 model.ready(base_fee, order)
             );
+            prop_assert_eq!(
+                places(pool.ready_now(nonce_of, base_fee, order).unwrap()),
+                model.ready(base_fee, order)
+            );
         }
         let pending = places(pool.pending(nonce_of).unwrap().cloned()).into_iter().collect::<BTreeSet<_>>();
+        prop_assert_eq!(pool.pending_len(), pending.len());
         prop_assert_eq!(pending, model.ready(0, Order::Fifo).into_iter().collect());
         prop_assert_eq!(
             pool.pending(nonce_of).unwrap().count() + pool.queued(nonce_of).unwrap().count(),
@@ -463,4 +473,28 @@ fn a_blob_transaction_waits_for_a_lower_price_of_blobs() {
         assert_eq!(std::iter::from_fn(|| source.next()).count(), count);
         assert!(source.into_evicted().0.is_empty());
     }
+}
+
+#[test]
+fn a_block_looks_only_at_the_senders_that_are_ready() {
+    let mut node = TestNode::new(spec(Hardfork::LATEST));
+    let behind_gap = (1..=100).map(|from| transaction(from, 1, u128::MAX, 1));
+    let too_cheap = (101..=200).map(|from| transaction(from, 0, 1, 1));
+    node.apply(Body::Admit(behind_gap.chain(too_cheap).collect()));
+    let looks = |node: &mut TestNode| {
+        let before = done(Work::Sender);
+        node.mine(&[]);
+        done(Work::Sender) - before
+    };
+    assert_eq!(looks(&mut node), 0);
+    assert_eq!(node.chain.pool().pending_len(), 100);
+    let (address, nonce) = (sender(7), 1);
+    node.cheat(Cheat::SetNonce { address, nonce });
+    node = node.restarted();
+    assert_eq!(node.chain.pool().pending_len(), 101);
+    let mut rolled_back = node.copied();
+    assert_eq!(looks(&mut node), 1);
+    rolled_back.cheat(Cheat::Rollback { depth: 1 });
+    assert_eq!(rolled_back.chain.pool().pending_len(), 100);
+    assert_eq!(looks(&mut rolled_back), 0);
 }

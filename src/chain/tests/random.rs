@@ -318,6 +318,8 @@ impl Cluster {
             assert_eq!(chain.version, leader.version);
             let pool = |chain: &Chain| chain.pool.iter().map(|tx| *tx.hash()).collect::<Vec<_>>();
             assert_eq!(pool(chain), pool(leader));
+            assert_eq!(chain.pool.pending_len(), leader.pending().unwrap().count());
+            assert_eq!(chain.snapshots.pool_bytes, leader.snapshots.pool_bytes);
             let live = |chain: &Chain| {
                 chain
                     .snapshots

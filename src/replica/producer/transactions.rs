@@ -175,6 +175,7 @@ impl Producer {
                     replies.push(reply);
                 }
             }
+            pool.follow(&built.state, &built.diff);
             self.fact_rounds = 0;
             let body = Body::Blocks(vec![BuiltBlock::proposal(&built)]);
             self.propose(answers, body, vec![built], replies).await;

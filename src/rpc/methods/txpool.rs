@@ -3,6 +3,7 @@
 use crate::{
     answers::too_large,
     call::{Answer, Call},
+    error::RpcError,
     format::{self, Json, Object},
     method::{Method, methods},
 };
@@ -27,10 +28,10 @@ const TRANSACTION_BYTES: usize = 400;
 const LIST_GROWTH: usize = 3;
 
 async fn status(chain: Arc<Chain>) -> Answer {
-    let (pending, queued) = (chain.pending()?.count(), chain.queued()?.count());
+    let pending = chain.pool().pending_len();
     Ok(Json::object(|o| {
         o.quantity("pending", pending);
-        o.quantity("queued", queued);
+        o.quantity("queued", chain.pool().len() - pending);
     }))
 }
 
@@ -73,7 +74,16 @@ pub(super) async fn show(
     write: impl FnOnce(&Chain) -> Answer + Send + 'static,
 ) -> Answer {
     let (chain, limit) = (call.chain().await?, call.limits.response_bytes);
-    let bytes = chain.pool().iter().map(|tx| {
+    check_size(chain.pool().iter(), limit)?;
+    call.run(move || write(&chain)).await
+}
+
+/// Refuses transactions whose answer would have more than `limit` bytes.
+fn check_size<'t>(
+    transactions: impl Iterator<Item = &'t Arc<SignedTransaction>>,
+    limit: usize,
+) -> Result<(), RpcError> {
+    let bytes = transactions.map(|tx| {
         let input = tx.envelope.input().len();
         let lists = tx.envelope.encode_2718_len().saturating_sub(input);
         TRANSACTION_BYTES + 2 * input + LIST_GROWTH * lists
@@ -81,11 +91,13 @@ pub(super) async fn show(
     if bytes.sum::<usize>() > limit {
         return Err(too_large(limit));
     }
-    call.run(move || write(&chain)).await
+    Ok(())
 }
 
 async fn content_from(call: Call, sender: Address) -> Answer {
-    show(call, move |chain| content_of(chain, sender)).await
+    let chain = call.chain().await?;
+    check_size(chain.pool().of_sender(sender), call.limits.response_bytes)?;
+    call.run(move || content_of(&chain, sender)).await
 }
 
 fn content_of(chain: &Chain, sender: Address) -> Answer {

@@ -26,8 +26,8 @@ impl Collector for ChainCollector {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
         let chain = self.0.local();
         let head = number(chain.head().header.number);
-        let pending = chain.pending().map_err(|_| fmt::Error)?.count();
-        let queued = chain.queued().map_err(|_| fmt::Error)?.count();
+        let pending = chain.pool().pending_len();
+        let queued = chain.pool().len() - pending;
         let status = self.0.status();
         for (name, help, value) in [
             ("chain_head_block", "The number of the newest block", head),
