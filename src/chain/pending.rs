@@ -2,7 +2,7 @@
 //!
 //! The same chain at the same time has the same block. For an estimate its state is enough, and that is extended by
 //! the transactions that were added since, if a new block would have them at its end. Any other change builds the
-//! block anew. So does a fork, whose runs collect unknown facts.
+//! block anew. On a fork, a block is kept only if it lacked no fact, and each reader adds the facts that came since.
 
 use super::{
     BuiltBlock, Chain,
@@ -12,7 +12,7 @@ use super::{
     state::State,
     transaction::SignedTransaction,
 };
-use alloy::consensus::Transaction as _;
+use alloy::{consensus::Transaction as _, eips::eip7825::MAX_TX_GAS_LIMIT_OSAKA};
 use parking_lot::Mutex;
 use std::sync::Arc;
 
@@ -28,8 +28,7 @@ struct Kept {
     state: State,
     /// The block, unless the state was extended.
     built: Option<BuiltBlock>,
-    /// The end of the block; `None`: it has left out a transaction of the pool.
-    end: Option<End>,
+    end: End,
 }
 
 /// What decides whether a block takes one more transaction, as its last.
@@ -37,6 +36,8 @@ struct Kept {
 struct End {
     gas_left: u64,
     lowest_tip: u128,
+    /// Whether the block has all transactions without a nonce gap before them.
+    has_all: bool,
 }
 
 impl PendingBlock {
@@ -52,7 +53,8 @@ impl PendingBlock {
             kept.chain.version == chain.version && kept.chain.position == chain.position
         });
         if let Some(built) = same.and_then(|kept| kept.built.clone()) {
-            return Ok(built);
+            let state = built.state.with_facts_of(&chain.state);
+            return Ok(BuiltBlock { state, ..built });
         }
         let is_cancelled = || cancel.is_cancelled();
         let built = chain.build_block_within(
@@ -61,17 +63,18 @@ impl PendingBlock {
             Some(TimeLimit::new(&is_cancelled)),
         )?;
         // A cancelled block lacks transactions, and an empty one is cheap.
-        if chain.fork.is_none() && !chain.pool.is_empty() && !cancel.is_cancelled() {
+        let is_exact = built.missing_facts.is_empty() && !chain.state.has_guessed();
+        if is_exact && !chain.pool.is_empty() && !cancel.is_cancelled() {
             let empty = End {
-                gas_left: built.block.header.gas_limit,
+                gas_left: chain.spec.gas_in_block(built.block.header.gas_limit),
                 lowest_tip: u128::MAX,
+                has_all: built.block.transactions.len() == chain.pool.pending_len(),
             };
-            let has_all = built.block.transactions.len() == chain.pool.len();
             self.keep(Kept {
                 chain: chain.clone(),
                 timestamp,
                 state: built.state.clone(),
-                end: has_all.then(|| empty.after(&built)),
+                end: empty.after(&built),
                 built: Some(built.clone()),
             });
         }
@@ -97,7 +100,8 @@ impl PendingBlock {
         let kept = self.0.lock().clone()?;
         let other = &kept.chain;
         let is_alike = kept.timestamp == timestamp
-            && chain.fork.is_none()
+            && other.fork.as_ref().map(Arc::as_ptr) == chain.fork.as_ref().map(Arc::as_ptr)
+            && other.state.last_facts() <= chain.state.last_facts()
             && other.head.hash == chain.head.hash
             && other.settings == chain.settings
             && other.state.root() == chain.state.root();
@@ -107,27 +111,46 @@ impl PendingBlock {
     /// Executes the transactions that `chain` has beyond those of `kept`; `None` if the block has to be built anew.
     fn extend(&self, kept: &Kept, chain: &Chain, cancel: &CancelFlag) -> Option<State> {
         let added = chain.pool.added_since(&kept.chain.pool)?;
+        let state = kept.state.clone().with_facts_of(&chain.state);
         if added.is_empty() {
-            return Some(kept.state.clone());
+            return Some(state);
         }
-        let end = kept
-            .end
-            .filter(|end| end.takes(&added, chain, kept.timestamp))?;
-        let midway = Chain {
-            state: kept.state.clone(),
-            ..chain.clone()
+        // A transaction that closes a gap brings older ones with it.
+        if chain.pool.pending_len() != kept.chain.pool.pending_len() + added.len() {
+            return None;
+        }
+        let (state, end) = if kept.end.is_full_for(&added, chain, kept.timestamp) {
+            let has_all = false;
+            (
+                state,
+                End {
+                    has_all,
+                    ..kept.end
+                },
+            )
+        } else if kept.end.takes(&added, chain, kept.timestamp) {
+            let midway = Chain {
+                state,
+                ..chain.clone()
+            };
+            let is_cancelled = || cancel.is_cancelled();
+            let limit = Some(TimeLimit::new(&is_cancelled));
+            let rest = midway.build_block_of(&added, kept.timestamp, limit).ok()?;
+            let end = kept.end.after(&rest);
+            (rest.state, end)
+        } else {
+            return None;
         };
-        let is_cancelled = || cancel.is_cancelled();
-        let limit = Some(TimeLimit::new(&is_cancelled));
-        let rest = midway.build_block_of(&added, kept.timestamp, limit).ok()?;
-        self.keep(Kept {
-            chain: chain.clone(),
-            timestamp: kept.timestamp,
-            state: rest.state.clone(),
-            built: None,
-            end: Some(end.after(&rest)),
-        });
-        Some(rest.state)
+        if !chain.state.has_guessed() {
+            self.keep(Kept {
+                chain: chain.clone(),
+                timestamp: kept.timestamp,
+                state: state.clone(),
+                built: None,
+                end,
+            });
+        }
+        Some(state)
     }
 
     /// Drops the block. After a revert, a pool may get the same transactions in another order.
@@ -154,7 +177,24 @@ impl End {
         Self {
             gas_left: self.gas_left.saturating_sub(header.gas_used),
             lowest_tip: tips.fold(self.lowest_tip, u128::min),
+            ..self
         }
+    }
+
+    /// Returns whether the next block of `chain` meets these transactions last, and has no room for any of them.
+    fn is_full_for(self, added: &[Arc<SignedTransaction>], chain: &Chain, timestamp: u64) -> bool {
+        let header = chain.next_header(timestamp);
+        let base_fee = header.base_fee_per_gas.unwrap_or_default();
+        added.iter().all(|transaction| {
+            let tip = transaction.effective_tip(base_fee).unwrap_or_default();
+            // From Amsterdam on, gas above the cap is of another kind.
+            let gas = transaction.envelope.gas_limit();
+            self.comes_last(tip, chain) && gas.min(MAX_TX_GAS_LIMIT_OSAKA) > self.gas_left
+        })
+    }
+
+    fn comes_last(self, tip: u128, chain: &Chain) -> bool {
+        chain.spec.order == Order::Fifo || tip <= self.lowest_tip
     }
 
     /// Returns whether the next block of `chain` has these transactions last, and in this order.
@@ -162,21 +202,19 @@ impl End {
         let header = chain.next_header(timestamp);
         let most = chain.spec.limits.transactions_per_block;
         // The miner of a block with proof of work would get its reward twice.
-        if !header.difficulty.is_zero() || most.is_some_and(|most| chain.pool.len() > most) {
+        let has_reward = !header.difficulty.is_zero();
+        if !self.has_all || has_reward || most.is_some_and(|most| chain.pool.pending_len() > most) {
             return false;
         }
         let base_fee = header.base_fee_per_gas.unwrap_or_default();
         added.iter().all(|transaction| {
             let tip = transaction.effective_tip(base_fee);
-            let tip = tip.filter(|tip| chain.spec.order == Order::Fifo || *tip <= self.lowest_tip);
+            let tip = tip.filter(|tip| self.comes_last(*tip, chain));
             let gas_left = self.gas_left.checked_sub(transaction.envelope.gas_limit());
             let Some((lowest_tip, gas_left)) = tip.zip(gas_left) else {
                 return false;
             };
-            self = Self {
-                gas_left,
-                lowest_tip,
-            };
+            (self.gas_left, self.lowest_tip) = (gas_left, lowest_tip);
             !transaction.is_blob()
         })
     }

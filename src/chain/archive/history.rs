@@ -110,9 +110,9 @@ impl Archive {
             }
             if let Some((known, kept)) = inner.rewound.nearest(version, head_version)
                 && known.abs_diff(version) < from.abs_diff(version)
-                && !head.is_forked()
+                && kept.forked_at() == head.forked_at()
             {
-                (state, from) = (kept.clone().with_codes_of(head), *known);
+                (state, from) = (kept.clone().with_codes_of(head).informed_by(head), *known);
             }
             // A reader whose head is reverted must not leave its result to others.
             (!inner.is_reverted(head_version)).then(|| self.epoch.load(Ordering::Acquire))
@@ -134,7 +134,7 @@ impl Archive {
 
     /// Corrects the history of folders of format 2. At the first write of a slot whose fact is beside the trie, it has
     /// that fact as the previous value, although the trie had none.
-    fn correct_recorded_facts(
+    pub(super) fn correct_recorded_facts(
         &self,
         diff: &mut StateDiff,
         head: &State,
@@ -275,13 +275,27 @@ impl Archive {
 
     /// Returns an account at version `after`: its value before the first change up to version `until`, or else its
     /// value in `head`, the state of version `until`.
-    pub(super) fn account_at(
+    fn account_at(
         &self,
         address: Address,
         after: u64,
         until: u64,
         head: &State,
     ) -> Result<Option<AccountInfo>, StateError> {
+        match self.account_before_change(address, after, until)? {
+            Some(before) => Ok(before),
+            None => head.account(address),
+        }
+    }
+
+    /// Returns an account before its first change after version `after`, up to version `until`.
+    #[allow(clippy::option_option)] // no change, or no account before it
+    pub(super) fn account_before_change(
+        &self,
+        address: Address,
+        after: u64,
+        until: u64,
+    ) -> Result<Option<Option<AccountInfo>>, StoreError> {
         let (in_memory, stored_until) = {
             let inner = self.read();
             let mut layers = inner.layers_until(until);
@@ -293,18 +307,14 @@ impl Archive {
         // found twice, never missed.
         let first = account_history_key(address, after + 1);
         let last = account_history_key(address, stored_until);
-        match (
-            self.first_stored(Table::AccountHistory, &first, &last)?,
-            in_memory,
-        ) {
-            (Some(bytes), _) => Ok(decode_account(Table::AccountHistory, &bytes)?),
-            (None, Some((_, before))) => Ok(before),
-            (None, None) => head.account(address),
+        match self.first_stored(Table::AccountHistory, &first, &last)? {
+            Some(bytes) => Ok(Some(decode_account(Table::AccountHistory, &bytes)?)),
+            None => Ok(in_memory.map(|(_, before)| before)),
         }
     }
 
     /// Returns a slot at version `after`, like [`Archive::account_at`].
-    pub(super) fn slot_at(
+    fn slot_at(
         &self,
         key: (Address, U256),
         after: u64,
@@ -342,7 +352,7 @@ impl Archive {
     }
 
     /// Returns the value of a slot before its first change after version `after`, up to version `until`.
-    fn slot_before_change(
+    pub(super) fn slot_before_change(
         &self,
         key: (Address, U256),
         after: u64,

@@ -2,10 +2,7 @@
 //! the nearest. A walk over the chain, in either direction, is then linear in all.
 
 use super::Archive;
-use crate::{
-    state::{State, StateError},
-    store::StoreError,
-};
+use crate::{state::State, store::StoreError};
 use std::{collections::VecDeque, sync::atomic::Ordering};
 
 /// The number of kept states, and so of walks that do not slow each other.
@@ -29,10 +26,12 @@ impl Rewound {
 }
 
 impl Archive {
-    /// Keeps a state, unless the history has changed since `epoch`. A fork's old states change with its facts.
+    /// Keeps a state, unless the history has changed since `epoch`, or the state is from before its fork.
     pub(super) fn keep_rewound(&self, epoch: u64, version: u64, state: &State) {
         let mut inner = self.write();
-        if state.is_forked() || self.epoch.load(Ordering::Acquire) != epoch {
+        if state.forked_at().is_some_and(|first| version <= first)
+            || self.epoch.load(Ordering::Acquire) != epoch
+        {
             return;
         }
         let kept = &mut inner.rewound.0;
@@ -44,7 +43,7 @@ impl Archive {
         drop(oldest);
     }
 
-    /// Changes the state at the start of `versions`, which is no fork's, into that at their end.
+    /// Changes the state at the start of `versions` into that at their end.
     pub(super) fn wind_forward(
         &self,
         state: &mut State,
@@ -52,20 +51,18 @@ impl Archive {
         head: &State,
         head_version: u64,
     ) -> Result<(), StoreError> {
-        let stored = |error| match error {
-            StateError::Store(error) => error,
-            other => StoreError::Backend(other.to_string()),
-        };
         let (from, to) = (versions.start, versions.end);
         let mut values = self.changes_since(from, to)?;
+        state.settle_by(to, &mut values);
         for (address, value) in &mut values.accounts {
-            *value = self
-                .account_at(*address, to, head_version, head)
-                .map_err(stored)?;
+            let before = self.account_before_change(*address, to, head_version)?;
+            *value = before.unwrap_or_else(|| head.stored_account(*address));
         }
         for (key, value) in &mut values.storage {
-            *value = self.slot_at(*key, to, head_version, head).map_err(stored)?;
+            let before = self.slot_before_change(*key, to, head_version)?;
+            *value = before.unwrap_or_else(|| head.stored_slot(key.0, key.1));
         }
+        self.correct_recorded_facts(&mut values, head, to)?;
         state.undo(&values);
         Ok(())
     }

@@ -1,6 +1,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod histories;
+mod kept;
 mod members;
 mod start;
 

@@ -84,3 +84,20 @@ fn the_block_is_built_once_for_a_chain_and_a_time() {
         assert_eq!(done(Work::Block), before + 2);
     }
 }
+
+#[test]
+fn neither_a_gap_nor_a_full_block_makes_the_pool_run_again() {
+    let (mut node, pending) = (
+        TestNode::new(spec(Hardfork::LATEST)),
+        PendingBlock::default(),
+    );
+    // Room for three transactions, each of which asks for a million.
+    let gas_limit = 1_050_000;
+    node.cheat(Cheat::SetBlockGasLimit { gas_limit });
+    admit(&mut node, 1, 5);
+    assert!(!is_extended(&pending, &node.chain));
+    for nonce in 0..6 {
+        admit(&mut node, 0, nonce);
+        assert!(is_extended(&pending, &node.chain), "{nonce}");
+    }
+}

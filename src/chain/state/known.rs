@@ -11,7 +11,7 @@
 //! ([`State::informed_by`]): its trie lacks them, and they are read beside it.
 
 use super::{
-    AccountInfo, MissingValue, State, StateError,
+    AccountInfo, MissingValue, State, StateDiff, StateError,
     leaf::{Account, Slot, hashed_address, hashed_slot},
 };
 use crate::facts::{FactKey, Facts, MissingFacts};
@@ -141,6 +141,18 @@ impl State {
     pub(crate) fn is_collecting(&self) -> bool {
         let known = self.known.as_ref();
         known.is_some_and(|known| known.missing.is_some())
+    }
+
+    /// Returns whether a read of this state, or of a clone, was answered with a guess.
+    pub(crate) fn has_guessed(&self) -> bool {
+        let missing = self.known.as_ref().and_then(|it| it.missing.as_ref());
+        missing.is_some_and(|missing| !missing.is_empty())
+    }
+
+    /// Returns the version of the newest facts.
+    pub(crate) fn last_facts(&self) -> Option<u64> {
+        let known = self.known.as_ref()?;
+        known.index.lists.get_max().map(|(version, _)| *version)
     }
 
     /// Returns whether the fact is not known.
@@ -368,6 +380,28 @@ impl State {
             self.codes = later.codes.clone();
         }
         self
+    }
+
+    /// Returns this state, which is built on an earlier `base`, as if it were built on the present one. The facts since
+    /// must not have changed the root of `base`.
+    #[must_use]
+    pub(crate) fn with_facts_of(mut self, base: &Self) -> Self {
+        self.known.clone_from(&base.known);
+        self
+    }
+
+    /// Prepares a step to a later version: adds the keys of the facts up to it to `keys`, which the caller then sets to
+    /// their values in that version's trie.
+    pub(crate) fn settle_by(&mut self, version: u64, keys: &mut StateDiff) {
+        let Some(known) = &mut self.known else { return };
+        let lists = known.index.lists_after(known.settled);
+        for (_, facts) in lists.take_while(|(learned, _)| **learned <= version) {
+            let accounts = facts.accounts.iter().map(|it| (it.0, None));
+            keys.accounts.extend(accounts);
+            let slots = facts.slots.iter().map(|it| ((it.0, it.1), U256::ZERO));
+            keys.storage.extend(slots);
+        }
+        known.settled = known.settled.max(version);
     }
 
     /// Puts the facts into the trie that are only beside it.
