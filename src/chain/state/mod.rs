@@ -137,6 +137,18 @@ impl State {
         slots.filter(|(slot, _)| *slot != OWN_STORAGE)
     }
 
+    /// Returns those of them whose hashes are not below `first`.
+    pub fn storage_from(
+        &self,
+        address: Address,
+        first: B256,
+    ) -> impl Iterator<Item = (U256, U256)> + '_ {
+        let slots = self.leaf(address).map(|it| it.storage.iter_from(first));
+        let slots = slots.into_iter().flatten();
+        let slots = slots.map(|(_, slot)| (slot.slot, slot.value));
+        slots.filter(|(slot, _)| *slot != OWN_STORAGE)
+    }
+
     /// Returns all slots of an account in the trie, in the order of their hashes.
     fn stored_storage_of(&self, address: Address) -> impl Iterator<Item = (U256, U256)> + '_ {
         let slots = self.leaf(address).map(|account| account.storage.iter());

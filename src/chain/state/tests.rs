@@ -279,3 +279,20 @@ fn a_missing_code_is_an_error_and_not_an_empty_code() {
     ));
     assert!(state.code(KECCAK256_EMPTY).unwrap().is_empty());
 }
+
+#[test]
+fn a_walk_over_a_storage_begins_at_any_hash() {
+    let address = Address::repeat_byte(1);
+    let hash = |slot: u64| alloy::primitives::keccak256(U256::from(slot).to_be_bytes::<32>());
+    for count in [0, 1, 2, 200] {
+        let mut builder = StateBuilder::default();
+        let slots = (0..count).map(|slot: u64| (U256::from(slot), U256::from(1)));
+        builder.add_account(address, AccountInfo::default(), slots);
+        let state = builder.finish();
+        for first in (0..400).map(hash) {
+            let all = state.storage_of(address);
+            let wanted = all.filter(|(slot, _)| hash(slot.to()) >= first);
+            assert!(state.storage_from(address, first).eq(wanted));
+        }
+    }
+}

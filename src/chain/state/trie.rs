@@ -126,6 +126,11 @@ impl<V> Trie<V> {
     pub(super) fn iter(&self) -> impl Iterator<Item = (&B256, &V)> {
         iter::Iter::new(self.root.as_deref())
     }
+
+    /// Returns those from the key `first` on.
+    pub(super) fn iter_from(&self, first: B256) -> impl Iterator<Item = (&B256, &V)> {
+        iter::Iter::from_key(self.root.as_deref(), &first)
+    }
 }
 
 impl<V: TrieValue> Trie<V> {

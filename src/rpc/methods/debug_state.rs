@@ -87,7 +87,7 @@ async fn storage_range_at(
             )));
         }
         let range = with_block(view, &block, |block| {
-            let stored = before.storage_of(address);
+            let stored = before.storage_from(address, first);
             let page = (first, limit);
             Ok(position::storage_before(
                 block, index, address, stored, page, limits,

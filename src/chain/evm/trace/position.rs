@@ -64,7 +64,7 @@ pub fn account_after(
 }
 
 /// Returns up to `limit` slots of an account before a transaction, from the hash `first` on (`debug_storageRangeAt`,
-/// geth). `stored`: the account's slots before the block.
+/// geth). `stored`: the account's slots before the block, in the order of their hashes; only a page of them is read.
 pub fn storage_before(
     block: &TracedBlock<'_>,
     index: u64,
@@ -79,11 +79,16 @@ pub fn storage_before(
     let (_, database) = replay.parts();
     let mut slots: BTreeMap<B256, (U256, U256)> = BTreeMap::new();
     let hash = |slot: U256| keccak256(slot.to_be_bytes::<32>());
-    if !database.is_emptied(address) {
-        slots.extend(stored.map(|(slot, value)| (hash(slot), (slot, value))));
-    }
     for (slot, value) in database.known_slots(address) {
         slots.insert(hash(slot), (slot, value));
+    }
+    if !database.is_emptied(address) {
+        // The block may have removed as many as it has touched.
+        let most = limit.saturating_add(slots.len() + 1);
+        let stored = stored.map(|(slot, value)| (hash(slot), (slot, value)));
+        for (key, slot) in stored.skip_while(|(key, _)| *key < first).take(most) {
+            slots.entry(key).or_insert(slot);
+        }
     }
     slots.retain(|key, (_, value)| *key >= first && !value.is_zero());
     let next = slots.keys().nth(limit).copied();

@@ -1,6 +1,9 @@
 //! Iterates over a trie in the order of its keys.
 
-use super::{Kind, Node};
+use super::{
+    Kind, Node,
+    path::{common_nibbles, nibble},
+};
 use alloy::primitives::B256;
 use std::slice;
 
@@ -17,6 +20,32 @@ impl<'a, V> Iter<'a, V> {
             next: root,
             above: Vec::new(),
         }
+    }
+
+    /// Begins at the lowest key that is not below `first`.
+    pub(super) fn from_key(root: Option<&'a Node<V>>, first: &B256) -> Self {
+        let (mut iter, mut next, mut depth) = (Self::new(None), root, 0);
+        while let Some(node) = next {
+            next = match &node.kind {
+                Kind::Branch(children) => {
+                    let index = nibble(first, depth);
+                    iter.above.push(children[index + 1..].iter());
+                    depth += 1;
+                    children[index].as_deref()
+                }
+                Kind::Extension { key, end, child }
+                    if common_nibbles(key, first) >= usize::from(*end) =>
+                {
+                    depth = usize::from(*end);
+                    Some(&**child)
+                }
+                Kind::Extension { key, .. } | Kind::Leaf { key, .. } => {
+                    iter.next = (key >= first).then_some(node);
+                    None
+                }
+            };
+        }
+        iter
     }
 
     /// Returns the next node to the right of all visited ones.
