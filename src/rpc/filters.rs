@@ -26,7 +26,7 @@ use praline_chain::block::BlockRecord;
 use praline_replica::api::ChainEvent;
 use praline_types::{ByteBudget, Reservation};
 use std::{
-    collections::{HashMap, VecDeque},
+    collections::{BTreeMap, HashMap, VecDeque, btree_map::Entry},
     sync::Arc,
     time::Duration,
 };
@@ -110,11 +110,42 @@ impl Room {
     }
 }
 
+/// What events and requests need to know of all filters, so that neither looks at each of them.
+#[derive(Debug, Default)]
+struct Census {
+    /// The number of filters at each position in the list of events.
+    positions: BTreeMap<u64, usize>,
+    transaction_filters: usize,
+}
+
+impl Census {
+    fn add(&mut self, filter: &Filter) {
+        *self.positions.entry(filter.next).or_default() += 1;
+        self.transaction_filters += usize::from(*filter.kind == FilterKind::Transactions);
+    }
+
+    fn remove(&mut self, filter: &Filter) {
+        if let Entry::Occupied(mut count) = self.positions.entry(filter.next) {
+            *count.get_mut() -= 1;
+            if *count.get() == 0 {
+                count.remove();
+            }
+        }
+        self.transaction_filters -= usize::from(*filter.kind == FilterKind::Transactions);
+    }
+
+    /// Returns the position of the filter that is furthest behind.
+    fn oldest(&self) -> Option<u64> {
+        self.positions.keys().next().copied()
+    }
+}
+
 #[derive(Debug, Default)]
 struct Inner {
     /// Present while there are filters.
     events: Option<Receiver<ChainEvent>>,
     filters: HashMap<String, Filter>,
+    census: Census,
     stored: VecDeque<StoredEvent>,
     /// The number of the oldest event in the list.
     first: u64,
@@ -173,9 +204,7 @@ impl Filters {
     pub(crate) fn tick(&self) {
         let now = self.host.uptime();
         let mut inner = self.current();
-        inner
-            .filters
-            .retain(|_, filter| now.saturating_sub(filter.used) < self.idle);
+        inner.retain(|filter| now.saturating_sub(filter.used) < self.idle);
         inner.drop_read_events();
     }
 
@@ -204,6 +233,7 @@ impl Filters {
             _reservation: reservation,
             _permit: permit,
         };
+        inner.census.add(&filter);
         inner.filters.insert(id.clone(), filter);
         Ok(id)
     }
@@ -216,9 +246,12 @@ impl Filters {
     /// Removes a filter; returns whether it existed.
     pub(crate) fn remove(&self, id: &str) -> bool {
         let mut inner = self.current();
-        let existed = inner.filters.remove(id).is_some();
+        let Some(filter) = inner.filters.remove(id) else {
+            return false;
+        };
+        inner.census.remove(&filter);
         inner.drop_read_events();
-        existed
+        true
     }
 
     /// Returns whether [`Self::changes`] needs a thread of its own.
@@ -242,8 +275,11 @@ impl Filters {
                 .unread(filter)
                 .map(|stored| stored.event.clone())
                 .collect();
+            let inner = &mut *inner;
             if let Some(filter) = inner.filters.get_mut(id) {
+                inner.census.remove(filter);
                 filter.next = end;
+                inner.census.add(filter);
                 filter.used = self.host.uptime();
             }
             inner.drop_read_events();
@@ -311,7 +347,7 @@ impl Inner {
                 let bytes = blocks.iter().map(|block| block_bytes(block)).sum();
                 (Event::Removed(blocks), bytes)
             }
-            ChainEvent::Transaction(hash) if self.has_transaction_filter() => {
+            ChainEvent::Transaction(hash) if self.census.transaction_filters > 0 => {
                 (Event::Transaction(hash), 0)
             }
             ChainEvent::Replaced => return self.drop_filters(|_| false),
@@ -330,7 +366,7 @@ impl Inner {
         let first = self.first;
         match reservation {
             Some(reservation) => {
-                if self.filters.values().any(|filter| filter.next < first) {
+                if self.census.oldest().is_some_and(|oldest| oldest < first) {
                     self.drop_filters(|filter| filter.next >= first);
                 }
                 self.stored.push_back(StoredEvent {
@@ -343,21 +379,22 @@ impl Inner {
         }
     }
 
-    fn has_transaction_filter(&self) -> bool {
-        let mut filters = self.filters.values();
-        filters.any(|filter| *filter.kind == FilterKind::Transactions)
+    fn retain(&mut self, keep: impl Fn(&Filter) -> bool) {
+        for (_, filter) in self.filters.extract_if(|_, filter| !keep(filter)) {
+            self.census.remove(&filter);
+        }
     }
 
     fn drop_filters(&mut self, keep: impl Fn(&Filter) -> bool) {
         let before = self.filters.len();
-        self.filters.retain(|_, filter| keep(filter));
+        self.retain(keep);
         let dropped = before - self.filters.len();
         tracing::warn!(dropped, "removed filters that fell behind");
     }
 
     /// Removes events that all filters have passed.
     fn drop_read_events(&mut self) {
-        let Some(oldest) = self.filters.values().map(|filter| filter.next).min() else {
+        let Some(oldest) = self.census.oldest() else {
             self.events = None;
             self.first = self.end();
             self.stored.clear();
