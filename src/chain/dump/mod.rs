@@ -24,6 +24,7 @@ mod bytecode;
 mod facts;
 mod marks;
 mod read;
+mod records;
 #[cfg(test)]
 mod tests;
 mod write;

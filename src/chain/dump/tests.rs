@@ -164,7 +164,7 @@ fn a_dump_of_anvil_is_read() {
         assert_eq!(node.balance_at(number, to), rich + U256::from(more));
     }
     // anvil identifies the transaction by another hash,
-    let hash_there = write::anvil_hash(&third.transactions[0]);
+    let hash_there = records::anvil_hash(&third.transactions[0]);
     let wanted = b256!("49bdbd45edaaa716b2d63f8c1ac4aecf46233ad27cd6bae1a8d9d0a9aea72b0b");
     assert_eq!(hash_there, wanted);
     // which works here, too, also after a restart.

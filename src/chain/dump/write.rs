@@ -4,6 +4,7 @@
 use super::{
     DumpError, Extension, FORMAT, bytecode,
     marks::{Listing, Origin},
+    records::{Block, Mined},
 };
 use crate::{
     Chain, ForkRecord,
@@ -13,20 +14,21 @@ use crate::{
     facts::FACTS_BYTES_MAX,
     history::blocks,
     state::{AccountInfo, State, StateRead as _},
-    transaction::SignedTransaction,
 };
-use alloy::{
-    consensus::Transaction as _,
-    primitives::{Address, B256, KECCAK256_EMPTY, U256, hex, keccak256},
-};
+use alloy::primitives::{Address, B256, KECCAK256_EMPTY, hex};
 use serde_json::{Value, json};
 use std::{
     collections::VecDeque,
-    io::{ErrorKind, Write},
+    io::{BufWriter, ErrorKind, IntoInnerError, Write},
 };
 
 /// The number of block hashes in a historical state, for BLOCKHASH.
 const HASHES: usize = 256;
+
+/// The size of the pieces that the output gets. A compressor takes as long for a few bytes as for hundreds.
+const BUFFER_BYTES: usize = 64 << 10;
+
+type Out<'a> = BufWriter<&'a mut dyn Write>;
 
 /// The content of a dump beside the chain.
 #[derive(Clone, Copy, Debug, Default)]
@@ -62,6 +64,22 @@ pub fn write_with(
     cancel: &CancelFlag,
     out: &mut dyn Write,
 ) -> Result<(), DumpError> {
+    let mut buffered = BufWriter::with_capacity(BUFFER_BYTES, out);
+    write_all(chain, archive, options, cancel, &mut buffered).map_err(|error| match error {
+        DumpError::Json(error) if error.is_io() => DumpError::Write(error.into()),
+        other => other,
+    })?;
+    let written = buffered.into_inner().map(|_| ());
+    Ok(written.map_err(IntoInnerError::into_error)?)
+}
+
+fn write_all(
+    chain: &Chain,
+    archive: &Archive,
+    options: Options,
+    cancel: &CancelFlag,
+    out: &mut Out<'_>,
+) -> Result<(), DumpError> {
     let (head, origin) = (chain.head(), Origin::of(chain));
     let listing = Listing::new(chain.state(), &origin);
     out.write_all(b"{\"block\":")?;
@@ -75,13 +93,13 @@ pub fn write_with(
     out.write_all(b",\"blocks\":[")?;
     each_block(chain, archive, out, |block, list, out| {
         list.next(out)?;
-        Ok(serde_json::to_writer(out, &block_json(block))?)
+        Ok(serde_json::to_writer(out, &Block::of(block))?)
     })?;
     out.write_all(b"],\"transactions\":[")?;
     each_block(chain, archive, out, |block, list, out| {
-        for index in 0..block.receipts.len() {
+        for mined in Mined::all_of(block) {
             list.next(out)?;
-            serde_json::to_writer(&mut *out, &mined_json(block, index))?;
+            serde_json::to_writer(&mut *out, &mined)?;
         }
         Ok(())
     })?;
@@ -117,7 +135,7 @@ fn fork_record(chain: &Chain) -> Option<ForkRecord> {
 struct Separator(bool);
 
 impl Separator {
-    fn next(&mut self, out: &mut dyn Write) -> Result<(), DumpError> {
+    fn next(&mut self, out: &mut Out<'_>) -> Result<(), DumpError> {
         if std::mem::replace(&mut self.0, true) {
             out.write_all(b",")?;
         }
@@ -163,22 +181,31 @@ fn code_of(state: &State, info: &AccountInfo) -> alloy::primitives::Bytes {
         .unwrap_or_default()
 }
 
-fn accounts(listing: &Listing<'_>, out: &mut dyn Write) -> Result<(), DumpError> {
+/// Writes bytes as a JSON string in hex, several times as fast as `write!`.
+fn quoted<const N: usize>(bytes: &[u8; N], out: &mut Out<'_>) -> Result<(), DumpError> {
+    out.write_all(b"\"")?;
+    out.write_all(hex::Buffer::<N, true>::new().format(bytes).as_bytes())?;
+    Ok(out.write_all(b"\"")?)
+}
+
+fn accounts(listing: &Listing<'_>, out: &mut Out<'_>) -> Result<(), DumpError> {
     let mut list = Separator(false);
     for &(owner, info) in &listing.accounts {
         list.next(out)?;
-        write!(
-            out,
-            "\"{}\":{{\"nonce\":{},\"balance\":\"{:#x}\",\"code\":\"{}\",\"storage\":{{",
-            address(owner),
-            info.nonce,
-            info.balance,
-            hex::encode_prefixed(code_of(listing.state, &info)),
-        )?;
+        quoted(&owner.0.0, out)?;
+        out.write_all(b":{\"nonce\":")?;
+        serde_json::to_writer(&mut *out, &info.nonce)?;
+        out.write_all(b",\"balance\":")?;
+        serde_json::to_writer(&mut *out, &info.balance)?;
+        out.write_all(b",\"code\":\"0x")?;
+        out.write_all(hex::encode(code_of(listing.state, &info)).as_bytes())?;
+        out.write_all(b"\",\"storage\":{")?;
         let mut slots = Separator(false);
         for (slot, value) in listing.storage(owner) {
             slots.next(out)?;
-            write!(out, "\"{}\":\"{}\"", B256::from(slot), B256::from(value))?;
+            quoted(&slot.to_be_bytes::<32>(), out)?;
+            out.write_all(b":")?;
+            quoted(&value.to_be_bytes::<32>(), out)?;
         }
         out.write_all(b"}}")?;
     }
@@ -189,8 +216,8 @@ fn accounts(listing: &Listing<'_>, out: &mut dyn Write) -> Result<(), DumpError>
 fn each_block(
     chain: &Chain,
     archive: &Archive,
-    out: &mut dyn Write,
-    mut visit: impl FnMut(&BlockRecord, &mut Separator, &mut dyn Write) -> Result<(), DumpError>,
+    out: &mut Out<'_>,
+    mut visit: impl FnMut(&BlockRecord, &mut Separator, &mut Out<'_>) -> Result<(), DumpError>,
 ) -> Result<(), DumpError> {
     let mut list = Separator(false);
     let mut before: Option<B256> = None;
@@ -210,80 +237,6 @@ fn each_block(
     Ok(())
 }
 
-fn block_json(block: &BlockRecord) -> Value {
-    let transactions: Vec<Value> = block
-        .transactions
-        .iter()
-        .map(|transaction| {
-            json!({
-                "transaction": &transaction.envelope,
-                "impersonated_sender": impersonated(transaction).then(|| address(transaction.sender)),
-            })
-        })
-        .collect();
-    let withdrawals = block.withdrawals.as_ref().filter(|list| !list.is_empty());
-    let mut object = json!({
-        "header": &block.header,
-        "hash": block.hash,
-        "transactions": transactions,
-        "ommers": &block.ommers,
-        "withdrawals": withdrawals,
-    });
-    if let Some(list) = &block.access_list {
-        object["access_list"] = json!(list);
-    }
-    object
-}
-
-/// Returns whether the sender was impersonated. The signature's `r` then contains the sender.
-fn impersonated(transaction: &SignedTransaction) -> bool {
-    let signature = transaction.envelope.signature();
-    let unsigned = signature.s() == U256::from(1) || signature.s().is_zero();
-    unsigned && signature.r() <= U256::from_be_slice(transaction.sender.as_slice())
-}
-
-/// Returns anvil's hash of a transaction. For an impersonated account, anvil also hashes the sender, because equal
-/// transactions of two senders have the same bytes there.
-pub(super) fn anvil_hash(transaction: &SignedTransaction) -> B256 {
-    if !impersonated(transaction) {
-        return *transaction.hash();
-    }
-    let mut bytes = alloy_rlp::encode(&transaction.envelope);
-    bytes.extend_from_slice(transaction.sender.as_slice());
-    keccak256(bytes)
-}
-
-fn mined_json(block: &BlockRecord, index: usize) -> Value {
-    let (Some(transaction), Some(record)) =
-        (block.transactions.get(index), block.receipts.get(index))
-    else {
-        return Value::Null;
-    };
-    let is_success = record.receipt.status();
-    let to = transaction.envelope.to();
-    let mut mined = json!({
-        "info": {
-            "transaction_hash": anvil_hash(transaction),
-            "transaction_index": index,
-            "from": address(transaction.sender),
-            "to": to.map(address),
-            "contract_address": record.contract_address.map(address),
-            "traces": [],
-            "exit": if is_success { "Stop" } else { "Revert" },
-            "out": Value::Null,
-            "nonce": transaction.nonce(),
-            "gas_used": record.gas_used,
-        },
-        "receipt": &record.receipt,
-        "block_hash": block.hash,
-        "block_number": block.header.number,
-    });
-    if let Some(fields) = &record.l2 {
-        mined["l2"] = json!(fields);
-    }
-    mined
-}
-
 /// Writes the states after all blocks but the newest, each with the cheats before the next block, as anvil does. The
 /// states are computed from the newest to the oldest, because a step back costs only its changes, and are written in
 /// the opposite order.
@@ -292,7 +245,7 @@ fn states(
     origin: &Origin,
     archive: &Archive,
     cancel: &CancelFlag,
-    out: &mut dyn Write,
+    out: &mut Out<'_>,
 ) -> Result<(), DumpError> {
     let mut found: VecDeque<(u64, B256, State)> = VecDeque::new();
     let (mut state, mut version) = (chain.state().clone(), chain.version());
@@ -335,7 +288,7 @@ fn one_state(
     block_hash: B256,
     listing: &Listing<'_>,
     hashes: &VecDeque<(u64, B256)>,
-    out: &mut dyn Write,
+    out: &mut Out<'_>,
 ) -> Result<(), DumpError> {
     write!(out, "[\"{block_hash}\",{{\"accounts\":{{")?;
     let mut list = Separator(false);
