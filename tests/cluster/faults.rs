@@ -224,6 +224,17 @@ async fn rpc_faults_are_injected_and_can_be_cleared_through_the_faulty_node() {
     );
     node.ask("cluster_heal", json!([])).await;
     assert_eq!(quantity(&node.ask("eth_blockNumber", json!([])).await), 4);
+
+    // A lag builds up, and is exact for blocks that are mined at once.
+    node.ask("cluster_rpcFault", json!(["node2", {"lagBlocks": 3}]))
+        .await;
+    assert_eq!(quantity(&node.ask("eth_blockNumber", json!([])).await), 4);
+    let sent = cluster.nodes[0].ask("eth_sendTransaction", pay()).await;
+    let receipt = || node.ask("eth_getTransactionReceipt", json!([sent]));
+    assert!(receipt().await.is_null());
+    cluster.nodes[0].ask("anvil_mine", json!([10])).await;
+    assert_eq!(quantity(&node.ask("eth_blockNumber", json!([])).await), 12);
+    assert_eq!(receipt().await["blockNumber"], "0x5");
 }
 
 #[tokio::test]

@@ -1,4 +1,4 @@
-//! Shows clients an older chain, like an RPC provider that is behind.
+//! Makes a whole node a backend that is behind, as those of a chaos URL are: by [`Chain::earlier`].
 //!
 //! *Invariant.* Clients see a complete chain of this node, which never goes back. First they see the head at the start
 //! of the fault, until the chain is ahead by more than the lag. At the end of the fault they see the current chain.
@@ -32,8 +32,8 @@ use std::{
 };
 use tokio::sync::broadcast::{self, error::RecvError};
 
-/// The number of stored chains. Beyond it, clients are further behind than requested.
-const CHAINS_MAX: usize = 1_024;
+/// The blocks that reads may be behind, because each read undoes them.
+const BLOCKS_MAX: u64 = 1_024;
 /// The number of delayed events. Beyond it, the oldest are delivered.
 const EVENTS_MAX: usize = 65_536;
 
@@ -42,8 +42,8 @@ const EVENTS_MAX: usize = 65_536;
 pub struct LaggingBackend {
     inner: Arc<dyn Backend>,
     faults: Faults,
-    /// The heads since the start of the fault, oldest first.
-    seen: Mutex<VecDeque<Arc<Chain>>>,
+    /// The lowest head since the start of the fault.
+    first: Mutex<Option<u64>>,
 }
 
 impl LaggingBackend {
@@ -52,36 +52,17 @@ impl LaggingBackend {
         Arc::new(Self {
             inner,
             faults,
-            seen: Mutex::default(),
+            first: Mutex::default(),
         })
     }
 
-    /// Returns the chain for clients while `newest` is the current one.
-    fn shown(&self, newest: Arc<Chain>) -> Arc<Chain> {
-        let mut seen = self.seen.lock();
-        let Some(lag) = self.faults.lag() else {
-            seen.clear();
-            return newest;
-        };
-        let number = |chain: &Chain| chain.head().header.number;
-        // A revert has removed the visible chain, so clients see the current one.
-        if seen
-            .back()
-            .is_some_and(|last| number(last) > number(&newest))
-        {
-            seen.clear();
-        }
-        if seen
-            .back()
-            .is_none_or(|last| number(last) < number(&newest))
-        {
-            seen.push_back(Arc::clone(&newest));
-        }
-        let limit = number(&newest).saturating_sub(lag);
-        while seen.len() > 1 && (number(&seen[1]) <= limit || seen.len() > CHAINS_MAX) {
-            seen.pop_front();
-        }
-        seen.front().cloned().unwrap_or(newest)
+    /// Returns the blocks that clients are behind the current chain.
+    fn behind(&self, newest: &Chain) -> u64 {
+        let (head, lag) = (newest.head().header.number, self.faults.lag());
+        let mut first = self.first.lock();
+        *first = lag.map(|_| first.unwrap_or(head).min(head));
+        let grown = head - first.unwrap_or(head);
+        grown.min(lag.unwrap_or(0)).min(BLOCKS_MAX)
     }
 }
 
@@ -93,13 +74,18 @@ impl Backend for LaggingBackend {
     fn read(&self) -> BoxFuture<'_, Result<Arc<Chain>, ReadError>> {
         async {
             let newest = self.inner.read().await?;
-            Ok(self.shown(newest))
+            let older = match self.behind(&newest) {
+                0 => None,
+                // After a revert during this read, the older chain is gone.
+                blocks => newest.earlier(blocks, &**self.archive()).ok(),
+            };
+            Ok(older.map_or(newest, Arc::new))
         }
         .boxed()
     }
 
     fn local(&self) -> Arc<Chain> {
-        self.shown(self.inner.local())
+        self.inner.local()
     }
 
     fn archive(&self) -> &Arc<Archive> {
@@ -241,11 +227,11 @@ impl LaggingEvents {
             {
                 return;
             }
-            // The lag also needs the heads while no client reads.
-            let Some(shown) = backend.upgrade().map(|backend| backend.local()) else {
+            let Some(backend) = backend.upgrade() else {
                 return;
             };
-            drop(shown);
+            // The lag begins at the head of its start, also if no client reads then.
+            backend.behind(&backend.local());
             self.deliver(&mut self.held.lock());
         }
     }
