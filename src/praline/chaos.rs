@@ -21,6 +21,9 @@
 #[cfg(test)]
 mod tests;
 
+#[doc(inline)]
+pub use praline_rpc::chaos::{Dialect, Fault, PastHead, Profile};
+
 use alloy::{
     primitives::{B256, U64},
     rpc::types::{Filter, Log},
@@ -177,48 +180,6 @@ options! {
     }
 }
 
-/// A set of faults.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
-pub enum Profile {
-    /// Backends at different heights, which leave out logs without an error.
-    LoadBalanced,
-    /// Tight limits, and latency.
-    FreeTier,
-    /// All faults of answers, sockets and transactions.
-    Hostile,
-    /// geth's limits.
-    Geth,
-    /// Alchemy's limits and words.
-    Alchemy,
-    /// Infura's limits and words.
-    Infura,
-}
-
-/// The provider whose refusals are imitated.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "lowercase")]
-#[non_exhaustive]
-pub enum Dialect {
-    /// geth behind a proxy.
-    Geth,
-    /// Alchemy.
-    Alchemy,
-    /// Infura.
-    Infura,
-}
-
-/// The answer to a search for logs in blocks that a backend lacks.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "lowercase")]
-pub enum PastHead {
-    /// An error.
-    Error,
-    /// The logs of the other blocks.
-    Empty,
-}
-
 /// One certain fault.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Order {
@@ -226,31 +187,6 @@ pub struct Order {
     pub fault: Fault,
     /// The method whose next call has it; `None`: the next call, socket or block that can have it.
     pub method: Option<String>,
-}
-
-/// A fault that can be ordered.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "camelCase")]
-#[non_exhaustive]
-pub enum Fault {
-    /// Status 429.
-    RateLimit,
-    /// Status 503.
-    Error,
-    /// No answer for two minutes.
-    Hang,
-    /// A read meets the backend with the largest lag.
-    Behind,
-    /// See [`Sending::lose`].
-    Lose,
-    /// See [`Sending::fail_after_accept`].
-    FailAfterAccept,
-    /// See [`Socket::mute`].
-    Mute,
-    /// See [`Socket::close`].
-    Close,
-    /// A reorg after the next block.
-    Reorg,
 }
 
 /// A URL with faults.

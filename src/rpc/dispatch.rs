@@ -164,7 +164,7 @@ impl Dispatcher {
             }
             Ok(Message::Batch(requests)) => {
                 if let Some(Err(error)) = self.provider().map(|it| it.admit_batch(requests.len())) {
-                    return Some(Reply::to_call("null", self.refusal(error)));
+                    return Some(self.refuse_batch(&requests, error));
                 }
                 let ids = requests.iter().copied().map(id_bytes);
                 let memory = match AnswerMemory::for_batch(budget, limits.response_bytes, ids) {
@@ -175,6 +175,16 @@ impl Dispatcher {
                 Some(reply.holding(memory))
             }
         }
+    }
+
+    /// Refuses a batch as geth does: with a list of one error, which has the first id.
+    fn refuse_batch(&self, requests: &[&RawValue], error: RpcError) -> Reply {
+        let id = requests.iter().find_map(|it| jsonrpc::entry(it).ok()?.id);
+        let mut reply = Reply::default();
+        reply.write(b"[");
+        reply.add(id.unwrap_or("null"), self.refusal(error));
+        reply.write(b"]");
+        reply
     }
 
     /// Answers a call, or refuses it without memory for the answer; `None` for a notification.

@@ -27,7 +27,7 @@ mod block_size;
 mod branches;
 mod call;
 mod caller;
-mod chaos;
+pub mod chaos;
 mod cluster_watch;
 #[cfg(feature = "server")]
 mod config;

@@ -1,10 +1,9 @@
 //! Answers the calls and sends the notifications of a provider, as its script says.
 
 use super::{
-    Provider, SocketFault,
+    PastHead, Provider, SocketFault,
     dialect::Refusal,
     dice::identity,
-    faults::PastHead,
     is_exempt,
     journal::Subject,
     ledger::{Served, Source},

@@ -1,18 +1,9 @@
 //! Words the refusals of a provider as real ones do. Clients match these statuses, codes and texts to decide on a
 //! retry, and read ranges of blocks from them.
 
+use super::Dialect;
 use crate::error::RpcError;
 use serde_json::json;
-
-/// The provider whose refusals are imitated.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum Dialect {
-    /// geth behind a proxy.
-    #[default]
-    Geth,
-    Alchemy,
-    Infura,
-}
 
 /// The reason for which a provider refuses a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,7 +13,7 @@ pub(super) enum Refusal {
     /// No backend has answered.
     Timeout,
     /// The client has sent more calls in this second than it may.
-    RateLimit { per_second: u64 },
+    RateLimit { per_second: u64, calls: u64 },
     /// A batch has too many calls.
     Batch { max: u64 },
     /// A search for logs has too many blocks.
@@ -32,12 +23,6 @@ pub(super) enum Refusal {
 }
 
 impl Dialect {
-    pub(super) const NAMES: &[(&str, Self)] = &[
-        ("geth", Self::Geth),
-        ("alchemy", Self::Alchemy),
-        ("infura", Self::Infura),
-    ];
-
     /// Returns a refusal in this provider's form.
     pub(super) fn error(self, refusal: Refusal) -> RpcError {
         let plain = |status, code, message: &str| RpcError::imitated(status, code, message, None);
@@ -52,13 +37,16 @@ impl Dialect {
                 let message = "Your app has exceeded its compute units per second capacity.";
                 plain(429, 429, message)
             }
-            (Refusal::RateLimit { per_second }, Self::Infura) => {
-                let data = json!({"rate": {"allowed_rps": per_second, "backoff_seconds": 1}});
+            (Refusal::RateLimit { per_second, calls }, Self::Infura) => {
+                // Infura's manual has no `rate` around these, but its servers do.
+                let rate =
+                    json!({"allowed_rps": per_second, "backoff_seconds": 1, "current_rps": calls});
+                let data = json!({"rate": rate, "see": "https://infura.io/dashboard"});
                 RpcError::imitated(429, -32005, "project ID request rate exceeded", Some(data))
             }
             (Refusal::Batch { .. }, _) => plain(200, -32600, "batch too large"),
             (Refusal::Range { max, .. }, Self::Geth) => {
-                plain(200, -32000, &format!("exceed maximum block range: {max}"))
+                plain(200, -32602, &format!("exceed maximum block range {max}"))
             }
             (Refusal::Range { max, from, .. }, Self::Alchemy) => {
                 let to = from.saturating_add(max - 1);

@@ -1,6 +1,6 @@
 //! Reads what a provider does wrong, and defines the profiles.
 
-use super::dialect::Dialect;
+use super::{Dialect, PastHead, Profile};
 use crate::{
     format::{Object, write_text},
     methods,
@@ -30,50 +30,37 @@ const KEYS: &[(&str, &[&str])] = &[
     ("reorg", &["rate", "depth"]),
 ];
 
-/// The profiles. None changes the chain, so that each works on every node.
-pub(super) const PROFILES: &[(&str, &str)] = &[
-    (
-        "load-balanced",
-        r#"{"backends": [0, 0, 1, 3], "errors": 0.01, "logs": {"pastHead": "empty"}}"#,
-    ),
-    (
-        "free-tier",
-        r#"{"errors": 0.01, "latency": {"ms": 20, "jitter": 60}, "rateLimit": {"perSecond": 10},
-            "batch": {"max": 10}, "logs": {"maxRange": 10, "maxResults": 1000}}"#,
-    ),
-    (
-        "hostile",
-        r#"{"backends": [0, 1, 2, 5], "errors": 0.1, "latency": {"jitter": 10}, "batch": {"max": 10},
-            "logs": {"maxRange": 10, "maxResults": 100, "pastHead": "empty"},
-            "socket": {"mute": 0.02, "close": 0.05}, "send": {"lose": 0.05, "failAfterAccept": 0.05}}"#,
-    ),
-    ("geth", r#"{"batch": {"max": 1000}}"#),
-    (
-        "alchemy",
-        r#"{"dialect": "alchemy", "rateLimit": {"perSecond": 25}, "batch": {"max": 1000},
-            "logs": {"maxRange": 10, "maxResults": 10000}}"#,
-    ),
-    (
-        "infura",
-        r#"{"dialect": "infura", "rateLimit": {"perSecond": 10}, "logs": {"maxRange": 10000, "maxResults": 10000}}"#,
-    ),
-];
-
-/// The answer to `eth_getLogs` for blocks that a backend does not have yet.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum PastHead {
-    /// An error, as the node itself gives.
-    #[default]
-    Error,
-    /// The logs that the backend has, without a sign that others are missing.
-    Empty,
+/// Returns the faults of a profile. None changes the chain, so that each works on every node.
+fn json_of(profile: Profile) -> &'static str {
+    match profile {
+        Profile::LoadBalanced => {
+            r#"{"backends": [0, 0, 1, 3], "errors": 0.01, "logs": {"pastHead": "empty"}}"#
+        }
+        Profile::FreeTier => {
+            r#"{"errors": 0.01, "latency": {"ms": 20, "jitter": 60}, "rateLimit": {"perSecond": 10},
+                "batch": {"max": 10}, "logs": {"maxRange": 10, "maxResults": 1000}}"#
+        }
+        Profile::Hostile => {
+            r#"{"backends": [0, 1, 2, 5], "errors": 0.1, "latency": {"jitter": 10}, "batch": {"max": 10},
+                "logs": {"maxRange": 10, "maxResults": 100, "pastHead": "empty"},
+                "socket": {"mute": 0.02, "close": 0.05}, "send": {"lose": 0.05, "failAfterAccept": 0.05}}"#
+        }
+        Profile::Geth => r#"{"batch": {"max": 1000}}"#,
+        Profile::Alchemy => {
+            r#"{"dialect": "alchemy", "rateLimit": {"perSecond": 25}, "batch": {"max": 1000},
+                "logs": {"maxRange": 10, "maxResults": 10000}}"#
+        }
+        Profile::Infura => {
+            r#"{"dialect": "infura", "rateLimit": {"perSecond": 10}, "logs": {"maxRange": 10000, "maxResults": 10000}}"#
+        }
+    }
 }
 
 /// What a provider does wrong. Each `f64` is a probability; the default is an honest provider.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Faults {
     /// The profile with which they began.
-    pub(super) profile: Option<&'static str>,
+    pub(super) profile: Option<Profile>,
     pub(super) dialect: Dialect,
     /// The methods whose calls have faults; empty: all.
     pub(super) methods: Vec<&'static str>,
@@ -98,13 +85,12 @@ pub(super) struct Faults {
 
 impl Faults {
     /// Returns the faults of a profile.
-    pub(super) fn of_profile(name: &str) -> Result<Self, String> {
-        let json = one_of(name, PROFILES).map_err(|problem| format!("profile: {problem}"))?;
+    pub(super) fn of_profile(profile: Profile) -> Result<Self, String> {
         let faults = Self {
-            profile: Some(name_of(&json, PROFILES)),
+            profile: Some(profile),
             ..Self::default()
         };
-        faults.changed(&Fields::parse(json)?, &[])
+        faults.changed(&Fields::parse(json_of(profile))?, &[])
     }
 
     /// Returns these faults with those of an object, in which `null` ends a fault. `others` are its further keys.
@@ -158,12 +144,7 @@ impl Faults {
             "batch.max" => put(&mut self.batch_max, json, limit),
             "logs.maxRange" => put(&mut self.logs_range_max, json, limit),
             "logs.maxResults" => put(&mut self.logs_max, json, limit),
-            "logs.pastHead" => put(&mut self.past_head, json, |it| {
-                word(
-                    it,
-                    &[("error", PastHead::Error), ("empty", PastHead::Empty)],
-                )
-            }),
+            "logs.pastHead" => put(&mut self.past_head, json, |it| word(it, PastHead::NAMES)),
             "socket.mute" => put(&mut self.mute, json, probability),
             "socket.close" => put(&mut self.close, json, probability),
             "send.lose" => put(&mut self.lose, json, probability),
@@ -201,7 +182,7 @@ impl Faults {
             Some(limit) => o.number(name, limit),
             None => o.null(name),
         };
-        o.text("dialect", name_of(&self.dialect, Dialect::NAMES));
+        o.text("dialect", self.dialect.name());
         o.list("methods", |list| {
             for method in &self.methods {
                 write_text(list.next(), method);
@@ -224,8 +205,7 @@ impl Faults {
         o.object("logs", |o| {
             limit(o, "maxRange", self.logs_range_max);
             limit(o, "maxResults", self.logs_max);
-            let is_empty = self.past_head == PastHead::Empty;
-            o.text("pastHead", if is_empty { "empty" } else { "error" });
+            o.text("pastHead", self.past_head.name());
         });
         o.object("socket", |o| {
             o.number("mute", self.mute);
@@ -290,19 +270,10 @@ pub(super) fn method_name(name: &str) -> Result<&'static str, String> {
 
 /// Reads one of some words.
 pub(super) fn word<T: Copy>(json: &str, words: &[(&str, T)]) -> Result<T, String> {
-    one_of(&String::read(json)?, words)
-}
-
-fn one_of<T: Copy>(word: &str, words: &[(&str, T)]) -> Result<T, String> {
+    let word = String::read(json)?;
     let found = words.iter().find(|known| known.0 == word);
     found.map(|known| known.1).ok_or_else(|| {
         let known: Vec<_> = words.iter().map(|known| known.0).collect();
         format!("\"{word:.80}\" is none of {}", known.join(", "))
     })
-}
-
-/// Returns the word for a value.
-pub(super) fn name_of<T: PartialEq>(value: &T, words: &[(&'static str, T)]) -> &'static str {
-    let found = words.iter().find(|known| known.1 == *value);
-    found.map_or("", |known| known.0)
 }

@@ -1,7 +1,8 @@
 //! Providers that misbehave on order: further URLs of a chain, whose answers have the faults of real providers.
 //!
 //! ```text
-//! faults, dialect   what a provider does wrong, and in which words
+//! words, faults     what a provider does wrong
+//! dialect           how it words a refusal
 //! dice, script      what happens to each call, socket and block: pure, from a seed
 //! answer, follow    do that to calls, and to the chain
 //! journal, ledger   what was done, and which logs were served
@@ -23,10 +24,12 @@ mod orders;
 mod script;
 #[cfg(test)]
 mod tests;
+mod words;
 
 pub(crate) use check::{LogCheck, check};
 pub(crate) use orders::{Change, Creation, Order};
 pub(crate) use script::SocketFault;
+pub use words::{Dialect, Fault, PastHead, Profile};
 
 use crate::{
     context::Context,
@@ -99,7 +102,7 @@ impl Provider {
         o.text("name", &self.name);
         o.number("seed", script.dice.seed());
         for (key, value) in [
-            ("profile", script.faults.profile),
+            ("profile", script.faults.profile.map(Profile::name)),
             ("branch", self.branch.as_deref()),
         ] {
             match value {

@@ -1,10 +1,10 @@
 //! Reads and carries out the orders of a test: a new provider, other faults, one certain fault.
 
 use super::{
-    Provider, Providers,
+    Fault, Profile, Provider, Providers,
     dice::Dice,
     faults::{Faults, method_name, word},
-    script::{Fault, Kind, Script},
+    script::{Kind, Script},
 };
 use crate::{
     access::Access,
@@ -37,8 +37,11 @@ impl Change {
     fn read_with(json: &str, keys: &[&str]) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
         Faults::default().changed(&fields, keys)?;
-        let profile = match fields.get::<String>(&["profile"])? {
-            Some(name) => Some(Faults::of_profile(&name)?),
+        let profile = match fields.raw(&["profile"]) {
+            Some(json) => {
+                let profile = word(json, Profile::NAMES).and_then(Faults::of_profile);
+                Some(profile.map_err(|problem| format!("profile: {problem}"))?)
+            }
             None => fields
                 .iter()
                 .any(|it| it.0 == "profile")

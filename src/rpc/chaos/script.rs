@@ -2,9 +2,10 @@
 //! and nothing here waits.
 
 use super::{
+    Fault,
     dialect::Refusal,
     dice::{Dice, Draw, identity},
-    faults::{Faults, name_of},
+    faults::Faults,
     journal::{Journal, Subject},
 };
 use crate::{
@@ -23,37 +24,7 @@ const BLOCKS_DRAWN_MAX: u64 = 128;
 /// The methods whose transaction can be lost or held, because its hash is known before.
 const HOLDABLE: [&str; 2] = ["eth_sendRawTransaction", "eth_sendTransaction"];
 
-/// A fault that `chaos_next` can order.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Fault {
-    RateLimit,
-    Error,
-    Hang,
-    Behind,
-    Lose,
-    FailAfterAccept,
-    Mute,
-    Close,
-    Reorg,
-}
-
 impl Fault {
-    pub(super) const NAMES: &[(&str, Self)] = &[
-        ("rateLimit", Self::RateLimit),
-        ("error", Self::Error),
-        ("hang", Self::Hang),
-        ("behind", Self::Behind),
-        ("lose", Self::Lose),
-        ("failAfterAccept", Self::FailAfterAccept),
-        ("mute", Self::Mute),
-        ("close", Self::Close),
-        ("reorg", Self::Reorg),
-    ];
-
-    pub(super) fn name(self) -> &'static str {
-        name_of(&self, Self::NAMES)
-    }
-
     /// Returns whether a call can have this fault.
     pub(super) fn fits(self, method: &str, kind: Kind) -> bool {
         match self {
@@ -226,9 +197,11 @@ impl Script {
 
     fn certain_fate(&self, fault: Fault) -> Fate {
         match fault {
-            Fault::RateLimit => Fate::Refused(Refusal::RateLimit {
-                per_second: self.faults.calls_per_second.unwrap_or(1),
-            }),
+            Fault::RateLimit => {
+                let per_second = self.faults.calls_per_second.unwrap_or(1);
+                let calls = per_second.saturating_add(1);
+                Fate::Refused(Refusal::RateLimit { per_second, calls })
+            }
             Fault::Hang => Fate::Hangs,
             Fault::Behind => Fate::Answered {
                 behind: self.faults.backends.iter().copied().fold(1, u64::max),
@@ -243,9 +216,10 @@ impl Script {
 
     fn drawn_fate(&mut self, call: Arrival<'_>, draw: &Draw, now: Duration) -> Fate {
         if let Some(per_second) = self.faults.calls_per_second
-            && self.count_in_second(now) > per_second
+            && let calls = self.count_in_second(now)
+            && calls > per_second
         {
-            return Fate::Refused(Refusal::RateLimit { per_second });
+            return Fate::Refused(Refusal::RateLimit { per_second, calls });
         }
         let faults = &self.faults;
         let happens = |fault: Fault, probability| {

@@ -1,9 +1,10 @@
 #![allow(clippy::unwrap_used)]
 
 use super::{
+    Profile,
     dialect::Refusal,
     dice::{Dice, identity},
-    faults::{Faults, PROFILES},
+    faults::Faults,
     journal::Journal,
     ledger::{Ledger, Served, Source},
     script::{Arrival, Fate, Kind, Script},
@@ -74,16 +75,21 @@ fn spaces_and_the_case_of_digits_make_no_other_request() {
 #[test]
 fn a_rate_limit_counts_the_calls_of_a_second() {
     let mut script = script(&json!({"rateLimit": {"perSecond": 2}}), 0);
-    let limited = Fate::Refused(Refusal::RateLimit { per_second: 2 });
     let refused =
-        [500, 600, 700, 1499, 1500, 1600, 1700].map(|ms| fate(&mut script, "[]", ms) == limited);
-    assert_eq!(refused, [false, false, true, true, false, false, true]);
+        [500, 600, 700, 1499, 1500, 1600, 1700].map(|ms| match fate(&mut script, "[]", ms) {
+            Fate::Refused(Refusal::RateLimit {
+                per_second: 2,
+                calls,
+            }) => Some(calls),
+            _ => None,
+        });
+    assert_eq!(refused, [None, None, Some(3), Some(4), None, None, Some(3)]);
 }
 
 #[test]
 fn every_profile_is_read_as_it_is_listed() {
-    for (name, _) in PROFILES {
-        let faults = Faults::of_profile(name).unwrap();
+    for (name, profile) in Profile::NAMES {
+        let faults = Faults::of_profile(*profile).unwrap();
         let listed: Value =
             serde_json::from_slice(Json::object(|o| faults.write(o)).as_bytes()).unwrap();
         let again = changed(Faults::default(), &listed).unwrap();
@@ -96,7 +102,7 @@ fn every_profile_is_read_as_it_is_listed() {
 #[test]
 fn a_change_keeps_what_it_does_not_name_and_null_ends_a_fault() {
     let change = json!({"logs": {"maxRange": 5}, "rateLimit": null});
-    let faults = changed(Faults::of_profile("free-tier").unwrap(), &change).unwrap();
+    let faults = changed(Faults::of_profile(Profile::FreeTier).unwrap(), &change).unwrap();
     assert_eq!(
         (faults.logs_range_max, faults.logs_max),
         (Some(5), Some(1000))

@@ -160,7 +160,7 @@ async fn refusals_have_the_forms_of_real_providers() {
             [
                 (429, -32005, "rate limit"),
                 (503, -32603, "unavailable"),
-                (200, -32000, "range: 5"),
+                (200, -32602, "exceed maximum block range 5"),
                 (200, -32005, "more than 2 results"),
             ],
         ),
@@ -233,8 +233,10 @@ async fn the_calls_of_a_batch_fail_one_by_one() {
         (status, &answers[0]["error"]["code"], &answers[1]["result"]),
         (200, &json!(-32603), &json!("0x0"))
     );
-    let (_, _, answer) = url.post(&json!([number, number, number])).await;
-    assert_eq!(answer["error"]["message"], "batch too large");
+    let notification = json!({"jsonrpc": "2.0", "method": "eth_chainId"});
+    let (_, _, answer) = url.post(&json!([notification, number, number])).await;
+    let error = json!({"code": -32600, "message": "batch too large"});
+    assert_eq!(answer, json!([{"jsonrpc": "2.0", "id": 1, "error": error}]));
 }
 
 #[tokio::test(flavor = "multi_thread")]
