@@ -264,3 +264,36 @@ async fn a_start_says_what_it_waits_for() {
     program.signal("TERM");
     assert!(program.ended().await.status.success());
 }
+
+#[tokio::test]
+async fn finality_follows_a_changed_flag_and_otherwise_its_cheat() {
+    async fn finalized(nodes: &mut Running) -> u128 {
+        let block = nodes.ask("eth_getBlockByNumber", json!(["finalized", false]));
+        quantity(&block.await["number"])
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let start = async |flags: &[&str]| {
+        Running::start(folder.path(), 3, &[&["--data-dir=data"], flags].concat()).await
+    };
+    let mut nodes = start(&["--slots-in-an-epoch=2"]).await;
+    nodes.ask("anvil_mine", json!([20])).await;
+    assert_eq!(finalized(&mut nodes).await, 16);
+    nodes.kill().await;
+
+    // Longer epochs take no finality back.
+    let mut nodes = start(&["--slots-in-an-epoch=5"]).await;
+    assert_eq!(finalized(&mut nodes).await, 16);
+    nodes.ask("anvil_mine", json!([10])).await;
+    assert_eq!(finalized(&mut nodes).await, 20);
+    let shorter = json!([{"slotsInAnEpoch": 1}]);
+    nodes.ask("chaos_setFinality", shorter).await;
+    nodes.kill().await;
+
+    let mut nodes = start(&["--slots-in-an-epoch=5"]).await;
+    assert_eq!(finalized(&mut nodes).await, 28);
+    nodes.stop().await;
+
+    let mut nodes = start(&[]).await;
+    assert_eq!(finalized(&mut nodes).await, 30);
+    nodes.stop().await;
+}
