@@ -299,7 +299,7 @@ impl Chain {
         work::count(Work::Step);
         let mut next = self.clone();
         next.start_clock(entry.proposed_at_ms);
-        next.startup.observe(entry);
+        next.startup.observe(entry, self.version);
         next.position = keccak256([self.position.0, digest.0].concat());
         next.last_entry = EntryInfo {
             hash: next.position,

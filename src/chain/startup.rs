@@ -34,8 +34,9 @@ pub struct Startup {
     pub imported: Option<B256>,
     /// The digest of the last settings that a start has applied.
     pub settings: Option<B256>,
-    /// How often the chain has begun anew, by a reset or a fork.
-    pub resets: u64,
+    /// The chain's version after it last began anew, by a reset or a fork; 0: never. A count would stay different on
+    /// members that applied some resets with version 0.1.0, which keeps no record of them.
+    pub last_reset: u64,
 }
 
 /// The state of a chain's first data.
@@ -81,12 +82,11 @@ impl Startup {
         }
     }
 
-    /// Follows an entry before it is applied.
-    pub(super) fn observe(&mut self, entry: &Entry) {
-        self.resets += u64::from(matches!(
-            entry.body,
-            Body::Cheat(Cheat::Reset) | Body::Fork(_)
-        ));
+    /// Follows an entry before it is applied to a chain of this version.
+    pub(super) fn observe(&mut self, entry: &Entry, version: u64) {
+        if matches!(entry.body, Body::Cheat(Cheat::Reset) | Body::Fork(_)) {
+            self.last_reset = version + 1;
+        }
         if !matches!(self.filling, Filling::Claimed(_) | Filling::Abandoned) {
             return;
         }

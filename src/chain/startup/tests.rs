@@ -121,3 +121,18 @@ fn a_change_of_the_config_is_applied_once_for_all_members() {
     assert_eq!(balance(&node), U256::ZERO);
     assert_eq!(node.chain.settings().block_gas_limit, 6);
 }
+
+#[test]
+fn a_member_without_a_record_of_old_resets_agrees_after_the_next_one() {
+    let mut nodes = [(); 2].map(|()| TestNode::new(spec(Hardfork::LATEST)));
+    let reset = |node: &mut TestNode| {
+        write(node, 1, Body::Cheat(Cheat::Reset)).unwrap();
+        node.chain.startup().last_reset
+    };
+    let [first, _] = nodes.each_mut().map(reset);
+    // As from a checkpoint of version 0.1.0.
+    nodes[1].chain.startup = Startup::default();
+    let [second, upgraded] = nodes.each_mut().map(reset);
+    assert!(0 < first && first < second);
+    assert_eq!(second, upgraded);
+}

@@ -274,9 +274,9 @@ async fn node_info(call: Call) -> Answer {
 /// Ignition discards its journal when it changes.
 fn instance_id(call: &Call, chain: &Chain) -> B256 {
     let cluster = call.backend.cluster_id().unwrap_or_default();
-    let resets = chain.startup().resets.to_be_bytes();
+    let reset = chain.startup().last_reset.to_be_bytes();
     let branch = call.branch_started.as_nanos().to_be_bytes();
-    keccak256([&cluster[..], &chain.genesis_hash()[..], &resets, &branch].concat())
+    keccak256([&cluster[..], &chain.genesis_hash()[..], &reset, &branch].concat())
 }
 
 /// Returns the members of anvil and Hardhat together.
