@@ -18,7 +18,7 @@ use super::{
     voting::VotingState,
     waiting::{Waiting, WaitingFor},
 };
-use futures::lock::Mutex as AsyncMutex;
+use futures::{future::join_all, lock::Mutex as AsyncMutex};
 use openraft::{
     AsyncRuntime, LinearizerOption, Raft, ReadPolicy,
     async_runtime::WatchReceiver,
@@ -219,6 +219,24 @@ impl<RT: AsyncRuntime> Consensus<RT> {
             missing: membership.names(down),
             needed,
         })
+    }
+
+    /// Asks the connected voters, and returns the names of those that have lost their logs, if a majority lacks only
+    /// their votes. [`Self::waiting`] knows connections alone.
+    pub async fn lost_votes(&self) -> Vec<String> {
+        let membership = self.membership();
+        let others = membership.voters.iter().filter(|id| **id != self.id);
+        let up: Vec<_> = others.filter(|id| self.is_connected(**id)).collect();
+        let answers = join_all(up.iter().map(|id| self.status_of(**id))).await;
+        let lost = up.iter().zip(answers);
+        let lost = lost.filter_map(|(id, status)| (!status?.votes).then_some(*id));
+        let mut lost = membership.names(lost);
+        // The members of a new cluster do not vote yet either.
+        let has_begun = self.applied_index() > Some(0) && self.status().votes;
+        if !has_begun || 1 + up.len() - lost.len() >= majority(membership.voters.len()) {
+            lost.clear();
+        }
+        lost
     }
 
     /// Returns the members that are known to run the first release, which announces no protocol.

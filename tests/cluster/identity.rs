@@ -246,6 +246,21 @@ async fn two_empty_members_do_not_start_a_second_cluster() {
     assert!(call.unwrap_err().finds_no_leader());
 }
 
+#[tokio::test]
+async fn the_last_member_with_a_log_names_those_without_one() {
+    let mut cluster = three().await;
+    pay(&cluster, 0, 1).await;
+    for lost in [1, 2] {
+        cluster.nodes[lost].kill().await;
+        fs::remove_dir_all(cluster.data(lost)).unwrap();
+    }
+    for (lost, names) in [(1, "node2"), (2, "node2 and node3")] {
+        cluster.nodes[lost].restart().await;
+        let line = format!("Waiting for the lost log of {names}: ");
+        cluster.nodes[0].program().until_printed(&line, 1).await;
+    }
+}
+
 /// Two clusters have the same config. A node of the second one starts at the address of a member of the first.
 #[tokio::test]
 async fn a_node_of_another_cluster_with_the_same_config_is_refused_by_name() {

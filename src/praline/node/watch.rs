@@ -57,6 +57,10 @@ impl ClusterWatch {
             let is_long = since.is_some_and(|since| since.elapsed() >= self.timeout);
             self.replica.set_outage(waiting.clone().filter(|_| is_long));
             if let Some(printer) = &self.printer {
+                let waiting = match waiting {
+                    None => self.lost_votes().await,
+                    waiting => waiting,
+                };
                 for line in news.after(self.check(waiting)) {
                     printer.text(&line);
                     printer.json(&json!({ "event": "cluster", "message": line }));
@@ -64,6 +68,20 @@ impl ClusterWatch {
             }
             tokio::time::sleep(CHECK_INTERVAL).await;
         }
+    }
+
+    /// Describes a majority that runs, but cannot elect a leader.
+    async fn lost_votes(&self) -> Option<String> {
+        self.replica.status().blocked?;
+        let lost = self.consensus.lost_votes().await;
+        (!lost.is_empty()).then(|| {
+            format!(
+                "waiting for the lost log of {}: a member without its log votes only after it has reached a majority that \
+                 has theirs. Start the other members with their data. If that is gone, start this node with \
+                 `--reads local`, save the chain with `praline backup`, and make a new cluster with `praline restore`",
+                lost.join(" and ")
+            )
+        })
     }
 
     fn check(&self, waiting: Option<String>) -> Reported {

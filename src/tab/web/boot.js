@@ -31,8 +31,11 @@ function explain(error) {
     return;
   }
   const [free] = error.free;
-  said.textContent = free === undefined ? 'All members of the cluster run in other tabs. Close one of them, then load this page again.' : `Another tab runs member ${location.hash || '#0'}. `;
-  if (free === undefined) return;
+  said.textContent = `${error.message[0].toUpperCase()}${error.message.slice(1)}. `;
+  if (free === undefined) {
+    said.append('All members for tabs are taken. Close one of those tabs, then load this page again.');
+    return;
+  }
   const link = said.appendChild(document.createElement('a'));
   link.href = `#${free}`;
   link.textContent = `Run member #${free} here`;

@@ -16,8 +16,8 @@ const EARLY_MAX = 100;
 
 /** The error for a member that is unknown or runs in another tab. `free`: the free slots. */
 export class SlotTaken extends Error {
-  constructor(slot, free) {
-    super(`another tab runs member #${slot}`);
+  constructor(slot, free, isOfTab = true) {
+    super(isOfTab ? `another tab runs member #${slot}` : `member #${slot} does not run in a tab`);
     this.free = free;
   }
 }
@@ -60,10 +60,11 @@ async function readConfig(token) {
 
 /** Locks the given slot, or any free one. */
 async function takeSlot(config, wanted) {
+  if (wanted !== undefined && !config.tabs[wanted]) throw new SlotTaken(wanted, await freeSlots(config), false);
   // A reloaded page releases its own lock a moment later.
   for (let tries = 0; tries < 5; tries++) {
     const slots = wanted === undefined ? await freeSlots(config) : [wanted];
-    for (const slot of slots) if (config.tabs[slot] && (await hold(lockName(config, config.tabs[slot])))) return slot;
+    for (const slot of slots) if (await hold(lockName(config, config.tabs[slot]))) return slot;
     await new Promise((resolve) => setTimeout(resolve, 100));
   }
   throw new SlotTaken(wanted ?? 0, await freeSlots(config));

@@ -52,6 +52,12 @@ test('each member executes the blocks of all others and comes to the same roots'
   }
 });
 
+test('the address of the native member says that no tab runs it', async () => {
+  const tab = await cluster.browser.open(cluster.url(0).replace('#0', '#2'));
+  await tab.shows('Member #2 does not run in a tab');
+  await tab.close();
+});
+
 test('an entry of a tab is read at the native port', async () => {
   const { value } = await push(tabs[0], 'from a tab', 7);
   assert.equal(value, 7);

@@ -102,7 +102,7 @@ test('the page shows the cluster, with what each tab tells of itself', async () 
 
 test('a second tab for a member explains itself', async () => {
   const second = await cluster.browser.open(cluster.url(0));
-  await second.shows('All members of the cluster run in other tabs');
+  await second.shows('All members for tabs are taken');
   await second.close();
 });
 
