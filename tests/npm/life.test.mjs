@@ -66,6 +66,18 @@ test('a program that only has a provider ends when it is done; one with a server
   await silence(port);
 });
 
+test('a program that awaits events of a provider runs until they have come', async () => {
+  const program = runScript(`
+    import { provider } from 'praline-node';
+    const made = provider({ logging: { quiet: true }, miner: { blockTime: 0.2 } });
+    const { chainId } = await made.once('connect');
+    await made.send('eth_subscribe', ['newHeads']);
+    console.log(chainId, (await made.once('message')).type);
+  `);
+  assert.equal(await program.line(), '0x539 eth_subscription');
+  assert.equal((await program.ended).code, 0);
+});
+
 test('CommonJS, and the default export as ganache’s', async () => {
   const script = runScript(
     `

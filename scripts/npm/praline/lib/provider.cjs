@@ -1,7 +1,7 @@
 // Implements an EIP-1193 provider over one WebSocket, with ganache's older methods.
 //
 // Requests are sent in the order of the calls, and events are emitted in the order in which the node sends them. The first
-// request opens the connection, and after a broken connection the next request opens a new one. Requests that were pending then
+// request or wait opens the connection, and after a broken connection the next request opens a new one. Requests that were pending then
 // fail with code 4900, because their outcome is unknown.
 
 'use strict';
@@ -31,6 +31,7 @@ class Connection {
     this.socket = socket;
     this.pending = new Map();
     this.lastId = 0;
+    this.awaitedEvents = 0;
     socket.on('message', (data) => {
       const message = JSON.parse(data.toString());
       if (message.method !== undefined) return onNotification(message);
@@ -43,7 +44,19 @@ class Connection {
 
   /** An idle connection does not keep Node running. */
   rest() {
-    if (this.pending.size === 0) this.socket._socket?.unref();
+    if (this.pending.size + this.awaitedEvents === 0) this.socket._socket?.unref();
+  }
+
+  /** Keeps Node running until an event has come, and returns it. */
+  async holdFor(event) {
+    this.awaitedEvents++;
+    this.socket._socket?.ref();
+    try {
+      return await event;
+    } finally {
+      this.awaitedEvents--;
+      this.rest();
+    }
   }
 
   /** Sends a JSON-RPC request, and returns the whole response. */
@@ -76,6 +89,15 @@ class Provider extends Emitter {
     Object.assign(this, { _start: start, _stop: stop, _options: options, _initialAccounts: initialAccounts });
     this._connection = undefined;
     this._isClosed = false;
+    // Programs wait for `connect` before their first request, which reports a failed start.
+    this.on('newListener', (name) => name === 'connect' && !this._isClosed && this._connect().catch(() => {}));
+  }
+
+  /** Without a listener, returns a promise that keeps Node running, and fails if the node does not start. */
+  once(name, listener) {
+    if (listener) return super.once(name, listener);
+    const event = super.once(name);
+    return (async () => (await this._connect()).holdFor(event))();
   }
 
   _connect() {
