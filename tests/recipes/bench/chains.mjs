@@ -37,7 +37,7 @@ export async function fixture(folder) {
   const file = join(folder, 'fixture.json');
   writeFileSync(file, gunzipSync(Buffer.from((await rpc(url, 'anvil_dumpState')).slice(2), 'hex')));
   await node.stop();
-  return { options: { loadState: file }, test: { owner, token: tokens[0] }, stop: async () => {} };
+  return { options: { loadState: file }, test: { owner, token: tokens[0] } };
 }
 
 /** Runs the contract in slot 255 with its own storage. */
@@ -59,7 +59,9 @@ export async function network() {
     }
   }
   await rpc(url, 'evm_mine');
+  let requests = 0;
   const far = createServer(async (request, response) => {
+    requests += 1;
     const [body] = await Promise.all([buffer(request), sleep(DELAY_MS)]);
     const answer = await fetch(url, { method: 'POST', body });
     response.writeHead(answer.status, { 'content-type': 'application/json' }).end(await answer.text());
@@ -67,5 +69,5 @@ export async function network() {
   await once(far.listen(0, '127.0.0.1'), 'listening');
   const stop = () => (far.close().closeAllConnections(), node.stop());
   const options = { forkUrl: `http://127.0.0.1:${far.address().port}`, forkBlockNumber: 1, noRateLimit: true };
-  return { options, test: { owner, router: address(router) }, stop };
+  return { options, test: { owner, router: address(router) }, requests: () => requests, stop };
 }

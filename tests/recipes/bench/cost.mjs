@@ -2,17 +2,21 @@
 //
 //   node tests/recipes/bench/cost.mjs
 //
-// Times are the CPU time of the node's process, with its HTTP server. Linux only. PRALINE: the program.
+// CPU is that of the node's process, with its HTTP server. Linux only. PRALINE: the program.
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { toHex } from 'viem';
 import { accounts, rpc } from '../../clients/lib/nodes.mjs';
 import { freePorts, praline, start } from '../../clients/lib/serve.mjs';
 
 const COUNT = 1000;
+const TURNS = 2;
+/** The time in which the main chain stores its new blocks, which is a part of their cost. */
+const STORE_MS = 1200;
 const folder = mkdtempSync(join(tmpdir(), 'praline-branches-'));
 process.on('exit', () => rmSync(folder, { recursive: true, force: true }));
 
@@ -37,26 +41,43 @@ const cpuMs = () => {
 };
 const memoryKiB = () => Number(/^RssAnon:\s+(\d+)/m.exec(readFileSync(`${proc}/status`, 'utf8'))[1]);
 
-/** Waits until the node has stored its chain and rests. */
-async function rest() {
-  for (let before = -Infinity; cpuMs() - before > 30; ) {
-    before = cpuMs();
-    await new Promise((resolve) => setTimeout(resolve, 2000));
+/** Prints a row for each call. The calls take turns, so that all meet the same machine. */
+async function rows(calls) {
+  const sums = Object.entries(calls).map(([name, call]) => ({ name, call, cpu: 0, memory: 0, times: [] }));
+  for (let turn = 1; turn <= TURNS; turn += 1) {
+    for (const sum of sums) {
+      const [cpu, memory] = [cpuMs(), memoryKiB()];
+      while (sum.times.length < (COUNT / TURNS) * turn) {
+        const begun = performance.now();
+        await sum.call(sum.times.length);
+        sum.times.push(performance.now() - begun);
+      }
+      await sleep(STORE_MS);
+      sum.cpu += cpuMs() - cpu;
+      sum.memory += memoryKiB() - memory;
+    }
+  }
+  for (const { name, cpu, memory, times } of sums) {
+    const median = times.toSorted((a, b) => a - b)[COUNT / 2];
+    console.log(`| ${name} | ${(cpu / COUNT).toFixed(2)} | ${median.toFixed(2)} | ${(memory / COUNT).toFixed(0)} |`);
   }
 }
 
-async function row(name, call) {
-  await rest();
-  const [cpu, memory] = [cpuMs(), memoryKiB()];
-  for (let index = 0; index < COUNT; index += 1) await call(index);
-  console.log(`| ${name} | ${((cpuMs() - cpu) / COUNT).toFixed(2)} | ${((memoryKiB() - memory) / COUNT).toFixed(0)} |`);
-}
-
-const transfer = (at) => rpc(at, 'eth_sendTransaction', [{ from: accounts[0].address, to: accounts[1].address, value: '0x1', gas: '0x5208' }]);
-console.log(`| each of ${COUNT} calls | CPU, ms | added memory, KiB |\n| --- | --: | --: |`);
-await row('`branch_create`', (index) => rpc(url, 'branch_create', [{ name: `${index}` }]));
-await row('the first transfer in each branch', (index) => transfer(`${url}/branch/${index}`));
-await row('a transfer in one branch', () => transfer(`${url}/branch/0`));
-await row('a transfer on the main chain, in memory', () => transfer(url));
+const payment = { from: accounts[0].address, to: accounts[1].address, value: '0x1', gas: '0x5208' };
+const transfer = (at) => rpc(at, 'eth_sendTransaction', [payment]);
+const height = async (at) => Number(await rpc(at, 'eth_blockNumber'));
+const first = await height(url);
+// The node stores its chain, and its allocator returns what the dump took. Branches would otherwise get that for free.
+await sleep(10_000);
+console.log('| 100,000 accounts and slots, 10,000 blocks; each of 1,000 calls | CPU, ms | median time, ms | added memory, KiB |');
+console.log('| --- | --: | --: | --: |');
+await rows({ '`branch_create`, until 1,000 are live': (index) => rpc(url, 'branch_create', [{ name: `${index}` }]) });
+await rows({ 'the first transfer in each branch': (index) => transfer(`${url}/branch/${index}`) });
+await rows({
+  'a transfer in one branch': () => transfer(`${url}/branch/0`),
+  'a transfer on the main chain of one node in memory': () => transfer(url),
+});
 assert.equal((await rpc(url, 'branch_list')).length, COUNT);
+const heights = await Promise.all([url, `${url}/branch/0`, `${url}/branch/1`].map(height));
+assert.deepEqual(heights, [first + COUNT, first + COUNT + 1, first + 1]);
 await node.stop();

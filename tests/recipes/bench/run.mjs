@@ -2,13 +2,15 @@
 //
 //   node tests/recipes/bench/run.mjs [ROUNDS]
 //
-// anvil runs behind prool, a process for each worker. Every arrangement has a round that is not counted, which fills the
-// caches of forks. A figure is the median of the rounds. Linux only, for the memory. PRALINE: the program.
+// anvil runs behind prool, a process for each worker. A wait is the time from a test's wish for a clean chain to that chain's
+// first answer, plus the time to give it back; "all waits" has the starts of the nodes too. Memory is that of all nodes, without
+// vitest and prool. A figure is the median of the rounds. Linux only, for the memory. PRALINE: the program.
 
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { rpc } from '../../clients/lib/nodes.mjs';
 import { foundry, freePorts, praline, root, start } from '../../clients/lib/serve.mjs';
 import { fixture, network } from './chains.mjs';
 
@@ -21,7 +23,7 @@ Promise.withResolvers ??= () => {
 const { Instance, Server } = await import('prool');
 
 const WORKERS = 8;
-const rounds = Number(process.argv[2] ?? 5);
+const rounds = Number(process.argv[2] ?? 3);
 const folder = mkdtempSync(join(tmpdir(), 'praline-branches-'));
 process.on('exit', () => rmSync(folder, { recursive: true, force: true }));
 // anvil keeps its cache of forks there.
@@ -52,7 +54,6 @@ const ARRANGEMENTS = [
   ['Praline, `branch_create`', startPraline, 'branch'],
   ['Praline, prool’s paths', startPraline, 'instance'],
   ['anvil, a process for each worker, snapshots', startAnvils, 'snapshot'],
-  ['anvil, a process for each test', startAnvils, 'instance'],
 ];
 
 function read(path) {
@@ -69,42 +70,70 @@ const children = () => readdirSync('/proc/self/task').flatMap((task) => read(`/p
 const memory = (ids) => ids.reduce((sum, id) => sum + Number(/^Pss: +(\d+)/m.exec(read(`/proc/${id}/smaps_rollup`))?.[1] ?? 0), 0) / 1024;
 const median = (values) => values.toSorted((a, b) => a - b)[values.length >> 1];
 
+/** The title and the decimals of each figure of a run. */
+const COLUMNS = [
+  ['median wait, ms', 1],
+  ['all waits, s', 2],
+  ['suite, s', 1],
+  ['peak memory, MiB', 0],
+  ['requests to the network', 0],
+];
+
 /** Runs the suite once, from the start of its nodes. */
-async function measure(chain, startNodes, isolation) {
-  const [port, waits, others] = [await freePorts(1), join(folder, 'waits'), children()];
-  writeFileSync(waits, '');
-  const begun = performance.now();
+async function measure(chain, [name, startNodes, isolation]) {
+  const [port, waits, loaded, others] = [await freePorts(1), join(folder, 'waits'), join(folder, 'loaded'), children()];
+  for (const file of [waits, loaded]) writeFileSync(file, '');
+  const [begun, asked] = [performance.now(), chain.requests?.()];
   const stop = await startNodes(chain.options, port);
   const startMs = performance.now() - begun;
-  const env = { ...process.env, BENCH: JSON.stringify({ url: `http://127.0.0.1:${port}`, isolation, waits, ...chain.test }) };
-  const limits = ['--testTimeout=120000', '--hookTimeout=120000', `--maxWorkers=${WORKERS}`];
+  const bench = { url: `http://127.0.0.1:${port}`, isolation, waits, loaded, workers: WORKERS, ...chain.test };
+  const env = { ...process.env, BENCH: JSON.stringify(bench) };
+  const limits = ['--bail=1', '--testTimeout=60000', '--hookTimeout=60000', `--maxWorkers=${WORKERS}`];
   const vitest = start(process.execPath, [join(root, 'tests/recipes/node_modules/vitest/vitest.mjs'), 'run', ...limits], { cwd: suite, env });
   others.push(`${vitest.child.pid}`);
   let peak = 0;
-  const sampling = setInterval(() => (peak = Math.max(peak, memory(children().filter((id) => !others.includes(id))))), 100);
+  const sample = () => (peak = Math.max(peak, memory(children().filter((id) => !others.includes(id)))));
+  const sampling = setInterval(sample, 250);
   const { code } = await vitest.ended;
   const seconds = (performance.now() - begun) / 1000;
   clearInterval(sampling);
+  sample();
   await stop();
-  assert.equal(code, 0, vitest.output);
+  assert.equal(code, 0, `${name}: ${vitest.output}`);
+  console.error(`${name}: ${seconds.toFixed(1)} s`);
   const times = readFileSync(waits, 'utf8').trim().split('\n').map(Number);
   assert.equal(times.length, 64);
-  return [median(times), times.reduce((sum, ms) => sum + ms, startMs) / 1000, seconds, peak];
+  const figures = [median(times), times.reduce((sum, ms) => sum + ms, startMs) / 1000, seconds, peak];
+  return chain.requests ? [...figures, chain.requests() - asked] : figures;
 }
 
-for (const [title, make] of [['20 contracts, 200 transactions', fixture], ['a fork 50 ms away, a swap', network]]) {
-  const chain = await make(folder);
-  const results = ARRANGEMENTS.map(() => []);
-  for (let round = 0; round <= rounds; round += 1) {
-    for (const [index, [, startNodes, isolation]] of ARRANGEMENTS.entries()) {
-      const result = await measure(chain, startNodes, isolation);
-      if (round > 0) results[index].push(result);
-    }
+/** Runs the arrangements in turns, and prints their medians. */
+async function table(title, chain) {
+  const runs = ARRANGEMENTS.map(() => []);
+  for (let round = 0; round < rounds; round += 1) {
+    for (const [index, arrangement] of ARRANGEMENTS.entries()) runs[index].push(await measure(chain, arrangement));
   }
-  await chain.stop();
-  console.log(`\n| ${title} | median wait, ms | all waits, s | suite, s | peak memory, MiB |\n| --- | --: | --: | --: | --: |`);
-  for (const [index, [name]] of ARRANGEMENTS.entries()) {
-    const figures = [1, 2, 1, 0].map((digits, column) => median(results[index].map((result) => result[column])).toFixed(digits));
-    console.log(`| ${name} | ${figures.join(' | ')} |`);
-  }
+  const columns = COLUMNS.slice(0, runs[0][0].length);
+  const medians = runs.map((results) => columns.map((_, column) => median(results.map((result) => result[column]))));
+  const line = (name, cell) => console.log(`| ${name} | ${columns.map(cell).join(' | ')} |`);
+  console.log();
+  line(title, ([name]) => name);
+  line('---', () => '--:');
+  for (const [index, [name]] of ARRANGEMENTS.entries()) line(name, ([, digits], column) => medians[index][column].toFixed(digits));
+  const [own, anvil] = [medians[0], medians.at(-1)];
+  line('anvil / `branch_create`', (_, column) => (own[column] > 0 ? `${(anvil[column] / own[column]).toFixed(1)} ×` : '-'));
 }
+
+/** Fills a program's cache of a fork. The suite cannot: anvil's `evm_revert` drops what it has fetched since the snapshot. */
+async function warm({ options, test }, startNodes) {
+  const port = await freePorts(1);
+  const [stop, url] = [await startNodes(options, port), `http://127.0.0.1:${port}/1`];
+  await rpc(url, 'eth_sendTransactionSync', [{ from: test.owner, to: test.router, gas: '0x100000' }]);
+  await stop();
+}
+
+await table('20 contracts, 200 transactions', await fixture(folder));
+const fork = await network();
+for (const startNodes of [startPraline, startAnvils]) await warm(fork, startNodes);
+await table('a fork 50 ms away, warm caches, a swap', fork);
+await fork.stop();

@@ -1,10 +1,11 @@
 // One file of the benchmark's suite: eight tests, each on a clean chain. `run.mjs` describes the environment.
 
-import { appendFileSync } from 'node:fs';
+import { appendFileSync, statSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { createTestClient, erc20Abi, http, publicActions, walletActions } from 'viem';
 import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 
-const { url, isolation, token, router, owner, waits } = JSON.parse(process.env.BENCH);
+const { url, isolation, token, router, owner, waits, loaded, workers } = JSON.parse(process.env.BENCH);
 const connect = (at) =>
   createTestClient({ mode: 'anvil', cacheTime: 0, transport: http(at, { timeout: 120_000 }) })
     .extend(publicActions)
@@ -30,8 +31,12 @@ const ISOLATIONS = {
 let chain;
 let release;
 let waited;
-// Node loads its HTTP client at the first request, which is no wait for a chain.
-beforeAll(() => fetch(`${url}/healthcheck`).then((response) => response.text()));
+// Workers that still load their modules, or Node's HTTP client, would take the cores and be measured as a wait for a chain.
+beforeAll(async () => {
+  await (await fetch(`${url}/healthcheck`)).text();
+  appendFileSync(loaded, '.');
+  while (statSync(loaded).size < workers) await sleep(20);
+});
 beforeEach(async () => {
   const begun = performance.now();
   [chain, release] = await ISOLATIONS[isolation]();
@@ -44,14 +49,17 @@ afterEach(async () => {
   appendFileSync(waits, `${waited + performance.now() - begun}\n`);
 });
 
+const sending = { chain: null, account: owner, pollingInterval: 5, timeout: 60_000 };
+
 async function transfer() {
   const [contract, to] = [{ address: token, abi: erc20Abi }, `0x${'ab'.repeat(20)}`];
-  await chain.writeContractSync({ ...contract, chain: null, account: owner, functionName: 'transfer', args: [to, 5n], pollingInterval: 5 });
+  await chain.writeContractSync({ ...contract, ...sending, functionName: 'transfer', args: [to, 5n] });
   expect(await chain.readContract({ ...contract, functionName: 'balanceOf', args: [to] })).toBe(5n);
 }
 
 async function swap() {
-  await chain.sendTransactionSync({ chain: null, account: owner, to: router, pollingInterval: 5 });
+  // The proxies ignore a failure, so anvil's estimate would leave no gas for the swap.
+  await chain.sendTransactionSync({ ...sending, to: router, gas: 1_000_000n });
   expect(BigInt(await chain.getStorageAt({ address: router, slot: '0x80' }))).toBe(1n);
 }
 
