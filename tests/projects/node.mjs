@@ -39,8 +39,8 @@ export function clientOf(/** @type {string} */ url) {
  * @param {Test} t
  * @param {string[]} flags
  */
-export async function startNode(t, flags, { command = praline, count = 1 } = {}) {
-  const program = start(command, ['--port', '0', '--write-timeout', '30000', ...flags]);
+export async function startNode(t, flags, { command = praline, count = 1, cwd = process.cwd() } = {}) {
+  const program = start(command, ['--port', '0', '--write-timeout', '30000', ...flags], { cwd });
   t.after(() => program.stop());
   await program.until(/Listening on \S+\n/g, count);
   const all = [...program.output.matchAll(/Listening on (\S+)/g)].map(([, address]) => clientOf(`http://${address}`));

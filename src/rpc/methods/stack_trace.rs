@@ -11,6 +11,7 @@ use crate::{
     artifacts::{Artifacts, Project},
     call::{Answer, Call},
     error::{ErrorProfile, RpcError},
+    forked::with_facts,
     format::{Json, List, Object},
     method::{Method, methods},
     params::{Argument, CallRequest},
@@ -27,7 +28,7 @@ use praline_chain::{
 use std::sync::Arc;
 
 pub(super) const METHODS: &[Method] = methods![
-    admin beside_reads state "debug_stackTrace" => stack_trace;
+    admin beside_reads own "debug_stackTrace" => stack_trace;
     admin beside_reads "cluster_failedCalls" => failed_calls;
     admin beside_reads "cluster_sourceLines" => source_lines;
 ];
@@ -52,15 +53,24 @@ impl Argument for HashOrCall {
 }
 
 /// Returns `{kind, message, text, frames, data}`, or `null` for a success. The block is that of a call.
+///
+/// A fork asks its network for facts, but never for the answer: the artifacts are here.
 async fn stack_trace(call: Call, run: HashOrCall, block: Option<BlockId>) -> Answer {
     let trace = match run {
-        HashOrCall::Hash(hash) => of_transaction(&call, hash).await?,
+        HashOrCall::Hash(hash) => {
+            with_facts(&call, None, |call| async move {
+                of_transaction(&call, hash).await
+            })
+            .await?
+        }
         HashOrCall::Call(request) => {
-            let asked = TracedCall {
+            let asked = &Arc::new(TracedCall {
                 request: request.0,
                 ..TracedCall::default()
-            };
-            of_call(&call, Arc::new(asked), block.unwrap_or_default()).await?
+            });
+            let id = block.unwrap_or_default();
+            let explain = |call| async move { of_call(&call, Arc::clone(asked), id).await };
+            with_facts(&call, None, explain).await?
         }
     };
     Ok(trace.map_or_else(Json::null, |trace| {

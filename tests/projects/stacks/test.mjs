@@ -5,11 +5,12 @@
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { failingCalls } from './cases.js';
-import { startNode } from '../node.mjs';
+import { clientOf, startNode, temporary } from '../node.mjs';
 
 const here = fileURLToPath(new URL('.', import.meta.url));
 
@@ -20,6 +21,8 @@ const ofHardhat = (/** @type {string} */ build) =>
 const truth = ofHardhat('plain');
 /** Hardhat has no frame here. */
 const OWN_FRAMES = new Map([['out of gas', ['spin:129']]]);
+
+const INNER_CALL = 'reverted with TooSmall(given: 3, least: 10)\n    at Vault.take (sources/Failing.sol:50)\n    at Router.swap (sources/Failing.sol:149)';
 
 const lines = readFileSync(`${here}sources/Failing.sol`, 'utf8').split('\n');
 
@@ -60,7 +63,7 @@ test('a failed call, estimate and transaction print their stack traces, and keep
   const artifacts = `${here}artifacts/plain`;
   const node = await startNode(t, ['--nodes', '1', '--artifacts', artifacts]);
   const call = (await failingCalls(node, artifacts))['inner call'];
-  const text = 'reverted with TooSmall(given: 3, least: 10)\n    at Vault.take (sources/Failing.sol:50)\n    at Router.swap (sources/Failing.sol:149)';
+  const text = INNER_CALL;
   const methods = ['eth_call', 'eth_estimateGas', 'eth_sendTransaction'];
   for (const method of methods) await assert.rejects(node.call(method, call), { code: 3, message: 'execution reverted' });
   const hash = await node.call('eth_sendTransaction', { ...call, gas: '0x30000' });
@@ -69,4 +72,52 @@ test('a failed call, estimate and transaction print their stack traces, and keep
   const listed = await node.call('cluster_failedCalls');
   assert.deepEqual(listed.map((/** @type {any} */ it) => [it.method, it.text]), methods.toReversed().map((method) => [method, text]));
   assert.equal(await node.call('debug_stackTrace', { to: `0x${'12'.repeat(20)}` }), null);
+});
+
+test('like Hardhat, it finds the artifacts of a project that is compiled after the start', async (t) => {
+  const cwd = temporary(t);
+  writeFileSync(join(cwd, 'hardhat.config.js'), '');
+  const node = await startNode(t, ['--like', 'hardhat'], { cwd });
+  const call = (await failingCalls(node, `${here}artifacts/plain`))['unknown selector'];
+  await assert.rejects(node.call('eth_call', call), { message: 'Transaction reverted without a reason string' });
+  cpSync(`${here}artifacts/plain`, join(cwd, 'build/artifacts'), { recursive: true });
+  const { message } = truth['unknown selector'];
+  await assert.rejects(node.call('eth_call', call), { message });
+  await assert.rejects(node.call('eth_sendTransaction', { ...call, gas: '0x30000' }), { message });
+  const halt = { code: 3, message: 'VM Exception while processing transaction: invalid opcode', data: '0x' };
+  await assert.rejects(node.call('eth_sendTransaction', { data: '0xfe' }), halt);
+});
+
+test('forks and branches explain their failures', async (t) => {
+  const artifacts = `${here}artifacts/plain`;
+  const network = await startNode(t, ['--nodes', '1']);
+  const call = (await failingCalls(network, artifacts))['inner call'];
+  // Each has to fetch the contracts.
+  const forked = () => startNode(t, ['--nodes', '1', '--fork-url', network.url, '--artifacts', artifacts]);
+  const [fork, parent] = await Promise.all([forked(), forked()]);
+  await parent.call('branch_create', { name: 'one' });
+  for (const [chain, { program }] of /** @type {const} */ ([[fork, fork], [clientOf(`${parent.url}/branch/one`), parent]])) {
+    assert.equal((await chain.call('debug_stackTrace', call)).text, INNER_CALL);
+    await assert.rejects(chain.call('eth_call', call), { code: 3 });
+    const hash = await chain.call('eth_sendTransaction', { ...call, gas: '0x30000' });
+    assert.equal((await chain.call('debug_stackTrace', hash)).text, INNER_CALL);
+    await program.until(/at Router\.swap/g, 2);
+  }
+  const hash = await network.call('eth_sendTransaction', { ...call, gas: '0x30000' });
+  const replay = await startNode(t, ['--nodes', '1', '--fork-url', network.url, '--fork-transaction-hash', hash, '--artifacts', artifacts]);
+  assert.equal((await replay.call('debug_stackTrace', hash)).text, INNER_CALL);
+});
+
+test('a call that fails only until a fork has fetched its facts is not reported', async (t) => {
+  const network = await startNode(t, ['--nodes', '1']);
+  const to = `0x${'12'.repeat(20)}`;
+  // Reverts while slot 0 is zero.
+  await network.call('anvil_setCode', to, '0x5f546008575f5ffd5b');
+  await network.call('anvil_setStorageAt', to, '0x0', `0x${'01'.repeat(32)}`);
+  await network.call('evm_mine');
+  const fork = await startNode(t, ['--nodes', '1', '--fork-url', network.url, '--artifacts', `${here}artifacts/plain`]);
+  // With the code at hand, no prediction fetches the slot.
+  await fork.call('eth_getCode', to);
+  assert.equal(await fork.call('eth_call', { to }), '0x');
+  assert.deepEqual(await fork.call('cluster_failedCalls'), []);
 });
