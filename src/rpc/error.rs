@@ -179,7 +179,10 @@ impl RpcError {
     pub(crate) fn failure_data(&self) -> Option<Bytes> {
         match self.cause.as_deref()? {
             Cause::Reverted { data, .. } | Cause::AsGanache(data) => Some(data.clone()),
-            Cause::Halted(_) => Some(Bytes::new()),
+            // That is how the replica reports a halt in the estimate for a transaction without gas.
+            Cause::Halted(_) | Cause::Rejected(Rejection::InvalidTransaction(_)) => {
+                Some(Bytes::new())
+            }
             _ => None,
         }
     }

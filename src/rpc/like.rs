@@ -1,6 +1,6 @@
 //! Defines what `--like` changes: one entry for each node that Praline can stand in for.
 
-use praline_chain::evm::trace::StructLogForm;
+use praline_chain::evm::{call::Precision, trace::StructLogForm};
 use serde::Deserialize;
 
 /// The node that Praline stands in for.
@@ -34,6 +34,9 @@ pub struct Persona {
     /// The start of `web3_clientVersion`.
     pub(crate) client: &'static str,
     pub(crate) struct_logs: StructLogForm,
+    pub(crate) estimates: Precision,
+    /// Whether a transaction without `gas` is sent although its estimate fails.
+    pub(crate) sends_failing: bool,
 }
 
 /// Praline as itself. Hardhat's network helpers accept only clients whose name begins with a known one.
@@ -46,6 +49,8 @@ pub(crate) const OWN: Persona = Persona {
     finds_artifacts: false,
     client: "anvil-compatible",
     struct_logs: StructLogForm::Geth,
+    estimates: Precision::Tolerant,
+    sends_failing: false,
 };
 
 impl Like {
@@ -64,6 +69,8 @@ impl Like {
                 finds_artifacts: false,
                 client: "anvil/v1.7.1",
                 struct_logs: StructLogForm::Geth,
+                estimates: Precision::Exact,
+                sends_failing: true,
             },
             Self::Ganache => &Persona {
                 name: "ganache",
@@ -82,7 +89,9 @@ impl Like {
                 has_random_accounts: true,
                 finds_artifacts: false,
                 client: "Ganache/v7.9.2/EthereumJS TestRPC/v7.9.2/ethereum-js",
-                struct_logs: StructLogForm::Padded,
+                struct_logs: StructLogForm::Ganache,
+                estimates: Precision::Exact,
+                sends_failing: false,
             },
             Self::Hardhat => &Persona {
                 name: "hardhat",
@@ -104,6 +113,8 @@ impl Like {
                 finds_artifacts: true,
                 client: "HardhatNetwork/3.17.0",
                 struct_logs: StructLogForm::Padded,
+                estimates: Precision::SpentFirst,
+                sends_failing: false,
             },
         }
     }

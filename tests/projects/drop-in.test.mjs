@@ -44,6 +44,19 @@ test('called ganache-cli, it is one ganache that takes any phrase', async (t) =>
   assert.match(refusal('--mnemonic', 'brownie'), /not a usable mnemonic/);
 });
 
+test('like ganache, the hardfork is shanghai, and only a chain that is kept has fixed accounts', async (t) => {
+  const kept = ['--data-dir', join(temporary(t), 'chain')];
+  const nodes = await Promise.all([[], [], kept].map((flags) => startNode(t, ['--like', 'ganache', ...flags])));
+  const firsts = await Promise.all(nodes.map(async (node) => (await node.call('eth_accounts'))[0]));
+  assert.deepEqual([new Set(firsts).size, firsts[2]], [3, '0xf39fd6e51aad88f6f4ce6ab8827279cfffb92266']);
+  const hardfork = async (/** @type {ReturnType<typeof clientOf>} */ node) => (await node.call('anvil_nodeInfo')).hardFork.toLowerCase();
+  assert.equal(await hardfork(nodes[0]), 'shanghai');
+  const network = await startNode(t, ['--nodes', '1', '--chain-id', '77']);
+  const fork = await startNode(t, ['--like', 'ganache', '--fork-url', network.url]);
+  assert.deepEqual([await fork.call('eth_chainId'), await hardfork(fork)], ['0x539', await hardfork(network)]);
+  assert.doesNotMatch(fork.program.output, /not applied/);
+});
+
 test('flags beat the defaults of --like, and --like beats the name', async (t) => {
   const account = `0x${'11'.repeat(32)},7`;
   const flags = ['--like', 'ganache', '--nodes', '3', '--chain-id', '5', '--account', account];

@@ -1,29 +1,42 @@
-//! Implements `--errors hardhat`: the messages of Hardhat's node, for test suites that compare them. Reverts and halts
-//! keep their code and data.
+//! Implements `--errors hardhat`: the messages of Hardhat's node, for test suites that compare them. Halts have data, too,
+//! because its matchers take an error without data for one that is no revert.
 
-use super::{Cause, RpcError, SERVER_ERROR};
+use super::{Cause, EXECUTION_REVERTED, RpcError, SERVER_ERROR};
 use crate::solidity;
 use praline_chain::Rejection;
+
+/// The code of EIP-1474 that Hardhat gives an unknown method.
+const METHOD_NOT_SUPPORTED: i32 = -32004;
 
 impl RpcError {
     /// Returns the error with Hardhat's text.
     pub(super) fn into_hardhat(self) -> Self {
         let failure = match (self.inferred.as_deref(), self.cause.as_deref()) {
-            (Some(inferred), _) => inferred.in_hardhats_words(),
-            (_, Some(Cause::Reverted { data, .. })) => {
-                solidity::Cause::of_revert(data).in_hardhats_words()
-            }
-            (_, Some(Cause::Halted(text))) => solidity::Cause::of_halt(text).in_hardhats_words(),
+            (Some(inferred), _) => inferred.clone(),
+            (_, Some(Cause::Reverted { data, .. })) => solidity::Cause::of_revert(data),
+            (_, Some(Cause::Halted(text))) => solidity::Cause::of_halt(text),
             (_, Some(Cause::Rejected(rejection))) => {
                 return match rejected(rejection) {
                     Some(text) => self.reworded(SERVER_ERROR, text),
                     None => self,
                 };
             }
+            (_, Some(Cause::MethodNotFound(method))) => {
+                let text = format!("Method {method} is not supported");
+                return self.reworded(METHOD_NOT_SUPPORTED, text);
+            }
             _ => return self,
         };
-        let code = self.code();
-        self.reworded(code, failure)
+        let is_exhausted =
+            failure == solidity::Cause::OutOfGas && self.code() != EXECUTION_REVERTED;
+        let code = if is_exhausted {
+            SERVER_ERROR
+        } else {
+            EXECUTION_REVERTED
+        };
+        let data = self.failure_data().unwrap_or_default();
+        let object = Self::with_data(code, failure.in_hardhats_words(), data).object;
+        Self { object, ..self }
     }
 }
 

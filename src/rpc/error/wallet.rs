@@ -9,11 +9,15 @@ pub(crate) enum BatchError {
     Capability(String),
     #[error("chain {wanted} is not supported: this node has only chain {own}")]
     Chain { wanted: u64, own: u64 },
+    #[error("another batch has this id")]
+    DuplicateId,
     #[error("no batch has this id")]
     UnknownId,
     #[error("a batch has at most {0} calls")]
     TooLarge(usize),
-    #[error("atomic batches are not supported: each call is a transaction of its own")]
+    #[error(
+        "atomic batches of several calls are not supported: each call is a transaction of its own"
+    )]
     Atomic,
 }
 
@@ -22,6 +26,7 @@ impl From<BatchError> for RpcError {
         let code = match error {
             BatchError::Capability(_) => 5700,
             BatchError::Chain { .. } => 5710,
+            BatchError::DuplicateId => 5720,
             BatchError::UnknownId => 5730,
             BatchError::TooLarge(_) => 5740,
             BatchError::Atomic => 5760,

@@ -202,11 +202,12 @@ async fn estimate_gas(
 }
 
 async fn estimate(call: &Call, asked: Arc<TracedCall>, id: BlockId) -> Answer {
+    let precision = call.persona().estimates;
     let wants_failure = call.errors == ErrorProfile::Ganache;
     let console = call.printer().wants_console();
     let (estimated, failure) = run_at(call, id, move |context| {
         let (request, state, block) = (&asked.request, asked.state.as_ref(), asked.block.as_ref());
-        let estimated = call::estimate_gas_with_console(context, request, state, block, console);
+        let estimated = call::estimate_gas_to(precision, context, request, state, block, console);
         let failure = match estimated.result {
             Err(CallError::Reverted { .. } | CallError::Halted(_)) if wants_failure => {
                 call_failure(context, request, state, block)?

@@ -163,7 +163,7 @@ pub(crate) async fn submit(call: &Call, write: Write) -> Result<B256, RpcError> 
         None
     };
     let estimated = stack_trace::estimated_call(call, &write);
-    let outcome = match (call.write(write).await, estimated) {
+    let outcome = match (write_transaction(call, write).await, estimated) {
         (Err(error), Some(asked)) => {
             return Err(stack_trace::report_call(call, asked, BlockId::pending(), error).await);
         }
@@ -177,6 +177,25 @@ pub(crate) async fn submit(call: &Call, write: Write) -> Result<B256, RpcError> 
         outcome => Err(RpcError::internal(format!(
             "unexpected outcome of a transaction: {outcome:?}"
         ))),
+    }
+}
+
+/// Writes a transaction. If its estimate fails, anvil sends it with all the gas of a block.
+async fn write_transaction(call: &Call, write: Write) -> Result<Outcome, RpcError> {
+    if !call.persona().sends_failing {
+        return call.write(write).await;
+    }
+    let mut again = write.clone();
+    match (call.write(write).await, &mut again) {
+        (Err(error), Write::Unsigned(request) | Write::Permitted { request, .. })
+            if request.gas.is_none() && error.failure_data().is_some() =>
+        {
+            let chain = call.chain().await?;
+            let caps = chain.spec().gas_caps(&next_rules(call).await?);
+            request.gas = Some(chain.settings().block_gas_limit.min(caps.transaction));
+            call.write(again).await
+        }
+        (written, _) => written,
     }
 }
 

@@ -42,8 +42,8 @@ pub(crate) struct TraceConfig {
 impl TraceConfig {
     /// Returns the options for struct logs of this form.
     pub(crate) fn in_form(mut self, form: StructLogForm) -> Self {
-        if let (TracerOptions::StructLogs(options), StructLogForm::Padded) =
-            (&mut self.tracer, form)
+        if let TracerOptions::StructLogs(options) = &mut self.tracer
+            && form != StructLogForm::Geth
         {
             options.form = form;
             options.enable_memory = !self.disable_memory;

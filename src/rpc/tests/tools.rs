@@ -1,6 +1,6 @@
 //! What real tools rely on: the forms of other nodes, batches of calls, and Tenderly's cheats.
 
-use crate::{ErrorProfile, Like, testing::Servers};
+use crate::{ErrorProfile, Failures, Like, testing::Servers};
 use serde_json::{Value, json};
 
 const CONTRACT: &str = "0x00000000000000000000000000000000000c0de0";
@@ -81,6 +81,58 @@ async fn errors_have_the_words_of_anvil_and_hardhat() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn hardhats_matchers_find_data_in_a_transaction_that_halts() {
+    let servers = Servers::configured(|config, _| {
+        config.errors = ErrorProfile::Hardhat;
+        config.failures = Failures::AsHardhat;
+    })
+    .await;
+    for (code, number) in [("0xfe", 3), ("0x5b5f56", -32000)] {
+        let set = json!([CONTRACT, code]);
+        servers.call(1, "anvil_setCode", set).await;
+        let send = json!([{"to": CONTRACT, "gas": "0x8000"}]);
+        let error = &servers.answer(2, "eth_sendTransaction", send).await["error"];
+        assert_eq!(json!([error["code"], error["data"]]), json!([number, "0x"]));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn like_anvil_estimates_are_exact_and_a_failing_transaction_is_mined() {
+    let servers = Servers::configured(|config, _| config.like = Some(Like::Anvil)).await;
+    // Calls `OTHER` with all gas, and fails if that does.
+    let forwards = "0x5f5f5f5f5f620c0de15af1600f57fe5b";
+    for set in [[CONTRACT, forwards], [OTHER, STORES]] {
+        servers.call(1, "anvil_setCode", json!(set)).await;
+    }
+    for to in [CONTRACT, OTHER] {
+        let estimate = servers
+            .call(2, "eth_estimateGas", json!([{"to": to}]))
+            .await;
+        let gas = u64::from_str_radix(&estimate.as_str().unwrap()[2..], 16).unwrap();
+        for (gas, fails) in [(gas, false), (gas - 1, true)] {
+            let call = json!([{"to": to, "gas": format!("{gas:#x}")}]);
+            let answer = servers.answer(2, "eth_call", call).await;
+            assert_eq!(answer.get("error").is_some(), fails, "{answer}");
+        }
+    }
+    for code in [REVERTS, "0xfe"] {
+        servers.call(1, "anvil_setCode", json!([OTHER, code])).await;
+        let send = json!([{"to": OTHER}]);
+        let hash = json!([servers.call(2, "eth_sendTransaction", send).await]);
+        let receipt = servers.call(1, "eth_getTransactionReceipt", hash).await;
+        assert_eq!(receipt["status"], "0x0");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn like_ganache_steps_have_quantities_and_an_error() {
+    let servers = Servers::configured(|config, _| config.like = Some(Like::Ganache)).await;
+    let step = steps(&servers, json!({})).await[0].take();
+    assert!(step["gas"].as_str().unwrap().starts_with("0x"));
+    assert_eq!(json!([step["error"], step["memory"]]), json!(["", []]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn without_artifacts_a_stack_trace_has_addresses() {
     let servers = Servers::start().await;
     // Calls `OTHER`, and reverts with its data.
@@ -141,7 +193,7 @@ async fn a_batch_has_its_status_on_every_node() {
         ),
         (json!({"calls": [good], "chainId": "0x1"}), 5710),
         (json!({"calls": vec![&good; 129]}), 5740),
-        (json!({"calls": [good], "atomicRequired": true}), 5760),
+        (json!({"calls": [good, good], "atomicRequired": true}), 5760),
     ] {
         assert_eq!(
             servers.error(1, "wallet_sendCalls", json!([batch])).await.0,
@@ -160,6 +212,29 @@ async fn a_batch_has_its_status_on_every_node() {
         servers.call(1, "wallet_getCapabilities", params).await,
         json!({})
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_id_of_the_app_is_known_on_every_node_until_its_calls_are_reverted() {
+    let servers = Servers::start().await;
+    let snapshot = servers.call(1, "evm_snapshot", json!([])).await;
+    let calls = json!([{"to": OTHER, "value": "0x1"}]);
+    let batch = json!([{"id": "order-7", "atomicRequired": true, "calls": calls}]);
+    let id = json!(["order-7"]);
+    let sent = servers.call(1, "wallet_sendCalls", batch.clone()).await;
+    assert_eq!(sent, json!({"id": "order-7"}));
+    let status = servers.call(2, "wallet_getCallsStatus", id.clone()).await;
+    assert_eq!(
+        json!([status["id"], status["status"], status["atomic"]]),
+        json!(["order-7", 200, true])
+    );
+    let (code, _) = servers.error(2, "wallet_sendCalls", batch.clone()).await;
+    assert_eq!(code, 5720);
+    let balance = servers.call(2, "eth_getBalance", json!([OTHER])).await;
+    assert_eq!(balance, "0x1");
+    servers.call(1, "evm_revert", json!([snapshot])).await;
+    assert_eq!(servers.error(2, "wallet_getCallsStatus", id).await.0, 5730);
+    assert_eq!(servers.call(2, "wallet_sendCalls", batch).await, sent);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -103,5 +103,11 @@ test('viem sends a batch at one node, and waits for it at another', async (t) =>
   const { id } = await first.sendCalls({ account, calls: [{ to: SOMEONE, value: 1n }, { to: SOMEONE, value: 2n }] });
   const { status, receipts } = await second.waitForCallsStatus({ id });
   assert.deepEqual([status, receipts?.map((receipt) => receipt.status)], ['success', ['success', 'success']]);
-  assert.equal(await node.call('eth_getBalance', SOMEONE), '0x3');
+  const order = { account, id: 'order-7', forceAtomic: true, calls: [{ to: SOMEONE, value: 4n }] };
+  assert.equal((await second.sendCalls(order)).id, order.id);
+  const own = await first.waitForCallsStatus({ id: order.id });
+  assert.deepEqual([own.status, own.atomic], ['success', true]);
+  await assert.rejects(first.sendCalls(order), /another batch has this id/);
+  await assert.rejects(first.sendCalls({ ...order, id: undefined, calls: [...order.calls, ...order.calls] }), /does not support atomic/);
+  assert.equal(await node.call('eth_getBalance', SOMEONE), '0x7');
 });

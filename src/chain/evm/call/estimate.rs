@@ -16,6 +16,17 @@ const CALL_STIPEND: u64 = 2_300;
 /// The accepted error of an estimate, in thousandths (geth's `estimateGasErrorRatio` = 0.015).
 const TOLERANCE_PERMILLE: u128 = 15;
 
+/// How close an estimate is to the least gas that is enough.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Precision {
+    /// Up to 1.5 % more, as in geth.
+    Tolerant,
+    /// The gas that the call spends, if that is enough, and otherwise up to 1.5 % more.
+    SpentFirst,
+    /// The least gas.
+    Exact,
+}
+
 /// Returns the least gas with which a call succeeds, or up to 1.5 % more.
 ///
 /// As in geth, the first run has the highest possible gas, and a binary search above the used gas follows. Unlike
@@ -37,17 +48,38 @@ pub fn estimate_gas_with_console(
     block_overrides: Option<&BlockOverrides>,
     record_console: bool,
 ) -> WithConsole<Result<u64, CallError>> {
+    let (state, block) = (state_overrides, block_overrides);
+    estimate_gas_to(
+        Precision::Tolerant,
+        context,
+        request,
+        state,
+        block,
+        record_console,
+    )
+}
+
+/// Does the same as [`estimate_gas_with_console`], with another precision.
+pub fn estimate_gas_to(
+    precision: Precision,
+    context: &CallContext<'_>,
+    request: &TransactionRequest,
+    state_overrides: Option<&StateOverride>,
+    block_overrides: Option<&BlockOverrides>,
+    record_console: bool,
+) -> WithConsole<Result<u64, CallError>> {
     let executor = CallExecutor::new(context, request, state_overrides, block_overrides);
     let executor = executor.and_then(|mut executor| {
         executor.apply_default_price(context, request, block_overrides)?;
         Ok(executor)
     });
     WithConsole::record(executor, record_console, |executor| {
-        search(context, request, executor)
+        search(precision, context, request, executor)
     })
 }
 
 fn search(
+    precision: Precision,
     context: &CallContext<'_>,
     request: &TransactionRequest,
     executor: &mut CallExecutor<'_>,
@@ -83,7 +115,8 @@ fn search(
     let allowed = failures.has_inner_frames().then_some(&failures);
     let peak = gas.total_gas_spent().max(gas.tx_gas_used());
     // What a new account costs is exact, too (EIP-8037).
-    if is_transfer && rules.has_state_gas() && succeeds(executor, peak, allowed)? {
+    let tries_peak = precision != Precision::Tolerant || (is_transfer && rules.has_state_gas());
+    if tries_peak && succeeds(executor, peak, allowed)? {
         return Ok(peak);
     }
     // The call fails with `low` and succeeds with `high`.
@@ -97,9 +130,11 @@ fn search(
             low = optimistic;
         }
     }
-    bisect(low, high, close_enough, |gas| {
-        succeeds(executor, gas, allowed)
-    })
+    let is_close: fn(u64, u64) -> bool = match precision {
+        Precision::Exact => |_, _| false,
+        Precision::Tolerant | Precision::SpentFirst => close_enough,
+    };
+    bisect(low, high, is_close, |gas| succeeds(executor, gas, allowed))
 }
 
 /// Returns the least gas that is enough, where `low` is not and `high` is, as soon as the two are close.

@@ -38,7 +38,7 @@ use executor::CallExecutor;
 use revm::context::result::{ExecutionResult, Output};
 
 pub use access_list::create_access_list;
-pub use estimate::{estimate_gas, estimate_gas_with_console};
+pub use estimate::{Precision, estimate_gas, estimate_gas_to, estimate_gas_with_console};
 
 /// The error of a call, with geth's message.
 #[derive(Debug, thiserror::Error)]

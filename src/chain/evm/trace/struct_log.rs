@@ -22,7 +22,7 @@ use revm::{
 };
 use std::{
     collections::{BTreeMap, HashMap},
-    fmt::Write as _,
+    fmt::{self, Write as _},
 };
 
 /// The most words a stack can hold (Yellow Paper 9.4.2).
@@ -52,16 +52,25 @@ pub enum StructLogForm {
     /// That of geth today.
     #[default]
     Geth,
-    /// That of ganache and Hardhat 2: words have 64 digits and no `0x`, and each entry has the storage.
+    /// That of Hardhat 2: words have 64 digits and no `0x`, and each entry has the storage.
     Padded,
+    /// That of ganache: padded, with `gas` as a quantity, and an `error` in each entry.
+    Ganache,
 }
 
 impl StructLogForm {
     fn prefix(self) -> &'static str {
         match self {
             Self::Geth => "0x",
-            Self::Padded => "",
+            Self::Padded | Self::Ganache => "",
         }
+    }
+
+    fn gas(self, gas: u64) -> impl fmt::Display {
+        fmt::from_fn(move |f| match self {
+            Self::Geth | Self::Padded => write!(f, "{gas}"),
+            Self::Ganache => write!(f, r#""{gas:#x}""#),
+        })
     }
 }
 
@@ -114,7 +123,7 @@ impl StructLogger {
         };
         format!(
             r#"{{"gas":{}{more},"failed":{},"returnValue":"{}{}","structLogs":[{}]}}"#,
-            result.tx_gas_used(),
+            self.options.form.gas(result.tx_gas_used()),
             !result.is_success(),
             self.options.form.prefix(),
             hex::encode(output),
@@ -162,7 +171,8 @@ impl StructLogger {
                 let _ = write!(out, "opcode {:#x} not defined", entry.opcode);
             }
         }
-        let _ = write!(out, r#"","gas":{},"depth":{depth}"#, entry.gas);
+        let gas = self.options.form.gas(entry.gas);
+        let _ = write!(out, r#"","gas":{gas},"depth":{depth}"#);
         if interpreter
             .runtime_flag
             .spec_id
@@ -240,7 +250,7 @@ impl StructLogger {
             slots.insert(slot, (*value).into());
         }
         let (form, slots) = (self.options.form, self.storage.get(&entry.contract));
-        let has_storage = form == StructLogForm::Padded
+        let has_storage = form != StructLogForm::Geth
             || (matches!(entry.opcode, opcode::SLOAD | opcode::SSTORE) && slots.is_some());
         if has_storage && !self.options.disable_storage {
             write_storage(&mut self.out, slots.unwrap_or(&BTreeMap::new()), form);
@@ -250,7 +260,8 @@ impl StructLogger {
         if state_cost != 0 {
             let _ = write!(self.out, r#","stateGasCost":{state_cost}"#);
         }
-        if let Some(words) = failure {
+        if let Some(words) = failure.or_else(|| (form == StructLogForm::Ganache).then(String::new))
+        {
             let _ = write!(self.out, r#","error":"{words}""#);
         }
         self.out.push('}');
@@ -287,7 +298,9 @@ fn write_stack(out: &mut String, stack: &[U256], form: StructLogForm) {
         let comma = if index == 0 { "" } else { "," };
         let _ = match form {
             StructLogForm::Geth => write!(out, r#"{comma}"{word:#x}""#),
-            StructLogForm::Padded => write!(out, r#"{comma}"{:x}""#, B256::from(*word)),
+            StructLogForm::Padded | StructLogForm::Ganache => {
+                write!(out, r#"{comma}"{:x}""#, B256::from(*word))
+            }
         };
     }
     out.push(']');
