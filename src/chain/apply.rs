@@ -144,6 +144,14 @@ impl Chain {
     ) -> Result<Outcome, ApplyError> {
         Ok(match &entry.body {
             Body::Blocks(blocks) => self.apply_blocks(blocks, entry.proposed_at_ms, changes)?,
+            Body::EmptyBlocks {
+                count,
+                interval_seconds,
+            } => {
+                self.add_empty_blocks(*count, *interval_seconds, entry.proposed_at_ms, changes)
+                    .map_err(ApplyError::Refused)?;
+                Outcome::Done
+            }
             Body::Import(blocks) => {
                 for block in blocks {
                     let built = self.import_block(block)?;
@@ -396,7 +404,8 @@ impl Chain {
     /// Makes a block that follows the head the new head, without changing the state.
     pub(super) fn set_next_head(&mut self, block: &BlockRecord, built_at_ms: u64) {
         let header = &block.header;
-        self.settings.finality.add_block(header.number);
+        self.settings.finality.add_block(block.first_number());
+        self.pass_range(block);
         self.hashes.insert(header.number, block.hash);
         if let Some(old) = header.number.checked_sub(HASHES) {
             self.hashes.remove(&old);

@@ -90,15 +90,31 @@ impl Auditor<'_> {
 
     fn header(&self, parent: Option<&BlockRecord>) -> Result<(), AuditError> {
         let header = &self.block.header;
-        let hash = header.hash_slow();
-        self.same("hash", &self.block.hash, &hash, "is the hash of its header")?;
+        if self.block.range.is_some() {
+            let made = self.block.in_range(header.number);
+            self.same(
+                "block",
+                &Some(self.block),
+                &made.as_ref(),
+                "is what its range gives",
+            )?;
+        } else {
+            let hash = header.hash_slow();
+            self.same("hash", &self.block.hash, &hash, "is the hash of its header")?;
+        }
         let Some(parent) = parent else {
             return Ok(());
         };
         let link = "is its parent's hash";
-        self.same("parentHash", &header.parent_hash, &parent.hash, link)?;
+        // The parent is the block before, or the one before the whole range.
+        let (number, parent_hash) = if parent.header.number + 1 == header.number {
+            (header.number, header.parent_hash)
+        } else {
+            (self.block.first_number(), self.block.first_parent_hash())
+        };
+        self.same("parentHash", &parent_hash, &parent.hash, link)?;
         let next = parent.header.number + 1;
-        self.same("number", &header.number, &next, "follows its parent's")
+        self.same("number", &number, &next, "follows its parent's")
     }
 
     fn body(&self) -> Result<(), AuditError> {

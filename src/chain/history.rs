@@ -12,14 +12,15 @@ pub trait History {
     /// Returns a block of the chain.
     fn block(&self, number: u64) -> Result<Option<Arc<BlockRecord>>, StoreError>;
 
-    /// Returns the number of the nearest block from `number` on.
+    /// Returns the number of the nearest stored block from `number` on.
     fn nearest_block(&self, number: u64, order: Order) -> Result<Option<u64>, StoreError>;
 
     /// Returns the whole state at a version; `head` is the newest state, of `head_version`.
     fn state(&self, head: &State, head_version: u64, version: u64) -> Result<State, StoreError>;
 }
 
-/// Returns the blocks with numbers in a range. A loaded dump may leave a gap of any length, which costs one search.
+/// Returns the blocks with numbers in a range. A loaded dump may leave a gap of any length, which costs one search. A
+/// range of empty blocks costs the same, and only its last block is returned.
 pub fn blocks(
     history: &dyn History,
     range: RangeInclusive<u64>,
@@ -37,13 +38,16 @@ pub fn blocks(
                 Ok(Some(near)) if range.contains(&near) => history.block(near),
                 near => near.map(|_| None),
             },
+            Ok(Some(block)) if block.range.is_some() && order == Order::Ascending => history
+                .nearest_block(number, order)
+                .and_then(|last| history.block(last.unwrap_or(number).min(*range.end()))),
             found => found,
         };
         let found = found.transpose()?;
         if let Ok(block) = &found {
             next = match order {
                 Order::Ascending => block.header.number.checked_add(1),
-                Order::Descending => block.header.number.checked_sub(1),
+                Order::Descending => block.first_number().checked_sub(1),
             };
         }
         Some(found)

@@ -22,6 +22,7 @@ pub mod command;
 pub mod disk;
 mod divergence;
 pub mod dump;
+mod empty_blocks;
 pub mod evm;
 mod executable;
 pub mod facts;

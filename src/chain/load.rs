@@ -59,17 +59,23 @@ impl Chain {
             let LoadStep::Block { record, .. } = step else {
                 continue;
             };
-            let number = match BlockRecord::decode(record) {
-                Ok(block) => block.header.number,
+            let block = match BlockRecord::decode(record) {
+                Ok(block) => block,
                 Err(error) => return refuse(format!("the dump holds {error}")),
             };
+            let (number, last) = (block.first_number(), block.header.number);
+            if !block.fits_its_range()
+                || (block.range.is_some() && number <= self.spec.genesis.number)
+            {
+                return refuse(format!("block {last} of the dump does not fit its `range`"));
+            }
             // The numbers have a gap if the dumped chain began with a dump without blocks.
             if before.is_some_and(|before| before >= number) {
                 return refuse(format!(
                     "block {number} of the dump does not follow the one before it"
                 ));
             }
-            if number < self.spec.genesis.number || number == u64::MAX {
+            if number < self.spec.genesis.number || last == u64::MAX {
                 let remedy = match self.fork {
                     Some(_) => {
                         "; fork the block from which the dumped chain forks, or load it without a fork"
@@ -81,7 +87,7 @@ impl Chain {
                     self.spec.genesis.number
                 ));
             }
-            before = Some(number);
+            before = Some(last);
         }
         Ok(())
     }
@@ -148,7 +154,7 @@ impl Chain {
                     })?;
                     self.next_version(pending.take(), changes);
                     if std::mem::take(&mut is_first_block) {
-                        self.make_room_for(block.header.number, base, history, changes)?;
+                        self.make_room_for(block.first_number(), base, history, changes)?;
                     }
                     self.load_block(block, *has_state, changes);
                 }

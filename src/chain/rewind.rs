@@ -175,9 +175,12 @@ impl Chain {
         if self.head.header.difficulty.is_zero() && block.header.difficulty.is_zero() {
             return Ok(total);
         }
-        let removed = block.header.number + 1..=self.head.header.number;
-        for removed in blocks(history, removed, Order::Ascending) {
-            total = total.saturating_sub(removed?.header.difficulty);
+        let first = block.header.number + 1;
+        for removed in blocks(history, first..=self.head.header.number, Order::Ascending) {
+            let removed = removed?;
+            let count = removed.header.number - removed.first_number().max(first) + 1;
+            let work = removed.header.difficulty.saturating_mul(U256::from(count));
+            total = total.saturating_sub(work);
         }
         Ok(total)
     }

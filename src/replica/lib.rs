@@ -47,6 +47,7 @@ pub use certify::{CertificateError, Sign};
 pub use follow::{MembersChange, follow_members};
 #[cfg(any(test, feature = "fuzzing"))]
 pub use message::fuzz_messages;
+pub use producer::mine::MINE_COUNT_MAX;
 pub use raft_log::RaftLog;
 pub use shared::EventSink;
 pub use snapshot::StartError;

@@ -31,6 +31,9 @@ pub(super) fn protocol_of(write: &Write) -> Option<(u32, &'static str)> {
         {
             Some((2, "load an empty account"))
         }
+        Write::Load(part) | Write::LoadFirst { part, .. } if part.steps.iter().any(has_range) => {
+            Some((2, "load a range of empty blocks"))
+        }
         Write::Start(_) => Some((2, "record the steps of a start")),
         Write::Load(part) | Write::LoadFirst { part, .. } if part.steps.iter().any(is_of_l2) => {
             Some((NETWORKS, "load blocks of the OP Stack or Arbitrum"))
@@ -50,6 +53,10 @@ fn has_access_list(step: &LoadStep) -> bool {
     matches!(step, LoadStep::Block { record, .. } if BlockRecord::has_access_list(record))
 }
 
+fn has_range(step: &LoadStep) -> bool {
+    matches!(step, LoadStep::Block { record, .. } if BlockRecord::has_range(record))
+}
+
 fn is_of_l2(step: &LoadStep) -> bool {
     matches!(step, LoadStep::Block { record, .. } if BlockRecord::is_of_l2(record))
 }
@@ -65,6 +72,18 @@ pub(super) fn fallback_of(write: &Write) -> Option<(u32, Write)> {
         Write::Cheat(Cheat::ImpersonateListed { address }) => {
             Some((2, Write::Cheat(Cheat::Impersonate { address })))
         }
+        Write::MineRange {
+            count,
+            interval_seconds,
+            timestamp,
+        } => Some((
+            2,
+            Write::Mine {
+                count,
+                interval_seconds,
+                timestamp,
+            },
+        )),
         _ => None,
     }
 }

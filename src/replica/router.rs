@@ -567,6 +567,7 @@ fn mining_ms(write: &Write) -> u64 {
             execution(request.gas.unwrap_or_default())
         }
         Write::Mine { count, .. } => count.saturating_mul(MINING_MS_PER_BLOCK),
+        Write::MineRange { .. } => EXECUTION_MS_MAX,
         Write::Import(blocks) => {
             // The headers come from outside and have not been checked.
             let gas = blocks.iter().map(|block| block.header.gas_used);

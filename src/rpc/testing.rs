@@ -71,6 +71,7 @@ pub(crate) fn block_with_logs(number: u64, addresses: &[Address]) -> BlockRecord
         }],
         version: number,
         from_dump: false,
+        range: None,
         access_list: None,
     }
 }

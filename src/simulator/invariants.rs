@@ -284,6 +284,7 @@ fn chain_digest(chain: &Chain) -> u64 {
 fn body_name(body: &Body) -> &'static str {
     match body {
         Body::Blocks(_) => "blocks",
+        Body::EmptyBlocks { .. } => "a range of empty blocks",
         Body::Import(_) => "imported blocks",
         Body::Admit(_) => "transactions",
         Body::Cheat(_) => "a cheat",

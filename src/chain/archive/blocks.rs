@@ -6,7 +6,7 @@ use super::{
     layer::Lookup,
 };
 use crate::{
-    block::{BlockRecord, StateVersion},
+    block::{BlockRecord, EmptyRange, StateVersion},
     history::{self, History},
     state::State,
     store::{Order, StoreError, Table},
@@ -54,7 +54,7 @@ impl Archive {
             return Ok(Some(block));
         }
         let Some(bytes) = self.store.get(Table::Blocks, &number.to_be_bytes())? else {
-            return Ok(None);
+            return Ok(self.stored_in_range(number)?.map(Arc::new));
         };
         let block = Arc::new(decode_block(&bytes)?);
         let mut cache = self.cache.lock();
@@ -65,7 +65,32 @@ impl Archive {
         Ok(Some(block))
     }
 
-    /// Returns the number of the nearest block from `number` on.
+    /// Makes a block of a stored range.
+    fn stored_in_range(&self, number: u64) -> Result<Option<BlockRecord>, StoreError> {
+        let (key, mut last) = (number.to_be_bytes(), None);
+        let from = (Bound::Included(&key[..]), Bound::Unbounded);
+        self.store
+            .scan(Table::Blocks, from, Order::Ascending, &mut |_, bytes| {
+                last = BlockRecord::has_range(bytes).then(|| decode_block(bytes));
+                ControlFlow::Break(())
+            })?;
+        Ok(last.transpose()?.and_then(|last| last.in_range(number)))
+    }
+
+    /// Returns the records that keep a range if a revert ends it at this block, and their log index.
+    pub(super) fn cut_range(
+        &self,
+        number: u64,
+    ) -> Result<(Vec<Arc<BlockRecord>>, u64), StoreError> {
+        let block = self.block_by_number(number)?;
+        let Some(block) = block.filter(|block| block.range.is_some()) else {
+            return Ok((Vec::new(), 0));
+        };
+        let rest = block.cut_range().into_iter().map(Arc::new).collect();
+        Ok((rest, self.log_index(number)?.unwrap_or_default()))
+    }
+
+    /// Returns the number of the nearest stored block from `number` on.
     pub(crate) fn nearest(&self, number: u64, order: Order) -> Result<Option<u64>, StoreError> {
         let is_ascending = order == Order::Ascending;
         let (mut found, mut top) = (Vec::new(), u64::MAX);
@@ -126,18 +151,18 @@ impl Archive {
         if let Some(block) = self.cache.lock().get(number) {
             return Ok(Some(block.state_version()));
         }
-        let bytes = self.store.get(Table::Blocks, &number.to_be_bytes())?;
-        let version = bytes.map(|bytes| BlockRecord::decode_state_version(&bytes));
-        version
-            .transpose()
+        let Some(bytes) = self.store.get(Table::Blocks, &number.to_be_bytes())? else {
+            return Ok(self.stored_in_range(number)?.map(|it| it.state_version()));
+        };
+        BlockRecord::decode_state_version(&bytes)
+            .map(Some)
             .map_err(|error| corrupt(Table::Blocks, error.to_string()))
     }
 
     /// Returns a block of the chain by its hash.
     pub fn block_by_hash(&self, hash: B256) -> Result<Option<Arc<BlockRecord>>, StoreError> {
-        let Some(number) = self.number_of(&hash)? else {
-            return Ok(None);
-        };
+        let number = self.number_of(&hash)?;
+        let number = number.unwrap_or_else(|| EmptyRange::number_of(&hash));
         // After a revert, the stored index may still name a removed block.
         Ok(self
             .block_by_number(number)?
@@ -146,7 +171,13 @@ impl Archive {
 
     /// Returns the index of the log entry with a block of the chain. Returns `None` if the block is unknown, or if an
     /// older version stored it without this index.
-    pub fn log_index(&self, number: u64) -> Result<Option<u64>, StoreError> {
+    pub fn log_index(&self, mut number: u64) -> Result<Option<u64>, StoreError> {
+        if self
+            .block_by_number(number)?
+            .is_some_and(|it| it.range.is_some())
+        {
+            number = self.nearest(number, Order::Ascending)?.unwrap_or(number);
+        }
         {
             let inner = self.read();
             for layer in [Some(&inner.active), inner.frozen.as_deref()]

@@ -79,9 +79,7 @@ impl Layer {
             self.add_diff(*version, diff);
         }
         for block in &changes.blocks {
-            self.add_block(block);
-            self.log_indexes
-                .insert(block.header.number, changes.log_index);
+            self.add_block(block, changes.log_index);
         }
         for (version, facts) in &changes.facts {
             self.add_facts(*version, facts);
@@ -134,8 +132,9 @@ impl Layer {
         self.facts.insert(version, Arc::clone(facts));
     }
 
-    fn add_block(&mut self, block: &Arc<BlockRecord>) {
+    pub(super) fn add_block(&mut self, block: &Arc<BlockRecord>, log_index: u64) {
         let number = block.header.number;
+        self.log_indexes.insert(number, log_index);
         self.bytes += block.size_estimate();
         self.numbers.insert(block.hash, number);
         for (index, transaction) in block.transactions.iter().enumerate() {
@@ -196,8 +195,15 @@ impl Layer {
     }
 
     pub(super) fn block(&self, number: u64) -> Lookup<Arc<BlockRecord>> {
-        match (self.blocks.get(&number), self.revert) {
-            (Some(block), _) => Lookup::Found(Arc::clone(block)),
+        let found = self.blocks.get_next(&number).and_then(|(at, block)| {
+            if *at == number {
+                Some(Arc::clone(block))
+            } else {
+                block.in_range(number).map(Arc::new)
+            }
+        });
+        match (found, self.revert) {
+            (Some(block), _) => Lookup::Found(block),
             (None, Some(point)) if number > point.block_number => Lookup::Absent,
             (None, _) => Lookup::Below,
         }

@@ -174,6 +174,10 @@ impl Archive {
             Some(point) => self.blocks_above(point.block_number)?,
             None => Some(Vec::new()),
         };
+        let cut = changes
+            .revert
+            .map(|point| self.cut_range(point.block_number));
+        let (rest_of_range, its_log_index) = cut.transpose()?.unwrap_or_default();
         if changes.revert.is_some() {
             self.pending_block.clear();
         }
@@ -187,7 +191,12 @@ impl Archive {
             if let Some(point) = changes.revert {
                 self.epoch.fetch_add(1, Ordering::AcqRel);
                 inner.revert(point, changes.first_version(), &head.state);
-                self.cache.lock().remove_above(point.block_number);
+                let mut cache = self.cache.lock();
+                cache.remove_above(point.block_number);
+                for block in rest_of_range {
+                    inner.active.add_block(&block, its_log_index);
+                    cache.insert(block);
+                }
             }
             inner.keep_recent(changes, &head.state);
             inner.active.add(changes, head);

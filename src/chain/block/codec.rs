@@ -2,7 +2,7 @@
 //!
 //! The blooms of receipts are left out, since they follow from the logs. They would be most of a block without logs.
 
-use super::{BlockRecord, ReceiptRecord, StateVersion};
+use super::{BlockRecord, EmptyRange, ReceiptRecord, StateVersion};
 use crate::transaction::SignedTransaction;
 use alloy::{
     consensus::{Eip658Value, Header, Receipt, ReceiptEnvelope, TxReceipt as _, TxType},
@@ -21,7 +21,10 @@ const FORMAT_WITH_LIST: u8 = 3;
 const FORMAT_FROM_DUMP_WITH_LIST: u8 = 4;
 /// Added to each of them for a block with a deposit, or with the fields of an L2 in a receipt.
 const OF_L2: u8 = 4;
-const FORMAT_MAX: u8 = FORMAT_FROM_DUMP_WITH_LIST + OF_L2;
+/// The first two formats with one more field, the range of empty blocks that the block ends.
+const FORMAT_WITH_RANGE: u8 = 9;
+const FORMAT_FROM_DUMP_WITH_RANGE: u8 = 10;
+const FORMAT_MAX: u8 = FORMAT_FROM_DUMP_WITH_RANGE;
 
 /// A stored block that cannot be decoded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -47,10 +50,13 @@ impl BlockRecord {
             &self.receipts,
         ];
         let list = self.access_list.as_ref().map(|list| list as &dyn Encodable);
-        let fields = fields.into_iter().chain(list);
+        let range = self.range.as_ref().map(|range| range as &dyn Encodable);
+        let fields = fields.into_iter().chain(list).chain(range);
         let payload_length = fields.clone().map(Encodable::length).sum();
         let mut out = Vec::with_capacity(payload_length + 10);
         let format = match (self.from_dump, list.is_some()) {
+            (false, _) if range.is_some() => FORMAT_WITH_RANGE,
+            (true, _) if range.is_some() => FORMAT_FROM_DUMP_WITH_RANGE,
             (false, false) => FORMAT,
             (true, false) => FORMAT_FROM_DUMP,
             (false, true) => FORMAT_WITH_LIST,
@@ -73,7 +79,16 @@ impl BlockRecord {
     /// Decodes the bytes of [`BlockRecord::encode`].
     pub fn decode(bytes: &[u8]) -> Result<Self, BlockCodecError> {
         let (from_dump, rlp) = split(bytes)?;
-        decode_fields(rlp, from_dump, Self::has_access_list(bytes)).map_err(BlockCodecError::Rlp)
+        let (has_list, has_range) = (Self::has_access_list(bytes), Self::has_range(bytes));
+        decode_fields(rlp, from_dump, has_list, has_range).map_err(BlockCodecError::Rlp)
+    }
+
+    /// Returns whether the bytes of [`BlockRecord::encode`] have a range, which version 0.1.0 cannot decode.
+    pub fn has_range(bytes: &[u8]) -> bool {
+        matches!(
+            plain_format(bytes),
+            Some(FORMAT_WITH_RANGE | FORMAT_FROM_DUMP_WITH_RANGE)
+        )
     }
 
     /// Returns whether the bytes of [`BlockRecord::encode`] have an access list, which version 0.1.0 cannot decode.
@@ -125,8 +140,10 @@ impl BlockRecord {
 /// Returns whether a stored block is from a dump, and its RLP.
 fn split(bytes: &[u8]) -> Result<(bool, &[u8]), BlockCodecError> {
     match plain_format(bytes) {
-        Some(FORMAT | FORMAT_WITH_LIST) => Ok((false, &bytes[1..])),
-        Some(FORMAT_FROM_DUMP | FORMAT_FROM_DUMP_WITH_LIST) => Ok((true, &bytes[1..])),
+        Some(FORMAT | FORMAT_WITH_LIST | FORMAT_WITH_RANGE) => Ok((false, &bytes[1..])),
+        Some(FORMAT_FROM_DUMP | FORMAT_FROM_DUMP_WITH_LIST | FORMAT_FROM_DUMP_WITH_RANGE) => {
+            Ok((true, &bytes[1..]))
+        }
         other => Err(BlockCodecError::Format(other)),
     }
 }
@@ -134,7 +151,7 @@ fn split(bytes: &[u8]) -> Result<(bool, &[u8]), BlockCodecError> {
 /// Returns the format of a stored block without [`OF_L2`].
 fn plain_format(bytes: &[u8]) -> Option<u8> {
     let format = *bytes.first()?;
-    let is_l2 = (FORMAT + OF_L2..=FORMAT_MAX).contains(&format);
+    let is_l2 = (FORMAT + OF_L2..=FORMAT_FROM_DUMP_WITH_LIST + OF_L2).contains(&format);
     Some(if is_l2 { format - OF_L2 } else { format })
 }
 
@@ -142,6 +159,7 @@ fn decode_fields(
     mut rlp: &[u8],
     from_dump: bool,
     has_list: bool,
+    has_range: bool,
 ) -> alloy_rlp::Result<BlockRecord> {
     let mut fields = alloy_rlp::Header::decode_bytes(&mut rlp, true)?;
     let fields = &mut fields;
@@ -156,6 +174,7 @@ fn decode_fields(
             .map(Withdrawals::new),
         receipts: Vec::<ReceiptRecord>::decode(fields)?,
         access_list: has_list.then(|| Bytes::decode(fields)).transpose()?,
+        range: has_range.then(|| EmptyRange::decode(fields)).transpose()?,
         from_dump,
     };
     if rlp.is_empty() && fields.is_empty() {

@@ -1,5 +1,6 @@
 //! A block of the chain with the results of its execution.
 
+use super::EmptyRange;
 use crate::{l2::L2Receipt, transaction::SignedTransaction};
 use alloy::{
     consensus::{Header, ReceiptEnvelope},
@@ -30,6 +31,8 @@ pub struct BlockRecord {
     pub from_dump: bool,
     /// The RLP of the access list (EIP-7928), if the block has one that was built here or came with a dump.
     pub access_list: Option<Bytes>,
+    /// The range of empty blocks that this one ends. Its hash is then not that of its header.
+    pub range: Option<EmptyRange>,
 }
 
 impl BlockRecord {
@@ -47,6 +50,7 @@ impl BlockRecord {
             receipts: Vec::new(),
             version,
             from_dump: false,
+            range: None,
             access_list: None,
         }
     }

@@ -9,11 +9,16 @@ const SLOT_SECONDS: u64 = 12;
 /// Returns the slot of the block after `parent`: one more for every twelve seconds since, and at least one more, as no
 /// two blocks share a slot.
 pub(crate) fn next_slot(spec: &ChainSpec, parent: &Header, timestamp: u64) -> u64 {
-    let slots = |from: u64, to: u64| to.saturating_sub(from) / SLOT_SECONDS;
+    let slots = |from: u64, to: u64| slots_in(to.saturating_sub(from));
     // A block before Amsterdam does not name its slot.
     let before = parent.slot_number;
     let before = before.unwrap_or_else(|| slots(first_slot_time(spec), parent.timestamp));
     before.saturating_add(slots(parent.timestamp, timestamp).max(1))
+}
+
+/// Returns the number of whole slots in a time.
+pub(super) fn slots_in(seconds: u64) -> u64 {
+    seconds / SLOT_SECONDS
 }
 
 /// Returns the time of slot 0, Unix seconds: the start of a known network's beacon chain, or else of this chain.

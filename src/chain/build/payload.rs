@@ -141,6 +141,7 @@ impl Chain {
             receipts: executed.receipts,
             version: self.version() + 1,
             from_dump: false,
+            range: None,
             access_list: executed.access_list,
         };
         Ok(Payload {

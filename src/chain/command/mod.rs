@@ -357,6 +357,15 @@ pub enum Write {
     },
     /// Creates or revokes a token.
     Token(TokenChange),
+    /// As [`Write::Mine`], but the empty blocks between the first and the last one are a range.
+    MineRange {
+        /// The number of blocks.
+        count: u64,
+        /// Seconds between the blocks; `None`: the chain's own rule.
+        interval_seconds: Option<u64>,
+        /// The first block's timestamp, if the caller sets it.
+        timestamp: Option<u64>,
+    },
 }
 
 /// The outcome of a write, the same on every node.
@@ -459,7 +468,9 @@ impl Body {
             | Self::Replay => true,
             Self::Cheat(cheat) => cheat.needs_history() || matches!(cheat, Cheat::Revert { .. }),
             Self::Facts(facts) => facts.size() > LONG_FACTS_BYTES,
-            Self::Admit(_) | Self::KvPut { .. } | Self::Token(_) => false,
+            Self::Admit(_) | Self::KvPut { .. } | Self::Token(_) | Self::EmptyBlocks { .. } => {
+                false
+            }
         }
     }
 
@@ -522,4 +533,11 @@ pub enum Body {
     Start(Arc<StartStep>),
     /// Creates or revokes a token.
     Token(TokenChange),
+    /// A range of empty blocks, which are not executed.
+    EmptyBlocks {
+        /// The number of blocks.
+        count: u64,
+        /// Seconds before each of them.
+        interval_seconds: u64,
+    },
 }

@@ -163,6 +163,7 @@ pub(super) fn record(
         withdrawals: header.withdrawals_root.map(|_| withdrawals),
         receipts,
         access_list,
+        range: block.range,
         ..BlockRecord::without_transactions(header, hash, 0)
     })
 }

@@ -11,7 +11,8 @@
 //! |---|---|
 //! | `earliest_next_timestamp` | the time of the next block, if a cheat has moved it |
 //! | `hash` of a block | its hash, which other networks compute differently |
-//! | `praline.format` | [`FORMAT`]; a dump without it has format 1, or is anvil's |
+//! | `range` of a block | the empty blocks before it, which are not listed |
+//! | `praline.format` | [`FORMAT`], or 3 with a `range`; a dump without it has format 1, or is anvil's |
 //! | `praline.marks`, `marks` of an old state | see `marks` |
 //! | `praline.fork` | the block from which the chain forks, with all facts, so that a load needs no network |
 //! | `praline.fork_flags` | a digest of the fork flags of the run that wrote the file |
@@ -46,6 +47,8 @@ pub use write::{Options, write, write_with};
 
 /// The number of the format that this version writes.
 pub const FORMAT: u32 = 2;
+/// The same for a chain with a range of empty blocks, which a reader of format 2 would lose.
+const FORMAT_WITH_RANGES: u32 = 3;
 
 /// A dump that cannot be written or read.
 #[derive(Debug, thiserror::Error)]
@@ -102,9 +105,9 @@ struct Extension {
 
 fn known_format<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u32, D::Error> {
     match u32::deserialize(deserializer)? {
-        format @ ..=FORMAT => Ok(format),
+        format @ ..=FORMAT_WITH_RANGES => Ok(format),
         format => Err(de::Error::custom(format!(
-            "it has format {format}, and this version reads up to {FORMAT}; use the newer version of praline that wrote it"
+            "it has format {format}, and this version reads up to {FORMAT_WITH_RANGES}; use the newer version of praline that wrote it"
         ))),
     }
 }
@@ -150,6 +153,8 @@ struct DumpedBlock {
     /// The RLP of the access list (EIP-7928), which only Praline writes.
     #[serde(default)]
     access_list: Option<Bytes>,
+    #[serde(default)]
+    range: Option<crate::block::EmptyRange>,
 }
 
 #[derive(Clone, Debug, Deserialize)]

@@ -1,7 +1,7 @@
 //! Blocks and mined transactions in the form that a dump writes.
 
 use crate::{
-    block::BlockRecord,
+    block::{BlockRecord, EmptyRange},
     l2::L2Receipt,
     transaction::{Envelope, SignedTransaction},
 };
@@ -22,6 +22,8 @@ pub(super) struct Block<'a> {
     withdrawals: Option<&'a Withdrawals>,
     #[serde(skip_serializing_if = "Option::is_none")]
     access_list: Option<&'a Bytes>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    range: Option<EmptyRange>,
 }
 
 #[derive(Serialize)]
@@ -68,6 +70,7 @@ impl<'a> Block<'a> {
             ommers: &block.ommers,
             withdrawals: block.withdrawals.as_ref().filter(|list| !list.is_empty()),
             access_list: block.access_list.as_ref(),
+            range: block.range,
         }
     }
 }

@@ -2,7 +2,7 @@
 //! that they do not share.
 
 use super::{
-    DumpError, Extension, FORMAT, bytecode,
+    DumpError, Extension, FORMAT, FORMAT_WITH_RANGES, bytecode,
     marks::{Listing, Origin},
     records::{Block, Mined},
 };
@@ -91,7 +91,11 @@ fn write_all(
         write!(out, ",\"earliest_next_timestamp\":{timestamp}")?;
     }
     out.write_all(b",\"blocks\":[")?;
+    let mut format = FORMAT;
     each_block(chain, archive, out, |block, list, out| {
+        if block.range.is_some() {
+            format = FORMAT_WITH_RANGES;
+        }
         list.next(out)?;
         Ok(serde_json::to_writer(out, &Block::of(block))?)
     })?;
@@ -113,7 +117,7 @@ fn write_all(
     }
     out.write_all(b",\"praline\":")?;
     let extension = Extension {
-        format: FORMAT,
+        format,
         marks: listing.marks,
         fork: fork_record(chain),
         fork_flags: options.fork_flags,
@@ -225,7 +229,7 @@ fn each_block(
     for block in blocks(archive, all, Order::Ascending) {
         let block = block?;
         // A block from a dump may follow any other one.
-        if !block.from_dump && before.is_some_and(|hash| hash != block.header.parent_hash) {
+        if !block.from_dump && before.is_some_and(|hash| hash != block.first_parent_hash()) {
             return Err(DumpError::Changed);
         }
         before = Some(block.hash);

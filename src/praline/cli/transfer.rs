@@ -39,6 +39,12 @@ pub(super) enum TransferError {
         "there is no block {wanted}: the chain at {url} ends with block {head}; choose another `--last`"
     )]
     BeyondHead { url: String, wanted: u64, head: u64 },
+    #[error("`{}` ends before block {number}: {source}", path.display())]
+    Incomplete {
+        path: PathBuf,
+        number: u64,
+        source: Box<Self>,
+    },
 }
 
 pub(super) fn import(flags: &TransferFlags, printer: &Printer) -> Result<(), CliError> {
@@ -128,7 +134,12 @@ async fn export_file(flags: &ExportFlags, printer: &Printer) -> Result<(), Trans
     let mut progress = Progress::new(printer.clone(), "Exporting", 0);
     for number in first..=last {
         let params = json!([format!("0x{number:x}")]);
-        let answer = work(to, "debug_getRawBlock", &params).await?;
+        let answer = work(to, "debug_getRawBlock", &params).await;
+        let answer = answer.map_err(|source| TransferError::Incomplete {
+            path: to.file.clone(),
+            number,
+            source: Box::new(source),
+        })?;
         let block: Bytes =
             serde_json::from_value(answer.clone()).map_err(|_| unexpected(to, &answer))?;
         out.write_all(&block).map_err(unusable)?;

@@ -140,17 +140,18 @@ fn audit(chain: &Chain, archive: &Archive, printer: &Printer) -> Result<(u64, u6
     let mut progress = Progress::new(printer.clone(), "Checking blocks", last - first + 1);
     let (mut blocks, mut parent, mut expected) = (0, None, first);
     for found in history::blocks(archive, first..=last, Order::Ascending) {
-        let number = found?.header.number;
-        if number != expected {
+        let found = found?;
+        let (number, is_next) = (found.header.number, found.first_number() == expected);
+        if !is_next {
             parent = None;
         }
         let block = audit_block(archive, chain, number, parent.as_deref())?;
         // Only a dump may leave out blocks, and only before its first one.
-        if number != expected && !block.from_dump {
+        if !is_next && !block.from_dump {
             return Err(AuditError::Missing(expected));
         }
         expected = number + 1;
-        progress.advance(1, 1, block.header.gas_used);
+        progress.advance(expected - found.first_number(), 1, block.header.gas_used);
         blocks += 1;
         parent = Some(block);
     }

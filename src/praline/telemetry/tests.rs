@@ -225,6 +225,7 @@ fn requests_and_blocks_are_said_in_anvils_words() {
         receipts: Vec::new(),
         version: 1,
         from_dump: false,
+        range: None,
         access_list: None,
     });
     printer.block(&block, &std::collections::BTreeMap::new());

@@ -21,8 +21,8 @@ const ENTRIES_MAX: usize = 3;
 const CHUNK_MS: u64 = 8;
 /// The time after which a long request lets other writes go first.
 const SLICE_MS: u64 = 500;
-/// The number of blocks in one request.
-pub(crate) const MINE_COUNT_MAX: u64 = if cfg!(fuzzing) {
+/// The number of blocks that one request builds one by one.
+pub const MINE_COUNT_MAX: u64 = if cfg!(fuzzing) {
     // A valid request must not look like an endless loop to the fuzzer.
     1 << 10
 } else {
@@ -35,6 +35,8 @@ pub(super) struct Plan {
     count: u64,
     interval_seconds: Option<u64>,
     timestamp: Option<u64>,
+    /// Whether the empty blocks between the first and the last one are ranges.
+    pub(super) has_ranges: bool,
 }
 
 impl Plan {
@@ -43,7 +45,14 @@ impl Plan {
             count,
             interval_seconds,
             timestamp,
+            has_ranges: false,
         }
+    }
+
+    /// Returns the least number of seconds between two blocks.
+    fn step(&self, chain: &Chain) -> u64 {
+        let fixed = chain.settings().block_timestamp_interval;
+        self.interval_seconds.or(fixed).unwrap_or(0).max(1)
     }
 
     /// Returns the next block's timestamp, and whether a client chose it. With an interval, each clock is that much
@@ -63,9 +72,9 @@ impl Plan {
 
     /// Checks that all blocks can be mined before the end of time.
     fn check(&self, chain: &Chain, now_ms: u64) -> Result<(), Rejection> {
-        if self.count > MINE_COUNT_MAX {
+        if self.count > MINE_COUNT_MAX && !self.has_ranges {
             return Err(Rejection::InvalidValue(format!(
-                "cannot mine {} blocks at once, at most {MINE_COUNT_MAX}",
+                "cannot mine {} blocks at once, at most {MINE_COUNT_MAX}; more need this version on all members",
                 self.count
             )));
         }
@@ -74,9 +83,7 @@ impl Plan {
         }
         chain.check_room(self.count)?;
         let (first, _) = self.timestamp(chain, now_ms, true)?;
-        let fixed = chain.settings().block_timestamp_interval;
-        let step = self.interval_seconds.or(fixed).unwrap_or(0).max(1);
-        let rest = self.count.saturating_sub(1).checked_mul(step);
+        let rest = self.count.saturating_sub(1).checked_mul(self.step(chain));
         rest.and_then(|rest| first.checked_add(rest))
             .map(|_| ())
             .ok_or_else(|| chain.past_end())
@@ -91,6 +98,23 @@ fn already_mined(chain: &Chain, submission: &mut Submission) -> Option<(u64, u64
         Outcome::Mined { first, last } => Some((last + 1 - first, last)),
         _ => None,
     }
+}
+
+/// Returns the answer of an entry after which a request has these blocks, and lacks `left`.
+fn answers(submission: Option<&Submission>, first: u64, last: u64, left: u64) -> Vec<Answer> {
+    let answer = submission.map(|submission| Answer {
+        request: submission.request,
+        outcome: Some(Outcome::Mined { first, last }),
+        complete: left == 0 || failpoint::is_enabled(Failpoint::MiningCompletedEarly),
+    });
+    answer.into_iter().collect()
+}
+
+/// Returns whether blocks after the head stay empty. A falling base fee may still admit transactions of the pool.
+fn stays_empty(chain: &Chain) -> bool {
+    let head = &chain.head().header;
+    let is_fee_settled = head.base_fee_per_gas.unwrap_or(0) == chain.next_base_fee();
+    head.gas_used == 0 && (chain.pool().is_empty() || is_fee_settled)
 }
 
 /// Refuses a request, or the rest of it. Interval mining has no client, so the log gets the reason.
@@ -155,7 +179,11 @@ impl Producer {
             if let Err(rejection) = self.log.check_room() {
                 return refuse(submission, rejection);
             }
-            let count = left.min(BLOCKS_PER_ENTRY_MAX);
+            let count = left.min(if plan.has_ranges {
+                1
+            } else {
+                BLOCKS_PER_ENTRY_MAX
+            });
             let is_empty = self.tip_chain().is_none_or(|chain| chain.pool().is_empty());
             let is_long = count > 1 || !is_empty;
             let mut missing = Vec::new();
@@ -179,21 +207,48 @@ impl Producer {
             first = false;
             has_mined = true;
             left -= built.len() as u64;
-            let last = built.last().map(|one| one.block.header.number);
-            let answers = submission.as_ref().map(|submission| Answer {
-                request: submission.request,
-                outcome: Some(Outcome::Mined {
-                    first: first_number,
-                    last: last.unwrap_or(first_number),
-                }),
-                complete: left == 0 || failpoint::is_enabled(Failpoint::MiningCompletedEarly),
-            });
+            let last = built
+                .last()
+                .map_or(first_number, |it| it.block.header.number);
+            let answers = answers(submission.as_ref(), first_number, last, left);
             let finished = submission.take_if(|_| left == 0);
             let replies = finished.into_iter().map(|it| it.reply).collect();
             let body = Body::Blocks(built.iter().map(BuiltBlock::proposal).collect());
-            self.propose(answers.into_iter().collect(), body, built, replies)
-                .await;
+            self.propose(answers, body, built, replies).await;
+            if plan.has_ranges {
+                let request = submission.as_ref();
+                left -= self.add_range(request, &plan, first_number, left).await;
+            }
         }
+    }
+
+    /// Adds all but the last of the `left` blocks as a range, as far as they are empty. Returns their number.
+    async fn add_range(
+        &mut self,
+        submission: Option<&Submission>,
+        plan: &Plan,
+        first_number: u64,
+        left: u64,
+    ) -> u64 {
+        let Some(chain) = self.tip_chain().filter(|chain| stays_empty(chain)) else {
+            return 0;
+        };
+        let interval_seconds = plan.step(chain);
+        let (head, wanted) = (&chain.head().header, left.saturating_sub(1));
+        // Other requests may have used up numbers or time since the plan was checked.
+        let wanted = wanted
+            .min((u64::MAX - 1).saturating_sub(head.number))
+            .min((u64::MAX - head.timestamp) / interval_seconds);
+        let count = chain.empty_blocks_room(wanted, interval_seconds);
+        if count > 0 {
+            let answers = answers(submission, first_number, head.number + count, left - count);
+            let body = Body::EmptyBlocks {
+                count,
+                interval_seconds,
+            };
+            self.propose(answers, body, Vec::new(), Vec::new()).await;
+        }
+        count
     }
 
     /// Builds up to `count` blocks; `None` if facts are missing, or the leadership is lost.

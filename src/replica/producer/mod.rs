@@ -8,7 +8,7 @@
 mod forking;
 mod import;
 mod kv;
-mod mine;
+pub(crate) mod mine;
 mod panics;
 mod propose;
 mod refusals;
@@ -306,8 +306,14 @@ impl Producer {
                 count,
                 interval_seconds,
                 timestamp,
+            }
+            | Write::MineRange {
+                count,
+                interval_seconds,
+                timestamp,
             } => {
-                let plan = mine::Plan::new(*count, *interval_seconds, *timestamp);
+                let mut plan = mine::Plan::new(*count, *interval_seconds, *timestamp);
+                plan.has_ranges = matches!(*write, Write::MineRange { .. });
                 self.mine(Some(submission), plan).await;
             }
             Write::Import(blocks) => self.import(submission, blocks).await,

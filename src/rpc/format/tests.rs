@@ -179,6 +179,7 @@ fn record() -> BlockRecord {
         receipts,
         version: 9,
         from_dump: false,
+        range: None,
         access_list: None,
     }
 }

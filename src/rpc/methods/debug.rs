@@ -3,11 +3,13 @@
 use crate::{
     block_size::is_large,
     call::{Answer, Call},
+    error::RpcError,
     format::Json,
     method::{Method, methods},
 };
 use alloy::{eips::BlockId, primitives::B256};
-use praline_chain::{l2::encode_receipt, view::View};
+use praline_chain::{block::BlockRecord, l2::encode_receipt, view::View};
+use std::sync::Arc;
 
 pub(super) const METHODS: &[Method] = methods![
     read body "debug_getRawBlock" => raw_block;
@@ -18,14 +20,27 @@ pub(super) const METHODS: &[Method] = methods![
     read "debug_getBadBlocks" => bad_blocks;
 ];
 
+/// Returns a block that has an RLP.
+async fn sealed_block(call: &Call, id: BlockId) -> Result<Arc<BlockRecord>, RpcError> {
+    let block = call.existing_block(id).await?;
+    let Some(range) = block.range else {
+        return Ok(block);
+    };
+    Err(RpcError::server(format!(
+        "block {} has no RLP: it is in a range of empty blocks from block {} on, whose hashes are not those of their \
+         headers. A dump (`anvil_dumpState`) can hold the range",
+        block.header.number, range.first
+    )))
+}
+
 async fn raw_block(call: Call, block: BlockId) -> Answer {
-    let block = call.existing_block(block).await?;
+    let block = sealed_block(&call, block).await?;
     call.run_if(is_large(&block), move || Ok(Json::data(block.to_rlp())))
         .await
 }
 
 async fn raw_header(call: Call, block: BlockId) -> Answer {
-    let block = call.existing_block(block).await?;
+    let block = sealed_block(&call, block).await?;
     Ok(Json::data(alloy_rlp::encode(&block.header)))
 }
 

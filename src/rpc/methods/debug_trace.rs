@@ -327,6 +327,7 @@ fn external_block(
         receipts: Vec::new(),
         version: 0,
         from_dump: false,
+        range: None,
         access_list: None,
     })
 }

@@ -176,6 +176,7 @@ async fn uncle<B: Argument + Into<BlockId>>(call: Call, block: B, index: u64) ->
             receipts: Vec::new(),
             version: block.version,
             from_dump: false,
+            range: None,
             access_list: None,
         };
         format::block(&record, BlockBody::Hashes, false)

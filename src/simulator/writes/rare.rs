@@ -45,6 +45,11 @@ pub(super) fn write(chain: &Chain, which: RareWrite, value: u64) -> Option<Write
             part: Arc::new(dump(value)),
             newest: chain.sessions().newest(),
         },
+        RareWrite::TimedBlocks if small % 3 == 0 => Write::MineRange {
+            count: 3 + value % 3,
+            interval_seconds: (small < 700).then_some(small),
+            timestamp: None,
+        },
         RareWrite::TimedBlocks => Write::Mine {
             count: 1 + value % 3,
             interval_seconds: (small < 700).then_some(small),

@@ -75,6 +75,7 @@ fn rare_name(write: &Write) -> Option<&'static str> {
         | Write::Transaction(_)
         | Write::Unsigned(_)
         | Write::Mine { .. }
+        | Write::MineRange { .. }
         | Write::Import(_)
         | Write::Cheat(_)
         | Write::KvPut { .. }

@@ -32,6 +32,7 @@ fn block(number: u64, data: usize) -> Arc<BlockRecord> {
         }],
         version: number,
         from_dump: false,
+        range: None,
         access_list: None,
     })
 }

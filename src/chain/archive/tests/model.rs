@@ -364,6 +364,7 @@ impl Scenario<'_> {
             }],
             version,
             from_dump: false,
+            range: None,
             access_list: None,
         })
     }

@@ -77,6 +77,7 @@ fn block() -> BlockRecord {
         receipts: (0..3).map(|nonce| receipt(nonce, nonce as usize)).collect(),
         version: 12,
         from_dump: false,
+        range: None,
         access_list: None,
     }
 }
@@ -138,8 +139,8 @@ fn damaged_bytes_are_refused() {
     let bytes = block().encode();
     assert_eq!(BlockRecord::decode(&[]), Err(BlockCodecError::Format(None)));
     assert_eq!(
-        BlockRecord::decode(&[9, 0xc0]),
-        Err(BlockCodecError::Format(Some(9)))
+        BlockRecord::decode(&[11, 0xc0]),
+        Err(BlockCodecError::Format(Some(11)))
     );
     for length in 1..bytes.len() {
         assert!(BlockRecord::decode(&bytes[..length]).is_err());

@@ -328,6 +328,7 @@ impl Simulation<'_> {
                 receipts: block.receipts,
                 version: 0,
                 from_dump: false,
+                range: None,
                 access_list,
             },
             calls: block.outcomes,
