@@ -384,6 +384,7 @@ impl Chain {
             self.settings.block_gas_limit = block.header.gas_limit;
         }
         self.set_next_head(block, proposed_at_ms);
+        self.pool.follow(&self.state, &built.diff);
         for hash in &built.evicted {
             self.pool.remove(hash);
         }
