@@ -92,13 +92,13 @@ impl Layer {
     fn add_diff(&mut self, version: u64, diff: &StateDiff) {
         let keys_before = self.accounts.len() + self.slots.len();
         for (address, before) in &diff.accounts {
-            let versions = self.accounts.entry(*address).or_default();
+            let versions = self.accounts.entry(*address).or_insert_with(one_version);
             if version > 0 {
                 versions.push((version, *before));
             }
         }
         for (key, before) in &diff.storage {
-            let versions = self.slots.entry(*key).or_default();
+            let versions = self.slots.entry(*key).or_insert_with(one_version);
             if version > 0 {
                 versions.push((version, *before));
             }
@@ -238,6 +238,11 @@ impl Layer {
 /// Returns the approximate memory of a version's previous values.
 fn previous_bytes(changed: &Changed) -> usize {
     (changed.accounts.len() + changed.slots.len()) * VERSION_BYTES
+}
+
+/// Returns room for one version. Most keys change once in a layer, and a first `push` would allocate four.
+fn one_version<T>() -> Versions<T> {
+    Vec::with_capacity(1)
 }
 
 fn truncate<T>(versions: Option<&mut Versions<T>>, last: u64) {
