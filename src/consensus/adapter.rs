@@ -182,16 +182,23 @@ impl Shared {
             return Err(io::Error::other(reason.to_owned()));
         }
         let application = match self.application.try_lock() {
-            // Another thread writes a checkpoint.
+            // Another thread begins a checkpoint.
             Err(TryLockError::WouldBlock) => block_in_place(|| self.application.lock()),
             Err(TryLockError::Poisoned(broken)) => Err(broken),
             Ok(application) => Ok(application),
         };
-        let result = match application {
-            Ok(mut application) => catch_unwind(AssertUnwindSafe(|| work(application.as_mut())))
-                .unwrap_or_else(|panic| Err(ApplicationError(panic_text(panic.as_ref())))),
-            Err(_) => Err(ApplicationError("the application's lock is broken".into())),
-        };
+        match application {
+            Ok(mut application) => self.guarded(|| work(application.as_mut())),
+            Err(_) => {
+                self.guarded(|| Err(ApplicationError("the application's lock is broken".into())))
+            }
+        }
+    }
+
+    /// Runs work of the application, whose error or panic stops the node.
+    fn guarded<T>(&self, work: impl FnOnce() -> Result<T, ApplicationError>) -> io::Result<T> {
+        let result = catch_unwind(AssertUnwindSafe(work))
+            .unwrap_or_else(|panic| Err(ApplicationError(panic_text(panic.as_ref()))));
         result.map_err(|error| {
             self.failure.set(error.0.clone());
             self.progress.end();
@@ -229,7 +236,8 @@ impl Shared {
 
     /// Creates a snapshot of the current state.
     fn snapshot(&self) -> io::Result<RaftSnapshot> {
-        let (stored, source) = self.with(|application| application.checkpoint())?;
+        let work = self.with(|application| Ok(application.begin_checkpoint()))?;
+        let (stored, source) = self.guarded(work)?;
         let (last_log_id, last_membership) = match stored.position {
             Some(_) => decode_record(&stored.record).map_err(io::Error::other)?,
             // No entry was ever applied.

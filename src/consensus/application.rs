@@ -23,6 +23,10 @@ pub struct AppliedState {
     pub record: Vec<u8>,
 }
 
+/// Takes a checkpoint, as [`Application::checkpoint`] does, without access to the application.
+pub type CheckpointWork =
+    Box<dyn FnOnce() -> Result<(AppliedState, Arc<dyn SnapshotSource>), ApplicationError> + Send>;
+
 /// Applies committed entries in order, and creates and installs snapshots of its state.
 ///
 /// Its storage may lag behind the log: after a restart the entries after [`AppliedState::position`] are applied again.
@@ -42,6 +46,13 @@ pub trait Application: Send + Sync + 'static {
     /// Makes all applied entries durable and returns a snapshot of the state with its record. The log before it may then be
     /// purged. The call is cheap: the bytes are read when a peer needs them.
     fn checkpoint(&self) -> Result<(AppliedState, Arc<dyn SnapshotSource>), ApplicationError>;
+
+    /// Returns the work for a checkpoint of the entries so far, or of more. Further entries are applied while it runs,
+    /// because reads wait for them.
+    fn begin_checkpoint(&self) -> CheckpointWork {
+        let taken = self.checkpoint();
+        Box::new(move || taken)
+    }
 
     /// Replaces the state with a peer's snapshot.
     fn install(

@@ -57,7 +57,9 @@ mod waiting;
 mod workers;
 
 pub use adapter::{SnapshotData, StateMachine, member_in};
-pub use application::{Application, ApplicationError, AppliedState, SnapshotSource};
+pub use application::{
+    Application, ApplicationError, AppliedState, CheckpointWork, SnapshotSource,
+};
 pub use bootstrap::BACKUP_SUPERSEDED;
 pub use config::{ConsensusConfig, MAX_APPEND_BYTES, MAX_ENTRY_BYTES};
 pub use entries::EntryWindow;

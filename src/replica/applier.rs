@@ -4,15 +4,17 @@
 
 use super::{
     api::ChainEvent,
-    shared::{Built, Shared},
-    snapshot::{self, PeerSnapshot, StoredChain, WireStored},
+    shared::{Built, Next, Shared},
+    snapshot::{self, StoredChain, WireStored},
 };
 use alloy::primitives::keccak256;
 use praline_chain::{
     Applied, ApplyError, Chain, ChainPoint, Difference, Positions, archive::StoreError,
     command::Entry, session::Sessions, spec::ChainSpec,
 };
-use praline_consensus::{Application, ApplicationError, AppliedState, SnapshotSource};
+use praline_consensus::{
+    Application, ApplicationError, AppliedState, CheckpointWork, SnapshotSource,
+};
 use praline_types::{
     LogPosition, Payload,
     failpoint::{self, Failpoint},
@@ -61,7 +63,9 @@ impl Applier {
             } = built;
             self.check_history(&entry)?;
             match next {
-                Some(next) => chain.take_over(&entry, blocks, next),
+                Some(Next::Mined(next)) => chain.take_over(&entry, blocks, next),
+                Some(Next::Loaded(applied)) if entry.base == chain.position() => *applied,
+                Some(Next::Loaded(_)) => chain.skip(),
                 None => chain.apply_built(&entry, blocks, digest).map_err(fatal)?,
             }
         } else {
@@ -226,11 +230,12 @@ impl Application for Applier {
     }
 
     fn checkpoint(&self) -> Result<(AppliedState, Arc<dyn SnapshotSource>), ApplicationError> {
-        if !failpoint::is_enabled(Failpoint::CheckpointNotFlushed) {
-            block_in_place(|| self.shared.archive.flush()).map_err(fatal)?;
-        }
-        let snapshot = self.shared.archive.snapshot().map_err(fatal)?;
-        Ok((self.stored.clone(), Arc::new(PeerSnapshot(snapshot))))
+        self.begin_checkpoint()()
+    }
+
+    fn begin_checkpoint(&self) -> CheckpointWork {
+        let (archive, begun) = (Arc::clone(&self.shared.archive), self.stored.clone());
+        Box::new(move || block_in_place(|| snapshot::take(&archive, begun)).map_err(fatal))
     }
 
     fn install(

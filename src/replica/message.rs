@@ -48,6 +48,13 @@ pub(super) enum Request {
     },
     /// Requests a query of the live network from which the chain forks, from any member.
     Upstream(UpstreamQuery),
+    /// Waits until the member has applied an entry. Version 0.1.0 refuses it.
+    Applied {
+        /// The entry.
+        index: LogIndex,
+        /// The time for which the sender waits for the answer.
+        limit_ms: u64,
+    },
 }
 
 /// The answer of a member.
@@ -64,6 +71,8 @@ pub(super) enum Response {
     ChangeMembers(Result<MemberId, MembershipError>),
     /// The answer of the live network.
     Upstream(Result<UpstreamAnswer, UpstreamError>),
+    /// The last entry that the member has applied.
+    Applied(Option<LogIndex>),
 }
 
 /// A request of a member without a URL. It may hold a URL with a key, so it is never printed.

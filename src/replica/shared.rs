@@ -28,7 +28,17 @@ pub type EventSink = Box<dyn Fn(ChainEvent) + Send + Sync>;
 /// The number of locally built blocks that may wait for their commit. Beyond it, the oldest is executed again.
 const BUILT_MAX: usize = 1024;
 
-/// An entry whose blocks were built here.
+/// The leader's own result of an entry.
+#[derive(Debug)]
+#[allow(clippy::large_enum_variant)] // the large one is the usual one
+pub(super) enum Next {
+    /// Of one with blocks.
+    Mined(AdvancedChain),
+    /// Of a part of a dump.
+    Loaded(Box<praline_chain::Applied>),
+}
+
+/// An entry that was executed here.
 #[derive(Debug)]
 pub(super) struct Built {
     /// The entry as it is in the log.
@@ -40,7 +50,7 @@ pub(super) struct Built {
     /// Its blocks.
     pub(super) blocks: Vec<BuiltBlock>,
     /// The chain after the entry, unless that chain holds log positions that are not known yet.
-    pub(super) next: Option<AdvancedChain>,
+    pub(super) next: Option<Next>,
 }
 
 /// The chain after the last applied entry, and its earlier positions.

@@ -7,7 +7,10 @@ use praline_chain::{
     spec::ChainSpec,
 };
 use praline_consensus::{AppliedState, SnapshotSource};
-use praline_types::LogPosition;
+use praline_types::{
+    LogPosition,
+    failpoint::{self, Failpoint},
+};
 use serde::{Deserialize, Serialize};
 use std::{io, sync::Arc};
 
@@ -129,9 +132,29 @@ pub(super) fn load(
     Ok(Some((chain, stored, positions)))
 }
 
+/// Flushes the archive, and returns a snapshot of it with its position: `begun`, or that of an entry applied since.
+pub(super) fn take(
+    archive: &Archive,
+    begun: AppliedState,
+) -> Result<(AppliedState, Arc<dyn SnapshotSource>), StartError> {
+    if !failpoint::is_enabled(Failpoint::CheckpointNotFlushed) {
+        archive.flush()?;
+    }
+    let snapshot = archive.snapshot()?;
+    let stored = snapshot
+        .checkpoint()?
+        .map(|bytes| WireStored::decode(&bytes));
+    let stored = stored.transpose();
+    let stored = stored.map_err(|error| StartError::Malformed(error.to_string()))?;
+    let index = |state: &AppliedState| state.position.map(|at| at.index);
+    let stored = stored.map(|(wire, _)| wire.applied_state());
+    let later = stored.filter(|stored| index(stored) > index(&begun));
+    Ok((later.unwrap_or(begun), Arc::new(PeerSnapshot(snapshot))))
+}
+
 /// A snapshot of the archive for a peer.
 #[derive(Debug)]
-pub(super) struct PeerSnapshot(pub(super) ArchiveSnapshot);
+struct PeerSnapshot(ArchiveSnapshot);
 
 impl SnapshotSource for PeerSnapshot {
     fn chunks(&self) -> io::Result<Box<dyn Iterator<Item = io::Result<Vec<u8>>> + Send>> {

@@ -1,5 +1,7 @@
 //! Proposes entries, and answers their requests when they are decided.
 
+mod pace;
+
 use super::{PIPELINE_MAX, Producer, Reply, refuse_without_leader, too_large};
 use crate::{message::Submitted, shared::Built};
 use alloy::primitives::{Bytes, keccak256};
@@ -41,6 +43,9 @@ impl Producer {
         built: Vec<praline_chain::BuiltBlock>,
         replies: Vec<Reply>,
     ) {
+        if pace::is_long_run(&answers) {
+            self.wait_for_followers().await;
+        }
         self.wait_for_slot(in_flight_max(&body)).await;
         let continues = continues(&answers, built.len()) || replies.iter().any(|it| it.has_begun);
         let Some(tip) = &mut self.tip else {
@@ -81,7 +86,7 @@ impl Producer {
             }
         };
         let payload = Payload(Bytes::from(bytes));
-        if !built.is_empty() {
+        if !built.is_empty() || next.is_some() {
             self.shared.put_built(Built {
                 payload: payload.clone(),
                 digest,

@@ -1,10 +1,14 @@
 //! Keeps the leader's speculative chain.
 
+use crate::shared::Next;
 use alloy::primitives::B256;
 use praline_chain::{
-    AdvancedChain, ApplyError, BuiltBlock, Chain, command::Entry, history::History,
+    ApplyError, BuiltBlock, Chain,
+    command::{Body, Entry},
+    history::History,
 };
-use praline_types::{LogPosition, Term};
+use praline_types::{LogIndex, LogPosition, MemberId, Term};
+use std::collections::BTreeMap;
 
 /// The chain after all entries in flight.
 #[derive(Debug)]
@@ -14,6 +18,8 @@ pub(super) struct Tip {
     lacks_positions: bool,
     /// The term of this leadership.
     pub(super) term: Term,
+    /// For each follower, the entry up to which the leader need not wait for it.
+    pub(super) followers: BTreeMap<MemberId, LogIndex>,
 }
 
 impl Tip {
@@ -23,6 +29,7 @@ impl Tip {
             chain: applied.clone(),
             lacks_positions: false,
             term,
+            followers: BTreeMap::new(),
         }
     }
 
@@ -33,7 +40,7 @@ impl Tip {
     /// Continues from the applied chain. No entry may be in flight.
     pub(super) fn settle(&mut self, applied: &Chain) {
         if self.lacks_positions || self.chain.position() != applied.position() {
-            *self = Self::new(applied, self.term);
+            (self.chain, self.lacks_positions) = (applied.clone(), false);
         }
     }
 
@@ -45,19 +52,19 @@ impl Tip {
         built: &[BuiltBlock],
         digest: B256,
         history: &dyn History,
-    ) -> Result<Option<AdvancedChain>, ApplyError> {
+    ) -> Result<Option<Next>, ApplyError> {
         if built.is_empty() {
-            self.chain = self
-                .chain
-                .apply_with(entry, digest, LogPosition::default(), history)?
-                .chain;
+            let at = LogPosition::default();
+            let applied = self.chain.apply_with(entry, digest, at, history)?;
+            self.chain = applied.chain.clone();
             self.lacks_positions |= entry.body.keeps_position();
-            return Ok(None);
+            let is_load = matches!(entry.body, Body::Load(_)) && !self.lacks_positions;
+            return Ok(is_load.then(|| Next::Loaded(Box::new(applied))));
         }
         let next = self.chain.advance(entry, built, digest)?;
         if let Some((chain, _)) = &next {
             self.chain = chain.clone();
         }
-        Ok(next.filter(|_| !self.lacks_positions))
+        Ok(next.filter(|_| !self.lacks_positions).map(Next::Mined))
     }
 }

@@ -97,6 +97,11 @@ impl Router {
                 };
                 return message::encode(&(Response::Upstream(answer), data)).unwrap_or_default();
             }
+            Ok((Request::Applied { index, limit_ms }, _)) => {
+                let time_is_over = self.environment.sleep(Duration::from_millis(limit_ms));
+                select(Box::pin(self.shared.applied.wait(index)), time_is_over).await;
+                Response::Applied(self.shared.applied.applied())
+            }
             Err(error) => {
                 tracing::warn!(%error, "refused a peer's message");
                 Response::ReadIndex(Err(None))

@@ -199,3 +199,16 @@ async fn a_follower_does_not_read_behind_what_the_leader_has_answered() {
     cluster.lease(&[cluster.entries() as u64 - 1]);
     cluster.node(2).read().await.unwrap_err();
 }
+
+#[test]
+fn a_checkpoint_names_the_entries_that_were_applied_while_it_was_taken() {
+    let [mut leader, mut late] = [(); 2].map(|()| Standalone::new(Arc::default()));
+    leader.apply(1, &leader.propose(0, 1)).unwrap();
+    let work = leader.applier.begin_checkpoint();
+    leader.apply(2, &leader.propose(1, 2)).unwrap();
+    let (stored, copy) = work().unwrap();
+    assert_eq!(stored.position.unwrap().index, 2);
+    late.applier.install(stored, copy).unwrap();
+    let [one, other] = [leader, late].map(|it| it.applier.chain().position());
+    assert_eq!(one, other);
+}

@@ -27,3 +27,29 @@ async fn the_first_blocks_follow_a_clock_that_starts_with_the_genesis_block() {
 async fn blocks_follow_the_time_that_was_named_for_the_first_one() {
     assert_eq!(time_of_third(false, Some(500)).await, 502);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_long_run_waits_for_a_follower_that_is_behind_but_not_for_ever() {
+    const COUNT: u64 = 1500;
+    let cluster = cluster();
+    cluster.set_membership(Membership {
+        members: (1..=3).map(|id| (id, Member::default())).collect(),
+        ..Membership::default()
+    });
+    cluster.halt(3);
+    let mine = cluster.node(1).write(Write::Mine {
+        count: COUNT,
+        interval_seconds: None,
+        timestamp: None,
+    });
+    let height = || cluster.node(2).local().head().header.number;
+    let when_all_wait = async {
+        // The paused clock moves only then.
+        tokio::time::sleep(std::time::Duration::from_millis(100)).await;
+        height()
+    };
+    let (mined, meanwhile) = futures::join!(mine, when_all_wait);
+    mined.unwrap();
+    assert!((400..600).contains(&meanwhile), "{meanwhile}");
+    assert_eq!(height(), COUNT);
+}

@@ -5,6 +5,7 @@ use crate::api::Backend as _;
 use alloy::primitives::{Bytes, TxKind, U256};
 use praline_chain::{
     command::Write,
+    load::{AccountChange, LoadPart, LoadStep},
     spec::Hardfork,
     testing::{TestNode, spec, transaction},
     work::{Work, done},
@@ -22,6 +23,20 @@ async fn a_transfer_is_one_block_and_one_step_on_each_member() {
     cluster.node(1).write(raw(&cluster, 0, 1)).await.unwrap();
     let after = [done(Work::Block), done(Work::Step)];
     assert_eq!(after, before.map(|count| count + MEMBERS));
+}
+
+#[tokio::test]
+async fn a_part_of_a_dump_is_one_step_on_each_member() {
+    let cluster = cluster();
+    cluster.node(1).write(raw(&cluster, 0, 0)).await.unwrap();
+    let address = super::to();
+    let steps = vec![LoadStep::Accounts(vec![AccountChange::Removed { address }])];
+    let before = done(Work::Step);
+    let load = Write::Load(LoadPart { steps }.into());
+    cluster.node(1).write(load).await.unwrap();
+    assert_eq!(done(Work::Step), before + MEMBERS);
+    assert_eq!([1, 2].map(|id| received(&cluster, id)), [U256::ZERO; 2]);
+    super::assert_one_chain(&cluster);
 }
 
 #[tokio::test]

@@ -125,7 +125,18 @@ async fn load_state(call: Call, bytes: Bytes) -> Answer {
 
 /// Refuses JSON of very short values, which take many times their text in memory, and of too many values in all.
 fn refuse_dense(json: &[u8], most: Limit) -> Result<(), RpcError> {
-    let count = |mark: u8| json.split(|byte| *byte == mark).count();
+    let count = |mark: u8| {
+        // Sums that fit into a byte are vectorized.
+        let in_chunk = |chunk: &[u8]| {
+            chunk
+                .iter()
+                .fold(0_u8, |sum, it| sum.wrapping_add(u8::from(*it == mark)))
+        };
+        json.chunks(224)
+            .map(in_chunk)
+            .map(usize::from)
+            .sum::<usize>()
+    };
     let (values, objects) = (count(b','), count(b'{'));
     if values > json.len() / VALUE_BYTES_MIN + FREE_VALUES {
         return Err(RpcError::invalid_params(format!(
