@@ -16,7 +16,7 @@ use std::time::Duration;
 /// The number of blocks after which a request is a long run.
 const LONG_RUN_BLOCKS: u64 = 512;
 /// The number of entries by which a follower may be behind. The leader then waits until it has applied half of them.
-const BEHIND_MAX: u64 = 6;
+const BEHIND_MAX: u64 = 4;
 /// The longest wait for a follower.
 const WAIT_MS: u64 = 500;
 /// The number of entries for which the leader goes on without a follower that was too late.
