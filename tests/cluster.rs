@@ -52,6 +52,8 @@ mod heartbeats;
 mod heavy_work;
 #[path = "cluster/identity.rs"]
 mod identity;
+#[path = "cluster/limits.rs"]
+mod limits;
 #[path = "cluster/load.rs"]
 mod load;
 #[path = "cluster/majority.rs"]

@@ -63,7 +63,6 @@ impl Chain {
                     data.len()
                 )))
             }
-            Cheat::AddAccount { .. } => self.check_room_for_account(),
             Cheat::RemoveAccount {
                 address,
                 passphrase,
@@ -77,22 +76,36 @@ impl Chain {
                 Err(Rejection::UnknownAccount(*address))
             }
             Cheat::ImpersonateSignature { signature, .. }
-            | Cheat::ImpersonateSigner { signature, .. } => self.check_signature(signature),
+            | Cheat::ImpersonateSigner { signature, .. } => Self::check_signature(signature),
             _ => Ok(()),
         }
     }
 
-    fn check_signature(&self, signature: &[u8]) -> Result<(), Rejection> {
+    /// Refuses a cheat with which the chain would exceed a leader's limits.
+    pub fn check_room_for(
+        &self,
+        cheat: &Cheat,
+        limits: &crate::limits::NodeLimits,
+    ) -> Result<(), Rejection> {
+        match cheat {
+            Cheat::Snapshot | Cheat::FurtherSnapshot => {
+                self.check_snapshot_room(limits.snapshot_pool_bytes)
+            }
+            Cheat::AddAccount { .. } => self.check_room_for_account(limits.added_accounts),
+            Cheat::ImpersonateSignature { .. } | Cheat::ImpersonateSigner { .. } => {
+                // A signature may have two entries.
+                let count = self.settings.signatures.len() / 2 + 1;
+                Ok(limits.signatures.check(count, "impersonated signatures")?)
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn check_signature(signature: &[u8]) -> Result<(), Rejection> {
         if signature.len() != SIGNATURE_BYTES {
             return Err(Rejection::InvalidValue(format!(
                 "a signature has {SIGNATURE_BYTES} bytes (r, s, v), not {}",
                 signature.len()
-            )));
-        }
-        if self.settings.signatures.len() >= SIGNATURES_MAX {
-            return Err(Rejection::InvalidValue(format!(
-                "{} signatures are impersonated already; `anvil_reset` removes them",
-                SIGNATURES_MAX / 2
             )));
         }
         Ok(())
@@ -334,5 +347,3 @@ impl Chain {
 
 /// The length of a signature: r, s, v.
 const SIGNATURE_BYTES: usize = 65;
-/// The number of entries for impersonated signatures. Each signature takes two, one of them for authorizations.
-const SIGNATURES_MAX: usize = 2 * 65_536;

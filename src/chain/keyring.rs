@@ -253,13 +253,11 @@ impl Chain {
     }
 
     /// Checks that one more account can be added.
-    pub(super) fn check_room_for_account(&self) -> Result<(), Rejection> {
-        if self.settings.keyring.changed.len() < ADDED_MAX {
-            return Ok(());
-        }
-        Err(Rejection::InvalidValue(format!(
-            "{ADDED_MAX} accounts were added already; remove one with `evm_removeAccount`"
-        )))
+    pub(super) fn check_room_for_account(
+        &self,
+        limit: crate::limits::Limit,
+    ) -> Result<(), Rejection> {
+        Ok(limit.check(self.settings.keyring.changed.len() + 1, "added accounts")?)
     }
 
     /// Adds a locked account. Returns `false` if it exists already.

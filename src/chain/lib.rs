@@ -36,6 +36,7 @@ pub mod import;
 pub mod keyring;
 pub mod kv;
 pub mod l2;
+pub mod limits;
 pub mod load;
 pub mod pending;
 mod persistent;

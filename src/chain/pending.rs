@@ -60,7 +60,7 @@ impl PendingBlock {
         let built = chain.build_block_within(
             &chain.pool,
             timestamp,
-            Some(TimeLimit::new(&is_cancelled)),
+            Some(TimeLimit::new(&is_cancelled).within(cancel.limits())),
         )?;
         // A cancelled block lacks transactions, and an empty one is cheap.
         let is_exact = built.missing_facts.is_empty() && !chain.state.has_guessed();
@@ -134,7 +134,7 @@ impl PendingBlock {
                 ..chain.clone()
             };
             let is_cancelled = || cancel.is_cancelled();
-            let limit = Some(TimeLimit::new(&is_cancelled));
+            let limit = Some(TimeLimit::new(&is_cancelled).within(cancel.limits()));
             let rest = midway.build_block_of(&added, kept.timestamp, limit).ok()?;
             let end = kept.end.after(&rest);
             (rest.state, end)

@@ -126,10 +126,10 @@ pub enum Rejection {
     /// The transaction is already in the pool.
     #[error("already known")]
     AlreadyKnown,
-    /// The pool has reached its limit of transactions or bytes.
+    /// The pool has the most bytes that any member holds.
     #[error(
-        "txpool is full: it holds {} transactions or 256 MiB; mine or drop some",
-        crate::pool::MAX_TRANSACTIONS
+        "txpool is full: it holds at most {} bytes, whatever `server.pool_bytes_max` is",
+        crate::pool::MAX_BYTES
     )]
     PoolFull,
     /// The transaction was signed for another chain (EIP-155).

@@ -128,8 +128,6 @@ impl Snapshots {
     }
 }
 
-/// The largest sum of the pools of all snapshots, bytes. Each of them is a part of every checkpoint.
-const POOL_BYTES_MAX: usize = 256 << 20;
 /// The memory of a transaction besides its bytes. After a restart, the snapshots do not share their transactions.
 const TRANSACTION_BYTES: usize = 1024;
 
@@ -139,18 +137,15 @@ fn pool_size(pool: &Pool) -> usize {
 
 impl super::Chain {
     /// Checks that a snapshot with the current pool fits into the checkpoints.
-    pub(super) fn check_snapshot_room(&self) -> Result<(), Rejection> {
+    pub(super) fn check_snapshot_room(&self, limit: crate::limits::Limit) -> Result<(), Rejection> {
         if self.pool.is_empty() {
             return Ok(());
         }
         let held = self.snapshots.pool_bytes;
-        if held + pool_size(&self.pool) <= POOL_BYTES_MAX {
-            return Ok(());
-        }
-        Err(Rejection::InvalidValue(format!(
-            "the transactions that wait in snapshots have {held} bytes, at most {POOL_BYTES_MAX} fit: revert to an earlier \
-             snapshot, or mine before you take one"
-        )))
+        Ok(limit.check(
+            held + pool_size(&self.pool),
+            "bytes of transactions that wait in snapshots",
+        )?)
     }
 
     /// Returns the number of snapshots to which a revert is possible.

@@ -235,9 +235,6 @@ impl Chain {
                         .to_owned(),
                 ))
             }
-            Cheat::Snapshot | Cheat::FurtherSnapshot => {
-                self.check_snapshot_room().map(|()| (cheat, None))
-            }
             other => self.check_cheat(&other).map(|()| (other, None)),
         }
     }

@@ -157,9 +157,6 @@ impl Tokens {
             TokenChange::Create(Token { name, .. }) if self.place(name).is_ok() => {
                 format!("there is a token `{name}` already; revoke it, or choose another name")
             }
-            TokenChange::Create(_) if self.0.len() >= TOKENS_MAX => {
-                format!("a cluster has at most {TOKENS_MAX} tokens; revoke some")
-            }
             TokenChange::Revoke(name) if self.place(name).is_err() => {
                 format!("there is no token `{name}`")
             }

@@ -32,7 +32,8 @@ use praline_chain::{
     Chain, Rejection,
     cancel::{CancelFlag, NEVER_CANCELLED},
     command::{Outcome, Write},
-    facts::{FactKey, MissingFacts, REQUEST_FACTS_MAX},
+    facts::{FactKey, MissingFacts},
+    limits::NodeLimits,
     load::LoadStep,
     session::Anchor,
 };
@@ -72,6 +73,7 @@ pub(super) struct Router {
     pub(super) read_index: ReadIndex,
     pub(super) members: Members,
     pub(super) timeout_ms: u64,
+    pub(super) limits: Arc<NodeLimits>,
     pub(super) certifier: Arc<Certifier>,
     pub(super) upstreams: Upstreams,
     /// The memory for large writes of other nodes, whose clients may have hung up.
@@ -128,9 +130,10 @@ impl Router {
                 }
                 result => return result,
             };
-            let fetched = if facts > REQUEST_FACTS_MAX {
+            let limit = self.limits.fork_facts;
+            let fetched = if facts > limit.value {
                 let reason = format!(
-                    "one request may fetch {REQUEST_FACTS_MAX} new accounts and slots of the live network; those so \
+                    "one request may fetch {limit} new accounts and slots of the live network; those so \
                      far are kept, so send it again"
                 );
                 Err(Rejection::Upstream { reason, keys }.into())
@@ -356,7 +359,7 @@ impl Router {
     /// Prepares a write without delaying other tasks, until the client hangs up.
     async fn prepared_aside(&self, write: Write) -> Result<Write, WriteError> {
         let (head, now_ms) = (self.shared.head(), self.environment.now_ms());
-        let cancel = CancelOnDrop(CancelFlag::new());
+        let cancel = CancelOnDrop(CancelFlag::within(&self.limits));
         let flag = cancel.0.clone();
         let (sender, prepared) = oneshot::channel();
         let archive = Arc::clone(&self.shared.archive);

@@ -57,6 +57,8 @@ pub struct ReplicaConfig {
     pub timeout_ms: u64,
     /// The consistency of reads.
     pub reads: Reads,
+    /// The limits on what this node executes and admits.
+    pub limits: Arc<praline_chain::limits::NodeLimits>,
 }
 
 /// A loaded chain, ready for its log.
@@ -137,7 +139,7 @@ impl Prepared {
     ) -> Replica {
         let shared = self.shared;
         let (submissions, missing) =
-            producer::start(log.clone(), environment, shared.clone(), config.timeout_ms);
+            producer::start(log.clone(), environment, shared.clone(), &config);
         let members = Members {
             log: log.clone(),
             environment: environment.clone(),
@@ -174,6 +176,7 @@ impl Prepared {
             read_index: read_index.clone(),
             members: members.clone(),
             timeout_ms: config.timeout_ms,
+            limits: Arc::clone(&config.limits),
             certifier: Arc::default(),
             forwarded: ByteBudget::new(FORWARDED_TOTAL_MAX),
             main,

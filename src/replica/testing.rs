@@ -374,6 +374,7 @@ impl TestCluster {
                 members: members.clone(),
                 timeout_ms,
                 reads: Reads::Linearizable,
+                limits: Arc::default(),
             };
             let log = Arc::new(FakeLog {
                 id,

@@ -1,8 +1,8 @@
 //! Reads a compiler's artifacts: Foundry's `out/`, Hardhat's `artifacts/` or Truffle's `build/contracts/`. They name
 //! contracts, calls and errors, and locate the Solidity line of an instruction.
 //!
-//! The list has each file's modification time, so that clients read only changed files again. Number, depth and size of
-//! files are limited. Links are not followed, so no other file of the machine is accessible.
+//! The list has each file's modification time, so that clients read only changed files again. The size of a
+//! file is limited. Links are not followed, so no other file of the machine is accessible.
 
 mod hardhat;
 mod names;
@@ -16,7 +16,11 @@ pub(crate) use {
     project::{Compiled, Project},
 };
 
-use crate::format::{Json, Object};
+use crate::{
+    format::{Json, Object},
+    limits::{Limit, Limits},
+    quota::Group,
+};
 use parking_lot::Mutex;
 use serde::{Deserialize, Deserializer, de::IgnoredAny};
 use serde_json::Value;
@@ -27,13 +31,6 @@ use std::{
     sync::Arc,
     time::UNIX_EPOCH,
 };
-
-/// The number of listed artifacts.
-const FILES_MAX: usize = 10_000;
-/// The depth of the searched folders.
-const DEPTH_MAX: usize = 16;
-/// The size of the largest artifact, bytes.
-const ARTIFACT_BYTES_MAX: u64 = 16 * 1024 * 1024;
 
 /// The reason for which an artifact cannot be read.
 #[derive(Debug, thiserror::Error)]
@@ -57,7 +54,7 @@ pub(crate) enum ArtifactError {
         /// The size of the file.
         bytes: u64,
         /// The limit.
-        limit: u64,
+        limit: Limit,
     },
     /// The file is not an artifact.
     #[error("`{path}` is not an artifact: {source}")]
@@ -85,6 +82,8 @@ pub(crate) struct Listed {
 #[derive(Clone, Debug)]
 pub(crate) struct Artifacts {
     place: Place,
+    /// The limit on the size of a file.
+    limit: Limit,
     /// The contracts when they were last read.
     project: Arc<Mutex<Arc<Project>>>,
 }
@@ -207,15 +206,26 @@ impl File {
 impl Artifacts {
     /// Creates the reader of a folder, which may not exist yet.
     pub(crate) fn new(root: PathBuf) -> Self {
-        let (place, project) = (Place::Folder(root), Arc::default());
-        Self { place, project }
+        Self {
+            place: Place::Folder(root),
+            limit: Limits::default().artifact_bytes(Group::Local),
+            project: Arc::default(),
+        }
+    }
+
+    /// Returns the same reader with a server's limits.
+    pub(crate) fn within(self, limits: &Limits) -> Self {
+        let limit = limits.artifact_bytes(Group::Local);
+        Self { limit, ..self }
     }
 
     /// Creates the reader for the Hardhat project that contains a folder, if there is one.
     pub(crate) fn of_hardhat_project(folder: &Path) -> Option<Self> {
         let place = Place::Project(hardhat::project_around(folder)?.to_owned());
-        let project = Arc::default();
-        Some(Self { place, project })
+        Some(Self {
+            place,
+            ..Self::new(PathBuf::new())
+        })
     }
 
     fn root(&self) -> PathBuf {
@@ -228,14 +238,14 @@ impl Artifacts {
     /// Returns all artifacts, ordered by path.
     pub(crate) fn list(&self) -> Vec<Listed> {
         let mut found = Vec::new();
-        list(&self.root(), "", DEPTH_MAX, &mut found);
+        list(&self.root(), "", &mut found);
         found.sort_by(|a, b| a.path.cmp(&b.path));
         found
     }
 
     /// Returns an artifact without the parts for debuggers.
     pub(crate) fn read(&self, path: &str) -> Result<Json, ArtifactError> {
-        let text = self.text(path, ARTIFACT_BYTES_MAX)?;
+        let text = self.text(path)?;
         let file = parse(path, &text)?;
         let (source, name) = (file.target().map(|(source, _)| source), file.name(path));
         Ok(Json::object(|o| {
@@ -251,7 +261,7 @@ impl Artifacts {
     }
 
     /// Reads a file in the folder.
-    fn text(&self, path: &str, limit: u64) -> Result<Vec<u8>, ArtifactError> {
+    fn text(&self, path: &str) -> Result<Vec<u8>, ArtifactError> {
         let unknown = || ArtifactError::Unknown(path.chars().take(200).collect());
         let is_plain = |part: Component<'_>| matches!(part, Component::Normal(_));
         if !is_json(path) || !Path::new(path).components().all(is_plain) {
@@ -263,7 +273,7 @@ impl Artifacts {
         if !full.starts_with(&root) {
             return Err(unknown());
         }
-        read_file(&full, path, limit)
+        read_file(&full, path, self.limit)
     }
 }
 
@@ -275,7 +285,7 @@ fn parse(path: &str, text: &[u8]) -> Result<File, ArtifactError> {
 }
 
 /// Reads a file within a size limit. `path` is its name for messages.
-fn read_file(full: &Path, path: &str, limit: u64) -> Result<Vec<u8>, ArtifactError> {
+fn read_file(full: &Path, path: &str, limit: Limit) -> Result<Vec<u8>, ArtifactError> {
     let failed = |source| ArtifactError::Read {
         path: path.to_owned(),
         source,
@@ -286,7 +296,7 @@ fn read_file(full: &Path, path: &str, limit: u64) -> Result<Vec<u8>, ArtifactErr
         return Err(failed(std::io::Error::other("it is no regular file")));
     }
     let bytes = metadata.len();
-    if bytes > limit {
+    if bytes > limit.value as u64 {
         return Err(ArtifactError::TooLarge {
             path: path.to_owned(),
             bytes,
@@ -315,7 +325,7 @@ fn is_json(name: &str) -> bool {
     Path::new(name).extension().is_some_and(|it| it == "json")
 }
 
-fn list(folder: &Path, prefix: &str, depth: usize, found: &mut Vec<Listed>) {
+fn list(folder: &Path, prefix: &str, found: &mut Vec<Listed>) {
     // The folder may disappear meanwhile.
     let Ok(entries) = fs::read_dir(folder) else {
         return;
@@ -325,12 +335,12 @@ fn list(folder: &Path, prefix: &str, depth: usize, found: &mut Vec<Listed>) {
         let Ok(metadata) = entry.metadata() else {
             continue;
         };
-        if found.len() >= FILES_MAX || is_skipped(&name) {
+        if is_skipped(&name) {
             continue;
         }
         let path = format!("{prefix}{name}");
-        if metadata.is_dir() && depth > 1 {
-            list(&entry.path(), &format!("{path}/"), depth - 1, found);
+        if metadata.is_dir() {
+            list(&entry.path(), &format!("{path}/"), found);
         } else if metadata.is_file() && is_json(&name) {
             let modified = metadata.modified().ok();
             let since = modified.and_then(|time| time.duration_since(UNIX_EPOCH).ok());

@@ -60,7 +60,6 @@ impl From<BranchesError> for RpcError {
     fn from(error: BranchesError) -> Self {
         match error {
             BranchesError::Chain(error) => error.into(),
-            BranchesError::TooMany(_) => Self::limit_exceeded(error.to_string()),
             _ => Self::server(error.to_string()),
         }
     }

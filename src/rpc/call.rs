@@ -61,7 +61,7 @@ impl Call {
             caller: caller.clone(),
             context: Arc::clone(context),
             behind: 0,
-            cancel: CancelFlag::new(),
+            cancel: CancelFlag::within(&caller.quota.node_limits),
             missing: None,
         };
         let guard = CancelOnDrop(call.cancel.clone());
@@ -78,7 +78,7 @@ impl Call {
             },
             context: Arc::clone(context),
             behind: 0,
-            cancel: CancelFlag::new(),
+            cancel: CancelFlag::within(&context.workers.quota(Group::Local).node_limits),
             missing: None,
         }
     }

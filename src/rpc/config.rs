@@ -215,6 +215,11 @@ macro_rules! server_config {
 table!(server_config);
 
 impl ServerConfig {
+    /// Returns the limits for the node's replica.
+    pub fn node_limits(&self) -> Arc<praline_chain::limits::NodeLimits> {
+        Arc::new(self.limits().of_node())
+    }
+
     /// Returns the host names that browsers may use. This protects against DNS rebinding, like geth's `--http.vhosts`.
     /// A server for other machines has unknown names, so it accepts all unless the config lists them.
     pub fn names(&self, own: impl IntoIterator<Item = String>) -> Allowed {

@@ -23,6 +23,7 @@ use futures::{
     future::{self, BoxFuture},
     stream::FuturesOrdered,
 };
+use praline_chain::tokens::{PREFIX, hide};
 use praline_replica::faults::{Control, EdgeFault, Faults};
 use praline_types::task::yield_now;
 use serde::{Deserialize, de::IgnoredAny};
@@ -80,7 +81,7 @@ impl Dispatcher {
     pub(crate) async fn gate(&self, message: &[u8]) -> Result<(), u16> {
         if let Some(faults) = self.faults()
             && faults.hold_clients()
-            && !jsonrpc::is_call_of(message, "cluster_")
+            && !jsonrpc::is_call_of(message, "cluster_", &self.context.limits)
         {
             faults.answering().await;
             if let Some(EdgeFault::Status(status)) = faults.edge() {
@@ -100,7 +101,7 @@ impl Dispatcher {
 
     /// Refuses a message because of an injected fault, as a busy provider would.
     fn refuse(&self, message: &[u8]) -> Reply {
-        let id = match jsonrpc::parse(message, self.context.limits.batch_calls) {
+        let id = match jsonrpc::parse(message, &self.context.limits) {
             Ok(Message::Single(Ok(request))) => request.id,
             _ => None,
         };
@@ -155,7 +156,7 @@ impl Dispatcher {
     async fn answer_here(&self, message: &[u8], caller: &Caller) -> Option<Reply> {
         let limits = &self.context.limits;
         let budget = &caller.quota.answers;
-        match jsonrpc::parse(message, limits.batch_calls) {
+        match jsonrpc::parse(message, limits) {
             Err(error) => Some(Reply::to_call("null", self.refusal(error))),
             Ok(Message::Single(request)) => {
                 let memory = AnswerMemory::new(budget, usize::MAX);
@@ -166,7 +167,7 @@ impl Dispatcher {
                 if let Some(Err(error)) = self.provider().map(|it| it.admit_batch(requests.len())) {
                     return Some(self.refuse_batch(&requests, error));
                 }
-                let ids = requests.iter().copied().map(id_bytes);
+                let ids = requests.iter().map(|call| id_bytes(call, limits));
                 let memory = match AnswerMemory::for_batch(budget, limits.response_bytes, ids) {
                     Ok(memory) => memory,
                     Err(error) => return Some(Reply::to_call("null", self.refusal(error))),
@@ -179,7 +180,9 @@ impl Dispatcher {
 
     /// Refuses a batch as geth does: with a list of one error, which has the first id.
     fn refuse_batch(&self, requests: &[&RawValue], error: RpcError) -> Reply {
-        let id = requests.iter().find_map(|it| jsonrpc::entry(it).ok()?.id);
+        let id = requests
+            .iter()
+            .find_map(|it| jsonrpc::entry(it, &self.context.limits).ok()?.id);
         let mut reply = Reply::default();
         reply.write(b"[");
         reply.add(id.unwrap_or("null"), self.refusal(error));
@@ -258,7 +261,7 @@ impl Dispatcher {
             })
         };
         let mut reply = Reply::default();
-        let mut waiting = requests.into_iter().map(jsonrpc::entry).peekable();
+        let mut waiting = jsonrpc::in_turn(requests, &self.context.limits).peekable();
         while let Some(first) = waiting.next() {
             let concurrency = self.concurrency(first.as_ref().ok());
             let mut running = FuturesOrdered::new();
@@ -330,7 +333,7 @@ impl Dispatcher {
         #[cfg(feature = "server")]
         let begun = context.host.uptime();
         let result = self.run(name, method, request.params, caller).await;
-        let result = result.map_err(|error| error.in_profile(context.errors));
+        let result = result.map_err(|error| error.in_profile(context.errors).without_tokens());
         #[cfg(feature = "server")]
         if let Some(metrics) = &context.metrics {
             let took = context.host.uptime().saturating_sub(begun);
@@ -373,6 +376,8 @@ impl Dispatcher {
         params: Option<&str>,
         caller: &Caller,
     ) -> Result<Vec<u8>, RpcError> {
+        let limit = self.context.limits.parameter_bytes(caller.quota.group);
+        crate::params::check_parameters(params.unwrap_or_default(), limit)?;
         let (call, _cancel) = Call::new(&self.context, name, caller);
         let span = tracing::debug_span!("rpc", method = name);
         let answering = match self.provider() {
@@ -407,6 +412,10 @@ impl Dispatcher {
         } else {
             params.unwrap_or("[]")
         };
+        // A URL in the parameters may contain a token.
+        let is_shown = log.wants_bodies() || failure.is_some();
+        let hidden = (is_shown && params.contains(PREFIX)).then(|| hide(params));
+        let params = hidden.as_deref().unwrap_or(params);
         if log.wants_bodies() {
             let json = if is_hidden {
                 HIDDEN.into()
@@ -414,7 +423,7 @@ impl Dispatcher {
                 outcome.json()
             };
             // A result may be a new token, or a URL with one.
-            log.answered(name, params, &praline_chain::tokens::hide(&json));
+            log.answered(name, params, &hide(&json));
         }
         match failure {
             Some(_) if is_hidden => {
@@ -440,8 +449,8 @@ fn lacks_gas(request: &Request<'_>) -> bool {
 }
 
 /// Returns the size of a call's id. The parsed call is dropped, because a batch may wait for long.
-fn id_bytes(call: &RawValue) -> usize {
-    let (Ok(Request { id, .. }) | Err(Malformed { id, .. })) = jsonrpc::entry(call);
+fn id_bytes(call: &RawValue, limits: &crate::Limits) -> usize {
+    let (Ok(Request { id, .. }) | Err(Malformed { id, .. })) = jsonrpc::entry(call, limits);
     id.map_or(0, str::len)
 }
 
@@ -451,9 +460,8 @@ const MAX_SHOWN_NAME: usize = 80;
 /// Makes a client's text safe for terminals and messages.
 fn printable(name: &str) -> String {
     let shown = name.chars().take(MAX_SHOWN_NAME);
-    shown
-        .map(|c| if c.is_control() { '?' } else { c })
-        .collect()
+    let shown = shown.map(|c| if c.is_control() { '?' } else { c });
+    hide(&shown.collect::<String>())
 }
 
 #[cfg(test)]

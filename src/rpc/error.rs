@@ -157,6 +157,16 @@ impl RpcError {
         }
     }
 
+    /// Hides the tokens that the message repeats from the request.
+    pub(crate) fn without_tokens(mut self) -> Self {
+        let old = &self.object;
+        if old.message().contains(praline_chain::tokens::PREFIX) {
+            let message = praline_chain::tokens::hide(old.message());
+            self.object = ErrorObjectOwned::owned(old.code(), message, old.data());
+        }
+        self
+    }
+
     /// Returns a refusal of another provider, for a chaos URL.
     pub(crate) fn imitated(
         status: u16,

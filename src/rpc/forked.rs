@@ -24,7 +24,7 @@ use super::{
     error::RpcError,
     format::Json,
     method::{Concurrency, Method, Reach},
-    params::{Argument as _, Params},
+    params::{Argument as _, Params, check_values},
 };
 use alloy::{eips::BlockNumberOrTag, primitives::B256};
 use network::{fork_of, hex, is_before, pass, text, values};
@@ -34,7 +34,7 @@ use std::{collections::HashMap, sync::Arc};
 
 pub(crate) use network::{joined, with_facts};
 
-/// The memory that parameters may take as a tree of values, bytes: those of a search, and a call that is predicted.
+/// The memory of the largest call that is predicted, as a tree of values, bytes.
 const PARSED_BYTES_MAX: usize = 1 << 20;
 
 fn changes_nothing(method: &Method) -> bool {
@@ -49,14 +49,14 @@ pub(crate) async fn answer(method: &Method, call: Call, params: Option<&str>) ->
     let is_short = params.is_none_or(|json| parsed_json_bytes(json.as_bytes()) <= PARSED_BYTES_MAX);
     // The method itself reports invalid parameters.
     if let (Some(reach), Ok(parsed)) = (method.reach, Params::parse(params)) {
+        let limit = call.limits.fork_search_bytes(call.group());
+        let too_large = check_values(params.unwrap_or_default(), limit, "a search on a fork").err();
         let passed = match reach {
             Reach::Own => None,
             Reach::State | Reach::Body => blocks::earlier(method, &call, &parsed).await?,
             Reach::Mined => earlier_transaction(method.names[0], &call, &parsed).await?,
-            _ if !is_short => {
-                return Err(RpcError::invalid_params(format!(
-                    "on a fork, the parameters of a search may take {PARSED_BYTES_MAX} bytes of memory; ask for less at once"
-                )));
+            _ if too_large.is_some() => {
+                return Err(RpcError::invalid_params(too_large.unwrap_or_default()));
             }
             Reach::Fees => fee_history(method, &call, &parsed).await?,
             Reach::Traces => traces::filter(method, &call, &parsed).await?,

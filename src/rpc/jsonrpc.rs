@@ -3,16 +3,13 @@
 //! An id is kept as text, so that negative, fractional and huge ids return unchanged. jsonrpsee's `Id`, and so its
 //! `Request`, cannot hold them. Methods, parameters and sockets do not belong here.
 
-use super::{error::RpcError, format::Json};
+use super::{error::RpcError, format::Json, limits::Limits};
 use serde::{
     Deserialize, Deserializer,
     de::{SeqAccess, Visitor},
 };
 use serde_json::{error::Category, value::RawValue};
 use std::{borrow::Cow, cell::Cell, fmt};
-
-/// The size of an id as JSON text, bytes. Each answer repeats it, also one that is refused for its size.
-const ID_BYTES_MAX: usize = 1024;
 
 /// A call, borrowed from its message.
 #[derive(Debug)]
@@ -63,17 +60,17 @@ fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<&'de Raw
 }
 
 /// Reads a message. An error concerns the whole message and has the id `null`.
-pub(crate) fn parse(message: &[u8], max_batch: usize) -> Result<Message<'_>, RpcError> {
+pub(crate) fn parse<'a>(message: &'a [u8], limits: &Limits) -> Result<Message<'a>, RpcError> {
     let text = std::str::from_utf8(message)
         .map_err(|_| RpcError::parse("the message is not UTF-8 text"))?
         .trim_start_matches([' ', '\t', '\r', '\n']);
     if !text.starts_with('[') {
-        return match parse_request(text) {
+        return match parse_request(text, limits.id_bytes) {
             Err(malformed) if malformed.error.is_parse_error() => Err(malformed.error),
             request => Ok(Message::Single(request)),
         };
     }
-    let entries = entries(text, max_batch)?;
+    let entries = entries(text, limits.batch_calls)?;
     if entries.is_empty() {
         return Err(RpcError::invalid_request("empty batch"));
     }
@@ -81,8 +78,16 @@ pub(crate) fn parse(message: &[u8], max_batch: usize) -> Result<Message<'_>, Rpc
 }
 
 /// Reads a call of a batch.
-pub(crate) fn entry(text: &RawValue) -> Result<Request<'_>, Malformed<'_>> {
-    parse_request(text.get())
+pub(crate) fn entry<'a>(text: &'a RawValue, limits: &Limits) -> Result<Request<'a>, Malformed<'a>> {
+    parse_request(text.get(), limits.id_bytes)
+}
+
+/// Reads each call of a batch when its turn comes. The box spares the compiler a closure in a future that must be `Send`.
+pub(crate) fn in_turn<'a>(
+    texts: Vec<&'a RawValue>,
+    limits: &'a Limits,
+) -> Box<dyn Iterator<Item = Result<Request<'a>, Malformed<'a>>> + Send + 'a> {
+    Box::new(texts.into_iter().map(|text| entry(text, limits)))
 }
 
 /// Divides a batch into its calls.
@@ -137,7 +142,7 @@ impl<'de> Visitor<'de> for Entries<'_> {
     }
 }
 
-fn parse_request(text: &str) -> Result<Request<'_>, Malformed<'_>> {
+fn parse_request(text: &str, id_max: usize) -> Result<Request<'_>, Malformed<'_>> {
     if text.is_empty() {
         return Err(Malformed {
             id: None,
@@ -155,9 +160,9 @@ fn parse_request(text: &str) -> Result<Request<'_>, Malformed<'_>> {
     let is_notification = envelope.id.is_none() && envelope.jsonrpc.is_some();
     let id = envelope.id.map_or("null", RawValue::get);
     let id = (!is_notification).then_some(id);
-    let invalid = |id, sentence: &'static str| Malformed {
+    let invalid = |id, sentence: &str| Malformed {
         id,
-        error: RpcError::invalid_request(sentence),
+        error: RpcError::invalid_request(sentence.to_owned()),
     };
     if id.is_some_and(|id| id.starts_with(['{', '[', 't', 'f'])) {
         return Err(invalid(
@@ -165,10 +170,13 @@ fn parse_request(text: &str) -> Result<Request<'_>, Malformed<'_>> {
             "invalid request: the id must be a string, a number or null",
         ));
     }
-    if id.is_some_and(|id| id.len() > ID_BYTES_MAX) {
+    // Each answer repeats the id, also one that is refused for its size.
+    if id.is_some_and(|id| id.len() > id_max) {
         return Err(invalid(
             None,
-            "invalid request: the id must have at most 1024 bytes",
+            &format!(
+                "invalid request: the id must have at most {id_max} bytes (`server.id_bytes_max`)"
+            ),
         ));
     }
     if envelope.jsonrpc.is_some_and(|v| v.get() != r#""2.0""#) {
@@ -195,8 +203,8 @@ pub(crate) fn string(json: &str) -> Option<Cow<'_, str>> {
 }
 
 /// Returns whether a message is a single call of a method with this prefix.
-pub(crate) fn is_call_of(message: &[u8], prefix: &str) -> bool {
-    match parse(message, 1) {
+pub(crate) fn is_call_of(message: &[u8], prefix: &str, limits: &Limits) -> bool {
+    match parse(message, limits) {
         Ok(Message::Single(Ok(request))) => request.method.starts_with(prefix),
         _ => false,
     }

@@ -2,24 +2,59 @@
 //! `docs/limits.md` are generated from it.
 
 use crate::{error::RpcError, quota::Group};
-use praline_chain::spec::{CALL_GAS_MIN, ChainSpec};
+use praline_chain::{
+    limits::{Exceeded, NodeLimits},
+    spec::{CALL_GAS_MIN, ChainSpec},
+};
 use std::{
-    fmt,
     num::{NonZeroU32, NonZeroU64},
     time::Duration,
 };
 
+pub(crate) use praline_chain::limits::Limit;
+
 /// Passes the rows to a macro. A row has a field, its key in `[server]`, and its default. The numbers in brackets divide
-/// the value for local programs, other machines and pages of other sites; 0 exempts a group.
+/// the value for local programs, other machines and pages of other sites; 0 exempts a group. The rows of
+/// [`NodeLimits`] follow these.
 macro_rules! table {
     ($then:ident) => {
-        $then! {
+        praline_chain::node_limits!($then {
             /// Bytes of a request: an HTTP body, or a message of a WebSocket or the socket file.
             request_bytes: usize, request_bytes_max: NonZeroU32 = 50 << 20, [1, 1, 1];
             /// Bytes of a response, or of all responses of a batch.
             response_bytes: usize, response_bytes_max: NonZeroU32 = 160 << 20, [1, 1, 1];
             /// Calls in a batch.
             batch_calls: usize, batch_calls_max: NonZeroU32 = 10_000, [1, 1, 1];
+            /// Bytes of the head of an HTTP request, at least 8 KiB. A longer one gets status 431 without a text.
+            head_bytes: usize, head_bytes_max: NonZeroU32 = 64 << 10, [1, 1, 1];
+            /// Bytes of the id of a call.
+            id_bytes: usize, id_bytes_max: NonZeroU32 = 1 << 10, [1, 1, 1];
+            /// Bytes of memory for the parameters of a call. An object counts 512, a list 320, and each further value 80.
+            parameter_bytes: usize, parameter_bytes_max: NonZeroU32 = 256 << 20, [1, 1, 1];
+            /// Bytes of memory for the lists in them, and for all large lists of calls in progress.
+            list_bytes: usize, list_bytes_max: NonZeroU32 = 64 << 20, [1, 2, 2];
+            /// Overridden slots of a call.
+            overridden_slots: usize, overridden_slots_max: NonZeroU32 = 200_000, [1, 1, 1];
+            /// Blobs of a transaction request.
+            blobs: usize, blobs_max: NonZeroU32 = 64, [1, 1, 1];
+            /// Slots in the conditions of a transaction.
+            condition_slots: usize, condition_slots_max: NonZeroU32 = 1_000, [1, 1, 1];
+            /// Accounts in a `tenderly_` method.
+            funded_accounts: usize, funded_accounts_max: NonZeroU32 = 1_000, [1, 1, 1];
+            /// Tracers in a `muxTracer`, at all levels.
+            tracers: usize, tracers_max: NonZeroU32 = 64, [1, 1, 1];
+            /// Bytes of memory for a tracer's options.
+            tracer_option_bytes: usize, tracer_option_bytes_max: NonZeroU32 = 1 << 20, [1, 1, 1];
+            /// Bytes of memory for typed data (EIP-712).
+            typed_data_bytes: usize, typed_data_bytes_max: NonZeroU32 = 32 << 20, [1, 1, 1];
+            /// Types in it.
+            typed_data_types: usize, typed_data_types_max: NonZeroU32 = 64, [1, 1, 1];
+            /// Bytes of its types, written out at each use.
+            typed_data_type_bytes: usize, typed_data_type_bytes_max: NonZeroU32 = 256 << 10, [1, 1, 1];
+            /// Bytes of its definitions, once for each object.
+            typed_data_hashed_bytes: usize, typed_data_hashed_bytes_max: NonZeroU32 = 16 << 20, [1, 1, 1];
+            /// Slots in a page of `debug_storageRangeAt`. `nextKey` leads to the rest.
+            storage_page_slots: u64, storage_page_slots_max: NonZeroU32 = 100_000, [1, 1, 1];
             /// Addresses of a filter for logs, or alternatives of one topic.
             log_alternatives: usize, log_alternatives_max: NonZeroU32 = 100_000, [1, 1, 1];
             /// Slots in `eth_getProof` or `eth_getStorageValues`.
@@ -28,14 +63,14 @@ macro_rules! table {
             bundle_calls: usize, bundle_calls_max: NonZeroU32 = 1_000, [1, 1, 1];
             /// Transactions of a block in a request.
             block_transactions: usize, block_transactions_max: NonZeroU32 = 50_000, [1, 1, 1];
-            /// Blocks in `trace_filter`.
+            /// Blocks in `trace_filter`, or with transactions in a search of Otterscan.
             trace_filter_blocks: u64, trace_filter_blocks_max: NonZeroU32 = 10_000, [1, 1, 1];
             /// Blocks in `eth_feeHistory`. As in geth, a longer range is cut, and `oldestBlock` shows it.
             fee_history_blocks: u64, fee_history_blocks_max: NonZeroU32 = 1_024, [1, 1, 1];
             /// Percentiles in `eth_feeHistory`.
             percentiles: usize, percentiles_max: NonZeroU32 = 1_010, [1, 10, 10];
-            /// Accounts and slots that one call fetches from the live network of a fork.
-            fork_facts: usize, fork_facts_max: NonZeroU32 = praline_chain::facts::REQUEST_FACTS_MAX as u64, [1, 1, 5];
+            /// Bytes of memory for the parameters of any other search on a fork.
+            fork_search_bytes: usize, fork_search_bytes_max: NonZeroU32 = 16 << 20, [1, 16, 16];
             /// Requests to the live network for one search of logs.
             fork_log_requests: usize, fork_log_requests_max: NonZeroU32 = 10_000, [1, 1, 20];
             /// Bytes of a decompressed dump for `anvil_loadState`. `--load-state` takes any.
@@ -50,6 +85,14 @@ macro_rules! table {
             run: Duration, run_seconds: NonZeroU32 = 120, [1, 1, 1];
             /// Seconds for a transaction's trace without a `timeout`.
             trace_transaction: Duration, trace_transaction_seconds: NonZeroU32 = 5, [1, 1, 1];
+            /// Seconds for which a `…Sync` method waits if it is asked to; otherwise 20.
+            sync: Duration, sync_seconds: NonZeroU32 = 60, [1, 1, 1];
+            /// Bytes of an artifact, a source or a build file.
+            artifact_bytes: usize, artifact_bytes_max: NonZeroU32 = 256 << 20, [1, 1, 1];
+            /// Instructions in `cluster_sourceLines`.
+            source_positions: usize, source_positions_max: NonZeroU32 = 1_000, [1, 1, 1];
+            /// Chaos URLs of a node.
+            chaos_urls: usize, chaos_urls_max: NonZeroU32 = 256, [1, 1, 1];
             /// Branches of a node.
             branches: usize, branches_max: u32 = 4_096, [1, 1, 1];
             /// Bytes of the blocks and old values that all branches have added.
@@ -82,6 +125,8 @@ macro_rules! table {
             preparations: usize, preparations_max: NonZeroU32 = 4, [0, 1, 4];
             /// Concurrent requests to the live network. Further ones wait.
             fork_requests: usize, fork_requests_max: NonZeroU32 = 4, [0, 1, 1];
+            /// Concurrent backups.
+            backups: usize, backups_max: NonZeroU32 = 2, [1, 1, 1];
             /// Bytes of all large requests in progress. Further ones wait over HTTP, and end a WebSocket.
             incoming_bytes: usize, incoming_bytes_max: NonZeroU32 = 128 << 20, [1, 2, 2];
             /// Bytes of all large responses that clients have not read yet.
@@ -90,7 +135,7 @@ macro_rules! table {
             idle: Duration, idle_seconds: NonZeroU32 = 120, [1, 1, 1];
             /// Seconds for which a response or an event may stay unread.
             send: Duration, send_seconds: NonZeroU32 = 30, [1, 1, 1];
-        }
+        });
     };
 }
 #[cfg(feature = "server")]
@@ -187,48 +232,21 @@ macro_rules! limits {
 }
 table!(limits);
 
-/// A limit for one group of callers. It is shown with its key.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Limit {
-    pub(crate) value: usize,
-    key: &'static str,
-    /// The number by which the key's value was divided.
-    parts: u64,
-}
-
-impl Limit {
-    /// The value for an exempt group: the most that a semaphore counts.
-    pub(crate) const NONE: usize = tokio::sync::Semaphore::MAX_PERMITS;
-
-    fn new(key: &'static str, whole: u64, parts: u64) -> Self {
-        let value = if parts == 0 {
-            Self::NONE
-        } else {
-            usize::of(whole.div_ceil(parts))
-        };
-        Self { value, key, parts }
-    }
-
-    /// Refuses a request with more of `what` than the limit.
-    pub(crate) fn check(self, count: usize, what: &str) -> Result<(), RpcError> {
-        if count <= self.value {
-            return Ok(());
+macro_rules! of_node {
+    ($($(#[doc = $_doc:literal])+ $field:ident: $_type:ty, $_key:ident: $_key_type:ty = $_default:expr, $_parts:expr;)*) => {
+        impl Limits {
+            /// Returns the limits of executions and of what a leader admits.
+            pub fn of_node(&self) -> NodeLimits {
+                NodeLimits { $($field: self.$field(Group::Local),)* }
+            }
         }
-        let sentence = format!("too many {what}: {count}, and the limit is {self}");
-        Err(RpcError::invalid_params(sentence))
-    }
+    };
 }
+praline_chain::node_limits!(of_node {});
 
-impl fmt::Display for Limit {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { value, key, parts } = self;
-        match parts {
-            0 | 1 => write!(out, "{value} (`server.{key}`)"),
-            _ => write!(
-                out,
-                "{value} (1/{parts} of `server.{key}` for this kind of client)"
-            ),
-        }
+impl From<Exceeded> for RpcError {
+    fn from(exceeded: Exceeded) -> Self {
+        Self::invalid_params(String::from(exceeded))
     }
 }
 

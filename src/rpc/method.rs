@@ -4,7 +4,7 @@ use crate::{
     access::Access,
     call::{Answer, Call},
     error::RpcError,
-    params::{Argument, Params},
+    params::{Argument, Params, limited},
     session::Session,
 };
 use futures::future::BoxFuture;
@@ -244,14 +244,15 @@ impl Method {
 impl Method {
     /// Answers a call with the JSON text of its parameters.
     pub(crate) async fn answer(&self, call: Call, params: Option<&str>) -> Answer {
-        let answering = {
+        let quota = Arc::clone(&call.caller.quota);
+        let (answering, _lists) = limited(&quota, || {
             let params = if self.takes_object {
                 Params::parse_or_object(params)?
             } else {
                 Params::parse(params)?
             };
-            (self.start)(call, &params)?
-        };
+            (self.start)(call, &params)
+        })?;
         answering.await
     }
 }

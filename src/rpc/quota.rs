@@ -3,6 +3,7 @@
 use super::limits::Limits;
 #[cfg(feature = "server")]
 use super::server::Incoming;
+use praline_chain::limits::NodeLimits;
 use praline_types::ByteBudget;
 use std::sync::Arc;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -29,6 +30,11 @@ impl Group {
 #[derive(Debug)]
 pub(crate) struct Quota {
     pub(crate) group: Group,
+    pub(crate) limits: Limits,
+    /// Those of its executions.
+    pub(crate) node_limits: Arc<NodeLimits>,
+    /// The memory for large lists in the parameters of calls in progress.
+    pub(crate) lists: ByteBudget,
     /// The memory for large requests in progress.
     #[cfg(feature = "server")]
     pub(crate) incoming: Incoming,
@@ -53,6 +59,9 @@ impl Quota {
     pub(crate) fn new(group: Group, limits: &Limits) -> Self {
         Self {
             group,
+            limits: limits.clone(),
+            node_limits: Arc::new(limits.of_node()),
+            lists: ByteBudget::new(limits.list_bytes(group).value),
             #[cfg(feature = "server")]
             incoming: Incoming::new(limits.incoming_bytes(group).value.max(limits.request_bytes)),
             answers: ByteBudget::new(limits.answer_bytes.max(limits.response_bytes)),

@@ -57,10 +57,11 @@ pub(crate) async fn serve_where(
         anonymous: config.anonymous,
     };
     context.identity = config.identity;
-    context.artifacts = config.artifacts.take().map(Artifacts::new).or_else(|| {
+    let artifacts = config.artifacts.take().map(Artifacts::new).or_else(|| {
         config.like.filter(|like| like.persona().finds_artifacts)?;
         Artifacts::of_hardhat_project(&std::env::current_dir().ok()?)
     });
+    context.artifacts = artifacts.map(|it| it.within(&context.limits));
     context.restart = config.restart.take();
     let collectors = std::mem::take(&mut config.collectors);
     let metrics = Metrics::new(method_names(), Arc::clone(&context.backend), collectors);

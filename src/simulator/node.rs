@@ -230,6 +230,7 @@ pub(super) async fn start(
         members,
         timeout_ms: common.timeout_ms,
         reads: Reads::Linearizable,
+        limits: Arc::default(),
     };
     let environment: Arc<dyn Environment> = Arc::new(SimEnvironment {
         owner,

@@ -141,6 +141,7 @@ impl TabMember {
             members: config.members,
             timeout_ms: config.write_timeout_ms,
             reads: Reads::Linearizable,
+            limits: Arc::default(),
         };
         let (connected, control) = (net.clone(), faults.clone());
         let on_change = move |change: MembersChange| {

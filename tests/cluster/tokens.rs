@@ -54,6 +54,16 @@ async fn tokens_outlive_a_restart_and_are_in_no_output_or_file() {
     );
     let saved = run(folder, ["backup", "chain.backup", "--url", &as_admin]).await;
     assert!(saved.status.success(), "{}", saved.stderr);
+    // A client may put a token where it does not belong.
+    let address = format!("127.0.0.1:{port}").parse().unwrap();
+    let mut connection = crate::harness::Connection::open(address).await.unwrap();
+    for method in [&*reader, "eth_getBlockByNumber"] {
+        let refusal = connection
+            .call(method, serde_json::json!([reader, false]))
+            .await;
+        let refusal = refusal.unwrap_err().to_string();
+        assert!(!refusal.contains(&reader[..24]), "{refusal}");
+    }
     token(folder, &as_admin, &["revoke", "ops"]).await.unwrap();
     let refusal = token(folder, &as_admin, &["list"]).await.unwrap_err();
     assert!(

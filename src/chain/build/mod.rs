@@ -50,6 +50,8 @@ pub struct BuiltBlock {
     pub evicted: Vec<B256>,
     /// The hash of an evicted transaction that alone exceeds the time to build a block.
     pub too_slow: Option<B256>,
+    /// The evicted transactions that exceed other limits, with the reasons.
+    pub exceeding: Vec<(B256, String)>,
     /// Hashes of pool transactions that were left out, because they read values of the live network that a fork lacks,
     /// with the keys of these values.
     pub missing_facts: Vec<(B256, Vec<FactKey>)>,
@@ -181,7 +183,7 @@ impl Chain {
         };
         let mut built = self.run_block(template, &mut source)?;
         built.missing_facts = source.take_missing_facts();
-        (built.evicted, built.too_slow) = source.into_evicted();
+        (built.evicted, built.too_slow, built.exceeding) = source.into_evicted();
         Ok(built)
     }
 
@@ -250,6 +252,7 @@ impl Chain {
             diff,
             evicted: Vec::new(),
             too_slow: None,
+            exceeding: Vec::new(),
             missing_facts: Vec::new(),
             timestamp_named: false,
             imported: validation == ValidationMode::Ethereum,

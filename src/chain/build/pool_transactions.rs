@@ -32,6 +32,7 @@ pub(crate) struct PoolTransactions {
     misfits_left: usize,
     evicted: Vec<B256>,
     too_slow: Option<B256>,
+    exceeding: Vec<(B256, String)>,
     missing_facts: Vec<(B256, Vec<FactKey>)>,
     /// Whether transactions whose sender cannot pay stay in the pool.
     keeps_unfunded: bool,
@@ -62,6 +63,7 @@ impl PoolTransactions {
             misfits_left: MISFITS_MAX,
             evicted: Vec::new(),
             too_slow: None,
+            exceeding: Vec::new(),
             missing_facts: Vec::new(),
             keeps_unfunded: false,
         }
@@ -90,10 +92,10 @@ impl PoolTransactions {
         std::mem::take(&mut self.missing_facts)
     }
 
-    /// Returns the hashes of transactions that can never be mined on this state, and the one among them that is too
-    /// slow.
-    pub(crate) fn into_evicted(self) -> (Vec<B256>, Option<B256>) {
-        (self.evicted, self.too_slow)
+    /// Returns the hashes of transactions that can never be mined on this state, the one among them that is too slow,
+    /// and those that exceed other limits.
+    pub(crate) fn into_evicted(self) -> (Vec<B256>, Option<B256>, Vec<(B256, String)>) {
+        (self.evicted, self.too_slow, self.exceeding)
     }
 }
 
@@ -132,7 +134,11 @@ impl TransactionSource for PoolTransactions {
         match refusal {
             Refusal::Unfunded(_) if self.keeps_unfunded => {}
             Refusal::Invalid(_) | Refusal::Unfunded(_) => self.evicted.push(*transaction.hash()),
-            Refusal::DoesNotFit => self.misfits_left -= 1,
+            Refusal::DoesNotFit | Refusal::Late(_) => self.misfits_left -= 1,
+            Refusal::Exceeds(reason) => {
+                self.evicted.push(*transaction.hash());
+                self.exceeding.push((*transaction.hash(), reason));
+            }
             Refusal::MissingFacts(keys) => {
                 self.missing_facts.push((*transaction.hash(), keys));
             }

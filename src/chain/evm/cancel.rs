@@ -3,7 +3,7 @@
 //! A long run needs jumps or calls, so only these instructions check the flag: one relaxed load, without an inspector.
 //! An aborted run fails with an error, which is not the result of a transaction.
 
-use super::time_limit::JOURNAL_MAX;
+use super::time_limit::CHANGES;
 use crate::cancel::CancelFlag;
 use alloy_evm::eth::{EthEvm, EthEvmContext};
 use revm::{
@@ -19,9 +19,6 @@ use revm::{
 
 /// The error of an aborted run, in geth's words.
 const CANCELLED: &str = "execution aborted";
-
-/// The error of a run that changes more values than a node can keep.
-const TOO_MANY_CHANGES: &str = "the execution changes too many values: use less gas";
 
 /// A database with the cancel flag of the runs over it.
 pub(super) trait Cancellable: Database + std::fmt::Debug {
@@ -60,17 +57,14 @@ pub(super) fn cancellable<D: Cancellable, I, P>(
 
 /// Aborts the whole run if it is cancelled or takes too much memory.
 fn check_cancelled<D: Cancellable>(run: &mut Run<'_, D>) -> InstructionExecResult {
-    if run
-        .host
-        .journaled_state
-        .database
-        .cancel_flag()
-        .is_cancelled()
-    {
+    let journal = &run.host.journaled_state;
+    let flag = journal.database.cancel_flag();
+    if flag.is_cancelled() {
         return abort(run.host, CANCELLED);
     }
-    if run.host.journaled_state.inner.journal.len() > JOURNAL_MAX {
-        return abort(run.host, TOO_MANY_CHANGES);
+    let limit = flag.limits().changes;
+    if journal.inner.journal.len() > limit.value {
+        return abort(run.host, &limit.reached(CHANGES).to_string());
     }
     Ok(())
 }

@@ -16,7 +16,7 @@ use revm::{
 
 /// The address that `console.sol` calls: `console.log` in ASCII.
 const CONSOLE_ADDRESS: Address = address!("0x000000000000000000636F6e736F6c652e6c6f67");
-/// The most lines of one transaction; further ones are dropped.
+/// The most lines of one transaction; a note replaces further ones.
 const MAX_LINES: usize = 1_000;
 /// The most bytes of one call to the console; a note replaces a longer one.
 const MAX_INPUT_BYTES: usize = 64 * 1024;
@@ -33,6 +33,7 @@ pub(super) fn is_touched(accounts: &AddressMap<Account>) -> bool {
 pub(super) struct ConsoleRecorder {
     lines: Vec<String>,
     bytes: usize,
+    is_cut: bool,
 }
 
 impl ConsoleRecorder {
@@ -54,8 +55,12 @@ impl ConsoleRecorder {
 
 impl<C: ContextTr> Inspector<C> for ConsoleRecorder {
     fn call(&mut self, context: &mut C, inputs: &mut CallInputs) -> Option<CallOutcome> {
-        let is_full = self.lines.len() >= MAX_LINES || self.bytes >= MAX_BYTES;
-        if inputs.target_address != CONSOLE_ADDRESS || is_full {
+        if inputs.target_address != CONSOLE_ADDRESS || self.is_cut {
+            return None;
+        }
+        if self.lines.len() >= MAX_LINES || self.bytes >= MAX_BYTES {
+            self.is_cut = true;
+            self.push(format!("console.log: the rest is not printed, at most {MAX_LINES} lines or {MAX_BYTES} bytes are"));
             return None;
         }
         let length = inputs.input.len();

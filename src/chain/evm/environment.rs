@@ -1,11 +1,17 @@
 //! Creates the environment of an EVM run from the chain's rules and a block's header.
 
-use super::call::executor::MEMORY_LIMIT_BYTES;
-use crate::spec::{ChainSpec, ForkRules, Hardfork};
+use super::time_limit::{MEMORY, memory_gas};
+use crate::{
+    limits::{Exceeded, NodeLimits},
+    spec::{ChainSpec, ForkRules, Hardfork},
+};
 use alloy::consensus::Header;
 use alloy_evm::{EvmEnv, spec_by_timestamp_and_block_number};
 use revm::{
-    context::{Cfg as _, CfgEnv},
+    context::{
+        Cfg as _, CfgEnv,
+        result::{ExecutionResult, HaltReason, OutOfGasError},
+    },
     primitives::hardfork::SpecId,
 };
 
@@ -41,15 +47,44 @@ pub(crate) fn block_environment(
 
 /// Returns the environment for calls at a block, whose gas limit has no cap. A cap on execution stays where it makes a
 /// reservoir (EIP-8037), so that a call does what its transaction will do.
-pub(super) fn call_environment(spec: &ChainSpec, chain_id: u64, header: &Header) -> EvmEnv<SpecId> {
+pub(super) fn call_environment(
+    spec: &ChainSpec,
+    chain_id: u64,
+    header: &Header,
+    limits: &NodeLimits,
+) -> EvmEnv<SpecId> {
     let mut environment = block_environment(spec, chain_id, header);
     let config = &mut environment.cfg_env;
     config.disable_block_gas_limit = true;
-    config.memory_limit = config.memory_limit.min(MEMORY_LIMIT_BYTES);
+    config.memory_limit = config
+        .memory_limit
+        .min(limits.call_memory_bytes.value as u64);
     if !spec.rules(header).is_active(Hardfork::Amsterdam) {
         config.tx_gas_limit_cap = Some(u64::MAX);
     }
     environment
+}
+
+/// Refuses a call that has ended at this node's limit on memory, though its gas would pay for more.
+pub(super) fn check_memory(
+    result: &ExecutionResult,
+    spec: &ChainSpec,
+    limits: &NodeLimits,
+) -> Result<(), Exceeded> {
+    let limit = limits.call_memory_bytes;
+    let bytes = limit.value as u64;
+    match result {
+        ExecutionResult::Halt {
+            reason: HaltReason::OutOfGas(OutOfGasError::MemoryLimit),
+            gas,
+            ..
+        } if gas.total_gas_spent() > memory_gas(bytes)
+            && spec.dev.memory_bytes.is_none_or(|own| own > bytes) =>
+        {
+            Err(limit.reached(MEMORY))
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Sets the chain's own limits on the size of code.

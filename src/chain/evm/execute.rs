@@ -11,10 +11,7 @@ use super::{
     environment::{ValidationMode, block_environment, strict_environment},
     overlay_database::{AccessRecord, DatabaseError, OverlayDatabase},
     strict::{BlockEvm, CollisionInspector, StrictRules},
-    time_limit::{
-        LOG_BYTES_MAX, MEMORY_MAX, StopFlag, TimeLimit, TimeLimitInspector, limit_precompiles,
-        log_bytes,
-    },
+    time_limit::{StopFlag, TimeLimit, TimeLimitInspector, limit_precompiles, log_bytes},
 };
 use crate::{
     Rejection,
@@ -76,6 +73,10 @@ impl From<ExecutionError> for Rejection {
     }
 }
 
+/// The reason for a transaction that the time limit has stopped.
+pub(crate) const TOO_SLOW: &str =
+    "the block's execution takes longer than half of `cluster.write_timeout_ms`";
+
 /// The reason why a transaction is not included in the block.
 #[derive(Debug)]
 pub(crate) enum Refusal {
@@ -83,10 +84,14 @@ pub(crate) enum Refusal {
     Invalid(String),
     /// The sender cannot pay for it.
     Unfunded(String),
-    /// The rest of the block has too little gas or time.
+    /// The rest of the block has too little gas.
     DoesNotFit,
     /// The transaction alone takes longer than the time for a whole block.
     TooSlow,
+    /// The transaction alone exceeds another limit of this node.
+    Exceeds(String),
+    /// The transactions before it have used up the block's time, or its room for logs.
+    Late(String),
     /// The transaction reads values of the live network that the chain lacks.
     MissingFacts(Vec<FactKey>),
 }
@@ -187,8 +192,8 @@ pub(crate) fn execute_recording(
     };
     let mut environment = environment(input.spec, input.chain_id, input.header);
     let limits_memory = input.limit.is_some() && input.spec.dev.memory_bytes.is_none();
-    if limits_memory {
-        environment.cfg_env.memory_limit = MEMORY_MAX;
+    if let Some(limit) = input.limit.filter(|_| limits_memory) {
+        environment.cfg_env.memory_limit = limit.limits.transaction_memory_bytes.value as u64;
     }
     let stopped = StopFlag::default();
     let inspector = (
@@ -198,8 +203,11 @@ pub(crate) fn execute_recording(
     let factory = EthEvmFactory::default();
     let mut evm = factory.create_evm_with_inspector(database, environment, inspector);
     ecrecover::impersonate(evm.precompiles_mut(), input.signatures);
-    if TimeLimitInspector::is_needed(input.limit, most_gas(evm.cfg_env(), input.header)) {
-        limit_precompiles(evm.precompiles_mut(), &stopped);
+    let (most, spec) = (most_gas(evm.cfg_env(), input.header), evm.cfg_env().spec);
+    if let Some(limit) = input.limit
+        && most > limit.limits.precompile_gas.value as u64
+    {
+        limit_precompiles(evm.precompiles_mut(), spec, limit.limits, &stopped);
     }
     let evm = BlockEvm::new(evm, StrictRules::new(input.validation, input.spec, &rules));
     let mut executor = EthBlockExecutor::new(evm, execution_context(input), rules, Receipts);
@@ -318,10 +326,9 @@ where
     let mut is_late = false;
     let mut logged = 0;
     while let Some(transaction) = source.next() {
-        let is_full = logged > LOG_BYTES_MAX && limit.is_some();
-        if is_full || (is_late || !transactions.is_empty()) && limit.is_some_and(TimeLimit::is_over)
-        {
-            source.refused(&transaction, Refusal::DoesNotFit)?;
+        let has_less_time = is_late || !transactions.is_empty();
+        if let Some(reason) = limit.and_then(|limit| used_up(limit, logged, has_less_time)) {
+            source.refused(&transaction, Refusal::Late(reason))?;
             continue;
         }
         let cap = executor.evm().cfg_env().tx_gas_limit_cap();
@@ -335,7 +342,7 @@ where
         executor.evm_mut().signed = Some(Arc::clone(&transaction));
         let output = executor.execute_transaction_without_commit((run, recovered));
         let output = output.and_then(|output| with_valid_deposits(rules, output));
-        let is_stopped = stopped.take();
+        let (is_stopped, exceeded) = stopped.take();
         // A result with guessed values is dropped.
         let missing = executor.evm_mut().db_mut().overlay.take_missing();
         if !missing.is_empty() {
@@ -346,13 +353,13 @@ where
         let output = match output {
             Ok(output) => output,
             Err(error) => {
-                let has_less_time = is_late || !transactions.is_empty();
                 is_late |= is_stopped;
-                let refusal = match is_stopped {
+                let refusal = match exceeded {
+                    Some(exceeded) => Refusal::Exceeds(exceeded.into()),
                     // The time of a whole block may be enough for it.
-                    true if has_less_time => Refusal::DoesNotFit,
-                    true => Refusal::TooSlow,
-                    false => refusal(error)?,
+                    None if is_stopped && has_less_time => Refusal::Late(TOO_SLOW.to_owned()),
+                    None if is_stopped => Refusal::TooSlow,
+                    None => refusal(error)?,
                 };
                 source.refused(&transaction, refusal)?;
                 continue;
@@ -380,6 +387,18 @@ where
         details,
         console_callers,
     })
+}
+
+/// Returns why a block takes no further transaction. Its first one gets to run, however late it is.
+fn used_up(limit: TimeLimit<'_>, logged: usize, has_begun: bool) -> Option<String> {
+    match limit
+        .limits
+        .log_bytes
+        .check(logged, "bytes of logs in a block")
+    {
+        Err(exceeded) => Some(exceeded.into()),
+        Ok(()) => (has_begun && limit.is_over()).then(|| TOO_SLOW.to_owned()),
+    }
 }
 
 /// Returns the address of the contract that a transaction creates, also if it fails.

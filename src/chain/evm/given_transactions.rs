@@ -1,6 +1,6 @@
 //! Provides the transactions of a given block to its execution.
 
-use super::execute::{ExecutionError, Refusal, TransactionSource};
+use super::execute::{ExecutionError, Refusal, TOO_SLOW, TransactionSource};
 use crate::transaction::SignedTransaction;
 use std::sync::Arc;
 
@@ -19,12 +19,13 @@ impl TransactionSource for GivenTransactions<'_> {
         refusal: Refusal,
     ) -> Result<(), ExecutionError> {
         let reason = match refusal {
-            Refusal::Invalid(reason) | Refusal::Unfunded(reason) => reason,
-            Refusal::DoesNotFit => "it exceeds the rest of the block's gas or time".to_owned(),
+            Refusal::Invalid(reason)
+            | Refusal::Unfunded(reason)
+            | Refusal::Exceeds(reason)
+            | Refusal::Late(reason) => reason,
+            Refusal::DoesNotFit => "it exceeds the rest of the block's gas".to_owned(),
             Refusal::MissingFacts(keys) => return Err(ExecutionError::MissingFacts(keys)),
-            Refusal::TooSlow => {
-                "its execution takes longer than the time limit of a block".to_owned()
-            }
+            Refusal::TooSlow => TOO_SLOW.to_owned(),
         };
         Err(ExecutionError::InvalidTransaction {
             hash: *transaction.hash(),

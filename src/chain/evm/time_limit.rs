@@ -1,20 +1,23 @@
-//! Limits the time for executing a block while it is built.
+//! Limits the time and the memory for executing a block while it is built.
 //!
-//! *Invariant.* Only the node that builds a block has a time limit. A transaction above it is left out of the block
+//! *Invariant.* Only the node that builds a block has limits. A transaction above them is left out of the block
 //! before the block is proposed. Blocks in the log are executed without a limit, on every node.
 
+use crate::limits::{DEFAULT, Exceeded, NodeLimits};
 use alloy::primitives::{Address, Log};
 use alloy_evm::precompiles::{DynPrecompile, Precompile as _, PrecompileInput, PrecompilesMap};
+use parking_lot::Mutex;
 use revm::{
     Inspector,
     context::ContextTr,
     context_interface::ContextError,
     inspector::JournalExt,
     interpreter::{
-        InstructionResult, Interpreter, InterpreterAction,
+        CallInputs, CallOutcome, InstructionResult, Interpreter, InterpreterAction,
         interpreter_types::{LoopControl as _, MemoryTr as _},
     },
-    precompile::{PrecompileError, PrecompileHalt},
+    precompile::{PrecompileError, PrecompileHalt, modexp},
+    primitives::hardfork::SpecId,
 };
 use std::sync::{
     Arc,
@@ -28,14 +31,14 @@ const UNWATCHED_GAS: u64 = 30_000_000;
 const STEPS_PER_CHECK: u32 = 1024;
 /// Gas between two checks of the clock: few instructions may copy gigabytes.
 const GAS_PER_CHECK: u64 = 1_000_000;
+const MODEXP: Address = Address::with_last_byte(0x05);
+const BLAKE2F: Address = Address::with_last_byte(0x09);
 /// The precompiles that need much time for their gas or their input, and cannot be interrupted.
 const SLOW_PRECOMPILES: [Address; 6] = [
-    // MODEXP
-    Address::with_last_byte(0x05),
+    MODEXP,
     // BN254_PAIRING
     Address::with_last_byte(0x08),
-    // BLAKE2F
-    Address::with_last_byte(0x09),
+    BLAKE2F,
     // BLS12_G1MSM
     Address::with_last_byte(0x0c),
     // BLS12_G2MSM
@@ -43,29 +46,37 @@ const SLOW_PRECOMPILES: [Address; 6] = [
     // BLS12_PAIRING_CHECK
     Address::with_last_byte(0x0f),
 ];
-/// The memory of a transaction, bytes. With the usual gas limits, none can have a tenth of it.
-pub(super) const MEMORY_MAX: u64 = 256 << 20;
-/// The changes that a run may undo, each of about 100 bytes. With the usual gas limits, none has a tenth of them.
-pub(super) const JOURNAL_MAX: usize = 2 << 20;
-/// The memory of a transaction's logs, bytes. A block with more takes no further transaction.
-pub(super) const LOG_BYTES_MAX: usize = 64 << 20;
+/// The subject of [`NodeLimits::changes`] in a refusal.
+pub(super) const CHANGES: &str = "changes of values in one execution";
+/// The subject of the limits on memory in a refusal.
+pub(super) const MEMORY: &str = "bytes of EVM memory";
 
 /// Returns the memory that a log takes.
 pub(super) fn log_bytes(log: &Log) -> usize {
     size_of::<Log>() + size_of_val(log.data.topics()) + log.data.data.len()
 }
 
-/// The time limit of one block. The caller provides the clock.
+/// The time limit of one block, with the limits of its transactions. The caller provides the clock.
 #[derive(Clone, Copy, derive_more::Debug)]
 #[debug("TimeLimit")]
 pub struct TimeLimit<'a> {
     is_over: &'a (dyn Fn() -> bool + Sync),
+    pub(super) limits: &'a NodeLimits,
 }
 
 impl<'a> TimeLimit<'a> {
     /// Creates a limit; `is_over` returns true once the time is over.
     pub fn new(is_over: &'a (dyn Fn() -> bool + Sync)) -> Self {
-        Self { is_over }
+        Self {
+            is_over,
+            limits: &DEFAULT,
+        }
+    }
+
+    /// Returns the same with a node's own limits.
+    #[must_use]
+    pub fn within(self, limits: &'a NodeLimits) -> Self {
+        Self { limits, ..self }
     }
 
     pub(super) fn is_over(self) -> bool {
@@ -81,6 +92,8 @@ pub(super) struct StopFlag(Arc<Watched>);
 #[derive(Debug, Default)]
 struct Watched {
     is_stopped: AtomicBool,
+    /// The limit that stopped it, unless that is the time.
+    exceeded: Mutex<Option<Exceeded>>,
     log_bytes: AtomicUsize,
 }
 
@@ -89,14 +102,21 @@ impl StopFlag {
         self.0.is_stopped.store(true, Ordering::Relaxed);
     }
 
+    fn exceed(&self, exceeded: Exceeded) {
+        self.0.exceeded.lock().get_or_insert(exceeded);
+        self.set();
+    }
+
     fn get(&self) -> bool {
         self.0.is_stopped.load(Ordering::Relaxed)
     }
 
-    /// Returns whether the last transaction was stopped, and resets the state for the next one.
-    pub(super) fn take(&self) -> bool {
+    /// Returns whether the last transaction was stopped, and by which limit other than the time. Resets the state for
+    /// the next one.
+    pub(super) fn take(&self) -> (bool, Option<Exceeded>) {
         self.0.log_bytes.store(0, Ordering::Relaxed);
-        self.0.is_stopped.swap(false, Ordering::Relaxed)
+        let is_stopped = self.0.is_stopped.swap(false, Ordering::Relaxed);
+        (is_stopped, self.0.exceeded.lock().take())
     }
 }
 
@@ -133,6 +153,10 @@ impl<'a> TimeLimitInspector<'a> {
         }
     }
 
+    fn limits(&self) -> &'a NodeLimits {
+        self.limit.map_or(&DEFAULT, |limit| limit.limits)
+    }
+
     /// Returns whether a transaction with this gas limit can exceed the time limit.
     pub(super) fn is_needed(limit: Option<TimeLimit<'_>>, gas_limit: u64) -> bool {
         limit.is_some() && gas_limit > UNWATCHED_GAS
@@ -145,8 +169,10 @@ impl<C: ContextTr<Journal: JournalExt>> Inspector<C> for TimeLimitInspector<'_> 
         let gas = interpreter.gas.remaining();
         if self.steps.is_multiple_of(STEPS_PER_CHECK) || self.gas.abs_diff(gas) > GAS_PER_CHECK {
             self.gas = gas;
-            let is_large = context.journal_ref().journal().len() > JOURNAL_MAX;
-            if is_large || self.limit.is_some_and(TimeLimit::is_over) {
+            let changes = self.limits().changes;
+            if context.journal_ref().journal().len() > changes.value {
+                self.stopped.exceed(changes.reached(CHANGES));
+            } else if self.limit.is_some_and(TimeLimit::is_over) {
                 self.stopped.set();
             }
         }
@@ -160,7 +186,16 @@ impl<C: ContextTr<Journal: JournalExt>> Inspector<C> for TimeLimitInspector<'_> 
 
     fn log(&mut self, context: &mut C, log: Log) {
         let (count, bytes) = (&self.stopped.0.log_bytes, log_bytes(&log));
-        if count.fetch_add(bytes, Ordering::Relaxed) + bytes > LOG_BYTES_MAX {
+        let bytes = count.fetch_add(bytes, Ordering::Relaxed) + bytes;
+        if let Err(exceeded) = self.limits().log_bytes.check(bytes, "bytes of logs") {
+            self.stopped.exceed(exceeded);
+            self.stop(context);
+        }
+    }
+
+    /// No instruction follows a precompile that the transaction itself calls.
+    fn call_end(&mut self, context: &mut C, _: &CallInputs, outcome: &mut CallOutcome) {
+        if outcome.was_precompile_called && self.limit.is_some_and(TimeLimit::is_over) {
             self.stop(context);
         }
     }
@@ -169,38 +204,80 @@ impl<C: ContextTr<Journal: JournalExt>> Inspector<C> for TimeLimitInspector<'_> 
         let action = interpreter.bytecode.action().as_ref();
         let is_limited = self.limits_memory
             && matches!(action, Some(InterpreterAction::Return(it)) if it.result == InstructionResult::MemoryLimitOOG);
-        if is_limited && can_pay_memory(interpreter) {
+        if is_limited && can_pay_memory(interpreter, self.limits()) {
+            self.stopped
+                .exceed(self.limits().transaction_memory_bytes.reached(MEMORY));
             self.stop(context);
         }
     }
 }
 
-/// Returns whether a frame has the gas for all the memory that is left. With less, it runs out of gas on the other nodes,
-/// too.
-fn can_pay_memory(interpreter: &Interpreter) -> bool {
-    let cost = |bytes: u64| {
-        let words = bytes / 32;
-        3 * words + words * words / 512
-    };
-    let has = interpreter.memory.size() as u64;
-    let outside = interpreter.memory.local_memory_offset() as u64;
-    let most = MEMORY_MAX.saturating_sub(outside);
-    interpreter.gas.remaining() >= cost(most).saturating_sub(cost(has))
+/// Returns the gas for a frame's memory.
+pub(super) fn memory_gas(bytes: u64) -> u64 {
+    let words = bytes / 32;
+    3 * words + words * words / 512
 }
 
-/// Limits the gas of slow precompiles to about a second's worth. A call that needs more stops the transaction.
-pub(super) fn limit_precompiles(precompiles: &mut PrecompilesMap, stopped: &StopFlag) {
+/// Returns whether a frame has the gas for all the memory that is left. With less, it runs out of gas on the other nodes,
+/// too.
+fn can_pay_memory(interpreter: &Interpreter, limits: &NodeLimits) -> bool {
+    let has = interpreter.memory.size() as u64;
+    let outside = interpreter.memory.local_memory_offset();
+    let most = limits
+        .transaction_memory_bytes
+        .value
+        .saturating_sub(outside);
+    interpreter.gas.remaining() >= memory_gas(most as u64).saturating_sub(memory_gas(has))
+}
+
+/// Returns the price of a precompile whose short input may ask for any amount of work; 0 for the others.
+fn price(address: Address, input: &[u8], spec: SpecId) -> u64 {
+    if address == BLAKE2F {
+        return input
+            .first_chunk()
+            .map_or(0, |it| u32::from_be_bytes(*it).into());
+    }
+    let mut price = 0;
+    if address == MODEXP {
+        let of_fork = if spec.is_enabled_in(SpecId::OSAKA) {
+            modexp::osaka_gas_calc
+        } else if spec.is_enabled_in(SpecId::BERLIN) {
+            modexp::berlin_gas_calc
+        } else {
+            modexp::byzantium_gas_calc
+        };
+        // Without gas it only reads the lengths.
+        let _ = modexp::run_inner::<_, false>(input, 0, 0, |base, exponent, modulus, high| {
+            price = of_fork(base, exponent, modulus, high);
+            u64::MAX
+        });
+    }
+    price
+}
+
+/// Stops a transaction before a slow precompile spends more than its limit.
+pub(super) fn limit_precompiles(
+    precompiles: &mut PrecompilesMap,
+    spec: SpecId,
+    limits: &NodeLimits,
+    stopped: &StopFlag,
+) {
+    let limit = limits.precompile_gas;
+    let most = limit.value as u64;
     for address in SLOW_PRECOMPILES {
         let stopped = stopped.clone();
         precompiles.map_precompile(&address, move |real| {
             let id = real.precompile_id().clone();
             DynPrecompile::new(id, move |mut input: PrecompileInput<'_>| {
-                let is_cut = input.gas > UNWATCHED_GAS;
-                input.gas = input.gas.min(UNWATCHED_GAS);
+                // A call that cannot pay fails at once, as on the other nodes.
+                if input.gas <= most || price(address, input.data, spec) > input.gas {
+                    return real.call(input);
+                }
+                input.gas = most;
                 let output = real.call(input)?;
-                if is_cut && output.status.halt_reason() == Some(&PrecompileHalt::OutOfGas) {
-                    stopped.set();
-                    return Err(PrecompileError::Fatal("time limit exceeded".to_owned()));
+                if output.status.halt_reason() == Some(&PrecompileHalt::OutOfGas) {
+                    stopped.exceed(limit.reached("units of gas for one call of a precompile"));
+                    return Err(PrecompileError::Fatal("limit exceeded".to_owned()));
                 }
                 Ok(output)
             })

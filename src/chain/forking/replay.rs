@@ -42,10 +42,12 @@ impl TransactionSource for Replayed<'_> {
             }
             // The transaction may depend on a skipped one.
             _ if !self.missing.is_empty() => return Ok(()),
-            Refusal::Invalid(reason) | Refusal::Unfunded(reason) => reason,
-            Refusal::DoesNotFit | Refusal::TooSlow => {
-                "it exceeds the block's gas or the time limit of a block".to_owned()
-            }
+            Refusal::Invalid(reason)
+            | Refusal::Unfunded(reason)
+            | Refusal::Exceeds(reason)
+            | Refusal::Late(reason) => reason,
+            Refusal::DoesNotFit => "it exceeds the rest of the block's gas".to_owned(),
+            Refusal::TooSlow => crate::evm::execute::TOO_SLOW.to_owned(),
         };
         Err(ExecutionError::InvalidTransaction {
             hash: *transaction.hash(),

@@ -32,7 +32,7 @@ use std::sync::Arc;
 pub use codec::PoolDecodeError;
 pub use ready::ReadyTransactions;
 
-/// The largest number of transactions.
+/// The default limit on the number of transactions.
 pub const MAX_TRANSACTIONS: usize = 65_536;
 /// The largest number of transactions from one sender: a load test may fill the whole pool.
 pub const MAX_TRANSACTIONS_PER_SENDER: usize = MAX_TRANSACTIONS;
@@ -80,6 +80,22 @@ impl Pool {
         }
     }
 
+    /// Refuses a transaction with which the pool would exceed a leader's limits.
+    pub fn check_room(
+        &self,
+        new: &SignedTransaction,
+        limits: &crate::limits::NodeLimits,
+    ) -> Result<(), Rejection> {
+        let old = self.by_nonce(new.sender, new.nonce());
+        let count = self.len() + usize::from(old.is_none());
+        let bytes = self.bytes + new.size() - old.map_or(0, |it| it.size());
+        let room = limits.pool_transactions.check(count, "transactions");
+        room.and(limits.pool_bytes.check(bytes, "bytes"))
+            .map_err(|exceeded| {
+                Rejection::InvalidTransaction(format!("txpool is full: {exceeded}"))
+            })
+    }
+
     /// Inserts a transaction. It replaces the one with the same sender and nonce if it raises every fee cap by the
     /// price bump. Returns the replaced transaction's hash. `account_nonce` is the sender's next nonce in the state.
     pub fn insert(
@@ -103,9 +119,6 @@ impl Pool {
                 return Err(Rejection::ReplacementUnderpriced);
             }
             Some(old) => old.size(),
-            None if self.index.len() >= MAX_TRANSACTIONS => {
-                return Err(Rejection::PoolFull);
-            }
             None => 0,
         };
         let bytes = self.bytes - freed + transaction.size();

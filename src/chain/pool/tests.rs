@@ -162,11 +162,12 @@ fn the_pool_as_a_whole_is_limited() {
         pool.index
             .insert(B256::from(U256::from(number)), (sender(2), number as u64));
     }
-    assert_eq!(
-        pool.insert(transaction(3, 0, 10, 1), 0),
-        Err(Rejection::PoolFull)
-    );
-    assert!(pool.insert(transaction(1, 0, 20, 2), 0).unwrap().is_some());
+    let room = |new: Arc<_>| pool.check_room(&new, &crate::limits::DEFAULT);
+    let refusal = room(transaction(3, 0, 10, 1)).unwrap_err().to_string();
+    assert!(refusal.starts_with("txpool is full"), "{refusal}");
+    room(transaction(1, 0, 20, 2)).unwrap();
+    // A leader with a higher limit has admitted it.
+    pool.insert(transaction(3, 0, 10, 1), 0).unwrap();
 
     let mut pool = Pool::default();
     let first = transaction(1, 0, 10, 1);

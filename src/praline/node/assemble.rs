@@ -179,6 +179,7 @@ fn replica_config(config: &ClusterConfig, member: MemberId) -> ReplicaConfig {
         members: config.membership(),
         timeout_ms: config.timing.write_timeout_ms,
         reads: config.reads,
+        limits: config.server.node_limits(),
     }
 }
 

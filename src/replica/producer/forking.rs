@@ -10,15 +10,13 @@ use praline_chain::{
     ForkBase, Rejection,
     command::{Answer, Body},
     evm::{execute::ExecutionError, time_limit::TimeLimit},
-    facts::{FactKey, Facts, REQUEST_FACTS_MAX},
+    facts::{FactKey, Facts},
 };
 use praline_types::task::block_in_place;
 use std::{collections::BTreeSet, sync::Arc};
 
 /// The number of lists that may wait. Newer ones replace older ones, whose facts are requested with a later block.
 const MISSING_LISTS_MAX: usize = 16;
-/// The number of attempts to mine pooled transactions with new facts, until a block is mined.
-const FACT_ROUNDS_MAX: u32 = REQUEST_FACTS_MAX as u32;
 
 /// Lists of facts that pooled transactions lack and no client waits for. Each list is there once.
 type Lists = Arc<Mutex<Vec<Vec<FactKey>>>>;
@@ -143,7 +141,7 @@ impl Producer {
         }
         self.awaited = still;
         // A transaction may lack other facts each time, for example those that depend on the time.
-        if self.fact_rounds < FACT_ROUNDS_MAX {
+        if (self.fact_rounds as usize) < self.limits.fork_facts.value {
             self.fact_rounds += 1;
             self.mine_waiting().await;
         }
@@ -161,7 +159,7 @@ impl Producer {
             return;
         }
         let is_over = self.time_to_build();
-        let limit = Some(TimeLimit::new(&is_over));
+        let limit = Some(TimeLimit::new(&is_over).within(&self.limits));
         match block_in_place(|| chain.replay_block(limit)) {
             Ok(built) => {
                 let answer = Answer {

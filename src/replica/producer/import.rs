@@ -24,7 +24,7 @@ impl Producer {
         let enough = self.time_to_build();
         for block in blocks {
             let is_over = self.time_to_build();
-            let limit = Some(TimeLimit::new(&is_over));
+            let limit = Some(TimeLimit::new(&is_over).within(&self.limits));
             match block_in_place(|| chain.import_new_block(block, limit)) {
                 Ok(one) => {
                     if let Err(error) = chain.append_block(&one, now_ms) {

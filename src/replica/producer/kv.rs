@@ -2,9 +2,7 @@
 
 use super::{Producer, Submission, Submitted};
 use praline_chain::{
-    Rejection,
     command::{Answer, Body},
-    kv::{KV_BYTES_MAX, KV_ENTRIES_MAX, KV_ENTRY_BYTES_MAX},
     tokens::TokenChange,
 };
 
@@ -12,7 +10,15 @@ impl Producer {
     /// Creates or revokes a token.
     pub(super) async fn change_token(&mut self, submission: Submission, change: TokenChange) {
         let Some(tip) = &self.tip else { return };
-        match tip.chain().tokens().check(&change) {
+        let tokens = tip.chain().tokens();
+        let room = match change {
+            TokenChange::Create(_) => self
+                .limits
+                .tokens
+                .check(tokens.iter().count() + 1, "tokens"),
+            TokenChange::Revoke(_) => Ok(()),
+        };
+        match tokens.check(&change).and_then(|()| Ok(room?)) {
             Ok(()) => self.propose_one(submission, Body::Token(change)).await,
             Err(rejection) => submission.reply.send(Submitted::Rejected(rejection)),
         }
@@ -25,22 +31,17 @@ impl Producer {
         let old = old.map(|entry| key.len() + entry.value.len());
         let (is_new, old) = (old.is_none(), old.unwrap_or_default());
         let size = key.len() + value.len();
-        let problem = if size > KV_ENTRY_BYTES_MAX {
-            Some(format!(
-                "key and value have more than {KV_ENTRY_BYTES_MAX} bytes"
-            ))
-        } else if is_new && tip.chain().kv_len() >= KV_ENTRIES_MAX {
-            Some(format!("there are {KV_ENTRIES_MAX} keys already"))
-        } else if size > old && tip.chain().kv_bytes() - old + size > KV_BYTES_MAX {
-            Some(format!(
-                "all values together have more than {KV_BYTES_MAX} bytes"
-            ))
-        } else {
-            None
-        };
-        if let Some(problem) = problem {
-            let rejection = Rejection::InvalidValue(problem);
-            submission.reply.send(Submitted::Rejected(rejection));
+        let (chain, limits) = (tip.chain(), &self.limits);
+        let mut room = limits.kv_entry_bytes.check(size, "bytes in key and value");
+        if is_new {
+            room = room.and(limits.kv_entries.check(chain.kv_len() + 1, "keys"));
+        }
+        if size > old {
+            let bytes = chain.kv_bytes() - old + size;
+            room = room.and(limits.kv_bytes.check(bytes, "bytes in all values"));
+        }
+        if let Err(exceeded) = room {
+            submission.reply.send(Submitted::Rejected(exceeded.into()));
             return;
         }
         let answer = Answer {

@@ -274,7 +274,7 @@ impl Producer {
             }
             let (timestamp, named) = plan.timestamp(&chain, now_ms, first && at == 0)?;
             let is_over = self.time_to_build();
-            let limit = Some(TimeLimit::new(&is_over));
+            let limit = Some(TimeLimit::new(&is_over).within(&self.limits));
             let built = chain.build_block_within(chain.pool(), timestamp, limit);
             let built = built.and_then(|mut built| {
                 // A named timestamp moves the clock for the next block.
@@ -284,6 +284,7 @@ impl Producer {
             });
             match built {
                 Ok(built) => {
+                    self.warn_of_stopped(&built);
                     missing.extend(built.missing_facts.iter().flat_map(|(_, keys)| keys));
                     let transactions = built.block.transactions.iter();
                     bytes += transactions.map(|it| it.size()).sum::<usize>();

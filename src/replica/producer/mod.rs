@@ -28,6 +28,7 @@ use praline_chain::{
     Chain, Rejection,
     command::{Answer, Body, Cheat, Outcome, Write},
     facts::FactKey,
+    limits::NodeLimits,
     state::StateRead as _,
 };
 use praline_consensus::{MAX_ENTRY_BYTES, ProposeError};
@@ -73,7 +74,7 @@ pub(super) fn start(
     log: Arc<dyn ReplicatedLog>,
     environment: &Arc<dyn Environment>,
     shared: Arc<Shared>,
-    write_timeout_ms: u64,
+    config: &super::ReplicaConfig,
 ) -> (Submissions, MissingLists) {
     let (submissions, queue) = Submissions::new();
     let (missing, missing_lists) = forking::missing_lists();
@@ -84,7 +85,8 @@ pub(super) fn start(
         log: Arc::clone(&log),
         environment: environment.clone(),
         shared,
-        build_ms: write_timeout_ms / BUILD_SHARE,
+        build_ms: config.timeout_ms / BUILD_SHARE,
+        limits: Arc::clone(&config.limits),
         tip: None,
         in_flight: FuturesUnordered::new(),
         next_interval_ms: None,
@@ -118,6 +120,7 @@ struct Producer {
     shared: Arc<Shared>,
     /// The time limit for executing a block.
     build_ms: u64,
+    limits: Arc<NodeLimits>,
     /// The chain after all entries in flight; `None` without leadership.
     tip: Option<Tip>,
     in_flight: FuturesUnordered<Proposal>,
@@ -408,7 +411,9 @@ impl Producer {
             return;
         };
         let Some(tip) = &self.tip else { return };
-        let (cheat, outcome) = match tip.chain().resolve_cheat(cheat, self.environment.now_ms()) {
+        let (chain, now_ms) = (tip.chain(), self.environment.now_ms());
+        let room = chain.check_room_for(&cheat, &self.limits);
+        let (cheat, outcome) = match room.and_then(|()| chain.resolve_cheat(cheat, now_ms)) {
             Ok(settled) => settled,
             Err(rejection) => {
                 submission.reply.send(Submitted::Rejected(rejection));

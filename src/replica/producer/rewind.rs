@@ -5,7 +5,7 @@ use super::{Producer, Reply, Submission, Submitted, refuse_unproposed, transacti
 use crate::prepare::{Estimator, estimate, sender_of};
 use alloy::{consensus::Transaction as _, rpc::types::TransactionRequest};
 use praline_chain::{
-    BuiltBlock, Chain, LaterCheats, REORG_DEPTH_MAX, Rejection, RewindError,
+    BuiltBlock, Chain, LaterCheats, Rejection, RewindError,
     archive::StoreError,
     block::ProposedBlock,
     cancel::CancelFlag,
@@ -121,10 +121,10 @@ impl Producer {
         };
         let now_ms = self.environment.now_ms();
         let is_over = self.time_to_build();
-        let limit = TimeLimit::new(&is_over);
+        let limit = TimeLimit::new(&is_over).within(&self.limits);
         let history = &*self.shared.archive;
         // An estimate has no clock, so a timer ends it.
-        let cancel = CancelFlag::new();
+        let cancel = CancelFlag::within(&self.limits);
         let (flag, timer) = (
             cancel.clone(),
             self.environment.sleep(Duration::from_millis(self.build_ms)),
@@ -271,9 +271,10 @@ impl Branch<'_> {
     /// Sorts the transactions by their blocks. Refuses a branch that one entry cannot hold, and blocks outside of it.
     fn by_block(&self) -> Result<ByBlock<'_>, Rejection> {
         let depth = self.depth;
-        if depth > REORG_DEPTH_MAX {
+        let limit = self.cancel.limits().reorg_blocks;
+        if depth > limit.value as u64 {
             return Err(Rejection::InvalidValue(format!(
-                "Reorg depth {depth} is more than the {REORG_DEPTH_MAX} blocks that one reorg replaces; use \
+                "Reorg depth {depth} is more than the {limit} blocks that one reorg replaces; use \
                  `anvil_rollback` and mine"
             )));
         }

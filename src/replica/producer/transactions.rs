@@ -19,8 +19,6 @@ use praline_chain::{
 use praline_types::task::block_in_place_if;
 use std::{collections::HashMap, sync::Arc};
 
-/// The size of the pool beyond which the leader refuses transactions, bytes. Checkpoints and answers have all of them.
-const POOL_BYTES_MAX: usize = 256 << 20;
 /// Accepted transactions that are in no entry yet, by hash, with their requests.
 type Accepted = HashMap<B256, (Arc<SignedTransaction>, Submission)>;
 
@@ -40,7 +38,7 @@ impl Producer {
         let mut order = Vec::new();
         let now_ms = self.environment.now_ms();
         for submission in group {
-            match admit(&chain, &mut pool, &submission.write, now_ms) {
+            match admit(&chain, &mut pool, &submission.write, now_ms, &self.limits) {
                 Ok((transaction, replaced)) => {
                     if let Some((_, loser)) = replaced.and_then(|hash| accepted.remove(&hash)) {
                         self.refused
@@ -131,7 +129,7 @@ impl Producer {
                 return;
             };
             let is_over = self.time_to_build();
-            let limit = Some(TimeLimit::new(&is_over));
+            let limit = Some(TimeLimit::new(&is_over).within(&self.limits));
             let build = || chain.build_block_if_ready(pool, timestamp, limit);
             let built = match block_in_place_if(may_be_long, build) {
                 Ok(Some(built)) => built,
@@ -184,16 +182,15 @@ impl Producer {
 
     /// Refuses transactions that cannot be mined.
     fn refuse_evicted(&mut self, built: &BuiltBlock, pool: &mut Pool, accepted: &mut Accepted) {
+        self.warn_of_stopped(built);
         for hash in &built.evicted {
             pool.remove(hash);
             let Some((_, submission)) = accepted.remove(hash) else {
                 continue;
             };
-            let reason = if built.too_slow == Some(*hash) {
-                self.too_slow()
-            } else {
+            let reason = self.limit_of(built, hash).unwrap_or_else(|| {
                 "transaction cannot be executed after those before it".to_owned()
-            };
+            });
             let rejection = Rejection::InvalidTransaction(reason);
             self.refused.push((submission.reply, rejection));
         }
@@ -211,11 +208,25 @@ impl Producer {
         }
     }
 
-    fn too_slow(&self) -> String {
-        format!(
-            "transaction execution stopped after {} ms, half of the write timeout: use less gas, or raise `cluster.write_timeout_ms`",
-            self.build_ms
-        )
+    /// Returns the limit for which a transaction was left out of a block.
+    fn limit_of(&self, built: &BuiltBlock, hash: &B256) -> Option<String> {
+        if built.too_slow == Some(*hash) {
+            return Some(format!(
+                "transaction execution stopped after {} ms, half of the write timeout: use less gas, or raise `cluster.write_timeout_ms`",
+                self.build_ms
+            ));
+        }
+        let (_, reason) = built.exceeding.iter().find(|it| it.0 == *hash)?;
+        Some(reason.clone())
+    }
+
+    /// Logs the transactions that a limit drops. The sender of a pooled one has its answer already.
+    pub(super) fn warn_of_stopped(&self, built: &BuiltBlock) {
+        for hash in &built.evicted {
+            if let Some(reason) = self.limit_of(built, hash) {
+                tracing::warn!(%hash, %reason, "a transaction is dropped");
+            }
+        }
     }
 
     /// Adds the remaining transactions to the pool.
@@ -258,6 +269,7 @@ fn admit(
     pool: &mut Pool,
     write: &Write,
     now_ms: u64,
+    limits: &praline_chain::limits::NodeLimits,
 ) -> Result<(Arc<SignedTransaction>, Option<B256>), Rejection> {
     let forks = chain.next_rules(chain.next_timestamp(now_ms));
     let signed = |request, permission| -> Result<_, Rejection> {
@@ -278,9 +290,6 @@ fn admit(
         }
     };
     let transaction = chain.for_pool(transaction, pool)?;
-    if pool.bytes() + transaction.size() > POOL_BYTES_MAX {
-        return Err(Rejection::PoolFull);
-    }
     let settings = chain.settings();
     let rules = validate::Rules {
         spec: chain.spec(),
@@ -309,6 +318,7 @@ fn admit(
     let nonce = account.map_or(0, |account| account.nonce);
     let waiting = pool.by_nonce(transaction.sender, transaction.nonce());
     validate::against_waiting(&transaction, waiting.map(|waiting| &**waiting))?;
+    pool.check_room(&transaction, limits)?;
     let replaced = pool.insert(transaction.clone(), nonce)?;
     Ok((transaction, replaced))
 }

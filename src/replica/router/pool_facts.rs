@@ -5,7 +5,7 @@ use super::Router;
 use futures::channel::oneshot;
 use praline_chain::{
     evm::{execute::ExecutionError, time_limit::TimeLimit},
-    facts::{FactKey, REQUEST_FACTS_MAX},
+    facts::FactKey,
 };
 use std::{collections::VecDeque, sync::Arc};
 
@@ -28,7 +28,7 @@ impl Router {
     /// Fetches until the next block lacks nothing. After an error, the leader asks again with its next block.
     async fn complete_pool(&self, mut calls: VecDeque<String>) {
         let mut facts = 0;
-        while facts <= REQUEST_FACTS_MAX {
+        while facts <= self.limits.fork_facts.value {
             let keys = self.lacked_by_pool().await;
             facts += keys.len();
             if keys.is_empty() || self.fetch_facts(keys, calls.pop_front()).await.is_err() {
@@ -42,10 +42,11 @@ impl Router {
         let (head, environment) = (self.shared.head(), Arc::clone(&self.environment));
         let end_ms = environment.monotonic_ms().saturating_add(self.timeout_ms);
         let (sender, lacked) = oneshot::channel();
+        let limits = Arc::clone(&self.limits);
         let work = move || {
             let is_over = || environment.monotonic_ms() >= end_ms;
             let timestamp = head.next_timestamp(environment.now_ms());
-            let limit = Some(TimeLimit::new(&is_over));
+            let limit = Some(TimeLimit::new(&is_over).within(&limits));
             let _ = sender.send(
                 match head.build_block_if_ready(head.pool(), timestamp, limit) {
                     Ok(Some(built)) => built

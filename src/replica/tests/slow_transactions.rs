@@ -39,19 +39,19 @@ async fn a_transaction_without_end_is_refused_and_the_next_one_works() {
     let code = Bytes::from_static(ENDLESS_MEMORY);
     let other = Cheat::SetCode { address, code };
     node.write(Write::Cheat(other)).await.unwrap();
-    for code in [
-        ENDLESS_LOOP,
-        ENDLESS_PRECOMPILE,
-        ENDLESS_MEMORY,
-        HIDDEN_MEMORY,
-        ENDLESS_LOG,
+    for (code, limit) in [
+        (ENDLESS_LOOP, "stopped after 1000 ms"),
+        (ENDLESS_PRECOMPILE, "`server.precompile_gas_max`"),
+        (ENDLESS_MEMORY, "`server.transaction_memory_bytes_max`"),
+        (HIDDEN_MEMORY, "`server.transaction_memory_bytes_max`"),
+        (ENDLESS_LOG, "`server.log_bytes_max`"),
     ] {
         node.write(set_code(code)).await.unwrap();
         let refused = node.write(call(&cluster, 1 << 39)).await.unwrap_err();
         let WriteError::Rejected(Rejection::InvalidTransaction(reason)) = refused else {
             panic!("{refused}")
         };
-        assert!(reason.contains("stopped after 1000 ms"), "{reason}");
+        assert!(reason.contains(limit), "{reason}");
     }
     assert_eq!(cluster.node(1).local().head().header.number, 0);
     node.write(set_code(&[])).await.unwrap();
@@ -129,8 +129,55 @@ async fn a_transaction_with_millions_of_changes_is_refused() {
     let gas_limit = Cheat::SetBlockGasLimit { gas_limit: 1 << 40 };
     node.write(Write::Cheat(gas_limit)).await.unwrap();
     node.write(set_code(ENDLESS_CHANGES)).await.unwrap();
-    // Its time would be five minutes.
-    let start = std::time::Instant::now();
-    node.write(call(&cluster, 1 << 39)).await.unwrap_err();
-    assert!(start.elapsed().as_secs() < 60);
+    let refused = node.write(call(&cluster, 1 << 39)).await.unwrap_err();
+    assert!(
+        refused.to_string().contains("`server.changes_max`"),
+        "{refused}"
+    );
+}
+
+/// The first input is that of the case `Z16-gas-cap-test` in execution-spec-tests: much gas, and little work. The
+/// others cost more than their transaction has, so they fail as on any node.
+#[tokio::test]
+async fn a_precompile_is_not_refused_for_its_price() {
+    let lengths = |lengths: [u64; 3]| {
+        lengths
+            .map(|it| U256::from(it).to_be_bytes::<32>())
+            .concat()
+    };
+    let cheap = [
+        lengths([32, 1_024, 1_024]),
+        vec![0; 32 + 1_024],
+        vec![1; 1_024],
+    ]
+    .concat();
+    let rounds = [vec![0xff; 4], vec![0; 209]].concat();
+    for fork in [Hardfork::Berlin, Hardfork::Prague] {
+        let cluster = TestCluster::new(&spec(fork), 60_000);
+        let node = cluster.node(2);
+        let gas_limit = Cheat::SetBlockGasLimit { gas_limit: 1 << 40 };
+        node.write(Write::Cheat(gas_limit)).await.unwrap();
+        for (precompile, input, gas, used) in [
+            (5, cheap.clone(), 1 << 31, 40_000_000..50_000_000),
+            (
+                5,
+                lengths([1 << 20, 32, 1 << 20]),
+                1 << 31,
+                1 << 31..u64::MAX,
+            ),
+            (9, rounds.clone(), 1 << 31, 1 << 31..u64::MAX),
+        ] {
+            let from = node.local().spec().accounts[0].address;
+            let request = TransactionRequest::default().from(from).gas_limit(gas);
+            let request = request
+                .to(Address::with_last_byte(precompile))
+                .input(input.into());
+            node.write(Write::Unsigned(Box::new(request)))
+                .await
+                .unwrap();
+            let gas_used = node.local().head().header.gas_used;
+            assert!(used.contains(&gas_used), "{fork:?}: {gas_used}");
+        }
+        assert_one_chain(&cluster);
+    }
 }

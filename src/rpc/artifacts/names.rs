@@ -1,6 +1,6 @@
 //! Names contracts by their code, and functions by their selectors.
 
-use super::{ARTIFACT_BYTES_MAX, Artifacts, Code, File, parse};
+use super::{Artifacts, Code, File, parse};
 use alloy::primitives::{Selector, hex, keccak256};
 use serde_json::Value;
 use std::{collections::HashMap, path::Path};
@@ -50,7 +50,7 @@ impl ContractNames {
         let artifacts = Artifacts::new(folder.to_owned());
         let mut names = Self::default();
         for listed in artifacts.list() {
-            let text = artifacts.text(&listed.path, ARTIFACT_BYTES_MAX);
+            let text = artifacts.text(&listed.path);
             let Ok(file) = text.and_then(|text| parse(&listed.path, &text)) else {
                 continue;
             };

@@ -1,6 +1,6 @@
 //! Holds the contracts of a folder for stack traces. They are read at the first failure, and again when a file changes.
 
-use super::{ARTIFACT_BYTES_MAX, Artifacts, Listed, names::Templates, parse};
+use super::{Artifacts, Listed, names::Templates, parse};
 use crate::solidity::{Abi, Source};
 use std::{
     collections::BTreeMap,
@@ -37,14 +37,17 @@ struct Maps {
 impl Artifacts {
     /// Returns the contracts that the folder has now. Files that are no artifacts are skipped.
     pub(crate) fn project(&self) -> Arc<Project> {
-        let folder = Self::new(self.root());
+        let folder = Self {
+            limit: self.limit,
+            ..Self::new(self.root())
+        };
         let files = folder.list();
         let known = Arc::clone(&self.project.lock());
         if known.files == files {
             return known;
         }
         let compiled = |Listed { path, .. }: &Listed| {
-            let file = parse(path, &folder.text(path, ARTIFACT_BYTES_MAX).ok()?).ok()?;
+            let file = parse(path, &folder.text(path).ok()?).ok()?;
             Some(Compiled {
                 name: file.name(path),
                 abi: Abi::new(&file.abi),

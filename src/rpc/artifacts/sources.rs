@@ -3,7 +3,7 @@
 //! Foundry's artifacts contain the maps. The numbers of their sources are in `build-info/` and the texts in the
 //! project; hashes in the metadata prove that a text was compiled. Hardhat keeps everything in `build-info/`.
 
-use super::{ARTIFACT_BYTES_MAX, ArtifactError, Artifacts, Code, File, Metadata, parse, read_file};
+use super::{ArtifactError, Artifacts, Code, File, Metadata, parse, read_file};
 use crate::format::{Json, Object};
 use alloy::primitives::{hex, keccak256};
 use serde::Deserialize;
@@ -14,10 +14,6 @@ use std::{
     time::SystemTime,
 };
 
-/// The size of the largest build file, bytes.
-const BUILD_BYTES_MAX: u64 = 256 * 1024 * 1024;
-/// The size of the largest source, bytes.
-const SOURCE_BYTES_MAX: u64 = 4 * 1024 * 1024;
 /// The number of parent folders in which a project may begin.
 const PROJECT_DEPTH: usize = 4;
 
@@ -84,7 +80,7 @@ impl Artifacts {
 
     /// Reads the source maps of an artifact, and the texts that they name.
     pub(super) fn read_sources(&self, path: &str) -> Result<Sources, ArtifactError> {
-        let text = self.text(path, ARTIFACT_BYTES_MAX)?;
+        let text = self.text(path)?;
         let file = parse(path, &text)?;
         let found = match &file.metadata {
             Some(_) => self.of_foundry(file),
@@ -124,7 +120,7 @@ impl Artifacts {
             .collect();
         builds.sort();
         builds.iter().rev().find_map(|(_, file)| {
-            let build: Build = read_json(file)?;
+            let build: Build = read_json(file, self.limit)?;
             let paths = build.source_id_to_path;
             (paths.get(&id.to_string()) == Some(path)).then(|| {
                 let numbers = paths.into_iter();
@@ -144,7 +140,7 @@ impl Artifacts {
         folders
             .filter(|folder| folder.parent().is_some())
             .find_map(|folder| {
-                let text = read_file(&folder.join(&inside), path, SOURCE_BYTES_MAX).ok()?;
+                let text = read_file(&folder.join(&inside), path, self.limit).ok()?;
                 let is_compiled = hex::encode_prefixed(keccak256(&text)) == *expected;
                 String::from_utf8(text).ok().filter(|_| is_compiled)
             })
@@ -196,14 +192,14 @@ impl Artifacts {
             build_info: String,
         }
         let path = format!("{}.dbg.json", path.strip_suffix(".json")?);
-        let text = self.text(&path, ARTIFACT_BYTES_MAX).ok()?;
+        let text = self.text(&path).ok()?;
         let debug: Debug = serde_json::from_slice(&text).ok()?;
         let name = Path::new(&debug.build_info).file_name()?.to_str()?;
         Some(format!("build-info/{name}"))
     }
 
     fn build(&self, path: &str) -> Result<Option<Build>, ArtifactError> {
-        match self.text(path, BUILD_BYTES_MAX) {
+        match self.text(path) {
             Ok(text) => {
                 serde_json::from_slice(&text)
                     .map(Some)
@@ -218,8 +214,8 @@ impl Artifacts {
     }
 }
 
-fn read_json<T: for<'a> Deserialize<'a>>(path: &Path) -> Option<T> {
-    let text = read_file(path, "", BUILD_BYTES_MAX).ok()?;
+fn read_json<T: for<'a> Deserialize<'a>>(path: &Path, limit: crate::limits::Limit) -> Option<T> {
+    let text = read_file(path, "", limit).ok()?;
     serde_json::from_slice(&text).ok()
 }
 

@@ -3,7 +3,7 @@
 //! Each artifact has its own source, and a syntax tree with the source's number. Imported sources are in other artifacts.
 //! Those may be of another compilation, with other numbers; an import names its source's tree by an id that tells.
 
-use super::{ARTIFACT_BYTES_MAX, Artifacts, sources::Sources};
+use super::{Artifacts, sources::Sources};
 use serde::Deserialize;
 use std::collections::BTreeMap;
 
@@ -36,9 +36,8 @@ struct Import {
 
 impl Artifacts {
     pub(super) fn of_truffle(&self, path: &str) -> Option<Sources> {
-        let read = |path: &str| -> Option<File> {
-            serde_json::from_slice(&self.text(path, ARTIFACT_BYTES_MAX).ok()?).ok()
-        };
+        let read =
+            |path: &str| -> Option<File> { serde_json::from_slice(&self.text(path).ok()?).ok() };
         let mut own = read(path)?;
         let (creation, runtime) = (own.source_map.take(), own.deployed_source_map.take());
         let all = self.list().into_iter().filter_map(|it| read(&it.path));

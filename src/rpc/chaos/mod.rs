@@ -49,8 +49,6 @@ use tokio::sync::watch;
 
 /// The path of a provider's URL, before its name.
 pub(crate) const PREFIX: &str = "/chaos/";
-/// The number of providers on a node.
-const PROVIDERS_MAX: usize = 256;
 /// The memory for the served logs and the delayed transactions of all providers, bytes.
 const MEMORY_BYTES: usize = 64 << 20;
 
@@ -150,11 +148,8 @@ impl Providers {
                 "the chaos URL \"{name}\" exists; change it with chaos_set, or delete it first"
             )));
         }
-        if by_name.len() == PROVIDERS_MAX {
-            return Err(RpcError::server(format!(
-                "this node has {PROVIDERS_MAX} chaos URLs already; remove some with chaos_delete"
-            )));
-        }
+        let limit = chain.limits.chaos_urls(crate::quota::Group::Local);
+        limit.check(by_name.len() + 1, "chaos URLs")?;
         let provider = Arc::new(Provider {
             name: name.clone(),
             branch: chain.branch.clone(),

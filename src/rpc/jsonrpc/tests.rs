@@ -2,7 +2,7 @@
 use super::*;
 
 fn single(text: &str) -> Result<Request<'_>, Malformed<'_>> {
-    match parse(text.as_bytes(), 10).unwrap() {
+    match parse(text.as_bytes(), &batches_of(10)).unwrap() {
         Message::Single(request) => request,
         Message::Batch(_) => panic!("{text} is no batch"),
     }
@@ -72,24 +72,27 @@ fn broken_json_and_bad_batches() {
         ("[1,2,3,4,5,6,7,8,9,10,11]", -32600),
     ] {
         assert_eq!(
-            parse(text.as_bytes(), 10).unwrap_err().code(),
+            parse(text.as_bytes(), &batches_of(10)).unwrap_err().code(),
             code,
             "{text}"
         );
     }
-    assert_eq!(parse(&[0xff], 10).unwrap_err().code(), -32700);
+    assert_eq!(parse(&[0xff], &batches_of(10)).unwrap_err().code(), -32700);
 }
 
 #[test]
 fn a_batch_keeps_good_and_bad_calls_in_order() {
     let Message::Batch(entries) = parse(
         br#"[{"id":1,"method":"a"},7,{"jsonrpc":"2.0","method":"b"}]"#,
-        10,
+        &batches_of(10),
     )
     .unwrap() else {
         panic!("a batch");
     };
-    let entries: Vec<_> = entries.into_iter().map(entry).collect();
+    let entries: Vec<_> = entries
+        .into_iter()
+        .map(|it| entry(it, &Limits::default()))
+        .collect();
     assert_eq!(entries[0].as_ref().unwrap().method, "a");
     assert_eq!(entries[1].as_ref().unwrap_err().error.code(), -32600);
     assert_eq!(entries[2].as_ref().unwrap().id, None);
@@ -103,4 +106,11 @@ fn events_are_framed() {
         std::str::from_utf8(&out).unwrap(),
         r#"{"jsonrpc":"2.0","method":"eth_subscription","params":{"subscription":"0x1","result":null}}"#
     );
+}
+
+fn batches_of(batch_calls: usize) -> Limits {
+    Limits {
+        batch_calls,
+        ..Limits::default()
+    }
 }

@@ -15,12 +15,16 @@ fn shown(limit: Limit) -> String {
         return "none".to_owned();
     }
     if limit.key.ends_with("bytes_max") {
-        return format!("{} MiB", limit.value >> 20);
+        return match limit.value >> 10 {
+            kib @ ..1_024 => format!("{kib} KiB"),
+            kib => format!("{} MiB", kib >> 10),
+        };
     }
-    match limit.value {
-        value @ ..1_000 => value.to_string(),
-        value => format!("{},{:03}", value / 1_000, value % 1_000),
+    let mut digits = limit.value.to_string();
+    for at in (1..digits.len()).rev().skip(2).step_by(3) {
+        digits.insert(at, ',');
     }
+    digits
 }
 
 #[test]

@@ -40,9 +40,6 @@ pub(super) const METHODS: &[Method] = methods![
     read "debug_freeOSMemory" => free_memory;
 ];
 
-/// The number of slots in an answer of `debug_storageRangeAt`.
-const MAX_SLOTS: u64 = 100_000;
-
 /// Returns balance, nonce and code after the transaction with an index, as reth does; `null` without an account.
 async fn account_info_at(call: Call, block: BlockId, index: u64, address: Address) -> Answer {
     run_traced(&call, None, move |view, limits, _| {
@@ -75,7 +72,7 @@ async fn storage_range_at(
         return Err(RpcError::invalid_argument(3, problem));
     }
     let first = B256::right_padding_from(&first);
-    let limit = usize::try_from(limit.min(MAX_SLOTS)).unwrap_or(usize::MAX);
+    let limit = usize::try_from(limit.min(call.limits.storage_page_slots)).unwrap_or(usize::MAX);
     run_traced(&call, None, move |view, limits, _| {
         let block = find_block(view, block)?;
         let Some(before) = view.whole_state_before(&block)? else {
@@ -188,7 +185,8 @@ async fn execution_witness(call: Call, block: BlockId) -> Answer {
             &block,
             &before,
             &|number| block_hash_in(view, number),
-            TimeLimit::new(&|| view.cancel_flag().is_cancelled()),
+            TimeLimit::new(&|| view.cancel_flag().is_cancelled())
+                .within(view.cancel_flag().limits()),
         )
         .map_err(|error: ExecutionError| RpcError::internal(error.to_string()))?;
         let mut headers = Vec::new();

@@ -35,9 +35,6 @@ pub(super) const METHODS: &[Method] = methods![
     cheat "anvil_setERC20Allowance" | "anvil_setErc20Allowance" => set_allowance;
 ];
 
-/// The number of tested slots, in the order of their keys. Tokens read only a few for a balance.
-const MAX_TRIED: usize = 256;
-
 sol! {
     function balanceOf(address account) external view returns (uint256);
     function allowance(address owner, address spender) external view returns (uint256);
@@ -116,7 +113,7 @@ fn find_slot(
         .input(input.clone().into());
     let (touched, _, _) = create_access_list(context, &request, None)?;
     let own = touched.0.iter().filter(|item| item.address == token);
-    for slot in own.flat_map(|item| &item.storage_keys).take(MAX_TRIED) {
+    for slot in own.flat_map(|item| &item.storage_keys) {
         // A matching value may be a coincidence, so a second one is tested.
         let returns = |wanted: U256| returns_value(context, &request, token, *slot, wanted);
         if returns(value) && returns(value ^ U256::from(1)) {

@@ -22,9 +22,6 @@ pub(super) const METHODS: &[Method] = methods![
     send alone "eth_resend" => resend;
 ];
 
-/// The number of slots in the conditions. The draft leaves it to the node.
-const SLOTS_MAX: usize = 1000;
-
 /// The conditions for accepting a transaction.
 #[derive(Debug, Default)]
 struct Conditions {
@@ -130,12 +127,8 @@ async fn send_conditional(
     conditions: Option<Conditions>,
 ) -> Answer {
     let conditions = conditions.unwrap_or_default();
-    if conditions.slots() > SLOTS_MAX {
-        return Err(RpcError::limit_exceeded(format!(
-            "knownAccounts names {} slots, and the limit is {SLOTS_MAX}",
-            conditions.slots()
-        )));
-    }
+    let limit = call.limits.condition_slots(call.group());
+    limit.check(conditions.slots(), "slots in knownAccounts")?;
     let check = |call: Call| {
         let conditions = &conditions;
         async move { conditions.violated(&*call.chain().await?) }

@@ -96,9 +96,11 @@ impl Argument for TypedText {
 
 async fn sign_typed_data(call: Call, address: Address, TypedText(text): TypedText) -> Answer {
     let account = account_of(&call, address).await;
+    let quota = std::sync::Arc::clone(&call.caller.quota);
     call.run(move || {
-        let data =
-            TypedData::read(&text).map_err(|problem| RpcError::invalid_argument(1, problem))?;
+        let read =
+            || TypedData::read(&text).map_err(|problem| RpcError::invalid_argument(1, problem));
+        let (data, _) = crate::params::limited(&quota, read)?;
         Ok(Json::data(account?.sign_typed_data(&data)?.as_bytes()))
     })
     .await

@@ -262,13 +262,11 @@ async fn send_sync(call: Call, sent: Sent, timeout_ms: Option<u64>) -> Answer {
 
 /// The default time limit of `…Sync` methods, milliseconds (geth's default).
 const SYNC_TIMEOUT_MS: u64 = 20_000;
-/// The largest time limit, milliseconds (geth's limit).
-const MAX_SYNC_TIMEOUT_MS: u64 = 60_000;
 
 /// Waits for the receipt (EIP-7966). With automine it exists at once.
 async fn sync_receipt(call: &Call, hash: B256, timeout_ms: Option<u64>) -> Answer {
     let timeout_ms = timeout_ms.unwrap_or(SYNC_TIMEOUT_MS);
-    let timeout_ms = timeout_ms.min(MAX_SYNC_TIMEOUT_MS);
+    let timeout_ms = timeout_ms.min(call.limits.sync.as_secs() * 1_000);
     let mut deadline = call.host.sleep(Duration::from_millis(timeout_ms));
     let mut blocks = new_blocks(call);
     loop {

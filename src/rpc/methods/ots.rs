@@ -246,7 +246,7 @@ impl Search {
             executed += 1;
             if executed > server.trace_filter_blocks {
                 return Err(RpcError::server(format!(
-                    "the search stopped after {} blocks with transactions; start it nearer to the transactions",
+                    "the search stopped after {} blocks with transactions (`server.trace_filter_blocks_max`); start it nearer to the transactions",
                     server.trace_filter_blocks
                 )));
             }

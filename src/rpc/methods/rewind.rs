@@ -6,7 +6,7 @@ use crate::{
     error::RpcError,
     format::Json,
     method::{Method, methods},
-    params::{Argument, Fields, ListRoom, Number, json_kind},
+    params::{Argument, Fields, Number, count_list, json_kind},
 };
 use alloy::{primitives::Bytes, rpc::types::TransactionRequest};
 use praline_chain::{
@@ -38,7 +38,7 @@ impl Argument for Pairs {
         }
         let pairs: Vec<(&RawValue, &RawValue)> = serde_json::from_str(json)
             .map_err(|_| "each element must be [transaction, index of the block]".to_owned())?;
-        let _room = ListRoom::take::<TransactionRequest>(pairs.len(), json.len())?;
+        count_list::<TransactionRequest>(pairs.len())?;
         let pair = |(transaction, index): (&RawValue, &RawValue)| {
             let index = Number::read(index.get())?.0;
             Ok((transaction_of(transaction.get())?, index))

@@ -33,9 +33,6 @@ pub(super) const METHODS: &[Method] = methods![
     admin beside_reads "cluster_sourceLines" => source_lines;
 ];
 
-/// The number of instructions in a call of `cluster_sourceLines`.
-const INSTRUCTIONS_MAX: usize = 1_000;
-
 /// The hash of a transaction, or a call.
 enum HashOrCall {
     Hash(B256),
@@ -88,10 +85,8 @@ async fn failed_calls(call: Call) -> Answer {
 
 /// Returns `{file, line, excerpt}` or `null` for each program counter in a code or init code.
 async fn source_lines(call: Call, code: Bytes, is_creation: bool, counters: Vec<u64>) -> Answer {
-    if counters.len() > INSTRUCTIONS_MAX {
-        let problem = format!("more than {INSTRUCTIONS_MAX} instructions");
-        return Err(RpcError::invalid_argument(2, problem));
-    }
+    let limit = call.limits.source_positions(call.group());
+    limit.check(counters.len(), "instructions")?;
     let artifacts = call.artifacts.clone();
     let find = move || {
         Ok(locate(

@@ -15,9 +15,6 @@ pub(super) const METHODS: &[Method] = methods![
     cheat "evm_increaseBlocks" => increase_blocks;
 ];
 
-/// The number of accounts in one call. Each is a write of its own.
-const ACCOUNTS_MAX: usize = 1_000;
-
 /// An address, or a list of them.
 pub(super) struct Accounts(pub(super) Vec<Address>);
 
@@ -27,9 +24,8 @@ impl Argument for Accounts {
             return Ok(Self(vec![Address::read(json)?]));
         }
         let accounts = Vec::<Address>::read(json)?;
-        if accounts.len() > ACCOUNTS_MAX {
-            return Err(format!("more than {ACCOUNTS_MAX} accounts"));
-        }
+        // Each is a write of its own.
+        crate::params::limit(crate::Limits::funded_accounts).check(accounts.len(), "accounts")?;
         Ok(Self(accounts))
     }
 }

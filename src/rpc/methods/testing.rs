@@ -70,7 +70,8 @@ fn build(view: &View, attributes: &PayloadAttributes, raw: Option<Vec<Bytes>>) -
         .build_payload(
             attributes,
             transactions.as_deref(),
-            TimeLimit::new(&|| view.cancel_flag().is_cancelled()),
+            TimeLimit::new(&|| view.cancel_flag().is_cancelled())
+                .within(view.cancel_flag().limits()),
         )
         .map_err(|error| {
             let reason = match error {

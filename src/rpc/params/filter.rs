@@ -77,7 +77,7 @@ impl LogFilter {
     pub(crate) fn check(&self, limit: Limit) -> Result<(), RpcError> {
         limit.check(self.addresses.len(), "addresses")?;
         let mut topics = self.topics.iter();
-        topics.try_for_each(|any| limit.check(any.len(), "alternatives of a topic"))
+        Ok(topics.try_for_each(|any| limit.check(any.len(), "alternatives of a topic"))?)
     }
 
     /// Returns whether a block or receipt with this bloom may have matching logs.

@@ -7,6 +7,7 @@
 mod block;
 mod bundle;
 mod filter;
+mod limited;
 mod object;
 mod payload;
 mod scalar;
@@ -17,9 +18,10 @@ mod typed_data;
 
 pub(crate) use bundle::{BundleCall, Bundles, StateContext};
 pub(crate) use filter::{FilterCriteria, FilterRange, LogFilter};
+pub(crate) use limited::{check_parameters, check_values, count_list, limit, limited};
 pub(crate) use object::Fields;
 pub(crate) use scalar::{
-    Anything, Argument, ListRoom, Message, Number, ProofKey, Seconds, Slot, Word, json_kind,
+    Anything, Argument, Message, Number, ProofKey, Seconds, Slot, Word, json_kind,
 };
 pub(crate) use simulate::Simulation;
 pub(crate) use trace::{
@@ -28,26 +30,10 @@ pub(crate) use trace::{
 pub(crate) use transaction::CallRequest;
 
 use super::{error::RpcError, jsonrpc::list};
-use praline_types::parsed_json_bytes;
 use serde_json::value::RawValue;
 
-/// The number of parameters that are read.
+/// The number of parameters that are read. No method takes as many.
 const MAX_PARAMETERS: usize = 64;
-
-/// The size of parameters that may have many values, bytes.
-const SHORT_BYTES: usize = 1 << 20;
-/// The memory that parameters may take, bytes. Short values take many times their text.
-const PARSED_BYTES_MAX: usize = 256 << 20;
-
-/// Refuses parameters that would take too much memory.
-fn check_values(json: &str) -> Result<(), RpcError> {
-    if json.len() > SHORT_BYTES && parsed_json_bytes(json.as_bytes()) > PARSED_BYTES_MAX {
-        return Err(RpcError::invalid_params(format!(
-            "the parameters have too many values: they may take {PARSED_BYTES_MAX} bytes of memory; send fewer at once"
-        )));
-    }
-    Ok(())
-}
 
 /// The parameters of a call, by position.
 #[derive(Debug, Default)]
@@ -62,7 +48,6 @@ impl<'a> Params<'a> {
         if json == "null" || json == "[]" {
             return Ok(Self::default());
         }
-        check_values(json)?;
         if !json.starts_with('[') {
             return Err(RpcError::invalid_params(format!(
                 "the parameters must be an array, not {}",
@@ -82,12 +67,9 @@ impl<'a> Params<'a> {
     /// Does the same, but an object in place of the array is the first parameter.
     pub(crate) fn parse_or_object(json: Option<&'a str>) -> Result<Self, RpcError> {
         match json {
-            Some(object) if object.starts_with('{') => {
-                check_values(object)?;
-                Ok(Self {
-                    values: vec![object],
-                })
-            }
+            Some(object) if object.starts_with('{') => Ok(Self {
+                values: vec![object],
+            }),
             json => Self::parse(json),
         }
     }

@@ -7,7 +7,7 @@ use alloy::{
 };
 use serde::de::IgnoredAny;
 use serde_json::value::RawValue;
-use std::{borrow::Cow, cell::Cell};
+use std::borrow::Cow;
 
 /// A value that can be read from JSON text. The error describes the problem, without a full stop.
 pub(crate) trait Argument: Sized {
@@ -389,43 +389,6 @@ impl Argument for BlockNumberOrTag {
     }
 }
 
-/// The largest size of a list in memory, as a multiple of its text.
-const EXPANSION_MAX: usize = 10;
-/// The size by which a list, with those in it, may be larger, bytes.
-const FREE_LIST_BYTES: usize = 1 << 20;
-
-thread_local! {
-    /// The number of lists that are being read in one another, and what is left of [`FREE_LIST_BYTES`].
-    static LISTS: Cell<(usize, usize)> = const { Cell::new((0, 0)) };
-}
-
-/// The memory of a list that is being read.
-pub(crate) struct ListRoom;
-
-impl ListRoom {
-    /// Refuses a list of elements without content, which would take many times its text.
-    pub(crate) fn take<T>(count: usize, text_bytes: usize) -> Result<Self, String> {
-        let (depth, left) = LISTS.get();
-        let free = if depth == 0 { FREE_LIST_BYTES } else { left };
-        let more = (count * size_of::<T>()).saturating_sub(text_bytes * EXPANSION_MAX);
-        let Some(left) = free.checked_sub(more) else {
-            return Err(format!(
-                "{count} elements with hardly any content: lists may take {EXPANSION_MAX} times their text in memory, and \
-                 {FREE_LIST_BYTES} bytes more"
-            ));
-        };
-        LISTS.set((depth + 1, left));
-        Ok(Self)
-    }
-}
-
-impl Drop for ListRoom {
-    fn drop(&mut self) {
-        let (depth, left) = LISTS.get();
-        LISTS.set((depth - 1, left));
-    }
-}
-
 /// Reads a list. An error names the position.
 impl<T: Argument> Argument for Vec<T> {
     fn read(json: &str) -> Result<Self, String> {
@@ -435,14 +398,12 @@ impl<T: Argument> Argument for Vec<T> {
         let is_wrong = |_| "not a JSON array".to_owned();
         // Counting takes no memory.
         let count = serde_json::from_str::<Vec<IgnoredAny>>(json).map_err(is_wrong)?;
-        let room = ListRoom::take::<(T, &RawValue)>(count.len(), json.len())?;
+        super::count_list::<(T, &RawValue)>(count.len())?;
         let values: Vec<&RawValue> = serde_json::from_str(json).map_err(is_wrong)?;
-        let elements = values
-            .into_iter()
-            .enumerate()
-            .map(|(i, value)| T::read(value.get()).map_err(|e| format!("element {i}: {e}")));
-        let elements = elements.collect();
-        drop(room);
-        elements
+        let mut elements = Self::with_capacity(values.len());
+        for (i, value) in values.into_iter().enumerate() {
+            elements.push(T::read(value.get()).map_err(|e| format!("element {i}: {e}"))?);
+        }
+        Ok(elements)
     }
 }

@@ -18,15 +18,7 @@ use praline_chain::evm::trace::{
     CallTracerOptions, Erc7562Options, FlatCallTracerOptions, PrestateTracerOptions, StructLogForm,
     StructLogOptions, TracerOptions, parity::TraceTypes,
 };
-use praline_types::parsed_json_bytes;
 use std::time::Duration;
-
-/// The memory of a tracer's options as a tree of values, bytes.
-const CONFIG_BYTES_MAX: usize = 1 << 20;
-/// The depth of nested `muxTracer`s.
-const MAX_NESTED_TRACERS: usize = 4;
-/// The number of tracers in a `muxTracer`.
-const MAX_TRACERS: usize = 16;
 
 /// Options of `debug_trace*`.
 #[derive(Clone, Debug)]
@@ -83,10 +75,9 @@ fn read_config(fields: &Fields<'_>) -> Result<TraceConfig, String> {
         }),
         Some(name) => {
             let config = fields.raw(&["tracerConfig"]);
-            if config.is_some_and(|json| parsed_json_bytes(json.as_bytes()) > CONFIG_BYTES_MAX) {
-                return Err("tracerConfig: too many values".to_owned());
-            }
-            named(name, config, 0)?
+            let limit = super::limit(crate::Limits::tracer_option_bytes);
+            super::check_values(config.unwrap_or_default(), limit, "tracerConfig")?;
+            named(name, config, &mut 0)?
         }
     };
     Ok(TraceConfig {
@@ -97,8 +88,8 @@ fn read_config(fields: &Fields<'_>) -> Result<TraceConfig, String> {
     })
 }
 
-/// Returns the tracer with a name. Any other text is a script.
-fn named(name: &str, config: Option<&str>, depth: usize) -> Result<TracerOptions, String> {
+/// Returns the tracer with a name. Any other text is a script. `muxed` counts the tracers in `muxTracer`s.
+fn named(name: &str, config: Option<&str>, muxed: &mut usize) -> Result<TracerOptions, String> {
     let fields = || match config {
         None => Fields::parse("{}"),
         Some(json) => Fields::parse(json).map_err(|problem| format!("tracerConfig: {problem}")),
@@ -130,19 +121,13 @@ fn named(name: &str, config: Option<&str>, depth: usize) -> Result<TracerOptions
         "keccak256PreimageTracer" => TracerOptions::KeccakPreimages,
         "stateGasTracer" => TracerOptions::StateGas,
         "noopTracer" => TracerOptions::Noop,
-        "muxTracer" if depth >= MAX_NESTED_TRACERS => {
-            return Err(format!(
-                "tracerConfig: more than {MAX_NESTED_TRACERS} muxTracers in one another"
-            ));
-        }
         "muxTracer" => {
             let mut tracers = Vec::new();
             for (name, config) in fields()?.iter() {
                 let config = Some(config).filter(|json| *json != "null");
-                tracers.push((name.to_owned(), named(name, config, depth + 1)?));
-            }
-            if tracers.len() > MAX_TRACERS {
-                return Err(format!("tracerConfig: more than {MAX_TRACERS} tracers"));
+                *muxed += 1;
+                super::limit(crate::Limits::tracers).check(*muxed, "tracers")?;
+                tracers.push((name.to_owned(), named(name, config, muxed)?));
             }
             TracerOptions::Mux(tracers)
         }

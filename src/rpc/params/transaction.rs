@@ -19,9 +19,6 @@ use alloy::{
 };
 use std::collections::BTreeMap;
 
-/// The number of blobs in a request. Each fork has a lower limit.
-const MAX_BLOBS: usize = 64;
-
 /// The request of a call. Blobs are not read, because they have no effect, as in geth.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct CallRequest(pub(crate) TransactionRequest);
@@ -141,12 +138,7 @@ fn sidecar(fields: &Fields<'_>) -> Result<Option<BlobTransactionSidecarVariant>,
     let Some(blobs) = fields.get::<Vec<Bytes>>(&["blobs"])? else {
         return Ok(None);
     };
-    if blobs.len() > MAX_BLOBS {
-        return Err(format!(
-            "blobs: {} given, at most {MAX_BLOBS} are allowed",
-            blobs.len()
-        ));
-    }
+    super::limit(crate::Limits::blobs).check(blobs.len(), "blobs")?;
     let blobs = whole_blobs(&blobs)?;
     let commitments: Vec<Bytes48> = fields.get(&["commitments"])?.unwrap_or_default();
     let proofs: Vec<Bytes48> = fields.get(&["cellProofs", "proofs"])?.unwrap_or_default();
@@ -208,9 +200,6 @@ impl Argument for StateOverride {
     }
 }
 
-/// The number of slots that a request may override. Each takes several times its text.
-const SLOTS_MAX: usize = 200_000;
-
 /// Refuses overrides with too many slots.
 pub(super) fn check_slots<'a>(
     overrides: impl IntoIterator<Item = &'a StateOverride>,
@@ -218,12 +207,7 @@ pub(super) fn check_slots<'a>(
     let accounts = overrides.into_iter().flat_map(|accounts| accounts.values());
     let maps = accounts.flat_map(|account| [&account.state, &account.state_diff]);
     let slots: usize = maps.flatten().map(B256HashMap::len).sum();
-    if slots > SLOTS_MAX {
-        return Err(format!(
-            "{slots} storage slots, but a request may override {SLOTS_MAX}"
-        ));
-    }
-    Ok(())
+    Ok(super::limit(crate::Limits::overridden_slots).check(slots, "overridden storage slots")?)
 }
 
 impl Argument for AccountOverride {

@@ -6,28 +6,17 @@
 //!
 //! *Invariant.* No recursive code sees a client's data before [`Types::check`] has limited it.
 
-use super::Argument;
+use super::{Argument, check_values, limit};
+use crate::Limits;
 use alloy::{
     dyn_abi::{Eip712Types, PropertyDef, TypedData},
     sol_types::Eip712Domain,
 };
-use praline_types::parsed_json_bytes;
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-/// The size of the JSON text, bytes.
-const MAX_BYTES: usize = 4 * 1024 * 1024;
-/// The memory of the data as a tree of values, bytes.
-const MAX_PARSED_BYTES: usize = 32 << 20;
-/// The number of types in a message.
-const MAX_TYPES: usize = 64;
 /// The depth of types and array dimensions. JSON text cannot exceed a depth of 128.
 const MAX_DEPTH: usize = 128;
-/// The characters of all names of types and members, counted at each use.
-const MAX_EXPANDED: usize = 256 * 1024;
-/// The characters of the definitions, multiplied by the objects in the message. This product is written and hashed for
-/// a signature.
-const MAX_WORK: usize = 16 * 1024 * 1024;
 
 /// The data as the client wrote it. Unlike in alloy's form, it is never a text in the text.
 #[derive(Deserialize)]
@@ -74,28 +63,24 @@ impl Types {
             }
         }
         let mut known = HashMap::new();
-        let size = self.measure(primary, &mut known)?;
-        if size.expanded > MAX_EXPANDED {
-            return Err(format!(
-                "types: more than {MAX_EXPANDED} characters where each type is written out"
-            ));
-        }
+        let size = self.measure(primary, 0, &mut known)?;
+        limit(Limits::typed_data_type_bytes)
+            .check(size.expanded, "bytes where each type is written out")?;
         let definitions: usize = known
             .keys()
             .filter_map(|name| self.0.get(*name).map(|members| text_len(name, members)))
             .sum();
-        if definitions.saturating_mul(objects) > MAX_WORK {
-            return Err(format!(
-                "message: {objects} objects are too many for types of {definitions} characters"
-            ));
-        }
-        Ok(())
+        // A signature writes and hashes the definitions for each object.
+        let hashed = definitions.saturating_mul(objects);
+        Ok(limit(Limits::typed_data_hashed_bytes)
+            .check(hashed, "bytes of definitions for all objects")?)
     }
 
     /// Returns the size of one use of a type. Each type is measured once; `None` in `known` marks one in progress.
     fn measure<'a>(
         &'a self,
         name: &'a str,
+        level: usize,
         known: &mut HashMap<&'a str, Option<Size>>,
     ) -> Result<Size, String> {
         let Some(members) = self.0.get(name) else {
@@ -106,9 +91,10 @@ impl Types {
             Some(None) => return Err(format!("types: circular dependency: {}", brief(name))),
             None => {}
         }
-        // The limit also bounds the recursion.
-        if known.len() >= MAX_TYPES {
-            return Err(format!("types: more than {MAX_TYPES} in one message"));
+        limit(Limits::typed_data_types).check(known.len() + 1, "types in one message")?;
+        let too_deep = || Err(format!("types: more than {MAX_DEPTH} in one another"));
+        if level > MAX_DEPTH {
+            return too_deep();
         }
         known.insert(name, None);
         let mut size = Size {
@@ -120,12 +106,12 @@ impl Types {
                 Some((root, rest)) => (root, 1 + rest.matches('[').count()),
                 None => (member.kind.as_str(), 0),
             };
-            let inner = self.measure(root, known)?;
+            let inner = self.measure(root, level + 1, known)?;
             size.depth = size.depth.max(1 + dimensions + inner.depth);
             size.expanded = size.expanded.saturating_add(inner.expanded);
         }
         if size.depth > MAX_DEPTH {
-            return Err(format!("types: more than {MAX_DEPTH} in one another"));
+            return too_deep();
         }
         known.insert(name, Some(size));
         Ok(size)
@@ -151,12 +137,7 @@ impl Argument for TypedData {
         if !json.trim_start().starts_with('{') {
             return Err(EXPECTED.to_owned());
         }
-        if json.len() > MAX_BYTES {
-            return Err(format!("typed data of more than {MAX_BYTES} bytes"));
-        }
-        if parsed_json_bytes(json.as_bytes()) > MAX_PARSED_BYTES {
-            return Err("typed data with too many values".to_owned());
-        }
+        check_values(json, limit(Limits::typed_data_bytes), "typed data")?;
         let written: Written = serde_json::from_str(json).map_err(|_| EXPECTED.to_owned())?;
         let objects = json.matches('{').count();
         written.types.check(&written.primary_type, objects)?;

@@ -2,7 +2,7 @@
 //!
 //! *Safety.* A backup contains the whole chain and reads all of the disk. So it needs the authority to administer the
 //! cluster (see [`Policy`](super::super::access::Policy)). Web pages get none: a request whose `Host` may be a rebound
-//! name is refused. Two backups may run concurrently, and a client that does not read is disconnected.
+//! name is refused. Few backups may run concurrently, and a client that does not read is disconnected.
 //!
 //! *Invariant.* Memory holds a few chunks of at most 1 MiB, independent of the chain's size and the client's speed.
 
@@ -81,7 +81,8 @@ pub(super) async fn respond(
         return Err((StatusCode::FORBIDDEN, sentence.to_owned()));
     }
     let Ok(permit) = Arc::clone(&shared.backups).try_acquire_owned() else {
-        let sentence = "Other backups of this node are running; try again later.";
+        let sentence =
+            "Other backups of this node are running (`server.backups_max`); try again later.";
         return Err((StatusCode::SERVICE_UNAVAILABLE, sentence.to_owned()));
     };
     let context = shared.dispatcher.context();

@@ -78,8 +78,9 @@ async fn blobs(call: &Call, id: &str, query: &str) -> Result<Json, Refusal> {
         write_blobs(o.key("data"), &block, wanted.as_deref());
     });
     if json.as_bytes().len() > limit {
-        let sentence =
-            format!("the blobs take more than {limit} bytes; name some in `versioned_hashes`");
+        let sentence = format!(
+            "the blobs take more than {limit} bytes (`server.response_bytes_max`); name some in `versioned_hashes`"
+        );
         return Err((StatusCode::PAYLOAD_TOO_LARGE, sentence));
     }
     Ok(json)

@@ -219,6 +219,7 @@ fn refusal(
 
 impl From<Refusal> for Response<Parts> {
     fn from(Refusal { status, sentence }: Refusal) -> Self {
+        let sentence = praline_chain::tokens::hide(&sentence);
         plain(status, format!("{sentence}\n").into(), Some(TEXT))
     }
 }

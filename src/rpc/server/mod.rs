@@ -54,8 +54,8 @@ const STOP_GRACE: Duration = Duration::from_millis(500);
 const WRITES_GRACE: Duration = Duration::from_secs(5);
 /// The interval at which filters take events without requests.
 const FILTER_TICK: Duration = Duration::from_millis(200);
-/// The size of a request's head (geth and Go: 1 MiB; hyper needs at least 8 KiB).
-const MAX_HEAD_BYTES: usize = 64 * 1024;
+/// The least limit on a request's head that hyper takes, bytes.
+const HEAD_BYTES_MIN: usize = 8 << 10;
 
 /// A running server. It stops when it is dropped.
 #[derive(Debug)]
@@ -336,7 +336,7 @@ where
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())
         .header_read_timeout(limits.idle)
-        .max_buf_size(MAX_HEAD_BYTES)
+        .max_buf_size(limits.head_bytes.max(HEAD_BYTES_MIN))
         .serve_connection(TokioIo::new(stream), service)
         .with_upgrades();
     tokio::pin!(connection);

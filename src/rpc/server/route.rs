@@ -84,6 +84,7 @@ impl From<BranchesError> for Refusal {
     fn from(error: BranchesError) -> Self {
         let status = match error {
             BranchesError::Unknown(_) | BranchesError::NoServer => StatusCode::NOT_FOUND,
+            BranchesError::TooMany(_) => StatusCode::CONFLICT,
             _ => StatusCode::SERVICE_UNAVAILABLE,
         };
         let sentence = error.to_string();

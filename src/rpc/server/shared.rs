@@ -14,8 +14,6 @@ use tokio::{
 pub(super) const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 /// The time in which an evicted connection should end. After it, the next one is evicted.
 pub(super) const EVICTION_TIME: Duration = Duration::from_secs(1);
-/// The number of concurrent backups.
-const BACKUPS_MAX: usize = 2;
 
 /// Determines from the addresses of both ends whether a client is on this machine.
 pub(crate) type IsLocal = fn(SocketAddr, Option<SocketAddr>) -> bool;
@@ -65,7 +63,7 @@ impl Shared {
             local_idle: ConnectionLimiter::default(),
             remote_idle: ConnectionLimiter::default(),
             remote_permits: Arc::new(Semaphore::new((context.limits.connections / 2).max(1))),
-            backups: Arc::new(Semaphore::new(BACKUPS_MAX)),
+            backups: Arc::new(Semaphore::new(context.limits.backups)),
         })
     }
 

@@ -187,7 +187,7 @@ eth_estimateGas | [{}, FAR] | -32000 header not found
 eth_createAccessList | [{}, FAR] | -32000 header not found
 eth_simulateV1 | [{"blockStateCalls": [{}]}, FAR] | -32000 header not found
 eth_simulateV1 | [{"blockStateCalls": []}] | -32602 empty input
-eth_simulateV1 | [{"blockStateCalls": [{"blockOverrides": {"number": "0x101"}}]}] | -38026 too many blocks
+eth_simulateV1 | [{"blockStateCalls": [{"blockOverrides": {"number": "0x101"}}]}] | -38026 too many blocks: the limit is 256 (`server.simulated_blocks_max`)
 eth_simulateV1 | [{"blockStateCalls": [{"blockOverrides": {"number": "0x0"}}]}] | -38020 block numbers must be in order
 eth_simulateV1 | [{"blockStateCalls": [{"blockOverrides": {"time": "0x0"}}]}] | -38021 block timestamps must be in order
 eth_simulateV1 | [{"blockStateCalls": [{"calls": [{"value": "0x1"}]}]}] | -38014 err: insufficient funds

@@ -192,7 +192,7 @@ async fn nested_lists_share_their_room() {
         let answer: Value = serde_json::from_str(&servers.post(1, &call).await).unwrap();
         let message = answer["error"]["message"].as_str().unwrap_or_default();
         assert_eq!(
-            message.contains("hardly any content"),
+            message.contains("`server.list_bytes_max`"),
             is_refused,
             "{count}: {message}"
         );

@@ -356,7 +356,7 @@ async fn a_trace_ends_at_its_timeout() {
     let call = json!([{"to": EMPTY_ACCOUNT, "gas": "0x2faf080"}, "latest", {"timeout": "1ms"}]);
     assert_eq!(
         servers.error(1, "debug_traceCall", call).await,
-        (-32000, "execution timeout".to_owned())
+        (-32000, "execution timeout; the limit is the option `timeout`, or `server.trace_transaction_seconds`".to_owned())
     );
 }
 

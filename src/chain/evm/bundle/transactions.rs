@@ -6,7 +6,6 @@ use crate::{
     evm::{
         call::{
             CallContext, CallError,
-            executor::MEMORY_LIMIT_BYTES,
             halt::{LastStep, halt_message},
             reason::{revert_bytes, revert_reason},
             request::{Limits, refusal},
@@ -70,7 +69,7 @@ pub fn call_bundle(
 ) -> Result<BundleResult, TraceError> {
     let mut environment = block_environment(context.spec, context.chain_id, context.header);
     let memory = &mut environment.cfg_env.memory_limit;
-    *memory = MEMORY_LIMIT_BYTES.min(*memory);
+    *memory = (context.cancel.limits().call_memory_bytes.value as u64).min(*memory);
     let author = environment.block_env.beneficiary;
     let base_fee = environment.block_env.basefee;
     let bounds = Limits {

@@ -5,9 +5,6 @@ use alloy::rpc::types::{AccessList, TransactionRequest, state::StateOverride};
 use revm::context::result::ExecutionResult;
 use revm_inspectors::access_list::AccessListInspector;
 
-/// Runs after which the list is returned as it is. A list changes the gas costs, so each run may take another path.
-const RUNS_MAX: usize = 16;
-
 /// Returns a call's access list, the gas used with it, and the error if the call failed.
 ///
 /// Repeats the call until a run with the list accesses exactly what is in the list. The sender, the called contract and
@@ -29,7 +26,7 @@ pub fn create_access_list(
         executor.transaction.access_list = before.clone();
         let (result, found) = executor.inspect(gas, AccessListInspector::new(before.clone()))?;
         runs += 1;
-        if found.access_list() == before || runs == RUNS_MAX {
+        if found.access_list() == before || runs == context.cancel.limits().access_list_runs.value {
             let gas_used = result.gas().tx_gas_used();
             let error = match &result {
                 ExecutionResult::Success { .. } => None,

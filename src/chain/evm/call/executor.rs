@@ -7,7 +7,7 @@ use super::{
         console::{self, ConsoleRecorder},
         database::StateDatabase,
         ecrecover::{self, Signatures},
-        environment::call_environment,
+        environment::{call_environment, check_memory},
     },
     CallContext, CallError,
     halt::{LastStep, halt_message, needs_last_step},
@@ -16,7 +16,7 @@ use super::{
     reason::revert_reason,
     request::{self, Limits},
 };
-use crate::{l2::Family, transaction::fill};
+use crate::{limits::NodeLimits, spec::ChainSpec, transaction::fill};
 use alloy::{
     eips::eip4844::DATA_GAS_PER_BLOB,
     primitives::{Address, U256},
@@ -38,9 +38,6 @@ use revm::{
     state::AccountInfo,
 };
 
-/// The memory limit of one call, bytes: ten times what 50 million gas can pay for. A call with more runs out of gas.
-pub(in crate::evm) const MEMORY_LIMIT_BYTES: u64 = 64 << 20;
-
 type CallEvm<'a, I> = EthEvm<StateDatabase<'a>, I, PrecompilesMap>;
 
 /// The executor of one request, whose runs differ only in their gas.
@@ -49,7 +46,8 @@ pub(in crate::evm) struct CallExecutor<'a> {
     database: StateDatabase<'a>,
     moved_precompiles: MovedPrecompiles,
     signatures: Signatures,
-    family: Family,
+    spec: &'a ChainSpec,
+    limits: &'a NodeLimits,
     /// The sender's own balance, if each run credits the sender with the fee.
     own_balance: Option<U256>,
     /// The gas of the last run, if that may have called the console.
@@ -82,7 +80,12 @@ impl<'a> CallExecutor<'a> {
         let mut transaction = request::transaction(request, context.chain_id)?;
         let signed = request.authorization_list.as_deref();
         ecrecover::impersonate_authorities(&mut transaction, signed, context.signatures);
-        let mut environment = call_environment(context.spec, context.chain_id, context.header);
+        let mut environment = call_environment(
+            context.spec,
+            context.chain_id,
+            context.header,
+            context.cancel.limits(),
+        );
         environment.cfg_env.disable_nonce_check = true;
         let spec = environment.cfg_env.spec;
         let mut moved_precompiles = MovedPrecompiles::new();
@@ -97,7 +100,8 @@ impl<'a> CallExecutor<'a> {
             database,
             moved_precompiles,
             signatures: context.signatures.clone(),
-            family: context.spec.forks.family,
+            spec: context.spec,
+            limits: context.cancel.limits(),
             own_balance: None,
             console_run: None,
             cut_to: (request.gas > Some(context.gas_cap)).then_some(context.gas_cap),
@@ -297,15 +301,15 @@ impl<'a> CallExecutor<'a> {
             let spec = self.environment.cfg_env.spec;
             builder = builder.precompiles(overrides::precompiles(spec, &self.moved_precompiles));
         }
-        let mut evm = prepare(self.family.prepare(builder.build()));
+        let mut evm = prepare(self.spec.forks.family.prepare(builder.build()));
         ecrecover::impersonate(evm.precompiles_mut(), &self.signatures);
         let outcome = evm.transact_raw(transaction);
         let evm = evm.into_inner();
         self.database = evm.ctx.journaled_state.database;
-        match outcome {
-            Ok(outcome) => Ok((outcome, evm.inspector)),
-            Err(error) => Err(self.error(error)),
-        }
+        let outcome = outcome.map_err(|error| self.error(error))?;
+        check_memory(&outcome.result, self.spec, self.limits)
+            .map_err(|it| CallError::Halted(it.into()))?;
+        Ok((outcome, evm.inspector))
     }
 
     /// Converts the result of a failed run with `gas` to the client's error.

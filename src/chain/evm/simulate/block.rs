@@ -178,7 +178,12 @@ impl Simulation<'_> {
 
     fn environment(&self, header: &Header, blob_base_fee: Option<U256>) -> EvmEnv<SpecId> {
         let context = &self.context;
-        let mut environment = call_environment(context.spec, context.chain_id, header);
+        let mut environment = call_environment(
+            context.spec,
+            context.chain_id,
+            header,
+            context.cancel.limits(),
+        );
         let EvmEnv { cfg_env, block_env } = &mut environment;
         // `precheck` checks nonces and fees by geth's rules.
         cfg_env.disable_nonce_check = !self.request.validation;

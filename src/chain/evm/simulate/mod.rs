@@ -38,7 +38,7 @@ use alloy::{
 
 pub use precheck::Violation;
 
-/// The most blocks of one simulation, counting those that fill gaps (geth's `maxSimulateBlocks`).
+/// The default limit on the blocks of one simulation, counting those that fill gaps (geth's `maxSimulateBlocks`).
 pub const MAX_BLOCKS: u64 = 256;
 
 /// The blocks to simulate, with options.
@@ -170,9 +170,9 @@ pub enum SimulateError {
     /// The request has no blocks.
     #[error("empty input")]
     EmptyInput,
-    /// The request needs more than [`MAX_BLOCKS`] blocks.
-    #[error("too many blocks")]
-    TooManyBlocks,
+    /// The request needs more blocks than the limit.
+    #[error("too many blocks: the limit is {0}")]
+    TooManyBlocks(crate::limits::Limit),
     /// A block's number is not above that of the previous block.
     #[error("block numbers must be in order: {number} <= {previous}")]
     BlockNumberOrder {
@@ -213,7 +213,7 @@ pub enum SimulateError {
     },
     /// The calls before this one have used the gas of the request.
     #[error(
-        "err: {violation} (supplied gas {gas}): the calls of a request have {cap} gas together; raise `--call-gas-limit`"
+        "the calls of a request have {cap} gas together, and the {gas} that are left do not pay for the next one; raise `--call-gas-limit`"
     )]
     GasCapReached {
         /// The violated rule.
@@ -240,7 +240,11 @@ pub fn simulate(
     context: SimulateContext<'_>,
     request: &SimulateRequest,
 ) -> Result<Vec<SimulatedBlock>, SimulateError> {
-    let planned = plan::plan(context.base, &request.blocks)?;
+    let planned = plan::plan(
+        context.base,
+        &request.blocks,
+        context.cancel.limits().simulated_blocks,
+    )?;
     let mut gas_cap = context.first_gas_cap.min(context.gas_cap);
     loop {
         let mut simulation = Simulation {

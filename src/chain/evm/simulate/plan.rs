@@ -1,6 +1,7 @@
 //! Plans the simulated blocks: checks the order of numbers and timestamps, and fills gaps (geth's `sanitizeChain`).
 
-use super::{BlockStateCalls, HeaderOverrides, MAX_BLOCKS, SimulateError};
+use super::{BlockStateCalls, HeaderOverrides, SimulateError};
+use crate::limits::Limit;
 use alloy::{consensus::Header, primitives::U256};
 use std::borrow::Cow;
 
@@ -19,17 +20,18 @@ pub(super) struct Planned<'a> {
 pub(super) fn plan<'a>(
     base: &Header,
     blocks: &'a [BlockStateCalls],
+    limit: Limit,
 ) -> Result<Vec<Planned<'a>>, SimulateError> {
     if blocks.is_empty() {
         return Err(SimulateError::EmptyInput);
     }
-    if blocks.len() as u64 > MAX_BLOCKS {
-        return Err(SimulateError::TooManyBlocks);
+    if blocks.len() > limit.value {
+        return Err(SimulateError::TooManyBlocks(limit));
     }
     let mut planned = Vec::with_capacity(blocks.len());
     let (mut number, mut timestamp) = (base.number, base.timestamp);
     for wanted in blocks {
-        let next = number_of(&wanted.block, number, base.number)?;
+        let next = number_of(&wanted.block, number, base.number, limit)?;
         for empty in number + 1..next {
             timestamp = later(timestamp)?;
             planned.push(Planned {
@@ -59,17 +61,22 @@ pub(super) fn plan<'a>(
 }
 
 /// Returns the number of a block whose predecessor has the number `previous`.
-fn number_of(block: &HeaderOverrides, previous: u64, base: u64) -> Result<u64, SimulateError> {
+fn number_of(
+    block: &HeaderOverrides,
+    previous: u64,
+    base: u64,
+    limit: Limit,
+) -> Result<u64, SimulateError> {
     let number = block
         .number
         .unwrap_or_else(|| U256::from(previous) + U256::ONE);
     if number <= U256::from(previous) {
         return Err(SimulateError::BlockNumberOrder { number, previous });
     }
-    if number - U256::from(base) > U256::from(MAX_BLOCKS) {
-        return Err(SimulateError::TooManyBlocks);
+    if number - U256::from(base) > U256::from(limit.value) {
+        return Err(SimulateError::TooManyBlocks(limit));
     }
-    u64::try_from(number).map_err(|_| SimulateError::TooManyBlocks)
+    u64::try_from(number).map_err(|_| SimulateError::TooManyBlocks(limit))
 }
 
 /// Returns the timestamp of the next slot.

@@ -1,9 +1,6 @@
 //! Limits the time and the size of a trace.
 
-use super::{
-    super::{database::StateDatabase, time_limit::JOURNAL_MAX},
-    TraceError,
-};
+use super::{super::database::StateDatabase, TraceError};
 use crate::cancel::CancelFlag;
 use alloy::primitives::{Address, Bytes, Log, U256};
 use praline_types::{ByteBudget, Reservation};
@@ -269,8 +266,6 @@ impl<T: RecordedSize> LimitedInspector<'_, T> {
                 let reads_clock = is_call || self.steps.is_multiple_of(STEPS_PER_CHECK);
                 if reads_clock && self.limits.stopwatch.is_over() {
                     self.stopped = Some(LimitReached::Timeout);
-                } else if context.journal_ref().journal().len() > JOURNAL_MAX {
-                    self.stopped = Some(LimitReached::TooLarge);
                 }
             }
         }

@@ -81,11 +81,13 @@ pub enum TraceError {
     #[error("cannot use diffMode with includeEmpty")]
     EmptyInDiff,
     /// The trace exceeds its time limit.
-    #[error("execution timeout")]
+    #[error(
+        "execution timeout; the limit is the option `timeout`, or `server.trace_transaction_seconds`"
+    )]
     Timeout,
     /// The trace exceeds its size limit.
     #[error(
-        "trace too large: more than {limit} bytes; ask for less with `limit`, `disableStack` and `disableStorage`, or use a tracer"
+        "trace too large: more than {limit} bytes (`server.response_bytes_max`); ask for less with `limit`, `disableStack` and `disableStorage`, or use a tracer"
     )]
     TooLarge {
         /// The limit, bytes.
@@ -93,7 +95,7 @@ pub enum TraceError {
     },
     /// The calls or transactions of a request together read or write too many accounts and slots.
     #[error(
-        "the accounts and slots of this request take more than {limit} bytes; run fewer calls at once, or raise `response_bytes_max`"
+        "the accounts and slots of this request take more than {limit} bytes; run fewer calls at once, or raise `server.response_bytes_max`"
     )]
     TooMuchState {
         /// The limit, bytes.

@@ -68,14 +68,14 @@ fn bad_options_are_named() {
     ] {
         assert_eq!(TraceConfig::read(json).unwrap_err(), problem, "{json}");
     }
-    let nested = r#"{"muxTracer": "#.repeat(6);
+    let nested = r#"{"muxTracer": "#.repeat(65);
     let deep = format!(
         r#"{{"tracer": "muxTracer", "tracerConfig": {nested}{{}}{}}}"#,
-        "}".repeat(6)
+        "}".repeat(65)
     );
     assert_eq!(
         TraceConfig::read(&deep).unwrap_err(),
-        "tracerConfig: more than 4 muxTracers in one another"
+        "too many tracers: 65, and the limit is 64 (`server.tracers_max`)"
     );
     assert_eq!(
         TraceKinds::read(r#"["all"]"#).unwrap_err(),

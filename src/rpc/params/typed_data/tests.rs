@@ -50,7 +50,7 @@ fn types_that_would_grow_without_bound_are_refused() {
         json!({"T0": [{"name": "a", "type": format!("uint8{}", "[]".repeat(40_000))}]});
     assert!(refusal(&dimensions, &json!({"a": []})).contains("in one another"));
     let deep = refusal(&chain(20_000, &["a"]), &json!({}));
-    assert!(deep.contains("more than 64"), "{deep}");
+    assert!(deep.contains("the limit is 64"), "{deep}");
     let doubling = refusal(&chain(40, &["a", "b"]), &json!({}));
     assert!(doubling.contains("written out"), "{doubling}");
     let tuples = json!({"T0": [{"name": "a", "type": "(".repeat(100_000)}]});

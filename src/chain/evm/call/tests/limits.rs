@@ -29,6 +29,7 @@ fn console_lines_of_a_call_are_bounded_in_bytes() {
     let lines = said(60_000, true);
     assert_eq!(lines[0].len(), 60_000);
     assert!(lines.len() < 20, "{} lines of 60 kB", lines.len());
+    assert!(lines[lines.len() - 1].contains("the rest is not printed"));
     let lines = said(70_000, true);
     assert!(lines[0].contains("70068 bytes are not printed"));
     assert!(lines.iter().all(|line| line.len() < 100));
@@ -145,6 +146,15 @@ fn memory_has_a_limit() {
         min_gas_price: 0,
         gas_cap: u64::MAX,
         cancel: &NEVER_CANCELLED,
+    };
+    assert_eq!(
+        message(call(&context, &to_contract(), None, None)),
+        "too many bytes of EVM memory: the limit is 67108864 (`server.call_memory_bytes_max`)"
+    );
+    // With this gas no node would give it the memory.
+    let context = CallContext {
+        gas_cap: 50_000_000,
+        ..context
     };
     assert_eq!(
         message(call(&context, &to_contract(), None, None)),

@@ -163,11 +163,17 @@ fn blocks_must_be_in_order_and_few() {
             .to_string()
     };
     assert_eq!(told(vec![]), "empty input");
-    assert_eq!(told(vec![at(Some(257), None)]), "too many blocks");
-    assert_eq!(told(vec![at(None, None); 257]), "too many blocks");
+    assert_eq!(
+        told(vec![at(Some(257), None)]),
+        "too many blocks: the limit is 256 (`server.simulated_blocks_max`)"
+    );
+    assert_eq!(
+        told(vec![at(None, None); 257]),
+        "too many blocks: the limit is 256 (`server.simulated_blocks_max`)"
+    );
     assert_eq!(
         told(vec![at(Some(256), None), at(None, None)]),
-        "too many blocks"
+        "too many blocks: the limit is 256 (`server.simulated_blocks_max`)"
     );
     let order = "block numbers must be in order: ";
     assert_eq!(told(vec![at(Some(0), None)]), format!("{order}0 <= 0"));

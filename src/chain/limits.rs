@@ -1,0 +1,148 @@
+//! Defines the limits of calls, and of what a leader admits. The server's table of limits ends with these rows.
+//!
+//! *Invariant.* No entry of the log is checked against them, so members with other values have the same chain.
+
+use crate::Rejection;
+use std::fmt;
+
+/// Passes rows to a macro, and these behind them, in the form of the server's table.
+#[macro_export]
+#[doc(hidden)]
+macro_rules! node_limits {
+    ($then:ident { $($rows:tt)* }) => {
+        $then! {
+            $($rows)*
+            /// Accounts and slots that one call fetches from the live network of a fork.
+            fork_facts: usize, fork_facts_max: NonZeroU32 = $crate::facts::REQUEST_FACTS_MAX as u64, [1, 1, 5];
+            /// Blocks of `eth_simulateV1`, with those that fill gaps. As in geth, the code is -38026.
+            simulated_blocks: usize, simulated_blocks_max: NonZeroU32 = $crate::evm::simulate::MAX_BLOCKS, [1, 1, 1];
+            /// Runs for an access list. If it still changes, the last list is the answer.
+            access_list_runs: usize, access_list_runs_max: NonZeroU32 = 16, [1, 1, 1];
+            /// Bytes of EVM memory in a call or a simulation.
+            call_memory_bytes: usize, call_memory_bytes_max: NonZeroU32 = 64 << 20, [1, 1, 1];
+            /// Bytes of EVM memory in a transaction, unless `--memory-limit` makes it a rule of the chain.
+            transaction_memory_bytes: usize, transaction_memory_bytes_max: NonZeroU32 = 256 << 20, [1, 1, 1];
+            /// Changes of values in a call or a transaction. Each takes about 100 bytes until the end.
+            changes: usize, changes_max: NonZeroU32 = 2 << 20, [1, 1, 1];
+            /// Bytes of a transaction's logs. A block with more takes no further transaction.
+            log_bytes: usize, log_bytes_max: NonZeroU32 = 64 << 20, [1, 1, 1];
+            /// Gas for one call of MODEXP, BLAKE2F, a pairing or an MSM in a transaction. No time limit interrupts these.
+            precompile_gas: usize, precompile_gas_max: NonZeroU64 = 1_000_000_000, [1, 1, 1];
+            /// Transactions in the pool.
+            pool_transactions: usize, pool_transactions_max: NonZeroU32 = $crate::pool::MAX_TRANSACTIONS as u64, [1, 1, 1];
+            /// Bytes of the transactions in the pool.
+            pool_bytes: usize, pool_bytes_max: NonZeroU32 = 256 << 20, [1, 1, 1];
+            /// Bytes of the pools in all snapshots.
+            snapshot_pool_bytes: usize, snapshot_pool_bytes_max: NonZeroU32 = 256 << 20, [1, 1, 1];
+            /// Blocks that one reorg replaces.
+            reorg_blocks: usize, reorg_blocks_max: NonZeroU32 = $crate::REORG_DEPTH_MAX, [1, 1, 1];
+            /// Accounts that were added with their keys.
+            added_accounts: usize, added_accounts_max: NonZeroU32 = $crate::keyring::ADDED_MAX as u64, [1, 1, 1];
+            /// Impersonated signatures.
+            signatures: usize, signatures_max: NonZeroU32 = 65_536, [1, 1, 1];
+            /// Tokens.
+            tokens: usize, tokens_max: NonZeroU32 = $crate::tokens::TOKENS_MAX as u64, [1, 1, 1];
+            /// Keys of `cluster_push`.
+            kv_entries: usize, kv_entries_max: NonZeroU32 = $crate::kv::KV_ENTRIES_MAX as u64, [1, 1, 1];
+            /// Bytes of one such key and its value.
+            kv_entry_bytes: usize, kv_entry_bytes_max: NonZeroU32 = $crate::kv::KV_ENTRY_BYTES_MAX as u64, [1, 1, 1];
+            /// Bytes of all of them.
+            kv_bytes: usize, kv_bytes_max: NonZeroU32 = $crate::kv::KV_BYTES_MAX as u64, [1, 1, 1];
+        }
+    };
+}
+
+macro_rules! define {
+    ($($(#[doc = $doc:literal])+ $field:ident: $_type:ty, $key:ident: $_key_type:ty = $default:expr, $_parts:expr;)*) => {
+        /// The limits that a node sets alone.
+        #[derive(Clone, Debug, PartialEq, Eq)]
+        pub struct NodeLimits {
+            $($(#[doc = $doc])+ pub $field: Limit,)*
+        }
+
+        /// The limits without a config.
+        pub static DEFAULT: NodeLimits = NodeLimits {
+            $($field: Limit::new(stringify!($key), $default, 1),)*
+        };
+    };
+}
+node_limits!(define {});
+
+impl Default for NodeLimits {
+    fn default() -> Self {
+        DEFAULT.clone()
+    }
+}
+
+/// A limit for one group of callers. It is shown with its key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Limit {
+    /// The most that is allowed.
+    pub value: usize,
+    /// The key in the config's section `[server]`.
+    pub key: &'static str,
+    /// The number by which the key's value was divided.
+    pub parts: u64,
+}
+
+impl Limit {
+    /// The value for an exempt group: the most that a semaphore counts.
+    pub const NONE: usize = usize::MAX >> 3;
+
+    /// Creates one of `parts` parts of a key's value; 0 parts: no limit.
+    pub const fn new(key: &'static str, whole: u64, parts: u64) -> Self {
+        let value = if parts == 0 {
+            Self::NONE
+        } else if whole.div_ceil(parts) > usize::MAX as u64 {
+            usize::MAX
+        } else {
+            whole.div_ceil(parts) as usize
+        };
+        Self { value, key, parts }
+    }
+
+    /// Refuses more of `what` than the limit.
+    pub fn check(self, count: usize, what: &str) -> Result<(), Exceeded> {
+        if count <= self.value {
+            return Ok(());
+        }
+        Err(Exceeded(format!(
+            "too many {what}: {count}, and the limit is {self}"
+        )))
+    }
+
+    /// Returns the refusal of work that has reached the limit, so that its whole need is unknown.
+    pub fn reached(self, what: &str) -> Exceeded {
+        Exceeded(format!("too many {what}: the limit is {self}"))
+    }
+}
+
+impl fmt::Display for Limit {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { value, key, parts } = self;
+        match parts {
+            0 | 1 => write!(out, "{value} (`server.{key}`)"),
+            _ => write!(
+                out,
+                "{value} (1/{parts} of `server.{key}` for this kind of client)"
+            ),
+        }
+    }
+}
+
+/// A refusal that names a limit and its key.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct Exceeded(String);
+
+impl From<Exceeded> for String {
+    fn from(exceeded: Exceeded) -> Self {
+        exceeded.0
+    }
+}
+
+impl From<Exceeded> for Rejection {
+    fn from(exceeded: Exceeded) -> Self {
+        Self::InvalidValue(exceeded.0)
+    }
+}
