@@ -162,6 +162,10 @@ impl State {
         };
         match key {
             FactKey::Account(address) => !known.index.accounts.contains_key(address),
+            // An older block needs the value that a later one has overwritten unread.
+            FactKey::Slot(address, slot) if is_ring(*address) => {
+                known.slot(*address, *slot, true).is_none()
+            }
             FactKey::Slot(address, slot) => {
                 let key = hashed_address(address);
                 self.known_slot(&key, &hashed_slot(*slot), *address, *slot)

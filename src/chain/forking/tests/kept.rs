@@ -79,3 +79,17 @@ fn old_states_have_their_roots_in_any_order_of_reads() {
         }
     }
 }
+
+#[test]
+fn a_slot_that_a_block_has_overwritten_unread_can_still_be_fetched() {
+    let live = live().chain;
+    let mut node = TestNode::new(spec(Hardfork::LATEST));
+    fork(&mut node, &live);
+    for _ in 0..2 {
+        mine(&mut node, &live, &[]);
+    }
+    let key = FactKey::Slot(HISTORY_STORAGE_ADDRESS, U256::from(1));
+    assert!(node.chain.state().lacks(&key));
+    add_facts(&mut node, &live, &[key]);
+    assert!(!node.chain.state().lacks(&key));
+}
