@@ -4,22 +4,33 @@
 #   scripts/bench.sh [--quick] [--rounds N] [--targets anvil,single,three,…] [--data FOLDER]
 #   scripts/bench.sh --fork [--target 'NAME=COMMAND']…    forks of a live network that is 50 ms away
 #   scripts/bench.sh --branches [ROUNDS]                  a vitest suite with a clean chain for each test
+#   scripts/bench.sh --growth [--quick] [SCENE…]          the cost of requests at ten times the size; fails above its floors
 #
 # Needs Rust, Node and npm; anvil and Hardhat come from npm, pinned by lock files. With strace it also measures a slow disk. No
 # other load should run on the machine meanwhile. All traffic stays on the loopback interface.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
+# Builds the program for the benchmarks in JavaScript, unless PRALINE names one.
+program() {
+    if [[ -z "${PRALINE:-}" ]]; then
+        cargo build --locked --release
+        export PRALINE="${CARGO_TARGET_DIR:-$PWD/target}/release/praline"
+    fi
+}
+
+if [[ "${1:-}" == --growth ]]; then
+    shift
+    program
+    exec node benches/growth/main.mjs "$@"
+fi
 for project in tests/clients tests/projects/hardhat2; do
   npm ci --prefix "$project" --ignore-scripts --no-audit --no-fund >&2
 done
 if [[ "${1:-}" == --branches ]]; then
     shift
     npm ci --prefix tests/recipes --ignore-scripts --no-audit --no-fund >&2
-    if [[ -z "${PRALINE:-}" ]]; then
-        cargo build --locked --release
-        export PRALINE="${CARGO_TARGET_DIR:-$PWD/target}/release/praline"
-    fi
+    program
     node tests/recipes/bench/cost.mjs
     exec node tests/recipes/bench/run.mjs "$@"
 fi
