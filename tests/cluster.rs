@@ -72,6 +72,8 @@ mod namespaces;
 mod node_bindings;
 #[path = "cluster/properties.rs"]
 mod properties;
+#[path = "cluster/ranges.rs"]
+mod ranges;
 #[path = "cluster/readme.rs"]
 mod readme;
 #[path = "cluster/replay.rs"]

@@ -100,6 +100,7 @@ impl Like {
                 defaults: &[
                     ("server.errors", "hardhat"),
                     ("server.throw_on_transaction_failures", "true"),
+                    ("server.real_blocks_max", "256"),
                     ("chain.gas_limit", "60000000"),
                     (
                         "chain.coinbase",

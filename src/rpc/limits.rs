@@ -81,6 +81,8 @@ macro_rules! table {
             dump_blocks: usize, dump_blocks_max: NonZeroU32 = 20_000, [0, 1, 1];
             /// Snapshots (`evm_snapshot`) that no revert has removed yet.
             snapshots: usize, snapshots_max: NonZeroU32 = 65_536, [1, 4, 4];
+            /// Blocks of one `anvil_mine` that are built one by one, up to the default. More become a range of empty blocks.
+            real_blocks: u64, real_blocks_max: NonZeroU32 = 1 << 20, [1, 1, 1];
             /// Seconds for a call or a search, and for all traces of a request. No call of a batch begins later.
             run: Duration, run_seconds: NonZeroU32 = 120, [1, 1, 1];
             /// Seconds for a transaction's trace without a `timeout`.

@@ -11,7 +11,7 @@ use alloy::{
     eips::{BlockId, BlockNumberOrTag},
     primitives::{Bloom, Log},
 };
-use praline_chain::{block::BlockRecord, view::View};
+use praline_chain::{archive::Order, block::BlockRecord, history::History as _, view::View};
 use praline_types::{ByteBudget, Reservation};
 use std::sync::Arc;
 
@@ -153,7 +153,12 @@ impl Search {
         if last == to {
             return Ok(Step::Done(self.finish()));
         }
-        self.range = Range::Numbers(last + 1, to);
+        // A range of empty blocks may follow, or a gap that a dump has left.
+        let next = self
+            .view
+            .archive()
+            .nearest_block(last + 1, Order::Ascending)?;
+        self.range = Range::Numbers(next.map_or(to, |next| next.min(to)), to);
         self.pause()
     }
 

@@ -49,6 +49,15 @@ impl Plan {
         }
     }
 
+    /// Returns the number of built blocks in an entry. A range may follow each block.
+    fn blocks_per_entry(&self) -> u64 {
+        if self.has_ranges {
+            1
+        } else {
+            BLOCKS_PER_ENTRY_MAX
+        }
+    }
+
     /// Returns the least number of seconds between two blocks.
     fn step(&self, chain: &Chain) -> u64 {
         let fixed = chain.settings().block_timestamp_interval;
@@ -179,11 +188,7 @@ impl Producer {
             if let Err(rejection) = self.log.check_room() {
                 return refuse(submission, rejection);
             }
-            let count = left.min(if plan.has_ranges {
-                1
-            } else {
-                BLOCKS_PER_ENTRY_MAX
-            });
+            let count = left.min(plan.blocks_per_entry());
             let is_empty = self.tip_chain().is_none_or(|chain| chain.pool().is_empty());
             let is_long = count > 1 || !is_empty;
             let mut missing = Vec::new();

@@ -14,7 +14,7 @@ use crate::{
 use alloy::primitives::{Address, B256, Bytes, U256, keccak256};
 use praline_chain::{
     Chain,
-    command::{Cheat, Outcome, Write},
+    command::{Cheat, Outcome},
     spec::Order,
 };
 use std::sync::Arc;
@@ -75,14 +75,8 @@ async fn mine(
     interval_seconds: Option<Number<u64>>,
 ) -> Answer {
     let count = count.map_or(1, |count| count.0);
-    if count > 0 {
-        let write = Write::Mine {
-            count,
-            interval_seconds: interval_seconds.map(|seconds| seconds.0),
-            timestamp: None,
-        };
-        call.write(write).await?;
-    }
+    let interval_seconds = interval_seconds.map(|seconds| seconds.0);
+    call.mine(count, interval_seconds, None).await?;
     Ok(call.nothing())
 }
 

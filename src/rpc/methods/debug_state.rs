@@ -174,6 +174,12 @@ fn mined(view: &View, id: BlockId) -> Result<Arc<BlockRecord>, RpcError> {
 async fn execution_witness(call: Call, block: BlockId) -> Answer {
     call.run_on_view(move |view| {
         let block = mined(view, block)?;
+        if block.range.is_some() {
+            return Err(RpcError::server(format!(
+                "block {} was not executed: it is in a range of empty blocks",
+                block.header.number
+            )));
+        }
         let Some(before) = view.whole_state_before(&block)? else {
             return Err(TraceError::Genesis.into());
         };

@@ -75,15 +75,34 @@ async fn mine_blocks(
 ) -> Result<Option<Outcome>, RpcError> {
     let options = options.unwrap_or_default();
     let count = options.blocks.unwrap_or(1);
-    if count == 0 {
-        return Ok(None);
+    call.mine(count, None, options.timestamp).await
+}
+
+impl Call {
+    /// Mines blocks, many of them as a range; the outcome is `None` if no blocks are requested.
+    pub(super) async fn mine(
+        &self,
+        count: u64,
+        interval_seconds: Option<u64>,
+        timestamp: Option<u64>,
+    ) -> Result<Option<Outcome>, RpcError> {
+        let write = match count {
+            0 => return Ok(None),
+            _ if count <= self.limits.real_blocks.min(praline_replica::MINE_COUNT_MAX) => {
+                Write::Mine {
+                    count,
+                    interval_seconds,
+                    timestamp,
+                }
+            }
+            _ => Write::MineRange {
+                count,
+                interval_seconds,
+                timestamp,
+            },
+        };
+        self.write(write).await.map(Some)
     }
-    let write = Write::Mine {
-        count,
-        interval_seconds: None,
-        timestamp: options.timestamp,
-    };
-    call.write(write).await.map(Some)
 }
 
 /// Returns `"0x0"` in all cases, as ganache and anvil do.

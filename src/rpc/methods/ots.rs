@@ -24,13 +24,15 @@ use alloy::{
 };
 use alloy_evm::block::calc;
 use praline_chain::{
+    archive::Order,
     block::BlockRecord,
     evm::trace::{TraceLimits, otterscan},
+    history::blocks,
     state::StateRead,
     transaction::SignedTransaction,
     view::View,
 };
-use std::sync::Arc;
+use std::{ops::RangeInclusive, sync::Arc};
 
 pub(super) const METHODS: &[Method] = methods![
     read "ots_getApiLevel" => api_level;
@@ -225,19 +227,20 @@ struct Search {
 }
 
 impl Search {
-    /// Collects a page from blocks in ascending order: whole blocks, until there are enough transactions. Returns the
+    /// Collects a page from blocks in this order: whole blocks, until there are enough transactions. Returns the
     /// page, and whether further ones follow.
     fn run(
         &self,
         view: &View,
-        numbers: impl Iterator<Item = u64>,
+        (numbers, order): (RangeInclusive<u64>, Order),
         limits: TraceLimits<'_>,
         server: &Limits,
     ) -> Result<(Vec<Found>, bool), RpcError> {
         let (mut found, mut count, mut executed) = (Vec::new(), 0, 0);
         let mut bytes = 0;
-        for number in numbers {
-            let Some(block) = view.block(BlockId::from(number))? else {
+        for stored in blocks(&**view.archive(), numbers, order) {
+            // The view ends the search if the client has left.
+            let Some(block) = view.block(BlockId::from(stored?.header.number))? else {
                 continue;
             };
             if block.transactions.is_empty() {
@@ -311,12 +314,9 @@ async fn search_before(
     run_traced(&call, None, move |view, limits, server| {
         let head = view.chain().head().header.number;
         let first = view.chain().spec().genesis.number + 1;
-        let end = if from == 0 {
-            head + 1
-        } else {
-            from.min(head + 1)
-        };
-        let (found, has_more) = search.run(view, (first..end).rev(), limits, server)?;
+        let last = from.checked_sub(1).map_or(head, |last| last.min(head));
+        let numbers = (first..=last, Order::Descending);
+        let (found, has_more) = search.run(view, numbers, limits, server)?;
         Ok(page(view, found, from == 0, !has_more))
     })
     .await
@@ -334,7 +334,8 @@ async fn search_after(
         let head = view.chain().head().header.number;
         let first = view.chain().spec().genesis.number + 1;
         let start = first.max(from.saturating_add(1));
-        let (found, has_more) = search.run(view, start..=head, limits, server)?;
+        let numbers = (start..=head, Order::Ascending);
+        let (found, has_more) = search.run(view, numbers, limits, server)?;
         Ok(page(view, found, !has_more, from == 0))
     })
     .await

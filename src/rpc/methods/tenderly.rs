@@ -7,7 +7,7 @@ use crate::{
     params::{Argument, Number},
 };
 use alloy::primitives::{Address, U256};
-use praline_chain::command::{Cheat, Write};
+use praline_chain::command::Cheat;
 
 pub(super) const METHODS: &[Method] = methods![
     cheat "tenderly_setBalance" => set_balance;
@@ -46,13 +46,6 @@ async fn add_balance(call: Call, accounts: Accounts, Number(amount): Number<U256
 
 /// Mines blocks, and returns the hash of the newest one.
 async fn increase_blocks(call: Call, Number(count): Number<u64>) -> Answer {
-    if count > 0 {
-        let write = Write::Mine {
-            count,
-            interval_seconds: None,
-            timestamp: None,
-        };
-        call.write(write).await?;
-    }
+    call.mine(count, None, None).await?;
     Ok(Json::data(call.chain().await?.head().hash))
 }

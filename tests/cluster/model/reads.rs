@@ -2,10 +2,13 @@
 
 use super::{
     network::{DEV, FUNDED, RING_SLOTS, RINGS, SLOTS, STORE, stored, word},
-    steps::{FRESH, USED_SLOTS},
+    steps::{FRESH, RANGE, USED_SLOTS},
 };
 use crate::harness::{Connection, quantity};
 use serde_json::{Map, Value, json};
+
+/// More blocks than the steps of a seed mine one by one.
+const NEAR: u128 = 60;
 
 /// The calls that read a chain.
 pub(super) struct Reads {
@@ -28,7 +31,11 @@ impl Reads {
             let read = |slot| ("eth_getStorageAt", json!([contract, word(slot), "latest"]));
             calls.extend((0..slots).map(read));
         }
-        for number in first..=quantity(&info["currentBlockNumber"]) {
+        let head = quantity(&info["currentBlockNumber"]);
+        // The blocks around the ends of each range, which include all others.
+        let ends = (first..=head + NEAR).step_by(RANGE as usize);
+        let near = |end: u128| end.saturating_sub(4).max(first)..=head.min(end + NEAR);
+        for number in ends.flat_map(near) {
             let number = format!("{number:#x}");
             let block = json!([number, false]);
             let block = node.call("eth_getBlockByNumber", block).await.unwrap();

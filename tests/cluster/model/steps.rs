@@ -12,6 +12,9 @@ pub(super) const FRESH: &str = "0x00000000000000000000000000000000000000bb";
 /// The slots of [`STORE`] below this one are written and read; the others are first read after the dump.
 pub(super) const USED_SLOTS: u64 = SLOTS / 2;
 
+/// A number of blocks that are mined as a range.
+pub(super) const RANGE: u64 = 1 << 21;
+
 /// Seeded numbers.
 pub(super) struct Dice {
     seed: u64,
@@ -108,7 +111,8 @@ impl Step {
             12 => Self::Call("anvil_setCode", json!([FUNDED, dice.pick(&["0x", "0x00"])])),
             13..=15 => Self::Call("anvil_setStorageAt", json!([contract, slot, word(value)])),
             16..=18 => Self::Call("eth_getStorageAt", json!([contract, slot, "latest"])),
-            19..=21 => Self::Call("anvil_mine", json!([1 + dice.below(3)])),
+            19 | 20 => Self::Call("anvil_mine", json!([1 + dice.below(3)])),
+            21 => Self::Call("anvil_mine", json!([RANGE + dice.below(3)])),
             22..=25 => Self::Call("evm_snapshot", json!([])),
             26..=28 => Self::Call("evm_revert", json!([format!("{:#x}", 1 + dice.below(4))])),
             29 => Self::Call("anvil_rollback", json!([1 + dice.below(2)])),
