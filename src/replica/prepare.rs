@@ -144,7 +144,7 @@ pub(super) fn estimate(
         signatures: &chain.settings().signatures,
         min_gas_price: chain.settings().min_gas_price,
         // What fits into a block can be sent, however large that is.
-        gas_cap: chain.spec().call_gas(gas_limit).max(gas_limit),
+        gas_cap: chain.spec().whole_block_gas(gas_limit),
         cancel,
     };
     // The leader assigns the nonce later.

@@ -179,13 +179,10 @@ impl CallGas {
     pub(crate) fn cap(self, spec: &ChainSpec, block_gas_limit: u64) -> u64 {
         if self.is_fixed {
             self.least
+        } else if self.takes_any_block {
+            self.least.max(spec.whole_block_gas(block_gas_limit))
         } else {
-            let whole = if self.takes_any_block {
-                block_gas_limit
-            } else {
-                0
-            };
-            self.least.max(spec.call_gas(block_gas_limit)).max(whole)
+            self.least.max(spec.call_gas(block_gas_limit))
         }
     }
 }

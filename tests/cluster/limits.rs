@@ -143,3 +143,20 @@ async fn raised_limits_admit_what_the_defaults_refuse() {
     let answer: Value = serde_json::from_slice(&connection.post(&call).await.unwrap()).unwrap();
     assert_eq!(answer["result"], "0x7a69");
 }
+
+#[tokio::test]
+async fn without_a_block_gas_limit_each_way_to_run_code_gets_billions_of_gas() {
+    let folder = tempfile::tempdir().unwrap();
+    let flags = ["--disable-block-gas-limit"];
+    let (_program, node) = crate::golden::alone_with(&[], folder.path(), &flags).await;
+    // MLOAD(2^25) costs two billion.
+    let call = json!({"from": ACCOUNT, "data": "0x6302000000515000"});
+    assert_eq!(node.ask("eth_call", json!([call])).await, "0x");
+    let gas = node.ask("eth_estimateGas", json!([call])).await;
+    assert!(crate::harness::quantity(&gas) > 2_000_000_000);
+    let blocks = json!([{"blockStateCalls": [{"calls": [call]}, {}]}]);
+    let blocks = node.ask("eth_simulateV1", blocks).await;
+    assert_eq!(blocks[0]["calls"][0]["status"], "0x1");
+    let receipt = node.ask("eth_sendTransactionSync", json!([call])).await;
+    assert_eq!(receipt["status"], "0x1");
+}

@@ -9,6 +9,8 @@ const TRANSACTION_GAS_MAX: u64 = u32::MAX as u64;
 pub const CALL_GAS_MIN: u64 = 50_000_000;
 /// The gas that a large block gas limit gives to calls. They run for some seconds at most, so others need not wait long.
 const CALL_GAS_MAX: u64 = 1_000_000_000;
+/// The gas that stands for a whole block where blocks have no limit.
+const UNLIMITED_BLOCK_GAS: u64 = 10_000_000_000;
 
 /// The caps on the gas of one transaction; `u64::MAX` where there is none.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -68,6 +70,12 @@ impl ChainSpec {
     pub fn call_gas(&self, block_gas_limit: u64) -> u64 {
         self.gas_in_block(block_gas_limit)
             .clamp(CALL_GAS_MIN, CALL_GAS_MAX)
+    }
+
+    /// Does the same for those who may use a whole block, however large: local programs, and senders without `gas`.
+    pub fn whole_block_gas(&self, block_gas_limit: u64) -> u64 {
+        let most = block_gas_limit.max(UNLIMITED_BLOCK_GAS);
+        self.gas_in_block(block_gas_limit).clamp(CALL_GAS_MIN, most)
     }
 }
 

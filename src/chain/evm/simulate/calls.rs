@@ -50,7 +50,7 @@ impl Simulation<'_> {
         request: &TransactionRequest,
     ) -> Result<(), SimulateError> {
         let sender = self.account(request.from.unwrap_or_default())?;
-        let remaining = block.remaining_gas();
+        let remaining = self.context.spec.gas_in_block(block.remaining_gas());
         let required = request.gas.unwrap_or(remaining);
         if required > remaining {
             return Err(SimulateError::BlockGasLimitReached {
