@@ -82,6 +82,8 @@ function dumpAndLoad(node) {
     '`anvil_reset` and `anvil_loadState`': async () => {
       await node.call('anvil_reset');
       await node.call('anvil_loadState', dump);
+      // A large load writes a part of its archive meanwhile, and a small one all of it later.
+      await node.rest();
     },
   };
 }
