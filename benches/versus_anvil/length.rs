@@ -13,7 +13,7 @@ pub(crate) async fn measure(server: &Server, blocks: usize, report: &mut Report)
     let start = Instant::now();
     for _ in 0..10 {
         let count = format!("{:#x}", blocks / 10);
-        let mined = connection.call("anvil_mine", json!([count]));
+        let mined = connection.call(server.kind.mine(), json!([count]));
         mined.await.unwrap();
     }
     let each = start.elapsed().as_secs_f64() * 1e6 / blocks as f64;

@@ -19,6 +19,7 @@
 mod http;
 
 mod disk;
+mod dumps;
 mod length;
 mod reads;
 mod report;
@@ -38,7 +39,7 @@ use std::path::{Path, PathBuf};
 pub(crate) struct Effort {
     rounds: usize,
     sequential: usize,
-    /// Transfers of all 64 senders together; anvil gets at most [`ANVIL_CONCURRENT_MAX`].
+    /// Transfers of all 64 senders together; anvil and Hardhat's node get at most [`ANVIL_CONCURRENT_MAX`].
     concurrent: usize,
     reads: usize,
     /// Accounts and slots of a large state.
@@ -143,10 +144,6 @@ fn arguments() -> Result<Arguments, String> {
 /// Runs the measurements of a round on a new chain, in an order in which none affects the next.
 async fn round(kind: Kind, programs: &Programs, data: &Path, effort: Effort, report: &mut Report) {
     let server = Server::start(kind, programs, data).await;
-    if kind == Kind::Hardhat {
-        suite::run(&server, report).await;
-        return server.stop().await;
-    }
     for (name, value) in [
         (
             "start to first answer, ms",
@@ -162,6 +159,27 @@ async fn round(kind: Kind, programs: &Programs, data: &Path, effort: Effort, rep
     reads::all(&server, effort, report).await;
     suite::run(&server, report).await;
     writes::full_block(&server, report).await;
+    server.stop().await;
+}
+
+/// Runs the measurements that are too long for each round, each on a new chain.
+async fn once(kind: Kind, programs: &Programs, data: &Path, effort: Effort, report: &mut Report) {
+    let server = Server::start(kind, programs, data).await;
+    length::measure(&server, effort.length, report).await;
+    server.stop().await;
+    let server = Server::start(kind, programs, data).await;
+    let content = state_size::measure(&server, effort, report).await;
+    dumps::measure(server, &content, (programs, data), report).await;
+    // Hardhat's node has no dumps, and takes 6 GB of memory for a loop of 30 million gas.
+    if kind == Kind::Hardhat {
+        return;
+    }
+    let server = Server::start(kind, programs, data).await;
+    dumps::mine_transfers(&server, effort.sequential).await;
+    let content = format!("{} blocks with a transfer", effort.sequential);
+    dumps::measure(server, &content, (programs, data), report).await;
+    let server = Server::start(kind, programs, data).await;
+    strain::measure(&server, report).await;
     server.stop().await;
 }
 
@@ -186,17 +204,9 @@ async fn main() {
             round(*kind, &programs, &data, effort, &mut report).await;
         }
     }
-    for kind in kinds.iter().filter(|kind| **kind != Kind::Hardhat) {
-        eprintln!("long chain, large state, strain: {}", kind.title());
-        let server = Server::start(*kind, &programs, &data).await;
-        length::measure(&server, effort.length, &mut report).await;
-        server.stop().await;
-        let server = Server::start(*kind, &programs, &data).await;
-        state_size::measure(&server, effort, &mut report).await;
-        server.stop().await;
-        let server = Server::start(*kind, &programs, &data).await;
-        strain::measure(&server, &mut report).await;
-        server.stop().await;
+    for kind in &kinds {
+        eprintln!("long chain, large state, dumps, strain: {}", kind.title());
+        once(*kind, &programs, &data, effort, &mut report).await;
     }
     println!("{}", report.markdown());
     let fsync = disk::fsync_microseconds(&data);

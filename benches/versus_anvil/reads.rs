@@ -3,7 +3,7 @@
 use crate::{
     Effort,
     report::{Cost, Report},
-    server::Server,
+    server::{Kind, Server},
     transfers::receipt,
     writes::send_to,
 };
@@ -45,7 +45,7 @@ pub(crate) async fn all(server: &Server, effort: Effort, report: &mut Report) {
         ("eth_getLogs", logs, effort.reads / 150),
     ];
     for (method, params, count) in reads {
-        let count = count / CONNECTIONS * CONNECTIONS;
+        let count = share(server, count);
         let cost = Cost::of(server, read(server, method, &params, count)).await;
         let name = match method {
             "eth_getLogs" => "eth_getLogs over 10,000 blocks",
@@ -55,18 +55,24 @@ pub(crate) async fn all(server: &Server, effort: Effort, report: &mut Report) {
     }
 }
 
+/// Returns how many of `count` reads a target gets: the same for each connection, and fewer for the slowest target.
+fn share(server: &Server, count: usize) -> usize {
+    let divisor = if server.kind == Kind::Hardhat { 10 } else { 1 };
+    (count / divisor).div_ceil(CONNECTIONS) * CONNECTIONS
+}
+
 /// Makes the contracts and the blocks, and returns the hash of a transaction.
 async fn prepare(server: &Server) -> Value {
     let mut connection = server.connect(0).await;
     for (address, code) in [(READER, READER_CODE), (LOGGER, &logger_code())] {
-        let set = connection.call("anvil_setCode", json!([address, code]));
+        let set = connection.call("hardhat_setCode", json!([address, code]));
         set.await.unwrap();
     }
     let mut hash = Value::Null;
     for _ in 0..BLOCKS_WITH_LOGS {
         hash = send_to(server, LOGGER, 100_000).await;
         let count = format!("{:#x}", BLOCKS / BLOCKS_WITH_LOGS - 1);
-        let mined = connection.call("anvil_mine", json!([count]));
+        let mined = connection.call(server.kind.mine(), json!([count]));
         mined.await.unwrap();
     }
     let logs = receipt(&mut connection, &hash).await["logs"].clone();

@@ -20,6 +20,11 @@ const CONFIG: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/chain-config/cluster.
 /// The clock ticks in a second of `/proc/PID/stat`: the same on all Linux machines.
 const TICKS_PER_SECOND: f64 = 100.0;
 
+/// Lets Praline finish a block of a billion gas on a slow machine, too.
+const PATIENCE: [&str; 2] = ["--write-timeout", "60000"];
+/// A time in which Praline begins to write what it has not stored.
+const REST: Duration = Duration::from_millis(1300);
+
 /// The paths of the compared programs.
 #[derive(Debug)]
 pub(crate) struct Programs {
@@ -36,7 +41,7 @@ pub(crate) enum Kind {
     Plain,
     /// anvil at its best: without the state's root, which it computes anew for each block, and without old states.
     Anvil,
-    /// Hardhat's node, for the contract suite alone.
+    /// Hardhat's node, without its log.
     Hardhat,
     Ephemeral,
     Single,
@@ -91,9 +96,18 @@ impl Kind {
         }
     }
 
-    /// Returns whether the target is anvil.
-    pub(crate) fn is_anvil(self) -> bool {
-        matches!(self, Self::Plain | Self::Anvil)
+    /// Returns whether the target is anvil or Hardhat's node.
+    pub(crate) fn is_peer(self) -> bool {
+        matches!(self, Self::Plain | Self::Anvil | Self::Hardhat)
+    }
+
+    /// Returns the method that mines many blocks. Hardhat's builds only the first and the last of them.
+    pub(crate) fn mine(self) -> &'static str {
+        if self == Self::Hardhat {
+            "hardhat_mine"
+        } else {
+            "anvil_mine"
+        }
     }
 
     /// Returns whether the target writes each change to a disk.
@@ -142,11 +156,17 @@ impl Server {
         for node in &nodes {
             first_answer(*node, start, "eth_blockNumber").await;
         }
+        let leader = start.elapsed();
+        if kind == Kind::Hardhat {
+            let mut connection = Connection::open(nodes[0]).await.unwrap();
+            let silence = connection.call("hardhat_setLoggingEnabled", json!([false]));
+            silence.await.unwrap();
+        }
         Self {
             kind,
             nodes,
             first_answer: first,
-            leader: start.elapsed(),
+            leader,
             processes,
             _folder: folder,
         }
@@ -187,6 +207,18 @@ impl Server {
         Duration::from_secs_f64(ticks / TICKS_PER_SECOND)
     }
 
+    /// Waits until the target has done what it does after its answers, such as the write of its archive.
+    pub(crate) async fn rest(&self) {
+        let mut before = self.processor_time();
+        loop {
+            tokio::time::sleep(REST).await;
+            let now = self.processor_time();
+            if now.saturating_sub(std::mem::replace(&mut before, now)) < REST / 4 {
+                return;
+            }
+        }
+    }
+
     /// Stops the target.
     pub(crate) async fn stop(mut self) {
         for process in &mut self.processes {
@@ -206,20 +238,27 @@ fn commands(kind: Kind, programs: &Programs, folder: &Path, port: u16) -> Vec<Co
         vec![command]
     };
     let praline = |nodes: &str, storage: &[&str]| {
-        let args = [&["--silent", "--nodes", nodes], storage].concat();
+        let args = [&["--silent", "--nodes", nodes][..], &PATIENCE[..], storage].concat();
         one(&programs.praline, &args)
     };
     match kind {
-        Kind::Plain => one(&programs.anvil, &["--silent"]),
+        Kind::Plain => one(&programs.anvil, &["--silent", "--no-request-size-limit"]),
         Kind::Anvil => one(
             &programs.anvil,
-            &["--silent", "--hardfork", "cancun", "--prune-history"],
+            &[
+                "--silent",
+                "--hardfork",
+                "cancun",
+                "--prune-history",
+                "--no-request-size-limit",
+            ],
         ),
         Kind::Hardhat => {
             let mut command = Command::new("node");
             command
                 .current_dir(&programs.hardhat)
                 .arg("node_modules/hardhat/internal/cli/bootstrap.js")
+                .args(["--config", "bench.config.js"])
                 .args(["node", "--hostname", "127.0.0.1", "--port", &port_text]);
             vec![command]
         }
@@ -233,7 +272,8 @@ fn commands(kind: Kind, programs: &Programs, folder: &Path, port: u16) -> Vec<Co
                 command
                     .current_dir(folder)
                     .args(["node", "--config", "cluster.toml", "--silent", "--node"])
-                    .arg(format!("node{number}"));
+                    .arg(format!("node{number}"))
+                    .args(PATIENCE);
                 command
             };
             (1..=3).map(node).collect()
@@ -243,10 +283,9 @@ fn commands(kind: Kind, programs: &Programs, folder: &Path, port: u16) -> Vec<Co
 
 fn cluster_config(port: u16) -> String {
     let mut config = fs::read_to_string(CONFIG).unwrap();
-    config = config.replace(
-        "gas_limit = 30_000_000",
-        &format!("gas_limit = {GAS_LIMIT}"),
-    );
+    let default = "\n# gas_limit = 30_000_000";
+    assert!(config.contains(default), "{CONFIG} has changed");
+    config = config.replace(default, &format!("\ngas_limit = {GAS_LIMIT}"));
     for step in 0..3 {
         for (from, to) in [(8545, port), (30545, port + 3)] {
             let (from, to) = (from + step, to + step);

@@ -27,15 +27,15 @@ const FILLER_CODE: &str =
 /// The entries added by one transaction, each for at most 56,200 gas.
 const CHUNK: u64 = 15_000;
 
-/// Measures block time and memory at each size.
-pub(crate) async fn measure(server: &Server, effort: Effort, report: &mut Report) {
+/// Measures block time and memory at each size, and returns the name of the last one.
+pub(crate) async fn measure(server: &Server, effort: Effort, report: &mut Report) -> String {
     let mut connection = server.connect(0).await;
     connection
-        .call("anvil_setCode", json!([FILLER, FILLER_CODE]))
+        .call("hardhat_setCode", json!([FILLER, FILLER_CODE]))
         .await
         .unwrap();
     connection
-        .call("anvil_setBalance", json!([FILLER, "0xffffffffffffffff"]))
+        .call("hardhat_setBalance", json!([FILLER, "0xffffffffffffffff"]))
         .await
         .unwrap();
     let mut sender = Sender::funded(0, &mut connection).await;
@@ -78,11 +78,7 @@ pub(crate) async fn measure(server: &Server, effort: Effort, report: &mut Report
             confirm(&mut connection, &transfer).await;
             times.push(start.elapsed().as_secs_f64() * 1e3);
         }
-        let name = if *size == 0 {
-            "nothing else".to_owned()
-        } else {
-            format!("{}k accounts and slots", size / 1000)
-        };
+        let name = name_of(*size);
         report.add(
             server.kind,
             &format!("transfer with {name}, p50, ms"),
@@ -95,5 +91,17 @@ pub(crate) async fn measure(server: &Server, effort: Effort, report: &mut Report
             Better::Less,
             server.resident_mib(),
         );
+    }
+    server.rest().await;
+    let name = format!("memory with {}, at rest, MiB", name_of(entries));
+    report.add(server.kind, &name, Better::Less, server.resident_mib());
+    name_of(entries)
+}
+
+fn name_of(size: u64) -> String {
+    if size == 0 {
+        "nothing else".to_owned()
+    } else {
+        format!("{}k accounts and slots", size / 1000)
     }
 }

@@ -45,7 +45,7 @@ pub(crate) async fn measure(server: &Server, report: &mut Report) {
 /// Mines a block of a billion gas, and reads meanwhile.
 async fn beside_heavy_block(server: &Server, report: &mut Report) {
     let mut connection = server.connect(0).await;
-    let set = connection.call("anvil_setCode", json!([LOOP, LOOP_CODE]));
+    let set = connection.call("hardhat_setCode", json!([LOOP, LOOP_CODE]));
     set.await.unwrap();
     let mut slowest = Duration::ZERO;
     let heavy = send_to(server, LOOP, GAS_LIMIT - 1);

@@ -20,13 +20,13 @@ pub(crate) struct Sender {
 }
 
 impl Sender {
-    /// Creates the account with this number, and funds it by a cheat that anvil has, too.
+    /// Creates the account with this number, and funds it by a cheat that all targets have.
     pub(crate) async fn funded(number: usize, connection: &mut Connection) -> Self {
         let key =
             PrivateKeySigner::from_bytes(&keccak256(format!("praline bench {number}"))).unwrap();
         let balance = U256::from(10).pow(U256::from(22));
         connection
-            .call("anvil_setBalance", json!([key.address(), balance]))
+            .call("hardhat_setBalance", json!([key.address(), balance]))
             .await
             .unwrap();
         Self { key, nonce: 0 }

@@ -50,31 +50,36 @@ async fn sequential(server: &Server, effort: Effort, report: &mut Report) {
 
 /// Measures 64 clients that wait for their receipts.
 pub(crate) async fn concurrent(server: &Server, effort: Effort, report: &mut Report) {
-    let wanted = if server.kind.is_anvil() {
+    let wanted = if server.kind.is_peer() {
         effort.concurrent.min(ANVIL_CONCURRENT_MAX)
     } else {
         effort.concurrent
     };
     let each = wanted / SENDERS;
-    let mut ready = Vec::new();
+    let (mut ready, mut addresses) = (Vec::new(), Vec::new());
     for (number, mut sender) in senders(server, SENDERS).await.into_iter().enumerate() {
         let connection = server.connect(number).await;
-        ready.push((connection, sender.transfers(each), sender.address()));
+        ready.push((connection, sender.transfers(each)));
+        addresses.push(sender.address());
     }
     let cost = Cost::of(server, async {
         let mut tasks = JoinSet::new();
-        for (mut connection, transfers, address) in ready {
+        for (mut connection, transfers) in ready {
             tasks.spawn(async move {
                 for transfer in &transfers {
                     confirm(&mut connection, transfer).await;
                 }
-                let nonce = connection.call("eth_getTransactionCount", json!([address, "latest"]));
-                assert_eq!(nonce.await.unwrap(), format!("{:#x}", transfers.len()));
             });
         }
         tasks.join_all().await;
     })
     .await;
+    // Only now: anvil without old states may fail a read of `latest` while it mines.
+    let mut connection = server.connect(0).await;
+    for address in addresses {
+        let nonce = connection.call("eth_getTransactionCount", json!([address, "latest"]));
+        assert_eq!(nonce.await.unwrap(), format!("{each:#x}"));
+    }
     report.add_cost(server.kind, "transfers of 64 clients", cost, each * SENDERS);
 }
 
