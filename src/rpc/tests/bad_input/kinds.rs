@@ -316,7 +316,7 @@ fn cheat(name: &str) -> Row {
         "Batch" => (
             "calls",
             json!({"calls": [{"to": ADDRESS}]}),
-            json!([1, true, [], {}, {"calls": []}, {"calls": [{"to": 1}]}, {"calls": [{}], "id": "0x1"}]),
+            json!([1, true, [], {}, {"calls": []}, {"calls": [{"to": 1}]}, {"calls": [{}], "id": ""}]),
         ),
         "MineOptions" => (
             "timestamp or options",
