@@ -274,8 +274,9 @@ impl Branch<'_> {
         let limit = self.cancel.limits().reorg_blocks;
         if depth > limit.value as u64 {
             return Err(Rejection::InvalidValue(format!(
-                "Reorg depth {depth} is more than the {limit} blocks that one reorg replaces; use \
-                 `anvil_rollback` and mine"
+                "Reorg depth {depth} is more than the {} blocks that one reorg replaces (`server.{}`); use \
+                 `anvil_rollback` and mine",
+                limit.value, limit.key
             )));
         }
         let mut by_block = ByBlock::new();

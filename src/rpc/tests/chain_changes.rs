@@ -367,12 +367,12 @@ async fn a_token_balance_is_dealt_at_its_slot() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_token_balance_is_searched_in_at_most_256_slots() {
+async fn a_token_balance_is_searched_in_all_slots_that_are_read() {
     let servers = Servers::start().await;
-    for (slots, is_found) in [(300, false), (257, false), (256, true)] {
-        // The token reads slots 1 to `slots`, and returns the last one.
-        let reads = (1..=slots).map(|slot| format!("61{slot:04x}54"));
-        let code = format!("0x{}5f5260205ff3", reads.collect::<Vec<_>>().join("50"));
+    for (ending, is_found) in [("505f", false), ("", true)] {
+        // The token reads 300 slots, and returns zero or the last one.
+        let reads: Vec<_> = (1..=300).map(|slot| format!("61{slot:04x}54")).collect();
+        let code = format!("0x{}{ending}5f5260205ff3", reads.join("50"));
         servers
             .call(1, "anvil_setCode", json!([CONTRACT, code]))
             .await;
@@ -386,7 +386,7 @@ async fn a_token_balance_is_searched_in_at_most_256_slots() {
         let call = json!([{"to": CONTRACT}, "latest"]);
         let balance = servers.call(3, "eth_call", call).await;
         let wanted = if is_found { 0x64 } else { 0 };
-        assert_eq!(balance, format!("{wanted:#066x}"), "{slots}");
+        assert_eq!(balance, format!("{wanted:#066x}"));
     }
 }
 
