@@ -108,10 +108,6 @@ impl TabMember {
         getrandom::fill(&mut drawn).map_err(|_| TabError::Randomness)?;
         let record = TabRecord::new(files, config.config_id, ClusterId::from(drawn));
         let circuits = Circuits::new(HostSocket, identity.clone(), config.config_id.0);
-        let environment = NetEnvironment {
-            executor: Arc::new(Browser),
-            connector: Arc::new(circuits.clone()),
-        };
         let net_config = NetConfig {
             id: config.member,
             identity: identity.clone(),
@@ -122,7 +118,7 @@ impl TabMember {
             local_peers: LocalPeers::default(),
             workers: None,
         };
-        let net = Net::new(net_config, environment)?;
+        let net = Net::new(net_config, net_environment(&circuits))?;
         record.connect(net.clone());
         let environment: Arc<dyn Environment> = Arc::new(Browser);
         let (faults, transport) = start_faults(&config, &net, &environment);
@@ -242,6 +238,13 @@ fn start_faults(
         Arc::new(|| host::event("killed", "")),
     );
     (Some(control), Arc::new(FaultyTransport::new(net, faults)))
+}
+
+fn net_environment(circuits: &Circuits) -> NetEnvironment {
+    NetEnvironment {
+        executor: Arc::new(Browser),
+        connector: Arc::new(circuits.clone()),
+    }
 }
 
 fn consensus_config(config: &TabConfig) -> ConsensusConfig {
