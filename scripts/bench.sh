@@ -14,8 +14,8 @@ cd "$(dirname "$0")/.."
 # Builds the program for the benchmarks in JavaScript, unless PRALINE names one.
 program() {
     if [[ -z "${PRALINE:-}" ]]; then
-        cargo build --locked --release
-        export PRALINE="${CARGO_TARGET_DIR:-$PWD/target}/release/praline"
+        cargo build --locked --profile dist --features js-tracer
+        export PRALINE="${CARGO_TARGET_DIR:-$PWD/target}/dist/praline"
     fi
 }
 
@@ -45,4 +45,4 @@ if [[ "${1:-}" == --fork ]]; then
         --target "ganache=node $PWD/target/ganache/node_modules/ganache/dist/node/cli.js --server.port {port} --fork.url {url}" \
         --target "Hardhat=env -C $hardhat node node_modules/hardhat/internal/cli/bootstrap.js node --port {port} --fork {url}" "$@"
 fi
-exec cargo bench --locked --bench versus_anvil -- "$@"
+exec cargo bench --locked --features js-tracer --bench versus_anvil -- "$@"
