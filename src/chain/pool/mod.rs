@@ -5,7 +5,7 @@
 //! those of geth's `legacypool` and `blobpool`.
 //!
 //! *Invariants.* The pool depends on the order of insertions alone, not on hash order or a clock. A transaction is in
-//! both its sender's queue and the index, or in neither. Whoever changes the state tells the pool ([`Pool::follow`]),
+//! both its sender's queue and the index, or in neither. Each change of the state calls [`Pool::follow`],
 //! so a block need not look at the senders that wait behind a gap or for a lower base fee.
 
 mod codec;

@@ -76,7 +76,7 @@ impl Backend for LaggingBackend {
             let newest = self.inner.read().await?;
             let older = match self.behind(&newest) {
                 0 => None,
-                // After a revert during this read, the older chain is gone.
+                // A concurrent revert may have removed the older blocks.
                 blocks => newest.earlier(blocks, &**self.archive()).ok(),
             };
             Ok(older.map_or(newest, Arc::new))
