@@ -77,7 +77,7 @@ impl ClusterWatch {
         (!lost.is_empty()).then(|| {
             format!(
                 "waiting for the lost log of {}: a member without its log votes only after it has reached a majority that \
-                 has theirs. Start the other members with their data. If that is gone, start this node with \
+                 has theirs. Start the other members with their data. If it is lost, start this node with \
                  `--reads local`, save the chain with `praline backup`, and make a new cluster with `praline restore`",
                 lost.join(" and ")
             )
