@@ -8,7 +8,7 @@ impl From<SimulateError> for RpcError {
     fn from(error: SimulateError) -> Self {
         let code = match &error {
             SimulateError::EmptyInput => INVALID_PARAMS,
-            SimulateError::TooManyBlocks(_) => -38026,
+            SimulateError::TooManyBlocks | SimulateError::BlockLimit(_) => -38026,
             SimulateError::BlockNumberOrder { .. } => -38020,
             SimulateError::BlockTimestampOrder { .. } => -38021,
             SimulateError::BlockGasLimitReached { .. } => -38015,

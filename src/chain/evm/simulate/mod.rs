@@ -170,9 +170,12 @@ pub enum SimulateError {
     /// The request has no blocks.
     #[error("empty input")]
     EmptyInput,
-    /// The request needs more blocks than the limit.
+    /// The request needs more than [`MAX_BLOCKS`] blocks.
+    #[error("too many blocks: the limit is {}", crate::limits::DEFAULT.simulated_blocks)]
+    TooManyBlocks,
+    /// The request needs more blocks than a limit that the config has changed.
     #[error("too many blocks: the limit is {0}")]
-    TooManyBlocks(crate::limits::Limit),
+    BlockLimit(crate::limits::Limit),
     /// A block's number is not above that of the previous block.
     #[error("block numbers must be in order: {number} <= {previous}")]
     BlockNumberOrder {

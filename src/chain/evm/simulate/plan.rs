@@ -26,7 +26,7 @@ pub(super) fn plan<'a>(
         return Err(SimulateError::EmptyInput);
     }
     if blocks.len() > limit.value {
-        return Err(SimulateError::TooManyBlocks(limit));
+        return Err(too_many_blocks(limit));
     }
     let mut planned = Vec::with_capacity(blocks.len());
     let (mut number, mut timestamp) = (base.number, base.timestamp);
@@ -74,9 +74,9 @@ fn number_of(
         return Err(SimulateError::BlockNumberOrder { number, previous });
     }
     if number - U256::from(base) > U256::from(limit.value) {
-        return Err(SimulateError::TooManyBlocks(limit));
+        return Err(too_many_blocks(limit));
     }
-    u64::try_from(number).map_err(|_| SimulateError::TooManyBlocks(limit))
+    u64::try_from(number).map_err(|_| too_many_blocks(limit))
 }
 
 /// Returns the timestamp of the next slot.
@@ -87,4 +87,13 @@ fn later(timestamp: u64) -> Result<u64, SimulateError> {
             time: timestamp.wrapping_add(SLOT_SECONDS),
             previous: timestamp,
         })
+}
+
+/// Returns the refusal at a limit. Programs for version 0.1.0 match the variant without a field.
+fn too_many_blocks(limit: crate::limits::Limit) -> SimulateError {
+    if limit == crate::limits::DEFAULT.simulated_blocks {
+        SimulateError::TooManyBlocks
+    } else {
+        SimulateError::BlockLimit(limit)
+    }
 }
