@@ -95,6 +95,10 @@ impl<'a> CallExecutor<'a> {
         if let Some(overrides) = block_overrides {
             overrides::apply_block(overrides, &mut environment, &mut database);
         }
+        let sender = database
+            .basic(transaction.caller)
+            .map_err(|error| error.0)?;
+        transaction.nonce = request::unchecked_nonce(sender.map_or(0, |sender| sender.nonce));
         let mut executor = Self {
             environment,
             database,

@@ -11,7 +11,7 @@ use revm::{
     context_interface::either::Either,
 };
 
-/// Converts a request to a transaction without gas, which each run sets. Missing fees are zero.
+/// Converts a request to a transaction without gas and nonce, which the executor sets. Missing fees are zero.
 pub(in crate::evm) fn transaction(
     request: &TransactionRequest,
     chain_id: u64,
@@ -64,6 +64,13 @@ pub(in crate::evm) fn transaction(
             .map(|authorization| Either::Left(authorization.clone()))
             .collect(),
     })
+}
+
+/// Returns the nonce for a run that checks none: the sender's own, or the highest that revm accepts.
+///
+/// Under EIP-8037 a creation pays for a new account, and revm derives its address from the transaction's nonce.
+pub(in crate::evm) fn unchecked_nonce(sender_nonce: u64) -> u64 {
+    sender_nonce.min(u64::MAX - 1)
 }
 
 /// Returns the gas price that [`fill::fill`] gives to a transaction without a fee cap. `base_fee`: that of its block.

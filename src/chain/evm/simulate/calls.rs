@@ -15,6 +15,7 @@ use crate::{
         call::{
             halt::halt_message,
             reason::{revert_bytes, revert_reason},
+            request::unchecked_nonce,
         },
         cancel::cancellable,
         overlay_database::{DatabaseError, OverlayDatabase},
@@ -75,7 +76,7 @@ impl Simulation<'_> {
         };
         precheck::check(&call, &context)
             .map_err(|violation| SimulateError::InvalidTransaction { violation, gas })?;
-        let mut run = self.run(block, &call);
+        let mut run = self.run(block, &call, sender.nonce);
         if gas < required {
             run = self.note_shortage(run, gas);
         }
@@ -126,6 +127,7 @@ impl Simulation<'_> {
         &mut self,
         block: &Block<'_>,
         call: &Call<'_>,
+        sender_nonce: u64,
     ) -> Result<(ExecutionResult, LogRecorder), SimulateError> {
         let validation = self.request.validation;
         let hashes = Hashes::new(self.context, &self.blocks);
@@ -151,8 +153,8 @@ impl Simulation<'_> {
                 block.rules.family,
             ));
         let free_blobs = !validation && call.blob_fee_cap() == 0;
-        // Without validation the nonce does not matter, but revm rejects the highest one.
-        let nonce = if validation { call.nonce } else { 0 };
+        // With validation, `precheck` has found the call's nonce equal to the sender's.
+        let nonce = unchecked_nonce(sender_nonce);
         match evm.inspect_tx(call.environment(nonce, free_blobs)) {
             Ok(outcome) => {
                 evm.ctx.journaled_state.database.commit(outcome.state);

@@ -102,6 +102,23 @@ fn estimates_of_transfers_are_exact() {
 }
 
 #[test]
+fn each_creation_of_an_account_is_predicted_with_the_gas_of_its_new_account() {
+    let (mut node, initcode) = (running(&[0]), hex!("60015ff3"));
+    for nonce in 0..3 {
+        let creation = TransactionRequest::default()
+            .from(account(&node, 0))
+            .input(initcode.to_vec().into());
+        let estimate = in_context(&node, |context| {
+            call::estimate_gas(context, &creation, None, None)
+        });
+        let simulation = simulated(&node, vec![creation], CALL_GAS_MIN).unwrap();
+        let mined = run(&mut node, TxKind::Create, 0, &initcode, estimate.unwrap());
+        assert_eq!(paid(&mined), Some(209_210), "nonce {nonce}");
+        assert_eq!(simulation.calls[0].gas_used, 209_210, "nonce {nonce}");
+    }
+}
+
+#[test]
 fn an_estimate_starves_no_call_whose_failure_is_caught() {
     // Writes the slots 10 to 0, or only the last one.
     let many: Vec<u8> = (0..=10)
