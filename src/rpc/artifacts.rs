@@ -17,9 +17,11 @@ pub(crate) use {
 };
 
 use crate::{
-    format::{Json, Object},
-    limits::{Limit, Limits},
-    quota::Group,
+    context::quota::Group,
+    protocol::{
+        format::{Json, Object},
+        limits::{Limit, Limits},
+    },
 };
 use parking_lot::Mutex;
 use serde::{Deserialize, Deserializer, de::IgnoredAny};

@@ -1,6 +1,11 @@
 //! Fuzzes the body of a request; see [`crate::fuzzing`].
 
-use super::{Limits, caller::Caller, dispatch::Dispatcher, methods, testing::context};
+use crate::{
+    Limits,
+    context::caller::Caller,
+    endpoint::{dispatch::Dispatcher, registry},
+    testing::context,
+};
 use praline_replica::testing::TestCluster;
 use std::cell::RefCell;
 use tokio::runtime::{Builder, Runtime};
@@ -48,7 +53,7 @@ pub fn body(data: &[u8]) {
     let call;
     let message = match data {
         [first, method, params @ ..] if *first < 8 => {
-            let names: Vec<_> = methods::all().map(|one| one.names[0]).collect();
+            let names: Vec<_> = registry::all().map(|one| one.names[0]).collect();
             let index = usize::from(*first) * 256 + usize::from(*method);
             let name = names[index % names.len()];
             let head = format!(r#"{{"jsonrpc":"2.0","id":1,"method":"{name}","params":"#);

@@ -20,72 +20,46 @@
 // Some parts are used by the server only.
 #![cfg_attr(not(feature = "server"), allow(dead_code))]
 
-mod access;
-mod answers;
 mod artifacts;
-mod block_size;
-mod branches;
-mod call;
-mod caller;
-pub mod chaos;
-mod cluster_watch;
-#[cfg(feature = "server")]
-mod config;
 mod context;
-mod dispatch;
-mod embedded;
-mod error;
-mod event_bus;
-mod filters;
-mod forked;
-mod format;
-mod host;
-mod jsonrpc;
-mod like;
-mod limits;
-mod logs;
-mod method;
+mod endpoint;
 mod methods;
-#[cfg(feature = "server")]
-mod metrics;
-mod params;
-mod printer;
-mod quota;
-#[cfg(feature = "server")]
-mod reasons;
-mod request_log;
-mod seen;
-#[cfg(feature = "server")]
-mod serve;
+mod protocol;
 #[cfg(feature = "server")]
 mod server;
-mod session;
 mod solidity;
 #[cfg(any(test, feature = "fuzzing"))]
 mod testing;
-mod work;
 
-pub use access::Anonymous;
 pub use artifacts::ContractNames;
-pub use context::{ClusterIdentity, Restart, RestartMember};
-pub use embedded::{EmbeddedRpc, Notifications};
-pub use error::{ErrorProfile, Failures, UNAUTHORIZED};
-pub use host::Host;
-pub use like::{Like, Persona};
-pub use limits::{CallGas, Limits};
-pub use printer::{Print, Traces, Trees};
-pub use request_log::{OnRequest, RequestLog};
+pub use context::{
+    ClusterIdentity, Restart, RestartMember,
+    access::Anonymous,
+    host::Host,
+    printer::{Print, Traces, Trees},
+    request_log::{OnRequest, RequestLog},
+};
+pub use endpoint::{
+    chaos,
+    embedded::{EmbeddedRpc, Notifications},
+};
+pub use protocol::{
+    error::{ErrorProfile, Failures, UNAUTHORIZED},
+    like::{Like, Persona},
+    limits::{CallGas, Limits},
+};
 #[cfg(feature = "server")]
-pub use {
+pub use server::{
+    PageFile, RpcServer,
     config::{Allowed, Listen, RpcConfig, ServerConfig, parse_host},
+    page_files,
     reasons::failure_reason,
     serve::serve,
-    server::{PageFile, RpcServer, page_files},
 };
 
 /// Returns the names of all methods, with aliases.
 pub fn method_names() -> impl Iterator<Item = &'static str> {
-    methods::all().flat_map(|method| method.names.iter().copied())
+    endpoint::registry::all().flat_map(|method| method.names.iter().copied())
 }
 
 #[cfg(any(test, feature = "fuzzing"))]

@@ -2,7 +2,7 @@
 #![allow(clippy::unwrap_used)]
 #![cfg_attr(not(test), allow(dead_code))] // the fuzz targets need some of it
 
-use super::{
+use crate::{
     Allowed, Limits, Listen, Print, RpcConfig, RpcServer,
     context::Context,
     server::{IsLocal, Tokio},
@@ -179,7 +179,7 @@ impl Servers {
             let on_request =
                 Arc::new(move |method: &str| seen.lock().unwrap().push(method.to_owned()));
             servers.push(
-                crate::serve::serve_where(config, backend, events, on_request, is_local)
+                crate::server::serve::serve_where(config, backend, events, on_request, is_local)
                     .await
                     .unwrap(),
             );

@@ -4,7 +4,7 @@
 //! project; hashes in the metadata prove that a text was compiled. Hardhat keeps everything in `build-info/`.
 
 use super::{ArtifactError, Artifacts, Code, File, Metadata, parse, read_file};
-use crate::format::{Json, Object};
+use crate::protocol::format::{Json, Object};
 use alloy::primitives::{hex, keccak256};
 use serde::Deserialize;
 use std::{
@@ -214,7 +214,10 @@ impl Artifacts {
     }
 }
 
-fn read_json<T: for<'a> Deserialize<'a>>(path: &Path, limit: crate::limits::Limit) -> Option<T> {
+fn read_json<T: for<'a> Deserialize<'a>>(
+    path: &Path,
+    limit: crate::protocol::limits::Limit,
+) -> Option<T> {
     let text = read_file(path, "", limit).ok()?;
     serde_json::from_slice(&text).ok()
 }

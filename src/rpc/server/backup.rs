@@ -1,17 +1,17 @@
 //! Serves `GET /backup`: the whole chain as a stream (`praline_replica::backup`), for `praline backup`.
 //!
 //! *Safety.* A backup contains the whole chain and reads all of the disk. So it needs the authority to administer the
-//! cluster (see [`Policy`](super::super::access::Policy)). Web pages get none: a request whose `Host` may be a rebound
+//! cluster (see [`Policy`](crate::context::access::Policy)). Web pages get none: a request whose `Host` may be a rebound
 //! name is refused. Few backups may run concurrently, and a client that does not read is disconnected.
 //!
 //! *Invariant.* Memory holds a few chunks of at most 1 MiB, independent of the chain's size and the client's speed.
 
 use super::{
-    super::{access::Access, caller::Caller},
     client::{is_browser, is_own_name},
     parts::Parts,
     shared::Shared,
 };
+use crate::context::{access::Access, caller::Caller};
 use http_body_util::Either;
 use hyper::{
     HeaderMap, Response, StatusCode,

@@ -3,10 +3,12 @@
 //! `blob_sidecars` is refused as in anvil 1.7, because `blobs` has replaced it.
 
 use crate::{
-    call::Call,
-    error::RpcError,
-    format::{Json, List, write_data},
-    params::Argument as _,
+    context::call::Call,
+    protocol::{
+        error::RpcError,
+        format::{Json, List, write_data},
+        params::Argument as _,
+    },
 };
 use alloy::{
     eips::{BlockId, BlockNumberOrTag},

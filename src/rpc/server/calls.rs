@@ -3,7 +3,7 @@
 //! *Invariant.* A finished call is polled at once, because only then is its answer counted or refused. The answer keeps
 //! the call's permit until it is taken, which limits the number of small ones.
 
-use crate::answers::Reply;
+use crate::protocol::response::Reply;
 use futures::{FutureExt as _, StreamExt as _, future::BoxFuture, stream::FuturesUnordered};
 use std::{collections::VecDeque, pin::pin};
 use tokio::sync::OwnedSemaphorePermit;

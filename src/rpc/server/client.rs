@@ -4,14 +4,14 @@
 //! page's own host has none. After DNS rebinding this host is the server itself, which `Host` reveals. Browser
 //! extensions, and the pages of all members, do not count as web pages.
 
-use super::{
-    super::{
-        Allowed,
+use super::shared::{Link, Shared};
+use crate::{
+    Allowed,
+    context::{
         access::Client,
         caller::{Caller, Grant},
         quota::Group,
     },
-    shared::{Link, Shared},
 };
 use hyper::{
     HeaderMap,

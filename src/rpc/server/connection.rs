@@ -5,13 +5,15 @@
 //! precedes its first event. A client that does not read is disconnected.
 
 use super::{
-    super::{
-        answers::Reply, caller::Caller, chaos::SocketFault, dispatch::Dispatcher, session::Session,
-    },
     calls::Calls,
     events::{Events, Unread},
     shared::EVICTION_TIME,
     token,
+};
+use crate::{
+    context::{caller::Caller, session::Session},
+    endpoint::{chaos::SocketFault, dispatch::Dispatcher},
+    protocol::response::Reply,
 };
 use hyper::body::Bytes;
 use praline_net::limiter::IdleSlot;

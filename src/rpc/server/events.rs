@@ -5,11 +5,13 @@
 //! disconnected, because a subscription must have no gap. All connections share the blocks, so together they keep no
 //! more than the slowest one.
 
-use super::super::{
-    answers::{AnswerMemory, Reply},
-    block_size::block_bytes,
-    limits::Limits,
-    session::Session,
+use crate::{
+    context::session::Session,
+    protocol::{
+        block_size::block_bytes,
+        limits::Limits,
+        response::{AnswerMemory, Reply},
+    },
 };
 use praline_replica::api::ChainEvent;
 use praline_types::{ByteBudget, Reservation};

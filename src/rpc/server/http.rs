@@ -2,16 +2,6 @@
 //! call has status 200, also an error. Pages of any origin may read it unless the config restricts them.
 
 use super::{
-    super::{
-        Allowed,
-        access::Client,
-        answers::{AnswerMemory, Outcome, Reply},
-        call::Call,
-        caller::Caller,
-        error::RpcError,
-        limits::Limits,
-        metrics::Metrics,
-    },
     backup::{self, Answer},
     beacon,
     client::{self, host_name},
@@ -23,6 +13,15 @@ use super::{
     shared::{Link, Shared},
     token::{self, Denied},
     websocket,
+};
+use crate::{
+    Allowed,
+    context::{access::Client, call::Call, caller::Caller, metrics::Metrics},
+    protocol::{
+        error::RpcError,
+        limits::Limits,
+        response::{AnswerMemory, Outcome, Reply},
+    },
 };
 use http_body_util::{BodyExt as _, Either, LengthLimitError, Limited};
 use hyper::{

@@ -5,16 +5,17 @@
 //! break, which clients that read lines need.
 
 use super::{
-    super::{
-        answers::{Outcome, Reply},
-        caller::Caller,
-        error::RpcError,
-        quota::threads_of_connection,
-    },
     connection::{self, End, Received, Transport},
     events::Unread,
     incoming::Unfinished,
     shared::{ACCEPT_PAUSE, Shared, SocketFile, admit, is_of_client, stopped},
+};
+use crate::{
+    context::{caller::Caller, quota::threads_of_connection},
+    protocol::{
+        error::RpcError,
+        response::{Outcome, Reply},
+    },
 };
 use praline_net::limiter::{ConnectionLimiter, IdleSlot};
 use praline_types::Reservation;

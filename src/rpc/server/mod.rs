@@ -6,6 +6,7 @@ mod backup;
 mod beacon;
 mod calls;
 mod client;
+pub(crate) mod config;
 mod connection;
 mod events;
 mod host;
@@ -17,14 +18,18 @@ mod outgoing;
 mod page;
 mod parts;
 mod pool;
+pub(crate) mod reasons;
 mod route;
+pub(crate) mod serve;
 mod shared;
 mod token;
 mod websocket;
 
-use super::{
-    EmbeddedRpc, Listen, RpcConfig, access::Client, branches::Branches, caller::Caller,
-    cluster_watch, context::Context, dispatch::Dispatcher, methods::status_json, quota::Group,
+use crate::{
+    EmbeddedRpc, Listen, RpcConfig,
+    context::{Context, access::Client, caller::Caller, cluster_watch, quota::Group},
+    endpoint::{branches::Branches, dispatch::Dispatcher},
+    methods::status_json,
 };
 use futures::future::join;
 use hyper::{server::conn::http1, service::service_fn};

@@ -2,14 +2,13 @@
 //!
 //! As in prool, the first use makes it, and it stays until it is stopped.
 
-use super::{
-    super::{
-        access::Access,
+use super::route::Refusal;
+use crate::{
+    context::{access::Access, call::Call},
+    endpoint::{
         branches::{BranchesError, Origin},
-        call::Call,
         dispatch::Dispatcher,
     },
-    route::Refusal,
 };
 use hyper::StatusCode;
 use serde_json::{Value, json};

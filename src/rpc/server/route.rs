@@ -2,16 +2,14 @@
 //!
 //! *Invariant.* A path that looks like a branch's never leads to the main chain.
 
-use super::{
-    super::{
+use super::{pool, shared::Shared};
+use crate::{
+    context::{call::Call, caller::Caller},
+    endpoint::{
         branches::{self, BranchesError},
-        call::Call,
-        caller::Caller,
         chaos,
         dispatch::Dispatcher,
     },
-    pool,
-    shared::Shared,
 };
 use hyper::StatusCode;
 use std::sync::Arc;

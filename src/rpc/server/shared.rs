@@ -1,7 +1,9 @@
 //! Holds the state of the server that its connections share, and the state of each connection.
 
-use super::super::{
-    Allowed, RpcConfig, context::Context, dispatch::Dispatcher, quota::threads_of_connection,
+use crate::{
+    Allowed, RpcConfig,
+    context::{Context, quota::threads_of_connection},
+    endpoint::dispatch::Dispatcher,
 };
 use praline_net::limiter::{ConnectionLimiter, IdleSlot};
 use std::{io, net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};

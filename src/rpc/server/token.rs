@@ -2,7 +2,7 @@
 //!
 //! *Invariant.* The token leaves the request before anything else reads the path, so no error or log can repeat it.
 
-use super::super::{caller::Grant, context::Context};
+use crate::context::{Context, caller::Grant};
 use hyper::{Request, StatusCode, Uri, header};
 use praline_chain::tokens::PREFIX;
 use std::{future::poll_fn, sync::Arc, task::Poll, time::Duration};

@@ -1,7 +1,6 @@
 //! Carries the messages of a [`connection`] over a WebSocket (RFC 6455).
 
 use super::{
-    super::{answers::Reply, caller::Caller},
     connection::{self, End, Received, Transport},
     events::Unread,
     incoming::Counted,
@@ -9,6 +8,7 @@ use super::{
     route::Route,
     shared::{Link, Shared, stopped},
 };
+use crate::{context::caller::Caller, protocol::response::Reply};
 use futures::{SinkExt as _, StreamExt as _};
 use hyper::{
     HeaderMap, Request, Response, StatusCode,

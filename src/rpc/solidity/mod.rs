@@ -25,7 +25,7 @@ pub(crate) use {
     recent::{FailedCall, RecentFailures},
 };
 
-use crate::format::{Object, write_text};
+use crate::protocol::format::{Object, write_text};
 use alloy::primitives::{Address, Bytes};
 use std::fmt;
 

@@ -1,7 +1,7 @@
 //! Keeps the newest failed calls and estimates of a node. Unlike transactions, they leave nothing in the chain.
 
 use super::StackTrace;
-use crate::format::{Json, List};
+use crate::protocol::format::{Json, List};
 use alloy::primitives::{Address, Bytes};
 use parking_lot::Mutex;
 use std::collections::VecDeque;

@@ -7,7 +7,12 @@
 pub(super) mod kinds;
 mod noise;
 
-use crate::{Limits, caller::Caller, dispatch::Dispatcher, methods, testing::context};
+use crate::{
+    Limits,
+    context::caller::Caller,
+    endpoint::{dispatch::Dispatcher, registry},
+    testing::context,
+};
 use kinds::{ADDRESS, HASH, Kind, signature_of};
 use noise::Noise;
 use praline_replica::testing::TestCluster;
@@ -84,7 +89,7 @@ const FAULTS: &[&str] = &[
 ];
 
 fn primary_names() -> impl Iterator<Item = &'static str> {
-    methods::all().map(|method| method.names[0])
+    registry::all().map(|method| method.names[0])
 }
 
 #[tokio::test]

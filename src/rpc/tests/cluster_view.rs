@@ -158,7 +158,7 @@ async fn artifacts_are_read_from_the_folder_as_they_are_now() {
     assert!(sentence.contains("--artifacts"), "{sentence}");
 }
 
-/// Only the whole program can restart a member (`tests/cluster/faults.rs`).
+/// Only the whole program can restart a member (`tests/cluster/replication/faults.rs`).
 #[tokio::test(flavor = "multi_thread")]
 async fn a_restart_needs_faults_to_be_allowed() {
     let asked = Arc::new(Mutex::new(Vec::new()));

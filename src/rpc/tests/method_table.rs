@@ -4,7 +4,8 @@
 #![allow(clippy::unwrap_used)]
 
 use super::bad_input::kinds::signature;
-use crate::{access::Access, method::Method, method_names, methods};
+use crate::endpoint::registry;
+use crate::{context::access::Access, method_names, methods::table::Method};
 use std::{
     collections::{BTreeMap, BTreeSet},
     fmt::Write as _,
@@ -74,7 +75,7 @@ fn parameters(method: &Method) -> String {
 
 /// The table with its markers.
 fn table() -> String {
-    let (others, methods) = (others(), methods::by_name());
+    let (others, methods) = (others(), registry::by_name());
     let own: BTreeSet<&str> = method_names().collect();
     let names: BTreeSet<&str> = others.keys().copied().chain(own.iter().copied()).collect();
     let mut by_namespace: BTreeMap<&str, Vec<&str>> = BTreeMap::new();

@@ -8,22 +8,14 @@ mod chaos;
 mod cheats;
 mod clients;
 mod cluster_view;
-#[cfg(unix)]
-mod endpoints;
 mod fidelity;
-mod hostile;
 mod known_issues;
-mod limits;
 mod method_table;
-mod page;
 mod profiles;
-mod protocol;
 mod reads;
-mod subscriptions;
-mod tokens;
+mod server;
 mod tools;
 mod traces;
-mod untrusted;
 
 /// An account that is empty in the genesis block.
 const EMPTY_ACCOUNT: &str = "0x00000000000000000000000000000000000000ee";

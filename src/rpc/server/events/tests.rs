@@ -1,7 +1,7 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
-use crate::{server::Tokio, session::Topic};
+use crate::{context::session::Topic, server::Tokio};
 use futures::FutureExt as _;
 use std::future::pending;
 use tokio::sync::broadcast;

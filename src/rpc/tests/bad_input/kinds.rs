@@ -2,7 +2,8 @@
 
 #![allow(clippy::too_many_lines)] // tables of cases
 
-use crate::{method::Method, methods};
+use crate::endpoint::registry;
+use crate::methods::table::Method;
 use serde_json::{Value, json};
 
 pub(super) const ADDRESS: &str = "0x00000000000000000000000000000000000000aa";
@@ -30,7 +31,7 @@ pub(crate) fn signature(method: &Method) -> Vec<(Kind, bool)> {
 
 /// Returns the parameters of the method with this name.
 pub(super) fn signature_of(name: &str) -> Vec<(Kind, bool)> {
-    signature(methods::by_name()[name])
+    signature(registry::by_name()[name])
 }
 
 /// `a::B<c::D>` without its modules.

@@ -1,0 +1,130 @@
+//! Defines which callers may call a method: each method needs an authority, and each caller has a role.
+//!
+//! A token names the role. Without one, a program on the node's machine is an admin, and all others have the role of
+//! `--anonymous`. By default a dev chain is as open as anvil: all clients of the port can use its accounts. Members,
+//! leadership, faults, backups and private keys belong to programs that could also start the node. A web page is not
+//! such a program, because any site can send requests to a loopback address. `docs/security.md` has the whole table.
+
+use super::caller::Caller;
+use crate::protocol::error::RpcError;
+use praline_chain::tokens::Role;
+
+/// The authority that a method needs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Access {
+    /// Changes nothing that others see. Filters and subscriptions belong to their client.
+    Read,
+    /// Sends a transaction that its client has signed.
+    Send,
+    /// Signs with an unlocked account, also to send the transaction.
+    Sign,
+    /// Changes the chain by other means than a transaction of its sender.
+    Cheat,
+    /// Changes the cluster, or takes a private key.
+    Admin,
+    /// Reads the contracts of `--artifacts`, without their sources.
+    Names,
+    /// Creates, lists or revokes tokens.
+    Tokens,
+    /// Returns private keys.
+    Secret,
+}
+
+/// The origin of a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Client {
+    /// A program on the node's machine.
+    Local,
+    /// A program on another machine, or in a container.
+    Remote,
+    /// A web page that this node has not served.
+    Page,
+}
+
+/// The role of callers without a token, except for programs on the node's machine.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Anonymous {
+    /// They are refused.
+    None,
+    /// [`Role::Read`].
+    Read,
+    /// [`Role::Send`].
+    Send,
+    /// [`Role::Cheat`].
+    #[default]
+    Cheat,
+}
+
+/// The authorities that a node's flags grant.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Policy {
+    /// Whether cheats are allowed.
+    pub(crate) cheats: bool,
+    /// Whether other machines have [`Access::Admin`].
+    pub(crate) remote_admin: bool,
+    pub(crate) anonymous: Anonymous,
+}
+
+impl Default for Policy {
+    fn default() -> Self {
+        Self {
+            cheats: true,
+            remote_admin: false,
+            anonymous: Anonymous::default(),
+        }
+    }
+}
+
+impl Policy {
+    /// Returns the role of a caller; `None`: it may do nothing.
+    pub(crate) fn role_of(self, caller: &Caller) -> Option<Role> {
+        if let Some(grant) = &caller.grant {
+            return Some(grant.role());
+        }
+        match (caller.client, self.anonymous) {
+            (Client::Local, _) => Some(Role::Admin),
+            (_, Anonymous::None) => None,
+            (_, Anonymous::Read) => Some(Role::Read),
+            (_, Anonymous::Send) => Some(Role::Send),
+            (Client::Remote, Anonymous::Cheat) if self.remote_admin => Some(Role::Admin),
+            (_, Anonymous::Cheat) => Some(Role::Cheat),
+        }
+    }
+
+    /// Refuses a caller without the authority for `what`.
+    pub(crate) fn check(self, what: &str, access: Access, caller: &Caller) -> Result<(), RpcError> {
+        let has_token = caller.grant.is_some();
+        let is_local = caller.client == Client::Local && !has_token;
+        let needed = match access {
+            Access::Cheat if !self.cheats => return Err(RpcError::method_not_found(what)),
+            Access::Read => Role::Read,
+            Access::Names if has_token => Role::Read,
+            Access::Send => Role::Send,
+            Access::Sign | Access::Cheat => Role::Cheat,
+            Access::Names | Access::Admin | Access::Tokens | Access::Secret => Role::Admin,
+        };
+        let has_role = self.role_of(caller) >= Some(needed);
+        let local = "is for programs on the node's own machine";
+        let reason = match access {
+            _ if is_local => return Ok(()),
+            Access::Secret => format!("{local}; call it there, without a token"),
+            // `--allow-remote-admin` trusts a network. A token would outlast that trust.
+            Access::Tokens if !has_token => {
+                format!("{local}; call it there, or with a token of the role `admin`")
+            }
+            _ if has_role => return Ok(()),
+            _ if has_token => format!("needs the role `{needed}`, which this token lacks"),
+            _ if needed < Role::Admin => {
+                format!("needs a token of the role `{needed}` on this node")
+            }
+            _ if caller.client == Client::Page => {
+                format!("{local}; web pages may not call it without a token")
+            }
+            _ => format!(
+                "{local}; call it there or with a token, or start the node with `--allow-remote-admin`"
+            ),
+        };
+        Err(RpcError::unauthorized(format!("{what} {reason}")))
+    }
+}

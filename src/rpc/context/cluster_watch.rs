@@ -1,0 +1,75 @@
+//! Serves `eth_subscribe("cluster")`: sends the result of `cluster_status` whenever it changes.
+//!
+//! *Invariants.* The state is read only while there are subscriptions. A client gets the current state at once, and
+//! then at most one message a [`PERIOD`], always a newer state. States in between are skipped.
+
+use crate::protocol::format::Json;
+use std::{future::pending, sync::Arc, time::Duration};
+use tokio::sync::watch;
+
+/// The interval between reads of the state, and the shortest one between messages.
+pub(crate) const PERIOD: Duration = Duration::from_millis(50);
+
+/// Watches the state of the cluster.
+#[derive(Debug, Default)]
+pub(crate) struct ClusterWatch {
+    state: watch::Sender<Option<Arc<Json>>>,
+    /// Cloned by each subscription.
+    subscribed: Arc<()>,
+}
+
+/// The states for one connection.
+#[derive(Debug)]
+pub(crate) struct ClusterStates(watch::Receiver<Option<Arc<Json>>>);
+
+impl ClusterWatch {
+    /// Counts a new subscription until the result is dropped.
+    pub(crate) fn subscription(&self) -> Arc<()> {
+        Arc::clone(&self.subscribed)
+    }
+
+    /// Returns the states for a connection that may subscribe.
+    pub(crate) fn states(&self) -> ClusterStates {
+        ClusterStates(self.state.subscribe())
+    }
+
+    /// Reads the state with `read`, if there are subscriptions, and publishes a change. The caller repeats this every
+    /// [`PERIOD`].
+    pub(crate) fn update(&self, read: impl FnOnce() -> Json) {
+        let is_subscribed = Arc::strong_count(&self.subscribed) > 1;
+        let state = is_subscribed.then(|| Arc::new(read()));
+        self.state.send_if_modified(|known| {
+            let is_new = *known != state;
+            *known = state;
+            is_new
+        });
+    }
+}
+
+impl ClusterStates {
+    /// Waits for a new state.
+    pub(crate) async fn next(&mut self) -> Arc<Json> {
+        loop {
+            if self.0.changed().await.is_err() {
+                // The server is gone, and the connection ends soon.
+                pending::<()>().await;
+            }
+            if let Some(state) = self.0.borrow_and_update().clone() {
+                return state;
+            }
+        }
+    }
+
+    /// Returns the state if the connection has not received it.
+    pub(crate) fn take(&mut self) -> Option<Arc<Json>> {
+        if !self.0.has_changed().unwrap_or_default() {
+            return None;
+        }
+        self.0.borrow_and_update().clone()
+    }
+
+    /// Lets [`Self::next`] return the current state again.
+    pub(crate) fn resend(&mut self) {
+        self.0.mark_changed();
+    }
+}

@@ -1,0 +1,39 @@
+//! Defines the methods' access to the machine: time, randomness, tasks, and threads for long work.
+
+use crate::protocol::error::RpcError;
+use alloy::primitives::hex;
+use futures::future::BoxFuture;
+use std::{fmt, time::Duration};
+
+/// Provides time, randomness, tasks and threads. A server uses tokio and the system, a browser tab has its own.
+pub trait Host: Send + Sync + fmt::Debug + 'static {
+    /// Returns the time since a fixed moment. It never goes back.
+    fn uptime(&self) -> Duration;
+    /// Fills `bytes` with cryptographically secure random numbers; returns `false` if the system has none.
+    fn fill_random(&self, bytes: &mut [u8]) -> bool;
+    /// Waits for a duration.
+    fn sleep(&self, duration: Duration) -> BoxFuture<'static, ()>;
+    /// Spawns a task.
+    fn spawn(&self, task: BoxFuture<'static, ()>);
+    /// Runs work on a thread that it may block. The call returns at once.
+    fn spawn_blocking(&self, work: Box<dyn FnOnce() + Send>);
+}
+
+/// Returns random bytes.
+pub(crate) fn random<const N: usize>(host: &dyn Host) -> Result<[u8; N], RpcError> {
+    let mut bytes = [0; N];
+    if !host.fill_random(&mut bytes) {
+        return Err(RpcError::internal("the system has no random numbers"));
+    }
+    Ok(bytes)
+}
+
+/// Returns the id of a subscription or filter: 16 random bytes as a quantity, as in geth.
+pub(crate) fn random_id(host: &dyn Host) -> Result<String, RpcError> {
+    let digits = hex::encode(random::<16>(host)?);
+    let digits = digits.trim_start_matches('0');
+    Ok(format!(
+        "0x{}",
+        if digits.is_empty() { "0" } else { digits }
+    ))
+}

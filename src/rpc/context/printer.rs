@@ -1,0 +1,113 @@
+//! Selects the printed parts of executions: Solidity's `console.log`, and traces. `methods::printing` prints those of
+//! mined transactions.
+
+use super::seen::SeenTransactions;
+use crate::solidity::{RecentFailures, StackTrace};
+use praline_chain::evm::trace::tree::TreeStyle;
+use std::sync::Arc;
+
+/// Receives lines for the user's log.
+#[derive(Clone, derive_more::Debug)]
+#[debug("Print")]
+pub struct Print(pub Arc<dyn Fn(&str) + Send + Sync>);
+
+/// The printed parts of executions.
+#[derive(Clone, Debug)]
+pub struct Traces {
+    /// The receiver of the lines.
+    pub print: Print,
+    /// The call trees; `None`: none.
+    pub trees: Option<Trees>,
+    /// Whether all instructions of transactions are printed.
+    pub opcodes: bool,
+}
+
+/// The selection and style of call trees.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Trees {
+    /// Whether only failed runs are printed.
+    pub failed_only: bool,
+    /// The style of the trees.
+    pub style: TreeStyle,
+}
+
+/// Prints executions. By default, nothing is printed.
+#[derive(Debug, Default)]
+pub(crate) struct ExecutionPrinter {
+    pub(crate) console: Option<Print>,
+    pub(crate) traces: Option<Traces>,
+    /// Matches transactions that may have called the console.
+    pub(crate) console_callers: SeenTransactions,
+    /// Matches mined transactions.
+    pub(crate) mined: SeenTransactions,
+    /// The receiver of stack traces.
+    pub(crate) stack_traces: Option<Print>,
+    /// Matches mined transactions that failed.
+    pub(crate) failed: SeenTransactions,
+    pub(crate) failed_calls: RecentFailures,
+}
+
+impl ExecutionPrinter {
+    /// Creates a printer. Without `console` and `traces`, no execution is repeated.
+    pub(crate) fn new(console: Option<Print>, traces: Option<Traces>) -> Self {
+        Self {
+            console,
+            traces,
+            ..Self::default()
+        }
+    }
+
+    /// Creates a printer with the same receivers, for another chain.
+    pub(crate) fn beside(&self) -> Self {
+        Self {
+            stack_traces: self.stack_traces.clone(),
+            ..Self::new(self.console.clone(), self.traces.clone())
+        }
+    }
+
+    /// Returns whether anything is printed.
+    pub(crate) fn is_active(&self) -> bool {
+        self.console.is_some() || self.traces.is_some() || self.stack_traces.is_some()
+    }
+
+    /// Returns whether `console.log` is printed.
+    pub(crate) fn wants_console(&self) -> bool {
+        self.console.is_some()
+    }
+
+    /// Returns the style of call trees, if there are any.
+    pub(crate) fn tree_style(&self) -> Option<TreeStyle> {
+        let trees = self.traces.as_ref()?.trees;
+        trees.map(|trees| trees.style)
+    }
+
+    /// Prints lines of `console.log`.
+    pub(crate) fn print_console(&self, lines: &[String]) {
+        if let Some(Print(print)) = &self.console {
+            for line in lines {
+                print(line);
+            }
+        }
+    }
+
+    /// Prints a failure in Solidity's words.
+    pub(crate) fn print_stack_trace(&self, trace: &StackTrace) {
+        if let Some(Print(print)) = &self.stack_traces {
+            print(&format!("{trace}\n"));
+        }
+    }
+
+    /// Prints the tree of a call, if it is selected.
+    pub(crate) fn print_tree(&self, tree: Option<&str>, failed: bool) {
+        if let (Some(Traces { print, trees, .. }), Some(tree)) = (&self.traces, tree)
+            && (failed || trees.is_some_and(|trees| !trees.failed_only))
+        {
+            (print.0)(&headed(tree));
+        }
+    }
+}
+
+/// Adds anvil's heading to a trace.
+pub(crate) fn headed(tree: &str) -> String {
+    format!("Traces:\n{}\n", tree.trim_end())
+}

@@ -1,0 +1,243 @@
+//! Prints executions of mined transactions: Solidity's `console.log`, and traces.
+//!
+//! Every node notices during execution which transactions of a block may have called the console
+//! ([`ChainEvent::Console`]). The server stores the hashes of transactions that its clients sent. A transaction is
+//! executed again only if both conditions hold. Traces work the same way with the block's event. The formats of console
+//! calls and traces do not belong here.
+
+use super::{
+    call::Call,
+    printer::{Traces, headed},
+};
+use crate::{
+    context::Context,
+    methods::debug::{
+        stack_trace,
+        trace::{find_transaction, run_traced, trace_mined, with_block},
+    },
+    protocol::error::RpcError,
+};
+use alloy::primitives::B256;
+use praline_chain::{
+    block::BlockRecord,
+    evm::trace::{
+        self, StructLogOptions, TracerOptions, console::transaction_lines, tree::transaction_tree,
+    },
+    view::View,
+};
+use praline_replica::api::ChainEvent;
+use serde::Deserialize;
+use std::{
+    fmt::Write as _,
+    sync::{Arc, Weak},
+};
+use tokio::sync::broadcast::{Receiver, error::RecvError};
+
+/// The number of printed instructions of a transaction.
+const OPCODES_MAX: usize = 100_000;
+
+/// Prints a client's transaction after it was mined.
+pub(crate) fn sent(context: &Arc<Context>, hash: B256) {
+    let printer = &context.printer;
+    if printer.console.is_some() && printer.console_callers.sent(hash) {
+        let printing = print_console(Arc::clone(context), hash);
+        context.host.spawn(Box::pin(printing));
+    }
+    if printer.stack_traces.is_some() && printer.failed.sent(hash) {
+        let printing = print_stack_trace(Arc::clone(context), hash);
+        context.host.spawn(Box::pin(printing));
+    }
+    if printer.traces.is_some() && printer.mined.sent(hash) {
+        let printing = print_traces(Arc::clone(context), hash);
+        context.host.spawn(Box::pin(printing));
+    }
+}
+
+/// Follows the chain until the chain or the server has ended.
+pub(crate) async fn follow(context: Weak<Context>, mut events: Receiver<ChainEvent>) {
+    loop {
+        let event = match events.recv().await {
+            Ok(event) => event,
+            // Missed events are not printed.
+            Err(RecvError::Lagged(_)) => continue,
+            Err(RecvError::Closed) => return,
+        };
+        let Some(context) = context.upgrade() else {
+            return;
+        };
+        print(context, event).await;
+    }
+}
+
+/// Takes an event of a chain that no task follows.
+pub(crate) fn happened(context: &Arc<Context>, event: &ChainEvent) {
+    let is_printed = match event {
+        ChainEvent::Console(_) => context.printer.wants_console(),
+        ChainEvent::Block(block) => {
+            let has_failure = || block.receipts.iter().any(|it| !it.receipt.status());
+            let printer = &context.printer;
+            printer.traces.is_some() || (printer.stack_traces.is_some() && has_failure())
+        }
+        _ => false,
+    };
+    if is_printed {
+        let printing = print(Arc::clone(context), event.clone());
+        context.host.spawn(Box::pin(printing));
+    }
+}
+
+async fn print(context: Arc<Context>, event: ChainEvent) {
+    match event {
+        ChainEvent::Console(hash) if context.printer.console_callers.reported(hash) => {
+            print_console(context, hash).await;
+        }
+        ChainEvent::Block(block) => print_traces_of(context, &block).await,
+        _ => {}
+    }
+}
+
+async fn print_traces_of(context: Arc<Context>, block: &BlockRecord) {
+    let printer = &context.printer;
+    for (transaction, record) in block.transactions.iter().zip(&block.receipts) {
+        let hash = *transaction.hash();
+        let has_failed = !record.receipt.status();
+        if has_failed && printer.stack_traces.is_some() && printer.failed.reported(hash) {
+            print_stack_trace(Arc::clone(&context), hash).await;
+        }
+        if printer.traces.is_some() && printer.mined.reported(hash) {
+            print_traces(Arc::clone(&context), hash).await;
+        }
+    }
+}
+
+async fn print_stack_trace(context: Arc<Context>, hash: B256) {
+    match stack_trace::of_transaction(&Call::own(&context), hash).await {
+        Ok(Some(trace)) => context.printer.print_stack_trace(&trace),
+        Ok(None) => {}
+        Err(error) => {
+            tracing::debug!(%hash, ?error, "cannot print the stack trace of a transaction");
+        }
+    }
+}
+
+async fn print_console(context: Arc<Context>, hash: B256) {
+    match trace_mined(&Call::own(&context), None, hash, transaction_lines).await {
+        Ok(lines) => context.printer.print_console(&lines),
+        Err(error) => {
+            tracing::debug!(%hash, ?error, "cannot print the console.log of a transaction");
+        }
+    }
+}
+
+async fn print_traces(context: Arc<Context>, hash: B256) {
+    let Some(Traces {
+        print,
+        trees,
+        opcodes,
+    }) = context.printer.traces.clone()
+    else {
+        return;
+    };
+    let call = Call::own(&context);
+    let texts = run_traced(&call, None, move |view, limits, _| {
+        let (record, index) = find_transaction(view, hash)?;
+        with_block(view, &record, |block| {
+            let mut texts = Vec::new();
+            let failed = !record.receipts[index].receipt.status();
+            if let Some(trees) = trees.filter(|trees| failed || !trees.failed_only) {
+                let tree = transaction_tree(block, index, trees.style, limits)?;
+                texts.push(headed(&tree));
+            }
+            if opcodes {
+                let options = TracerOptions::StructLogs(StructLogOptions {
+                    disable_stack: true,
+                    disable_storage: true,
+                    ..StructLogOptions::default()
+                });
+                let json = trace::trace_transaction(block, index, &options, limits)?;
+                texts.push(instructions(&json));
+            }
+            Ok(texts)
+        })
+    });
+    match texts.await {
+        Ok(texts) => texts.iter().for_each(|text| (print.0)(text)),
+        Err(error) => tracing::debug!(%hash, ?error, "cannot print the trace of a transaction"),
+    }
+}
+
+/// Returns how a mined transaction failed; `None`: it succeeded or is not mined.
+pub(crate) async fn failure_of(
+    call: &Call,
+    hash: B256,
+) -> Result<Option<trace::failure::Failure>, RpcError> {
+    run_traced(call, None, move |view, limits, _| {
+        let Some((record, index)) = view.transaction(hash)? else {
+            return Ok(None);
+        };
+        if record.receipts[index].receipt.status() {
+            return Ok(None);
+        }
+        with_block(view, &record, |block| {
+            Ok(trace::failure::transaction_failure(block, index, limits)?)
+        })
+    })
+    .await
+}
+
+/// Returns the reason for a transaction's failure, in anvil's words.
+pub(crate) fn reason_in(
+    view: &View,
+    record: &BlockRecord,
+    index: usize,
+    limits: trace::TraceLimits<'_>,
+) -> Result<Option<String>, RpcError> {
+    with_block(view, record, |block| {
+        let failure = trace::failure::transaction_failure(block, index, limits)?;
+        Ok(failure.map(|failure| failure.anvil_message()))
+    })
+}
+
+/// An instruction of geth's struct logs.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Step {
+    pc: u64,
+    op: String,
+    gas: u64,
+    gas_cost: u64,
+    depth: usize,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Steps {
+    struct_logs: Vec<Step>,
+}
+
+/// Formats struct logs as lines: position, instruction, remaining gas and cost, indented by depth.
+fn instructions(json: &str) -> String {
+    let Ok(Steps { struct_logs }) = serde_json::from_str(json) else {
+        return String::new();
+    };
+    let mut out = String::from("Instructions:\n");
+    for step in struct_logs.iter().take(OPCODES_MAX) {
+        let indent = 2 * step.depth;
+        let Step {
+            pc,
+            op,
+            gas,
+            gas_cost,
+            ..
+        } = step;
+        let _ = writeln!(
+            out,
+            "{:indent$}{pc:>6} {op:<14} gas {gas} cost {gas_cost}",
+            ""
+        );
+    }
+    if struct_logs.len() > OPCODES_MAX {
+        let _ = writeln!(out, "  … {} more", struct_logs.len() - OPCODES_MAX);
+    }
+    out
+}

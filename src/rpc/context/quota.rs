@@ -1,0 +1,96 @@
+//! Divides the server's memory and concurrency among three groups of callers, so that none of them can stop another.
+
+use crate::protocol::limits::Limits;
+#[cfg(feature = "server")]
+use crate::server::Incoming;
+use praline_chain::limits::NodeLimits;
+use praline_types::ByteBudget;
+use std::sync::Arc;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+
+/// The memory for traces beside the largest one, bytes.
+const TRACES_FREE_BYTES: usize = 32 << 20;
+
+/// The callers that have a [`Quota`] in common.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Group {
+    /// The programs of this machine, and pages that it serves.
+    Local,
+    /// Other machines, and the clients of proxies.
+    Remote,
+    /// The pages of other sites, wherever the browser runs.
+    ForeignPages,
+}
+
+impl Group {
+    pub(crate) const ALL: [Self; 3] = [Self::Local, Self::Remote, Self::ForeignPages];
+}
+
+/// What the callers of a group have in common.
+#[derive(Debug)]
+pub(crate) struct Quota {
+    pub(crate) group: Group,
+    pub(crate) limits: Limits,
+    /// Those of its executions.
+    pub(crate) node_limits: Arc<NodeLimits>,
+    /// The memory for large lists in the parameters of calls in progress.
+    pub(crate) lists: ByteBudget,
+    /// The memory for large requests in progress.
+    #[cfg(feature = "server")]
+    pub(crate) incoming: Incoming,
+    /// The memory for unread answers.
+    pub(crate) answers: ByteBudget,
+    /// The memory for running traces.
+    pub(crate) traces: ByteBudget,
+    /// The memory for events that subscribers have not read, without their blocks.
+    pub(crate) events: ByteBudget,
+    /// The threads of callers that count as one connection: the node itself, or all pages of other sites, because a
+    /// page can open many connections under many names.
+    pub(crate) threads: Arc<Semaphore>,
+    /// The requests to the live network, whose queue all groups share. One of them may be several batches.
+    pub(crate) upstream: Semaphore,
+    /// The writes with a long preparation. The replica prepares those of all groups in one queue.
+    pub(crate) preparations: Semaphore,
+    /// The calls beside the first one of each connection and batch. Waiting calls take memory, too.
+    extra_calls: Arc<Semaphore>,
+}
+
+impl Quota {
+    pub(crate) fn new(group: Group, limits: &Limits) -> Self {
+        Self {
+            group,
+            limits: limits.clone(),
+            node_limits: Arc::new(limits.of_node()),
+            lists: ByteBudget::new(limits.list_bytes(group).value),
+            #[cfg(feature = "server")]
+            incoming: Incoming::new(limits.incoming_bytes(group).value.max(limits.request_bytes)),
+            answers: ByteBudget::new(limits.answer_bytes.max(limits.response_bytes)),
+            // The largest trace, as records and as text.
+            traces: ByteBudget::new(2 * limits.response_bytes + TRACES_FREE_BYTES),
+            events: ByteBudget::new(limits.filter_bytes),
+            threads: threads_of_connection(limits),
+            upstream: Semaphore::new(limits.fork_requests(group).value),
+            preparations: Semaphore::new(limits.preparations(group).value),
+            extra_calls: Arc::new(Semaphore::new(limits.extra_calls(group).value)),
+        }
+    }
+
+    /// Waits for the permit of a message beside others of its connection. The first one (`is_first`) needs none, so
+    /// every connection makes progress.
+    pub(crate) async fn extra(&self, is_first: bool) -> Option<OwnedSemaphorePermit> {
+        if is_first {
+            return None;
+        }
+        Arc::clone(&self.extra_calls).acquire_owned().await.ok()
+    }
+
+    /// Returns the permit of a call beside others of its batch, if there is one.
+    pub(crate) fn try_extra(&self) -> Option<OwnedSemaphorePermit> {
+        Arc::clone(&self.extra_calls).try_acquire_owned().ok()
+    }
+}
+
+/// Returns the permits of one connection for long work: half of the threads.
+pub(crate) fn threads_of_connection(limits: &Limits) -> Arc<Semaphore> {
+    Arc::new(Semaphore::new((limits.evm_runs / 2).max(1)))
+}

@@ -1,0 +1,218 @@
+//! Manages the subscriptions of a connection.
+
+use super::{
+    Context,
+    host::{Host, random_id},
+    logs,
+};
+use crate::protocol::{
+    error::RpcError,
+    format::{self, Json},
+    jsonrpc,
+    params::LogFilter,
+};
+use alloy::primitives::B256;
+use parking_lot::Mutex;
+use praline_chain::{block::BlockRecord, transaction::SignedTransaction};
+use praline_replica::api::ChainEvent;
+use praline_types::Reservation;
+use std::sync::Arc;
+
+/// The topic of a subscription.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Topic {
+    /// New blocks.
+    Heads,
+    /// New logs, and those of blocks that left the chain.
+    Logs(LogFilter),
+    /// Hashes of new transactions.
+    TransactionHashes,
+    /// New transactions in full.
+    Transactions,
+    /// The state of the cluster. [`ClusterWatch`](super::cluster_watch::ClusterWatch) counts these references.
+    Cluster(Arc<()>),
+    /// Entries of the log that change the chain.
+    Entries,
+    /// The syncing state. It is always `false`, because a node answers only when it is up to date.
+    Syncing,
+}
+
+/// A subscription of a connection.
+#[derive(Clone, Debug)]
+pub(crate) struct Subscription {
+    id: String,
+    topic: Topic,
+    /// The memory of its criteria.
+    _reservation: Arc<Reservation>,
+}
+
+impl Topic {
+    /// Returns the approximate size of the criteria in memory.
+    pub(crate) fn bytes(&self) -> usize {
+        match self {
+            Self::Logs(filter) => filter.bytes(),
+            _ => 0,
+        }
+    }
+}
+
+/// The messages for an event, created one at a time.
+type Messages<'a> = Box<dyn Iterator<Item = Vec<u8>> + Send + 'a>;
+
+/// The subscriptions of one connection.
+#[derive(Debug)]
+pub(crate) struct Session {
+    subscriptions: Mutex<Arc<Vec<Subscription>>>,
+    limit: usize,
+    host: Arc<dyn Host>,
+}
+
+impl Session {
+    /// Creates an empty session for up to `limit` subscriptions.
+    pub(crate) fn new(limit: usize, host: Arc<dyn Host>) -> Self {
+        Self {
+            subscriptions: Mutex::default(),
+            limit,
+            host,
+        }
+    }
+
+    /// Adds a subscription with the memory of its criteria, and returns its id.
+    pub(crate) fn subscribe(
+        &self,
+        topic: Topic,
+        reservation: Reservation,
+    ) -> Result<String, RpcError> {
+        let id = random_id(&*self.host)?;
+        let mut subscriptions = self.subscriptions.lock();
+        if subscriptions.len() >= self.limit {
+            return Err(RpcError::server(format!(
+                "too many subscriptions: at most {} on one connection (`server.subscriptions_per_connection_max`)",
+                self.limit
+            )));
+        }
+        Arc::make_mut(&mut subscriptions).push(Subscription {
+            id: id.clone(),
+            topic,
+            _reservation: Arc::new(reservation),
+        });
+        Ok(id)
+    }
+
+    /// Ends a subscription; returns whether it existed.
+    pub(crate) fn unsubscribe(&self, id: &str) -> bool {
+        let mut subscriptions = self.subscriptions.lock();
+        let before = subscriptions.len();
+        Arc::make_mut(&mut subscriptions).retain(|subscription| subscription.id != id);
+        subscriptions.len() < before
+    }
+
+    /// Ends the subscriptions that follow the chain, because events are lost. Returns a last message for each: `null`.
+    pub(crate) fn end_with_gap(&self) -> Vec<Vec<u8>> {
+        let mut subscriptions = self.subscriptions.lock();
+        let (kept, ended): (Vec<_>, Vec<_>) = subscriptions
+            .iter()
+            .cloned()
+            .partition(|one| matches!(one.topic, Topic::Cluster(_) | Topic::Syncing));
+        *subscriptions = Arc::new(kept);
+        ended.iter().map(|it| it.message(&Json::null())).collect()
+    }
+
+    /// Ends all subscriptions without a message.
+    pub(crate) fn mute(&self) {
+        *self.subscriptions.lock() = Arc::default();
+    }
+
+    /// Returns whether there are subscriptions.
+    pub(crate) fn is_subscribed(&self) -> bool {
+        !self.subscriptions.lock().is_empty()
+    }
+
+    /// Returns whether there is a subscription to the state of the cluster.
+    pub(crate) fn wants_cluster(&self) -> bool {
+        self.subscriptions
+            .lock()
+            .iter()
+            .any(Subscription::is_about_cluster)
+    }
+
+    /// Returns the messages for a new state of the cluster.
+    pub(crate) fn cluster_messages(&self, state: &Json) -> Vec<Vec<u8>> {
+        let subscriptions = self.subscriptions();
+        let wanting = subscriptions.iter().filter(|it| it.is_about_cluster());
+        wanting.map(|it| it.message(state)).collect()
+    }
+
+    /// Returns the current subscriptions.
+    pub(crate) fn subscriptions(&self) -> Arc<Vec<Subscription>> {
+        Arc::clone(&self.subscriptions.lock())
+    }
+}
+
+impl Subscription {
+    fn is_about_cluster(&self) -> bool {
+        matches!(self.topic, Topic::Cluster(_))
+    }
+
+    fn message(&self, json: &Json) -> Vec<u8> {
+        let mut message = Vec::with_capacity(json.as_bytes().len() + 128);
+        jsonrpc::write_notification(&mut message, &self.id, json);
+        message
+    }
+
+    /// Returns the messages for an event.
+    pub(crate) fn messages<'a>(&'a self, event: &'a ChainEvent, context: &Context) -> Messages<'a> {
+        let one = |json: Json| -> Messages<'a> { Box::new(std::iter::once(self.message(&json))) };
+        match (&self.topic, event) {
+            (Topic::Heads, ChainEvent::Block(block)) => {
+                let header = format::header(&block.header, Some(&block.hash));
+                let family = context.backend.local().spec().forks.family;
+                one(format::with_l1_block(header, family, block.header.number))
+            }
+            (Topic::Logs(filter), ChainEvent::Block(block)) => {
+                Box::new(self.logs(filter, block, false))
+            }
+            (Topic::Logs(filter), ChainEvent::Removed(blocks)) => {
+                let blocks = blocks.iter();
+                Box::new(blocks.flat_map(move |block| self.logs(filter, block, true)))
+            }
+            (Topic::Entries, ChainEvent::Entry(entry)) => {
+                let committed = context.backend.status().commit_index;
+                one(format::entry(entry, committed))
+            }
+            (Topic::TransactionHashes, ChainEvent::Transaction(hash)) => one(Json::data(hash)),
+            (Topic::Transactions, ChainEvent::Transaction(hash)) => {
+                full_transaction(context, *hash)
+                    .map_or_else(|| Box::new(std::iter::empty()) as _, one)
+            }
+            _ => Box::new(std::iter::empty()),
+        }
+    }
+
+    /// Returns a message for each log. A transaction may have 60,000 of them, so each is written when it is sent.
+    fn logs<'a>(
+        &'a self,
+        filter: &'a LogFilter,
+        block: &'a BlockRecord,
+        removed: bool,
+    ) -> impl Iterator<Item = Vec<u8>> + Send + 'a {
+        logs::matching(block, filter, removed)
+            .map(|(entry, place)| self.message(&Json::build(|out| format::log(out, entry, &place))))
+    }
+}
+
+/// Returns a pending transaction, without a block.
+fn full_transaction(context: &Context, hash: B256) -> Option<Json> {
+    let pending =
+        |tx: &SignedTransaction| Json::build(|out| format::transaction(out, tx, None, None));
+    if let Some(tx) = context.backend.local().pool().get(&hash) {
+        return Some(pending(tx.as_ref()));
+    }
+    let archive = context.backend.archive();
+    let (number, index) = archive.transaction(hash).ok()??;
+    let block = archive.block_by_number(number).ok()??;
+    block.transactions.get(index).map(|tx| pending(tx))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,126 @@
+//! `branch_*`: copies of a chain, each at a URL of its own, in the memory of this node.
+
+use super::{BranchName, Origin, PREFIX};
+use crate::{
+    context::{
+        call::{Answer, Call, is_pending},
+        host::random,
+    },
+    methods::table::{Method, methods},
+    protocol::{
+        error::RpcError,
+        format::Json,
+        params::{Argument, Fields, Number},
+    },
+};
+use alloy::{eips::BlockId, primitives::hex};
+use praline_replica::branch::BranchPoint;
+use serde_json::json;
+use std::time::Duration;
+
+pub(crate) const METHODS: &[Method] = methods![
+    cheat "branch_create" => create;
+    cheat "branch_reset" => reset;
+    cheat "branch_delete" => delete;
+    read "branch_list" => list;
+];
+
+/// The settings of a new branch.
+#[derive(Debug, Default)]
+struct BranchOptions {
+    name: Option<BranchName>,
+    from: Option<BranchName>,
+    block: Option<BlockId>,
+    /// Seconds; 0: for ever.
+    ttl: Option<Number<u64>>,
+}
+
+impl Argument for BranchOptions {
+    fn read(json: &str) -> Result<Self, String> {
+        const KEYS: [&str; 4] = ["name", "from", "block", "ttl"];
+        let fields = Fields::parse(json)?;
+        // A misspelled `from` or `block` would give a test another chain than it expects.
+        if fields.iter().any(|(key, _)| !KEYS.contains(&key)) {
+            return Err(format!("unknown key; there are {}", KEYS.join(", ")));
+        }
+        Ok(Self {
+            name: fields.get(&["name"])?,
+            from: fields.get(&["from"])?,
+            block: fields.get(&["block"])?,
+            ttl: fields.get(&["ttl"])?,
+        })
+    }
+}
+
+/// Makes a branch. Its parent is the chain at whose URL the call arrives, unless `from` names another.
+async fn create(call: Call, options: Option<BranchOptions>) -> Answer {
+    let (branches, options) = (call.branches()?, options.unwrap_or_default());
+    let parent = match options.from {
+        Some(BranchName(from)) => branches.get(&from)?.context().clone(),
+        None => call.context.clone(),
+    };
+    let mut point = parent.backend.branch_point().await?;
+    if let Some(block) = options.block {
+        point = at_block(point, block).await?;
+    }
+    let name = match options.name {
+        Some(BranchName(name)) => name,
+        None => hex::encode(random::<8>(&*call.host)?),
+    };
+    let ttl = options
+        .ttl
+        .map(|Number(seconds)| Duration::from_secs(seconds));
+    let origin = Origin {
+        point,
+        parent: parent.branch.clone(),
+        ttl: Some(ttl.unwrap_or(call.limits.branch_idle)).filter(|ttl| !ttl.is_zero()),
+    };
+    branches.create(&call, &name, origin)?;
+    let url = call.url_of(&format!("{PREFIX}{name}"));
+    Ok(Json::raw(json!({ "name": name, "url": url }).to_string()))
+}
+
+/// Returns the point at a block of a chain.
+async fn at_block(head: BranchPoint, id: BlockId) -> Result<BranchPoint, RpcError> {
+    let block = if is_pending(id) {
+        None
+    } else {
+        head.view().block(id)?
+    };
+    let chain = head.chain();
+    let (first, last) = (chain.spec().genesis.number, chain.head().header.number);
+    match block.map(|block| block.header.number) {
+        Some(number) if number == last => Ok(head),
+        Some(number) if number >= first => Ok(head.earlier(last - number).await?),
+        _ => Err(RpcError::server(format!(
+            "header not found: a branch can begin at blocks {first} to {last}"
+        ))),
+    }
+}
+
+/// Makes a branch what it was at its beginning.
+async fn reset(call: Call, name: BranchName) -> Answer {
+    call.branches()?.reset(&call, &name.0)?;
+    Ok(Json::bool(true))
+}
+
+/// Removes a branch, and returns whether it existed. The cleanup of a test may come after its expiry.
+async fn delete(call: Call, name: BranchName) -> Answer {
+    Ok(Json::bool(call.branches()?.delete(&name.0)))
+}
+
+async fn list(call: Call) -> Answer {
+    let prefix = call.url_of(PREFIX);
+    let branches = call.branches()?.map(|name, origin, context| {
+        json!({
+            "name": name,
+            "url": format!("{prefix}{name}"),
+            "from": origin.parent,
+            "block": origin.point.chain().head().header.number,
+            "head": context.backend.local().head().header.number,
+            "bytes": context.backend.archive().branch_bytes(),
+            "ttl": origin.ttl.map_or(0, |ttl| ttl.as_secs()),
+        })
+    });
+    Ok(Json::raw(json!(branches).to_string()))
+}

@@ -1,0 +1,226 @@
+//! Keeps the branches of a node by name. Each one has a [`Context`] of its own, so all methods work on it unchanged.
+//!
+//! *Invariant.* A name leads to its branch or to an error, never to another chain.
+
+pub(super) mod methods;
+
+use super::dispatch::Dispatcher;
+use crate::{
+    context::{Context, event_bus::EventBus, printing},
+    protocol::{error::RpcError, limits::Limits, params::Argument},
+};
+use parking_lot::Mutex;
+use praline_replica::{
+    api::ChainEvent,
+    branch::{BranchError, BranchMemory, BranchPoint},
+};
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, OnceLock, Weak},
+    time::Duration,
+};
+
+/// The path of a branch, without its name.
+pub(crate) const PREFIX: &str = "/branch/";
+/// The length of a name, characters.
+const NAME_MAX: usize = 64;
+
+/// The name of a branch, which needs no escapes in a URL.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct BranchName(pub(crate) String);
+
+impl Argument for BranchName {
+    fn read(json: &str) -> Result<Self, String> {
+        let name = String::read(json)?;
+        let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
+        if (1..=NAME_MAX).contains(&name.len()) && name.chars().all(is_plain) {
+            return Ok(Self(name));
+        }
+        Err(format!(
+            "the name of a branch has 1 to {NAME_MAX} letters, digits, `-` and `_`"
+        ))
+    }
+}
+
+/// The reason for which a branch cannot be found or made.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum BranchesError {
+    #[error(
+        "this node has no branch `{0}`: it was deleted, has expired, or was made at another node or before a restart"
+    )]
+    Unknown(String),
+    #[error("the branch `{0}` exists; reset or delete it, or choose another name")]
+    Exists(String),
+    #[error("this node has {0} branches, which is the limit (`server.branches_max`); delete some")]
+    TooMany(usize),
+    #[error("a branch needs a URL, and this node has no server")]
+    NoServer,
+    #[error(transparent)]
+    Chain(#[from] BranchError),
+}
+
+impl From<BranchesError> for RpcError {
+    fn from(error: BranchesError) -> Self {
+        match error {
+            BranchesError::Chain(error) => error.into(),
+            _ => Self::server(error.to_string()),
+        }
+    }
+}
+
+impl From<BranchError> for RpcError {
+    fn from(error: BranchError) -> Self {
+        match error {
+            BranchError::Read(error) => error.into(),
+            BranchError::Write(error) => error.into(),
+            _ => Self::server(error.to_string()),
+        }
+    }
+}
+
+/// How a branch begins, also again after a reset.
+#[derive(Clone, Debug)]
+pub(crate) struct Origin {
+    pub(crate) point: BranchPoint,
+    /// The branch from which it was made; `None`: the main chain.
+    pub(crate) parent: Option<String>,
+    /// The time without a request after which it is deleted; `None`: never.
+    pub(crate) ttl: Option<Duration>,
+}
+
+/// A running branch. Its sockets are closed on drop.
+#[derive(Debug)]
+struct Branch {
+    origin: Origin,
+    dispatcher: Arc<Dispatcher>,
+    /// The last time at which a client used it.
+    used: Duration,
+}
+
+impl Drop for Branch {
+    fn drop(&mut self) {
+        self.dispatcher.context().close();
+    }
+}
+
+impl Branch {
+    /// Returns whether the branch has been idle for its time. A request or a socket holds its dispatcher.
+    fn has_expired(&mut self, now: Duration) -> bool {
+        if Arc::strong_count(&self.dispatcher) > 1 {
+            self.used = now;
+        }
+        let idle = now.saturating_sub(self.used);
+        self.origin.ttl.is_some_and(|ttl| idle >= ttl)
+    }
+}
+
+/// The branches of a node. The server owns them, and contexts have weak references.
+#[derive(Debug)]
+pub(crate) struct Branches {
+    by_name: Mutex<BTreeMap<String, Branch>>,
+    memory: BranchMemory,
+    count_max: usize,
+}
+
+impl Branches {
+    /// Creates an empty set of branches.
+    pub(crate) fn new(limits: &Limits) -> Self {
+        Self {
+            by_name: Mutex::default(),
+            memory: BranchMemory::new(limits.branch_bytes),
+            count_max: limits.branches,
+        }
+    }
+
+    /// Returns the dispatcher of a branch, which does not expire while somebody holds it.
+    pub(crate) fn get(&self, name: &str) -> Result<Arc<Dispatcher>, BranchesError> {
+        let mut by_name = self.by_name.lock();
+        let branch = by_name.get_mut(name).ok_or_else(|| unknown(name))?;
+        branch.used = branch.dispatcher.context().host.uptime();
+        Ok(Arc::clone(&branch.dispatcher))
+    }
+
+    /// Adds a branch. `node` is any context of this node.
+    pub(crate) fn create(
+        &self,
+        node: &Context,
+        name: &str,
+        origin: Origin,
+    ) -> Result<(), BranchesError> {
+        let branch = self.start(node, name, origin)?;
+        let mut by_name = self.by_name.lock();
+        if by_name.contains_key(name) {
+            return Err(BranchesError::Exists(name.to_owned()));
+        }
+        if by_name.len() >= self.count_max {
+            return Err(BranchesError::TooMany(self.count_max));
+        }
+        by_name.insert(name.to_owned(), branch);
+        Ok(())
+    }
+
+    /// Replaces a branch by a new one with its origin.
+    pub(crate) fn reset(&self, node: &Context, name: &str) -> Result<(), BranchesError> {
+        let mut by_name = self.by_name.lock();
+        let branch = by_name.get_mut(name).ok_or_else(|| unknown(name))?;
+        let fresh = self.start(node, name, branch.origin.clone())?;
+        let old = std::mem::replace(branch, fresh);
+        // Its memory is freed without the lock.
+        drop(by_name);
+        drop(old);
+        Ok(())
+    }
+
+    /// Removes a branch, and returns whether it existed.
+    pub(crate) fn delete(&self, name: &str) -> bool {
+        let removed = self.by_name.lock().remove(name);
+        removed.is_some()
+    }
+
+    /// Removes the branches that have been idle for their time. A periodic task calls this.
+    pub(crate) fn expire(&self, now: Duration) {
+        let mut by_name = self.by_name.lock();
+        let expired = by_name.extract_if(.., |_, branch| branch.has_expired(now));
+        let expired: Vec<_> = expired.collect();
+        drop(by_name);
+        drop(expired);
+    }
+
+    /// Returns something about each branch, in the order of their names. This is no use of them.
+    pub(crate) fn map<T>(&self, read: impl Fn(&str, &Origin, &Arc<Context>) -> T) -> Vec<T> {
+        let by_name = self.by_name.lock();
+        let branches = by_name.iter();
+        branches
+            .map(|(name, branch)| read(name, &branch.origin, branch.dispatcher.context()))
+            .collect()
+    }
+
+    fn start(&self, node: &Context, name: &str, origin: Origin) -> Result<Branch, BranchError> {
+        let (events, printed) = (
+            EventBus::default(),
+            Arc::<OnceLock<Weak<Context>>>::default(),
+        );
+        let sink = {
+            let (events, printed) = (events.clone(), Arc::clone(&printed));
+            move |event: ChainEvent| {
+                if let Some(context) = printed.get().and_then(Weak::upgrade) {
+                    printing::happened(&context, &event);
+                }
+                events.send(event);
+            }
+        };
+        let backend = Arc::new(origin.point.start(Box::new(sink), &self.memory)?);
+        let context = Arc::new(node.for_branch(name, backend, events));
+        printed.get_or_init(|| Arc::downgrade(&context));
+        Ok(Branch {
+            origin,
+            used: node.host.uptime(),
+            dispatcher: Arc::new(Dispatcher::new(context)),
+        })
+    }
+}
+
+fn unknown(name: &str) -> BranchesError {
+    // The name may come from a path.
+    BranchesError::Unknown(name.chars().take(NAME_MAX).collect())
+}

@@ -1,0 +1,272 @@
+//! Answers the calls and sends the notifications of a provider, as its script says.
+
+use super::{
+    PastHead, Provider, SocketFault,
+    dialect::Refusal,
+    dice::identity,
+    is_exempt,
+    journal::Subject,
+    ledger::{Served, Source},
+    script::{Arrival, Fate, Kind},
+};
+use crate::{
+    context::call::{Answer, Call},
+    endpoint::registry,
+    methods::{self, forked::answer_any, table::Method},
+    protocol::{
+        error::RpcError,
+        format::Json,
+        params::{FilterCriteria, FilterRange, Params},
+    },
+};
+use alloy::{eips::BlockNumberOrTag, primitives::Bytes};
+use praline_chain::transaction::SignedTransaction;
+use praline_replica::api::ChainEvent;
+use serde::Deserialize;
+use std::{sync::Arc, time::Duration};
+
+/// The time after which a call that hangs gets an error. Clients give up sooner, except ethers with its five minutes.
+const HANG_TIME: Duration = Duration::from_mins(2);
+/// The size of an answer whose logs are read without a thread of their own, bytes.
+const SHORT_BYTES: usize = 64 * 1024;
+
+/// The methods whose parameter is a random id, which must not decide on faults.
+const WITH_ID: [&str; 4] = [
+    "eth_getFilterChanges",
+    "eth_getFilterLogs",
+    "eth_uninstallFilter",
+    "eth_unsubscribe",
+];
+
+/// Finds the logs in an answer.
+type ReadLogs = fn(&[u8]) -> Option<Vec<Served>>;
+
+impl Provider {
+    /// Refuses a batch with too many calls.
+    pub(crate) fn admit_batch(&self, calls: usize) -> Result<(), RpcError> {
+        let mut script = self.script.lock();
+        match script.faults.batch_max {
+            Some(max) if calls as u64 > max => Err(script.refuse(None, Refusal::Batch { max })),
+            _ => Ok(()),
+        }
+    }
+
+    /// Answers a call.
+    pub(crate) async fn answer(
+        self: &Arc<Self>,
+        method: &Method,
+        mut call: Call,
+        params: Option<&str>,
+    ) -> Answer {
+        let name = call.method;
+        if is_exempt(name) {
+            return answer_any(method, call, params).await;
+        }
+        self.catch_up(&call.context).await;
+        let text = params.filter(|it| *it != "null").unwrap_or("[]");
+        let arrival = Arrival {
+            method: name,
+            kind: Kind::of(method),
+            params: if method.has_secrets { "[…]" } else { text },
+            identity: identity(name, if WITH_ID.contains(&name) { "" } else { text }),
+        };
+        let plan = self.script.lock().call(arrival, call.host.uptime());
+        if !plan.latency.is_zero() {
+            call.host.sleep(plan.latency).await;
+        }
+        let subject = &plan.subject;
+        let refusal = match plan.fate {
+            Fate::Answered { behind } => {
+                call.behind = behind;
+                return self.serve(method, call, params, subject).await;
+            }
+            Fate::Lost => return self.hold(method, call, params, subject, None).await,
+            Fate::Held { blocks } => {
+                return self.hold(method, call, params, subject, Some(blocks)).await;
+            }
+            Fate::Refused(refusal) => refusal,
+            Fate::Hangs => {
+                call.host.sleep(HANG_TIME).await;
+                Refusal::Timeout
+            }
+            Fate::FailsAfterAccept => {
+                answer_any(method, call, params).await?;
+                let detail = "the transaction was accepted, and the client got an error";
+                self.note(Some(subject), "failAfterAccept", detail.to_owned());
+                Refusal::Unavailable
+            }
+        };
+        Err(self.script.lock().faults.dialect.error(refusal))
+    }
+
+    pub(super) fn note(&self, subject: Option<&Subject>, fault: &'static str, detail: String) {
+        self.script.lock().journal.add(subject, fault, detail);
+    }
+
+    /// Answers truly for the call's backend, and records the logs in the answer.
+    async fn serve(
+        &self,
+        method: &Method,
+        call: Call,
+        params: Option<&str>,
+        subject: &Subject,
+    ) -> Answer {
+        let (read, source) = match call.method {
+            "eth_getLogs" => return self.search(call, params, subject).await,
+            "eth_getFilterLogs" | "eth_getFilterChanges" => (listed as ReadLogs, Source::Logs),
+            "eth_getBlockReceipts" => (in_receipts as ReadLogs, Source::Receipt),
+            "eth_getTransactionReceipt"
+            | "eth_sendRawTransactionSync"
+            | "eth_sendTransactionSync" => (in_receipt as ReadLogs, Source::Receipt),
+            _ => return answer_any(method, call, params).await,
+        };
+        let answer = answer_any(method, call.clone(), params).await?;
+        let (answer, logs) = with_logs(&call, answer, read).await?;
+        self.ledger.lock().record(logs, source);
+        Ok(answer)
+    }
+
+    /// Answers `eth_getLogs` within the provider's limits.
+    async fn search(&self, call: Call, params: Option<&str>, subject: &Subject) -> Answer {
+        let params = Params::parse(params)?;
+        params.at_most(1)?;
+        let mut criteria: FilterCriteria = params.required(0)?;
+        let faults = self.script.lock().faults.clone();
+        let faults = Some(faults)
+            .filter(|it| it.concern(call.method))
+            .unwrap_or_default();
+        let refuse = |refusal| self.script.lock().refuse(Some(subject), refusal);
+        let mut first = None;
+        if let FilterRange::Blocks { from, to } = &mut criteria.range {
+            let view = call.view().await?;
+            let head = view.chain().head().header.number;
+            let number = |tag: Option<BlockNumberOrTag>| match tag.unwrap_or_default() {
+                BlockNumberOrTag::Pending => head,
+                tag => view.number_of(tag),
+            };
+            let (start, end) = (number(*from), number(*to));
+            if let Some(max) = faults.logs_range_max
+                && end.saturating_sub(start) >= max
+            {
+                let (from, to) = (start, end);
+                return Err(refuse(Refusal::Range { max, from, to }));
+            }
+            let is_reversed = start > end && matches!(to, Some(BlockNumberOrTag::Number(_)));
+            if faults.past_head == PastHead::Empty && start.max(end) > head && !is_reversed {
+                let detail = format!("no logs and no error for the blocks after {head}");
+                self.note(Some(subject), "pastHead", detail);
+                if start > head {
+                    return Ok(Json::raw("[]"));
+                }
+                *to = Some(BlockNumberOrTag::Number(head));
+            }
+            first = Some(start);
+        }
+        let answer = methods::find_logs(call.clone(), criteria).await?;
+        let (answer, logs) = with_logs(&call, answer, listed).await?;
+        if let Some(max) = faults.logs_max
+            && let Some(excess) = usize::try_from(max).ok().and_then(|max| logs.get(max))
+        {
+            let full: u64 = excess.block_number.to();
+            let from = first.unwrap_or(full);
+            let to = full.saturating_sub(1).max(from);
+            return Err(refuse(Refusal::Results { max, from, to }));
+        }
+        self.ledger.lock().record(logs, Source::Logs);
+        Ok(answer)
+    }
+
+    /// Returns the hash of a transaction, and sends it after some blocks; `None`: never.
+    async fn hold(
+        self: &Arc<Self>,
+        method: &Method,
+        call: Call,
+        params: Option<&str>,
+        subject: &Subject,
+        blocks: Option<u64>,
+    ) -> Answer {
+        // The method reports what is invalid. It also takes the transactions of senders without a key.
+        let Some(transaction) = signed(&call, params).await else {
+            return answer_any(method, call, params).await;
+        };
+        let hash = *transaction.hash();
+        match blocks {
+            Some(blocks) => self.delay(&call, transaction, blocks, subject).await?,
+            None => self.note(Some(subject), "lose", format!("{hash} was dropped")),
+        }
+        Ok(Json::data(hash))
+    }
+
+    /// Decides on a socket with subscriptions, before it hears of an event.
+    pub(crate) fn socket_fault(&self, event: &ChainEvent) -> Option<SocketFault> {
+        match event {
+            ChainEvent::Block(block) => self.script.lock().socket(block.header.number),
+            _ => None,
+        }
+    }
+
+    /// Records the log in a notification, if it has one.
+    pub(crate) fn notified(&self, message: &[u8]) {
+        #[derive(Deserialize)]
+        struct Notification {
+            params: Event,
+        }
+        #[derive(Deserialize)]
+        struct Event {
+            result: Served,
+        }
+        if let Ok(Notification { params }) = serde_json::from_slice(message) {
+            self.ledger.lock().record([params.result], Source::Logs);
+        }
+    }
+}
+
+/// Returns the transaction that a call would send.
+async fn signed(call: &Call, params: Option<&str>) -> Option<SignedTransaction> {
+    #[derive(Deserialize)]
+    struct Signed {
+        raw: Bytes,
+    }
+    let raw = if call.method == "eth_sendRawTransaction" {
+        Params::parse(params).ok()?.required(0).ok()?
+    } else {
+        let sign = registry::all().find(|method| method.names.contains(&"eth_signTransaction"))?;
+        let answer = answer_any(sign, call.clone(), params).await.ok()?;
+        serde_json::from_slice::<Signed>(answer.as_bytes())
+            .ok()?
+            .raw
+    };
+    SignedTransaction::decode_network(&raw).ok()
+}
+
+/// Returns an answer with the logs that `read` finds in it.
+async fn with_logs(
+    call: &Call,
+    answer: Json,
+    read: ReadLogs,
+) -> Result<(Json, Vec<Served>), RpcError> {
+    let is_long = answer.as_bytes().len() > SHORT_BYTES;
+    let work = move || {
+        let logs = read(answer.as_bytes()).unwrap_or_default();
+        Ok((answer, logs))
+    };
+    call.run_if(is_long, work).await
+}
+
+#[derive(Deserialize)]
+struct Receipt {
+    logs: Vec<Served>,
+}
+
+fn listed(json: &[u8]) -> Option<Vec<Served>> {
+    serde_json::from_slice(json).ok()
+}
+
+fn in_receipt(json: &[u8]) -> Option<Vec<Served>> {
+    Some(serde_json::from_slice::<Receipt>(json).ok()?.logs)
+}
+
+fn in_receipts(json: &[u8]) -> Option<Vec<Served>> {
+    let receipts: Vec<Receipt> = serde_json::from_slice(json).ok()?;
+    Some(receipts.into_iter().flat_map(|it| it.logs).collect())
+}

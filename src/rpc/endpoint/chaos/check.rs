@@ -1,0 +1,180 @@
+//! `chaos_check`: compares the logs that an app has with those of the true chain.
+
+use super::{
+    Provider,
+    ledger::{Place, Seen, Served},
+};
+use crate::{
+    context::call::{Answer, Call},
+    methods::find_logs,
+    protocol::{
+        error::RpcError,
+        format::Json,
+        params::{Argument, Fields, FilterCriteria, FilterRange},
+    },
+};
+use alloy::{
+    eips::{BlockId, BlockNumberOrTag},
+    primitives::U64,
+};
+use praline_chain::view::View;
+use serde::Serialize;
+use serde_json::value::RawValue;
+use std::{collections::HashMap, ops::RangeInclusive};
+
+/// The logs to check: `{filter, seen}`.
+#[derive(Debug, Default)]
+pub(crate) struct LogCheck {
+    criteria: FilterCriteria,
+    /// The logs that the app has kept; `None`: those that the provider has given to it.
+    seen: Option<Vec<Seen>>,
+}
+
+impl Argument for LogCheck {
+    fn read(json: &str) -> Result<Self, String> {
+        let fields = Fields::parse(json)?;
+        fields.only(&["filter", "seen"])?;
+        if let Some(filter) = fields.raw(&["filter"]) {
+            // A misspelt key would check other logs than the test means.
+            let keys = ["address", "topics", "fromBlock", "toBlock", "blockHash"];
+            let known = Fields::parse(filter).and_then(|filter| filter.only(&keys));
+            known.map_err(|problem| format!("filter: {problem}"))?;
+        }
+        Ok(Self {
+            criteria: fields.get(&["filter"])?.unwrap_or_default(),
+            seen: fields.get(&["seen"])?,
+        })
+    }
+}
+
+#[derive(Serialize)]
+struct Report<'a, T> {
+    missing: Vec<&'a RawValue>,
+    doubled: Vec<&'a RawValue>,
+    removed: Vec<T>,
+}
+
+/// A log that the app has.
+struct Kept<T> {
+    /// `None`: its transaction is not in the chain.
+    place: Option<Place>,
+    block_number: Option<U64>,
+    times: u64,
+    /// Its form in a report.
+    log: T,
+}
+
+/// Checks the logs of a provider. `call` reads the provider's true chain.
+pub(crate) async fn check(call: Call, provider: &Provider, check: LogCheck) -> Answer {
+    let LogCheck { mut criteria, seen } = check;
+    let view = call.view().await?;
+    let mut blocks = 0..=u64::MAX;
+    if let FilterRange::Blocks { from, to } = &mut criteria.range {
+        let first = view.chain().spec().genesis.number;
+        // The first block of a fork is the live network's.
+        let first = first + u64::from(view.chain().fork().is_some());
+        let last = view.number_of(to.unwrap_or_default());
+        let start = from.map_or(first.min(last), |tag| view.number_of(tag));
+        // Without an end, logs of blocks above the head count: a revert has removed them.
+        blocks = start..=to.map_or(u64::MAX, |_| last);
+        *from = Some(BlockNumberOrTag::Number(start));
+        *to = Some(BlockNumberOrTag::Number(last));
+    }
+    let served = provider.ledger.lock().matching(&criteria.filter);
+    let truth = find_logs(call.clone(), criteria).await?;
+    let limit = call.limits.response_bytes;
+    call.run(move || {
+        let truth = Truth {
+            logs: &truth,
+            view: &view,
+            blocks,
+        };
+        match (seen, served) {
+            (Some(seen), _) => {
+                let kept = seen.into_iter().map(|log| kept_by_app(log, &view));
+                truth.compare(kept.collect::<Result<_, _>>()?, limit)
+            }
+            (None, Some(served)) => {
+                let kept = served.into_iter().map(|(log, times)| Kept {
+                    place: Some(log.place()),
+                    block_number: Some(log.block_number),
+                    times,
+                    log,
+                });
+                truth.compare(kept.collect(), limit)
+            }
+            (None, None) => Err(RpcError::server(
+                "this URL has served more logs than the node records; pass the app's logs as `seen`",
+            )),
+        }
+    })
+    .await
+}
+
+fn kept_by_app(log: Seen, view: &View) -> Result<Kept<Seen>, RpcError> {
+    let block = match (log.block_hash, log.transaction_hash) {
+        (None, Some(hash)) => view.transaction(hash)?.map(|(block, _)| block.hash),
+        (hash, _) => hash,
+    };
+    Ok(Kept {
+        place: block.map(|hash| (hash, log.log_index.to())),
+        block_number: log.block_number,
+        times: 1,
+        log,
+    })
+}
+
+/// The logs of the true chain that match a filter.
+struct Truth<'a> {
+    logs: &'a Json,
+    view: &'a View,
+    blocks: RangeInclusive<u64>,
+}
+
+impl Truth<'_> {
+    fn compare<T: Serialize>(&self, kept: Vec<Kept<T>>, limit: usize) -> Answer {
+        let defect = |error: serde_json::Error| RpcError::internal(error.to_string());
+        let mut report = Report {
+            missing: Vec::new(),
+            doubled: Vec::new(),
+            removed: Vec::new(),
+        };
+        let mut times = HashMap::<Place, u64>::new();
+        for one in &kept {
+            if let Some(place) = one.place {
+                *times.entry(place).or_default() += one.times;
+            }
+        }
+        let logs: Vec<&RawValue> = serde_json::from_slice(self.logs.as_bytes()).map_err(defect)?;
+        for json in logs {
+            let log: Served = serde_json::from_str(json.get()).map_err(defect)?;
+            match times.remove(&log.place()) {
+                None => report.missing.push(json),
+                Some(1) => {}
+                Some(_) => report.doubled.push(json),
+            }
+        }
+        for one in kept {
+            let is_true = one.place.is_some_and(|place| !times.contains_key(&place));
+            if !is_true && self.is_removed(&one)? {
+                report.removed.push(one.log);
+            }
+        }
+        Json::of(&report, limit).map_err(|_| crate::protocol::response::too_large(limit))
+    }
+
+    /// Tells a log that has left the chain from one that is just outside the filter.
+    fn is_removed<T>(&self, kept: &Kept<T>) -> Result<bool, RpcError> {
+        let number = kept.block_number.map(|number| number.to::<u64>());
+        if number.is_some_and(|number| !self.blocks.contains(&number)) {
+            return Ok(false);
+        }
+        let Some((hash, index)) = kept.place else {
+            return Ok(true);
+        };
+        let block = self.view.block(BlockId::from(hash))?;
+        let receipts = block.iter().flat_map(|block| &block.receipts);
+        let logs: usize = receipts.map(|record| record.receipt.logs().len()).sum();
+        Ok(index >= logs as u64)
+    }
+}

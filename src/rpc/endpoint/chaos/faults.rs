@@ -1,0 +1,281 @@
+//! Reads what a provider does wrong, and defines the profiles.
+
+use super::{Dialect, PastHead, Profile};
+use crate::{
+    endpoint::registry,
+    protocol::{
+        format::{Object, write_text},
+        params::{Argument, Fields, Number},
+    },
+};
+use std::ops::RangeInclusive;
+
+/// The blocks that a backend may be behind, and that a reorg may replace.
+const BLOCKS_MAX: u64 = 128;
+/// The number of backends.
+const BACKENDS_MAX: usize = 64;
+/// The longest latency and jitter, milliseconds.
+const LATENCY_MS_MAX: u64 = 60_000;
+
+/// The keys, each with those of its object.
+const KEYS: &[(&str, &[&str])] = &[
+    ("dialect", &[]),
+    ("methods", &[]),
+    ("backends", &[]),
+    ("errors", &[]),
+    ("latency", &["ms", "jitter"]),
+    ("rateLimit", &["perSecond"]),
+    ("batch", &["max"]),
+    ("logs", &["maxRange", "maxResults", "pastHead"]),
+    ("socket", &["mute", "close"]),
+    ("send", &["lose", "delayBlocks", "failAfterAccept"]),
+    ("reorg", &["rate", "depth"]),
+];
+
+/// Returns the faults of a profile. None changes the chain, so that each works on every node.
+fn json_of(profile: Profile) -> &'static str {
+    match profile {
+        Profile::LoadBalanced => {
+            r#"{"backends": [0, 0, 1, 3], "errors": 0.01, "logs": {"pastHead": "empty"}}"#
+        }
+        Profile::FreeTier => {
+            r#"{"errors": 0.01, "latency": {"ms": 20, "jitter": 60}, "rateLimit": {"perSecond": 10},
+                "batch": {"max": 10}, "logs": {"maxRange": 10, "maxResults": 1000}}"#
+        }
+        Profile::Hostile => {
+            r#"{"backends": [0, 1, 2, 5], "errors": 0.1, "latency": {"jitter": 10}, "batch": {"max": 10},
+                "logs": {"maxRange": 10, "maxResults": 100, "pastHead": "empty"},
+                "socket": {"mute": 0.02, "close": 0.05}, "send": {"lose": 0.05, "failAfterAccept": 0.05}}"#
+        }
+        Profile::Geth => r#"{"batch": {"max": 1000}}"#,
+        Profile::Alchemy => {
+            r#"{"dialect": "alchemy", "rateLimit": {"perSecond": 25}, "batch": {"max": 1000},
+                "logs": {"maxRange": 10, "maxResults": 10000}}"#
+        }
+        Profile::Infura => {
+            r#"{"dialect": "infura", "rateLimit": {"perSecond": 10}, "logs": {"maxRange": 10000, "maxResults": 10000}}"#
+        }
+    }
+}
+
+/// What a provider does wrong. Each `f64` is a probability; the default is an honest provider.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(super) struct Faults {
+    /// The profile with which they began.
+    pub(super) profile: Option<Profile>,
+    pub(super) dialect: Dialect,
+    /// The methods whose calls have faults; empty: all.
+    pub(super) methods: Vec<&'static str>,
+    /// The blocks that each backend is behind.
+    pub(super) backends: Vec<u64>,
+    pub(super) errors: f64,
+    pub(super) latency_ms: u64,
+    pub(super) jitter_ms: u64,
+    pub(super) calls_per_second: Option<u64>,
+    pub(super) batch_max: Option<u64>,
+    pub(super) logs_range_max: Option<u64>,
+    pub(super) logs_max: Option<u64>,
+    pub(super) past_head: PastHead,
+    pub(super) mute: f64,
+    pub(super) close: f64,
+    pub(super) lose: f64,
+    pub(super) delay_blocks: u64,
+    pub(super) fail_after_accept: f64,
+    pub(super) reorg_rate: f64,
+    reorg_depth: Option<u64>,
+}
+
+impl Faults {
+    /// Returns the faults of a profile.
+    pub(super) fn of_profile(profile: Profile) -> Result<Self, String> {
+        let faults = Self {
+            profile: Some(profile),
+            ..Self::default()
+        };
+        faults.changed(&Fields::parse(json_of(profile))?, &[])
+    }
+
+    /// Returns these faults with those of an object, in which `null` ends a fault. `others` are its further keys.
+    pub(super) fn changed(mut self, fields: &Fields<'_>, others: &[&str]) -> Result<Self, String> {
+        let keys = others.iter().copied().chain(KEYS.iter().map(|key| key.0));
+        fields.only(&keys.collect::<Vec<_>>())?;
+        for (key, json) in fields.iter() {
+            let Some((_, inner)) = KEYS.iter().find(|known| known.0 == key) else {
+                continue;
+            };
+            if inner.is_empty() {
+                self.set(key, json)?;
+            } else if json == "null" {
+                for name in *inner {
+                    self.set(&format!("{key}.{name}"), json)?;
+                }
+            } else {
+                let object = Fields::parse(json).and_then(|it| it.only(inner).map(|()| it));
+                let object = object.map_err(|problem| format!("{key}: {problem}"))?;
+                for (name, json) in object.iter() {
+                    self.set(&format!("{key}.{name}"), json)?;
+                }
+            }
+        }
+        Ok(self)
+    }
+
+    fn set(&mut self, key: &str, json: &str) -> Result<(), String> {
+        fn put<T: Default>(
+            place: &mut T,
+            json: &str,
+            read: impl FnOnce(&str) -> Result<T, String>,
+        ) -> Result<(), String> {
+            *place = if json == "null" {
+                T::default()
+            } else {
+                read(json)?
+            };
+            Ok(())
+        }
+        let limit = |json: &str| within(json, 1..=u64::MAX).map(Some);
+        let milliseconds = |json: &str| within(json, 0..=LATENCY_MS_MAX);
+        match key {
+            "dialect" => put(&mut self.dialect, json, |it| word(it, Dialect::NAMES)),
+            "methods" => put(&mut self.methods, json, method_names),
+            "backends" => put(&mut self.backends, json, backends),
+            "errors" => put(&mut self.errors, json, probability),
+            "latency.ms" => put(&mut self.latency_ms, json, milliseconds),
+            "latency.jitter" => put(&mut self.jitter_ms, json, milliseconds),
+            "rateLimit.perSecond" => put(&mut self.calls_per_second, json, limit),
+            "batch.max" => put(&mut self.batch_max, json, limit),
+            "logs.maxRange" => put(&mut self.logs_range_max, json, limit),
+            "logs.maxResults" => put(&mut self.logs_max, json, limit),
+            "logs.pastHead" => put(&mut self.past_head, json, |it| word(it, PastHead::NAMES)),
+            "socket.mute" => put(&mut self.mute, json, probability),
+            "socket.close" => put(&mut self.close, json, probability),
+            "send.lose" => put(&mut self.lose, json, probability),
+            "send.delayBlocks" => put(&mut self.delay_blocks, json, |it| {
+                within(it, 0..=BLOCKS_MAX)
+            }),
+            "send.failAfterAccept" => put(&mut self.fail_after_accept, json, probability),
+            "reorg.rate" => put(&mut self.reorg_rate, json, probability),
+            "reorg.depth" => put(&mut self.reorg_depth, json, |it| {
+                within(it, 1..=BLOCKS_MAX).map(Some)
+            }),
+            _ => Err("unknown key".to_owned()),
+        }
+        .map_err(|problem| format!("{key}: {problem}"))
+    }
+
+    /// Returns whether calls of a method have faults.
+    pub(super) fn concern(&self, method: &str) -> bool {
+        self.methods.is_empty() || self.methods.contains(&method)
+    }
+
+    /// Returns the blocks that a reorg replaces. With two, an app may have seen one of them.
+    pub(super) fn reorg_depth(&self) -> u64 {
+        self.reorg_depth.unwrap_or(2)
+    }
+
+    /// Returns all that decides on reorgs, for a comparison.
+    pub(super) fn reorgs(&self) -> (u64, u64) {
+        (self.reorg_rate.to_bits(), self.reorg_depth())
+    }
+
+    /// Writes all keys, as [`Self::changed`] reads them.
+    pub(super) fn write(&self, o: &mut Object<'_>) {
+        let limit = |o: &mut Object<'_>, name, limit: Option<u64>| match limit {
+            Some(limit) => o.number(name, limit),
+            None => o.null(name),
+        };
+        o.text("dialect", self.dialect.name());
+        o.list("methods", |list| {
+            for method in &self.methods {
+                write_text(list.next(), method);
+            }
+        });
+        o.list("backends", |list| {
+            for behind in &self.backends {
+                list.next().extend(behind.to_string().bytes());
+            }
+        });
+        o.number("errors", self.errors);
+        o.object("latency", |o| {
+            o.number("ms", self.latency_ms);
+            o.number("jitter", self.jitter_ms);
+        });
+        o.object("rateLimit", |o| {
+            limit(o, "perSecond", self.calls_per_second);
+        });
+        o.object("batch", |o| limit(o, "max", self.batch_max));
+        o.object("logs", |o| {
+            limit(o, "maxRange", self.logs_range_max);
+            limit(o, "maxResults", self.logs_max);
+            o.text("pastHead", self.past_head.name());
+        });
+        o.object("socket", |o| {
+            o.number("mute", self.mute);
+            o.number("close", self.close);
+        });
+        o.object("send", |o| {
+            o.number("lose", self.lose);
+            o.number("delayBlocks", self.delay_blocks);
+            o.number("failAfterAccept", self.fail_after_accept);
+        });
+        o.object("reorg", |o| {
+            o.number("rate", self.reorg_rate);
+            o.number("depth", self.reorg_depth());
+        });
+    }
+}
+
+/// Reads a probability; `true` is 1.
+fn probability(json: &str) -> Result<f64, String> {
+    let value = bool::read(json)
+        .map(f64::from)
+        .or_else(|_| f64::read(json))?;
+    if !(0.0..=1.0).contains(&value) {
+        return Err(format!("{value} is no probability from 0 to 1"));
+    }
+    Ok(value)
+}
+
+fn within(json: &str, range: RangeInclusive<u64>) -> Result<u64, String> {
+    match Number::<u64>::read(json)?.0 {
+        value if value < *range.start() => Err(format!("{value} is less than {}", range.start())),
+        value if value > *range.end() => Err(format!("{value} is more than {}", range.end())),
+        value => Ok(value),
+    }
+}
+
+fn backends(json: &str) -> Result<Vec<u64>, String> {
+    let backends: Vec<Number<u64>> = Vec::read(json)?;
+    if backends.len() > BACKENDS_MAX || backends.iter().any(|it| it.0 > BLOCKS_MAX) {
+        return Err(format!(
+            "at most {BACKENDS_MAX} backends may each be at most {BLOCKS_MAX} blocks behind"
+        ));
+    }
+    Ok(backends.into_iter().map(|it| it.0).collect())
+}
+
+fn method_names(json: &str) -> Result<Vec<&'static str>, String> {
+    let names: Vec<String> = Vec::read(json)?;
+    let names = names.iter().map(|name| method_name(name));
+    let mut names = names.collect::<Result<Vec<_>, _>>()?;
+    names.sort_unstable();
+    names.dedup();
+    Ok(names)
+}
+
+/// Refuses a name that no call has, because its fault would never happen.
+pub(super) fn method_name(name: &str) -> Result<&'static str, String> {
+    let mut names = registry::all().flat_map(|method| method.names.iter().copied());
+    let found = names.find(|known| *known == name && !super::is_exempt(known));
+    found.ok_or_else(|| format!("\"{name:.80}\" is no method that can have faults"))
+}
+
+/// Reads one of some words.
+pub(super) fn word<T: Copy>(json: &str, words: &[(&str, T)]) -> Result<T, String> {
+    let word = String::read(json)?;
+    let found = words.iter().find(|known| known.0 == word);
+    found.map(|known| known.1).ok_or_else(|| {
+        let known: Vec<_> = words.iter().map(|known| known.0).collect();
+        format!("\"{word:.80}\" is none of {}", known.join(", "))
+    })
+}

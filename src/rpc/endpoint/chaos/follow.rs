@@ -1,0 +1,203 @@
+//! Follows the chain for a provider: makes its reorgs, and sends its delayed transactions.
+//!
+//! One task does this, so that a client that hangs up interrupts nothing. A call waits until the task has seen the
+//! newest block. So a test that sends and reads in turn meets each reorg at the same point in every run.
+
+use super::{Provider, journal::Subject, script::Reorg};
+use crate::{
+    context::{Context, call::Call},
+    methods,
+    protocol::error::RpcError,
+};
+use futures::future::{Either, select};
+use praline_chain::{
+    command::{Outcome, Write},
+    transaction::SignedTransaction,
+};
+use praline_replica::api::ChainEvent;
+use praline_types::Reservation;
+use std::{
+    pin::pin,
+    sync::{Arc, Weak},
+};
+use tokio::sync::{
+    broadcast::{self, error::RecvError},
+    mpsc, oneshot,
+};
+
+/// The memory of a delayed transaction beside its encoding, bytes.
+const HELD_BYTES: usize = 2_048;
+/// The number of calls that one look at the chain releases.
+const WAITING_MAX: usize = 256;
+
+/// A delayed transaction.
+#[derive(Debug)]
+pub(super) struct Held {
+    transaction: Arc<SignedTransaction>,
+    /// The block after which it is sent.
+    due: u64,
+    subject: Subject,
+    _memory: Reservation,
+}
+
+/// The handle of the task, which ends without it.
+#[derive(Debug)]
+pub(super) struct Follower {
+    chain: Weak<Context>,
+    waiting: mpsc::Sender<oneshot::Sender<()>>,
+}
+
+impl Provider {
+    /// Starts the task, unless it runs for this chain. Most providers never need one.
+    pub(super) fn follow(self: &Arc<Self>, chain: &Arc<Context>) {
+        let mut follower = self.follower.lock();
+        let weak = Arc::downgrade(chain);
+        if follower.as_ref().is_some_and(|it| it.chain.ptr_eq(&weak)) {
+            return;
+        }
+        let (waiting, calls) = mpsc::channel(WAITING_MAX);
+        let task = Task {
+            provider: Arc::downgrade(self),
+            chain: weak.clone(),
+            events: chain.events.subscribe(),
+            calls,
+            known: chain.backend.local().head().header.number,
+        };
+        chain.host.spawn(Box::pin(task.run()));
+        *follower = Some(Follower {
+            chain: weak,
+            waiting,
+        });
+    }
+
+    /// Waits until everything is done that the blocks so far cause.
+    pub(crate) async fn catch_up(self: &Arc<Self>, chain: &Arc<Context>) {
+        if self.follower.lock().is_none() {
+            return;
+        }
+        // A branch that was reset may be another chain.
+        self.follow(chain);
+        let waiting = self.follower.lock().as_ref().map(|it| it.waiting.clone());
+        let (done, is_done) = oneshot::channel();
+        if let Some(waiting) = waiting
+            && waiting.send(done).await.is_ok()
+        {
+            // The task drops the sender, also when it ends.
+            let _ = is_done.await;
+        }
+    }
+
+    /// Keeps a transaction until the chain has grown by some blocks.
+    pub(super) async fn delay(
+        self: &Arc<Self>,
+        call: &Call,
+        transaction: SignedTransaction,
+        blocks: u64,
+        subject: &Subject,
+    ) -> Result<(), RpcError> {
+        let bytes = HELD_BYTES + transaction.network_encoding().len();
+        let memory = self.memory.reserve(bytes).ok_or_else(|| {
+            RpcError::server("the chaos URLs of this node have no memory for more delayed transactions; mine blocks")
+        })?;
+        self.follow(&call.context);
+        let due = call
+            .chain()
+            .await?
+            .head()
+            .header
+            .number
+            .saturating_add(blocks);
+        let detail = format!("{} waits for block {due}", transaction.hash());
+        self.note(Some(subject), "delayBlocks", detail);
+        self.held.lock().push(Held {
+            transaction: Arc::new(transaction),
+            due,
+            subject: subject.clone(),
+            _memory: memory,
+        });
+        Ok(())
+    }
+
+    async fn reorg(&self, chain: &Context, Reorg { depth, earlier }: Reorg) {
+        let way = if earlier { "earlier" } else { "later" };
+        let (fault, detail) = match chain.write(Write::Remine { depth, earlier }).await {
+            Ok(Outcome::Mined { first, last }) => (
+                "reorg",
+                format!(
+                    "blocks {first} to {last} were replaced, with their transactions a block {way}"
+                ),
+            ),
+            Ok(outcome) => ("noReorg", format!("unexpected outcome: {outcome:?}")),
+            Err(error) => ("noReorg", error.message().to_owned()),
+        };
+        self.note(None, fault, detail);
+    }
+
+    async fn release(&self, chain: &Arc<Context>, head: u64) {
+        let due: Vec<_> = self
+            .held
+            .lock()
+            .extract_if(.., |it| it.due <= head)
+            .collect();
+        for held in due {
+            let hash = *held.transaction.hash();
+            let write = Write::Transaction(held.transaction);
+            if let Err(error) = methods::submit(&Call::own(chain), write).await {
+                let detail = format!("{hash} was refused after its delay: {}", error.message());
+                self.note(Some(&held.subject), "lose", detail);
+            }
+        }
+    }
+}
+
+/// The task keeps neither the provider nor the node alive.
+struct Task {
+    provider: Weak<Provider>,
+    chain: Weak<Context>,
+    events: broadcast::Receiver<ChainEvent>,
+    calls: mpsc::Receiver<oneshot::Sender<()>>,
+    /// The newest block that has had its draw.
+    known: u64,
+}
+
+impl Task {
+    async fn run(mut self) {
+        let mut waiting = Vec::new();
+        while self.woken(&mut waiting).await && self.advance().await.is_some() {
+            waiting.clear();
+        }
+    }
+
+    /// Waits for a block or for calls; `false`: there will be none.
+    async fn woken(&mut self, waiting: &mut Vec<oneshot::Sender<()>>) -> bool {
+        loop {
+            let calls = pin!(self.calls.recv_many(waiting, WAITING_MAX));
+            match select(calls, pin!(self.events.recv())).await {
+                Either::Left((count, _)) => return count > 0,
+                Either::Right((Err(RecvError::Closed), _)) => return false,
+                Either::Right((Ok(ChainEvent::Block(_)) | Err(_), _)) => return true,
+                Either::Right(_) => {}
+            }
+        }
+    }
+
+    async fn advance(&mut self) -> Option<()> {
+        let (provider, chain) = (self.provider.upgrade()?, self.chain.upgrade()?);
+        // Without a majority there are no blocks, and the waiting calls get the error themselves.
+        while let Ok(newest) = chain.chain().await {
+            let head = newest.head().header.number;
+            let known = std::mem::replace(&mut self.known, head);
+            let reorg = provider.script.lock().blocks(known, head);
+            if let Some(reorg) = reorg {
+                provider.reorg(&chain, reorg).await;
+            }
+            let is_due = provider.held.lock().iter().any(|it| it.due <= head);
+            if !is_due {
+                break;
+            }
+            // These transactions may be mined at once, and so release others.
+            provider.release(&chain, head).await;
+        }
+        Some(())
+    }
+}

@@ -1,0 +1,123 @@
+//! Records the logs that a provider has given to its clients, and compares logs with those of the true chain.
+
+use crate::protocol::params::{Argument, Fields, LogFilter, Number};
+use alloy::primitives::{Address, B256, Bytes, Log, U64};
+use praline_types::{ByteBudget, Reservation};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, btree_map::Entry};
+
+/// The memory of one recorded log, with four topics, bytes.
+const LOG_BYTES: usize = 400;
+
+/// A log's block and its index there. The same transaction in another block has other logs.
+pub(super) type Place = (B256, u64);
+
+/// A log in an answer, without its data.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Served {
+    pub(super) block_number: U64,
+    pub(super) block_hash: B256,
+    transaction_hash: B256,
+    log_index: U64,
+    address: Address,
+    topics: Vec<B256>,
+    /// Whether the answer takes the log back.
+    #[serde(default, skip_serializing)]
+    removed: bool,
+}
+
+impl Served {
+    pub(super) fn place(&self) -> Place {
+        (self.block_hash, self.log_index.to())
+    }
+
+    fn matches(&self, filter: &LogFilter) -> bool {
+        filter.matches(&Log::new_unchecked(
+            self.address,
+            self.topics.clone(),
+            Bytes::new(),
+        ))
+    }
+}
+
+/// The kind of answer that had a log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Source {
+    /// A search, a filter or a subscription.
+    Logs,
+    /// A receipt. Apps read receipts beside logs, so it doubles nothing.
+    Receipt,
+}
+
+/// The logs that clients have got, and that were not taken back.
+#[derive(Debug)]
+pub(super) struct Ledger {
+    /// Each log with the number of times that it came from [`Source::Logs`].
+    logs: BTreeMap<Place, (Served, u64, Reservation)>,
+    budget: ByteBudget,
+    /// Whether a log found no memory.
+    has_gaps: bool,
+}
+
+impl Ledger {
+    pub(super) fn new(budget: ByteBudget) -> Self {
+        Self {
+            logs: BTreeMap::new(),
+            budget,
+            has_gaps: false,
+        }
+    }
+
+    pub(super) fn record(&mut self, logs: impl IntoIterator<Item = Served>, source: Source) {
+        let times = u64::from(source == Source::Logs);
+        for log in logs {
+            match self.logs.entry(log.place()) {
+                Entry::Occupied(known) if log.removed => drop(known.remove()),
+                Entry::Occupied(mut known) => known.get_mut().1 += times,
+                Entry::Vacant(_) if log.removed => {}
+                Entry::Vacant(place) => match self.budget.reserve(LOG_BYTES) {
+                    Some(memory) => drop(place.insert((log, times, memory))),
+                    None => self.has_gaps = true,
+                },
+            }
+        }
+    }
+
+    /// Returns the logs that match a filter, each with the number of its deliveries; `None` if some are not recorded.
+    pub(super) fn matching(&self, filter: &LogFilter) -> Option<Vec<(Served, u64)>> {
+        let logs = self.logs.values().filter(|it| it.0.matches(filter));
+        (!self.has_gaps).then(|| logs.map(|it| (it.0.clone(), it.1.max(1))).collect())
+    }
+}
+
+/// A log that an app has kept: one of viem, ethers or plain JSON-RPC, or just the members that name it.
+#[derive(Clone, Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Seen {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) block_number: Option<U64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) block_hash: Option<B256>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) transaction_hash: Option<B256>,
+    pub(super) log_index: U64,
+}
+
+impl Argument for Seen {
+    fn read(json: &str) -> Result<Self, String> {
+        let fields = Fields::parse(json)?;
+        let number =
+            |names| Ok::<_, String>(fields.get::<Number<u64>>(names)?.map(|it| U64::from(it.0)));
+        let seen = Self {
+            block_number: number(&["blockNumber"])?,
+            block_hash: fields.get(&["blockHash"])?,
+            transaction_hash: fields.get(&["transactionHash"])?,
+            log_index: number(&["logIndex", "index"])?.ok_or("logIndex is missing")?,
+        };
+        if seen.block_hash.is_none() && seen.transaction_hash.is_none() {
+            return Err("a log needs a blockHash or a transactionHash".to_owned());
+        }
+        Ok(seen)
+    }
+}

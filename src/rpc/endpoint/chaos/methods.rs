@@ -1,0 +1,121 @@
+//! `chaos_*`: URLs of a provider that misbehaves (see [`crate::endpoint::chaos`]), and finality that lags.
+
+use super::{Change, Creation, LogCheck, Order, Provider};
+use crate::{
+    context::{
+        Context,
+        call::{Answer, Call},
+    },
+    endpoint::chaos,
+    methods::table::{Method, methods},
+    protocol::{
+        error::RpcError,
+        format::{Json, List, Object},
+        params::{Argument, Fields, Number},
+    },
+};
+use praline_chain::command::Cheat;
+use std::sync::Arc;
+
+pub(crate) const METHODS: &[Method] = methods![
+    send alone "chaos_create" => create;
+    send alone "chaos_set" => set;
+    send alone "chaos_next" => next;
+    send alone "chaos_delete" => delete;
+    read "chaos_list" => list;
+    read "chaos_journal" => journal;
+    read "chaos_check" => check;
+    cheat "chaos_setFinality" => set_finality;
+];
+
+fn describe(o: &mut Object<'_>, provider: &Provider, base: &str) {
+    o.text("url", &format!("{base}{}", provider.name));
+    provider.describe(o);
+}
+
+/// Finds a provider and its chain.
+fn find(call: &Call, name: &str) -> Result<(Arc<Provider>, Arc<Context>), RpcError> {
+    let provider = call.providers.get(name)?;
+    let chain = provider.chain(call)?;
+    Ok((provider, chain))
+}
+
+async fn create(call: Call, creation: Option<Creation>) -> Answer {
+    let provider = call
+        .providers
+        .create(&call, creation.unwrap_or_default())
+        .await?;
+    let base = call.url_of(chaos::PREFIX);
+    Ok(Json::object(|o| describe(o, &provider, &base)))
+}
+
+async fn set(call: Call, name: String, change: Change) -> Answer {
+    let (provider, chain) = find(&call, &name)?;
+    provider.change(&call, &chain, &change).await?;
+    let base = call.url_of(chaos::PREFIX);
+    Ok(Json::object(|o| describe(o, &provider, &base)))
+}
+
+async fn next(call: Call, name: String, order: Order) -> Answer {
+    let (provider, chain) = find(&call, &name)?;
+    provider.order(&call, &chain, order).await?;
+    Ok(Json::bool(true))
+}
+
+async fn delete(call: Call, name: String) -> Answer {
+    Ok(Json::bool(call.providers.delete(&name)))
+}
+
+async fn list(call: Call) -> Answer {
+    let base = call.url_of(chaos::PREFIX);
+    Ok(Json::build(|out| {
+        List::write(out, |list| {
+            for provider in call.providers.all() {
+                Object::write(list.next(), |o| describe(o, &provider, &base));
+            }
+        });
+    }))
+}
+
+async fn journal(call: Call, name: String) -> Answer {
+    let provider = call.providers.get(&name)?;
+    // The journal outlasts its branch.
+    if let Ok(chain) = provider.chain(&call) {
+        provider.catch_up(&chain).await;
+    }
+    Ok(provider.journal())
+}
+
+async fn check(mut call: Call, name: String, logs: Option<LogCheck>) -> Answer {
+    let (provider, chain) = find(&call, &name)?;
+    provider.catch_up(&chain).await;
+    call.context = chain;
+    chaos::check(call, &provider, logs.unwrap_or_default()).await
+}
+
+/// `{slotsInAnEpoch, halted}`; what is missing stays as it is.
+struct FinalityChange(Cheat);
+
+impl Argument for FinalityChange {
+    fn read(json: &str) -> Result<Self, String> {
+        let fields = Fields::parse(json)?;
+        fields.only(&["slotsInAnEpoch", "halted"])?;
+        let slots: Option<Number<u64>> = fields.get(&["slotsInAnEpoch"])?;
+        Ok(Self(Cheat::SetFinality {
+            slots_in_an_epoch: slots.map(|it| it.0),
+            halted: fields.get(&["halted"])?,
+        }))
+    }
+}
+
+async fn set_finality(call: Call, FinalityChange(cheat): FinalityChange) -> Answer {
+    call.cheat(cheat).await?;
+    let chain = call.chain().await?;
+    let finality = chain.settings().finality;
+    Ok(Json::object(|o| {
+        o.number("slotsInAnEpoch", finality.slots_in_an_epoch);
+        o.bool("halted", finality.is_halted);
+        o.quantity("safe", chain.safe_number());
+        o.quantity("finalized", chain.finalized_number());
+    }))
+}

@@ -1,0 +1,237 @@
+//! Reads and carries out the orders of a test: a new provider, other faults, one certain fault.
+
+use super::{
+    Fault, Profile, Provider, Providers,
+    dice::Dice,
+    faults::{Faults, method_name, word},
+    script::{Kind, Script},
+};
+use crate::{
+    context::{Context, access::Access, call::Call, host::random},
+    endpoint::registry,
+    protocol::{
+        error::RpcError,
+        params::{Argument, Fields, Number},
+    },
+};
+use alloy::primitives::hex;
+use std::sync::Arc;
+
+/// The length of a name, characters.
+const NAME_MAX: usize = 64;
+
+/// Changes of a provider: `{profile, seed, …faults}`.
+#[derive(Debug)]
+pub(crate) struct Change {
+    /// The faults that replace all others first.
+    profile: Option<Faults>,
+    seed: Option<u64>,
+    /// The whole object. Its faults are valid.
+    json: String,
+}
+
+impl Change {
+    const KEYS: [&str; 4] = ["profile", "seed", "name", "branch"];
+
+    fn read_with(json: &str, keys: &[&str]) -> Result<Self, String> {
+        let fields = Fields::parse(json)?;
+        Faults::default().changed(&fields, keys)?;
+        let profile = match fields.raw(&["profile"]) {
+            Some(json) => {
+                let profile = word(json, Profile::NAMES).and_then(Faults::of_profile);
+                Some(profile.map_err(|problem| format!("profile: {problem}"))?)
+            }
+            None => fields
+                .iter()
+                .any(|it| it.0 == "profile")
+                .then(Faults::default),
+        };
+        Ok(Self {
+            profile,
+            seed: fields.get::<Number<u64>>(&["seed"])?.map(|it| it.0),
+            json: json.to_owned(),
+        })
+    }
+
+    fn applied_to(&self, faults: Faults) -> Result<Faults, RpcError> {
+        let base = self.profile.clone().unwrap_or(faults);
+        let changed = Fields::parse(&self.json).and_then(|it| base.changed(&it, &Self::KEYS));
+        changed.map_err(RpcError::invalid_params)
+    }
+}
+
+impl Argument for Change {
+    fn read(json: &str) -> Result<Self, String> {
+        Self::read_with(json, &Self::KEYS[..2])
+    }
+}
+
+/// A new provider: `{name, branch, profile, seed, …faults}`.
+#[derive(Debug)]
+pub(crate) struct Creation {
+    name: Option<String>,
+    branch: Option<String>,
+    change: Change,
+}
+
+impl Default for Creation {
+    fn default() -> Self {
+        let change = Change {
+            profile: None,
+            seed: None,
+            json: "{}".to_owned(),
+        };
+        Self {
+            name: None,
+            branch: None,
+            change,
+        }
+    }
+}
+
+impl Argument for Creation {
+    fn read(json: &str) -> Result<Self, String> {
+        let change = Change::read_with(json, &Change::KEYS)?;
+        let fields = Fields::parse(json)?;
+        let name: Option<String> = fields.get(&["name"])?;
+        let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
+        let fits = |name: &str| (1..=NAME_MAX).contains(&name.len()) && name.chars().all(is_plain);
+        if !name.as_deref().is_none_or(fits) {
+            return Err(format!(
+                "name: 1 to {NAME_MAX} letters, digits, `-` and `_` are expected"
+            ));
+        }
+        Ok(Self {
+            name,
+            branch: fields.get(&["branch"])?,
+            change,
+        })
+    }
+}
+
+/// One certain fault: `{fault, method}`.
+#[derive(Debug)]
+pub(crate) struct Order {
+    fault: Fault,
+    method: Option<&'static str>,
+}
+
+impl Argument for Order {
+    fn read(json: &str) -> Result<Self, String> {
+        let fields = Fields::parse(json)?;
+        fields.only(&["fault", "method"])?;
+        let fault = word(
+            fields.raw(&["fault"]).ok_or("fault is missing")?,
+            Fault::NAMES,
+        );
+        let fault = fault.map_err(|problem| format!("fault: {problem}"))?;
+        let Some(name) = fields.get::<String>(&["method"])? else {
+            return Ok(Self {
+                fault,
+                method: None,
+            });
+        };
+        let name = method_name(&name).map_err(|problem| format!("method: {problem}"))?;
+        let mut named = registry::all().filter(|method| method.names.contains(&name));
+        if !named.any(|method| fault.fits(name, Kind::of(method))) {
+            return Err(format!(
+                "a call of {name} cannot have the fault \"{}\"",
+                fault.name()
+            ));
+        }
+        let method = Some(name);
+        Ok(Self { fault, method })
+    }
+}
+
+/// Refuses reorgs that the caller may not cause, or that could never happen on `chain`.
+async fn allow_reorgs(call: &Call, chain: &Context) -> Result<(), RpcError> {
+    if call.check_access_for("a reorg", Access::Cheat).is_err() {
+        return Err(RpcError::unauthorized(
+            "a reorg changes the chain for all clients, and needs the right to cheat",
+        ));
+    }
+    let finality = chain.chain().await?.settings().finality;
+    if finality.slots_in_an_epoch == 0 && !finality.is_halted {
+        return Err(RpcError::server(
+            "a reorg replaces no finalized block, and every block of this chain is final at once; start with \
+             `--slots-in-an-epoch 4`, or call chaos_setFinality({slotsInAnEpoch: 4})",
+        ));
+    }
+    Ok(())
+}
+
+impl Providers {
+    /// Creates a provider of the chain at whose URL the call has arrived, unless it names a branch.
+    pub(crate) async fn create(
+        &self,
+        call: &Call,
+        creation: Creation,
+    ) -> Result<Arc<Provider>, RpcError> {
+        let branches = call.branches();
+        let branches =
+            branches.map_err(|_| RpcError::server("this node has no server, and so no URLs"))?;
+        let chain = &match &creation.branch {
+            Some(name) => Arc::clone(branches.get(name)?.context()),
+            None => Arc::clone(&call.context),
+        };
+        let faults = creation.change.applied_to(Faults::default())?;
+        let has_reorgs = faults.reorg_rate > 0.0;
+        if has_reorgs {
+            allow_reorgs(call, chain).await?;
+        }
+        // Four bytes are exact as a number of JavaScript.
+        let drawn = u32::from_be_bytes(random(&*call.host)?);
+        let seed = creation.change.seed.unwrap_or(drawn.into());
+        let name = match creation.name {
+            Some(name) => name,
+            None => hex::encode(random::<6>(&*call.host)?),
+        };
+        let provider = self.add(name, chain, Script::new(faults, seed))?;
+        if has_reorgs {
+            provider.follow(chain);
+        }
+        Ok(provider)
+    }
+}
+
+impl Provider {
+    /// Changes the faults. A seed starts its draws from the beginning.
+    pub(crate) async fn change(
+        self: &Arc<Self>,
+        call: &Call,
+        chain: &Arc<Context>,
+        change: &Change,
+    ) -> Result<(), RpcError> {
+        // A depth alone also changes what the chain's reorgs do.
+        let before = self.script.lock().faults.clone();
+        let after = change.applied_to(before.clone())?;
+        if after.reorg_rate > 0.0 && after.reorgs() != before.reorgs() {
+            allow_reorgs(call, chain).await?;
+            self.follow(chain);
+        }
+        self.catch_up(chain).await;
+        let mut script = self.script.lock();
+        script.faults = change.applied_to(script.faults.clone())?;
+        if let Some(seed) = change.seed {
+            script.dice = Dice::new(seed);
+        }
+        Ok(())
+    }
+
+    /// Orders a certain fault.
+    pub(crate) async fn order(
+        self: &Arc<Self>,
+        call: &Call,
+        chain: &Arc<Context>,
+        order: Order,
+    ) -> Result<(), RpcError> {
+        if order.fault == Fault::Reorg {
+            allow_reorgs(call, chain).await?;
+            self.follow(chain);
+            // The order is for a block to come.
+            self.catch_up(chain).await;
+        }
+        self.script.lock().order(order.fault, order.method)
+    }
+}

@@ -1,0 +1,307 @@
+//! Decides what a provider does to each request, socket and block, and writes it into the journal. Time is an argument,
+//! and nothing here waits.
+
+use super::{
+    Fault,
+    dialect::Refusal,
+    dice::{Dice, Draw, identity},
+    faults::Faults,
+    journal::{Journal, Subject},
+};
+use crate::{
+    context::access::Access,
+    methods::table::{Concurrency, Method},
+    protocol::error::RpcError,
+};
+use alloy::primitives::B256;
+use std::time::Duration;
+
+/// The number of certain faults that may wait.
+const CERTAIN_MAX: usize = 1_000;
+/// The number of newest blocks that may cause a reorg when many come at once.
+const BLOCKS_DRAWN_MAX: u64 = 128;
+
+/// The methods whose transaction can be lost or held, because its hash is known before.
+const HOLDABLE: [&str; 2] = ["eth_sendRawTransaction", "eth_sendTransaction"];
+
+impl Fault {
+    /// Returns whether a call can have this fault.
+    pub(super) fn fits(self, method: &str, kind: Kind) -> bool {
+        match self {
+            Self::RateLimit | Self::Error | Self::Hang => true,
+            Self::Behind => kind == Kind::Read,
+            Self::Lose => HOLDABLE.contains(&method),
+            Self::FailAfterAccept => kind == Kind::Send,
+            Self::Mute | Self::Close | Self::Reorg => false,
+        }
+    }
+}
+
+/// What a method does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Kind {
+    Read,
+    Send,
+    Other,
+}
+
+impl Kind {
+    pub(super) fn of(method: &Method) -> Self {
+        match method.concurrency {
+            Concurrency::Reads if method.access == Access::Read => Self::Read,
+            Concurrency::Sends => Self::Send,
+            _ if method.names[0].starts_with("eth_send") => Self::Send,
+            _ => Self::Other,
+        }
+    }
+}
+
+/// A call that has arrived.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Arrival<'a> {
+    pub(super) method: &'static str,
+    pub(super) kind: Kind,
+    /// The parameters for the journal.
+    pub(super) params: &'a str,
+    /// See [`identity`].
+    pub(super) identity: B256,
+}
+
+/// What happens to a call.
+#[derive(Debug)]
+pub(super) struct Plan {
+    pub(super) subject: Subject,
+    pub(super) latency: Duration,
+    pub(super) fate: Fate,
+}
+
+/// What happens to a call after its latency.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Fate {
+    /// A backend that is so many blocks behind answers it.
+    Answered {
+        behind: u64,
+    },
+    Refused(Refusal),
+    Hangs,
+    /// Its transaction gets a hash, and is dropped.
+    Lost,
+    /// Its transaction gets a hash, and is sent so many blocks later.
+    Held {
+        blocks: u64,
+    },
+    /// Its transaction is sent, and the client gets an error.
+    FailsAfterAccept,
+}
+
+/// What happens to a socket with subscriptions.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum SocketFault {
+    /// Its subscriptions end without a word, and it goes on answering calls.
+    Mute,
+    Close,
+}
+
+/// A reorg that is due.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Reorg {
+    pub(super) depth: u64,
+    /// Whether transactions move to an earlier block, or to a later one.
+    pub(super) earlier: bool,
+}
+
+/// The faults of a provider, and what it remembers to apply them.
+#[derive(Debug)]
+pub(super) struct Script {
+    pub(super) faults: Faults,
+    pub(super) dice: Dice,
+    pub(super) journal: Journal,
+    /// The orders of `chaos_next`, each with its method; `None`: any.
+    certain: Vec<(Fault, Option<&'static str>)>,
+    /// The start of the rate limit's second, and the calls since then.
+    second: Option<(Duration, u64)>,
+    /// The number of calls so far.
+    pub(super) calls: u64,
+}
+
+impl Script {
+    pub(super) fn new(faults: Faults, seed: u64) -> Self {
+        Self {
+            faults,
+            dice: Dice::new(seed),
+            journal: Journal::default(),
+            certain: Vec::new(),
+            second: None,
+            calls: 0,
+        }
+    }
+
+    /// Orders a fault for the next call, socket or block that can have it.
+    pub(super) fn order(
+        &mut self,
+        fault: Fault,
+        method: Option<&'static str>,
+    ) -> Result<(), RpcError> {
+        if self.certain.len() == CERTAIN_MAX {
+            return Err(RpcError::server(format!(
+                "{CERTAIN_MAX} faults of chaos_next are waiting already"
+            )));
+        }
+        self.certain.push((fault, method));
+        Ok(())
+    }
+
+    /// Takes the oldest order that fits.
+    fn take(&mut self, fits: impl Fn(Fault, Option<&str>) -> bool) -> Option<Fault> {
+        let index = self.certain.iter().position(|it| fits(it.0, it.1))?;
+        Some(self.certain.remove(index).0)
+    }
+
+    /// Decides on a call that arrives at `now`.
+    pub(super) fn call(&mut self, call: Arrival<'_>, now: Duration) -> Plan {
+        self.calls += 1;
+        let draw = self.dice.draw(call.identity);
+        let subject = Subject::new(call.method, call.params, draw.repetition);
+        let is_concerned = self.faults.concern(call.method);
+        let ordered = self.take(|fault, method| {
+            method.is_none_or(|it| it == call.method) && fault.fits(call.method, call.kind)
+        });
+        let fate = match ordered {
+            Some(fault) => self.certain_fate(fault),
+            None if is_concerned => self.drawn_fate(call, &draw, now),
+            None => Fate::Answered { behind: 0 },
+        };
+        let jitter_ms = draw.below("jitter", self.faults.jitter_ms + 1);
+        let latency_ms = u64::from(is_concerned) * (self.faults.latency_ms + jitter_ms);
+        match fate {
+            // The fault of a transaction is noted once the transaction is known.
+            Fate::Answered { behind: 0 }
+            | Fate::Lost
+            | Fate::Held { .. }
+            | Fate::FailsAfterAccept => {}
+            Fate::Answered { behind } => {
+                let detail = format!("answered by a backend at head - {behind}");
+                self.journal.add(Some(&subject), "behind", detail);
+            }
+            Fate::Hangs => self
+                .journal
+                .add(Some(&subject), "hang", "not answered".to_owned()),
+            Fate::Refused(refusal) => self.note_refusal(Some(&subject), refusal),
+        }
+        Plan {
+            subject,
+            latency: Duration::from_millis(latency_ms),
+            fate,
+        }
+    }
+
+    fn certain_fate(&self, fault: Fault) -> Fate {
+        match fault {
+            Fault::RateLimit => {
+                let per_second = self.faults.calls_per_second.unwrap_or(1);
+                let calls = per_second.saturating_add(1);
+                Fate::Refused(Refusal::RateLimit { per_second, calls })
+            }
+            Fault::Hang => Fate::Hangs,
+            Fault::Behind => Fate::Answered {
+                behind: self.faults.backends.iter().copied().fold(1, u64::max),
+            },
+            Fault::Lose => Fate::Lost,
+            Fault::FailAfterAccept => Fate::FailsAfterAccept,
+            Fault::Error | Fault::Mute | Fault::Close | Fault::Reorg => {
+                Fate::Refused(Refusal::Unavailable)
+            }
+        }
+    }
+
+    fn drawn_fate(&mut self, call: Arrival<'_>, draw: &Draw, now: Duration) -> Fate {
+        if let Some(per_second) = self.faults.calls_per_second
+            && let calls = self.count_in_second(now)
+            && calls > per_second
+        {
+            return Fate::Refused(Refusal::RateLimit { per_second, calls });
+        }
+        let faults = &self.faults;
+        let happens = |fault: Fault, probability| {
+            fault.fits(call.method, call.kind) && draw.hits(fault.name(), probability)
+        };
+        if happens(Fault::Error, faults.errors) {
+            Fate::Refused(Refusal::Unavailable)
+        } else if happens(Fault::Lose, faults.lose) {
+            Fate::Lost
+        } else if happens(Fault::FailAfterAccept, faults.fail_after_accept) {
+            Fate::FailsAfterAccept
+        } else if faults.delay_blocks > 0 && HOLDABLE.contains(&call.method) {
+            let blocks = faults.delay_blocks;
+            Fate::Held { blocks }
+        } else {
+            let backend = draw.below("backend", faults.backends.len() as u64);
+            let behind = (0..).zip(&faults.backends).find(|it| it.0 == backend);
+            let behind = behind.filter(|_| call.kind == Kind::Read);
+            let behind = behind.map_or(0, |it| *it.1);
+            Fate::Answered { behind }
+        }
+    }
+
+    /// Counts a call, and returns the calls of its second.
+    fn count_in_second(&mut self, now: Duration) -> u64 {
+        let is_current = |(start, _): &(Duration, u64)| now < *start + Duration::from_secs(1);
+        let (start, calls) = self.second.filter(is_current).unwrap_or((now, 0));
+        self.second = Some((start, calls + 1));
+        calls + 1
+    }
+
+    /// Notes a refusal, and returns it in the provider's words.
+    pub(super) fn refuse(&mut self, subject: Option<&Subject>, refusal: Refusal) -> RpcError {
+        self.note_refusal(subject, refusal);
+        self.faults.dialect.error(refusal)
+    }
+
+    fn note_refusal(&mut self, subject: Option<&Subject>, refusal: Refusal) {
+        let fault = match refusal {
+            Refusal::Unavailable | Refusal::Timeout => "error",
+            Refusal::RateLimit { .. } => "rateLimit",
+            Refusal::Batch { .. } => "batch",
+            Refusal::Range { .. } => "maxRange",
+            Refusal::Results { .. } => "maxResults",
+        };
+        let error = self.faults.dialect.error(refusal);
+        let detail = format!("{}: {}", error.code(), error.message());
+        self.journal.add(subject, fault, detail);
+    }
+
+    /// Decides on a socket with subscriptions, before it hears of a block.
+    pub(super) fn socket(&mut self, block: u64) -> Option<SocketFault> {
+        let draw = self.dice.draw(identity("socket", &block.to_string()));
+        let drawn = [
+            (Fault::Close, self.faults.close),
+            (Fault::Mute, self.faults.mute),
+        ];
+        let drawn = drawn.into_iter().find(|it| draw.hits(it.0.name(), it.1));
+        let ordered = self.take(|fault, _| matches!(fault, Fault::Mute | Fault::Close));
+        let fault = ordered.or(drawn.map(|it| it.0))?;
+        let detail = format!("a socket with subscriptions, before block {block}");
+        self.journal.add(None, fault.name(), detail);
+        Some(if fault == Fault::Mute {
+            SocketFault::Mute
+        } else {
+            SocketFault::Close
+        })
+    }
+
+    /// Decides on the blocks after `known`, up to `head`.
+    pub(super) fn blocks(&mut self, known: u64, head: u64) -> Option<Reorg> {
+        let mut due = None;
+        for before in known.max(head.saturating_sub(BLOCKS_DRAWN_MAX))..head {
+            let draw = self.dice.draw(identity("block", &(before + 1).to_string()));
+            let is_ordered = due.is_none() && self.take(|it, _| it == Fault::Reorg).is_some();
+            if is_ordered || draw.hits("reorg", self.faults.reorg_rate) {
+                due = Some(Reorg {
+                    depth: self.faults.reorg_depth(),
+                    earlier: draw.hits("earlier", 0.5),
+                });
+            }
+        }
+        due
+    }
+}

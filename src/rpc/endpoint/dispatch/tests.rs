@@ -1,0 +1,259 @@
+#![allow(clippy::unwrap_used)]
+use super::*;
+use crate::{
+    Limits, context::call::Answer, methods::table::methods, protocol::format::Json,
+    testing::context,
+};
+use allocation_counter::measure;
+use praline_replica::testing::TestCluster;
+use std::{
+    sync::atomic::{AtomicUsize, Ordering},
+    time::Instant,
+};
+
+/// Returns a dispatcher with one more method.
+fn serving(
+    limits: Limits,
+    name: &'static str,
+    method: &'static Method,
+) -> (TestCluster, Dispatcher) {
+    let (cluster, context) = context(limits);
+    let mut dispatcher = Dispatcher::new(context);
+    let mut methods = dispatcher.methods.clone();
+    methods.insert(name, method);
+    dispatcher.methods = Box::leak(Box::new(methods));
+    (cluster, dispatcher)
+}
+
+async fn answer(dispatcher: &Dispatcher, message: &str) -> String {
+    let answer = dispatcher
+        .answer(message.as_bytes(), &Caller::local(dispatcher.context()))
+        .await
+        .unwrap();
+    String::from_utf8(answer.into_text()).unwrap()
+}
+
+#[tokio::test]
+async fn ids_are_returned_unchanged() {
+    let (_cluster, context) = context(Limits::default());
+    let dispatcher = Dispatcher::new(context);
+    for id in [
+        "null",
+        "-7",
+        "1.50",
+        "1e3",
+        r#""a\u0062""#,
+        "123456789012345678901",
+    ] {
+        let message = format!(r#"{{"jsonrpc":"2.0","id":{id},"method":"eth_chainId"}}"#);
+        let expected = format!(r#"{{"jsonrpc":"2.0","id":{id},"result":"0x7a69"}}"#);
+        assert_eq!(answer(&dispatcher, &message).await, expected);
+    }
+}
+
+async fn panicking(_: Call) -> Answer {
+    assert_eq!(1, 2, "on purpose");
+    Err(RpcError::internal("it did not panic"))
+}
+
+static PANICS: &[Method] = methods![read "test_panic" => panicking;];
+
+#[tokio::test]
+async fn a_panic_fails_its_own_call_alone() {
+    let (_cluster, dispatcher) = serving(Limits::default(), "test_panic", &PANICS[0]);
+    let batch = r#"[{"id":1,"method":"test_panic"},{"id":2,"method":"net_listening"}]"#;
+    assert_eq!(
+        answer(&dispatcher, batch).await,
+        r#"[{"jsonrpc":"2.0","id":1,"error":{"code":-32603,"message":"the method failed inside the node"}},{"jsonrpc":"2.0","id":2,"result":true}]"#
+    );
+}
+
+/// How many calls of `test_counted` run.
+static RUNNING: AtomicUsize = AtomicUsize::new(0);
+/// The most that ever ran.
+static MOST: AtomicUsize = AtomicUsize::new(0);
+
+async fn counted(_: Call) -> Answer {
+    let running = RUNNING.fetch_add(1, Ordering::SeqCst) + 1;
+    MOST.fetch_max(running, Ordering::SeqCst);
+    tokio::task::yield_now().await;
+    RUNNING.fetch_sub(1, Ordering::SeqCst);
+    Ok(Json::bool(true))
+}
+
+static COUNTED: &[Method] = methods![read "test_counted" => counted;];
+
+#[tokio::test]
+async fn batches_share_a_limit_of_concurrent_calls_and_all_make_progress() {
+    let limits = Limits {
+        extra_calls: 3,
+        ..Limits::default()
+    };
+    let (_cluster, dispatcher) = serving(limits, "test_counted", &COUNTED[0]);
+    let calls = vec![r#"{"id":1,"method":"test_counted"}"#; 50].join(",");
+    let batch = format!("[{calls}]");
+    let batches = (0..4).map(|_| answer(&dispatcher, &batch));
+    for answers in future::join_all(batches).await {
+        assert_eq!(answers.matches(r#""result":true"#).count(), 50);
+    }
+    // One call of each batch, and three more.
+    assert_eq!(MOST.load(Ordering::SeqCst), 7);
+}
+
+async fn heavy(_: Call) -> Answer {
+    let begun = Instant::now();
+    while begun.elapsed() <= VERY_SHORT {
+        std::hint::spin_loop();
+    }
+    Ok(Json::bool(true))
+}
+
+static HEAVY: &[Method] = methods![read "test_heavy" => heavy;];
+
+/// Without pauses, batches of reads that are ready at once would block the server's threads for minutes.
+#[tokio::test]
+async fn other_tasks_run_between_the_heavy_calls_of_a_batch() {
+    let (_cluster, dispatcher) = serving(Limits::default(), "test_heavy", &HEAVY[0]);
+    let calls = vec![r#"{"id":1,"method":"test_heavy"}"#; 50].join(",");
+    let batch = format!("[{calls}]");
+    let mut answering = Box::pin(answer(&dispatcher, &batch));
+    let mut pauses = 0;
+    let answers = loop {
+        match answering.as_mut().now_or_never() {
+            Some(answers) => break answers,
+            None => pauses += 1,
+        }
+    };
+    assert_eq!(answers.matches(r#""result":true"#).count(), 50);
+    // A batch pauses after two calls at the latest.
+    assert!(pauses >= 25, "{pauses}");
+}
+
+async fn waiting(_: Call) -> Answer {
+    future::pending().await
+}
+
+static WAITING: &[Method] = methods![send "test_waiting" => waiting;];
+
+/// A page can let thousands of batches wait.
+#[tokio::test]
+async fn calls_behind_one_that_waits_take_little_memory() {
+    let (_cluster, dispatcher) = serving(Limits::default(), "test_waiting", &WAITING[0]);
+    let more = ",1".repeat(7_900);
+    let batch = format!(r#"[{{"id":1,"method":"test_waiting"}}{more}]"#);
+    let caller = Caller::local(dispatcher.context());
+    let mut answering = Box::pin(dispatcher.answer(batch.as_bytes(), &caller));
+    let used = measure(|| assert!(answering.as_mut().now_or_never().is_none()));
+    // 16 bytes for each call.
+    assert!(used.bytes_current < 200_000, "{used:?}");
+}
+
+#[tokio::test]
+async fn an_answer_beyond_the_limit_is_an_error_that_names_it() {
+    let limits = Limits {
+        response_bytes: 64,
+        ..Limits::default()
+    };
+    let (_cluster, context) = context(limits);
+    let dispatcher = Dispatcher::new(context);
+    assert_eq!(
+        answer(&dispatcher, r#"{"id":-1,"method":"eth_accounts"}"#).await,
+        r#"{"jsonrpc":"2.0","id":-1,"error":{"code":-32000,"message":"response too large: more than 64 bytes (`server.response_bytes_max`); ask for less at once"}}"#
+    );
+}
+
+#[tokio::test]
+async fn a_batch_that_grows_too_large_keeps_its_ids() {
+    let limits = Limits {
+        response_bytes: 3_000,
+        ..Limits::default()
+    };
+    let (_cluster, context) = context(limits);
+    let dispatcher = Dispatcher::new(context);
+    let mut calls: Vec<_> = (1..=5)
+        .map(|id| {
+            format!(r#"{{"id":{id},"method":"eth_getBlockByNumber","params":["0x0",false]}}"#)
+        })
+        .collect();
+    // The outcome of a write must not be replaced by a refusal, which is no shorter.
+    calls.extend(vec![r#"{"id":6,"method":"evm_snapshot"}"#.to_owned(); 75]);
+    let answers = answer(&dispatcher, &format!("[{}]", calls.join(","))).await;
+    let answers: Vec<serde_json::Value> = serde_json::from_str(&answers).unwrap();
+    assert!(answers[..5].iter().any(|it| it["result"].is_object()));
+    assert!(answers[5..].iter().all(|it| it["result"].is_string()));
+    assert_eq!(answers[4]["id"], 5);
+    assert_eq!(answers[4]["error"]["code"], -32000);
+}
+
+#[tokio::test]
+async fn calls_behind_the_limit_of_a_batch_are_not_read() {
+    let limits = Limits {
+        batch_calls: 2,
+        ..Limits::default()
+    };
+    let (_cluster, context) = context(limits);
+    let dispatcher = Dispatcher::new(context);
+    for (batch, sentence) in [
+        ("[1,1,1,nonsense", "batch too large: more than 2 calls"),
+        ("[]", "empty batch"),
+    ] {
+        let answer = answer(&dispatcher, batch).await;
+        assert!(answer.contains(sentence), "{answer}");
+    }
+    assert!(answer(&dispatcher, "[1,1] 1").await.contains("-32700"));
+    assert!(answer(&dispatcher, "[1,").await.contains("-32700"));
+}
+
+#[tokio::test]
+async fn a_batch_ends_with_its_time() {
+    let limits = Limits {
+        run: Duration::ZERO,
+        ..Limits::default()
+    };
+    let (_cluster, context) = context(limits);
+    let dispatcher = Dispatcher::new(context);
+    let calls = vec![r#"{"id":7,"method":"eth_chainId"}"#; 2_000];
+    let answers = answer(&dispatcher, &format!("[{}]", calls.join(","))).await;
+    let answers: Vec<serde_json::Value> = serde_json::from_str(&answers).unwrap();
+    assert_eq!(answers.len(), 2_000);
+    assert_eq!(answers[1_999]["id"], 7);
+    assert_eq!(answers[1_999]["error"]["code"], -32000);
+}
+
+#[test]
+fn names_of_clients_do_not_reach_a_terminal_raw() {
+    assert_eq!(printable("eth_\u{1b}[2J\nx"), "eth_?[2J?x");
+    assert_eq!(printable(&"x".repeat(1000)).len(), MAX_SHOWN_NAME);
+}
+
+#[tokio::test]
+async fn a_long_id_is_not_repeated() {
+    let (_cluster, context) = context(Limits::default());
+    let call = format!(r#"{{"id":"{}","method":"eth_chainId"}}"#, "a".repeat(2000));
+    let refusal = answer(&Dispatcher::new(context), &call).await;
+    assert!(
+        refusal.contains("-32600") && refusal.len() < 200,
+        "{refusal}"
+    );
+}
+
+#[tokio::test]
+async fn a_batch_without_memory_for_its_refusals_is_refused_as_a_whole() {
+    let (_cluster, context) = context(Limits::default());
+    let budget = Caller::local(&context).quota.answers.clone();
+    let _unread = budget.reserve(budget.limit()).unwrap();
+    let dispatcher = Dispatcher::new(context);
+    let batch = |count| {
+        format!(
+            "[{}]",
+            vec![r#"{"id":1,"method":"eth_chainId"}"#; count].join(",")
+        )
+    };
+    let refusal = answer(&dispatcher, &batch(10_000)).await;
+    assert!(
+        refusal.contains("-32005") && refusal.len() < 256,
+        "{refusal}"
+    );
+    let answers = answer(&dispatcher, &batch(100)).await;
+    assert_eq!(answers.matches("0x7a69").count(), 100);
+}

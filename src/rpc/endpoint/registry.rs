@@ -1,0 +1,45 @@
+//! Lists all methods: those of a chain, and those that create and end endpoints.
+
+use super::{branches, chaos};
+use crate::{
+    context::call::{Answer, Call},
+    methods::{
+        self,
+        table::{Method, methods},
+    },
+    protocol::format::Json,
+};
+use std::collections::{BTreeSet, HashMap};
+
+const METHODS: &[Method] = methods![
+    read "rpc_modules" => modules;
+];
+
+static TABLES: &[&[Method]] = &[branches::methods::METHODS, chaos::methods::METHODS, METHODS];
+
+/// Returns all methods.
+pub(crate) fn all() -> impl Iterator<Item = &'static Method> {
+    methods::all().chain(TABLES.iter().copied().flatten())
+}
+
+/// Returns all methods by name, with aliases.
+pub(crate) fn by_name() -> HashMap<&'static str, &'static Method> {
+    let names = |method: &'static Method| method.names.iter().map(move |name| (*name, method));
+    all().flat_map(names).collect()
+}
+
+/// Returns the namespaces, each with the version `1.0`, as geth does.
+async fn modules(_: Call) -> Answer {
+    let namespaces: BTreeSet<&str> = all()
+        .flat_map(|method| method.names)
+        .filter_map(|name| name.split('_').next())
+        .collect();
+    Ok(Json::object(|o| {
+        for namespace in namespaces {
+            o.text(namespace, "1.0");
+        }
+    }))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,64 @@
+//! `cluster_artifacts` and related methods: the contracts in the folder of `--artifacts`. Web pages need a token,
+//! because the project may be private.
+
+use crate::{
+    artifacts::{ArtifactError, Artifacts},
+    context::call::{Answer, Call},
+    methods::table::{Method, methods},
+    protocol::{
+        error::RpcError,
+        format::{Json, List, Object},
+    },
+};
+
+pub(super) const METHODS: &[Method] = methods![
+    names "cluster_artifacts" => list;
+    names "cluster_artifact" => artifact;
+    admin beside_reads "cluster_artifactSources" => sources;
+];
+
+impl From<ArtifactError> for RpcError {
+    fn from(error: ArtifactError) -> Self {
+        Self::server(error.to_string())
+    }
+}
+
+/// Lists artifacts as `[{path, modified}]`, with `modified` in Unix milliseconds. The list is empty without a folder.
+async fn list(call: Call) -> Answer {
+    let listed = match call.artifacts.clone() {
+        Some(artifacts) => call.run(move || Ok(artifacts.list())).await?,
+        None => Vec::new(),
+    };
+    Ok(Json::build(|out| {
+        List::write(out, |list| {
+            for artifact in &listed {
+                Object::write(list.next(), |o| {
+                    o.text("path", &artifact.path);
+                    o.number("modified", artifact.modified_ms);
+                });
+            }
+        });
+    }))
+}
+
+/// Returns an artifact as `{path, name, source, abi, bytecode, storageLayout}`.
+async fn artifact(call: Call, path: String) -> Answer {
+    read(&call, path, Artifacts::read).await
+}
+
+/// Returns solc's source maps of the creation code and the runtime code, with their sources: `{creation, runtime,
+/// sources: {number: {path, text}}}`.
+async fn sources(call: Call, path: String) -> Answer {
+    read(&call, path, Artifacts::sources).await
+}
+
+async fn read(
+    call: &Call,
+    path: String,
+    read: fn(&Artifacts, &str) -> Result<Json, ArtifactError>,
+) -> Answer {
+    let artifacts = call.artifacts.clone().ok_or_else(|| {
+        RpcError::server("this node has no artifacts; start it with `--artifacts DIR`")
+    })?;
+    call.run(move || Ok(read(&artifacts, &path)?)).await
+}

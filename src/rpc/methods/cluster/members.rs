@@ -1,0 +1,287 @@
+//! `cluster_addMember` and related methods: change the members.
+//!
+//! Any node accepts the methods, and the leader decides. A member is given by name or id. These are not Ethereum
+//! methods, so numbers are JSON numbers.
+
+use super::status::{leader_of, member_fields};
+use crate::{
+    context::call::{Answer, Call},
+    methods::table::{Method, methods},
+    protocol::{
+        error::RpcError,
+        format::{Json, List, Object},
+        jsonrpc::string,
+        params::{Argument, Fields},
+    },
+};
+use alloy::primitives::hex;
+use ed25519_dalek::VerifyingKey;
+use praline_replica::{
+    api::{ClusterStatus, MemberChange, MembershipError},
+    backup::public_rules,
+};
+use praline_types::{Member, MemberId, PublicKey};
+use serde_json::json;
+
+pub(super) const METHODS: &[Method] = methods![
+    read "cluster_members" => members;
+    read "cluster_identity" => identity;
+    admin "cluster_addMember" => add_member;
+    admin "cluster_promoteMember" => promote_member;
+    admin "cluster_removeMember" => remove_member;
+    admin "cluster_transferLeader" => transfer_leadership_to;
+];
+
+const OBJECT: &str = "a member is `{name, publicKey, peer, rpc}` or `enode://KEY@host:port?raftport=PORT`, KEY being 64 hex \
+                      digits of ed25519";
+
+impl From<MembershipError> for RpcError {
+    fn from(error: MembershipError) -> Self {
+        let sentence = error.to_string();
+        match error {
+            MembershipError::NotLeader { .. }
+            | MembershipError::NoMajority { .. }
+            | MembershipError::Uncertain
+            | MembershipError::Stopped(_) => Self::limit_exceeded(sentence),
+            MembershipError::Unknown { .. }
+            | MembershipError::Taken { .. }
+            | MembershipError::Name(_)
+            | MembershipError::Unreachable { .. } => Self::invalid_argument(0, sentence),
+            _ => Self::server(sentence),
+        }
+    }
+}
+
+/// Lists all members in this node's log.
+async fn members(status: ClusterStatus) -> Answer {
+    Ok(Json::build(|out| {
+        List::write(out, |list| {
+            for member in &status.members {
+                Object::write(list.next(), |o| member_fields(o, member));
+            }
+        });
+    }))
+}
+
+/// Returns the digests that a new machine's config must match. They are not secret. `true` adds the rules and the
+/// accounts that the chain began with.
+async fn identity(call: Call, with_rules: Option<bool>) -> Answer {
+    let Some(identity) = call.identity else {
+        return Err(RpcError::server("this server belongs to no cluster"));
+    };
+    let chain = call.backend.local();
+    let first = with_rules.unwrap_or_default().then(|| {
+        let spec = chain.configured_spec();
+        let accounts: Vec<_> = spec.accounts.iter().map(|it| it.address).collect();
+        json!({"digest": identity.cluster_id, "accounts": accounts, "rules": public_rules(spec)})
+    });
+    Ok(Json::object(|o| {
+        if let Some(first) = &first {
+            o.text("firstRules", &first.to_string());
+        }
+        o.data("clusterId", identity.cluster_id);
+        o.data("founders", identity.founders);
+        o.number("genesisTimestamp", identity.genesis_timestamp);
+    }))
+}
+
+/// A new member. Without a name, it gets the first free `nodeN`.
+#[derive(Debug)]
+pub(super) struct NewMember {
+    name: Option<String>,
+    public_key: PublicKey,
+    peer_address: String,
+    rpc_address: String,
+}
+
+impl Argument for NewMember {
+    fn read(json: &str) -> Result<Self, String> {
+        match string(json) {
+            Some(url) => from_enode(&url),
+            None => from_object(json),
+        }
+    }
+}
+
+/// Adds a member, as a voter or as a learner.
+pub(super) async fn add(
+    call: &Call,
+    new: NewMember,
+    voter: bool,
+) -> Result<(MemberId, Member), RpcError> {
+    let name = new
+        .name
+        .unwrap_or_else(|| free_name(&call.backend.status()));
+    let member = Member {
+        name,
+        public_key: new.public_key,
+        peer_address: new.peer_address,
+        rpc_address: new.rpc_address,
+    };
+    let change = MemberChange::Add {
+        member: member.clone(),
+        voter,
+    };
+    Ok((call.backend.change_members(change).await?, member))
+}
+
+/// Adds a learner, or with `true` a voter, and returns the member with its id.
+async fn add_member(call: Call, new: NewMember, voter: Option<bool>) -> Answer {
+    let voter = voter.unwrap_or_default();
+    let (id, member) = add(&call, new, voter).await?;
+    Ok(Json::object(|o| {
+        o.number("id", id);
+        o.text("name", &member.name);
+        o.text("publicKey", &member.public_key.to_string());
+        o.text("role", if voter { "follower" } else { "learner" });
+        o.text("peerAddress", &member.peer_address);
+        o.text("rpcAddress", &member.rpc_address);
+    }))
+}
+
+/// A member, by name or id.
+pub(super) enum MemberKey {
+    Name(String),
+    Id(MemberId),
+}
+
+impl Argument for MemberKey {
+    fn read(json: &str) -> Result<Self, String> {
+        match string(json) {
+            Some(name) => Ok(Self::Name(name.into_owned())),
+            None => MemberId::read(json).map(Self::Id),
+        }
+    }
+}
+
+impl MemberKey {
+    fn name(self, status: &ClusterStatus) -> Result<String, RpcError> {
+        let id = match self {
+            Self::Name(name) => return Ok(name),
+            Self::Id(id) => id,
+        };
+        let member = status.members.iter().find(|member| member.id == id);
+        member
+            .map(|member| member.member.name.clone())
+            .ok_or_else(|| {
+                let problem = format!("there is no member with the id {id}");
+                RpcError::invalid_argument(0, problem)
+            })
+    }
+}
+
+/// Promotes a learner that has the whole log.
+pub(super) async fn promote_member(call: Call, member: MemberKey) -> Answer {
+    let name = member.name(&call.backend.status())?;
+    let change = MemberChange::Promote(name);
+    call.backend.change_members(change).await?;
+    Ok(Json::bool(true))
+}
+
+/// Removes a member, whose key loses its access.
+pub(super) async fn remove_member(call: Call, member: MemberKey) -> Answer {
+    let name = member.name(&call.backend.status())?;
+    let change = MemberChange::Remove(name);
+    call.backend.change_members(change).await?;
+    Ok(Json::bool(true))
+}
+
+/// Transfers the leadership to a member, or to any one without a parameter. Returns the new leader.
+async fn transfer_leadership_to(call: Call, to: Option<MemberKey>) -> Answer {
+    let to = to.map(|to| to.name(&call.backend.status())).transpose()?;
+    let change = MemberChange::Transfer(to);
+    let leader = call.backend.change_members(change).await?;
+    let status = call.backend.status();
+    let leader = status.members.iter().find(|member| member.id == leader);
+    let leader = leader.or_else(|| leader_of(&status));
+    Ok(leader.map_or_else(Json::null, |leader| Json::text(&leader.member.name)))
+}
+
+fn from_object(json: &str) -> Result<NewMember, String> {
+    if !json.starts_with('{') {
+        return Err(OBJECT.to_owned());
+    }
+    let fields = Fields::parse(json)?;
+    let text = |names: &[&str]| -> Result<String, String> {
+        fields
+            .get(names)?
+            .ok_or_else(|| format!("{} is missing: {OBJECT}", names[0]))
+    };
+    Ok(NewMember {
+        name: Some(text(&["name"])?),
+        public_key: public_key(&text(&["publicKey"])?)?,
+        peer_address: address(&text(&["peer", "peerAddress"])?)?,
+        rpc_address: address(&text(&["rpc", "rpcAddress"])?)?,
+    })
+}
+
+/// Parses `enode://KEY@host:port?raftport=PORT&rpcport=PORT&name=NAME`. Peers use the Raft port, which defaults to the
+/// first one. Without an RPC port it is 0, which means unknown.
+fn from_enode(url: &str) -> Result<NewMember, String> {
+    let rest = url.strip_prefix("enode://").ok_or(OBJECT)?;
+    let (key, rest) = rest.split_once('@').ok_or(OBJECT)?;
+    let (place, query) = rest.split_once('?').unwrap_or((rest, ""));
+    let place = address(place.trim_end_matches('/'))?;
+    let (host, _) = place.rsplit_once(':').ok_or(OBJECT)?;
+    let (mut peer_address, mut rpc_address) = (place.clone(), format!("{host}:0"));
+    let mut name = None;
+    for (field, value) in query.split('&').filter_map(|pair| pair.split_once('=')) {
+        match field {
+            "raftport" => peer_address = address(&format!("{host}:{value}"))?,
+            "rpcport" => rpc_address = address(&format!("{host}:{value}"))?,
+            "name" => name = Some(value.to_owned()),
+            _ => {}
+        }
+    }
+    Ok(NewMember {
+        name,
+        public_key: public_key(key)?,
+        peer_address,
+        rpc_address,
+    })
+}
+
+fn free_name(status: &ClusterStatus) -> String {
+    let is_taken = |name: &str| status.members.iter().any(|it| it.member.name == name);
+    let mut number = status.members.len() + 1;
+    while is_taken(&format!("node{number}")) {
+        number += 1;
+    }
+    format!("node{number}")
+}
+
+pub(super) fn public_key(text: &str) -> Result<PublicKey, String> {
+    let digits = text.strip_prefix("0x").unwrap_or(text);
+    let mut bytes = [0; 32];
+    let is_hex = hex::decode_to_slice(digits, &mut bytes).is_ok();
+    if !is_hex || VerifyingKey::from_bytes(&bytes).is_err() {
+        let shown: String = text.chars().take(140).collect();
+        return Err(format!(
+            "`{shown}` is not an ed25519 public key (64 hex digits); create a pair with `praline keys`"
+        ));
+    }
+    Ok(PublicKey(bytes))
+}
+
+/// Parses `host:port`, with an IPv6 host in brackets.
+fn address(text: &str) -> Result<String, String> {
+    let shown: String = text.chars().take(140).collect();
+    let invalid = || format!("`{shown}` is not an address; write it as `host:port`");
+    let (host, port) = text.rsplit_once(':').ok_or_else(invalid)?;
+    let bare = match host.strip_prefix('[') {
+        Some(rest) => rest.strip_suffix(']').ok_or_else(invalid)?,
+        None => host,
+    };
+    let is_host = !bare.is_empty()
+        && bare.len() <= 253
+        && !bare.contains(['/', ' ', '@', '[', ']'])
+        && (host.starts_with('[') || !bare.contains(':'))
+        && !bare.chars().any(char::is_control);
+    if !is_host || port.parse::<u16>().is_err() {
+        return Err(invalid());
+    }
+    Ok(text.to_owned())
+}
+
+#[cfg(test)]
+mod tests;

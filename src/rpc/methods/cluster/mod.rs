@@ -1,0 +1,29 @@
+//! Praline's own `cluster_*` methods, and their `raft_*` forms.
+
+mod artifacts;
+mod contracts;
+mod dev_keys;
+mod faults;
+mod import;
+mod members;
+mod raft;
+mod restart;
+mod settings;
+pub(crate) mod status;
+mod tokens;
+
+use super::table::Method;
+
+pub(super) static TABLES: &[&[Method]] = &[
+    artifacts::METHODS,
+    contracts::METHODS,
+    dev_keys::METHODS,
+    faults::METHODS,
+    import::METHODS,
+    members::METHODS,
+    raft::METHODS,
+    restart::METHODS,
+    settings::METHODS,
+    status::METHODS,
+    tokens::METHODS,
+];

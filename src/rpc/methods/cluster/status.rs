@@ -1,0 +1,208 @@
+//! `cluster_*`: the state of the cluster, and values under keys in its log.
+//!
+//! These are not Ethereum methods, so numbers are JSON numbers.
+
+use crate::{
+    context::{
+        Context,
+        call::{Answer, Call, is_pending},
+    },
+    methods::{
+        dev::outcome::unexpected,
+        table::{Method, methods},
+    },
+    protocol::{
+        error::RpcError,
+        format::{Json, Object, entry, entry_fields},
+        params::Anything,
+        response::too_large,
+    },
+};
+use alloy::{eips::BlockId, primitives::hex};
+use praline_chain::{
+    command::{Outcome, Write},
+    dump::FactsFile,
+};
+use praline_replica::{CertificateError, api::ClusterStatus};
+use praline_types::{MemberId, MemberStatus};
+
+pub(super) const METHODS: &[Method] = methods![
+    read "cluster_status" => status;
+    read "cluster_leader" => leader;
+    read "cluster_votes" => votes;
+    cheat "cluster_push" => push;
+    read "cluster_get" => get;
+    read "cluster_info" => info;
+    read own "cluster_getCertificate" => certificate;
+    read "cluster_forkFacts" => fork_facts;
+];
+
+fn member(status: &ClusterStatus, id: MemberId) -> Option<&MemberStatus> {
+    status.members.iter().find(|member| member.id == id)
+}
+
+pub(super) fn leader_of(status: &ClusterStatus) -> Option<&MemberStatus> {
+    status.leader.and_then(|id| member(status, id))
+}
+
+fn name_or_null(o: &mut Object<'_>, name: &str, member: Option<&MemberStatus>) {
+    match member {
+        Some(status) => o.text(name, &status.member.name),
+        None => o.null(name),
+    }
+}
+
+/// Returns the cluster's state by this node's log, without a message to others. So it works during any outage.
+async fn status(call: Call) -> Answer {
+    Ok(status_json(&call))
+}
+
+/// Returns the result of `cluster_status`, which `eth_subscribe("cluster")` also sends.
+pub(crate) fn status_json(context: &Context) -> Json {
+    let status = context.backend.status();
+    let chain = context.backend.local();
+    Json::object(|o| {
+        o.text("node", &status.name);
+        o.text("role", status.role.name());
+        name_or_null(o, "leader", leader_of(&status));
+        o.number("term", status.term);
+        o.number("commitIndex", status.commit_index);
+        o.number("appliedIndex", status.applied_index);
+        o.object("head", |o| {
+            o.number("number", chain.head().header.number);
+            o.data("hash", chain.head().hash);
+        });
+        o.list("members", |list| {
+            for member in &status.members {
+                Object::write(list.next(), |o| member_fields(o, member));
+            }
+        });
+        o.bool("canWrite", status.blocked.is_none());
+        match &status.blocked {
+            Some(reason) => o.text("reason", reason),
+            None => o.null("reason"),
+        }
+        super::faults::own(o, "faults", context.faults.as_deref());
+    })
+}
+
+/// Returns whether this node votes. A late or new node first recovers the log from the leader.
+async fn votes(status: ClusterStatus) -> Answer {
+    Ok(Json::bool(status.votes))
+}
+
+pub(super) fn member_fields(o: &mut Object<'_>, status: &MemberStatus) {
+    o.number("id", status.id);
+    o.text("name", &status.member.name);
+    o.text("publicKey", &status.member.public_key.to_string());
+    match status.role {
+        Some(role) => o.text("role", role.name()),
+        None => o.null("role"),
+    }
+    o.bool("reachable", status.reachable);
+    match status.match_index {
+        Some(index) => o.number("matchIndex", index),
+        None => o.null("matchIndex"),
+    }
+    o.text("peerAddress", &status.member.peer_address);
+    o.text("rpcAddress", &status.member.rpc_address);
+}
+
+/// Returns the leader's name; `null` if it is not known.
+async fn leader(status: ClusterStatus) -> Answer {
+    let leader = leader_of(&status);
+    Ok(leader.map_or_else(Json::null, |leader| Json::text(&leader.member.name)))
+}
+
+/// Stores any JSON value under a key, and returns the new entry as `cluster_get` does.
+async fn push(call: Call, key: String, value: Option<Anything>) -> Answer {
+    let write = Write::KvPut {
+        key: key.clone(),
+        value: value.map_or_else(|| "null".to_owned(), |value| value.0),
+    };
+    match call.write(write).await? {
+        Outcome::KvPut { .. } => get(call, key).await,
+        outcome => Err(unexpected(&outcome)),
+    }
+}
+
+/// Returns the value under a key; `null` if there is none.
+async fn get(call: Call, key: String) -> Answer {
+    let chain = call.chain().await?;
+    let committed = call.backend.status().commit_index;
+    let Some(note) = chain.kv_entry(&key) else {
+        return Ok(Json::null());
+    };
+    Ok(Json::object(|o| {
+        entry_fields(o, &note.entry);
+        o.key("value").extend_from_slice(note.value.as_bytes());
+        o.number("committedIndex", committed);
+    }))
+}
+
+/// Returns the last entry that changed the chain.
+async fn info(call: Call) -> Answer {
+    let chain = call.chain().await?;
+    let committed = call.backend.status().commit_index;
+    Ok(entry(chain.last_entry(), committed))
+}
+
+/// Returns all values that the cluster has read of the live network, in the format for `--fork-facts`.
+async fn fork_facts(call: Call) -> Answer {
+    let (chain, limit) = (call.chain().await?, call.limits.response_bytes);
+    call.run(move || {
+        let record = chain.fork_record().ok_or_else(|| {
+            RpcError::server("this chain forks no live network; start it with `--fork-url`")
+        })?;
+        Json::of(&FactsFile::from(&record), limit).map_err(|_| too_large(limit))
+    })
+    .await
+}
+
+/// Returns the signatures of a quorum for a block (number, tag or hash); `null` if there is no such block.
+async fn certificate(call: Call, block: Option<BlockId>) -> Answer {
+    let id = block.unwrap_or_default();
+    if is_pending(id) {
+        return Err(RpcError::invalid_params(
+            "the pending block is not committed and has no certificate; use `latest`",
+        ));
+    }
+    let Some(block) = call.block(id).await? else {
+        return Ok(Json::null());
+    };
+    let certificate = call.backend.certificate(block).await?;
+    Ok(Json::object(|o| {
+        o.data("clusterId", certificate.cluster_id);
+        o.number("index", certificate.index);
+        o.number("blockNumber", certificate.block_number);
+        o.data("blockHash", certificate.block_hash);
+        o.data("stateRoot", certificate.state_root);
+        o.list("members", |list| {
+            for member in &certificate.members {
+                Object::write(list.next(), |o| {
+                    o.text("name", &member.name);
+                    o.text("publicKey", &member.public_key.to_string());
+                });
+            }
+        });
+        o.list("signatures", |list| {
+            for one in &certificate.signatures {
+                Object::write(list.next(), |o| {
+                    o.text("publicKey", &one.public_key.to_string());
+                    o.text("signature", &hex::encode(one.signature));
+                });
+            }
+        });
+        o.number("quorum", certificate.quorum as u64);
+    }))
+}
+
+impl From<CertificateError> for RpcError {
+    fn from(error: CertificateError) -> Self {
+        match error {
+            CertificateError::TooFew { .. } => Self::limit_exceeded(error.to_string()),
+            CertificateError::Store(error) => error.into(),
+            _ => Self::server(error.to_string()),
+        }
+    }
+}

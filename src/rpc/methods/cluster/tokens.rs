@@ -1,0 +1,94 @@
+//! `cluster_createToken` and related methods: the tokens that give their bearers a role.
+
+use crate::{
+    context::{
+        call::{Answer, Call},
+        host::random,
+    },
+    methods::table::{Method, methods},
+    protocol::{
+        error::RpcError,
+        format::{Json, List, Object},
+        params::{Argument, Fields},
+    },
+};
+use praline_chain::{
+    command::Write,
+    tokens::{self, Role, Token, TokenChange},
+};
+
+pub(super) const METHODS: &[Method] = methods![
+    tokens "cluster_createToken" => create;
+    tokens beside_reads "cluster_tokens" => list;
+    tokens "cluster_revokeToken" => revoke;
+];
+
+/// The parameter of `cluster_createToken`: `{name, role}`.
+#[derive(Debug)]
+struct NewToken {
+    name: String,
+    role: Role,
+}
+
+impl Argument for NewToken {
+    fn read(json: &str) -> Result<Self, String> {
+        let fields = Fields::parse(json)?;
+        let text = |key| {
+            let value: Option<String> = fields.get(&[key])?;
+            value.ok_or_else(|| {
+                format!("`{key}` is missing; write {{\"name\": \"ci\", \"role\": \"cheat\"}}")
+            })
+        };
+        Ok(Self {
+            name: text("name")?,
+            role: text("role")?.parse()?,
+        })
+    }
+}
+
+/// Requests are checked against the main chain, so a branch's copy of the tokens has no meaning.
+fn refuse_branch(call: &Call) -> Result<(), RpcError> {
+    match call.branch {
+        None => Ok(()),
+        Some(_) => Err(RpcError::server(
+            "tokens belong to the cluster; call the URL of the main chain",
+        )),
+    }
+}
+
+/// Returns `{name, role, token}`. Only the token's hash leaves this node, so no later call can show it.
+async fn create(call: Call, NewToken { name, role }: NewToken) -> Answer {
+    refuse_branch(&call)?;
+    tokens::check_name(&name).map_err(RpcError::invalid_params)?;
+    let secret = tokens::secret(random(&*call.host)?);
+    let token = Token::new(name.clone(), role, &secret);
+    call.write(Write::Token(TokenChange::Create(token))).await?;
+    Ok(Json::object(|o| {
+        o.text("name", &name);
+        o.text("role", role.name());
+        o.text("token", &secret);
+    }))
+}
+
+/// Returns `[{name, role}]`, sorted by name.
+async fn list(call: Call) -> Answer {
+    refuse_branch(&call)?;
+    let chain = call.chain().await?;
+    Ok(Json::build(|out| {
+        List::write(out, |list| {
+            for token in chain.tokens().iter() {
+                Object::write(list.next(), |o| {
+                    o.text("name", &token.name);
+                    o.text("role", token.role.name());
+                });
+            }
+        });
+    }))
+}
+
+async fn revoke(call: Call, name: String) -> Answer {
+    refuse_branch(&call)?;
+    tokens::check_name(&name).map_err(RpcError::invalid_params)?;
+    call.write(Write::Token(TokenChange::Revoke(name))).await?;
+    Ok(Json::raw("true"))
+}

@@ -1,0 +1,344 @@
+//! `ots_*`: the methods of the block explorer Otterscan (API level 8: `docs/custom-jsonrpc.md`).
+//!
+//! There is no index of addresses. A search executes blocks again, at most
+//! [`Limits::trace_filter_blocks`](crate::Limits) in one request.
+
+use super::trace::{run_traced, trace_mined, with_block};
+use crate::{
+    context::call::{Answer, Call},
+    methods::{
+        eth::transactions::block_of_nonce,
+        table::{Method, methods},
+    },
+    protocol::{
+        block_size::block_bytes,
+        error::RpcError,
+        format::{self, Json, List, Object, Place, TransactionPage},
+        limits::Limits,
+        params::{Argument, Number},
+        response::too_large,
+    },
+};
+use alloy::{
+    consensus::Transaction as _,
+    eips::{BlockId, BlockNumberOrTag},
+    primitives::{Address, B256, KECCAK256_EMPTY, U256},
+};
+use alloy_evm::block::calc;
+use praline_chain::{
+    archive::Order,
+    block::BlockRecord,
+    evm::trace::{TraceLimits, otterscan},
+    history::blocks,
+    state::StateRead,
+    transaction::SignedTransaction,
+    view::View,
+};
+use std::{ops::RangeInclusive, sync::Arc};
+
+pub(super) const METHODS: &[Method] = methods![
+    read "ots_getApiLevel" => api_level;
+    read state "ots_hasCode" => has_code;
+    read body "ots_getBlockDetails" => block_details::<BlockNumberOrTag>;
+    read body "ots_getBlockDetailsByHash" => block_details::<B256>;
+    read body "ots_getBlockTransactions" => block_transactions;
+    read accounts "ots_getTransactionBySenderAndNonce" => transaction_by_sender_and_nonce;
+    read mined "ots_getTransactionError" => transaction_error;
+    read mined "ots_getInternalOperations" => internal_operations;
+    read mined "ots_traceTransaction" => trace_transaction;
+    read accounts "ots_getContractCreator" => contract_creator;
+    read accounts "ots_searchTransactionsBefore" => search_before;
+    read accounts "ots_searchTransactionsAfter" => search_after;
+];
+
+/// The newest level of Otterscan's API.
+const API_LEVEL: u64 = 8;
+
+async fn api_level(_: Call) -> Answer {
+    Ok(Json::number(API_LEVEL))
+}
+
+async fn has_code(call: Call, address: Address, block: Option<BlockId>) -> Answer {
+    let read = move |state: &dyn StateRead| has_code_in(state, address);
+    Ok(Json::bool(call.read_state(block, read).await?))
+}
+
+fn has_code_in(state: &dyn StateRead, address: Address) -> Result<bool, RpcError> {
+    let account = state.account(address)?;
+    Ok(account.is_some_and(|account| account.code_hash != KECCAK256_EMPTY))
+}
+
+/// Shows a block without its transactions, with its rewards and the total fees (including burnt ones).
+async fn block_details<B: Argument + Into<BlockId>>(call: Call, block: B) -> Answer {
+    let block = call.existing_block(block).await?;
+    let (author, ommers) = rewards_of(&call, &block);
+    let fees = block.transactions.iter().zip(&block.receipts);
+    let fees = fees.map(|(tx, receipt)| {
+        let price = tx
+            .envelope
+            .effective_gas_price(block.header.base_fee_per_gas);
+        U256::from(price) * U256::from(receipt.gas_used)
+    });
+    let fees: U256 = fees.sum();
+    Ok(Json::object(|o| {
+        o.object("block", |o| format::slim_block_fields(o, &block, None));
+        o.object("issuance", |o| {
+            o.quantity("blockReward", author);
+            o.quantity("uncleReward", ommers);
+            o.quantity("issuance", author + ommers);
+        });
+        o.quantity("totalFees", fees);
+    }))
+}
+
+/// Returns the rewards of the block's author and of its ommers (Yellow Paper 11.3); zero after the merge.
+fn rewards_of(call: &Call, block: &BlockRecord) -> (U256, U256) {
+    let header = &block.header;
+    if header.difficulty.is_zero() || block.version == 0 {
+        return (U256::ZERO, U256::ZERO);
+    }
+    let chain = call.backend.local();
+    let base = calc::base_block_reward_pre_merge(chain.spec().rules(header), header.number);
+    let ommers = block.ommers.iter();
+    let ommers =
+        ommers.map(|ommer| U256::from(calc::ommer_reward(base, header.number, ommer.number)));
+    (
+        U256::from(calc::block_reward(base, block.ommers.len())),
+        ommers.sum(),
+    )
+}
+
+/// Returns a page of a block's transactions, the last page first. Inside a page they keep their order.
+async fn block_transactions(
+    call: Call,
+    block: BlockNumberOrTag,
+    Number(page): Number<u64>,
+    Number(size): Number<u64>,
+) -> Answer {
+    let block = call.existing_block(block).await?;
+    let count = block.transactions.len() as u64;
+    let end = count.saturating_sub(page.saturating_mul(size));
+    let start = end.saturating_sub(size);
+    let bound = |index: u64| usize::try_from(index).unwrap_or(usize::MAX);
+    let page: TransactionPage = bound(start)..bound(end);
+    let chain = call.backend.local();
+    let blobs = chain.spec().rules(&block.header).blobs;
+    Ok(Json::object(|o| {
+        o.object("fullblock", |o| {
+            format::slim_block_fields(o, &block, Some(&page));
+        });
+        o.list("receipts", |list| {
+            for index in page {
+                format::slim_receipt(list.next(), &block, index, blobs);
+            }
+        });
+    }))
+}
+
+/// Finds the hash of a mined transaction.
+async fn transaction_by_sender_and_nonce(
+    call: Call,
+    sender: Address,
+    Number(nonce): Number<u64>,
+) -> Answer {
+    call.run_on_view(move |view| {
+        let ours = |tx: &&Arc<SignedTransaction>| tx.sender == sender && tx.nonce() == nonce;
+        let block = block_of_nonce(view, sender, nonce)?;
+        let transactions = block.as_ref().map_or(&[][..], |block| &block.transactions);
+        let found = transactions.iter().find(ours);
+        Ok(found.map_or_else(Json::null, |tx| Json::data(tx.hash())))
+    })
+    .await
+}
+
+async fn transaction_error(call: Call, hash: B256) -> Answer {
+    let error = trace_mined(&call, None, hash, otterscan::error).await?;
+    Ok(Json::data(error))
+}
+
+async fn internal_operations(call: Call, hash: B256) -> Answer {
+    let operations = trace_mined(&call, None, hash, otterscan::internal_operations).await?;
+    Ok(Json::build(|out| {
+        List::write(out, |list| {
+            for operation in &operations {
+                Object::write(list.next(), |o| {
+                    o.number("type", operation.r#type as u8);
+                    o.data("from", operation.from);
+                    o.data("to", operation.to);
+                    o.quantity("value", operation.value);
+                });
+            }
+        });
+    }))
+}
+
+async fn trace_transaction(call: Call, hash: B256) -> Answer {
+    let frames = trace_mined(&call, None, hash, otterscan::frames).await?;
+    Ok(Json::raw(frames))
+}
+
+/// Returns the creator of an existing contract, with the transaction. `null` means that the account is no contract, or
+/// that a cheat or the genesis block created it.
+async fn contract_creator(call: Call, address: Address) -> Answer {
+    run_traced(&call, None, move |view, limits, _| {
+        let Some(block) = block_of_code(view, address)? else {
+            return Ok(Json::null());
+        };
+        let creator = with_block(view, &block, |traced| {
+            Ok(otterscan::creator(traced, address, limits)?)
+        })?;
+        Ok(creator.map_or_else(Json::null, |creator| {
+            Json::object(|o| {
+                o.data("hash", creator.hash);
+                o.data("creator", creator.creator);
+            })
+        }))
+    })
+    .await
+}
+
+/// Finds a block at which the account's code appears.
+pub(crate) fn block_of_code(
+    view: &View,
+    address: Address,
+) -> Result<Option<Arc<BlockRecord>>, RpcError> {
+    let has_code_at = |number: u64| -> Result<bool, RpcError> {
+        let at = view.block_and_state(BlockId::from(number))?;
+        has_code_in(at.state.as_ref(), address)
+    };
+    let mut without = view.chain().spec().genesis.number;
+    let mut with = view.chain().head().header.number;
+    if !has_code_at(with)? || has_code_at(without)? {
+        return Ok(None);
+    }
+    while with - without > 1 {
+        let middle = without + (with - without) / 2;
+        if has_code_at(middle)? {
+            with = middle;
+        } else {
+            without = middle;
+        }
+    }
+    Ok(view.block(BlockId::from(with))?)
+}
+
+/// A search for transactions with an address.
+struct Search {
+    address: Address,
+    page_size: usize,
+}
+
+impl Search {
+    /// Collects a page from blocks in this order: whole blocks, until there are enough transactions. Returns the
+    /// page, and whether further ones follow.
+    fn run(
+        &self,
+        view: &View,
+        (numbers, order): (RangeInclusive<u64>, Order),
+        limits: TraceLimits<'_>,
+        server: &Limits,
+    ) -> Result<(Vec<Found>, bool), RpcError> {
+        let (mut found, mut count, mut executed) = (Vec::new(), 0, 0);
+        let mut bytes = 0;
+        for stored in blocks(&**view.archive(), numbers, order) {
+            // The view ends the search if the client has left.
+            let Some(block) = view.block(BlockId::from(stored?.header.number))? else {
+                continue;
+            };
+            if block.transactions.is_empty() {
+                continue;
+            }
+            executed += 1;
+            if executed > server.trace_filter_blocks {
+                return Err(RpcError::server(format!(
+                    "the search stopped after {} blocks with transactions (`server.trace_filter_blocks_max`); start it nearer to the transactions",
+                    server.trace_filter_blocks
+                )));
+            }
+            let indexes = with_block(view, &block, |traced| {
+                Ok(otterscan::transactions_with(traced, self.address, limits)?)
+            })?;
+            if indexes.is_empty() {
+                continue;
+            }
+            if count >= self.page_size {
+                return Ok((found, true));
+            }
+            count += indexes.len();
+            bytes += block_bytes(&block);
+            if bytes > server.response_bytes {
+                return Err(too_large(server.response_bytes));
+            }
+            found.push((block, indexes));
+        }
+        Ok((found, false))
+    }
+}
+
+/// A block with some of its transactions.
+type Found = (Arc<BlockRecord>, Vec<usize>);
+
+/// Writes a page for Otterscan: the newest transaction first.
+fn page(view: &View, mut found: Vec<Found>, is_first: bool, is_last: bool) -> Json {
+    found.sort_by_key(|(block, _)| std::cmp::Reverse(block.header.number));
+    let all = || {
+        let blocks = found.iter();
+        blocks.flat_map(|(block, indexes)| indexes.iter().rev().map(move |index| (block, *index)))
+    };
+    Json::object(|o| {
+        o.list("txs", |list| {
+            for (block, index) in all() {
+                let place = Place::of(block, index);
+                let base_fee = block.header.base_fee_per_gas;
+                let tx = &block.transactions[index];
+                format::transaction(list.next(), tx, Some(&place), base_fee);
+            }
+        });
+        o.list("receipts", |list| {
+            for (block, index) in all() {
+                let blobs = view.chain().spec().rules(&block.header).blobs;
+                format::slim_receipt(list.next(), block, index, blobs);
+            }
+        });
+        o.bool("firstPage", is_first);
+        o.bool("lastPage", is_last);
+    })
+}
+
+/// Shows transactions before a block; with 0, the newest ones.
+async fn search_before(
+    call: Call,
+    address: Address,
+    Number(from): Number<u64>,
+    Number(page_size): Number<usize>,
+) -> Answer {
+    let search = Search { address, page_size };
+    run_traced(&call, None, move |view, limits, server| {
+        let head = view.chain().head().header.number;
+        let first = view.chain().spec().genesis.number + 1;
+        let last = from.checked_sub(1).map_or(head, |last| last.min(head));
+        let numbers = (first..=last, Order::Descending);
+        let (found, has_more) = search.run(view, numbers, limits, server)?;
+        Ok(page(view, found, from == 0, !has_more))
+    })
+    .await
+}
+
+/// Shows transactions after a block; with 0, the oldest ones.
+async fn search_after(
+    call: Call,
+    address: Address,
+    Number(from): Number<u64>,
+    Number(page_size): Number<usize>,
+) -> Answer {
+    let search = Search { address, page_size };
+    run_traced(&call, None, move |view, limits, server| {
+        let head = view.chain().head().header.number;
+        let first = view.chain().spec().genesis.number + 1;
+        let start = first.max(from.saturating_add(1));
+        let numbers = (start..=head, Order::Ascending);
+        let (found, has_more) = search.run(view, numbers, limits, server)?;
+        Ok(page(view, found, !has_more, from == 0))
+    })
+    .await
+}

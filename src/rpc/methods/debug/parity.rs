@@ -1,0 +1,294 @@
+//! `trace_*`: Parity's traces, in the form of Erigon and reth.
+//!
+//! The limits are those of [`super::trace`], and `trace_filter` covers at most
+//! [`Limits::trace_filter_blocks`](crate::Limits) blocks. A missing block or transaction is an error, never an empty
+//! result.
+
+use super::trace::{find_block, run_traced, trace_mined, with_block};
+use crate::{
+    context::call::{Answer, Call},
+    methods::{
+        eth::{call::with_context, transactions::Signed},
+        table::{Method, methods},
+    },
+    protocol::{
+        error::RpcError,
+        format::Json,
+        params::{CallAndTypes, CallRequest, TraceCriteria, TraceKinds},
+        response::too_large,
+    },
+};
+use alloy::{
+    consensus::Transaction as _,
+    eips::{BlockId, BlockNumberOrTag},
+    primitives::B256,
+    rpc::types::{
+        BlockOverrides, TransactionRequest,
+        state::StateOverride,
+        trace::{opcode::BlockOpcodeGas, parity::LocalizedTransactionTrace},
+    },
+};
+use praline_chain::{
+    evm::{
+        call::WithConsole,
+        trace::{TraceLimits, TracedCall, opcode_gas, parity},
+    },
+    transaction::SignedTransaction,
+    view::View,
+};
+use serde::Serialize;
+
+pub(super) const METHODS: &[Method] = methods![
+    read body "trace_block" => block;
+    read mined "trace_transaction" => transaction;
+    read mined "trace_get" => get;
+    read traces "trace_filter" => filter;
+    read state "trace_call" => call;
+    read state "trace_callMany" => call_many;
+    read state "trace_rawTransaction" => raw_transaction;
+    read mined "trace_replayTransaction" => replay_transaction;
+    read body "trace_replayBlockTransactions" => replay_block;
+    read mined "trace_transactionOpcodeGas" => transaction_opcode_gas;
+    read body "trace_blockOpcodeGas" => block_opcode_gas;
+];
+
+/// Serializes a result to at most `limit` bytes.
+fn answer(result: &impl Serialize, limit: usize) -> Answer {
+    Json::of(result, limit).map_err(|problem| {
+        if problem.is_io() {
+            too_large(limit)
+        } else {
+            RpcError::internal(format!("cannot serialize a trace: {problem}"))
+        }
+    })
+}
+
+fn frames_of_block(
+    view: &View,
+    id: BlockId,
+    limits: TraceLimits<'_>,
+) -> Result<Vec<LocalizedTransactionTrace>, RpcError> {
+    let block = find_block(view, id)?;
+    if view.state_before(&block)?.is_none() {
+        // The genesis block has no traces.
+        return Ok(Vec::new());
+    }
+    with_block(view, &block, |traced| {
+        Ok(parity::block_traces(traced, &block.ommers, limits)?)
+    })
+}
+
+async fn block(call: Call, block: BlockId) -> Answer {
+    run_traced(&call, None, move |view, limits, _| {
+        answer(&frames_of_block(view, block, limits)?, limits.bytes)
+    })
+    .await
+}
+
+async fn transaction(call: Call, hash: B256) -> Answer {
+    trace_mined(&call, None, hash, |block, index, limits| {
+        let frames = parity::transaction_traces(block, index, limits)?;
+        answer(&frames, limits.bytes)
+    })
+    .await
+}
+
+/// Returns the frame with an index in the transaction's list. More than one index gives `null`, as in Erigon and reth.
+async fn get(call: Call, hash: B256, indexes: Vec<u64>) -> Answer {
+    trace_mined(&call, None, hash, move |block, index, limits| {
+        let frames = parity::transaction_traces(block, index, limits)?;
+        let frame = match indexes.as_slice() {
+            [index] => usize::try_from(*index).ok().and_then(|i| frames.get(i)),
+            _ => None,
+        };
+        answer(&frame, limits.bytes)
+    })
+    .await
+}
+
+async fn filter(call: Call, criteria: TraceCriteria) -> Answer {
+    run_traced(&call, None, move |view, limits, server| {
+        let tag = |tag: Option<BlockNumberOrTag>, or| view.number_of(tag.unwrap_or(or));
+        let first = tag(criteria.from, BlockNumberOrTag::Earliest);
+        let head = view.number_of(BlockNumberOrTag::Latest);
+        let last = tag(criteria.to, BlockNumberOrTag::Latest).min(head);
+        if first > last && criteria.to.is_some() && first <= head {
+            return Err(RpcError::invalid_params(
+                "invalid parameters: fromBlock cannot be greater than toBlock",
+            ));
+        }
+        let most = server.trace_filter_blocks;
+        if last.saturating_sub(first) >= most {
+            return Err(RpcError::invalid_params(format!(
+                "block range is too large: {} blocks, at most {most} are searched at once (`server.trace_filter_blocks_max`)",
+                last - first + 1
+            )));
+        }
+        let matcher = criteria.filter.matcher();
+        let mut skip = criteria.filter.after.unwrap_or_default();
+        let count = criteria.filter.count.unwrap_or(u64::MAX);
+        let mut found = vec![b'['];
+        let mut matches = 0;
+        'blocks: for number in first..=last {
+            for frame in frames_of_block(view, BlockId::from(number), limits)? {
+                if matches >= count {
+                    break 'blocks;
+                }
+                if !matcher.matches(&frame.trace) {
+                    continue;
+                }
+                if skip > 0 {
+                    skip -= 1;
+                    continue;
+                }
+                if matches > 0 {
+                    found.push(b',');
+                }
+                matches += 1;
+                found.extend_from_slice(answer(&frame, limits.bytes)?.as_bytes());
+                if found.len() > limits.bytes {
+                    return Err(too_large(limits.bytes));
+                }
+                // The answer so far takes memory that other traces lack.
+                limits.check(found.len())?;
+            }
+        }
+        found.push(b']');
+        Ok(Json::raw(found))
+    })
+    .await
+}
+
+/// Traces calls after a block. Each call sees the effects of the earlier ones.
+async fn traced_calls(
+    call: &Call,
+    id: Option<BlockId>,
+    calls: Vec<(TracedCall, parity::TraceTypes)>,
+    single: bool,
+) -> Answer {
+    let (traced, console) = run_traced(call, None, move |view, limits, server| {
+        let at = view.block_and_state(id.unwrap_or_default())?;
+        let (header, state) = (&at.block.header, at.state.as_ref());
+        with_context(view, header, state, server.call_gas, |context| {
+            let WithConsole {
+                result: results,
+                console,
+            } = parity::calls(context, &calls, limits)?;
+            let traced = match results.first() {
+                Some(result) if single => answer(result, limits.bytes),
+                _ => answer(&results, limits.bytes),
+            };
+            Ok((traced?, console))
+        })
+    })
+    .await?;
+    call.printer().print_console(&console);
+    Ok(traced)
+}
+
+async fn call(
+    call: Call,
+    CallRequest(request): CallRequest,
+    TraceKinds(kinds): TraceKinds,
+    id: Option<BlockId>,
+    state: Option<StateOverride>,
+    block: Option<BlockOverrides>,
+) -> Answer {
+    let asked = TracedCall {
+        request,
+        state,
+        block,
+    };
+    traced_calls(&call, id, vec![(asked, kinds)], true).await
+}
+
+fn plain(request: TransactionRequest) -> TracedCall {
+    TracedCall {
+        request,
+        ..TracedCall::default()
+    }
+}
+
+async fn call_many(call: Call, calls: Vec<CallAndTypes>, id: Option<BlockId>) -> Answer {
+    call.limits
+        .bundle_calls(call.group())
+        .check(calls.len(), "calls")?;
+    let calls = calls
+        .into_iter()
+        .map(|CallAndTypes(CallRequest(request), kinds)| (plain(request), kinds.0));
+    traced_calls(&call, id, calls.collect(), false).await
+}
+
+/// Traces a transaction without sending it.
+async fn raw_transaction(
+    call: Call,
+    Signed(transaction): Signed,
+    TraceKinds(kinds): TraceKinds,
+    id: Option<BlockId>,
+) -> Answer {
+    if transaction.is_deposit() {
+        return Err(
+            praline_chain::transaction::TransactionError::TypeNotSupported(transaction.type_byte())
+                .into(),
+        );
+    }
+    let asked = plain(request_of(&transaction));
+    traced_calls(&call, id, vec![(asked, kinds)], true).await
+}
+
+fn request_of(transaction: &SignedTransaction) -> TransactionRequest {
+    let mut request = TransactionRequest::from_transaction(transaction.envelope.clone());
+    request.from = Some(transaction.sender);
+    request.gas = Some(transaction.envelope.gas_limit());
+    request
+}
+
+async fn replay_transaction(call: Call, hash: B256, TraceKinds(kinds): TraceKinds) -> Answer {
+    trace_mined(&call, None, hash, move |block, index, limits| {
+        let results = parity::replay_transaction(block, index, &kinds, limits)?;
+        answer(&results, limits.bytes)
+    })
+    .await
+}
+
+async fn replay_block(call: Call, block: BlockId, TraceKinds(kinds): TraceKinds) -> Answer {
+    run_traced(&call, None, move |view, limits, _| {
+        let block = find_block(view, block)?;
+        let results = with_block(view, &block, |traced| {
+            Ok(parity::replay_block(traced, &kinds, limits)?)
+        })?;
+        answer(&results, limits.bytes)
+    })
+    .await
+}
+
+/// Returns the gas by instruction (reth).
+async fn transaction_opcode_gas(call: Call, hash: B256) -> Answer {
+    trace_mined(&call, None, hash, |block, index, limits| {
+        answer(
+            &opcode_gas::transaction(block, index, limits)?,
+            limits.bytes,
+        )
+    })
+    .await
+}
+
+/// Does the same for all transactions of a block.
+async fn block_opcode_gas(call: Call, block: BlockId) -> Answer {
+    run_traced(&call, None, move |view, limits, _| {
+        let block = find_block(view, block)?;
+        let transactions = match view.state_before(&block)? {
+            None => Vec::new(),
+            Some(_) => with_block(view, &block, |traced| {
+                Ok(opcode_gas::block(traced, limits)?)
+            })?,
+        };
+        let gas = BlockOpcodeGas {
+            block_hash: block.hash,
+            block_number: block.header.number,
+            transactions,
+        };
+        answer(&gas, limits.bytes)
+    })
+    .await
+}

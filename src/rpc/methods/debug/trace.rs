@@ -1,0 +1,379 @@
+//! `debug_trace*`: geth's tracers.
+//!
+//! Each trace runs on a thread of its own. A transaction's time limit is its `timeout` (5 s, as in geth), and an
+//! answer's limit is [`Limits::run`](crate::Limits). The size limit is that of all answers.
+
+use crate::{
+    context::{
+        call::{Answer, Call, is_pending},
+        host::Host,
+    },
+    methods::{
+        eth::call::with_context,
+        table::{Method, methods},
+    },
+    protocol::{
+        error::RpcError,
+        format::Json,
+        limits::{CallGas, Limits},
+        params::{Argument, CallRequest, TraceCallConfig, TraceConfig, parse_go_duration},
+    },
+};
+use alloy::{
+    consensus::{Block, Transaction as _},
+    eips::{BlockId, BlockNumberOrTag},
+    primitives::{B256, Bytes},
+};
+use alloy_rlp::{Decodable as _, Header};
+use praline_chain::{
+    block::BlockRecord,
+    cancel::CancelFlag,
+    evm::trace::{self, Stopwatch, TraceError, TraceLimits, TraceMemory, TracedBlock, TracedCall},
+    state::{StateError, StateRead},
+    transaction::{Envelope, SignedTransaction},
+    view::View,
+};
+use std::{cell::Cell, sync::Arc, time::Duration};
+
+pub(super) const METHODS: &[Method] = methods![
+    read mined "debug_traceTransaction" => trace_transaction;
+    read state "debug_traceCall" => trace_call;
+    read body "debug_traceBlockByNumber" => trace_block::<BlockNumberOrTag>;
+    read body "debug_traceBlockByHash" => trace_block::<B256>;
+    read "debug_traceBlock" => trace_raw_block;
+];
+
+/// The time limits of traces.
+#[derive(Debug)]
+pub(crate) struct Deadline {
+    host: Arc<dyn Host>,
+    begun: Duration,
+    restarted: Cell<Duration>,
+    one: Duration,
+    all: Duration,
+    cancel: CancelFlag,
+}
+
+impl Deadline {
+    /// Creates the limits; `timeout` holds for each transaction. `cancel` also ends the time.
+    pub(crate) fn new(
+        host: Arc<dyn Host>,
+        limits: &Limits,
+        timeout: Option<Duration>,
+        cancel: CancelFlag,
+    ) -> Self {
+        let now = host.uptime();
+        Self {
+            host,
+            begun: now,
+            restarted: Cell::new(now),
+            one: timeout.unwrap_or(limits.trace_transaction),
+            all: limits.run,
+            cancel,
+        }
+    }
+}
+
+impl Stopwatch for Deadline {
+    fn restart(&self) {
+        self.restarted.set(self.host.uptime());
+    }
+
+    fn is_over(&self) -> bool {
+        let now = self.host.uptime();
+        self.cancel.is_cancelled()
+            || now.saturating_sub(self.restarted.get()) >= self.one
+            || now.saturating_sub(self.begun) >= self.all
+    }
+}
+
+/// Runs traces on a thread that may block.
+pub(crate) async fn run_traced<T: Send + 'static>(
+    call: &Call,
+    timeout: Option<Duration>,
+    run: impl FnOnce(&View, TraceLimits<'_>, &Limits) -> Result<T, RpcError> + Send + 'static,
+) -> Result<T, RpcError> {
+    let (host, mut limits) = (Arc::clone(&call.host), call.limits.clone());
+    limits.call_gas = limits.call_gas.of(call.group());
+    let budget = call.memory().traces.clone();
+    call.run_on_view(move |view| {
+        let stopwatch = Deadline::new(host, &limits, timeout, view.cancel_flag().clone());
+        // Released when the answer is text.
+        let memory = TraceMemory::new(budget);
+        let trace_limits = TraceLimits {
+            bytes: limits.response_bytes,
+            stopwatch: &stopwatch,
+            memory: Some(&memory),
+        };
+        run(view, trace_limits, &limits)
+    })
+    .await
+}
+
+/// Traces a mined transaction. `trace` gets the block, after its execution, and the index.
+pub(crate) async fn trace_mined<T: Send + 'static, E: Into<RpcError>>(
+    call: &Call,
+    timeout: Option<Duration>,
+    hash: B256,
+    trace: impl FnOnce(&TracedBlock<'_>, usize, TraceLimits<'_>) -> Result<T, E> + Send + 'static,
+) -> Result<T, RpcError> {
+    run_traced(call, timeout, move |view, limits, _| {
+        let (block, index) = find_transaction(view, hash)?;
+        with_block(view, &block, |block| {
+            trace(block, index, limits).map_err(Into::into)
+        })
+    })
+    .await
+}
+
+fn timeout(config: &TraceConfig) -> Result<Option<Duration>, RpcError> {
+    let parse = |text: &String| {
+        parse_go_duration(text)
+            .ok_or_else(|| RpcError::server(format!("time: invalid duration {text:?}")))
+    };
+    config.timeout.as_ref().map(parse).transpose()
+}
+
+/// Calls `run` with a block and the state before it.
+pub(crate) fn with_block<T>(
+    view: &View,
+    block: &BlockRecord,
+    run: impl FnOnce(&TracedBlock<'_>) -> Result<T, RpcError>,
+) -> Result<T, RpcError> {
+    let state = view.state_before(block)?.ok_or(TraceError::Genesis)?;
+    // The EVM would wrap this error in its own words.
+    if let Err(unknown @ StateError::Unknown(_)) = state.account(block.header.beneficiary) {
+        return Err(unknown.into());
+    }
+    on_state(view, block, Some(block.hash), state.as_ref(), run)
+}
+
+fn on_state<T>(
+    view: &View,
+    block: &BlockRecord,
+    hash: Option<B256>,
+    state: &dyn StateRead,
+    run: impl FnOnce(&TracedBlock<'_>) -> Result<T, RpcError>,
+) -> Result<T, RpcError> {
+    let call_gas = CallGas::default();
+    with_context(view, &block.header, state, call_gas, |context| {
+        run(&TracedBlock {
+            spec: context.spec,
+            chain_id: context.chain_id,
+            header: &block.header,
+            hash,
+            transactions: &block.transactions,
+            receipts: &block.receipts,
+            state,
+            block_hash: context.block_hash,
+            signatures: context.signatures,
+            cancel: context.cancel,
+        })
+    })
+}
+
+/// Returns a block, or geth's error.
+pub(super) fn find_block(view: &View, id: BlockId) -> Result<Arc<BlockRecord>, RpcError> {
+    view.block(id)?.ok_or_else(|| {
+        RpcError::server(match id {
+            BlockId::Number(tag) => format!("block #{} not found", view.number_of(tag)),
+            BlockId::Hash(hash) => format!("block {} not found", hash.block_hash),
+        })
+    })
+}
+
+/// Returns a mined transaction's block and index, or geth's error.
+pub(crate) fn find_transaction(
+    view: &View,
+    hash: B256,
+) -> Result<(Arc<BlockRecord>, usize), RpcError> {
+    view.transaction(hash)?
+        .ok_or_else(|| RpcError::unknown_transaction(hash))
+}
+
+async fn trace_transaction(call: Call, hash: B256, config: Option<TraceConfig>) -> Answer {
+    let config = config
+        .unwrap_or_default()
+        .in_form(call.persona().struct_logs);
+    trace_mined(
+        &call,
+        timeout(&config)?,
+        hash,
+        move |block, index, limits| {
+            trace::trace_transaction(block, index, &config.tracer, limits).map(Json::raw)
+        },
+    )
+    .await
+}
+
+async fn trace_block<B: Argument + Into<BlockId>>(
+    call: Call,
+    block: B,
+    config: Option<TraceConfig>,
+) -> Answer {
+    let id = block.into();
+    let config = config
+        .unwrap_or_default()
+        .in_form(call.persona().struct_logs);
+    run_traced(&call, timeout(&config)?, move |view, limits, _| {
+        let traced = |block: &TracedBlock<'_>| {
+            Ok(trace::trace_block(block, &config.tracer, limits).map(Json::raw)?)
+        };
+        if is_pending(id) {
+            let block = view.build_pending()?.block;
+            return on_state(view, &block, None, view.chain().state(), traced);
+        }
+        let block = find_block(view, id)?;
+        // geth refuses the genesis block, at which indexers such as Ponder stop.
+        if block.transactions.is_empty() {
+            return Ok(Json::raw("[]".to_owned()));
+        }
+        with_block(view, &block, traced)
+    })
+    .await
+}
+
+async fn trace_raw_block(call: Call, bytes: Bytes, config: Option<TraceConfig>) -> Answer {
+    let limit = call.limits.block_transactions(call.group());
+    let config = config
+        .unwrap_or_default()
+        .in_form(call.persona().struct_logs);
+    run_traced(&call, timeout(&config)?, move |view, limits, server| {
+        let traced = |block: &TracedBlock<'_>| {
+            Ok(trace::trace_block(block, &config.tracer, limits).map(Json::raw)?)
+        };
+        let undecodable =
+            |problem: String| RpcError::server(format!("could not decode block: {problem}"));
+        let mut rest = bytes.as_ref();
+        limit.check(count_transactions(rest).unwrap_or_default(), "transactions")?;
+        let block = Block::<Envelope>::decode(&mut rest)
+            .map_err(|problem| undecodable(problem.to_string()))?;
+        if !rest.is_empty() {
+            return Err(undecodable(
+                "rlp: input contains more than one value".into(),
+            ));
+        }
+        let hash = block.header.hash_slow();
+        // A known block may have senders without signatures, and cheats before it.
+        if let Some(known) = view.block(BlockId::from(hash))? {
+            return with_block(view, &known, traced);
+        }
+        if block.header.number == 0 {
+            return Err(TraceError::Genesis.into());
+        }
+        let parent = block.header.parent_hash;
+        let at = view
+            .block(BlockId::from(parent))?
+            .ok_or_else(|| RpcError::server(format!("block {parent} not found")))?;
+        let state = view.block_and_state(BlockId::from(at.hash))?.state;
+        let most = server
+            .call_gas
+            .cap(view.chain().spec(), at.header.gas_limit);
+        let mut transactions = block.body.transactions.iter();
+        transactions.try_for_each(|it| refuse_gas_above(most, it))?;
+        let record = external_block(view, block, hash)?;
+        on_state(view, &record, Some(hash), state.as_ref(), traced)
+    })
+    .await
+}
+
+/// Returns an error if a transaction from outside has more gas than calls may have.
+pub(crate) fn refuse_gas_above(most: u64, transaction: &Envelope) -> Result<(), RpcError> {
+    let gas = transaction.gas_limit();
+    if gas <= most {
+        return Ok(());
+    }
+    let hash = transaction.hash();
+    Err(RpcError::invalid_params(format!(
+        "transaction {hash} has {gas} gas, and calls have at most {most}; raise the limit with `--call-gas-limit`"
+    )))
+}
+
+/// Counts the transactions in the RLP of a block, up to the first broken one. Decoded, a dozen bytes may take hundreds.
+fn count_transactions(mut block: &[u8]) -> alloy_rlp::Result<usize> {
+    let mut fields = Header::decode_bytes(&mut block, true)?;
+    let _header = Header::decode_bytes(&mut fields, true)?;
+    let mut list = Header::decode_bytes(&mut fields, true)?;
+    let skip = || {
+        let length = Header::decode(&mut list).ok()?.payload_length;
+        list = list.get(length..)?;
+        Some(())
+    };
+    Ok(std::iter::from_fn(skip).count())
+}
+
+/// Recovers the senders of transactions from outside. That may take seconds, so it ends with the request.
+pub(super) fn recover_all<T, E: Into<RpcError>>(
+    view: &View,
+    given: Vec<T>,
+    recover: impl Fn(T) -> Result<SignedTransaction, E>,
+) -> Result<Vec<Arc<SignedTransaction>>, RpcError> {
+    let one = |transaction| -> Result<_, RpcError> {
+        if view.cancel_flag().is_cancelled() {
+            return Err(TraceError::Timeout.into());
+        }
+        recover(transaction).map(Arc::new).map_err(Into::into)
+    };
+    given.into_iter().map(one).collect()
+}
+
+/// Converts a block from outside, with its senders.
+fn external_block(
+    view: &View,
+    block: Block<Envelope>,
+    hash: B256,
+) -> Result<BlockRecord, RpcError> {
+    let recover = |envelope| SignedTransaction::recover(envelope, None);
+    Ok(BlockRecord {
+        transactions: recover_all(view, block.body.transactions, recover)?,
+        ommers: block.body.ommers,
+        withdrawals: block.body.withdrawals,
+        header: block.header,
+        hash,
+        receipts: Vec::new(),
+        version: 0,
+        from_dump: false,
+        range: None,
+        access_list: None,
+    })
+}
+
+async fn trace_call(
+    call: Call,
+    CallRequest(request): CallRequest,
+    block: Option<BlockId>,
+    config: Option<TraceCallConfig>,
+) -> Answer {
+    let (id, mut config) = (block.unwrap_or_default(), config.unwrap_or_default());
+    config.trace = config.trace.in_form(call.persona().struct_logs);
+    if is_pending(id) {
+        return Err(RpcError::server(
+            "tracing on top of pending is not supported",
+        ));
+    }
+    let timeout = timeout(&config.trace)?;
+    let traced = run_traced(&call, timeout, move |view, limits, server| {
+        let asked = TracedCall {
+            request,
+            state: config.state,
+            block: config.block,
+        };
+        let tracer = &config.trace.tracer;
+        find_block(view, id)?;
+        let at = view.block_and_state(id)?;
+        let header = &at.block.header;
+        let state = at.state.as_ref();
+        with_context(view, header, state, server.call_gas, |context| {
+            let Some(index) = config.tx_index else {
+                return Ok(trace::trace_call(context, &asked, None, tracer, limits)?);
+            };
+            with_block(view, &at.block, |block| {
+                let before = Some((block, index));
+                Ok(trace::trace_call(context, &asked, before, tracer, limits)?)
+            })
+        })
+    })
+    .await?;
+    call.printer().print_console(&traced.console);
+    Ok(Json::raw(traced.result))
+}

@@ -1,0 +1,307 @@
+//! `anvil_*` and `hardhat_*`: the cheats of anvil and Hardhat, and their information about the node.
+
+use super::outcome::{flag, unexpected};
+use crate::{
+    context::call::{Answer, Call},
+    methods::{
+        eth::{fees::suggested_price, web3},
+        table::{Method, methods},
+    },
+    protocol::{
+        format::{Json, write_data},
+        params::{Number, Slot, Word},
+    },
+};
+use alloy::primitives::{Address, B256, Bytes, U256, keccak256};
+use praline_chain::{
+    Chain,
+    command::{Cheat, Outcome},
+    spec::Order,
+};
+use std::sync::Arc;
+
+pub(super) const METHODS: &[Method] = methods![
+    cheat "anvil_mine" | "hardhat_mine" => mine;
+    cheat "anvil_setBalance" | "hardhat_setBalance" => set_balance;
+    cheat "anvil_addBalance" | "hardhat_addBalance" => add_balance;
+    cheat "anvil_setCode" | "hardhat_setCode" | "tenderly_setCode" => set_code;
+    cheat "anvil_setNonce" | "hardhat_setNonce" => set_nonce;
+    cheat "anvil_setStorageAt" | "hardhat_setStorageAt" | "tenderly_setStorageAt" => set_storage_at;
+    cheat "anvil_impersonateAccount" | "hardhat_impersonateAccount" | "evm_unlockUnknownAccount" => impersonate;
+    cheat "anvil_stopImpersonatingAccount" | "hardhat_stopImpersonatingAccount" | "evm_lockUnknownAccount" => stop_impersonating;
+    cheat "anvil_autoImpersonateAccount" | "hardhat_autoImpersonateAccount" => auto_impersonate;
+    cheat "anvil_setCoinbase" | "hardhat_setCoinbase" => set_coinbase;
+    cheat "anvil_setNextBlockBaseFeePerGas" | "hardhat_setNextBlockBaseFeePerGas" => set_next_base_fee;
+    cheat "anvil_setPrevRandao" | "anvil_setNextBlockPrevRandao" | "hardhat_setPrevRandao" => set_prev_randao;
+    cheat "anvil_setMinGasPrice" | "hardhat_setMinGasPrice" => set_min_gas_price;
+    cheat "anvil_setChainId" => set_chain_id;
+    cheat "anvil_setBlockTimestampInterval" => set_timestamp_interval;
+    cheat "anvil_removeBlockTimestampInterval" => remove_timestamp_interval;
+    cheat "anvil_dropTransaction" | "hardhat_dropTransaction" => drop_transaction;
+    cheat "anvil_dropAllTransactions" | "hardhat_dropAllTransactions" | "debug_clearTxpool" => drop_all;
+    cheat "anvil_removePoolTransactions" => drop_transactions_of;
+    cheat "anvil_setLoggingEnabled" | "hardhat_setLoggingEnabled" => set_logging;
+    cheat "anvil_impersonateSignature" => impersonate_signature;
+    read "anvil_getAutomine" | "hardhat_getAutomine" => automine;
+    read "anvil_getIntervalMining" => interval_mining;
+    read "anvil_getGenesisTime" => genesis_time;
+    read "anvil_getLastBlockWallTime" => last_block_wall_time;
+    read "anvil_nodeInfo" => node_info;
+    read "anvil_metadata" | "hardhat_metadata" => metadata;
+];
+
+impl Call {
+    /// Performs a cheat and returns the answer of the node whose method name was used.
+    pub(super) async fn done(&self, cheat: Cheat) -> Answer {
+        self.cheat(cheat).await?;
+        Ok(self.nothing())
+    }
+
+    /// Returns the answer of a cheat without a result: `true` for Hardhat and ganache, `null` for anvil.
+    pub(super) fn nothing(&self) -> Json {
+        if self.method.starts_with("hardhat_")
+            || (self.method.starts_with("evm_") && self.method.contains("Account"))
+        {
+            Json::bool(true)
+        } else {
+            Json::null()
+        }
+    }
+}
+
+/// Mines a number of blocks with an interval in seconds.
+async fn mine(
+    call: Call,
+    count: Option<Number<u64>>,
+    interval_seconds: Option<Number<u64>>,
+) -> Answer {
+    let count = count.map_or(1, |count| count.0);
+    let interval_seconds = interval_seconds.map(|seconds| seconds.0);
+    call.mine(count, interval_seconds, None).await?;
+    Ok(call.nothing())
+}
+
+pub(super) async fn set_balance(
+    call: Call,
+    address: Address,
+    Number(balance): Number<U256>,
+) -> Answer {
+    call.done(Cheat::SetBalance { address, balance }).await
+}
+
+async fn add_balance(call: Call, address: Address, Number(amount): Number<U256>) -> Answer {
+    call.done(Cheat::AddBalance { address, amount }).await
+}
+
+pub(super) async fn set_code(call: Call, address: Address, code: Bytes) -> Answer {
+    call.done(Cheat::SetCode { address, code }).await
+}
+
+pub(super) async fn set_nonce(call: Call, address: Address, Number(nonce): Number<u64>) -> Answer {
+    call.done(Cheat::SetNonce { address, nonce }).await
+}
+
+/// Writes a storage slot. All nodes return `true`.
+pub(super) async fn set_storage_at(
+    call: Call,
+    address: Address,
+    Slot(slot): Slot,
+    Word(value): Word,
+) -> Answer {
+    let value = value.into();
+    let cheat = Cheat::SetStorageAt {
+        address,
+        slot,
+        value,
+    };
+    call.cheat(cheat).await?;
+    Ok(Json::bool(true))
+}
+
+/// anvil lists the account in `eth_accounts`, where ethers' `getSigner` looks for it. Hardhat does not, and its suites
+/// count that list.
+async fn impersonate(call: Call, address: Address) -> Answer {
+    let cheat = if call.method.starts_with("hardhat_") {
+        Cheat::Impersonate { address }
+    } else {
+        Cheat::ImpersonateListed { address }
+    };
+    call.done(cheat).await
+}
+
+async fn stop_impersonating(call: Call, address: Address) -> Answer {
+    call.done(Cheat::StopImpersonating { address }).await
+}
+
+async fn auto_impersonate(call: Call, enabled: bool) -> Answer {
+    call.done(Cheat::AutoImpersonate { enabled }).await
+}
+
+async fn set_coinbase(call: Call, address: Address) -> Answer {
+    call.done(Cheat::SetCoinbase { address }).await
+}
+
+async fn set_next_base_fee(call: Call, Number(base_fee): Number<u64>) -> Answer {
+    call.done(Cheat::SetNextBlockBaseFee { base_fee }).await
+}
+
+async fn set_prev_randao(call: Call, Word(value): Word) -> Answer {
+    call.done(Cheat::SetNextPrevRandao { value }).await
+}
+
+async fn set_min_gas_price(call: Call, Number(price): Number<u128>) -> Answer {
+    call.done(Cheat::SetMinGasPrice { price }).await
+}
+
+async fn set_chain_id(call: Call, Number(chain_id): Number<u64>) -> Answer {
+    call.done(Cheat::SetChainId { chain_id }).await
+}
+
+async fn set_timestamp_interval(call: Call, Number(seconds): Number<u64>) -> Answer {
+    let seconds = Some(seconds);
+    call.done(Cheat::SetBlockTimestampInterval { seconds })
+        .await
+}
+
+/// Returns whether there was an interval.
+async fn remove_timestamp_interval(call: Call) -> Answer {
+    let cheat = Cheat::SetBlockTimestampInterval { seconds: None };
+    flag(call.cheat(cheat).await?)
+}
+
+/// Drops a transaction. anvil returns the hash, or `null` for an unknown transaction; Hardhat returns `true` or `false`.
+async fn drop_transaction(call: Call, hash: B256) -> Answer {
+    match call.cheat(Cheat::DropTransaction { hash }).await? {
+        Outcome::Removed(removed) if call.method.starts_with("hardhat_") => {
+            Ok(Json::bool(removed.is_some()))
+        }
+        Outcome::Removed(removed) => Ok(removed.map_or_else(Json::null, Json::data)),
+        outcome => Err(unexpected(&outcome)),
+    }
+}
+
+async fn drop_all(call: Call) -> Answer {
+    call.done(Cheat::DropAllTransactions).await
+}
+
+async fn drop_transactions_of(call: Call, address: Address) -> Answer {
+    call.done(Cheat::DropTransactionsOf { address }).await
+}
+
+/// Does nothing, so that helper libraries run. Logging is configured at the start.
+async fn set_logging(call: Call, _enabled: bool) -> Answer {
+    Ok(call.nothing())
+}
+
+/// Assigns a signature (65 bytes) to an address, for `ecrecover` and authorizations (EIP-7702).
+async fn impersonate_signature(call: Call, signature: Bytes, address: Address) -> Answer {
+    call.done(Cheat::ImpersonateSigner { signature, address })
+        .await
+}
+
+async fn automine(chain: Arc<Chain>) -> Answer {
+    Ok(Json::bool(chain.settings().automine))
+}
+
+/// Returns the seconds between blocks; `null` without interval mining.
+async fn interval_mining(chain: Arc<Chain>) -> Answer {
+    Ok(match chain.settings().interval_mining_ms {
+        0 => Json::null(),
+        whole if whole % 1000 == 0 => Json::number(whole / 1000),
+        #[allow(clippy::cast_precision_loss)]
+        parts => Json::number(parts as f64 / 1000.0),
+    })
+}
+
+/// Returns the real time of the newest block, Unix seconds; 0 if this chain did not build it.
+async fn last_block_wall_time(chain: Arc<Chain>) -> Answer {
+    Ok(Json::number(chain.head().built_at_ms / 1000))
+}
+
+/// Returns Unix seconds as a JSON number.
+async fn genesis_time(chain: Arc<Chain>) -> Answer {
+    Ok(Json::number(chain.spec().genesis.timestamp))
+}
+
+async fn node_info(call: Call) -> Answer {
+    let chain = call.chain().await?;
+    let head = chain.head();
+    Ok(Json::object(|o| {
+        o.quantity("currentBlockNumber", head.header.number);
+        o.number("currentBlockTimestamp", head.header.timestamp);
+        o.data("currentBlockHash", head.hash);
+        let next = chain.next_rules(head.header.timestamp.saturating_add(1));
+        o.text("hardFork", next.fork.name());
+        o.text(
+            "transactionOrder",
+            match chain.spec().order {
+                Order::Fees => "fees",
+                Order::Fifo => "fifo",
+            },
+        );
+        o.object("environment", |o| {
+            o.quantity("baseFee", chain.next_base_fee());
+            o.number("chainId", chain.settings().chain_id);
+            o.quantity("gasLimit", chain.settings().block_gas_limit);
+            o.quantity("gasPrice", suggested_price(&chain));
+        });
+        o.object("forkConfig", |o| {
+            let upstream = call.backend.upstream().filter(|_| chain.fork().is_some());
+            match upstream.as_ref().and_then(|upstream| upstream.host()) {
+                Some(host) => o.text("forkUrl", &host),
+                None => o.null("forkUrl"),
+            }
+            match chain.fork() {
+                Some(fork) => o.number("forkBlockNumber", fork.point().number),
+                None => o.null("forkBlockNumber"),
+            }
+            match upstream {
+                Some(upstream) => {
+                    o.number("forkRetryBackoff", upstream.retry_backoff().as_millis());
+                }
+                None => o.null("forkRetryBackoff"),
+            }
+        });
+    }))
+}
+
+/// Identifies a history: it is equal on all nodes and over restarts, and new with each cluster and each reset. Hardhat
+/// Ignition discards its journal when it changes.
+fn instance_id(call: &Call, chain: &Chain) -> B256 {
+    let cluster = call.backend.cluster_id().unwrap_or_default();
+    let reset = chain.startup().last_reset.to_be_bytes();
+    let branch = call.branch_started.as_nanos().to_be_bytes();
+    keccak256([&cluster[..], &chain.genesis_hash()[..], &reset, &branch].concat())
+}
+
+/// Returns the members of anvil and Hardhat together.
+async fn metadata(call: Call) -> Answer {
+    let chain = call.chain().await?;
+    let head = chain.head();
+    Ok(Json::object(|o| {
+        o.text("clientVersion", &web3::version(&call));
+        o.text("clientSemver", env!("CARGO_PKG_VERSION"));
+        o.null("clientCommitSha");
+        o.number("chainId", chain.settings().chain_id);
+        o.data("instanceId", instance_id(&call, &chain));
+        o.number("latestBlockNumber", head.header.number);
+        o.data("latestBlockHash", head.hash);
+        match chain.fork() {
+            Some(fork) => o.object("forkedNetwork", |o| {
+                let point = fork.point();
+                o.number("chainId", fork.base.chain_id);
+                o.number("forkBlockNumber", point.number);
+                o.data("forkBlockHash", point.hash);
+            }),
+            None => o.null("forkedNetwork"),
+        }
+        o.object("snapshots", |o| {
+            for (id, number, hash) in chain.live_snapshots() {
+                o.list(&format!("0x{id:x}"), |list| {
+                    list.next().extend_from_slice(number.to_string().as_bytes());
+                    write_data(list.next(), hash.as_slice());
+                });
+            }
+        });
+    }))
+}

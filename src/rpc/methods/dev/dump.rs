@@ -1,0 +1,231 @@
+//! `anvil_dumpState` and `anvil_loadState`: the chain in anvil's JSON format, compressed (RFC 1952) and in hex.
+
+use crate::{
+    context::call::{Answer, Call},
+    methods::table::{Method, methods},
+    protocol::{
+        error::RpcError,
+        format::{Json, Limited},
+        limits::Limit,
+        response::too_large,
+    },
+};
+use alloy::primitives::Bytes;
+use flate2::{Compression, read::GzDecoder, write::GzEncoder};
+use praline_chain::{
+    archive::Order,
+    cancel::CancelFlag,
+    dump::{self, Dump, DumpError},
+    history::blocks,
+};
+use praline_replica::load::{LoadError, load_dump};
+use std::{
+    io::{self, Read as _},
+    sync::Arc,
+};
+
+pub(super) const METHODS: &[Method] = methods![
+    read "anvil_dumpState" | "hardhat_dumpState" => dump_state;
+    cheat "anvil_loadState" | "hardhat_loadState" => load_state;
+];
+
+/// The average length of a value in a dump. The shortest ones are slots such as `"0x0":"0x1",`.
+const VALUE_BYTES_MIN: usize = 8;
+/// The number of values that may be shorter.
+const FREE_VALUES: usize = 65_536;
+/// The memory of a map with one entry, bytes.
+const OBJECT_BYTES: usize = 800;
+/// The memory of a value in the parsed dump and in its steps, bytes.
+const VALUE_BYTES: usize = 200;
+/// The number of attempts for a dump, because a revert interrupts it.
+const TRIES: usize = 3;
+
+/// Creates a dump; `true` adds the state after every block.
+async fn dump_state(call: Call, historical: Option<bool>) -> Answer {
+    let historical = historical.unwrap_or_default();
+    let limit = call.limits.response_bytes;
+    let blocks_max = call.limits.dump_blocks(call.group());
+    for _ in 0..TRIES {
+        let chain = call.chain().await?;
+        let archive = Arc::clone(call.backend.archive());
+        let cancel = call.cancel_flag().clone();
+        let work = move || {
+            if historical && blocks_max.value < Limit::NONE {
+                let all = chain.spec().genesis.number..=chain.head().header.number;
+                refuse_long_history(blocks(&*archive, all, Order::Descending), blocks_max)?;
+            }
+            // The answer has two digits for each byte, in quotation marks.
+            let out = Limited::new(limit / 2 - 4);
+            let encoder = GzEncoder::new(out, Compression::default());
+            let mut out = Cancellable {
+                out: encoder,
+                cancel: cancel.clone(),
+            };
+            let written = dump::write(&chain, &archive, historical, &cancel, &mut out)
+                .and_then(|()| Ok(out.out.finish()?.bytes));
+            match written {
+                Ok(bytes) => Ok(Some(Json::data(bytes))),
+                Err(DumpError::Write(error)) if error.kind() == io::ErrorKind::OutOfMemory => {
+                    Err(too_large(limit))
+                }
+                Err(DumpError::Changed | DumpError::Store(_)) => Ok(None),
+                Err(error) => Err(RpcError::internal(error.to_string())),
+            }
+        };
+        if let Some(dump) = call.run(work).await? {
+            return Ok(dump);
+        }
+    }
+    Err(RpcError::server(DumpError::Changed.to_string()))
+}
+
+/// Refuses the historical states of too many blocks. They are counted, because a loaded dump may leave a gap in their
+/// numbers.
+fn refuse_long_history(mut blocks: impl Iterator, most: Limit) -> Result<(), RpcError> {
+    if blocks.nth(most.value).is_none() {
+        return Ok(());
+    }
+    Err(RpcError::server(format!(
+        "the chain has more blocks than {most}, the limit for historical states in an answer; dump it \
+         without them, or start the node with `--dump-state FILE --preserve-historical-states`"
+    )))
+}
+
+/// An output that fails when the client has gone, or the time is over.
+struct Cancellable<W> {
+    out: W,
+    cancel: CancelFlag,
+}
+
+impl<W: io::Write> io::Write for Cancellable<W> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        if self.cancel.is_cancelled() {
+            return Err(io::ErrorKind::BrokenPipe.into());
+        }
+        self.out.write(bytes)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.out.flush()
+    }
+}
+
+/// Loads compressed or plain JSON in hex.
+async fn load_state(call: Call, bytes: Bytes) -> Answer {
+    let (text, memory) = (
+        call.limits.dump_bytes(call.group()),
+        call.limits.dump_memory_bytes(call.group()),
+    );
+    let work = move || {
+        let json = decompressed(&bytes, text)?;
+        refuse_dense(&json, memory)?;
+        Ok(Dump::parse(&json).map_err(LoadError::from)?)
+    };
+    load_dump(&*call.backend, &call.run(work).await?).await?;
+    Ok(Json::bool(true))
+}
+
+/// Refuses JSON of very short values, which take many times their text in memory, and of too many values in all.
+fn refuse_dense(json: &[u8], most: Limit) -> Result<(), RpcError> {
+    let count = |mark: u8| {
+        // Sums that fit into a byte are vectorized.
+        let in_chunk = |chunk: &[u8]| {
+            chunk
+                .iter()
+                .fold(0_u8, |sum, it| sum.wrapping_add(u8::from(*it == mark)))
+        };
+        json.chunks(224)
+            .map(in_chunk)
+            .map(usize::from)
+            .sum::<usize>()
+    };
+    let (values, objects) = (count(b','), count(b'{'));
+    if values > json.len() / VALUE_BYTES_MIN + FREE_VALUES {
+        return Err(RpcError::invalid_params(format!(
+            "this is no dump of a chain: it has {values} values in {} bytes",
+            json.len()
+        )));
+    }
+    let bytes = objects.saturating_mul(OBJECT_BYTES);
+    if bytes.saturating_add(values.saturating_mul(VALUE_BYTES)) > most.value {
+        return Err(RpcError::invalid_params(format!(
+            "the dump has {values} values in {objects} objects, which take more bytes of memory than {most}; \
+             start the node with `--load-state FILE`"
+        )));
+    }
+    Ok(())
+}
+
+fn decompressed(bytes: &[u8], limit: Limit) -> Result<Vec<u8>, RpcError> {
+    let most = limit.value as u64;
+    let mut decoder = GzDecoder::new(bytes);
+    if decoder.header().is_none() {
+        return Ok(bytes.to_vec());
+    }
+    let too_large = || {
+        RpcError::invalid_argument(
+            0,
+            format!(
+                "the decompressed dump has more bytes than {limit}; start the node with `--load-state FILE`"
+            ),
+        )
+    };
+    // RFC 1952 puts the original size into the last four bytes. The limit also holds if they are wrong.
+    let length = bytes.last_chunk::<4>().copied().unwrap_or_default();
+    let length = u64::from(u32::from_le_bytes(length));
+    if length > most {
+        return Err(too_large());
+    }
+    let mut json = Vec::with_capacity(usize::try_from(length).unwrap_or_default());
+    let mut limited = decoder.by_ref().take(most + 1);
+    limited.read_to_end(&mut json).map_err(|error| {
+        RpcError::invalid_argument(0, format!("the dump cannot be decompressed: {error}"))
+    })?;
+    if json.len() as u64 > most {
+        return Err(too_large());
+    }
+    Ok(json)
+}
+
+impl From<LoadError> for RpcError {
+    fn from(error: LoadError) -> Self {
+        match error {
+            LoadError::Dump(error) => Self::invalid_params(error.to_string()),
+            LoadError::Rejected(rejection) => rejection.into(),
+            LoadError::Write(error) => error.into(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_dump_of_too_many_small_maps_is_refused() {
+        let dump = |maps| {
+            refuse_dense(
+                &br#""0x1":{"0":0},"#.repeat(maps),
+                crate::Limits::default().dump_memory_bytes(crate::context::quota::Group::Remote),
+            )
+        };
+        assert!(dump(500_000).is_ok());
+        assert!(dump(900_000).is_err_and(|error| error.message().contains("--load-state")));
+    }
+
+    #[test]
+    fn historical_states_of_a_long_chain_are_refused() {
+        let limits = crate::Limits {
+            dump_blocks: 20,
+            ..crate::Limits::default()
+        };
+        let most = limits.dump_blocks(crate::context::quota::Group::Remote);
+        assert!(refuse_long_history(0..20, most).is_ok());
+        let refused = refuse_long_history(0..=20, most);
+        assert!(
+            refused.is_err_and(
+                |error| error.code() == -32000 && error.message().contains("--dump-state")
+            )
+        );
+    }
+}

@@ -1,0 +1,258 @@
+//! `evm_*` and `miner_*`: ganache's cheats, and those that anvil and Hardhat adopted.
+
+use super::{
+    anvil,
+    outcome::{flag, unexpected},
+};
+use crate::{
+    context::call::{Answer, Call},
+    methods::table::{Method, methods},
+    protocol::{
+        error::RpcError,
+        format::{self, BlockBody, Json, Object},
+        params::{Anything, Argument, Fields, Number, Seconds},
+        response::too_large,
+    },
+};
+use alloy::{
+    eips::BlockId,
+    primitives::{Address, Bytes},
+};
+use praline_chain::command::{Cheat, Outcome, Write};
+
+pub(super) const METHODS: &[Method] = methods![
+    cheat "evm_mine" => mine;
+    cheat "evm_mine_detailed" | "anvil_mine_detailed" => mine_detailed;
+    cheat "evm_snapshot" | "anvil_snapshot" => snapshot;
+    cheat "evm_revert" | "anvil_revert" => revert;
+    cheat "evm_increaseTime" | "anvil_increaseTime" => increase_time;
+    cheat "evm_setTime" | "anvil_setTime" => set_time;
+    cheat "evm_setNextBlockTimestamp" | "anvil_setNextBlockTimestamp" => set_next_timestamp;
+    cheat "evm_setAutomine" | "anvil_setAutomine" => set_automine;
+    cheat "evm_setIntervalMining" | "anvil_setIntervalMining" => set_interval_mining;
+    cheat "evm_setBlockGasLimit" | "anvil_setBlockGasLimit" => set_block_gas_limit;
+    cheat "evm_setAccountBalance" => anvil::set_balance;
+    cheat "evm_setAccountCode" => anvil::set_code;
+    cheat "evm_setAccountNonce" => anvil::set_nonce;
+    cheat "evm_setAccountStorageAt" => anvil::set_storage_at;
+    cheat "miner_start" => miner_start;
+    cheat "miner_stop" => miner_stop;
+    cheat "miner_setGasPrice" => miner_set_gas_price;
+    cheat "miner_setEtherbase" => miner_set_etherbase;
+    cheat "miner_setExtra" | "miner_setExtraData" => miner_set_extra;
+];
+
+/// The parameter of `evm_mine`: nothing, a timestamp, or the options of ganache and anvil.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+struct MineOptions {
+    timestamp: Option<u64>,
+    blocks: Option<u64>,
+}
+
+impl Argument for MineOptions {
+    fn read(json: &str) -> Result<Self, String> {
+        if !json.starts_with('{') {
+            let timestamp = Some(Number::read(json)?.0);
+            return Ok(Self {
+                timestamp,
+                blocks: None,
+            });
+        }
+        let fields = Fields::parse(json)?;
+        let number = |name: &str| -> Result<Option<u64>, String> {
+            let value: Option<Number<u64>> = fields.get(&[name])?;
+            Ok(value.map(|value| value.0))
+        };
+        Ok(Self {
+            timestamp: number("timestamp")?,
+            blocks: number("blocks")?,
+        })
+    }
+}
+
+/// Mines blocks; the outcome is `None` if no blocks are requested.
+async fn mine_blocks(
+    call: &Call,
+    options: Option<MineOptions>,
+) -> Result<Option<Outcome>, RpcError> {
+    let options = options.unwrap_or_default();
+    let count = options.blocks.unwrap_or(1);
+    call.mine(count, None, options.timestamp).await
+}
+
+impl Call {
+    /// Mines blocks, many of them as a range; the outcome is `None` if no blocks are requested.
+    pub(super) async fn mine(
+        &self,
+        count: u64,
+        interval_seconds: Option<u64>,
+        timestamp: Option<u64>,
+    ) -> Result<Option<Outcome>, RpcError> {
+        let write = match count {
+            0 => return Ok(None),
+            _ if count <= self.limits.real_blocks.min(praline_replica::MINE_COUNT_MAX) => {
+                Write::Mine {
+                    count,
+                    interval_seconds,
+                    timestamp,
+                }
+            }
+            _ => Write::MineRange {
+                count,
+                interval_seconds,
+                timestamp,
+            },
+        };
+        self.write(write).await.map(Some)
+    }
+}
+
+/// Returns `"0x0"` in all cases, as ganache and anvil do.
+async fn mine(call: Call, options: Option<MineOptions>) -> Answer {
+    mine_blocks(&call, options).await?;
+    Ok(Json::text("0x0"))
+}
+
+/// Mines, and returns the complete blocks.
+async fn mine_detailed(call: Call, options: Option<MineOptions>) -> Answer {
+    let (first, last) = match mine_blocks(&call, options).await? {
+        Some(Outcome::Mined { first, last }) => (first, last),
+        Some(outcome) => return Err(unexpected(&outcome)),
+        None => return Ok(Json::data_list::<[u8; 0]>([])),
+    };
+    let limit = call.limits.response_bytes;
+    call.run_on_view(move |view| {
+        let mut out = vec![b'['];
+        for number in first..=last {
+            let Some(block) = view.block(BlockId::from(number))? else {
+                continue;
+            };
+            if out.len() > 1 {
+                out.push(b',');
+            }
+            let body = BlockBody::Transactions;
+            Object::write(&mut out, |o| format::block_fields(o, &block, body, false));
+            if out.len() > limit {
+                return Err(too_large(limit));
+            }
+        }
+        out.push(b']');
+        Ok(Json::raw(out))
+    })
+    .await
+}
+
+async fn snapshot(call: Call) -> Answer {
+    let count = call.backend.local().snapshot_count();
+    call.limits
+        .snapshots(call.group())
+        .check(count + 1, "snapshots")?;
+    let cheat = if count < praline_chain::SNAPSHOTS_MAX {
+        Cheat::Snapshot
+    } else {
+        Cheat::FurtherSnapshot
+    };
+    match call.cheat(cheat).await? {
+        Outcome::Snapshot(id) => Ok(Json::quantity(id)),
+        outcome => Err(unexpected(&outcome)),
+    }
+}
+
+/// Returns `false` for an unknown id.
+async fn revert(call: Call, Number(id): Number<u64>) -> Answer {
+    flag(call.cheat(Cheat::Revert { id }).await?)
+}
+
+fn seconds(outcome: Outcome) -> Answer {
+    match outcome {
+        Outcome::Seconds(seconds) => Ok(Json::number(seconds)),
+        outcome => Err(unexpected(&outcome)),
+    }
+}
+
+/// Returns the total offset of the chain's clock as a JSON number.
+async fn increase_time(call: Call, more: i128) -> Answer {
+    seconds(call.cheat(Cheat::IncreaseTime { seconds: more }).await?)
+}
+
+/// The value from which a time is in milliseconds, as in ganache. In seconds it would be in the year 5138.
+const MILLISECONDS_FROM: u64 = 100_000_000_000;
+
+async fn set_time(call: Call, Number(time): Number<u64>) -> Answer {
+    let timestamp = if time >= MILLISECONDS_FROM {
+        time / 1000
+    } else {
+        time
+    };
+    let now_ms = call.backend.now_ms();
+    seconds(call.cheat(Cheat::SetTime { timestamp, now_ms }).await?)
+}
+
+async fn set_next_timestamp(call: Call, Number(timestamp): Number<u64>) -> Answer {
+    call.done(Cheat::SetNextBlockTimestamp { timestamp }).await
+}
+
+async fn set_automine(call: Call, enabled: bool) -> Answer {
+    call.done(Cheat::SetAutomine { enabled }).await
+}
+
+/// An interval. anvil uses seconds, with a precision of a millisecond. Hardhat uses milliseconds under the same name;
+/// of its range the lower value counts.
+struct Interval {
+    ms: u64,
+}
+
+impl Argument for Interval {
+    fn read(json: &str) -> Result<Self, String> {
+        if !json.starts_with('[') {
+            return Seconds::read(json).map(|Seconds(ms)| Self { ms });
+        }
+        let range: Vec<Number<u64>> = Vec::read(json)?;
+        match range.as_slice() {
+            [Number(lower), _] => Ok(Self { ms: *lower }),
+            _ => Err(format!("{} numbers; a range has two", range.len())),
+        }
+    }
+}
+
+async fn set_interval_mining(call: Call, interval: Interval) -> Answer {
+    let interval_ms = interval.ms;
+    call.done(Cheat::SetIntervalMining { interval_ms }).await
+}
+
+/// Performs a cheat for which all nodes return `true`.
+async fn accepted(call: &Call, cheat: Cheat) -> Answer {
+    call.cheat(cheat).await?;
+    Ok(Json::bool(true))
+}
+
+async fn set_block_gas_limit(call: Call, Number(gas_limit): Number<u64>) -> Answer {
+    accepted(&call, Cheat::SetBlockGasLimit { gas_limit }).await
+}
+
+/// Enables automine (ganache). The number of threads has no effect.
+async fn miner_start(call: Call, _threads: Option<Anything>) -> Answer {
+    accepted(&call, Cheat::SetAutomine { enabled: true }).await
+}
+
+/// Disables automine and interval mining until `miner_start`.
+async fn miner_stop(call: Call) -> Answer {
+    call.cheat(Cheat::SetAutomine { enabled: false }).await?;
+    accepted(&call, Cheat::SetIntervalMining { interval_ms: 0 }).await
+}
+
+async fn miner_set_gas_price(call: Call, Number(price): Number<u128>) -> Answer {
+    accepted(&call, Cheat::SetMinGasPrice { price }).await
+}
+
+/// Sets the extra data of later blocks.
+async fn miner_set_extra(call: Call, data: Bytes) -> Answer {
+    accepted(&call, Cheat::SetExtraData { data }).await
+}
+
+async fn miner_set_etherbase(call: Call, address: Address) -> Answer {
+    accepted(&call, Cheat::SetCoinbase { address }).await
+}
+
+#[cfg(test)]
+mod tests;

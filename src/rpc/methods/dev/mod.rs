@@ -1,0 +1,22 @@
+//! The cheats of anvil, Hardhat, ganache and Tenderly.
+
+mod anvil;
+mod blobs;
+mod dump;
+mod erc20;
+mod evm;
+pub(crate) mod outcome;
+mod rewind;
+mod tenderly;
+
+use super::table::Method;
+
+pub(super) static TABLES: &[&[Method]] = &[
+    anvil::METHODS,
+    blobs::METHODS,
+    dump::METHODS,
+    erc20::METHODS,
+    evm::METHODS,
+    rewind::METHODS,
+    tenderly::METHODS,
+];

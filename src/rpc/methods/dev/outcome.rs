@@ -1,0 +1,20 @@
+//! Converts the outcomes of cheats to answers.
+
+use crate::{
+    context::call::Answer,
+    protocol::{error::RpcError, format::Json},
+};
+use praline_chain::command::Outcome;
+
+/// Returns the error for a cheat with the wrong kind of outcome, which is a defect.
+pub(crate) fn unexpected(outcome: &Outcome) -> RpcError {
+    RpcError::internal(format!("unexpected outcome of a cheat: {outcome:?}"))
+}
+
+/// Returns the flag of an outcome.
+pub(crate) fn flag(outcome: Outcome) -> Answer {
+    match outcome {
+        Outcome::Flag(flag) => Ok(Json::bool(flag)),
+        outcome => Err(unexpected(&outcome)),
+    }
+}

@@ -1,0 +1,163 @@
+//! `anvil_reorg`, `anvil_rollback` and `anvil_reset`: revert the chain on all nodes.
+
+use crate::{
+    context::{
+        access::Access,
+        call::{Answer, Call},
+    },
+    methods::table::{Method, methods},
+    protocol::{
+        error::RpcError,
+        format::Json,
+        params::{Argument, Fields, Number, count_list, json_kind},
+    },
+};
+use alloy::{primitives::Bytes, rpc::types::TransactionRequest};
+use praline_chain::{
+    command::{Cheat, ReorgTransaction, Write},
+    transaction::SignedTransaction,
+};
+use praline_replica::upstream::ForkTarget;
+use serde_json::value::RawValue;
+use std::sync::Arc;
+
+pub(super) const METHODS: &[Method] = methods![
+    cheat object "anvil_reorg" => reorg;
+    cheat "anvil_rollback" => rollback;
+    cheat secret "anvil_reset" | "hardhat_reset" => reset;
+    admin secret "anvil_setRpcUrl" => set_rpc_url;
+];
+
+/// The transactions of the new branch, each with the index of its block.
+#[derive(Debug, Default)]
+struct Pairs(Vec<(ReorgTransaction, u64)>);
+
+impl Argument for Pairs {
+    fn read(json: &str) -> Result<Self, String> {
+        if !json.starts_with('[') {
+            return Err(format!(
+                "{} where a list of [transaction, index of the block] is expected",
+                json_kind(json)
+            ));
+        }
+        let pairs: Vec<(&RawValue, &RawValue)> = serde_json::from_str(json)
+            .map_err(|_| "each element must be [transaction, index of the block]".to_owned())?;
+        count_list::<TransactionRequest>(pairs.len())?;
+        let pair = |(transaction, index): (&RawValue, &RawValue)| {
+            let index = Number::read(index.get())?.0;
+            Ok((transaction_of(transaction.get())?, index))
+        };
+        Ok(Self(
+            pairs.into_iter().map(pair).collect::<Result<_, String>>()?,
+        ))
+    }
+}
+
+/// Reads raw bytes or a transaction request.
+fn transaction_of(json: &str) -> Result<ReorgTransaction, String> {
+    if json.starts_with('{') {
+        let request = TransactionRequest::read(json)?;
+        return Ok(ReorgTransaction::Unsigned(Box::new(request)));
+    }
+    let bytes = Bytes::read(json)?;
+    let signed = SignedTransaction::decode_network(&bytes).map_err(|error| error.to_string())?;
+    Ok(ReorgTransaction::Signed(Arc::new(signed)))
+}
+
+/// The number of replaced blocks, or alloy's object with the number and the transactions.
+struct Branch {
+    depth: u64,
+    transactions: Option<Pairs>,
+}
+
+impl Argument for Branch {
+    fn read(json: &str) -> Result<Self, String> {
+        if !json.starts_with('{') {
+            return Ok(Self {
+                depth: Number::read(json)?.0,
+                transactions: None,
+            });
+        }
+        let fields = Fields::parse(json)?;
+        let Number(depth) = fields.need("depth")?;
+        Ok(Self {
+            depth,
+            transactions: fields.get(&["tx_block_pairs", "txBlockPairs"])?,
+        })
+    }
+}
+
+async fn reorg(call: Call, branch: Branch, transactions: Option<Pairs>) -> Answer {
+    let write = Write::Reorg {
+        depth: branch.depth,
+        transactions: branch.transactions.or(transactions).unwrap_or_default().0,
+    };
+    call.write(write).await?;
+    Ok(Json::null())
+}
+
+/// Removes the last blocks; one block without a depth.
+async fn rollback(call: Call, depth: Option<Number<u64>>) -> Answer {
+    let depth = depth.map_or(1, |depth| depth.0);
+    call.done(Cheat::Rollback { depth }).await
+}
+
+/// The fork for `anvil_reset`; `None`: the chain is no fork.
+struct ResetOptions(Option<ForkTarget>);
+
+impl Argument for ResetOptions {
+    fn read(json: &str) -> Result<Self, String> {
+        let Some(forking) = Fields::parse(json)?
+            .raw(&["forking"])
+            .filter(|it| *it != "false")
+        else {
+            return Ok(Self(None));
+        };
+        let fields = Fields::parse(forking)?;
+        // The value is a number, a quantity, a tag or a hash.
+        let block = fields.raw(&["blockNumber"]);
+        let block = block.map(|json| json.trim_matches('"').to_owned());
+        Ok(Self(Some(ForkTarget {
+            url: fields.get(&["jsonRpcUrl"])?,
+            block,
+            ..ForkTarget::default()
+        })))
+    }
+}
+
+/// Reverts to the genesis block, or creates a new fork.
+async fn reset(call: Call, options: Option<ResetOptions>) -> Answer {
+    let Some(target) = options.and_then(|options| options.0) else {
+        return call.done(Cheat::Reset).await;
+    };
+    if target.url.is_some() {
+        check_url(&call, "anvil_reset with `jsonRpcUrl`")?;
+    }
+    // viem's `reset()` always sends `forking`, and nothing in it.
+    let names_nothing = target.url.is_none() && target.block.is_none();
+    let upstream = call.backend.upstream();
+    let has_url = upstream.is_some_and(|upstream| upstream.host().is_some());
+    if names_nothing && !has_url && call.chain().await?.fork().is_none() {
+        return call.done(Cheat::Reset).await;
+    }
+    call.backend.fork(target).await?;
+    Ok(call.nothing())
+}
+
+/// Refuses a URL from a client that may not choose where this node sends requests, or the keys of `--fork-header`.
+fn check_url(call: &Call, what: &str) -> Result<(), RpcError> {
+    call.check_access_for(what, Access::Admin)?;
+    let upstream = call.backend.upstream();
+    if upstream.is_some_and(|upstream| upstream.sends_keys_anywhere()) {
+        let what = format!("with `--fork-header` and no `--fork-url`, {what}");
+        call.check_access_for(&what, Access::Secret)?;
+    }
+    Ok(())
+}
+
+/// Changes the URL of the live network.
+async fn set_rpc_url(call: Call, url: String) -> Answer {
+    check_url(&call, "anvil_setRpcUrl")?;
+    call.backend.set_upstream_url(url).await?;
+    Ok(Json::null())
+}

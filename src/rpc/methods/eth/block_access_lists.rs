@@ -1,0 +1,134 @@
+//! Block-level access lists (EIP-7928), in the form of execution-apis. For blocks before Amsterdam the answers are those
+//! of anvil and geth.
+
+use crate::{
+    context::call::{Answer, Call},
+    methods::table::{Method, methods},
+    protocol::{
+        error::RpcError,
+        format::{Json, List, Object, write_data},
+        params::Argument,
+    },
+};
+use alloy::{
+    eips::{
+        BlockId, BlockNumberOrTag,
+        eip7928::{
+            AccountChanges, BlockAccessIndex, BlockAccessList, EMPTY_BLOCK_ACCESS_LIST_HASH,
+        },
+    },
+    primitives::{B256, Bytes},
+};
+
+pub(super) const METHODS: &[Method] = methods![
+    read body "eth_getBlockAccessList" => list::<BlockId>;
+    read body "eth_getBlockAccessListRaw" => raw_list_or_null;
+    read body "eth_getBlockAccessListByBlockNumber" => list::<BlockNumberOrTag>;
+    read body "eth_getBlockAccessListByBlockHash" => list::<B256>;
+    read body "debug_getRawBlockAccessList" => raw_list;
+];
+
+/// Returns the RLP of a block's list; `None` before Amsterdam.
+async fn rlp_of(call: &Call, id: BlockId) -> Result<Option<Bytes>, RpcError> {
+    let block = call.existing_block(id).await?;
+    match (&block.access_list, block.header.block_access_list_hash) {
+        (Some(list), _) => Ok(Some(list.clone())),
+        (None, None) => Ok(None),
+        // The genesis block.
+        (None, Some(EMPTY_BLOCK_ACCESS_LIST_HASH)) => Ok(Some([alloy_rlp::EMPTY_LIST_CODE].into())),
+        (None, Some(_)) => Err(RpcError::server(format!(
+            "the access list of block {} is not known: the block was not executed here",
+            block.header.number
+        ))),
+    }
+}
+
+async fn list<B: Argument + Into<BlockId>>(call: Call, block: B) -> Answer {
+    let Some(rlp) = rlp_of(&call, block.into()).await? else {
+        return Ok(Json::null());
+    };
+    // A full block's list has megabytes.
+    call.run(move || {
+        let accounts: BlockAccessList = alloy_rlp::decode_exact(&rlp).map_err(|error| {
+            RpcError::internal(format!("the access list cannot be decoded: {error}"))
+        })?;
+        Ok(Json::build(|out| {
+            List::write(out, |list| {
+                for account in &accounts {
+                    Object::write(list.next(), |o| account_fields(o, account));
+                }
+            });
+        }))
+    })
+    .await
+}
+
+async fn raw_list_or_null(call: Call, block: BlockId) -> Answer {
+    Ok(rlp_of(&call, block)
+        .await?
+        .map_or_else(Json::null, Json::data))
+}
+
+async fn raw_list(call: Call, block: BlockId) -> Answer {
+    let list = rlp_of(&call, block).await?.map(Json::data);
+    list.ok_or_else(|| RpcError::server("block access list not available for pre-Amsterdam blocks"))
+}
+
+fn account_fields(o: &mut Object<'_>, account: &AccountChanges) {
+    o.data("address", account.address);
+    o.list("storageChanges", |slots| {
+        for slot in &account.storage_changes {
+            Object::write(slots.next(), |o| {
+                o.data("key", B256::from(slot.slot));
+                let values = slot
+                    .changes
+                    .iter()
+                    .map(|it| (it.block_access_index, it.new_value));
+                changes(o, "changes", values, |o, value| {
+                    o.data("value", B256::from(value));
+                });
+            });
+        }
+    });
+    o.list("storageReads", |slots| {
+        for slot in &account.storage_reads {
+            write_data(slots.next(), B256::from(*slot).as_slice());
+        }
+    });
+    let balances = account
+        .balance_changes
+        .iter()
+        .map(|it| (it.block_access_index, it.post_balance));
+    changes(o, "balanceChanges", balances, |o, balance| {
+        o.quantity("value", balance);
+    });
+    let nonces = account
+        .nonce_changes
+        .iter()
+        .map(|it| (it.block_access_index, it.new_nonce));
+    changes(o, "nonceChanges", nonces, |o, nonce| {
+        o.quantity("value", nonce);
+    });
+    let codes = account
+        .code_changes
+        .iter()
+        .map(|it| (it.block_access_index, it.new_code()));
+    changes(o, "codeChanges", codes, |o, code| o.data("code", code));
+}
+
+/// Writes a list of changes, each with its index and what `value` adds.
+fn changes<T>(
+    o: &mut Object<'_>,
+    name: &str,
+    all: impl Iterator<Item = (BlockAccessIndex, T)>,
+    value: impl Fn(&mut Object<'_>, T),
+) {
+    o.list(name, |list| {
+        for (index, changed) in all {
+            Object::write(list.next(), |o| {
+                o.quantity("index", index.get());
+                value(o, changed);
+            });
+        }
+    });
+}

@@ -1,0 +1,189 @@
+//! Blocks, their receipts and uncles, and properties of the chain.
+
+use crate::{
+    context::{
+        Context,
+        call::{Answer, Call, is_pending},
+    },
+    methods::table::{Method, methods},
+    protocol::{
+        block_size::is_large,
+        format::{self, BlockBody, Json},
+        params::Argument,
+        response::too_large,
+    },
+};
+use alloy::{
+    eips::{BlockId, BlockNumberOrTag},
+    primitives::{B256, Bytes, U256},
+};
+use praline_chain::{Chain, block::BlockRecord};
+use std::sync::Arc;
+
+pub(super) const METHODS: &[Method] = methods![
+    read "eth_chainId" => chain_id;
+    read "eth_blockNumber" => block_number;
+    read "eth_coinbase" => coinbase;
+    read "eth_syncing" | "eth_mining" => returns_false;
+    read "eth_hashrate" => hashrate;
+    read "eth_getWork" => work;
+    read "eth_submitWork" => submit_work;
+    read "eth_submitHashrate" => submit_hashrate;
+    read "eth_protocolVersion" => protocol_version;
+    read body "eth_getBlockByNumber" => block::<BlockNumberOrTag>;
+    read body "eth_getBlockByHash" => block::<B256>;
+    read body "eth_getHeaderByNumber" | "erigon_getHeaderByNumber" => header::<BlockNumberOrTag>;
+    read body "eth_getHeaderByHash" => header::<B256>;
+    read body "eth_getBlockTransactionCountByNumber" => transaction_count::<BlockNumberOrTag>;
+    read body "eth_getBlockTransactionCountByHash" => transaction_count::<B256>;
+    read body "eth_getBlockReceipts" => receipts;
+    read body "eth_getUncleCountByBlockNumber" => uncle_count::<BlockNumberOrTag>;
+    read body "eth_getUncleCountByBlockHash" => uncle_count::<B256>;
+    read body "eth_getUncleByBlockNumberAndIndex" => uncle::<BlockNumberOrTag>;
+    read body "eth_getUncleByBlockHashAndIndex" => uncle::<B256>;
+];
+
+async fn chain_id(chain: Arc<Chain>) -> Answer {
+    Ok(Json::quantity(chain.settings().chain_id))
+}
+
+async fn block_number(chain: Arc<Chain>) -> Answer {
+    Ok(Json::quantity(chain.head().header.number))
+}
+
+async fn coinbase(chain: Arc<Chain>) -> Answer {
+    Ok(Json::data(chain.settings().coinbase))
+}
+
+/// Returns `false`: the node answers only when it is up to date, and there is no proof of work.
+async fn returns_false(_: Call) -> Answer {
+    Ok(Json::bool(false))
+}
+
+async fn hashrate(_: Call) -> Answer {
+    Ok(Json::quantity(0_u64))
+}
+
+/// Returns ganache's answer, because there is no proof of work.
+async fn work(_: Call) -> Answer {
+    Ok(Json::data_list::<B256>([]))
+}
+
+/// Returns ganache's answer, because proofs of work have no effect.
+async fn submit_work(_: Call, _nonce: Bytes, _sealed: Bytes, _mix_hash: Bytes) -> Answer {
+    Ok(Json::bool(false))
+}
+
+/// Returns ganache's answer, because the hash rate has no effect.
+async fn submit_hashrate(_: Call, _rate: U256, _miner: Bytes) -> Answer {
+    Ok(Json::bool(false))
+}
+
+/// Returns eth/68, the newest protocol with pooled blob transactions.
+async fn protocol_version(_: Call) -> Answer {
+    Ok(Json::quantity(68_u64))
+}
+
+/// Shows a block; `null` if it does not exist.
+async fn show(call: &Call, id: BlockId, show: impl FnOnce(&BlockRecord) -> Json) -> Answer {
+    let block = call.block(id).await?;
+    Ok(block.map_or_else(Json::null, |block| show(&block)))
+}
+
+/// Shows a block with its transactions or receipts; a large one on a thread of its own.
+async fn show_whole(
+    call: &Call,
+    id: BlockId,
+    show: impl FnOnce(&BlockRecord) -> Answer + Send + 'static,
+) -> Answer {
+    let Some(block) = call.block(id).await? else {
+        return Ok(Json::null());
+    };
+    call.run_if(is_large(&block), move || show(&block)).await
+}
+
+async fn block<B: Argument + Into<BlockId>>(call: Call, block: B, full: Option<bool>) -> Answer {
+    let id = block.into();
+    if full == Some(true) {
+        let context = Arc::clone(&call.context);
+        let whole = move |b: &BlockRecord| {
+            Ok(in_network(
+                &context,
+                b,
+                format::block(b, BlockBody::Transactions, is_pending(id)),
+            ))
+        };
+        return show_whole(&call, id, whole).await;
+    }
+    show(&call, id, |b| {
+        in_network(
+            &call.context,
+            b,
+            format::block(b, BlockBody::Hashes, is_pending(id)),
+        )
+    })
+    .await
+}
+
+/// Adds the fields of the chain's network to a block or a header.
+fn in_network(context: &Context, block: &BlockRecord, shown: Json) -> Json {
+    let family = context.backend.local().spec().forks.family;
+    format::with_l1_block(shown, family, block.header.number)
+}
+
+async fn header<B: Argument + Into<BlockId>>(call: Call, block: B) -> Answer {
+    let id = block.into();
+    show(&call, id, |b| {
+        let header = format::header(&b.header, (!is_pending(id)).then_some(&b.hash));
+        in_network(&call.context, b, header)
+    })
+    .await
+}
+
+async fn transaction_count<B: Argument + Into<BlockId>>(call: Call, block: B) -> Answer {
+    show(&call, block.into(), |b| {
+        Json::quantity(b.transactions.len())
+    })
+    .await
+}
+
+async fn receipts(call: Call, block: BlockId) -> Answer {
+    let context = Arc::clone(&call.context);
+    show_whole(&call, block, move |b| {
+        let limit = context.limits.response_bytes;
+        if format::receipts_bytes(&b.receipts) > limit {
+            return Err(too_large(limit));
+        }
+        let chain = context.backend.local();
+        Ok(format::receipts(b, chain.spec().rules(&b.header).blobs))
+    })
+    .await
+}
+
+async fn uncle_count<B: Argument + Into<BlockId>>(call: Call, block: B) -> Answer {
+    show(&call, block.into(), |b| Json::quantity(b.ommers.len())).await
+}
+
+/// Shows an ommer as a block without transactions.
+async fn uncle<B: Argument + Into<BlockId>>(call: Call, block: B, index: u64) -> Answer {
+    show(&call, block.into(), |block| {
+        let index = usize::try_from(index).unwrap_or(usize::MAX);
+        let Some(header) = block.ommers.get(index) else {
+            return Json::null();
+        };
+        let record = BlockRecord {
+            header: header.clone(),
+            hash: header.hash_slow(),
+            transactions: Vec::new(),
+            ommers: Vec::new(),
+            withdrawals: None,
+            receipts: Vec::new(),
+            version: block.version,
+            from_dump: false,
+            range: None,
+            access_list: None,
+        };
+        format::block(&record, BlockBody::Hashes, false)
+    })
+    .await
+}

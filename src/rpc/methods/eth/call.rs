@@ -1,0 +1,249 @@
+//! Calls that change nothing: `eth_call`, `eth_estimateGas`, `eth_createAccessList`.
+
+use crate::{
+    context::call::{Answer, Call},
+    methods::{
+        debug::stack_trace::report_call,
+        table::{FromParam, Method, Parameter, methods},
+    },
+    protocol::{
+        error::{ErrorProfile, RpcError},
+        format::{Json, access_list},
+        limits::CallGas,
+        params::{CallRequest, Fields, Params},
+    },
+};
+use alloy::{
+    consensus::Header,
+    eips::BlockId,
+    primitives::B256,
+    rpc::types::{BlockOverrides, TransactionRequest, state::StateOverride},
+};
+use praline_chain::{
+    evm::{
+        call::{self, CallContext, CallError, CallResult},
+        trace::{TracedCall, failure::call_failure, tree::call_with_tree},
+    },
+    state::{StateError, StateRead},
+    view::View,
+};
+use std::sync::Arc;
+
+pub(super) const METHODS: &[Method] = methods![
+    read state "eth_call" => eth_call;
+    read state "eth_estimateGas" => estimate_gas;
+    read state "eth_createAccessList" => create_access_list;
+];
+
+/// The block overrides of a call. Two of them are allowed in `eth_simulateV1` only, as in geth.
+struct CallBlock(Option<BlockOverrides>);
+
+impl FromParam for CallBlock {
+    const PARAMETER: Parameter = <Option<BlockOverrides> as FromParam>::PARAMETER;
+
+    fn from_param(params: &Params<'_>, index: usize) -> Result<Self, RpcError> {
+        let overrides = params.optional(index)?;
+        let fields = params.raw(index).and_then(|json| Fields::parse(json).ok());
+        for name in ["beaconRoot", "withdrawals"] {
+            let fields = fields.as_ref();
+            if fields.is_some_and(|fields| fields.raw(&[name]).is_some()) {
+                return Err(RpcError::server(format!(
+                    "block override \"{name}\" is not supported for this RPC method"
+                )));
+            }
+        }
+        Ok(Self(overrides))
+    }
+}
+
+/// Returns the hash of a block for BLOCKHASH; zero if there is none.
+pub(crate) fn block_hash_in(view: &View, number: u64) -> Result<B256, StateError> {
+    let recent = view.chain().recent_hash(number);
+    if recent != B256::ZERO {
+        return Ok(recent);
+    }
+    let head = view.chain().head().header.number;
+    let block = view.archive().block_by_number(number)?;
+    let block = block.filter(|block| block.header.number <= head);
+    match block {
+        Some(block) => Ok(block.hash),
+        None => view.chain().ancestor_hash(number),
+    }
+}
+
+/// Calls `run` with the context of a call at a block.
+pub(crate) fn with_context<T>(
+    view: &View,
+    header: &Header,
+    state: &dyn StateRead,
+    call_gas: CallGas,
+    run: impl FnOnce(&CallContext<'_>) -> Result<T, RpcError>,
+) -> Result<T, RpcError> {
+    let chain = view.chain();
+    let block_hash = |number: u64| block_hash_in(view, number);
+    run(&CallContext {
+        spec: chain.spec(),
+        chain_id: chain.settings().chain_id,
+        header,
+        state,
+        block_hash: &block_hash,
+        signatures: &chain.settings().signatures,
+        min_gas_price: chain.settings().min_gas_price,
+        gas_cap: call_gas.cap(chain.spec(), header.gas_limit),
+        cancel: view.cancel_flag(),
+    })
+}
+
+/// Runs work at a block.
+pub(crate) fn at<T>(
+    view: &View,
+    id: BlockId,
+    call_gas: CallGas,
+    run: impl FnOnce(&CallContext<'_>) -> Result<T, RpcError>,
+) -> Result<T, RpcError> {
+    if id == BlockId::latest() {
+        let chain = view.chain();
+        return with_context(view, &chain.head().header, chain.state(), call_gas, run);
+    }
+    let at = view.block_and_state(id)?;
+    let state = at.state.as_ref();
+    with_context(view, &at.block.header, state, call_gas, run)
+}
+
+/// Does the same on a thread that may block.
+async fn run_at<T: Send + 'static>(
+    call: &Call,
+    id: BlockId,
+    run: impl FnOnce(&CallContext<'_>) -> Result<T, RpcError> + Send + 'static,
+) -> Result<T, RpcError> {
+    let call_gas = call.limits.call_gas.of(call.group());
+    call.run_on_view(move |view| at(view, id, call_gas, run))
+        .await
+}
+
+/// Runs a short call on this thread, because a change of threads takes longer than most calls. Returns `None` for a
+/// call that may take long, as do reads of old states and old block hashes from a disk.
+async fn run_briefly(
+    call: &Call,
+    id: BlockId,
+    request: &TransactionRequest,
+    state: Option<&StateOverride>,
+    block: Option<&BlockOverrides>,
+) -> Result<Option<CallResult>, RpcError> {
+    if id != BlockId::latest() || block.is_some() || call.printer().tree_style().is_some() {
+        return Ok(None);
+    }
+    let view = call.view().await?;
+    let result = at(
+        &view,
+        id,
+        call.limits.call_gas.of(call.group()),
+        |context| Ok(call::call_briefly(context, request, state)),
+    )?;
+    Ok(result.transpose()?)
+}
+
+async fn eth_call(
+    call: Call,
+    CallRequest(request): CallRequest,
+    id: Option<BlockId>,
+    state: Option<StateOverride>,
+    CallBlock(block): CallBlock,
+) -> Answer {
+    let asked = Arc::new(TracedCall {
+        request,
+        state,
+        block,
+    });
+    let id = id.unwrap_or_default();
+    match run_call(&call, Arc::clone(&asked), id).await {
+        Err(error) => Err(report_call(&call, asked, id, error).await),
+        answer => answer,
+    }
+}
+
+async fn run_call(call: &Call, asked: Arc<TracedCall>, id: BlockId) -> Answer {
+    let (state, block) = (asked.state.as_ref(), asked.block.as_ref());
+    if let Some(result) = run_briefly(call, id, &asked.request, state, block).await? {
+        return Ok(Json::data(result.output));
+    }
+    let (style, console) = (call.printer().tree_style(), call.printer().wants_console());
+    let (called, tree) = run_at(call, id, move |context| {
+        let (request, state, block) = (&asked.request, asked.state.as_ref(), asked.block.as_ref());
+        if let Some(style) = style {
+            let (called, tree) = call_with_tree(context, request, state, block, style)?;
+            return Ok((called, Some(tree)));
+        }
+        let called = call::call_with_console(context, request, state, block, console);
+        Ok((called, None))
+    })
+    .await?;
+    call.printer()
+        .print_tree(tree.as_deref(), called.result.is_err());
+    call.printer().print_console(&called.console);
+    Ok(Json::data(called.result?.output))
+}
+
+/// Estimates at the pending block, unless another one is given, as anvil and Hardhat do. So the next block's time and
+/// base fee count, as do pooled transactions.
+async fn estimate_gas(
+    call: Call,
+    CallRequest(request): CallRequest,
+    id: Option<BlockId>,
+    state: Option<StateOverride>,
+    CallBlock(block): CallBlock,
+) -> Answer {
+    let asked = Arc::new(TracedCall {
+        request,
+        state,
+        block,
+    });
+    let id = id.unwrap_or(BlockId::pending());
+    match estimate(&call, Arc::clone(&asked), id).await {
+        Err(error) => Err(report_call(&call, asked, id, error).await),
+        answer => answer,
+    }
+}
+
+async fn estimate(call: &Call, asked: Arc<TracedCall>, id: BlockId) -> Answer {
+    let precision = call.persona().estimates;
+    let wants_failure = call.errors == ErrorProfile::Ganache;
+    let console = call.printer().wants_console();
+    let (estimated, failure) = run_at(call, id, move |context| {
+        let (request, state, block) = (&asked.request, asked.state.as_ref(), asked.block.as_ref());
+        let estimated = call::estimate_gas_to(precision, context, request, state, block, console);
+        let failure = match estimated.result {
+            Err(CallError::Reverted { .. } | CallError::Halted(_)) if wants_failure => {
+                call_failure(context, request, state, block)?
+            }
+            _ => None,
+        };
+        Ok((estimated, failure))
+    })
+    .await?;
+    call.printer().print_console(&estimated.console);
+    if let Some(failure) = failure {
+        return Err(RpcError::failed_estimate(&failure));
+    }
+    Ok(Json::quantity(estimated.result?))
+}
+
+async fn create_access_list(
+    call: Call,
+    CallRequest(request): CallRequest,
+    id: Option<BlockId>,
+    state: Option<StateOverride>,
+    _block: CallBlock,
+) -> Answer {
+    run_at(&call, id.unwrap_or_default(), move |context| {
+        let (list, gas, error) = call::create_access_list(context, &request, state.as_ref())?;
+        Ok(Json::object(|o| {
+            access_list(o.key("accessList"), &list);
+            if let Some(error) = &error {
+                o.text("error", error);
+            }
+            o.quantity("gasUsed", gas);
+        }))
+    })
+    .await
+}

@@ -1,0 +1,68 @@
+//! The capabilities of the chain and the node: EIP-7910's `eth_config`, and `eth_capabilities`.
+
+use crate::{
+    context::call::Answer,
+    methods::table::{Method, methods},
+    protocol::format::{Json, Object},
+};
+use praline_chain::{Chain, ForkConfig};
+use std::sync::Arc;
+
+pub(super) const METHODS: &[Method] = methods![
+    read "eth_config" => config;
+    read "eth_capabilities" => capabilities;
+];
+
+async fn config(chain: Arc<Chain>) -> Answer {
+    let configs = chain.fork_configs();
+    Ok(Json::object(|o| {
+        o.object("current", |o| fork(o, &configs.current));
+        for (name, config) in [("next", &configs.next), ("last", &configs.last)] {
+            match config {
+                Some(config) => o.object(name, |o| fork(o, config)),
+                None => o.null(name),
+            }
+        }
+    }))
+}
+
+fn fork(o: &mut Object<'_>, config: &ForkConfig) {
+    o.number("activationTime", config.activation_time);
+    match &config.blobs {
+        Some(blobs) => o.object("blobSchedule", |o| {
+            o.number("baseFeeUpdateFraction", blobs.update_fraction);
+            o.number("max", blobs.max_blob_count);
+            o.number("target", blobs.target_blob_count);
+        }),
+        None => o.null("blobSchedule"),
+    }
+    o.quantity("chainId", config.chain_id);
+    o.data("forkId", config.fork_id);
+    o.object("precompiles", |o| {
+        for (name, address) in &config.precompiles {
+            o.data(name, address);
+        }
+    });
+    o.object("systemContracts", |o| {
+        for (name, address) in &config.system_contracts {
+            o.data(name, address);
+        }
+    });
+}
+
+/// Returns that the node keeps all data from the first block on.
+async fn capabilities(chain: Arc<Chain>) -> Answer {
+    let oldest = chain.spec().genesis.number;
+    Ok(Json::object(|o| {
+        o.object("head", |o| {
+            o.quantity("number", chain.head().header.number);
+            o.data("hash", chain.head().hash);
+        });
+        for resource in ["state", "tx", "logs", "receipts", "blocks", "stateproofs"] {
+            o.object(resource, |o| {
+                o.bool("disabled", false);
+                o.quantity("oldestBlock", oldest);
+            });
+        }
+    }))
+}

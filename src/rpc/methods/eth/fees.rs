@@ -1,0 +1,276 @@
+//! Fees: suggestions for transactions, and the history (geth's `eth_feeHistory`).
+
+use crate::{
+    context::call::{Answer, Call},
+    methods::table::{Method, methods},
+    protocol::{
+        error::RpcError,
+        format::{Json, List, Quantity, write_quantity},
+    },
+};
+use alloy::{
+    consensus::Transaction as _,
+    eips::{BlockId, BlockNumberOrTag, eip7840::BlobParams},
+};
+use praline_chain::{Chain, block::BlockRecord, transaction::fill::suggested_tip, view::View};
+use std::{cmp::Ordering, sync::Arc};
+
+pub(super) const METHODS: &[Method] = methods![
+    read "eth_gasPrice" => gas_price;
+    read "eth_maxPriorityFeePerGas" => priority_fee;
+    read "eth_baseFee" => base_fee;
+    read "eth_blobBaseFee" => blob_base_fee;
+    read fees "eth_feeHistory" => fee_history;
+];
+
+/// Returns the suggested price of a legacy transaction. The default of the config is used if it is high enough, and
+/// otherwise the next base fee with the suggested tip. The pool's minimum is respected.
+pub(crate) fn suggested_price(chain: &Chain) -> u128 {
+    let base_fee = u128::from(chain.next_base_fee());
+    let dev = &chain.spec().dev;
+    let price = match dev.default_gas_price {
+        Some(price) => price.max(base_fee),
+        None => base_fee.saturating_add(chain.suggested_tip()),
+    };
+    price.max(chain.settings().min_gas_price)
+}
+
+async fn gas_price(chain: Arc<Chain>) -> Answer {
+    Ok(Json::quantity(suggested_price(&chain)))
+}
+
+async fn priority_fee(chain: Arc<Chain>) -> Answer {
+    Ok(Json::quantity(chain.suggested_tip()))
+}
+
+async fn base_fee(chain: Arc<Chain>) -> Answer {
+    Ok(Json::quantity(chain.next_base_fee()))
+}
+
+async fn blob_base_fee(chain: Arc<Chain>) -> Answer {
+    Ok(Json::quantity(
+        chain.next_blob_base_fee().unwrap_or_default(),
+    ))
+}
+
+async fn fee_history(
+    call: Call,
+    count: u64,
+    newest: BlockNumberOrTag,
+    percentiles: Option<Vec<f64>>,
+) -> Answer {
+    let percentiles = percentiles.unwrap_or_default();
+    let limit = call.limits.percentiles(call.group());
+    limit.check(percentiles.len(), "percentiles")?;
+    check_percentiles(&percentiles)?;
+    let count = count.min(call.limits.fee_history_blocks);
+    if count == 0 {
+        return Ok(Json::object(|o| {
+            o.quantity("oldestBlock", 0_u64);
+            o.null("gasUsedRatio");
+        }));
+    }
+    call.run_on_view(move |view| history(view, count, newest, &percentiles))
+        .await
+}
+
+/// Refuses percentiles that are not ascending numbers from 0 to 100.
+fn check_percentiles(values: &[f64]) -> Result<(), RpcError> {
+    let mut previous = 0.0;
+    for (index, value) in values.iter().enumerate() {
+        if !(0.0..=100.0).contains(value) {
+            return Err(RpcError::invalid_params(format!(
+                "invalid reward percentile: {value}"
+            )));
+        }
+        if *value < previous {
+            return Err(RpcError::invalid_params(format!(
+                "invalid reward percentile: #{}:{previous} >= #{index}:{value}",
+                index - 1
+            )));
+        }
+        previous = *value;
+    }
+    Ok(())
+}
+
+/// One block of the history.
+struct Line {
+    base_fee: u128,
+    blob_base_fee: u128,
+    gas_used_ratio: f64,
+    blob_gas_used_ratio: f64,
+    rewards: Vec<u128>,
+}
+
+fn history(view: &View, count: u64, newest: BlockNumberOrTag, percentiles: &[f64]) -> Answer {
+    let head = view.chain().head().header.number;
+    let last = match newest {
+        BlockNumberOrTag::Number(number) if number > head => {
+            return Err(RpcError::server(format!(
+                "request beyond head block: requested {number}, head {head}"
+            )));
+        }
+        tag => view.number_of(tag),
+    };
+    let genesis = view.chain().spec().genesis.number;
+    let oldest = (last + 1).saturating_sub(count).max(genesis);
+    // Wallets use these rewards as tips, so none is below the pool's minimum.
+    let least = suggested_tip(
+        0,
+        view.chain().settings().min_gas_price,
+        view.chain().next_base_fee(),
+    );
+    let block = |number: u64| -> Result<Arc<BlockRecord>, RpcError> {
+        let id = if number > head {
+            BlockId::from(BlockNumberOrTag::Pending)
+        } else {
+            BlockId::from(number)
+        };
+        let block: Option<Arc<BlockRecord>> = view.block(id)?;
+        block.ok_or_else(|| RpcError::server("header not found"))
+    };
+    let mut lines = Vec::new();
+    let mut newest_block = None;
+    for number in oldest..=last {
+        let block = block(number)?;
+        let blobs = view.chain().spec().rules(&block.header).blobs;
+        let mut line = line(&block, blobs, percentiles);
+        for reward in &mut line.rewards {
+            *reward = least.max(*reward);
+        }
+        lines.push(line);
+        newest_block = Some(block);
+    }
+    let Some(newest_block) = newest_block else {
+        return Err(RpcError::server("header not found"));
+    };
+    let next = match last.cmp(&head) {
+        Ordering::Less => {
+            let next = block(last + 1)?;
+            let blobs = view.chain().spec().rules(&next.header).blobs;
+            let next = line(&next, blobs, &[]);
+            (next.base_fee, next.blob_base_fee)
+        }
+        Ordering::Equal => {
+            let chain = view.chain();
+            (
+                chain.next_base_fee().into(),
+                chain.next_blob_base_fee().unwrap_or_default(),
+            )
+        }
+        Ordering::Greater => fees_after(
+            &newest_block,
+            view.chain().spec().rules(&newest_block.header),
+        ),
+    };
+    Ok(write_history(oldest, &lines, next, !percentiles.is_empty()))
+}
+
+/// Returns the fees after a block that is not in the chain yet.
+fn fees_after(block: &BlockRecord, rules: praline_chain::spec::ForkRules) -> (u128, u128) {
+    let base = rules.family.next_base_fee(&block.header);
+    let blob = rules
+        .blobs
+        .and_then(|params| block.header.next_block_blob_fee(params));
+    (base.unwrap_or_default().into(), blob.unwrap_or_default())
+}
+
+fn line(block: &BlockRecord, blobs: Option<BlobParams>, percentiles: &[f64]) -> Line {
+    let header = &block.header;
+    let max_blob_gas = blobs.map_or(0, |params| params.max_blob_gas_per_block());
+    Line {
+        base_fee: header.base_fee_per_gas.unwrap_or_default().into(),
+        blob_base_fee: blobs
+            .and_then(|params| header.blob_fee(params))
+            .unwrap_or_default(),
+        gas_used_ratio: ratio(header.gas_used, header.gas_limit),
+        blob_gas_used_ratio: ratio(header.blob_gas_used.unwrap_or_default(), max_blob_gas),
+        rewards: rewards(block, percentiles),
+    }
+}
+
+#[allow(clippy::cast_precision_loss)]
+fn ratio(used: u64, limit: u64) -> f64 {
+    if limit == 0 {
+        return 0.0;
+    }
+    used as f64 / limit as f64
+}
+
+/// Returns the effective tips at percentiles of the block's gas. Each transaction has the weight of its used gas.
+fn rewards(block: &BlockRecord, percentiles: &[f64]) -> Vec<u128> {
+    let base_fee = block.header.base_fee_per_gas.unwrap_or_default();
+    let mut tips: Vec<(u128, u64)> = block
+        .transactions
+        .iter()
+        .zip(&block.receipts)
+        .map(|(tx, receipt)| {
+            let tip = tx.envelope.effective_tip_per_gas(base_fee).unwrap_or(0);
+            (tip, receipt.gas_used)
+        })
+        .collect();
+    tips.sort_by_key(|(tip, _)| *tip);
+    // From Amsterdam on the header has another number (EIP-7778, EIP-8037).
+    let paid: u64 = tips.iter().map(|(_, gas)| gas).sum();
+    let Some((first, rest)) = tips.split_first() else {
+        return vec![0; percentiles.len()];
+    };
+    let mut rest = rest.iter();
+    let (mut tip, mut sum) = *first;
+    percentiles
+        .iter()
+        .map(|percentile| {
+            #[allow(clippy::cast_precision_loss, clippy::cast_sign_loss)]
+            let threshold = (paid as f64 * percentile / 100.0) as u64;
+            while sum < threshold
+                && let Some((next_tip, gas)) = rest.next()
+            {
+                tip = *next_tip;
+                sum += gas;
+            }
+            tip
+        })
+        .collect()
+}
+
+fn write_history(oldest: u64, lines: &[Line], next: (u128, u128), with_rewards: bool) -> Json {
+    Json::object(|o| {
+        o.quantity("oldestBlock", oldest);
+        if with_rewards {
+            o.list("reward", |list| {
+                for line in lines {
+                    quantities(list.next(), line.rewards.iter().copied());
+                }
+            });
+        }
+        let base_fees = lines.iter().map(|line| line.base_fee);
+        quantities(o.key("baseFeePerGas"), base_fees.chain([next.0]));
+        let ratios: Vec<f64> = lines.iter().map(|line| line.gas_used_ratio).collect();
+        numbers(o.key("gasUsedRatio"), &ratios);
+        let blob_fees = lines.iter().map(|line| line.blob_base_fee);
+        quantities(o.key("baseFeePerBlobGas"), blob_fees.chain([next.1]));
+        let ratios: Vec<f64> = lines.iter().map(|line| line.blob_gas_used_ratio).collect();
+        numbers(o.key("blobGasUsedRatio"), &ratios);
+    })
+}
+
+fn quantities<Q: Quantity>(out: &mut Vec<u8>, values: impl Iterator<Item = Q>) {
+    List::write(out, |list| {
+        for value in values {
+            write_quantity(list.next(), value);
+        }
+    });
+}
+
+/// Writes the shortest decimal forms, and integers without a point, as Go does.
+fn numbers(out: &mut Vec<u8>, values: &[f64]) {
+    List::write(out, |list| {
+        for value in values {
+            list.next().extend_from_slice(value.to_string().as_bytes());
+        }
+    });
+}
+
+#[cfg(test)]
+mod tests;

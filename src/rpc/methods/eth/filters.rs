@@ -1,0 +1,117 @@
+//! Logs and filters.
+
+use crate::{
+    context::{
+        Context,
+        call::{Answer, Call},
+        filters::FilterKind,
+        logs::{Search, Step},
+    },
+    methods::{
+        forked::{
+            joined,
+            logs::{Earlier, earlier},
+        },
+        table::{Method, methods},
+    },
+    protocol::{
+        format::Json,
+        jsonrpc::Request,
+        params::{Anything, FilterCriteria},
+    },
+};
+use praline_chain::view::View;
+use std::sync::Arc;
+
+pub(super) const METHODS: &[Method] = methods![
+    read "eth_getLogs" => find;
+    read alone "eth_newFilter" => new_filter;
+    read alone "eth_newBlockFilter" => new_block_filter;
+    read alone "eth_newPendingTransactionFilter" => new_transaction_filter;
+    read alone drains "eth_getFilterChanges" => filter_changes;
+    read "eth_getFilterLogs" => filter_logs;
+    read alone "eth_uninstallFilter" => uninstall_filter;
+];
+
+/// Finds logs, on a fork also those of the live network.
+pub(crate) async fn find(call: Call, criteria: FilterCriteria) -> Answer {
+    criteria
+        .filter
+        .check(call.limits.log_alternatives(call.group()))?;
+    let view = call.view().await?;
+    let Some(Earlier {
+        logs,
+        rest,
+        counted: _counted,
+    }) = earlier(&call, &view, &criteria).await?
+    else {
+        return find_own(call, view, criteria).await;
+    };
+    match rest {
+        None => Ok(logs),
+        Some(rest) => Ok(joined(logs, find_own(call, view, rest).await?)),
+    }
+}
+
+/// Finds logs of the chain. Many or large blocks are searched step by step on a thread that may be blocked.
+async fn find_own(call: Call, view: View, criteria: FilterCriteria) -> Answer {
+    let max_bytes = call.limits.response_bytes;
+    let mut search = Search::new(view, criteria, max_bytes, &call.memory().answers)?;
+    loop {
+        let is_long = search.is_long();
+        match call.run_if(is_long, move || search.step()).await? {
+            Step::Done(logs) => return Ok(logs),
+            Step::More(rest) => search = *rest,
+        }
+    }
+}
+
+/// Creates a filter. The read before it excludes the events of earlier acknowledged writes.
+async fn create(call: &Call, kind: FilterKind) -> Answer {
+    call.chain().await?;
+    Ok(Json::text(&call.filters.create(kind, call.group())?))
+}
+
+async fn new_filter(call: Call, criteria: Option<FilterCriteria>) -> Answer {
+    let criteria = criteria.unwrap_or_default();
+    criteria
+        .filter
+        .check(call.limits.log_alternatives(call.group()))?;
+    create(&call, FilterKind::Logs(criteria)).await
+}
+
+async fn new_block_filter(call: Call) -> Answer {
+    create(&call, FilterKind::Blocks).await
+}
+
+/// Creates a filter for pending transactions. geth accepts a flag for full transactions here, which client libraries do not send.
+async fn new_transaction_filter(call: Call, _full: Option<Anything>) -> Answer {
+    create(&call, FilterKind::Transactions).await
+}
+
+/// Returns the changes since the last request, up to everything acknowledged before this one.
+async fn filter_changes(call: Call, id: String) -> Answer {
+    call.chain().await?;
+    let (is_long, context) = (call.filters.is_long(&id), Arc::clone(&call.context));
+    call.run_if(is_long, move || context.filters.changes(&id))
+        .await
+}
+
+/// Removes a filter whose changes were read but cannot be sent, because a filter must have no gap.
+pub(crate) fn remove_drained_filter(context: &Context, request: &Request<'_>) {
+    if let Some(params) = request.params
+        && let Ok(params) = serde_json::from_str::<Vec<Option<String>>>(params)
+        && let Some(Some(id)) = params.first()
+    {
+        context.filters.remove(id);
+    }
+}
+
+async fn filter_logs(call: Call, id: String) -> Answer {
+    let criteria = call.filters.criteria(&id)?;
+    find(call, criteria).await
+}
+
+async fn uninstall_filter(call: Call, id: String) -> Answer {
+    Ok(Json::bool(call.filters.remove(&id)))
+}

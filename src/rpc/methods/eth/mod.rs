@@ -1,0 +1,40 @@
+//! The standard namespaces: `eth_*`, `net_*`, `web3_*` and `txpool_*`.
+
+mod block_access_lists;
+mod blocks;
+mod bundles;
+pub(crate) mod call;
+mod conditional;
+mod config;
+mod deposits;
+pub(crate) mod fees;
+pub(crate) mod filters;
+mod net;
+mod sign;
+mod simulate;
+mod state;
+mod subscribe;
+pub(crate) mod transactions;
+mod txpool;
+pub(crate) mod web3;
+
+use super::table::Method;
+
+pub(super) static TABLES: &[&[Method]] = &[
+    block_access_lists::METHODS,
+    blocks::METHODS,
+    bundles::METHODS,
+    call::METHODS,
+    conditional::METHODS,
+    config::METHODS,
+    fees::METHODS,
+    filters::METHODS,
+    net::METHODS,
+    sign::METHODS,
+    simulate::METHODS,
+    state::METHODS,
+    subscribe::METHODS,
+    transactions::METHODS,
+    txpool::METHODS,
+    web3::METHODS,
+];

@@ -1,0 +1,203 @@
+//! Signs messages, typed data and transactions with the node's keys.
+
+use super::{call, transactions::with_blob_proofs};
+use crate::{
+    context::call::{Answer, Call},
+    methods::table::{Method, methods},
+    protocol::{
+        error::RpcError,
+        format::{self, Json},
+        jsonrpc,
+        limits::CallGas,
+        params::{Anything, Argument, Message},
+        response::too_large,
+    },
+};
+use alloy::{
+    consensus::{SignableTransaction as _, TxEip4844Variant, TypedTransaction},
+    dyn_abi::TypedData,
+    eips::{BlockId, BlockNumberOrTag},
+    primitives::{Address, Bytes, Signature, eip191_hash_message},
+    rpc::types::{AccessList, TransactionRequest},
+};
+use praline_chain::{
+    Chain,
+    accounts::DevAccount,
+    evm::call::estimate_gas,
+    transaction::fill::{Defaults, fill},
+    view::View,
+};
+use std::{borrow::Cow, sync::Arc};
+
+pub(super) const METHODS: &[Method] = methods![
+    sign secret "eth_sign" => sign;
+    sign secret "personal_sign" => personal_sign;
+    read "personal_ecRecover" => ec_recover;
+    sign "eth_signTypedData_v4" | "eth_signTypedData_v3" | "eth_signTypedData" => sign_typed_data;
+    sign "eth_signTransaction" => sign_transaction;
+    sign secret "personal_signTransaction" => sign_transaction;
+    read "eth_fillTransaction" => fill_transaction;
+];
+
+/// Returns an account whose key is available and unlocked.
+fn account(chain: &Chain, address: Address, now_ms: u64) -> Result<DevAccount, RpcError> {
+    match chain.open_key(address, now_ms) {
+        Ok(Some(account)) => Ok(account),
+        Ok(None) => Err(RpcError::server("cannot sign data; no private key")),
+        Err(rejection) => Err(RpcError::server(rejection.to_string())),
+    }
+}
+
+/// Returns the account, also if it was just added or unlocked through another node.
+async fn account_of(call: &Call, address: Address) -> Result<DevAccount, RpcError> {
+    let chain = call.chain().await?;
+    account(&chain, address, call.backend.now_ms())
+}
+
+/// Signs a message (EIP-191).
+async fn sign(
+    call: Call,
+    address: Address,
+    Message(message): Message,
+    _passphrase: Option<Anything>,
+) -> Answer {
+    let account = account_of(&call, address).await?;
+    Ok(Json::data(account.sign_message(&message)?.as_bytes()))
+}
+
+/// Signs with the message as first parameter. The passphrase is ignored.
+async fn personal_sign(
+    call: Call,
+    message: Message,
+    address: Address,
+    passphrase: Option<Anything>,
+) -> Answer {
+    sign(call, address, message, passphrase).await
+}
+
+/// Returns the address that signed a message.
+async fn ec_recover(_: Call, Message(message): Message, signature: Bytes) -> Answer {
+    let signature = Signature::try_from(signature.as_ref())
+        .map_err(|_| RpcError::invalid_argument(1, "a signature has 65 bytes"))?;
+    let signer = signature
+        .recover_address_from_prehash(&eip191_hash_message(&message))
+        .map_err(|_| RpcError::invalid_argument(1, "no address has this signature"))?;
+    Ok(Json::data(signer))
+}
+
+/// Unparsed typed data (EIP-712), because parsing may take long. The value is an object, or its text as older wallets
+/// send it.
+struct TypedText(String);
+
+impl Argument for TypedText {
+    fn read(json: &str) -> Result<Self, String> {
+        let text = jsonrpc::string(json).unwrap_or(Cow::Borrowed(json));
+        Ok(Self(text.into_owned()))
+    }
+}
+
+async fn sign_typed_data(call: Call, address: Address, TypedText(text): TypedText) -> Answer {
+    let account = account_of(&call, address).await;
+    let quota = std::sync::Arc::clone(&call.caller.quota);
+    call.run(move || {
+        let read =
+            || TypedData::read(&text).map_err(|problem| RpcError::invalid_argument(1, problem));
+        let (data, _) = crate::protocol::params::limited(&quota, read)?;
+        Ok(Json::data(account?.sign_typed_data(&data)?.as_bytes()))
+    })
+    .await
+}
+
+/// Completes a request as `eth_sendTransaction` would: nonce, gas and fees.
+async fn complete(
+    call: &Call,
+    request: TransactionRequest,
+) -> Result<(Arc<Chain>, Address, TypedTransaction), RpcError> {
+    // The answer has the transaction twice, and in hex.
+    let listed = request.access_list.as_ref().map_or(0, AccessList::size);
+    let limit = call.limits.response_bytes;
+    if listed > limit / 4 {
+        return Err(too_large(limit));
+    }
+    let request = with_blob_proofs(call, request).await?;
+    let call_gas = call.limits.call_gas.of(call.group());
+    call.run_on_view(move |view| complete_at(view, request, call_gas))
+        .await
+}
+
+fn complete_at(
+    view: &View,
+    mut request: TransactionRequest,
+    call_gas: CallGas,
+) -> Result<(Arc<Chain>, Address, TypedTransaction), RpcError> {
+    let chain = view.chain();
+    let first = chain.accounts().first().copied();
+    let sender = request.from.or(first).unwrap_or_default();
+    request.from = Some(sender);
+    let gas = match request.gas {
+        Some(gas) => gas,
+        None => estimate(view, &request, call_gas)?,
+    };
+    let defaults = Defaults {
+        chain_id: chain.settings().chain_id,
+        nonce: chain.pool().next_nonce(sender, chain.nonce(sender)?),
+        gas,
+        base_fee: chain.next_base_fee(),
+        tip: chain.suggested_tip(),
+        blob_base_fee: chain.next_blob_base_fee().unwrap_or_default(),
+        fork: view.next_rules().fork,
+    };
+    Ok((Arc::clone(chain), sender, fill(request, &defaults)?))
+}
+
+fn estimate(view: &View, request: &TransactionRequest, call_gas: CallGas) -> Result<u64, RpcError> {
+    let at = view.block_and_state(BlockId::Number(BlockNumberOrTag::Pending))?;
+    // The nonce is the sender's choice, and may be a future one.
+    let request = TransactionRequest {
+        nonce: None,
+        ..request.clone()
+    };
+    call::with_context(
+        view,
+        &at.block.header,
+        at.state.as_ref(),
+        call_gas,
+        |context| Ok(estimate_gas(context, &request, None, None)?),
+    )
+}
+
+/// Returns `{raw, tx}`, as execution-apis and geth do.
+async fn sign_transaction(
+    call: Call,
+    request: TransactionRequest,
+    _passphrase: Option<Anything>,
+) -> Answer {
+    let (chain, sender, transaction) = complete(&call, request).await?;
+    let account = account(&chain, sender, call.backend.now_ms())?;
+    let signed = account.sign_transaction(transaction)?;
+    Ok(Json::object(|o| {
+        o.data("raw", signed.network_encoding());
+        format::transaction(o.key("tx"), &signed, None, None);
+    }))
+}
+
+/// Returns the encoding without a signature, whose hash would be signed.
+fn signing_payload(transaction: &TypedTransaction) -> Vec<u8> {
+    let mut out = Vec::new();
+    match transaction {
+        TypedTransaction::Eip4844(TxEip4844Variant::TxEip4844WithSidecar(with)) => {
+            with.tx().encode_for_signing(&mut out);
+        }
+        other => other.encode_for_signing(&mut out),
+    }
+    out
+}
+
+/// Returns `{raw, tx}` of the unsigned transaction. The sender needs no key.
+async fn fill_transaction(call: Call, request: TransactionRequest) -> Answer {
+    let (_, sender, transaction) = complete(&call, request).await?;
+    Ok(Json::object(|o| {
+        o.data("raw", signing_payload(&transaction));
+        format::typed_transaction(o.key("tx"), transaction, sender);
+    }))
+}

@@ -1,0 +1,285 @@
+//! Accounts and state: balances, nonces, code, storage and proofs.
+
+use crate::{
+    context::call::{Answer, Call, is_pending},
+    methods::table::{FromParam, Method, Parameter, methods},
+    protocol::{
+        error::RpcError,
+        format::{Json, Object, write_data},
+        params::{Argument, Fields, Params, ProofKey, Slot},
+    },
+};
+use alloy::{
+    eips::BlockId,
+    primitives::{Address, B256, Bytes, KECCAK256_EMPTY, U256, hex},
+};
+use praline_chain::{
+    Chain,
+    facts::FactKey,
+    state::{AccountInfo, AccountProof, StateRead},
+    view::View,
+};
+use std::sync::Arc;
+
+pub(super) const METHODS: &[Method] = methods![
+    read "eth_accounts" | "personal_listAccounts" | "eth_requestAccounts" => accounts;
+    read state "eth_getBalance" => balance;
+    read state "eth_getTransactionCount" => transaction_count;
+    read state "eth_getCode" => code;
+    read state "eth_getStorageAt" => storage_at;
+    read state "eth_getStorageValues" => storage_values;
+    read body "eth_getProof" => proof;
+    read state "eth_getAccount" => account;
+    read state "eth_getAccountInfo" => account_info;
+];
+
+/// The values of an account that does not exist.
+const NO_ACCOUNT: AccountInfo = AccountInfo {
+    nonce: 0,
+    balance: U256::ZERO,
+    code_hash: KECCAK256_EMPTY,
+};
+
+/// Lists the accounts whose keys the node has, then those of `anvil_impersonateAccount`.
+async fn accounts(chain: Arc<Chain>) -> Answer {
+    let known = chain.accounts();
+    let listed = chain.settings().listed.iter();
+    let impersonated = listed.filter(|address| !known.contains(address));
+    Ok(Json::data_list(known.iter().chain(impersonated)))
+}
+
+fn info(state: &dyn StateRead, address: Address) -> Result<AccountInfo, RpcError> {
+    Ok(state.account(address)?.unwrap_or(NO_ACCOUNT))
+}
+
+async fn balance(call: Call, address: Address, block: Option<BlockId>) -> Answer {
+    let read = move |state: &dyn StateRead| Ok(info(state, address)?.balance);
+    Ok(Json::quantity(call.read_state(block, read).await?))
+}
+
+/// Returns the next nonce. With `pending`, transactions of the pool without a gap count.
+async fn transaction_count(call: Call, address: Address, block: Option<BlockId>) -> Answer {
+    if block.is_some_and(is_pending) {
+        let chain = call.chain().await?;
+        let mined = info(chain.state(), address)?.nonce;
+        return Ok(Json::quantity(chain.pool().next_nonce(address, mined)));
+    }
+    let read = move |state: &dyn StateRead| Ok(info(state, address)?.nonce);
+    Ok(Json::quantity(call.read_state(block, read).await?))
+}
+
+fn code_of(state: &dyn StateRead, address: Address) -> Result<Bytes, RpcError> {
+    let hash = info(state, address)?.code_hash;
+    if hash == KECCAK256_EMPTY {
+        return Ok(Bytes::new());
+    }
+    Ok(state.code(hash)?.original_bytes())
+}
+
+async fn code(call: Call, address: Address, block: Option<BlockId>) -> Answer {
+    let read = move |state: &dyn StateRead| code_of(state, address);
+    Ok(Json::data(call.read_state(block, read).await?))
+}
+
+/// A slot whose errors do not name the parameter, as in geth.
+struct StorageKey(U256);
+
+impl FromParam for StorageKey {
+    const PARAMETER: Parameter = Slot::PARAMETER;
+
+    fn from_param(params: &Params<'_>, index: usize) -> Result<Self, RpcError> {
+        let json = params.raw(index);
+        let json = json.ok_or_else(|| RpcError::missing_argument(index))?;
+        let slot = Slot::read(json).map_err(RpcError::invalid_params)?;
+        Ok(Self(slot.0))
+    }
+}
+
+async fn storage_at(
+    call: Call,
+    address: Address,
+    StorageKey(slot): StorageKey,
+    block: Option<BlockId>,
+) -> Answer {
+    let read = move |state: &dyn StateRead| Ok(state.storage(address, slot)?);
+    let value = call.read_state(block, read).await?;
+    Ok(Json::data(B256::from(value)))
+}
+
+/// The slots of several accounts.
+struct SlotsByAccount(Vec<(Address, Vec<Slot>)>);
+
+impl Argument for SlotsByAccount {
+    fn read(json: &str) -> Result<Self, String> {
+        let fields = Fields::parse(json)?;
+        let accounts = fields
+            .iter()
+            .map(|(address, slots)| Ok((Address::read_key(address)?, Vec::read(slots)?)));
+        accounts.collect::<Result<_, String>>().map(Self)
+    }
+}
+
+async fn storage_values(
+    call: Call,
+    SlotsByAccount(wanted): SlotsByAccount,
+    block: Option<BlockId>,
+) -> Answer {
+    match wanted.iter().map(|(_, slots)| slots.len()).sum() {
+        0 => return Err(RpcError::invalid_params("empty request")),
+        count => call.limits.slots(call.group()).check(count, "slots")?,
+    }
+    call.read_state(block, move |state| {
+        let mut accounts = Vec::new();
+        for (address, slots) in wanted {
+            let values = slots.iter().map(|slot| state.storage(address, slot.0));
+            accounts.push((address, values.collect::<Result<Vec<U256>, _>>()?));
+        }
+        Ok(Json::object(|o| {
+            for (address, values) in accounts {
+                o.list(&hex::encode_prefixed(address), |list| {
+                    for value in values {
+                        write_data(list.next(), B256::from(value).as_slice());
+                    }
+                });
+            }
+        }))
+    })
+    .await
+}
+
+/// Proves an account and some of its slots (EIP-1186).
+async fn proof(
+    call: Call,
+    address: Address,
+    keys: Option<Vec<ProofKey>>,
+    block: Option<BlockId>,
+) -> Answer {
+    let keys = keys.unwrap_or_default();
+    call.limits.slots(call.group()).check(keys.len(), "slots")?;
+    let slots: Vec<U256> = keys.iter().map(|key| key.slot).collect();
+    let proof = prove(&call, block, address, slots).await?;
+    let account = proof.account.unwrap_or(NO_ACCOUNT);
+    Ok(Json::object(|o| {
+        o.data("address", address);
+        o.quantity("balance", account.balance);
+        o.data("codeHash", account.code_hash);
+        o.quantity("nonce", account.nonce);
+        o.data("storageHash", proof.storage_root);
+        o.list("accountProof", |list| {
+            for node in &proof.proof {
+                write_data(list.next(), node);
+            }
+        });
+        o.list("storageProof", |list| {
+            for ((slot, value, nodes), key) in proof.storage.iter().zip(&keys) {
+                Object::write(list.next(), |o| {
+                    if key.full {
+                        o.data("key", B256::from(*slot));
+                    } else {
+                        o.quantity("key", *slot);
+                    }
+                    o.quantity("value", *value);
+                    o.list("proof", |list| {
+                        for node in nodes {
+                            write_data(list.next(), node);
+                        }
+                    });
+                });
+            }
+        });
+    }))
+}
+
+/// Proves an account and some slots at a block, with the head's trie or a reverted one.
+async fn prove(
+    call: &Call,
+    block: Option<BlockId>,
+    address: Address,
+    slots: Vec<U256>,
+) -> Result<AccountProof, RpcError> {
+    let id = block.unwrap_or_default();
+    let chain = call.chain().await?;
+    if chain.fork().is_some() {
+        return call
+            .run_on_view(move |view| prove_known(view, id, address, &slots))
+            .await;
+    }
+    if id == BlockId::latest() || is_pending(id) {
+        return Ok(chain.state().proof(address, &slots));
+    }
+    call.run_on_view(move |view| {
+        let (_, state) = view.block_and_whole_state(id)?;
+        Ok(state.proof(address, &slots))
+    })
+    .await
+}
+
+/// Does the same on a fork, whose state roots cover the known facts.
+fn prove_known(
+    view: &View,
+    id: BlockId,
+    address: Address,
+    slots: &[U256],
+) -> Result<AccountProof, RpcError> {
+    // Unknown slots are fetched, and can be proven from the next block on.
+    let head = view.chain().state();
+    head.account(address)?;
+    for slot in slots {
+        head.storage(address, *slot)?;
+    }
+    let now = head.proof(address, slots);
+    if is_pending(id) {
+        return Ok(now);
+    }
+    let block = view.block(id)?;
+    let block = block.ok_or_else(|| RpcError::server("header not found"))?;
+    let state = view.rooted_state(&block)?;
+    let keys = slots.iter().map(|slot| FactKey::Slot(address, *slot));
+    let keys = std::iter::once(FactKey::Account(address)).chain(keys);
+    if let Some(key) = { keys }.find(|key| !state.covers(key)) {
+        return Err(RpcError::server(format!(
+            "the state root of block {} does not cover {key}, which this fork has read since; mine a block and try again",
+            block.header.number
+        )));
+    }
+    let proof = state.proof(address, slots);
+    let values = |proof: &AccountProof| {
+        let slots = proof.storage.iter().map(|(slot, value, _)| (*slot, *value));
+        (proof.account, slots.collect::<Vec<_>>())
+    };
+    // Cheats after the newest block are included, as on every chain, although no header has their state root.
+    let is_newest = block.hash == view.chain().head().hash;
+    Ok(if is_newest && values(&proof) != values(&now) {
+        now
+    } else {
+        proof
+    })
+}
+
+/// Implements geth's and anvil's `eth_getAccount`.
+async fn account(call: Call, address: Address, block: Option<BlockId>) -> Answer {
+    let read = move |view: &View| {
+        let (_, state) = view.block_and_base(block.unwrap_or_default())?;
+        Ok((state.account(address)?, state.storage_root(address)))
+    };
+    let (Some(account), storage_root) = call.run_on_view(read).await? else {
+        return Ok(Json::null());
+    };
+    Ok(Json::object(|o| {
+        o.data("codeHash", account.code_hash);
+        o.data("storageRoot", storage_root);
+        o.quantity("balance", account.balance);
+        o.quantity("nonce", account.nonce);
+    }))
+}
+
+/// Returns balance, nonce and code together.
+async fn account_info(call: Call, address: Address, block: Option<BlockId>) -> Answer {
+    let read = move |state: &dyn StateRead| Ok((info(state, address)?, code_of(state, address)?));
+    let (account, code) = call.read_state(block, read).await?;
+    Ok(Json::object(|o| {
+        o.quantity("balance", account.balance);
+        o.quantity("nonce", account.nonce);
+        o.data("code", code);
+    }))
+}

@@ -1,0 +1,66 @@
+//! `eth_subscribe` and `eth_unsubscribe`, for WebSocket and the socket file.
+
+use crate::{
+    context::{
+        call::{Answer, Call},
+        session::{Session, Topic},
+    },
+    methods::table::{FromCall as _, Method, methods},
+    protocol::{
+        error::RpcError,
+        format::Json,
+        params::{Anything, Argument, FilterCriteria, FilterRange},
+    },
+};
+use std::sync::Arc;
+
+pub(super) const METHODS: &[Method] = methods![
+    read alone "eth_subscribe" => subscribe;
+    read alone "eth_unsubscribe" => unsubscribe;
+];
+
+async fn subscribe(call: Call, topic: String, options: Option<Anything>) -> Answer {
+    let session = Arc::<Session>::from_call(call.clone()).await?;
+    let topic = match topic.as_str() {
+        "newHeads" => Topic::Heads,
+        "logs" => logs(options)?,
+        "newPendingTransactions" if read(options)? == Some(true) => Topic::Transactions,
+        "newPendingTransactions" => Topic::TransactionHashes,
+        "syncing" => Topic::Syncing,
+        "cluster" => Topic::Cluster(call.cluster.subscription()),
+        "entries" => Topic::Entries,
+        _ => {
+            return Err(RpcError::method_not_found_in(
+                &format!("\"{topic}\" subscription"),
+                "eth",
+            ));
+        }
+    };
+    if let Topic::Logs(filter) = &topic {
+        filter.check(call.limits.log_alternatives(call.group()))?;
+    }
+    let reservation = call.filters.reserve(topic.bytes(), call.group())?;
+    Ok(Json::text(&session.subscribe(topic, reservation)?))
+}
+
+/// Reads the options, whose type depends on the topic.
+fn read<T: Argument>(options: Option<Anything>) -> Result<Option<T>, RpcError> {
+    let options = options.map(|Anything(json)| T::read(&json)).transpose();
+    options.map_err(|problem| RpcError::invalid_argument(1, problem))
+}
+
+/// Ignores a range of blocks, because only future logs matter. A single block is refused.
+fn logs(options: Option<Anything>) -> Result<Topic, RpcError> {
+    let criteria: FilterCriteria = read(options)?.unwrap_or_default();
+    if let FilterRange::Hash(_) = criteria.range {
+        return Err(RpcError::invalid_argument(
+            1,
+            "blockHash: a subscription is about blocks to come",
+        ));
+    }
+    Ok(Topic::Logs(Arc::unwrap_or_clone(criteria.filter)))
+}
+
+async fn unsubscribe(session: Arc<Session>, id: String) -> Answer {
+    Ok(Json::bool(session.unsubscribe(&id)))
+}

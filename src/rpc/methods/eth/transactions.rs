@@ -1,0 +1,450 @@
+//! Sends and finds transactions, and returns their receipts.
+
+use super::{
+    deposits::{self, Sent},
+    txpool,
+};
+use crate::{
+    context::{
+        call::{Answer, Call, is_pending},
+        printing,
+    },
+    methods::{
+        debug::stack_trace,
+        table::{FromParam, Method, Parameter, methods},
+    },
+    protocol::{
+        error::{Failures, RpcError},
+        format::{self, Json, List, Place},
+        params::{Argument, Params},
+        response::too_large,
+    },
+};
+use alloy::{
+    eips::{BlockId, BlockNumberOrTag},
+    primitives::{Address, B256, Bytes},
+    rpc::types::TransactionRequest,
+};
+use futures::future::{Either, select};
+use praline_chain::{
+    Rejection,
+    block::BlockRecord,
+    command::{Outcome, Permission, Write},
+    keyring::passphrase_hash,
+    l2::DEPOSIT_TYPE,
+    spec::{ForkRules, Hardfork},
+    transaction::{SignedTransaction, completed_sidecar},
+    view::View,
+};
+use praline_replica::api::ChainEvent;
+use std::{pin::pin, sync::Arc, time::Duration};
+use tokio::sync::{broadcast::error::RecvError, watch};
+
+pub(super) const METHODS: &[Method] = methods![
+    send_raw "eth_sendRawTransaction" => send_raw;
+    send "eth_sendTransaction" => send;
+    send secret "personal_sendTransaction" => personal_send;
+    cheat beside_sends "eth_sendUnsignedTransaction" => send_unsigned;
+    send_raw alone "eth_sendRawTransactionSync" => send_raw_sync;
+    send alone "eth_sendTransactionSync" => send_sync;
+    read mined "eth_getTransactionByHash" => by_hash;
+    read mined "eth_getTransactionReceipt" => receipt;
+    read body "eth_getTransactionByBlockHashAndIndex" => at::<B256>;
+    read body "eth_getTransactionByBlockNumberAndIndex" => at::<BlockNumberOrTag>;
+    read accounts "eth_getTransactionBySenderAndNonce" => by_sender_and_nonce;
+    read mined "eth_getRawTransactionByHash" => raw_by_hash;
+    read body "eth_getRawTransactionByBlockHashAndIndex" => raw_at::<B256>;
+    read body "eth_getRawTransactionByBlockNumberAndIndex" => raw_at::<BlockNumberOrTag>;
+    read "eth_pendingTransactions" => pending;
+];
+
+/// An encoded signed transaction, with its sender.
+pub(crate) struct Signed(pub(crate) Arc<SignedTransaction>);
+
+impl FromParam for Signed {
+    const PARAMETER: Parameter = Parameter {
+        type_name: std::any::type_name::<Self>,
+        is_optional: false,
+    };
+
+    fn from_param(params: &Params<'_>, index: usize) -> Result<Self, RpcError> {
+        let bytes: Bytes = params.required(index)?;
+        let transaction = match bytes.first() {
+            Some(&DEPOSIT_TYPE) => SignedTransaction::decode_deposit(&bytes)?,
+            _ => SignedTransaction::decode_network(&bytes)?,
+        };
+        Ok(Self(Arc::new(transaction)))
+    }
+}
+
+/// Replaces blob proofs with cell proofs, which Osaka requires (EIP-7594), as geth does. The computation runs on a
+/// thread of its own.
+async fn with_cell_proofs(
+    call: &Call,
+    transaction: Arc<SignedTransaction>,
+) -> Result<Arc<SignedTransaction>, RpcError> {
+    let has_cells = next_rules(call).await?.is_active(Hardfork::Osaka);
+    match (&transaction.sidecar, has_cells) {
+        (Some(sidecar), true) if sidecar.is_eip4844() => {
+            let convert = move || {
+                let transaction = Arc::unwrap_or_clone(transaction);
+                let converted = transaction.with_cell_proofs();
+                converted.map(Arc::new).map_err(|error| {
+                    RpcError::from(Rejection::InvalidTransaction(error.to_string()))
+                })
+            };
+            call.run(convert).await
+        }
+        (Some(sidecar), false) if sidecar.is_eip7594() => {
+            let reason = "cell proof blob sidecar is not supported before Osaka";
+            Err(Rejection::InvalidTransaction(reason.to_owned()).into())
+        }
+        _ => Ok(transaction),
+    }
+}
+
+/// Returns the rules of the next block after a linearizable read, because this node may be behind, also after a fork.
+async fn next_rules(call: &Call) -> Result<ForkRules, RpcError> {
+    let chain = call.chain().await?;
+    let timestamp = chain.next_timestamp(call.backend.now_ms());
+    Ok(chain.next_rules(timestamp))
+}
+
+/// Adds commitments and proofs to the blobs of an unsigned transaction. viem and web3 leave this to the node.
+pub(super) async fn with_blob_proofs(
+    call: &Call,
+    mut request: TransactionRequest,
+) -> Result<TransactionRequest, RpcError> {
+    let Some(sidecar) = request.sidecar.take() else {
+        return Ok(request);
+    };
+    let rules = next_rules(call).await?;
+    let refuse = |reason: String| RpcError::from(Rejection::InvalidTransaction(reason));
+    // The number is checked first, because proofs cost time.
+    let permitted = rules.blobs.map_or(0, |params| params.max_blobs_per_tx);
+    let have = sidecar.blobs().len() as u64;
+    if have > permitted {
+        return Err(refuse(format!(
+            "too many blobs in transaction: have {have}, permitted {permitted}"
+        )));
+    }
+    let has_cells = rules.is_active(Hardfork::Osaka);
+    let complete =
+        move || completed_sidecar(sidecar, has_cells).map_err(|error| refuse(error.to_string()));
+    request.sidecar = Some(call.run(complete).await?);
+    Ok(request)
+}
+
+/// Returns whether the replica may work long on a write before the leader gets it: for a gas estimate, or blob proofs.
+fn has_long_preparation(write: &Write, default_gas: Option<u64>) -> bool {
+    match write {
+        Write::Unsigned(request) | Write::Permitted { request, .. } => {
+            request.gas.or(default_gas).is_none()
+        }
+        Write::Transaction(transaction) => transaction.sidecar.is_some(),
+        _ => false,
+    }
+}
+
+/// Sends a transaction and returns its hash. Its turns end with the write, which waits neither for other transactions
+/// nor for a later block.
+pub(crate) async fn submit(call: &Call, write: Write) -> Result<B256, RpcError> {
+    let write = match write {
+        Write::Transaction(transaction) if transaction.is_blob() => {
+            Write::Transaction(with_cell_proofs(call, transaction).await?)
+        }
+        Write::Transaction(transaction) if transaction.is_deposit() => {
+            deposits::check(call, &transaction).await?;
+            Write::Transaction(transaction)
+        }
+        write => write,
+    };
+    let default_gas = call.backend.local().spec().dev.default_transaction_gas;
+    let _preparation = if has_long_preparation(&write, default_gas) {
+        call.caller.quota.preparations.acquire().await.ok()
+    } else {
+        None
+    };
+    // On a fork, the write may ask the live network.
+    let asks_network = call.backend.local().fork().is_some();
+    let _turn = if asks_network {
+        call.upstream_turn().await
+    } else {
+        None
+    };
+    let estimated = stack_trace::estimated_call(call, &write);
+    let outcome = match (write_transaction(call, write).await, estimated) {
+        (Err(error), Some(asked)) => {
+            return Err(stack_trace::report_call(call, asked, BlockId::pending(), error).await);
+        }
+        (outcome, _) => outcome?,
+    };
+    match outcome {
+        Outcome::Transaction(hash) => {
+            printing::sent(&call.context, hash);
+            Ok(hash)
+        }
+        outcome => Err(RpcError::internal(format!(
+            "unexpected outcome of a transaction: {outcome:?}"
+        ))),
+    }
+}
+
+/// Writes a transaction. If its estimate fails, anvil sends it with all the gas of a block.
+async fn write_transaction(call: &Call, write: Write) -> Result<Outcome, RpcError> {
+    if !call.persona().sends_failing {
+        return call.write(write).await;
+    }
+    let mut again = write.clone();
+    match (call.write(write).await, &mut again) {
+        (Err(error), Write::Unsigned(request) | Write::Permitted { request, .. })
+            if request.gas.is_none() && error.failure_data().is_some() =>
+        {
+            let chain = call.chain().await?;
+            let caps = chain.spec().gas_caps(&next_rules(call).await?);
+            request.gas = Some(chain.settings().block_gas_limit.min(caps.transaction));
+            call.write(again).await
+        }
+        (written, _) => written,
+    }
+}
+
+/// Sends a transaction and returns its hash, or an error if the config requires one for a failed transaction.
+async fn submitted(call: &Call, write: Write) -> Answer {
+    let hash = submit(call, write).await?;
+    if call.failures != Failures::InReceipts
+        && let Some(failure) = printing::failure_of(call, hash).await?
+    {
+        let error = RpcError::failed_transaction(hash, &failure, call.failures);
+        return Err(stack_trace::with_cause(call, hash, error).await);
+    }
+    Ok(Json::data(hash))
+}
+
+async fn send_raw(call: Call, Signed(transaction): Signed) -> Answer {
+    submitted(&call, Write::Transaction(transaction)).await
+}
+
+/// Returns the write of a request that this node signs.
+async fn write_of(call: &Call, sent: Sent) -> Result<Write, RpcError> {
+    if let Some(deposit) = sent.deposit(call).await? {
+        return Ok(Write::Transaction(deposit));
+    }
+    let request = with_blob_proofs(call, sent.request).await?;
+    Ok(Write::Unsigned(Box::new(request)))
+}
+
+async fn send(call: Call, sent: Sent) -> Answer {
+    submitted(&call, write_of(&call, sent).await?).await
+}
+
+/// Sends a transaction of a locked account with its passphrase. The account stays locked.
+async fn personal_send(
+    call: Call,
+    request: TransactionRequest,
+    passphrase: Option<String>,
+) -> Answer {
+    let write = Write::Permitted {
+        request: Box::new(with_blob_proofs(&call, request).await?),
+        permission: Permission::Passphrase(passphrase_hash(&passphrase.unwrap_or_default())),
+    };
+    Ok(Json::data(submit(&call, write).await?))
+}
+
+/// Sends a transaction of any account without prior impersonation (anvil).
+async fn send_unsigned(call: Call, request: TransactionRequest) -> Answer {
+    let write = Write::Permitted {
+        request: Box::new(with_blob_proofs(&call, request).await?),
+        permission: Permission::Impersonation,
+    };
+    submitted(&call, write).await
+}
+
+async fn send_raw_sync(call: Call, Signed(transaction): Signed, timeout_ms: Option<u64>) -> Answer {
+    let hash = submit(&call, Write::Transaction(transaction)).await?;
+    sync_receipt(&call, hash, timeout_ms).await
+}
+
+async fn send_sync(call: Call, sent: Sent, timeout_ms: Option<u64>) -> Answer {
+    let hash = submit(&call, write_of(&call, sent).await?).await?;
+    sync_receipt(&call, hash, timeout_ms).await
+}
+
+/// The default time limit of `…Sync` methods, milliseconds (geth's default).
+const SYNC_TIMEOUT_MS: u64 = 20_000;
+
+/// Waits for the receipt (EIP-7966). With automine it exists at once.
+async fn sync_receipt(call: &Call, hash: B256, timeout_ms: Option<u64>) -> Answer {
+    let timeout_ms = timeout_ms.unwrap_or(SYNC_TIMEOUT_MS);
+    let timeout_ms = timeout_ms.min(call.limits.sync.as_secs() * 1_000);
+    let mut deadline = call.host.sleep(Duration::from_millis(timeout_ms));
+    let mut blocks = new_blocks(call);
+    loop {
+        if let Some(receipt) = find_receipt(call, hash).await? {
+            return Ok(receipt);
+        }
+        match select(pin!(blocks.changed()), &mut deadline).await {
+            Either::Left((Ok(()), _)) => {}
+            Either::Left((Err(_), _)) | Either::Right(_) => {
+                return Err(RpcError::receipt_timeout(hash, timeout_ms));
+            }
+        }
+    }
+}
+
+/// Returns a receiver that changes with each new block. A task takes the events, because a call rests while its client
+/// does not read, and would keep all events in the common queue.
+fn new_blocks(call: &Call) -> watch::Receiver<()> {
+    let (sender, blocks) = watch::channel(());
+    let mut events = call.events.subscribe();
+    call.host.spawn(Box::pin(async move {
+        while let Either::Left((event, _)) =
+            select(pin!(events.recv()), pin!(sender.closed())).await
+        {
+            match event {
+                Ok(ChainEvent::Block(_) | ChainEvent::Replaced) | Err(RecvError::Lagged(_)) => {
+                    sender.send_replace(());
+                }
+                Ok(_) => {}
+                Err(RecvError::Closed) => return,
+            }
+        }
+    }));
+    blocks
+}
+
+/// The number of logs of a receipt that needs no thread of its own.
+const SHORT_LOGS: usize = 1024;
+
+async fn find_receipt(call: &Call, hash: B256) -> Result<Option<Json>, RpcError> {
+    let view = call.view().await?;
+    let Some((block, index)) = view.transaction(hash)? else {
+        return Ok(None);
+    };
+    let blobs = view.chain().spec().rules(&block.header).blobs;
+    let record = block.receipts.get(index);
+    let limit = call.limits.response_bytes;
+    if record.is_some_and(|it| format::receipts_bytes(std::slice::from_ref(it)) > limit) {
+        return Err(too_large(limit));
+    }
+    let is_long = record.is_some_and(|record| record.receipt.logs().len() > SHORT_LOGS);
+    let write = move || Ok(Some(format::receipt(&block, index, blobs)));
+    call.run_if(is_long, write).await
+}
+
+async fn receipt(call: Call, hash: B256) -> Answer {
+    Ok(find_receipt(&call, hash).await?.unwrap_or_else(Json::null))
+}
+
+/// Writes a mined transaction. One of a pending block has no position.
+fn mined(block: &BlockRecord, index: usize, pending: bool) -> Json {
+    let Some(tx) = block.transactions.get(index) else {
+        return Json::null();
+    };
+    let place = (!pending).then(|| Place::of(block, index));
+    Json::build(|out| {
+        format::transaction(out, tx, place.as_ref(), block.header.base_fee_per_gas);
+    })
+}
+
+/// Writes a transaction of the pool.
+fn waiting(tx: &SignedTransaction) -> Json {
+    Json::build(|out| format::transaction(out, tx, None, None))
+}
+
+async fn by_hash(view: View, hash: B256) -> Answer {
+    if let Some((block, index)) = view.transaction(hash)? {
+        return Ok(mined(&block, index, false));
+    }
+    let waiting_one = view.chain().pool().get(&hash);
+    Ok(waiting_one.map_or_else(Json::null, |tx| waiting(tx)))
+}
+
+async fn at<B: Argument + Into<BlockId>>(call: Call, block: B, index: u64) -> Answer {
+    let (id, index) = (block.into(), usize::try_from(index).unwrap_or(usize::MAX));
+    let block = call.block(id).await?;
+    Ok(block.map_or_else(Json::null, |block| mined(&block, index, is_pending(id))))
+}
+
+/// Finds a sender's transaction with a nonce, in the pool or in a block.
+async fn by_sender_and_nonce(call: Call, sender: Address, nonce: u64) -> Answer {
+    let view = call.view().await?;
+    let ours = move |tx: &SignedTransaction| tx.sender == sender && tx.nonce() == nonce;
+    if let Some(tx) = view.chain().pool().by_nonce(sender, nonce) {
+        return Ok(waiting(tx));
+    }
+    call.run(move || {
+        let Some(block) = block_of_nonce(&view, sender, nonce)? else {
+            return Ok(Json::null());
+        };
+        let index = block.transactions.iter().position(|tx| ours(tx));
+        Ok(index.map_or_else(Json::null, |index| mined(&block, index, false)))
+    })
+    .await
+}
+
+/// Finds the first block after which the sender's nonce is above `nonce`.
+pub(crate) fn block_of_nonce(
+    view: &View,
+    sender: Address,
+    nonce: u64,
+) -> Result<Option<Arc<BlockRecord>>, RpcError> {
+    let used = |number: u64| -> Result<bool, RpcError> {
+        let at = view.block_and_state(BlockId::from(number))?;
+        let account = at.state.account(sender)?;
+        Ok(account.is_some_and(|account| account.nonce > nonce))
+    };
+    let mut low = view.chain().spec().genesis.number;
+    let mut high = view.chain().head().header.number;
+    if !used(high)? {
+        return Ok(None);
+    }
+    while low < high {
+        let middle = low + (high - low) / 2;
+        if used(middle)? {
+            high = middle;
+        } else {
+            low = middle + 1;
+        }
+    }
+    Ok(view.block(BlockId::from(low))?)
+}
+
+/// Encodes a transaction of the chain or of its pool.
+pub(crate) fn raw(view: &View, hash: B256) -> Result<Option<Bytes>, RpcError> {
+    if let Some((block, index)) = view.transaction(hash)? {
+        return Ok(block.transactions.get(index).map(|tx| tx.encode_2718()));
+    }
+    let waiting = view.chain().pool().get(&hash);
+    Ok(waiting.map(|tx| tx.encode_2718()))
+}
+
+async fn raw_by_hash(view: View, hash: B256) -> Answer {
+    Ok(raw(&view, hash)?.map_or_else(Json::null, Json::data))
+}
+
+async fn raw_at<B: Argument + Into<BlockId>>(call: Call, block: B, index: u64) -> Answer {
+    let index = usize::try_from(index).unwrap_or(usize::MAX);
+    let block = call.block(block).await?;
+    let tx = block
+        .as_ref()
+        .and_then(|block| block.transactions.get(index));
+    Ok(tx.map_or_else(Json::null, |tx| Json::data(tx.encode_2718())))
+}
+
+/// Lists all transactions of the pool (Hardhat).
+async fn pending(call: Call) -> Answer {
+    txpool::show(call, |chain| {
+        Ok(Json::build(|out| {
+            List::write(out, |list| {
+                for tx in chain.pool().iter() {
+                    format::transaction(list.next(), tx, None, None);
+                }
+            });
+        }))
+    })
+    .await
+}
+
+#[cfg(test)]
+mod tests;

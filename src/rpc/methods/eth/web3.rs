@@ -1,0 +1,32 @@
+//! `web3_*`: the identity of the node.
+
+use crate::{
+    context::call::{Answer, Call},
+    methods::table::{Method, methods},
+    protocol::format::Json,
+};
+use alloy::primitives::{Bytes, keccak256};
+
+pub(super) const METHODS: &[Method] = methods![
+    read "web3_clientVersion" => client_version;
+    read "web3_sha3" => sha3;
+];
+
+/// Returns the node's name and version, behind those of the node that it stands in for.
+pub(crate) fn version(call: &Call) -> String {
+    format!(
+        "{}/praline/v{}/{}-{}/rust",
+        call.persona().client,
+        env!("CARGO_PKG_VERSION"),
+        std::env::consts::OS,
+        std::env::consts::ARCH
+    )
+}
+
+async fn client_version(call: Call) -> Answer {
+    Ok(Json::text(&version(&call)))
+}
+
+async fn sha3(_: Call, data: Bytes) -> Answer {
+    Ok(Json::data(keccak256(data)))
+}

@@ -1,0 +1,192 @@
+//! Answers calls on a chain that forks a live network. Requests for data before the fork are forwarded, and unknown
+//! facts are fetched first.
+//!
+//! | request | at or before the fork block | after it |
+//! |---|---|---|
+//! | blocks, transactions, receipts, traces | the live network's answer | the chain's |
+//! | accounts, code, slots, calls | the live network's answer; at the fork block the chain's | the chain's |
+//! | logs, fees, searches by account | both parts, joined | the chain's |
+//!
+//! A method's row in its table says which of these it is.
+//!
+//! *Invariant.* No request concerns a time after the fork block. Tags are replaced with numbers, and later results of
+//! searches by hash are dropped.
+
+mod accounts;
+mod blocks;
+pub(crate) mod logs;
+mod network;
+mod traces;
+
+use super::table::{Concurrency, Method, Reach};
+use crate::{
+    context::{
+        access::Access,
+        call::{Answer, Call},
+    },
+    protocol::{
+        error::RpcError,
+        format::Json,
+        params::{Argument as _, Params, check_values},
+    },
+};
+use alloy::{eips::BlockNumberOrTag, primitives::B256};
+use network::{fork_of, hex, is_before, pass, text, values};
+use praline_types::parsed_json_bytes;
+use serde_json::{Value, json, value::RawValue};
+use std::{collections::HashMap, sync::Arc};
+
+pub(crate) use network::{joined, with_facts};
+
+/// The memory of the largest call that is predicted, as a tree of values, bytes.
+const PARSED_BYTES_MAX: usize = 1 << 20;
+
+fn changes_nothing(method: &Method) -> bool {
+    matches!(method.access, Access::Read | Access::Sign) && method.concurrency == Concurrency::Reads
+}
+
+/// Answers a call on a fork.
+pub(crate) async fn answer(method: &Method, call: Call, params: Option<&str>) -> Answer {
+    if !changes_nothing(method) {
+        return method.answer(call, params).await;
+    }
+    let is_short = params.is_none_or(|json| parsed_json_bytes(json.as_bytes()) <= PARSED_BYTES_MAX);
+    // The method itself reports invalid parameters.
+    if let (Some(reach), Ok(parsed)) = (method.reach, Params::parse(params)) {
+        let limit = call.limits.fork_search_bytes(call.group());
+        let too_large = check_values(params.unwrap_or_default(), limit, "a search on a fork").err();
+        let passed = match reach {
+            Reach::Own => None,
+            Reach::State | Reach::Body => blocks::earlier(method, &call, &parsed).await?,
+            Reach::Mined => earlier_transaction(method.names[0], &call, &parsed).await?,
+            _ if too_large.is_some() => {
+                return Err(RpcError::invalid_params(too_large.unwrap_or_default()));
+            }
+            Reach::Fees => fee_history(method, &call, &parsed).await?,
+            Reach::Traces => traces::filter(method, &call, &parsed).await?,
+            Reach::Accounts => accounts::search(method, &call, &parsed).await?,
+        };
+        if let Some(answer) = passed {
+            return Ok(answer);
+        }
+    }
+    let hint = params.filter(|_| is_short).and_then(called);
+    with_facts(&call, hint, |call| method.answer(call, params)).await
+}
+
+/// Returns the first parameter if it is a call.
+fn called(params: &str) -> Option<String> {
+    let list: Vec<&RawValue> = serde_json::from_str(params).ok()?;
+    let first = list.first()?.get();
+    let fields: HashMap<&str, &RawValue> = serde_json::from_str(first).ok()?;
+    let is_call = ["to", "data", "input"]
+        .iter()
+        .any(|it| fields.contains_key(*it));
+    is_call.then(|| first.to_owned())
+}
+
+/// Answers requests about transactions before the fork; `None`: the chain answers.
+async fn earlier_transaction(
+    name: &str,
+    call: &Call,
+    params: &Params<'_>,
+) -> Result<Option<Json>, RpcError> {
+    let Some(Ok(hash)) = params.raw(0).map(B256::read) else {
+        return Ok(None);
+    };
+    let view = call.view().await?;
+    let Some(fork) = fork_of(&view) else {
+        return Ok(None);
+    };
+    if view.chain().pool().get(&hash).is_some() || view.transaction(hash)?.is_some() {
+        return Ok(None);
+    }
+    if !is_before(call, &json!([hash]), "eth_getTransactionByHash", fork).await? {
+        return Ok(None);
+    }
+    pass(call, name, text(params, None)).await.map(Some)
+}
+
+/// Joins the histories of fees on both sides of the fork.
+async fn fee_history(
+    method: &Method,
+    call: &Call,
+    params: &Params<'_>,
+) -> Result<Option<Json>, RpcError> {
+    let mut list = values(params);
+    let (Some(Ok(count)), Some(Ok(newest))) = (
+        params.raw(0).map(u64::read),
+        params.raw(1).map(BlockNumberOrTag::read),
+    ) else {
+        return Ok(None);
+    };
+    let view = call.view().await?;
+    let Some(fork) = fork_of(&view) else {
+        return Ok(None);
+    };
+    let newest = match newest {
+        BlockNumberOrTag::Earliest => 0,
+        tag => view.number_of(tag),
+    };
+    let count = count.min(call.limits.fee_history_blocks);
+    let oldest = newest.saturating_add(1).saturating_sub(count);
+    if count == 0 || oldest > fork.number || newest > view.chain().head().header.number + 1 {
+        return Ok(None);
+    }
+    let last = newest.min(fork.number);
+    list[0] = hex(last + 1 - oldest);
+    list[1] = hex(last);
+    let earlier = Value::Array(list.clone()).to_string();
+    let before = pass(call, "eth_feeHistory", earlier).await?;
+    if newest <= fork.number {
+        return Ok(Some(before));
+    }
+    list[0] = hex(newest - fork.number);
+    let is_pending = newest > view.chain().head().header.number;
+    list[1] = if is_pending {
+        json!("pending")
+    } else {
+        hex(newest)
+    };
+    let own = Value::Array(list).to_string();
+    let after = method.answer(call.clone(), Some(&own)).await?;
+    let parse = |json: Json| serde_json::from_slice::<Value>(&json.into_bytes());
+    let (Ok(mut before), Ok(mut after)) = (parse(before), parse(after)) else {
+        return Ok(None);
+    };
+    for name in [
+        "baseFeePerGas",
+        "baseFeePerBlobGas",
+        "gasUsedRatio",
+        "blobGasUsedRatio",
+        "reward",
+    ] {
+        let (Some(Value::Array(first)), Some(Value::Array(second))) =
+            (before.get_mut(name), after.get_mut(name))
+        else {
+            continue;
+        };
+        // The last fee is that of the next block, with which the second list begins.
+        if name.starts_with("baseFee") {
+            first.pop();
+        }
+        first.append(second);
+    }
+    Ok(Some(Json::raw(before.to_string())))
+}
+
+/// Answers a call, with the help of the live network on a fork.
+pub(crate) async fn answer_any(method: &Method, call: Call, params: Option<&str>) -> Answer {
+    let is_fork = |call: &Call| call.backend.local().fork().is_some();
+    if is_fork(&call) || !changes_nothing(method) {
+        return answer(method, call, params).await;
+    }
+    let context = Arc::clone(&call.context);
+    let again = call.clone();
+    let result = method.answer(call, params).await;
+    // This read may have revealed the fork to this node.
+    if result.is_err() && context.backend.local().fork().is_some() {
+        return answer(method, again, params).await;
+    }
+    result
+}

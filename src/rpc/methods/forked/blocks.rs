@@ -1,0 +1,164 @@
+//! Forwards requests that name a block of the live network. The types of a method's parameters say where the block is.
+
+use super::network::{fork_of, hex, is_before, pass, text};
+use crate::{
+    context::call::Call,
+    methods::table::{Method, Parameter, Reach},
+    protocol::{
+        error::RpcError,
+        format::Json,
+        params::{Argument as _, BundleCall, Fields, Params, StateContext},
+    },
+};
+use alloy::{
+    eips::{BlockId, BlockNumberOrTag},
+    primitives::B256,
+};
+use serde_json::{json, value::RawValue};
+use std::collections::BTreeMap;
+
+/// The place of a block among the parameters.
+#[derive(Clone, Copy)]
+struct Place {
+    index: usize,
+    /// The field of an object.
+    field: Option<&'static str>,
+}
+
+fn is_block(parameter: &Parameter) -> bool {
+    parameter.is::<BlockId>() || parameter.is::<BlockNumberOrTag>()
+}
+
+/// Returns the field of an object that names the block of a state.
+fn block_field(parameter: &Parameter) -> Option<&'static str> {
+    let context = parameter.is::<StateContext>().then_some("blockNumber");
+    context.or(parameter.is::<BundleCall>().then_some("stateBlockNumber"))
+}
+
+impl Place {
+    fn of(method: &Method) -> Option<Self> {
+        let find = |is: fn(&Parameter) -> bool| method.parameters.iter().position(is);
+        let index = find(|it| is_block(it) || block_field(it).is_some());
+        // Beside a block, a hash is that of something else.
+        let index = index.or_else(|| find(Parameter::is::<B256>))?;
+        let field = block_field(&method.parameters[index]);
+        Some(Self { index, field })
+    }
+
+    fn read(self, params: &Params<'_>) -> Option<BlockId> {
+        let json = params.raw(self.index)?;
+        match self.field {
+            Some(field) => Fields::parse(json).ok()?.get(&[field]).ok()?,
+            None => BlockId::read(json).ok(),
+        }
+    }
+
+    /// Returns whether the state is one within the block, which needs the block's transactions.
+    fn is_within(self, params: &Params<'_>) -> bool {
+        let context = params.raw(self.index).filter(|_| self.field.is_some());
+        context
+            .is_some_and(|json| StateContext::read(json).is_ok_and(|it| it.transactions.is_some()))
+    }
+
+    /// Returns the parameters with a number in this place.
+    fn with_number(self, params: &Params<'_>, number: u64) -> Option<String> {
+        let mut json = hex(number).to_string();
+        if let Some(field) = self.field {
+            let number = RawValue::from_string(json).ok()?;
+            let object = params.raw(self.index)?;
+            let mut fields: BTreeMap<&str, &RawValue> = serde_json::from_str(object).ok()?;
+            fields.insert(field, &number);
+            json = serde_json::to_string(&fields).ok()?;
+        }
+        Some(text(params, Some((self.index, &json))))
+    }
+}
+
+/// Answers a request about a block before the fork; `None`: the chain answers.
+pub(super) async fn earlier(
+    method: &Method,
+    call: &Call,
+    params: &Params<'_>,
+) -> Result<Option<Json>, RpcError> {
+    let name = method.names[0];
+    let Some((place, id)) = Place::of(method).and_then(|it| Some((it, it.read(params)?))) else {
+        return Ok(None);
+    };
+    let view = call.view().await?;
+    let Some(fork) = fork_of(&view) else {
+        return Ok(None);
+    };
+    let number = match id {
+        BlockId::Number(BlockNumberOrTag::Pending) => return Ok(None),
+        BlockId::Number(BlockNumberOrTag::Earliest) => 0,
+        BlockId::Number(tag) => view.number_of(tag),
+        BlockId::Hash(hash) if hash.block_hash == fork.hash => fork.number,
+        BlockId::Hash(_) if view.block(id)?.is_some() => return Ok(None),
+        BlockId::Hash(hash) => {
+            let block = json!([hash.block_hash, false]);
+            if !is_before(call, &block, "eth_getBlockByHash", fork).await? {
+                // The live network created the block after the fork.
+                return Ok(None);
+            }
+            return pass(call, name, text(params, None)).await.map(Some);
+        }
+    };
+    let is_state = method.reach == Some(Reach::State) && !place.is_within(params);
+    if number > fork.number || (number == fork.number && is_state) {
+        return Ok(None);
+    }
+    let wants_bodies = params.raw(1) == Some("true");
+    if number == fork.number && name.starts_with("eth_getBlockBy") && !wants_bodies {
+        let fork = view.chain().fork().map(|fork| fork.base.shown.clone());
+        return Ok(fork.map(Json::raw));
+    }
+    let list = match place.with_number(params, number) {
+        Some(list) if !method.parameters[place.index].is::<B256>() => list,
+        _ => text(params, None),
+    };
+    pass(call, name, list).await.map(Some)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{context::access::Access, methods};
+
+    #[test]
+    fn each_read_of_a_block_says_how_it_reaches_those_before_a_fork() {
+        for method in methods::all().filter(|method| method.access == Access::Read) {
+            let mut parameters = method.parameters.iter();
+            if parameters.any(|it| is_block(it) || block_field(it).is_some()) {
+                assert!(method.reach.is_some(), "{method:?}");
+            }
+            if matches!(method.reach, Some(Reach::State | Reach::Body)) {
+                assert!(Place::of(method).is_some(), "{method:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn the_block_is_replaced_wherever_it_is() {
+        for (name, asked, sent) in [
+            ("trace_callMany", r#"[[],"earliest"]"#, r#"[[],"0x7"]"#),
+            ("debug_codeByHash", r#"["0x1","safe"]"#, r#"["0x1","0x7"]"#),
+            (
+                "eth_callMany",
+                r#"[[],{"blockNumber":"safe","transactionIndex":1}]"#,
+                r#"[[],{"blockNumber":"0x7","transactionIndex":1}]"#,
+            ),
+        ] {
+            let (place, params) = (
+                Place::of(
+                    methods::all()
+                        .find(|method| method.names.contains(&name))
+                        .unwrap(),
+                )
+                .unwrap(),
+                Params::parse(Some(asked)).unwrap(),
+            );
+            assert!(place.read(&params).is_some(), "{name}");
+            assert_eq!(place.with_number(&params, 7).unwrap(), sent);
+        }
+    }
+}

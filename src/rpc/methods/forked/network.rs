@@ -1,0 +1,150 @@
+//! Asks the live network from which the chain forks, and joins its answers with the chain's.
+
+use crate::{
+    context::call::Call,
+    protocol::{error::RpcError, format::Json, limits::Limit, params::Params},
+};
+use alloy::primitives::U64;
+use praline_chain::{ForkPoint, facts::MissingFacts, view::View};
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+/// The number of rounds without progress. A shared fetch may end early, but not again and again.
+const REPEATS_MAX: usize = 8;
+
+/// Repeats a read, and fetches its missing facts, until it has all of them. `hint`: a call (a JSON object) with the
+/// same reads.
+pub(crate) async fn with_facts<T, F: Future<Output = Result<T, RpcError>>>(
+    call: &Call,
+    mut hint: Option<String>,
+    read: impl Fn(Call) -> F,
+) -> Result<T, RpcError> {
+    let (mut facts, mut repeats, mut last) = (0, 0, Vec::new());
+    loop {
+        let missing = MissingFacts::default();
+        let answer = read(call.collecting(&missing)).await;
+        let keys = missing.take();
+        if keys.is_empty() {
+            return answer;
+        }
+        // The answer used default values.
+        drop(answer);
+        repeats = if keys == last { repeats + 1 } else { 0 };
+        if repeats > REPEATS_MAX {
+            return Err(RpcError::server(format!(
+                "cannot read {} as it was at that block",
+                keys[0]
+            )));
+        }
+        last.clone_from(&keys);
+        facts += keys.len();
+        check_facts(facts, call.limits.fork_facts(call.group()))?;
+        let _turn = call.upstream_turn().await;
+        call.backend.fetch_facts(keys, hint.take()).await?;
+    }
+}
+
+/// Refuses a call that has lacked more facts than a client of this group may fetch.
+fn check_facts(facts: usize, limit: Limit) -> Result<(), RpcError> {
+    if facts <= limit.value {
+        return Ok(());
+    }
+    Err(RpcError::server(format!(
+        "the call needs {facts} new accounts and slots of the live network, and one call may fetch {limit}; split it \
+         into smaller calls"
+    )))
+}
+
+/// Returns the block from which the chain forks, if it does.
+pub(super) fn fork_of(view: &View) -> Option<ForkPoint> {
+    view.chain().fork().map(|fork| fork.point())
+}
+
+/// Forwards a call. The parameters are text, which takes less memory during the wait than a tree of values.
+pub(super) async fn pass(call: &Call, method: &str, params: String) -> Result<Json, RpcError> {
+    let _turn = call.upstream_turn().await;
+    let asked = call.backend.call_upstream(method.to_owned(), params);
+    Ok(Json::raw(asked.await?))
+}
+
+/// Returns the parameters as values; those that are missing are `null`.
+pub(super) fn values(params: &Params<'_>) -> Vec<Value> {
+    let all = (0..params.len()).map(|index| params.raw(index).unwrap_or("null"));
+    all.map(|json| serde_json::from_str(json).unwrap_or_default())
+        .collect()
+}
+
+/// Returns the parameters as a list, with another text at one position.
+pub(super) fn text(params: &Params<'_>, replaced: Option<(usize, &str)>) -> String {
+    let all = (0..params.len()).map(|index| match replaced {
+        Some((place, json)) if place == index => json,
+        _ => params.raw(index).unwrap_or("null"),
+    });
+    format!("[{}]", all.collect::<Vec<_>>().join(","))
+}
+
+/// Returns a number as a quantity.
+pub(super) fn hex(number: u64) -> Value {
+    json!(format!("{number:#x}"))
+}
+
+/// A block or a mined transaction.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Found {
+    block_number: Option<U64>,
+    number: Option<U64>,
+}
+
+/// Returns whether the network has something that is not later than the fork.
+pub(super) async fn is_before(
+    call: &Call,
+    params: &Value,
+    method: &str,
+    fork: ForkPoint,
+) -> Result<bool, RpcError> {
+    let _turn = call.upstream_turn().await;
+    let asked = call
+        .backend
+        .call_upstream(method.to_owned(), params.to_string());
+    let found: Option<Found> = serde_json::from_str(&asked.await?).unwrap_or_default();
+    let number = found.and_then(|found| found.block_number.or(found.number));
+    Ok(number.is_some_and(|number| number.to::<u64>() <= fork.number))
+}
+
+/// Joins two lists.
+pub(crate) fn joined(first: Json, second: Json) -> Json {
+    let (mut text, rest) = (first.into_bytes(), second.into_bytes());
+    while text.last().is_some_and(|byte| *byte != b']') {
+        text.pop();
+    }
+    text.pop();
+    let is_empty = text
+        .iter()
+        .all(|byte| *byte == b'[' || byte.is_ascii_whitespace());
+    if !is_empty && rest[1..].trim_ascii() != b"]" {
+        text.push(b',');
+    }
+    text.extend_from_slice(&rest[1..]);
+    Json::raw(text)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::context::quota::Group;
+
+    #[test]
+    fn the_facts_of_one_call_have_a_limit() {
+        for (group, limit) in [
+            (Group::Local, 25_000),
+            (Group::Remote, 25_000),
+            (Group::ForeignPages, 5_000),
+        ] {
+            let of_group = crate::Limits::default().fork_facts(group);
+            assert!(check_facts(limit, of_group).is_ok());
+            let refused = check_facts(limit + 1, of_group);
+            assert!(refused.is_err_and(|error| error.message().contains(&limit.to_string())));
+        }
+    }
+}

@@ -1,0 +1,415 @@
+//! Defines the rows of the method tables, and converts the parameters of a call to the arguments of a function.
+
+use crate::{
+    context::{
+        access::Access,
+        call::{Answer, Call},
+        session::Session,
+    },
+    protocol::{
+        error::RpcError,
+        params::{Argument, Params, limited},
+    },
+};
+use futures::future::BoxFuture;
+use praline_chain::{Chain, view::View};
+use praline_replica::api::ClusterStatus;
+use std::{any::type_name, sync::Arc};
+
+/// Defines a table of methods. A row has words for the authority (`read`, `sign`, `send`, `cheat`, `admin`, `local`, ...)
+/// and for special properties, then the names, then the function:
+///
+/// ```text
+/// read state "eth_getBalance" => balance;
+/// cheat "anvil_setNonce" | "hardhat_setNonce" => set_nonce;
+/// send secret "personal_sendTransaction" => personal_send;
+/// ```
+///
+/// A method that takes a block says how it reaches those before a fork (`state`, `body`, ...; see [`Reach`]).
+///
+/// The arguments of the function are the parameters, so the row does not repeat them:
+///
+/// ```text
+/// async fn balance(call: Call, address: Address, block: Option<BlockId>) -> Answer
+/// ```
+macro_rules! methods {
+    ($($($word:ident)+ $($name:literal)|+ => $function:expr;)*) => {
+        &[$($crate::methods::table::Method::new(
+            &[$($name),+],
+            $crate::methods::table::parameters(&$function),
+            |call, params| $crate::methods::table::start($function, call, params),
+        )$(.$word())+),*]
+    };
+}
+pub(crate) use methods;
+
+/// The other calls of a batch that may run concurrently.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Concurrency {
+    /// Reads.
+    Reads,
+    /// Calls that send transactions.
+    Sends,
+    /// None.
+    Alone,
+}
+
+/// How a method reaches the blocks of the live network from which the chain forks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Reach {
+    /// The chain answers alone.
+    Own,
+    /// It shows the state after the block that a parameter names. The chain has it from the fork block on.
+    State,
+    /// It shows that block or its transactions. The chain has them after the fork block.
+    Body,
+    /// Its first parameter is the hash of a transaction.
+    Mined,
+    /// It searches the transactions and changes of accounts on both sides of the fork.
+    Accounts,
+    /// It searches traces on both sides.
+    Traces,
+    /// It lists the fees of blocks on both sides.
+    Fees,
+}
+
+/// A method, as its row in a table defines it; see [`methods!`].
+#[derive(Clone, Copy, derive_more::Debug)]
+#[debug("Method({})", names[0])]
+pub(crate) struct Method {
+    /// Its names. The first one is the main name.
+    pub(crate) names: &'static [&'static str],
+    /// The authority that it needs.
+    pub(crate) access: Access,
+    /// The other calls of a batch that may run concurrently.
+    pub(crate) concurrency: Concurrency,
+    /// Whether a parameter may be a passphrase or private key. Such parameters are never shown.
+    pub(crate) has_secrets: bool,
+    /// Whether it takes the changes out of the filter that its first parameter names.
+    pub(crate) drains_filter: bool,
+    /// How it reaches blocks before a fork; `None`: it takes no block.
+    pub(crate) reach: Option<Reach>,
+    /// Whether an object in place of the parameter list is the first parameter.
+    takes_object: bool,
+    /// The parameters.
+    pub(crate) parameters: &'static [Parameter],
+    start: Start,
+}
+
+/// Reads the parameters and calls the function.
+type Start = fn(Call, &Params<'_>) -> Result<BoxFuture<'static, Answer>, RpcError>;
+
+/// The words of a row. Later words change the effect of earlier ones.
+impl Method {
+    /// Creates a method that changes nothing that others see.
+    pub(crate) const fn new(
+        names: &'static [&'static str],
+        parameters: &'static [Parameter],
+        start: Start,
+    ) -> Self {
+        Self {
+            names,
+            access: Access::Read,
+            concurrency: Concurrency::Reads,
+            has_secrets: false,
+            drains_filter: false,
+            reach: None,
+            takes_object: false,
+            parameters,
+            start,
+        }
+    }
+
+    /// Marks a method that changes nothing that others see.
+    pub(crate) const fn read(self) -> Self {
+        self.needs(Access::Read, Concurrency::Reads)
+    }
+
+    /// Marks a method that signs with an unlocked account.
+    pub(crate) const fn sign(self) -> Self {
+        self.needs(Access::Sign, Concurrency::Reads)
+    }
+
+    /// Marks a method that signs a transaction with an unlocked account, and sends it.
+    pub(crate) const fn send(self) -> Self {
+        self.needs(Access::Sign, Concurrency::Sends)
+    }
+
+    /// Marks a method that sends a transaction which its client has signed.
+    pub(crate) const fn send_raw(self) -> Self {
+        self.needs(Access::Send, Concurrency::Sends)
+    }
+
+    /// Marks a method that shows the names and interfaces of the user's contracts.
+    pub(crate) const fn names(self) -> Self {
+        self.needs(Access::Names, Concurrency::Reads)
+    }
+
+    /// Marks a method that manages tokens. A user may pass a secret in place of a name.
+    pub(crate) const fn tokens(self) -> Self {
+        self.needs(Access::Tokens, Concurrency::Alone).secret()
+    }
+
+    /// Marks a method that changes the chain by other means than transactions.
+    pub(crate) const fn cheat(self) -> Self {
+        self.needs(Access::Cheat, Concurrency::Alone)
+    }
+
+    /// Marks a method that changes the cluster, or receives a private key.
+    pub(crate) const fn admin(self) -> Self {
+        self.needs(Access::Admin, Concurrency::Alone)
+    }
+
+    /// Marks a method that returns private keys.
+    pub(crate) const fn local(self) -> Self {
+        self.needs(Access::Secret, Concurrency::Reads)
+    }
+
+    /// Lets no other call of a batch run concurrently.
+    pub(crate) const fn alone(self) -> Self {
+        self.needs(self.access, Concurrency::Alone)
+    }
+
+    /// Lets reads of a batch run concurrently.
+    pub(crate) const fn beside_reads(self) -> Self {
+        self.needs(self.access, Concurrency::Reads)
+    }
+
+    /// Lets sent transactions of a batch run concurrently.
+    pub(crate) const fn beside_sends(self) -> Self {
+        self.needs(self.access, Concurrency::Sends)
+    }
+
+    /// Marks a method whose parameters may be secret.
+    pub(crate) const fn secret(mut self) -> Self {
+        self.has_secrets = true;
+        self
+    }
+
+    /// Marks a method that takes the changes out of a filter.
+    pub(crate) const fn drains(mut self) -> Self {
+        self.drains_filter = true;
+        self
+    }
+
+    /// Accepts an object in place of the parameter list as the first parameter.
+    pub(crate) const fn object(mut self) -> Self {
+        self.takes_object = true;
+        self
+    }
+
+    /// See [`Reach::Own`].
+    pub(crate) const fn own(self) -> Self {
+        self.reaches(Reach::Own)
+    }
+
+    /// See [`Reach::State`].
+    pub(crate) const fn state(self) -> Self {
+        self.reaches(Reach::State)
+    }
+
+    /// See [`Reach::Body`].
+    pub(crate) const fn body(self) -> Self {
+        self.reaches(Reach::Body)
+    }
+
+    /// See [`Reach::Mined`].
+    pub(crate) const fn mined(self) -> Self {
+        self.reaches(Reach::Mined)
+    }
+
+    /// See [`Reach::Accounts`].
+    pub(crate) const fn accounts(self) -> Self {
+        self.reaches(Reach::Accounts)
+    }
+
+    /// See [`Reach::Traces`].
+    pub(crate) const fn traces(self) -> Self {
+        self.reaches(Reach::Traces)
+    }
+
+    /// See [`Reach::Fees`].
+    pub(crate) const fn fees(self) -> Self {
+        self.reaches(Reach::Fees)
+    }
+
+    const fn reaches(mut self, reach: Reach) -> Self {
+        self.reach = Some(reach);
+        self
+    }
+
+    const fn needs(mut self, access: Access, concurrency: Concurrency) -> Self {
+        self.access = access;
+        self.concurrency = concurrency;
+        self
+    }
+}
+
+impl Method {
+    /// Answers a call with the JSON text of its parameters.
+    pub(crate) async fn answer(&self, call: Call, params: Option<&str>) -> Answer {
+        let quota = Arc::clone(&call.caller.quota);
+        let (answering, _lists) = limited(&quota, || {
+            let params = if self.takes_object {
+                Params::parse_or_object(params)?
+            } else {
+                Params::parse(params)?
+            };
+            (self.start)(call, &params)
+        })?;
+        answering.await
+    }
+}
+
+/// Describes a parameter, for README's table and the tests of invalid input.
+#[derive(Clone, Copy, Debug)]
+#[cfg_attr(not(test), allow(dead_code))]
+pub(crate) struct Parameter {
+    /// Returns the name of the Rust type.
+    pub(crate) type_name: fn() -> &'static str,
+    /// Whether the parameter is optional.
+    pub(crate) is_optional: bool,
+}
+
+impl Parameter {
+    /// Returns whether the parameter has this type.
+    pub(crate) fn is<T>(&self) -> bool {
+        (self.type_name)() == type_name::<T>()
+    }
+}
+
+/// An argument from the parameters of a call: any [`Argument`], or an `Option` of one for an optional parameter.
+pub(crate) trait FromParam: Sized + Send + 'static {
+    /// The description of the parameter.
+    const PARAMETER: Parameter;
+
+    /// Reads the parameter at a position.
+    fn from_param(params: &Params<'_>, index: usize) -> Result<Self, RpcError>;
+}
+
+impl<T: Argument + Send + 'static> FromParam for T {
+    const PARAMETER: Parameter = Parameter {
+        type_name: type_name::<T>,
+        is_optional: false,
+    };
+
+    fn from_param(params: &Params<'_>, index: usize) -> Result<Self, RpcError> {
+        params.required(index)
+    }
+}
+
+impl<T: Argument + Send + 'static> FromParam for Option<T> {
+    const PARAMETER: Parameter = Parameter {
+        type_name: type_name::<T>,
+        is_optional: true,
+    };
+
+    fn from_param(params: &Params<'_>, index: usize) -> Result<Self, RpcError> {
+        params.optional(index)
+    }
+}
+
+/// The first argument of a function: the [`Call`], or the part of it that the function needs.
+pub(crate) trait FromCall: Sized + Send + 'static {
+    /// Gets the value from the call.
+    fn from_call(call: Call) -> impl Future<Output = Result<Self, RpcError>> + Send;
+}
+
+impl FromCall for Call {
+    async fn from_call(call: Call) -> Result<Self, RpcError> {
+        Ok(call)
+    }
+}
+
+/// Provides the newest chain.
+impl FromCall for Arc<Chain> {
+    async fn from_call(call: Call) -> Result<Self, RpcError> {
+        call.chain().await
+    }
+}
+
+/// Provides the newest chain with its history.
+impl FromCall for View {
+    async fn from_call(call: Call) -> Result<Self, RpcError> {
+        call.view().await
+    }
+}
+
+/// Provides this node's view of the cluster.
+impl FromCall for ClusterStatus {
+    async fn from_call(call: Call) -> Result<Self, RpcError> {
+        Ok(call.backend.status())
+    }
+}
+
+/// Provides the subscriptions of a connection that supports them.
+impl FromCall for Arc<Session> {
+    async fn from_call(call: Call) -> Result<Self, RpcError> {
+        let session = call.caller.session;
+        session.ok_or_else(RpcError::notifications_not_supported)
+    }
+}
+
+/// A function that implements a method. `A` are the types of its arguments.
+#[diagnostic::on_unimplemented(
+    message = "this function cannot answer a method",
+    note = "it must look like `async fn balance(call: Call, address: Address, block: Option<BlockId>) -> Answer`: \
+            first a type with `FromCall`, then types with `Argument`, or an `Option` of one"
+)]
+pub(crate) trait Handler<A>: Copy {
+    /// The descriptions of the parameters.
+    const PARAMETERS: &'static [Parameter];
+
+    /// Reads the parameters and calls the function.
+    fn start(self, call: Call, params: &Params<'_>)
+    -> Result<BoxFuture<'static, Answer>, RpcError>;
+}
+
+/// Returns the parameters of a function.
+pub(crate) const fn parameters<A, H: Handler<A>>(_function: &H) -> &'static [Parameter] {
+    H::PARAMETERS
+}
+
+/// Reads the parameters and calls the function.
+pub(crate) fn start<A, H: Handler<A>>(
+    function: H,
+    call: Call,
+    params: &Params<'_>,
+) -> Result<BoxFuture<'static, Answer>, RpcError> {
+    function.start(call, params)
+}
+
+/// Implements [`Handler`] for functions with a number of parameters.
+macro_rules! handler {
+    ($($name:ident: $type:ident = $index:literal),*) => {
+        impl<F, C, R, $($type),*> Handler<(C, $($type,)*)> for F
+        where
+            F: Fn(C, $($type),*) -> R + Copy + Send + 'static,
+            R: Future<Output = Answer> + Send + 'static,
+            C: FromCall,
+            $($type: FromParam,)*
+        {
+            const PARAMETERS: &'static [Parameter] = &[$($type::PARAMETER),*];
+
+            fn start(
+                self,
+                call: Call,
+                params: &Params<'_>,
+            ) -> Result<BoxFuture<'static, Answer>, RpcError> {
+                params.at_most(<Self as Handler<(C, $($type,)*)>>::PARAMETERS.len())?;
+                $(let $name = $type::from_param(params, $index)?;)*
+                Ok(Box::pin(async move {
+                    let subject = C::from_call(call).await?;
+                    self(subject, $($name),*).await
+                }))
+            }
+        }
+    };
+}
+
+handler!();
+handler!(a: P0 = 0);
+handler!(a: P0 = 0, b: P1 = 1);
+handler!(a: P0 = 0, b: P1 = 1, c: P2 = 2);
+handler!(a: P0 = 0, b: P1 = 1, c: P2 = 2, d: P3 = 3);
+handler!(a: P0 = 0, b: P1 = 1, c: P2 = 2, d: P3 = 3, e: P4 = 4);

@@ -1,0 +1,285 @@
+//! Defines the limits of the server in one table. The fields of [`Limits`], the config's keys and the table in
+//! `docs/limits.md` are generated from it.
+
+use super::error::RpcError;
+use crate::context::quota::Group;
+use praline_chain::{
+    limits::{Exceeded, NodeLimits},
+    spec::{CALL_GAS_MIN, ChainSpec},
+};
+use std::{
+    num::{NonZeroU32, NonZeroU64},
+    time::Duration,
+};
+
+pub(crate) use praline_chain::limits::Limit;
+
+/// Passes the rows to a macro. A row has a field, its key in `[server]`, and its default. The numbers in brackets divide
+/// the value for local programs, other machines and pages of other sites; 0 exempts a group. The rows of
+/// [`NodeLimits`] follow these.
+macro_rules! table {
+    ($then:ident) => {
+        praline_chain::node_limits!($then {
+            /// Bytes of a request: an HTTP body, or a message of a WebSocket or the socket file.
+            request_bytes: usize, request_bytes_max: NonZeroU32 = 50 << 20, [1, 1, 1];
+            /// Bytes of a response, or of all responses of a batch.
+            response_bytes: usize, response_bytes_max: NonZeroU32 = 160 << 20, [1, 1, 1];
+            /// Calls in a batch.
+            batch_calls: usize, batch_calls_max: NonZeroU32 = 10_000, [1, 1, 1];
+            /// Bytes of the head of an HTTP request, at least 8 KiB. A longer one gets status 431 without a text.
+            head_bytes: usize, head_bytes_max: NonZeroU32 = 64 << 10, [1, 1, 1];
+            /// Bytes of the id of a call.
+            id_bytes: usize, id_bytes_max: NonZeroU32 = 1 << 10, [1, 1, 1];
+            /// Bytes of memory for the parameters of a call. An object counts 512, a list 320, and each further value 80.
+            parameter_bytes: usize, parameter_bytes_max: NonZeroU32 = 256 << 20, [1, 1, 1];
+            /// Bytes of memory for the lists in them, and for all large lists of calls in progress.
+            list_bytes: usize, list_bytes_max: NonZeroU32 = 64 << 20, [1, 2, 2];
+            /// Overridden slots of a call.
+            overridden_slots: usize, overridden_slots_max: NonZeroU32 = 200_000, [1, 1, 1];
+            /// Blobs of a transaction request.
+            blobs: usize, blobs_max: NonZeroU32 = 64, [1, 1, 1];
+            /// Slots in the conditions of a transaction.
+            condition_slots: usize, condition_slots_max: NonZeroU32 = 1_000, [1, 1, 1];
+            /// Accounts in a `tenderly_` method.
+            funded_accounts: usize, funded_accounts_max: NonZeroU32 = 1_000, [1, 1, 1];
+            /// Tracers in a `muxTracer`, at all levels.
+            tracers: usize, tracers_max: NonZeroU32 = 64, [1, 1, 1];
+            /// Bytes of memory for a tracer's options.
+            tracer_option_bytes: usize, tracer_option_bytes_max: NonZeroU32 = 1 << 20, [1, 1, 1];
+            /// Bytes of memory for typed data (EIP-712).
+            typed_data_bytes: usize, typed_data_bytes_max: NonZeroU32 = 32 << 20, [1, 1, 1];
+            /// Types in it.
+            typed_data_types: usize, typed_data_types_max: NonZeroU32 = 64, [1, 1, 1];
+            /// Bytes of its types, written out at each use.
+            typed_data_type_bytes: usize, typed_data_type_bytes_max: NonZeroU32 = 256 << 10, [1, 1, 1];
+            /// Bytes of its definitions, once for each object.
+            typed_data_hashed_bytes: usize, typed_data_hashed_bytes_max: NonZeroU32 = 16 << 20, [1, 1, 1];
+            /// Slots in a page of `debug_storageRangeAt`. `nextKey` leads to the rest.
+            storage_page_slots: u64, storage_page_slots_max: NonZeroU32 = 100_000, [1, 1, 1];
+            /// Addresses of a filter for logs, or alternatives of one topic.
+            log_alternatives: usize, log_alternatives_max: NonZeroU32 = 100_000, [1, 1, 1];
+            /// Slots in `eth_getProof` or `eth_getStorageValues`.
+            slots: usize, slots_max: NonZeroU32 = 16_384, [1, 16, 16];
+            /// Calls in `eth_callMany`, `eth_callBundle` or `trace_callMany`.
+            bundle_calls: usize, bundle_calls_max: NonZeroU32 = 1_000, [1, 1, 1];
+            /// Transactions of a block in a request.
+            block_transactions: usize, block_transactions_max: NonZeroU32 = 50_000, [1, 1, 1];
+            /// Blocks in `trace_filter`, or with transactions in a search of Otterscan.
+            trace_filter_blocks: u64, trace_filter_blocks_max: NonZeroU32 = 10_000, [1, 1, 1];
+            /// Blocks in `eth_feeHistory`. As in geth, a longer range is cut, and `oldestBlock` shows it.
+            fee_history_blocks: u64, fee_history_blocks_max: NonZeroU32 = 1_024, [1, 1, 1];
+            /// Percentiles in `eth_feeHistory`.
+            percentiles: usize, percentiles_max: NonZeroU32 = 1_010, [1, 10, 10];
+            /// Bytes of memory for the parameters of any other search on a fork.
+            fork_search_bytes: usize, fork_search_bytes_max: NonZeroU32 = 16 << 20, [1, 16, 16];
+            /// Requests to the live network for one search of logs.
+            fork_log_requests: usize, fork_log_requests_max: NonZeroU32 = 10_000, [1, 1, 20];
+            /// Bytes of a decompressed dump for `anvil_loadState`. `--load-state` takes any.
+            dump_bytes: usize, dump_bytes_max: NonZeroU32 = 1 << 30, [1, 8, 8];
+            /// Bytes of memory that loading it takes.
+            dump_memory_bytes: usize, dump_memory_bytes_max: NonZeroU32 = 768 << 20, [0, 1, 1];
+            /// Blocks with historical states in `anvil_dumpState`.
+            dump_blocks: usize, dump_blocks_max: NonZeroU32 = 20_000, [0, 1, 1];
+            /// Snapshots (`evm_snapshot`) that no revert has removed yet.
+            snapshots: usize, snapshots_max: NonZeroU32 = 65_536, [1, 4, 4];
+            /// Blocks of one `anvil_mine` that are built one by one, up to the default. More become a range of empty blocks.
+            real_blocks: u64, real_blocks_max: NonZeroU32 = 1 << 20, [1, 1, 1];
+            /// Seconds for a call or a search, and for all traces of a request. No call of a batch begins later.
+            run: Duration, run_seconds: NonZeroU32 = 120, [1, 1, 1];
+            /// Seconds for a transaction's trace without a `timeout`.
+            trace_transaction: Duration, trace_transaction_seconds: NonZeroU32 = 5, [1, 1, 1];
+            /// Seconds for which a `…Sync` method waits if it is asked to; otherwise 20.
+            sync: Duration, sync_seconds: NonZeroU32 = 60, [1, 1, 1];
+            /// Bytes of an artifact, a source or a build file.
+            artifact_bytes: usize, artifact_bytes_max: NonZeroU32 = 256 << 20, [1, 1, 1];
+            /// Instructions in `cluster_sourceLines`.
+            source_positions: usize, source_positions_max: NonZeroU32 = 1_000, [1, 1, 1];
+            /// Chaos URLs of a node.
+            chaos_urls: usize, chaos_urls_max: NonZeroU32 = 256, [1, 1, 1];
+            /// Branches of a node.
+            branches: usize, branches_max: u32 = 4_096, [1, 1, 1];
+            /// Bytes of the blocks and old values that all branches have added.
+            branch_bytes: usize, branch_bytes_max: u64 = 1 << 30, [1, 1, 1];
+            /// Seconds after which an unused branch is deleted, unless it has its own `ttl`; 0: never.
+            branch_idle: Duration, branch_idle_seconds: u64 = 3_600, [1, 1, 1];
+            /// Filters of a node.
+            filters: usize, filters_max: u32 = 10_000, [1, 2, 4];
+            /// Unfetched changes of a filter. A filter with more is removed.
+            filter_changes: usize, filter_changes_max: NonZeroU32 = 100_000, [1, 1, 1];
+            /// Seconds after which an unused filter is removed.
+            filter_idle: Duration, filter_idle_seconds: NonZeroU64 = 300, [1, 1, 1];
+            /// Bytes of the blocks that filters or subscribers have not read. Those that are further behind end.
+            filter_bytes: usize, filter_bytes_max: NonZeroU32 = 128 << 20, [1, 1, 1];
+            /// Bytes of the addresses and topics of all filters and subscriptions.
+            criteria_bytes: usize, criteria_bytes_max: NonZeroU32 = 32 << 20, [1, 2, 4];
+            /// Subscriptions of a connection.
+            subscriptions_per_connection: usize, subscriptions_per_connection_max: u32 = 1_024, [1, 1, 1];
+            /// Connections, of which other machines may have half, and as many to the socket file. A further one replaces
+            /// the longest idle one, or waits.
+            connections: usize, connections_max: NonZeroU32 = 4_096, [1, 1, 1];
+            /// Concurrent calls of a WebSocket or a client of the socket file. Further ones wait.
+            calls_per_connection: usize, calls_per_connection_max: NonZeroU32 = 256, [1, 1, 1];
+            /// Concurrent calls beside the first one of each connection and batch. Further ones wait.
+            extra_calls: usize, extra_calls_max: NonZeroU32 = 4_096, [1, 1, 4];
+            /// Concurrent EVM runs and searches; by default one for each core, if that is more. Further ones wait. A
+            /// connection has half of them, and one is kept for local programs.
+            evm_runs: usize, evm_runs_max: NonZeroU32 = $crate::protocol::limits::default_evm_runs(), [1, 1, 1];
+            /// Concurrent transactions without `gas`, or with blobs. Further ones wait.
+            preparations: usize, preparations_max: NonZeroU32 = 4, [0, 1, 4];
+            /// Concurrent requests to the live network. Further ones wait.
+            fork_requests: usize, fork_requests_max: NonZeroU32 = 4, [0, 1, 1];
+            /// Concurrent backups.
+            backups: usize, backups_max: NonZeroU32 = 2, [1, 1, 1];
+            /// Bytes of all large requests in progress. Further ones wait over HTTP, and end a WebSocket.
+            incoming_bytes: usize, incoming_bytes_max: NonZeroU32 = 128 << 20, [1, 2, 2];
+            /// Bytes of all large responses that clients have not read yet.
+            answer_bytes: usize, answer_bytes_max: NonZeroU32 = 192 << 20, [1, 1, 1];
+            /// Seconds for the head and for the body of a request, and for an idle HTTP connection.
+            idle: Duration, idle_seconds: NonZeroU32 = 120, [1, 1, 1];
+            /// Seconds for which a response or an event may stay unread.
+            send: Duration, send_seconds: NonZeroU32 = 30, [1, 1, 1];
+        });
+    };
+}
+#[cfg(feature = "server")]
+pub(crate) use table;
+
+/// The least default of concurrent runs: one each for pages of other sites, other machines and this machine. With two,
+/// one page would stop all clients of a container.
+const EVM_RUNS_MIN: usize = 3;
+
+/// The gas limit of a call, as geth's `--rpc.gascap` and ganache's `miner.callGasLimit`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct CallGas {
+    /// The limit.
+    pub least: u64,
+    /// Whether the limit stays below a larger block gas limit.
+    pub is_fixed: bool,
+    /// Whether calls get all gas of a block, however large. Without this they end within seconds, so that nobody waits long.
+    pub takes_any_block: bool,
+}
+
+impl Default for CallGas {
+    fn default() -> Self {
+        Self {
+            least: CALL_GAS_MIN,
+            is_fixed: false,
+            takes_any_block: false,
+        }
+    }
+}
+
+impl CallGas {
+    /// Returns the limit for the clients of a group.
+    pub(crate) fn of(mut self, group: Group) -> Self {
+        self.takes_any_block |= group == Group::Local;
+        self
+    }
+
+    /// Returns the limit at a block with this gas limit.
+    pub(crate) fn cap(self, spec: &ChainSpec, block_gas_limit: u64) -> u64 {
+        if self.is_fixed {
+            self.least
+        } else if self.takes_any_block {
+            self.least.max(spec.whole_block_gas(block_gas_limit))
+        } else {
+            self.least.max(spec.call_gas(block_gas_limit))
+        }
+    }
+}
+
+/// Returns the default of concurrent runs.
+pub(crate) fn default_evm_runs() -> u64 {
+    let cores = std::thread::available_parallelism().map_or(2, usize::from);
+    cores.max(EVM_RUNS_MIN).number()
+}
+
+macro_rules! limits {
+    ($($(#[doc = $doc:literal])+ $field:ident: $type:ty, $key:ident: $_key_type:ty = $default:expr, $parts:expr;)*) => {
+        /// The limits of the server. Usual clients stay below the defaults.
+        #[derive(Clone, Debug, PartialEq, Eq)]
+        pub struct Limits {
+            $($(#[doc = $doc])+ pub $field: $type,)*
+            /// The gas limit of a call.
+            pub call_gas: CallGas,
+            /// The time without traffic after which a WebSocket connection is pinged.
+            pub ping: Duration,
+        }
+
+        impl Default for Limits {
+            fn default() -> Self {
+                Self {
+                    $($field: Amount::of($default),)*
+                    call_gas: CallGas::default(),
+                    ping: Duration::from_secs(30),
+                }
+            }
+        }
+
+        #[allow(dead_code)] // a limit that refuses nothing is read as a field
+        impl Limits {
+            $($(#[doc = $doc])+ pub(crate) fn $field(&self, group: Group) -> Limit {
+                Limit::new(stringify!($key), self.$field.number(), $parts[group as usize])
+            })*
+
+            /// Returns the description of each row, with its limit for each group.
+            #[cfg(test)]
+            fn rows(&self) -> Vec<(&'static str, [Limit; 3])> {
+                vec![$((concat!($($doc),+), Group::ALL.map(|group| self.$field(group)))),*]
+            }
+        }
+    };
+}
+table!(limits);
+
+macro_rules! of_node {
+    ($($(#[doc = $_doc:literal])+ $field:ident: $_type:ty, $_key:ident: $_key_type:ty = $_default:expr, $_parts:expr;)*) => {
+        impl Limits {
+            /// Returns the limits of executions and of what a leader admits.
+            pub fn of_node(&self) -> NodeLimits {
+                NodeLimits { $($field: self.$field(Group::Local),)* }
+            }
+        }
+    };
+}
+praline_chain::node_limits!(of_node {});
+
+impl From<Exceeded> for RpcError {
+    fn from(exceeded: Exceeded) -> Self {
+        Self::invalid_params(String::from(exceeded))
+    }
+}
+
+/// The type of a limit or of its key. Conversions saturate, and times are seconds.
+pub(crate) trait Amount {
+    fn of(number: u64) -> Self;
+    fn number(&self) -> u64;
+}
+
+macro_rules! amounts {
+    ($($type:ty: $of:expr, $number:expr;)*) => {
+        $(impl Amount for $type {
+            fn of(number: u64) -> Self {
+                let of: fn(u64) -> Self = $of;
+                of(number)
+            }
+
+            fn number(&self) -> u64 {
+                let number: fn(Self) -> u64 = $number;
+                number(*self)
+            }
+        })*
+    };
+}
+
+amounts! {
+    u64: |it| it, |it| it;
+    u32: |it| it.try_into().unwrap_or(Self::MAX), u64::from;
+    usize: |it| it.try_into().unwrap_or(Self::MAX), |it| it as u64;
+    NonZeroU32: |it| Self::new(u32::of(it)).unwrap_or(Self::MIN), |it| it.get().into();
+    NonZeroU64: |it| Self::new(it).unwrap_or(Self::MIN), Self::get;
+    Duration: Self::from_secs, |it| it.as_secs();
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,307 @@
+//! Defines the settings of a server, and the config section `[server]`. Each setting is a field.
+
+use crate::{
+    Anonymous, CallGas, ClusterIdentity, ErrorProfile, Failures, Like, Limits, Print, Restart,
+    Traces,
+    protocol::limits::{Amount, table},
+};
+use praline_replica::faults::Control;
+use prometheus_client::collector::Collector;
+use serde::{Deserialize, Deserializer, de};
+use std::{
+    net::{IpAddr, Ipv4Addr, SocketAddr},
+    num::{NonZeroU32, NonZeroU64},
+    path::PathBuf,
+    sync::Arc,
+};
+
+/// Names of this machine for itself and its containers.
+const LOCAL_NAMES: [&str; 2] = ["localhost", "host.docker.internal"];
+
+/// The address of the server.
+#[derive(Debug)]
+pub enum Listen {
+    /// An address; port 0 selects a free one.
+    Address(SocketAddr),
+    /// A bound socket.
+    Bound(std::net::TcpListener),
+}
+
+/// The allowed values of a header.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum Allowed {
+    /// Any.
+    #[default]
+    Any,
+    /// One of these.
+    Only(Vec<String>),
+}
+
+/// The settings of a server.
+#[derive(Debug)]
+#[allow(clippy::struct_excessive_bools)] // switches that a config sets
+pub struct RpcConfig {
+    /// The main address.
+    pub listen: Listen,
+    /// Further bound sockets.
+    pub more_listeners: Vec<std::net::TcpListener>,
+    /// The web pages that may read answers (CORS): values of `Origin`.
+    pub origins: Allowed,
+    /// The host names of the server, without port: values of `Host`. They protect against DNS rebinding. IP addresses
+    /// are always allowed.
+    pub hosts: Allowed,
+    /// The only path that answers requests; `None`: any.
+    pub endpoint: Option<String>,
+    /// Whether WebSocket connections are accepted.
+    pub websockets: bool,
+    /// Whether browsers get the page of the cluster.
+    pub page: bool,
+    /// Whether paths such as `/1` are branches, as in prool's pool.
+    pub numbered_branches: bool,
+    /// The folder of a compiler's artifacts.
+    pub artifacts: Option<PathBuf>,
+    /// Restarts killed members of this process.
+    pub restart: Option<Restart>,
+    /// The socket file for local clients.
+    pub ipc: Option<PathBuf>,
+    /// The node that this one stands in for.
+    pub like: Option<Like>,
+    /// The style of errors.
+    pub errors: ErrorProfile,
+    /// The answer for a transaction that was mined and failed.
+    pub failures: Failures,
+    /// Limits.
+    pub limits: Limits,
+    /// Whether methods may change the chain by other means than transactions.
+    pub cheats: bool,
+    /// Whether other machines may change the cluster, take backups and import keys.
+    pub remote_admin: bool,
+    /// The role of callers without a token, except for programs on this machine.
+    pub anonymous: Anonymous,
+    /// Further metrics for `GET /metrics`.
+    pub collectors: Vec<Box<dyn Collector>>,
+    /// The identity of the cluster; `None`: it is not published.
+    pub identity: Option<ClusterIdentity>,
+    /// Fault injection; `None`: it is not allowed.
+    pub faults: Option<Arc<Control>>,
+    /// The receiver of contracts' `console.log`; `None` also saves the work.
+    pub console: Option<Print>,
+    /// The printed executions; `None` also saves the work.
+    pub traces: Option<Traces>,
+    /// The receiver of failures in Solidity's words, which need `artifacts`.
+    pub stack_traces: Option<Print>,
+}
+
+impl RpcConfig {
+    /// Creates settings that allow all pages and names, as dev nodes do, with the default limits.
+    pub fn new(listen: Listen) -> Self {
+        Self {
+            listen,
+            more_listeners: Vec::new(),
+            origins: Allowed::Any,
+            hosts: Allowed::Any,
+            endpoint: None,
+            websockets: true,
+            page: true,
+            numbered_branches: false,
+            artifacts: None,
+            restart: None,
+            ipc: None,
+            errors: ErrorProfile::default(),
+            failures: Failures::default(),
+            limits: Limits::default(),
+            faults: None,
+            identity: None,
+            collectors: Vec::new(),
+            cheats: true,
+            remote_admin: false,
+            anonymous: Anonymous::default(),
+            console: None,
+            traces: None,
+            stack_traces: None,
+            like: None,
+        }
+    }
+}
+
+/// Defines the section, with a key for each row of the table of limits.
+macro_rules! server_config {
+    ($($(#[doc = $doc:literal])+ $field:ident: $_type:ty, $key:ident: $key_type:ty = $default:expr, $_parts:expr;)*) => {
+        /// The settings of the server. `chain-config/cluster.toml` explains the keys to users.
+        #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+        #[serde(deny_unknown_fields, default)]
+        #[allow(clippy::struct_excessive_bools)] // independent switches
+        pub struct ServerConfig {
+            /// The addresses of this machine for listening, all with the same port.
+            #[serde(deserialize_with = "hosts")]
+            pub host: Vec<IpAddr>,
+            /// Whether web pages may call.
+            pub cors: bool,
+            /// The allowed origins: `*`, or a list with commas.
+            pub allow_origin: String,
+            /// The host names that pages may use, beside IP addresses and the names of this machine.
+            #[serde(deserialize_with = "names")]
+            pub allowed_hosts: Option<Vec<String>>,
+            /// The only path that answers requests.
+            #[serde(deserialize_with = "endpoint")]
+            pub rpc_endpoint: Option<String>,
+            /// Whether WebSocket connections are accepted.
+            pub websockets: bool,
+            /// Whether browsers get the page of the cluster.
+            pub page: bool,
+            /// The socket file of the first member. The others have `-2`, `-3`, … before the extension.
+            pub ipc: Option<PathBuf>,
+            /// The node that this one stands in for.
+            pub like: Option<Like>,
+            /// The style of errors.
+            pub errors: ErrorProfile,
+            /// Whether a failed transaction is answered with ganache's error.
+            pub vm_errors_on_rpc_response: bool,
+            /// Whether a failed transaction is answered with Hardhat's error.
+            pub throw_on_transaction_failures: bool,
+            /// The gas limit of calls; `None`: 50 million, or a larger block gas limit.
+            pub call_gas_limit: Option<u64>,
+            /// Whether paths such as `/1` are branches, as in prool's pool.
+            pub branches: bool,
+            /// Whether clients may change the chain by other means than transactions.
+            pub cheats: bool,
+            /// Whether clients may inject faults (`cluster_partition` and related methods).
+            pub allow_faults: bool,
+            /// Whether other machines may change the cluster, take backups and import keys.
+            pub allow_remote_admin: bool,
+            /// The role of callers without a token, except for programs on this machine.
+            pub anonymous: Anonymous,
+            $($(#[doc = $doc])+ pub $key: $key_type,)*
+        }
+
+        impl Default for ServerConfig {
+            fn default() -> Self {
+                Self {
+                    host: vec![Ipv4Addr::LOCALHOST.into()],
+                    cors: true,
+                    allow_origin: "*".to_owned(),
+                    allowed_hosts: None,
+                    rpc_endpoint: None,
+                    websockets: true,
+                    page: true,
+                    ipc: None,
+                    like: None,
+                    errors: ErrorProfile::default(),
+                    vm_errors_on_rpc_response: false,
+                    throw_on_transaction_failures: false,
+                    call_gas_limit: None,
+                    branches: false,
+                    cheats: true,
+                    allow_faults: false,
+                    allow_remote_admin: false,
+                    anonymous: Anonymous::default(),
+                    $($key: Amount::of($default),)*
+                }
+            }
+        }
+
+        impl ServerConfig {
+            fn limits(&self) -> Limits {
+                let fixed = |least| CallGas { least, is_fixed: true, ..CallGas::default() };
+                Limits {
+                    $($field: Amount::of(self.$key.number()),)*
+                    call_gas: self.call_gas_limit.map_or_else(CallGas::default, fixed),
+                    ..Limits::default()
+                }
+            }
+        }
+    };
+}
+table!(server_config);
+
+impl ServerConfig {
+    /// Returns the limits for the node's replica.
+    pub fn node_limits(&self) -> Arc<praline_chain::limits::NodeLimits> {
+        Arc::new(self.limits().of_node())
+    }
+
+    /// Returns the host names that browsers may use. This protects against DNS rebinding, like geth's `--http.vhosts`.
+    /// A server for other machines has unknown names, so it accepts all unless the config lists them.
+    pub fn names(&self, own: impl IntoIterator<Item = String>) -> Allowed {
+        let is_open = self.host.iter().any(|host| !host.is_loopback());
+        let named = self.allowed_hosts.as_deref();
+        if named.map_or(is_open, |named| named.iter().any(|name| name == "*")) {
+            return Allowed::Any;
+        }
+        let usual = LOCAL_NAMES.map(str::to_owned).into_iter();
+        let named = named.unwrap_or_default().iter().cloned();
+        Allowed::Only(usual.chain(own).chain(named).collect())
+    }
+
+    /// Creates the config of a server. `own` has names of this machine.
+    pub fn serve_on(&self, listen: Listen, own: impl IntoIterator<Item = String>) -> RpcConfig {
+        let origins = self.allow_origin.split(',');
+        RpcConfig {
+            origins: match (self.cors, self.allow_origin.as_str()) {
+                (false, _) => Allowed::Only(Vec::new()),
+                (true, "*") => Allowed::Any,
+                _ => Allowed::Only(origins.map(|origin| origin.trim().to_owned()).collect()),
+            },
+            hosts: self.names(own),
+            cheats: self.cheats,
+            remote_admin: self.allow_remote_admin,
+            anonymous: self.anonymous,
+            endpoint: self.rpc_endpoint.clone(),
+            websockets: self.websockets,
+            page: self.page,
+            numbered_branches: self.branches,
+            like: self.like,
+            errors: self.errors,
+            failures: if self.vm_errors_on_rpc_response {
+                Failures::AsGanache
+            } else if self.throw_on_transaction_failures {
+                Failures::AsHardhat
+            } else {
+                Failures::InReceipts
+            },
+            limits: self.limits(),
+            ..RpcConfig::new(listen)
+        }
+    }
+}
+
+/// Parses the address of a network interface.
+pub fn parse_host(text: &str) -> Result<IpAddr, String> {
+    if text == "localhost" {
+        return Ok(Ipv4Addr::LOCALHOST.into());
+    }
+    text.parse().map_err(|_| {
+        format!("`{text}` is not an IP address; use for example `127.0.0.1`, or `0.0.0.0` to listen everywhere")
+    })
+}
+
+fn hosts<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<IpAddr>, D::Error> {
+    let text = String::deserialize(deserializer)?;
+    let hosts = text.split(',').map(|one| parse_host(one.trim()));
+    hosts.collect::<Result<_, _>>().map_err(de::Error::custom)
+}
+
+fn names<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Vec<String>>, D::Error> {
+    #[derive(Deserialize)]
+    #[serde(untagged, expecting = "expected a list of names")]
+    enum Names {
+        List(Vec<String>),
+        Text(String),
+    }
+    Ok(Some(match Names::deserialize(deserializer)? {
+        Names::List(names) => names,
+        Names::Text(text) => text.split(',').map(|it| it.trim().to_owned()).collect(),
+    }))
+}
+
+fn endpoint<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
+    let path = String::deserialize(deserializer)?;
+    match path.as_str() {
+        // ganache's default is the root.
+        "" | "/" => Ok(None),
+        _ if path.starts_with('/') && !path.contains(['?', '#', ' ']) => Ok(Some(path)),
+        _ => Err(de::Error::custom(format!(
+            "`{path}` is not a path; write for example `/rpc`"
+        ))),
+    }
+}

@@ -1,0 +1,11 @@
+//! Tests the transports, and the rights and limits of their clients.
+
+#[cfg(unix)]
+mod endpoints;
+mod hostile;
+mod limits;
+mod page;
+mod protocol;
+mod subscriptions;
+mod tokens;
+mod untrusted;
