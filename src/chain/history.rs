@@ -3,8 +3,11 @@
 //! A rollback, a reorg and a reset need it, because they go back further than the chain's snapshots. The history is
 //! that of the chain to which the entry is applied, so the result is the same on every node.
 
-use super::{block::BlockRecord, state::State};
-use crate::store::{Order, StoreError};
+use crate::{
+    archive::store::{Order, StoreError},
+    block::BlockRecord,
+    state::State,
+};
 use std::{ops::RangeInclusive, sync::Arc};
 
 /// Old blocks and states of one chain.

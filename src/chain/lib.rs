@@ -7,57 +7,34 @@
 //! commands, disks behind [`archive::Store`]. Only `evm/` uses revm's interpreter, and nothing here depends on
 //! consensus.
 
-mod account_info;
 pub mod accounts;
-mod apply;
 pub mod archive;
-pub mod audit;
 pub mod block;
 mod build;
 pub mod cancel;
 mod cheats;
-mod checkpoint;
 pub mod command;
 #[cfg(feature = "disk")]
 pub mod disk;
-mod divergence;
 pub mod dump;
-mod empty_blocks;
 pub mod evm;
-mod executable;
-pub mod facts;
-pub mod finality;
-mod fork_config;
-mod forking;
-mod genesis;
-mod hardfork;
+mod fork;
 pub mod history;
 pub mod import;
-pub mod keyring;
-pub mod kv;
 pub mod l2;
 pub mod limits;
-pub mod load;
 pub mod pending;
 mod persistent;
 pub mod pool;
-mod positions;
 pub mod rejection;
-mod rewind;
-pub mod session;
-pub mod settings;
-mod snapshot;
+mod replication;
 pub mod spec;
-pub mod startup;
 pub mod state;
-mod store;
 #[cfg(any(test, feature = "test-utils"))]
 #[allow(clippy::missing_panics_doc)]
 pub mod testing;
 #[cfg(test)]
 mod tests;
-mod time;
-pub mod tokens;
 pub mod transaction;
 pub mod view;
 mod wire;
@@ -69,20 +46,31 @@ use alloy::{
 };
 use std::sync::Arc;
 
-pub use apply::{AdvancedChain, Applied, ApplyError};
+pub use accounts::keyring;
+pub use archive::audit;
 pub use build::{BuiltBlock, Payload, PayloadAttributes};
-pub use checkpoint::{CheckpointError, CheckpointSummary, without_plain_keys};
+pub use cheats::{
+    finality,
+    rewind::{LaterCheats, REORG_DEPTH_MAX, RewindError},
+    settings,
+    snapshot::SNAPSHOTS_MAX,
+};
 pub use command::{ForkBase, ForkPoint, LiveNetwork};
-pub use divergence::Divergence;
-pub use fork_config::{ForkConfig, ForkConfigs};
-pub use forking::{
-    DevAccountsOnFork, Fork, ForkChoices, ForkRecord, LiveAnswers, LiveError, RulesSource,
+pub use dump::load;
+pub use fork::{
+    DevAccountsOnFork, Fork, ForkChoices, ForkRecord, LiveAnswers, LiveError, RulesSource, facts,
     hardfork_at,
 };
-pub use positions::{ChainPoint, Difference, Positions};
 pub use rejection::Rejection;
-pub use rewind::{LaterCheats, REORG_DEPTH_MAX, RewindError};
-pub use snapshot::SNAPSHOTS_MAX;
+pub use replication::{
+    apply::{AdvancedChain, Applied, ApplyError},
+    checkpoint::{CheckpointError, CheckpointSummary, without_plain_keys},
+    divergence::Divergence,
+    kv,
+    positions::{ChainPoint, Difference, Positions},
+    session, startup, tokens,
+};
+pub use spec::hardfork_config::{ForkConfig, ForkConfigs};
 
 /// A whole chain at one point of the log, as a persistent value.
 #[derive(Clone, Debug)]
@@ -97,7 +85,7 @@ pub struct Chain {
     state: state::State,
     pool: pool::Pool,
     settings: settings::Settings,
-    snapshots: snapshot::Snapshots,
+    snapshots: cheats::snapshot::Snapshots,
     sessions: session::Sessions,
     kv_entries: kv::KvEntries,
     tokens: tokens::Tokens,
@@ -128,7 +116,7 @@ pub struct Head {
 impl Chain {
     /// Builds a new chain, and the changes that its genesis block makes in an empty archive.
     pub fn genesis(spec: Arc<spec::ChainSpec>) -> (Self, archive::StateChanges) {
-        let (block, state, diff) = genesis::genesis(&spec);
+        let (block, state, diff) = spec::genesis::genesis(&spec);
         let chain = Self {
             genesis_hash: block.hash,
             fork: None,
@@ -144,7 +132,7 @@ impl Chain {
             state,
             pool: pool::Pool::default().with_price_bump(spec.dev.price_bump_percent),
             settings: settings::Settings::new(&spec),
-            snapshots: snapshot::Snapshots::default(),
+            snapshots: cheats::snapshot::Snapshots::default(),
             sessions: session::Sessions::default(),
             kv_entries: kv::KvEntries::default(),
             tokens: tokens::Tokens::default(),

@@ -37,7 +37,7 @@ macro_rules! node_limits {
             /// Blocks that one reorg replaces.
             reorg_blocks: usize, reorg_blocks_max: NonZeroU32 = $crate::REORG_DEPTH_MAX, [1, 1, 1];
             /// Accounts that were added with their keys.
-            added_accounts: usize, added_accounts_max: NonZeroU32 = $crate::keyring::ADDED_MAX as u64, [1, 1, 1];
+            added_accounts: usize, added_accounts_max: NonZeroU32 = $crate::accounts::keyring::ADDED_MAX as u64, [1, 1, 1];
             /// Impersonated signatures.
             signatures: usize, signatures_max: NonZeroU32 = 65_536, [1, 1, 1];
             /// Tokens.

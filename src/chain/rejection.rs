@@ -1,9 +1,9 @@
 //! Reasons for which the chain rejects a write, in geth's words, which client libraries recognise.
 //!
-//! `rpc/error.rs` assigns the error codes.
+//! `rpc/protocol/error.rs` assigns the error codes.
 
-use super::{
-    facts::{self, FactKey},
+use crate::{
+    fork::facts::{self, FactKey},
     state::{MissingValue, StateError},
 };
 use alloy::primitives::{Address, U256};

@@ -1,15 +1,15 @@
 //! A consistent view of a head and its archive: resolves block tags, and reads blocks and states.
 
-use super::{
+use crate::{
     Chain,
-    archive::Archive,
+    archive::{Archive, store::StoreError},
     block::BlockRecord,
+    build::BuiltBlock,
     cancel::{CancelFlag, NEVER_CANCELLED},
     evm::execute::ExecutionError,
     spec::ForkRules,
     state::{AccountInfo, State, StateError, StateRead, hashed_address},
 };
-use crate::{build::BuiltBlock, store::StoreError};
 use alloy::{
     eips::{BlockId, BlockNumberOrTag},
     primitives::{Address, B256, U256},

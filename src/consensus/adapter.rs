@@ -4,14 +4,14 @@
 //! one by one, in order, and an entry is answered only after it was applied. After the first error or panic of the
 //! application, nothing is applied or answered.
 
-use super::{
+use crate::{
     application::{Application, ApplicationError, AppliedState, SnapshotSource},
-    compaction::Parts,
     failure::Failure,
-    identity::{ClusterId, Identity, stamp_of},
+    log::compaction::Parts,
     progress::Progress,
+    runtime::workers::Workers,
+    start::identity::{ClusterId, Identity, stamp_of},
     type_config::{Entry, EntryContent, LogId, StoredMembership, TypeConfig},
-    workers::Workers,
 };
 use futures::{Stream, StreamExt};
 use openraft::{
@@ -29,9 +29,9 @@ use std::{
     sync::{Arc, Mutex, TryLockError},
 };
 
-type Meta = SnapshotMeta<super::LeaderId, praline_types::MemberId, praline_types::Member>;
+type Meta = SnapshotMeta<crate::LeaderId, praline_types::MemberId, praline_types::Member>;
 type RaftSnapshot =
-    Snapshot<super::LeaderId, praline_types::MemberId, praline_types::Member, SnapshotData>;
+    Snapshot<crate::LeaderId, praline_types::MemberId, praline_types::Member, SnapshotData>;
 
 /// The largest number of entries that the application gets at once.
 const BATCH_MAX: usize = 64;
@@ -120,7 +120,7 @@ impl StateMachine {
     pub fn for_test(application: impl Application) -> Self {
         Self::new(
             Box::new(application),
-            Identity::new(Arc::new(super::MemoryRecord::default())),
+            Identity::new(Arc::new(crate::MemoryRecord::default())),
             Failure::default(),
             Progress::default(),
             Workers::default(),

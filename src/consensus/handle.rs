@@ -1,22 +1,23 @@
 //! Defines the consensus as the replica uses it.
 
-use super::{
+use crate::{
     adapter::StateMachine,
-    conflict,
     failure::Failure,
-    identity::{ClusterId, Identity},
-    lease::Lease,
-    message::{PeerStatus, Probe},
-    peers::{MessageKind, Transport},
+    leader::{lease::Lease, quorum::Quorum, silence::Silence, voting::VotingState},
+    network::{
+        message::{PeerStatus, Probe},
+        peers::{MessageKind, Transport},
+        protocol::Protocols,
+    },
     progress::Progress,
     proposals::{ProposalFuture, Proposals, ProposeError},
-    protocol::Protocols,
-    quorum::Quorum,
-    silence::Silence,
+    start::{
+        conflict,
+        identity::{ClusterId, Identity},
+        waiting::{Waiting, WaitingFor},
+    },
     status::{ConsensusStatus, LeaderView, LeaderWatch},
     type_config::{LeaderId, TypeConfig},
-    voting::VotingState,
-    waiting::{Waiting, WaitingFor},
 };
 use futures::{future::join_all, lock::Mutex as AsyncMutex};
 use openraft::{

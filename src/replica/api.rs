@@ -1,10 +1,10 @@
 //! Defines the interface of a member for the RPC server and other callers.
 
-use super::{
+use crate::{
     CertificateError,
     branch::{BranchError, BranchPoint},
     certificate::Certificate,
-    upstream::{ForkTarget, Upstream, UpstreamError},
+    fork::source::{ForkTarget, Upstream, UpstreamError},
 };
 use alloy::primitives::B256;
 use futures::future::BoxFuture;

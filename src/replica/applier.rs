@@ -2,10 +2,10 @@
 //!
 //! *Invariant.* Only this module writes to the chain and the archive.
 
-use super::{
+use crate::{
     api::ChainEvent,
     shared::{Built, Next, Shared},
-    snapshot::{self, StoredChain, WireStored},
+    transfer::snapshot::{self, StoredChain, WireStored},
 };
 use alloy::primitives::keccak256;
 use praline_chain::{

@@ -10,7 +10,7 @@
 //!
 //! *Invariant.* The log is read before the consensus starts. Afterwards a lost log would look like a purged one.
 
-use super::{
+use crate::{
     EventSink, Prepared, RaftLog, Replica, ReplicaConfig, StartError, environment::Environment,
     prepare,
 };

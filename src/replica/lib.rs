@@ -12,43 +12,34 @@
 pub mod api;
 mod applier;
 pub mod assemble;
-pub mod backup;
 pub mod branch;
 pub mod certificate;
-mod certify;
 pub mod environment;
 pub mod faults;
-mod follow;
-pub mod import;
-pub mod load;
+mod fork;
 pub mod log;
 mod members;
 mod message;
-mod older;
-mod pending_requests;
-mod prepare;
 mod producer;
-mod raft_log;
 mod read_index;
 mod router;
 mod shared;
-mod snapshot;
 mod start;
 #[cfg(any(test, feature = "test-utils"))]
 #[allow(clippy::missing_panics_doc)]
 pub mod testing;
 #[cfg(test)]
 mod tests;
-pub mod upstream;
-mod upstreams;
+mod transfer;
 
 pub use applier::Applier;
-pub use certify::{CertificateError, Sign};
-pub use follow::{MembersChange, follow_members};
+pub use certificate::collect::{CertificateError, Sign};
+pub use fork::source as upstream;
+pub use log::raft::RaftLog;
+pub use members::follow::{MembersChange, follow_members};
 #[cfg(any(test, feature = "fuzzing"))]
 pub use message::fuzz_messages;
 pub use producer::mine::MINE_COUNT_MAX;
-pub use raft_log::RaftLog;
 pub use shared::EventSink;
-pub use snapshot::StartError;
 pub use start::{Prepared, Reads, Replica, ReplicaConfig, prepare};
+pub use transfer::{backup, import, load, snapshot::StartError};

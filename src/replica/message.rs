@@ -1,7 +1,7 @@
 //! Defines the requests between members beside Raft: clients' writes, the read index and signatures. The encoding is
 //! postcard.
 
-use super::upstream::UpstreamError;
+use crate::fork::source::UpstreamError;
 use alloy::primitives::{B256, B512, Bytes};
 use praline_chain::{
     ForkPoint, Rejection,

@@ -1,6 +1,6 @@
 //! Holds the state that the applier writes and all other parts read.
 
-use super::{api::ChainEvent, pending_requests::PendingRequests};
+use crate::{api::ChainEvent, router::pending_requests::PendingRequests};
 use alloy::primitives::B256;
 use parking_lot::{Mutex, RwLock, RwLockReadGuard};
 use praline_chain::{

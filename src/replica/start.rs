@@ -1,21 +1,25 @@
 //! Starts a replica: loads the chain from its archive, creates the applier, and spawns the tasks.
 
-use super::{
+use crate::{
     api::{Backend, ClusterStatus, ReadError, WriteError},
     applier::Applier,
     branch::{BranchError, BranchPoint},
-    certificate::Certificate,
-    certify::{CertificateError, CertifierContext, Sign},
+    certificate::{
+        Certificate,
+        collect::{CertificateError, CertifierContext, Sign},
+    },
     environment::Environment,
+    fork::{
+        fetcher::{Fetches, Pooled, Upstreams},
+        source::{ForkTarget, Upstream, UpstreamError},
+    },
     log::{LogStatus, ReplicatedLog},
     members::Members,
     producer::{self, MissingLists},
     read_index::ReadIndex,
     router::{FORWARDED_TOTAL_MAX, Router},
     shared::{EventSink, Shared},
-    snapshot::{StartError, StoredChain, load},
-    upstream::{ForkTarget, Upstream, UpstreamError},
-    upstreams::{Fetches, Pooled, Upstreams},
+    transfer::snapshot::{StartError, StoredChain, load},
 };
 use alloy::primitives::{B256, Bytes};
 use futures::future::BoxFuture;

@@ -2,7 +2,7 @@
 #![allow(clippy::unwrap_used)]
 #![cfg_attr(not(test), allow(dead_code))] // the fuzz targets need some of it
 
-use super::{
+use crate::{
     Applier, Prepared, Reads, Replica, ReplicaConfig,
     api::ChainEvent,
     environment::Environment,

@@ -11,7 +11,7 @@ mod slow_transactions;
 mod waiting;
 mod work;
 
-use super::{
+use crate::{
     api::{Backend, ChainEvent, WriteError},
     message::{self, Request, Response, Submitted},
     prepare,

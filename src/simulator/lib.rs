@@ -17,42 +17,23 @@
 //!
 //! Source: the simulation tests of `FoundationDB` and `TigerBeetle`; openraft's `AsyncRuntime`.
 
-mod archives;
-mod checker;
-mod client;
-mod cluster;
-mod compound_faults;
-mod conditions;
-mod contracts;
-mod convergence;
-mod disk;
-mod executor;
+mod checks;
 mod faults;
-mod history;
-mod invariants;
-mod linearizable;
-mod manual_faults;
-mod members;
-mod network;
 mod newest_blocks;
-mod node;
 mod plan;
-mod random;
-mod restore;
-mod runtime;
 mod scenario;
 mod shrink;
 mod simulation;
-mod store;
 #[cfg(test)]
 mod tests;
-mod trials;
-mod upstream;
 mod view;
-mod writes;
+mod workload;
+mod world;
 
-pub use conditions::{Condition, Conditions};
-pub use manual_faults::ManualFault;
+pub use faults::{
+    conditions::{Condition, Conditions},
+    manual::ManualFault,
+};
 pub use shrink::shrink;
 #[cfg(test)]
 use simulation::run_plan;

@@ -4,7 +4,7 @@
 
 mod draw;
 
-use super::network::LinkConditions;
+use crate::world::network::LinkConditions;
 use praline_consensus::{ConsensusConfig, disk::Sizes};
 use praline_types::MemberId;
 use std::{fmt, time::Duration};

@@ -2,16 +2,16 @@
 //!
 //! `convergence` has the final checks, and `trials` the tests of the healthy cluster.
 
-use super::{
-    checker,
-    cluster::{Cluster, EndedCluster},
-    contracts,
-    convergence::check_healthy,
-    executor::{self, Timer},
-    history::Reply,
+use crate::{
+    checks::{convergence::check_healthy, history::Reply, responses},
     newest_blocks::NewestBlocks,
-    node::Common,
     plan::{ACCOUNTS, ClusterConfig, Operation, Plan, Step, Trial},
+    workload::contracts,
+    world::{
+        cluster::{Cluster, EndedCluster},
+        executor::{self, Timer},
+        node::Common,
+    },
 };
 use alloy::primitives::{B256, U256};
 use praline_chain::{
@@ -127,7 +127,7 @@ async fn check(cluster: &Cluster, config: &ClusterConfig) -> Result<(), String> 
     }
     let checked = {
         let log = cluster.invariants.log();
-        checker::check(&log, &cluster.history.records(), config.answers_in_time)
+        responses::check(&log, &cluster.history.records(), config.answers_in_time)
     };
     checked.map_or(Ok(()), Err)?;
     for trial in last {

@@ -1,11 +1,13 @@
 //! Runs a simulation in steps of the caller's choice, and reports its result.
 
-use super::{
+use crate::{
     ManualFault, Report, Settings,
-    cluster::Cluster,
-    executor::{Run, RunError, START_TIME},
     plan::Plan,
     scenario, view,
+    world::{
+        cluster::Cluster,
+        executor::{Run, RunError, START_TIME},
+    },
 };
 use serde_json::Value;
 use std::{cell::RefCell, collections::VecDeque, rc::Rc, time::Duration};

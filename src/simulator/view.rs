@@ -2,10 +2,12 @@
 //!
 //! *Invariant.* The description changes nothing: it draws no random number, reads no disk and wakes no task.
 
-use super::{
-    cluster::Cluster,
-    executor::{self, START_TIME},
-    history::Reply,
+use crate::{
+    checks::history::Reply,
+    world::{
+        cluster::Cluster,
+        executor::{self, START_TIME},
+    },
 };
 use praline_replica::api::Backend as _;
 use praline_types::MemberId;

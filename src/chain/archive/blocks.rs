@@ -4,12 +4,12 @@ use super::{
     Archive,
     encoding::{corrupt, decode_block, decode_place, decode_places, decode_u64},
     layer::Lookup,
+    store::{Order, StoreError, Table},
 };
 use crate::{
     block::{BlockRecord, EmptyRange, StateVersion},
     history::{self, History},
     state::State,
-    store::{Order, StoreError, Table},
     transaction::SignedTransaction,
 };
 use alloy::primitives::{B256, Bloom};

@@ -3,8 +3,12 @@
 //! A branch reads a snapshot of the store, under copies of the layers, and never flushes. So nothing that happens to
 //! the original reaches it, and it needs no mechanism that the original lacks.
 
-use super::{Archive, Inner, cache::BlockCache, layer::Layer};
-use crate::store::{Batch, Entry, KeyRange, Order, Store, StoreError, StoreSnapshot, Table, Visit};
+use super::{
+    Archive, Inner,
+    cache::BlockCache,
+    layer::Layer,
+    store::{Batch, Entry, KeyRange, Order, Store, StoreError, StoreSnapshot, Table, Visit},
+};
 use parking_lot::{Mutex, RwLock};
 use std::{mem, sync::Arc};
 

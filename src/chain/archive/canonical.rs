@@ -10,11 +10,9 @@ use super::{
     encoding::{Changed, corrupt, decode_account, decode_block, encode_place},
     flush::{put_blobs, put_block},
     snapshot::{ArchiveSnapshot, Chunks, entries as entries_of_chunks, is_checkpoint},
-};
-use crate::{
-    facts::Facts,
     store::{Batch, Entries, Entry, StoreError, StoreSnapshot, Table},
 };
+use crate::fork::facts::Facts;
 use alloy::primitives::{B256, keccak256, map::HashMap};
 use std::{
     collections::{BTreeMap, BTreeSet},

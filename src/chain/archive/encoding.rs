@@ -1,10 +1,7 @@
 //! Encodes keys and values of the tables. Numbers in keys are big-endian.
 
-use crate::{
-    block::BlockRecord,
-    state::AccountInfo,
-    store::{StoreError, Table},
-};
+use super::store::{StoreError, Table};
+use crate::{block::BlockRecord, state::AccountInfo};
 use alloy::primitives::{Address, B256, KECCAK256_EMPTY, U256};
 
 /// The keys that one version changed.
@@ -18,11 +15,11 @@ pub(super) struct Changed {
 /// The keys of the table `Meta`.
 pub(super) mod meta {
     /// The encoded checkpoint.
-    pub(in super::super) const CHECKPOINT: &[u8] = b"checkpoint";
+    pub(crate) const CHECKPOINT: &[u8] = b"checkpoint";
     /// The version of the chain at the checkpoint.
-    pub(in super::super) const VERSION: &[u8] = b"version";
+    pub(crate) const VERSION: &[u8] = b"version";
     /// The root of the state at the checkpoint.
-    pub(in super::super) const STATE_ROOT: &[u8] = b"state_root";
+    pub(crate) const STATE_ROOT: &[u8] = b"state_root";
 }
 
 pub(super) fn corrupt(table: Table, problem: impl Into<String>) -> StoreError {

@@ -8,12 +8,9 @@ use super::{
         slot_key, version_of,
     },
     layer::{Head, Layer},
-};
-use crate::{
-    block::BlockRecord,
-    state::State,
     store::{Batch, KeyRange, Store, StoreError, Table},
 };
+use crate::{block::BlockRecord, state::State};
 use alloy::primitives::{Address, B256, U256};
 use std::ops::Bound;
 

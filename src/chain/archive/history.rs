@@ -7,11 +7,9 @@ use super::{
         version_of,
     },
     layer::first_after,
-};
-use crate::{
-    state::{AccountInfo, OWN_STORAGE, State, StateDiff, StateError, StateRead},
     store::{Order, StoreError, Table},
 };
+use crate::state::{AccountInfo, OWN_STORAGE, State, StateDiff, StateError, StateRead};
 use alloy::primitives::{
     Address, B256, U256,
     map::{HashMap, hash_map::Entry},

@@ -9,7 +9,7 @@
 use super::{Checkpoint, RevertPoint, StateChanges, encoding::Changed};
 use crate::{
     block::BlockRecord,
-    facts::Facts,
+    fork::facts::Facts,
     persistent::take_above,
     state::{AccountInfo, State, StateDiff},
 };

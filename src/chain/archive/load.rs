@@ -6,11 +6,11 @@ use super::{
         corrupt, decode_account, decode_address, decode_hash, decode_slot_key, decode_u64,
         decode_value, meta,
     },
+    store::{KeyRange, StoreError, Table},
 };
 use crate::{
-    facts::Facts,
+    fork::facts::Facts,
     state::{AccountInfo, State, StateBuilder},
-    store::{KeyRange, StoreError, Table},
 };
 use alloy::primitives::{Address, Bytes, U256};
 use std::{ops::Bound, sync::Arc};

@@ -1,6 +1,6 @@
 //! A store in memory, for `--ephemeral`, tests and browsers.
 
-use crate::store::{
+use super::store::{
     Batch, Entries, Entry, KeyRange, Order, Removal, Store, StoreError, StoreSnapshot, Table, Visit,
 };
 use parking_lot::RwLock;

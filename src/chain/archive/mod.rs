@@ -12,6 +12,7 @@
 //! disk I/O. No read returns a mix of two histories: after a revert below the read's head, it fails with
 //! [`StoreError::Stale`].
 
+pub mod audit;
 mod blocks;
 mod branch;
 mod cache;
@@ -24,19 +25,20 @@ mod load;
 mod memory;
 mod rewound;
 mod snapshot;
+pub(crate) mod store;
 #[cfg(test)]
 pub(crate) mod tests;
 
-pub use crate::store::{
-    Batch, Entries, Entry, KeyRange, Order, Removal, Store, StoreError, StoreSnapshot, Table, Visit,
-};
 pub use blocks::RemovedBlocks;
 pub use memory::MemoryStore;
 pub use snapshot::ArchiveSnapshot;
+pub use store::{
+    Batch, Entries, Entry, KeyRange, Order, Removal, Store, StoreError, StoreSnapshot, Table, Visit,
+};
 
-use super::{
+use crate::{
     block::BlockRecord,
-    facts::Facts,
+    fork::facts::Facts,
     pending::PendingBlock,
     state::{State, StateDiff},
 };

@@ -1,8 +1,8 @@
 //! Keeps the last whole states that were rebuilt from the history, so that the next one costs only its distance from
 //! the nearest. A walk over the chain, in either direction, is then linear in all.
 
-use super::Archive;
-use crate::{state::State, store::StoreError};
+use super::{Archive, store::StoreError};
+use crate::state::State;
 use std::{collections::VecDeque, sync::atomic::Ordering};
 
 /// The number of kept states, and so of walks that do not slow each other.

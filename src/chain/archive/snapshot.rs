@@ -3,8 +3,10 @@
 //! A snapshot is a stream: a magic number, the entries (table, lengths, key, value), and an end mark with their count.
 //! The stream is cut into chunks of a fixed size, each preceded by the CRC-32 of its content.
 
-use super::encoding::meta;
-use crate::store::{Entries, Entry, StoreError, StoreSnapshot, Table};
+use super::{
+    encoding::meta,
+    store::{Entries, Entry, StoreError, StoreSnapshot, Table},
+};
 use std::{io, sync::Arc};
 
 /// The largest size of a chunk in bytes.

@@ -69,7 +69,7 @@ fn a_new_store_holds_nothing() {
 #[test]
 fn a_revert_returns_no_more_blocks_than_fit_into_memory() {
     let (genesis, _, _) =
-        crate::genesis::genesis(&crate::testing::spec(crate::spec::Hardfork::LATEST));
+        crate::spec::genesis::genesis(&crate::testing::spec(crate::spec::Hardfork::LATEST));
     for count in [10, 80_000] {
         let archive = Archive::new(Arc::new(MemoryStore::default()));
         let append = |changes: &StateChanges| {

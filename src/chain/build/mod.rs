@@ -18,7 +18,7 @@ use crate::{
         given_transactions::GivenTransactions,
         time_limit::TimeLimit,
     },
-    facts::FactKey,
+    fork::facts::FactKey,
     pool::{Pool, ReadyTransactions},
     spec::{ChainSpec, ForkRules, Hardfork},
     state::{State, StateDiff, StateError, StateOverlay},

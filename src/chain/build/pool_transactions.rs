@@ -2,7 +2,7 @@
 
 use crate::{
     evm::execute::{ExecutionError, Refusal, TransactionSource},
-    facts::FactKey,
+    fork::facts::FactKey,
     pool::ReadyTransactions,
     spec::ChainSpec,
     transaction::SignedTransaction,

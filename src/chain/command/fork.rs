@@ -2,8 +2,7 @@
 
 use crate::{
     block::ImportedBlock,
-    facts::Facts,
-    forking::RulesSource,
+    fork::{RulesSource, facts::Facts},
     l2::Family,
     spec::{ChainSpec, ForkSchedule, GenesisSpec, Hardfork},
     wire,

@@ -8,18 +8,21 @@ mod fork;
 pub mod load;
 mod start;
 
-use super::{ChainPoint, facts::Facts, spec::Instamine, transaction::SignedTransaction};
 use crate::{
+    ChainPoint,
     block::{ImportedBlock, ProposedBlock},
-    command::load::LoadPart,
+    fork::facts::Facts,
     rejection::BadBlock,
-    tokens::TokenChange,
+    replication::tokens::TokenChange,
+    spec::Instamine,
+    transaction::SignedTransaction,
     wire,
 };
 use alloy::{
     primitives::{Address, B256, Bytes, U256},
     rpc::types::TransactionRequest,
 };
+use load::LoadPart;
 use praline_types::RequestId;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -418,7 +421,7 @@ pub struct Answer {
 /// An entry of the log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry {
-    /// The position of the chain on which the entry was built (see [`super::Chain::position`]). On any other chain the
+    /// The position of the chain on which the entry was built (see [`crate::Chain::position`]). On any other chain the
     /// entry is skipped, on every node alike.
     pub base: B256,
     /// Unix milliseconds at the leader when it proposed the entry.

@@ -1,4 +1,4 @@
-//! Defines the log entries with which a start records what it does once; see [`crate::startup`].
+//! Defines the log entries with which a start records what it does once; see [`crate::replication::startup`].
 
 use super::Cheat;
 use alloy::primitives::{Address, B256, U256};

@@ -1,6 +1,6 @@
 //! Translates redb's errors into messages for operators, which name the file and the remedy.
 
-use crate::store::StoreError;
+use crate::archive::store::StoreError;
 use redb::{CommitError, CursorError, Error, StorageError, TableError, TransactionError};
 use std::{
     io,

@@ -15,10 +15,8 @@ mod tests;
 pub use errors::OpenError;
 pub use redb::StorageBackend;
 
-use crate::{
-    archive::{
-        Batch, Entries, Entry, KeyRange, Order, Removal, Store, StoreSnapshot, Table, Visit,
-    },
+use crate::archive::{
+    Batch, Entries, Entry, KeyRange, Order, Removal, Store, StoreSnapshot, Table, Visit,
     store::StoreError,
 };
 use errors::{Failure, guarded, is_io, open_error, store_error};

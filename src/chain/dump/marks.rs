@@ -6,7 +6,7 @@
 
 use crate::{
     Chain,
-    genesis::genesis,
+    spec::genesis::genesis,
     state::{AccountInfo, State},
 };
 use alloy::primitives::{Address, U256};

@@ -1,6 +1,6 @@
 //! Chains as JSON in anvil's format (`anvil_dumpState`, `--dump-state`).
 //!
-//! [`write()`] dumps a chain with its archive, and [`Dump::steps_for`] turns a dump into steps for [`super::load`].
+//! [`write()`] dumps a chain with its archive, and [`Dump::steps_for`] turns a dump into steps for [`load`].
 //! Callers handle files and compression.
 //!
 //! The format is the serialization of `SerializableState` in anvil 1.7.1. Older forms of transactions and numbers are
@@ -23,6 +23,7 @@
 mod blocks;
 mod bytecode;
 mod facts;
+pub mod load;
 mod marks;
 mod read;
 mod records;
@@ -30,7 +31,7 @@ mod records;
 mod tests;
 mod write;
 
-use crate::{Chain, ForkRecord, store::StoreError};
+use crate::{Chain, ForkRecord, archive::store::StoreError};
 use alloy::{
     consensus::{Header, ReceiptEnvelope},
     eips::eip4895::Withdrawals,

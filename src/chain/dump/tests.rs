@@ -1,14 +1,11 @@
 #![allow(clippy::unwrap_used)]
 use super::*;
 use crate::{
-    audit::{audit_block, audit_states},
+    archive::audit::{audit_block, audit_states},
     cancel::{CancelFlag, NEVER_CANCELLED},
-    command::load::parts,
-    state::StateRead as _,
-};
-use crate::{
-    command::{Body, Cheat},
+    command::{Body, Cheat, load::parts},
     spec::Hardfork,
+    state::StateRead as _,
     testing::{NOW_MS, TestNode, assert_same, spec, transaction},
 };
 use alloy::primitives::{TxKind, address, b256, bytes};

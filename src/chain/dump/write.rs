@@ -11,7 +11,7 @@ use crate::{
     archive::{Archive, Order},
     block::BlockRecord,
     cancel::CancelFlag,
-    facts::FACTS_BYTES_MAX,
+    fork::facts::FACTS_BYTES_MAX,
     history::blocks,
     state::{AccountInfo, State, StateRead as _},
 };

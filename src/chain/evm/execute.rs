@@ -17,7 +17,7 @@ use crate::{
     Rejection,
     block::ReceiptRecord,
     cancel::NEVER_CANCELLED,
-    facts::{self, FactKey},
+    fork::facts::{self, FactKey},
     l2::L2Receipt,
     spec::{ChainSpec, ForkRules, Hardfork},
     state::{BlockHashes, StateError, StateOverlay, Unknown},

@@ -19,7 +19,7 @@ pub use l1_fee::{L1Fee, L1Prices};
 pub use optimism::{OpRules, OpUpgrade};
 
 use crate::{
-    Chain, Rejection, facts::FactKey, pool::Pool, state::StateRead as _,
+    Chain, Rejection, fork::facts::FactKey, pool::Pool, state::StateRead as _,
     transaction::SignedTransaction,
 };
 use alloy::{

@@ -1,7 +1,7 @@
 //! The OP Stack: its base fee, and the fees and deposits around a run of the EVM.
 
 use super::{L1Prices, L2Receipt, Outcome, l1_fee::SLOTS};
-use crate::{facts::FactKey, spec::Hardfork, transaction::SignedTransaction};
+use crate::{fork::facts::FactKey, spec::Hardfork, transaction::SignedTransaction};
 use alloy::{
     consensus::Header,
     eips::eip1559::BaseFeeParams,

@@ -9,6 +9,7 @@
 //! so a block need not look at the senders that wait behind a gap or for a lower base fee.
 
 mod codec;
+mod executable;
 mod queue;
 mod ready;
 #[cfg(test)]

@@ -2,15 +2,18 @@
 
 mod forks;
 mod gas;
+pub(crate) mod genesis;
 mod geth;
+pub(crate) mod hardfork;
+pub(crate) mod hardfork_config;
 mod options;
 #[cfg(test)]
 mod tests;
 
-pub use crate::hardfork::{Hardfork, UnknownHardfork};
 pub use forks::{BlobSchedule, ForkOrderError, ForkRules, ForkSchedule};
 pub use gas::{CALL_GAS_MIN, GasCaps};
 pub use geth::{GenesisFile, GenesisFileError};
+pub use hardfork::{Hardfork, UnknownHardfork};
 pub use options::{DevOptions, PRICE_BUMP_PERCENT};
 
 use crate::accounts::DevAccount;

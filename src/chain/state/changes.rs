@@ -4,7 +4,7 @@ use super::{
     AccountInfo, State,
     known::{is_own, is_ring},
 };
-use crate::facts::{FactKey, Facts};
+use crate::fork::facts::{FactKey, Facts};
 use alloy::primitives::{Address, B256, KECCAK256_EMPTY, U256};
 use std::collections::{BTreeMap, BTreeSet};
 

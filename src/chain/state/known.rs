@@ -14,7 +14,7 @@ use super::{
     AccountInfo, MissingValue, State, StateDiff, StateError,
     leaf::{Account, Slot, hashed_address, hashed_slot},
 };
-use crate::facts::{FactKey, Facts, MissingFacts};
+use crate::fork::facts::{FactKey, Facts, MissingFacts};
 use alloy::{
     eips::{eip2935::HISTORY_STORAGE_ADDRESS, eip4788::BEACON_ROOTS_ADDRESS},
     primitives::{Address, B256, U256, keccak256},

@@ -1,7 +1,9 @@
 //! Values in the leaves of the state's tries (Yellow Paper 4.1).
 
-use super::trie::{Trie, TrieValue};
-use crate::account_info::AccountInfo;
+use super::{
+    account_info::AccountInfo,
+    trie::{Trie, TrieValue},
+};
 use alloy::primitives::{Address, B256, U256, utils::keccak256_cached};
 use alloy_rlp::Encodable;
 use alloy_trie::TrieAccount;

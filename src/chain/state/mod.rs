@@ -7,6 +7,7 @@
 //!
 //! *Invariant.* A storage trie has no zero slots, and the account trie no accounts that EIP-161 calls dead.
 
+pub(crate) mod account_info;
 mod build;
 mod changes;
 mod diff;
@@ -18,7 +19,7 @@ mod tests;
 mod trie;
 mod witness;
 
-use crate::facts::FactKey;
+use crate::fork::facts::FactKey;
 use alloy::primitives::{Address, B256, Bytes, KECCAK256_EMPTY, U256};
 use alloy_trie::EMPTY_ROOT_HASH;
 use known::{Known, NotKnown};
@@ -28,7 +29,7 @@ use leaf::{Account, Slot, hashed_slot};
 use revm::bytecode::Bytecode;
 use trie::Trie;
 
-pub use crate::account_info::AccountInfo;
+pub use account_info::AccountInfo;
 pub use build::StateBuilder;
 pub use diff::StateDiff;
 pub(crate) use known::OWN_STORAGE;
@@ -55,7 +56,7 @@ pub enum StateError {
     Missing(MissingValue),
     /// The archive cannot be read.
     #[error(transparent)]
-    Store(#[from] crate::store::StoreError),
+    Store(#[from] crate::archive::store::StoreError),
     /// The block comes from a dump without its state.
     #[error(
         "the state of block {0} is not known: it was loaded from a dump without historical states (dump with `--preserve-historical-states`)"

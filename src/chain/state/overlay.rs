@@ -8,7 +8,7 @@ use super::{
     AccountInfo, OWN_STORAGE, State, StateDiff, StateError, StateRead,
     leaf::{hashed_address, hashed_slot},
 };
-use crate::facts::FactKey;
+use crate::fork::facts::FactKey;
 use alloy::primitives::{
     Address, B256, Bytes, KECCAK256_EMPTY, U256, keccak256,
     map::{AddressMap, HashMap, hash_map::Entry},

@@ -210,7 +210,8 @@ fn eip_8037_counts_the_larger_kind_of_gas_and_eip_7778_no_refunds() {
     );
     for number in [1, 2] {
         let parent = node.archive.block_by_number(number - 1).unwrap();
-        crate::audit::audit_block(&node.archive, &node.chain, number, parent.as_deref()).unwrap();
+        crate::archive::audit::audit_block(&node.archive, &node.chain, number, parent.as_deref())
+            .unwrap();
     }
 }
 

@@ -6,7 +6,7 @@
 #[cfg(test)]
 mod tests;
 
-use crate::{Rejection, hardfork::Hardfork};
+use crate::{Rejection, spec::hardfork::Hardfork};
 use alloy::{
     consensus::{
         TxEip1559, TxEip2930, TxEip4844, TxEip4844Variant, TxEip7702, TxLegacy, TxType,

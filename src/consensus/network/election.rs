@@ -7,11 +7,8 @@
 //!
 //! Source: E. Michael et al., *Recovering Shared Objects Without Stable Storage* (DISC 2017).
 
-use super::{Peer, Rpc};
-use crate::{
-    message::Request,
-    type_config::{TypeConfig, Vote},
-};
+use super::{Peer, Rpc, message::Request};
+use crate::type_config::{TypeConfig, Vote};
 use futures::future::join_all;
 use openraft::{
     AsyncRuntime,

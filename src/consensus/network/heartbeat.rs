@@ -9,13 +9,13 @@
 //! answer to its own message.
 
 use super::{
-    super::{
-        message::Request,
-        peers::{MessageKind, PeerError},
-        quorum::Sent,
-        type_config::{LeaderId, LogId, TypeConfig},
-    },
     Peer, Rpc, SMALL_MESSAGE_BYTES,
+    message::Request,
+    peers::{MessageKind, PeerError},
+};
+use crate::{
+    leader::quorum::Sent,
+    type_config::{LeaderId, LogId, TypeConfig},
 };
 use alloy::primitives::Bytes;
 use futures::{

@@ -5,18 +5,17 @@
 //! behind it. Answers are returned in the order of the appends.
 
 use super::{
-    super::{
-        config::{
-            APPEND_TIMEOUT, APPEND_WINDOW, APPEND_WINDOW_BYTES, MAX_APPEND_BYTES,
-            SLOWEST_BYTES_PER_MS,
-        },
-        entries::cost,
-        message::Request,
-        peers::{MessageKind, PeerError},
-        quorum::Sent,
-        type_config::{LeaderId, LogId, TypeConfig},
-    },
     Peer, Rpc, SMALL_MESSAGE_BYTES,
+    message::Request,
+    peers::{MessageKind, PeerError},
+};
+use crate::{
+    config::{
+        APPEND_TIMEOUT, APPEND_WINDOW, APPEND_WINDOW_BYTES, MAX_APPEND_BYTES, SLOWEST_BYTES_PER_MS,
+    },
+    leader::quorum::Sent,
+    log::entries::cost,
+    type_config::{LeaderId, LogId, TypeConfig},
 };
 use alloy::primitives::Bytes;
 use futures::{FutureExt, Stream, StreamExt, future::BoxFuture};

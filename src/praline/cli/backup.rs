@@ -10,7 +10,10 @@ use super::{
 };
 use crate::{
     config::{ClusterConfig, Settings, create_private, sync_name},
-    node::{self, restore, restore::Restore},
+    node::{
+        self,
+        offline::restore::{self, Restore},
+    },
     telemetry::{Format, Printer, Progress, Target},
 };
 use alloy::primitives::{B256, hex};

@@ -4,7 +4,7 @@ use crate::{
     config::{ClusterConfig, create_private},
     node::{
         Event, Instance, Members, NodeError, Nodes,
-        data_dir::{DataRoot, TemporaryRoot},
+        dir::data_dir::{DataRoot, TemporaryRoot},
         signals::{ANSWER_LIMIT, STOP_LIMIT, Signals},
         start,
     },

@@ -70,9 +70,9 @@ enum CliError {
     #[error(transparent)]
     Backup(#[from] backup::TransferError),
     #[error(transparent)]
-    Restore(#[from] crate::node::restore::RestoreError),
+    Restore(#[from] crate::node::offline::restore::RestoreError),
     #[error(transparent)]
-    Replay(#[from] crate::node::replay::ReplayError),
+    Replay(#[from] crate::node::offline::replay::ReplayError),
     #[error(transparent)]
     Verify(#[from] verify::VerifyError),
     #[error(transparent)]

@@ -9,7 +9,7 @@ use crate::{
     config::Settings,
     node::{
         NodeError,
-        replay::{ReplayError, ReplayStart, Replayed, StoppedNode, of_backup},
+        offline::replay::{ReplayError, ReplayStart, Replayed, StoppedNode, of_backup},
         signals::Signals,
     },
     telemetry::{Format, Printer, Target},

@@ -9,7 +9,7 @@ use super::{
 use crate::{
     api::ClusterApiClient as _,
     config::sync_name,
-    node::{chain_file::BlockReader, new_file::replace},
+    node::{dir::new_file::replace, offline::chain_file::BlockReader},
     telemetry::{Printer, Progress},
 };
 use alloy::primitives::{Bytes, hex};

@@ -5,7 +5,7 @@
 use super::{CliError, backup, flags::VerifyFlags, start};
 use crate::{
     config::{ClusterConfig, GenesisTime, Settings, parse_public_key},
-    node::{
+    node::offline::{
         replay::{ReplayStart, StoppedNode},
         verify::{self, Verified},
     },

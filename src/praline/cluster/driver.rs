@@ -3,7 +3,7 @@
 use super::Error;
 use crate::{
     config::ClusterConfig,
-    node::{Event, Members, NodeError, Nodes, Requests, data_dir::DataRoot, start},
+    node::{Event, Members, NodeError, Nodes, Requests, dir::data_dir::DataRoot, start},
     telemetry::{Format, NodeRow, Printer, Style},
 };
 use praline_rpc::EmbeddedRpc;

@@ -3,10 +3,12 @@
 use super::{
     DataLocation, NodeError, Output,
     clock::SystemEnvironment,
-    data_dir::{add_key, write_divergence},
+    dir::{
+        data_dir::{add_key, write_divergence},
+        identity::FolderRecord,
+    },
     engine::within,
     flusher::Flusher,
-    identity::FolderRecord,
     listeners::Listeners,
     metrics::NodeCollector,
     no_peers::NoPeers,

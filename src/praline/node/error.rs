@@ -22,10 +22,10 @@ pub enum NodeError {
     Config(#[from] ConfigError),
     /// A dump of the chain.
     #[error(transparent)]
-    DumpFile(Box<super::dump_file::DumpFileError>),
+    DumpFile(Box<super::dump::DumpFileError>),
     /// The blocks to start with.
     #[error(transparent)]
-    ChainFile(#[from] Box<super::chain_file::ChainFileError>),
+    ChainFile(#[from] Box<super::offline::chain_file::ChainFileError>),
     /// The live network to fork.
     #[error("the chain cannot fork {host}: {reason}")]
     Fork {
@@ -47,7 +47,7 @@ pub enum NodeError {
     Taken,
     /// The backup to start with.
     #[error(transparent)]
-    Restore(#[from] Box<super::restore::RestoreError>),
+    Restore(#[from] Box<super::offline::restore::RestoreError>),
     /// A backup can only be restored to folders.
     #[error("a cluster in memory cannot start from a backup: leave `--ephemeral` out")]
     RestoreNeedsFolders,

@@ -7,7 +7,11 @@ mod facts_file;
 
 pub(super) use facts_file::FactsFile;
 
-use super::{NodeError, dump_file::RETRY_PAUSE, last_dump::keep, new_file::NewFile};
+use super::{
+    NodeError,
+    dir::new_file::NewFile,
+    dump::{RETRY_PAUSE, last::keep},
+};
 use crate::{
     config::{ClusterConfig, ForkConfig},
     telemetry::{Notice, Printer},

@@ -8,43 +8,37 @@
 //! start. This module does not read blocks or log entries.
 
 pub mod assemble;
-pub mod chain_file;
 pub mod clock;
-pub mod data_dir;
-mod dump_file;
+pub(crate) mod dir;
+mod dump;
 mod engine;
 mod error;
 mod flusher;
-mod folder;
 mod forking;
-mod generated;
-mod identity;
-mod instance;
-mod last_dump;
 pub mod listeners;
 mod metrics;
-pub(crate) mod new_file;
 mod no_peers;
 mod nodes;
+pub(crate) mod offline;
 mod output;
-pub mod replay;
-pub mod restore;
 mod rpc_setup;
 pub mod signals;
 pub mod slot;
 mod start;
 mod storage;
-pub mod verify;
 mod watch;
 
 #[cfg(test)]
 mod tests;
 
-pub use data_dir::DataLocation;
-pub use dump_file::{DumpFileError, DumpFiles};
+pub use dir::{
+    data_dir::{self, DataLocation},
+    generated::{generated, generated_count},
+    instance::{HeldInstance, INSTANCE_VARIABLE, Instance},
+};
+pub use dump::{DumpFileError, DumpFiles};
 pub use error::NodeError;
-pub use generated::{generated, generated_count};
-pub use instance::{HeldInstance, INSTANCE_VARIABLE, Instance};
+pub use offline::{chain_file, replay, restore, verify};
 pub use output::Output;
 pub(crate) use {
     nodes::{Event, Nodes, Requests},

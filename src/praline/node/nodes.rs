@@ -6,8 +6,8 @@
 use super::{
     NodeError, Output,
     assemble::{self, Member, Process},
-    data_dir::DataRoot,
-    dump_file::{DumpFiles, Dumped},
+    dir::data_dir::DataRoot,
+    dump::{DumpFiles, Dumped},
     engine::EngineThread,
     listeners::{Listeners, PortChoice},
     slot::Slot,

@@ -5,7 +5,7 @@
 
 use super::{
     NodeError,
-    data_dir::{DataLocation, DataRoot},
+    dir::data_dir::{DataLocation, DataRoot},
     listeners::{Listeners, PortChoice},
 };
 use crate::config::ClusterConfig;

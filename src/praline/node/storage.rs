@@ -1,6 +1,6 @@
 //! Provides a member's storage on disk or in memory.
 
-use super::{DataLocation, data_dir::Identity};
+use super::{DataLocation, dir::data_dir::Identity};
 use crate::config::sync_name;
 use praline_chain::{
     archive::{MemoryStore, Store},

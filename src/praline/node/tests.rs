@@ -1,8 +1,10 @@
 #![allow(clippy::unwrap_used)]
 
 use super::{
-    data_dir::{DataLocation, DataRoot, NodeDir, TemporaryRoot},
-    generated,
+    dir::{
+        data_dir::{DataLocation, DataRoot, NodeDir, TemporaryRoot},
+        generated,
+    },
     listeners::{Listeners, PortChoice},
     slot::{self, Slot},
     *,

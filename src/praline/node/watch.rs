@@ -3,7 +3,7 @@
 //! The output names missing members and the leader. Clients get an error at once if the majority has been unreachable
 //! for the time limit of a request.
 
-use super::data_dir::LOCK_FILE;
+use super::dir::data_dir::LOCK_FILE;
 use crate::telemetry::Printer;
 use praline_chain::archive::StoreError;
 use praline_consensus::Consensus;

@@ -18,8 +18,10 @@ mod submission;
 mod tip;
 mod transactions;
 
-use super::{
-    environment::Environment, log::ReplicatedLog, message::Submitted, older::is_new_cheat,
+use crate::{
+    environment::Environment,
+    log::{ReplicatedLog, versions::is_new_cheat},
+    message::Submitted,
     shared::Shared,
 };
 use futures::{FutureExt, StreamExt, future::BoxFuture, stream::FuturesUnordered};
@@ -74,7 +76,7 @@ pub(super) fn start(
     log: Arc<dyn ReplicatedLog>,
     environment: &Arc<dyn Environment>,
     shared: Arc<Shared>,
-    config: &super::ReplicaConfig,
+    config: &crate::ReplicaConfig,
 ) -> (Submissions, MissingLists) {
     let (submissions, queue) = Submissions::new();
     let (missing, missing_lists) = forking::missing_lists();

@@ -2,7 +2,7 @@
 //! be applied first.
 
 use super::{Producer, Reply, Submission, Submitted, refuse_unproposed, transactions::sign};
-use crate::prepare::{Estimator, estimate, sender_of};
+use crate::router::prepare::{Estimator, estimate, sender_of};
 use alloy::{consensus::Transaction as _, rpc::types::TransactionRequest};
 use praline_chain::{
     BuiltBlock, Chain, LaterCheats, Rejection, RewindError,

@@ -1,7 +1,7 @@
 //! Adds transactions to the pool, or mines them at once.
 
 use super::{BATCH_BYTES, Producer, Reply, Submission, Submitted, mine::unbuildable};
-use crate::prepare::sender_of;
+use crate::router::prepare::sender_of;
 use alloy::{consensus::Transaction as _, primitives::B256, rpc::types::TransactionRequest};
 use praline_chain::{
     BuiltBlock, Chain, Rejection,

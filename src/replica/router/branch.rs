@@ -4,7 +4,7 @@
 use super::Router;
 use crate::{
     api::WriteError,
-    upstream::{ForkTarget, UpstreamError},
+    fork::source::{ForkTarget, UpstreamError},
 };
 use futures::future::{BoxFuture, FutureExt as _};
 use praline_chain::{

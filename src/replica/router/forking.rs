@@ -1,7 +1,7 @@
 //! Replaces the chain with a fork of a live network, in several writes.
 
 use super::{Attempts, Router};
-use crate::{api::WriteError, older::NETWORKS, upstream::ForkTarget};
+use crate::{api::WriteError, fork::source::ForkTarget, log::versions::NETWORKS};
 use futures::channel::oneshot;
 use praline_chain::{Rejection, command::Write};
 use std::sync::Arc;

@@ -5,9 +5,8 @@ use super::{
     RARE_WRITES, RESET, REVERT, ROLLBACK, RareWrite, SET_AUTOMINE, SET_CODE, SNAPSHOT, Step, Trial,
 };
 use crate::{
-    conditions::{Condition, Conditions},
-    network::LinkConditions,
-    random::Random,
+    faults::conditions::{Condition, Conditions},
+    world::{network::LinkConditions, random::Random},
 };
 use praline_consensus::{ConsensusConfig, disk::Sizes};
 use std::time::Duration;

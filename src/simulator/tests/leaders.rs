@@ -2,13 +2,11 @@
 //!
 //! Node 1 bootstraps the cluster and leads it.
 
-use super::{
-    super::{
-        network::LinkConditions,
-        plan::{ClusterConfig, Fault, Operation, Plan, Step},
-        run_plan,
-    },
-    *,
+use super::*;
+use crate::{
+    plan::{ClusterConfig, Fault, Operation, Plan, Step},
+    run_plan,
+    world::network::LinkConditions,
 };
 use praline_consensus::{ConsensusConfig, disk::Sizes};
 use praline_types::MemberId;

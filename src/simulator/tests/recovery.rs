@@ -4,13 +4,11 @@
 //! disk. During its recovery the power of node 2 fails, and node 1 is isolated. Node 3 never had the entries, and node
 //! 2 has some of them or none. These two must not elect a leader.
 
-use super::{
-    super::{
-        network::LinkConditions,
-        plan::{ClusterConfig, Fault, Operation, Plan, Step},
-        run_plan,
-    },
-    *,
+use super::*;
+use crate::{
+    plan::{ClusterConfig, Fault, Operation, Plan, Step},
+    run_plan,
+    world::network::LinkConditions,
 };
 use praline_consensus::ConsensusConfig;
 use praline_types::MemberId;

@@ -1,12 +1,10 @@
 //! Requests arrive twice while the leader is busy. In random plans both duplicates hardly ever wait together.
 
-use super::{
-    super::{
-        network::LinkConditions,
-        plan::{ClusterConfig, Operation, Plan, Step},
-        run_plan,
-    },
-    *,
+use super::*;
+use crate::{
+    plan::{ClusterConfig, Operation, Plan, Step},
+    run_plan,
+    world::network::LinkConditions,
 };
 use std::time::Duration;
 

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::{
-    audit::audit_block,
+    archive::audit::audit_block,
     block::BlockRecord,
     command::Cheat,
     testing::{TestNode, assert_same, spec, transaction},

@@ -2,7 +2,7 @@
 
 use super::{CliError, FLUSH_LIMIT, ReplayFlags};
 use crate::{
-    node::replay::{
+    node::offline::replay::{
         ReplayError, ReplayStart, StoppedNode,
         rehearsal::{self, Finding, Rehearsal},
     },

@@ -1,5 +1,5 @@
 //! Compares the methods, commands, flags, variables and keys with `tests/surface.txt`. Its routes are checked by
-//! `tests/cluster/earlier_programs.rs`, and its npm exports by `tests/npm/surface.test.mjs`.
+//! `tests/cluster/cli/earlier_programs.rs`, and its npm exports by `tests/npm/surface.test.mjs`.
 
 use super::{flags, ganache};
 use crate::config::{ClusterConfig, Settings};

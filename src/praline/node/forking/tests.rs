@@ -2,7 +2,7 @@
 use super::*;
 use crate::{
     config::Settings,
-    node::{DumpFiles, dump_file::Dumped},
+    node::{DumpFiles, dump::Dumped},
     telemetry::{Format, Style},
 };
 use alloy::primitives::{Address, B256};

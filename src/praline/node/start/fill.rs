@@ -8,10 +8,10 @@ use crate::{
     config::ClusterConfig,
     node::{
         DumpFileError, DumpFiles, NodeError,
-        chain_file::{digest_of, import_file},
-        dump_file::{RETRY_PAUSE, ReadDump, wait_for_chain},
-        folder::Folder,
+        dir::survey::Folder,
+        dump::{RETRY_PAUSE, ReadDump, wait_for_chain},
         forking::{self, FactsFile},
+        offline::chain_file::{digest_of, import_file},
     },
     telemetry::{Notice, Printer},
 };

@@ -15,15 +15,12 @@ use super::{
     DumpFiles, NodeError, Output,
     assemble::Member,
     clock,
-    data_dir::DataRoot,
+    dir::{data_dir::DataRoot, generated::store_keys, identity, survey::Folder},
     engine::{EngineThread, run_long},
-    folder::Folder,
     forking,
-    generated::store_keys,
-    identity,
     listeners::{Listeners, PortChoice},
     nodes::{Nodes, Shared},
-    restore::restore_new,
+    offline::restore::restore_new,
     slot::{self, Slot},
 };
 use crate::{

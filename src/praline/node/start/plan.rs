@@ -16,8 +16,10 @@ use crate::{
     config::ClusterConfig,
     node::{
         NodeError,
-        data_dir::check_owner,
-        folder::{Content, Folder},
+        dir::{
+            data_dir::check_owner,
+            survey::{Content, Folder},
+        },
     },
 };
 use praline_consensus::ClusterId;

@@ -13,9 +13,11 @@ use crate::{
     config::{ClusterConfig, Resumed},
     node::{
         NodeError,
-        data_dir::{RULES_FILE, SETTINGS_FILE, write_durably},
-        dump_file::RETRY_PAUSE,
-        folder::{Folder, Kept},
+        dir::{
+            data_dir::{RULES_FILE, SETTINGS_FILE, write_durably},
+            survey::{Folder, Kept},
+        },
+        dump::RETRY_PAUSE,
     },
     telemetry::Printer,
 };

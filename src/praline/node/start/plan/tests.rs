@@ -2,7 +2,7 @@
 use super::*;
 use crate::{
     config::Settings,
-    node::{data_dir::Identity, start::settings::kept},
+    node::{dir::data_dir::Identity, start::settings::kept},
 };
 use alloy::primitives::B256;
 use praline_replica::backup::public_rules;

@@ -1,0 +1,292 @@
+//! The interface of a disk for the archive: ordered tables of bytes with atomic writes.
+//!
+//! *Invariants.* The keys of a table have one length, except in `Meta`. Numbers in keys are big-endian, so bytes and
+//! numbers have the same order. Only the archive interprets keys and values.
+
+use std::{
+    collections::BTreeMap,
+    fmt, io,
+    ops::{Bound, ControlFlow},
+    sync::Arc,
+};
+
+/// A failed operation of the store.
+#[derive(Debug, thiserror::Error)]
+pub enum StoreError {
+    /// The backend failed.
+    #[error("the chain's store failed: {0}")]
+    Backend(String),
+    /// The store holds invalid data.
+    #[error("the chain's store is corrupt: {table}: {problem}")]
+    Corrupt {
+        /// The table.
+        table: &'static str,
+        /// The problem.
+        problem: String,
+    },
+    /// The chain was reverted to a point before the head of the read.
+    #[error("the chain was reverted during the read; retry the request")]
+    Stale,
+    /// A snapshot from a peer is incomplete or damaged.
+    #[error("the snapshot of the chain is damaged ({0}); nothing was changed, request another one")]
+    DamagedSnapshot(String),
+    /// A snapshot from a peer cannot be read.
+    #[error("the snapshot of the chain cannot be read: {0}")]
+    Snapshot(#[from] io::Error),
+}
+
+/// The tables. Their numbers are part of the snapshot format, their names part of the format on disk.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Table {
+    /// Number → block.
+    Blocks = 0,
+    /// Block hash → number.
+    BlockNumbers = 1,
+    /// Transaction hash → number of its block, index in it.
+    Transactions = 2,
+    /// Number → bloom of the block's logs; blocks without logs are left out.
+    Blooms = 3,
+    /// Address → account, at the head.
+    Accounts = 4,
+    /// Address, slot → value at the head.
+    Slots = 5,
+    /// Hash → code.
+    Codes = 6,
+    /// Address, version → the account before that version.
+    AccountHistory = 7,
+    /// Address, slot, version → the value before that version.
+    SlotHistory = 8,
+    /// Version → the keys that it changed.
+    Changes = 9,
+    /// The checkpoint and properties of the whole store.
+    Meta = 10,
+    /// Versioned hash of a blob (EIP-4844) → the place of a transaction with this blob, as in `Transactions`.
+    Blobs = 11,
+    /// Number → index of the log entry with the block.
+    LogIndexes = 12,
+    /// Version → values of the live network that it added, on a fork.
+    Facts = 13,
+}
+
+impl Table {
+    /// The number of tables.
+    pub const COUNT: usize = 14;
+    /// All tables, in the order of their numbers.
+    pub const ALL: [Self; Self::COUNT] = [
+        Self::Blocks,
+        Self::BlockNumbers,
+        Self::Transactions,
+        Self::Blooms,
+        Self::Accounts,
+        Self::Slots,
+        Self::Codes,
+        Self::AccountHistory,
+        Self::SlotHistory,
+        Self::Changes,
+        Self::Meta,
+        Self::Blobs,
+        Self::LogIndexes,
+        Self::Facts,
+    ];
+
+    /// The tables that cannot be derived from others. The rest are indexes of blocks.
+    pub const PRIMARY: [Self; 10] = [
+        Self::Blocks,
+        Self::Accounts,
+        Self::Slots,
+        Self::Codes,
+        Self::AccountHistory,
+        Self::SlotHistory,
+        Self::Changes,
+        Self::Meta,
+        Self::LogIndexes,
+        Self::Facts,
+    ];
+
+    /// Returns the name on disk.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Blocks => "blocks",
+            Self::BlockNumbers => "block_numbers",
+            Self::Transactions => "transactions",
+            Self::Blooms => "blooms",
+            Self::Accounts => "accounts",
+            Self::Slots => "slots",
+            Self::Codes => "codes",
+            Self::AccountHistory => "account_history",
+            Self::SlotHistory => "slot_history",
+            Self::Changes => "changes",
+            Self::Meta => "meta",
+            Self::Blobs => "blobs",
+            Self::LogIndexes => "log_indexes",
+            Self::Facts => "facts",
+        }
+    }
+}
+
+/// A key and its value in a table.
+pub type Entry = (Table, Vec<u8>, Vec<u8>);
+
+/// Bounds of a scan.
+pub type KeyRange<'a> = (Bound<&'a [u8]>, Bound<&'a [u8]>);
+
+/// A callback that receives a key and its value. Returning `Break` ends the scan.
+pub type Visit<'a> = &'a mut dyn FnMut(&[u8], &[u8]) -> ControlFlow<()>;
+
+/// The direction of a scan.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Order {
+    /// Lowest key first.
+    Ascending,
+    /// Highest key first.
+    Descending,
+}
+
+/// Changes that are written together. The last change of a key counts.
+#[derive(Debug, Default)]
+pub struct Batch {
+    removals: Vec<Removal>,
+    tables: [BTreeMap<Vec<u8>, Option<Vec<u8>>>; Table::COUNT],
+}
+
+/// Names the entries of other tables that belong to an entry, by its key and value.
+pub(crate) type Dependents = fn(&[u8], &[u8]) -> Result<Vec<(Table, Vec<u8>)>, StoreError>;
+
+/// The removal of all entries of a table above a key, with their dependents.
+#[derive(Clone, Debug)]
+pub struct Removal {
+    /// The table.
+    pub table: Table,
+    /// The last key that stays.
+    pub above: Vec<u8>,
+    /// Names what is removed with an entry.
+    pub dependents: Dependents,
+}
+
+impl Removal {
+    /// The number of entries that a store removes at a time. There may be millions of them.
+    pub const STEP: usize = 1024;
+    /// The number of dependents after which a step ends.
+    pub const DEPENDENTS_MAX: usize = 1 << 16;
+}
+
+impl Batch {
+    /// Sets a key.
+    pub fn put(&mut self, table: Table, key: &[u8], value: Vec<u8>) {
+        self.tables[table as usize].insert(key.to_vec(), Some(value));
+    }
+
+    /// Removes a key if it exists.
+    pub fn delete(&mut self, table: Table, key: &[u8]) {
+        self.tables[table as usize].insert(key.to_vec(), None);
+    }
+
+    /// Removes all entries of a table above a key, before all other changes.
+    pub fn remove_above(&mut self, table: Table, above: &[u8], dependents: Dependents) {
+        self.removals.push(Removal {
+            table,
+            above: above.to_vec(),
+            dependents,
+        });
+    }
+
+    /// Returns the removals, which precede the changes.
+    pub fn removals(&self) -> &[Removal] {
+        &self.removals
+    }
+
+    /// Returns the changes of one table in the order of the keys; `None` removes a key.
+    pub fn changes(&self, table: Table) -> impl Iterator<Item = (&[u8], Option<&[u8]>)> {
+        self.tables[table as usize]
+            .iter()
+            .map(|(key, value)| (&key[..], value.as_deref()))
+    }
+}
+
+/// An ordered store of bytes, which is called from several threads at once.
+pub trait Store: Send + Sync + fmt::Debug {
+    /// Returns the value of a key.
+    fn get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError>;
+
+    /// Passes the entries of a range to `visit` until it breaks. One scan sees one consistent state of the table.
+    fn scan(
+        &self,
+        table: Table,
+        range: KeyRange<'_>,
+        order: Order,
+        visit: Visit<'_>,
+    ) -> Result<(), StoreError>;
+
+    /// Writes the whole batch or nothing. The data is durable when the call returns.
+    fn write(&self, batch: &Batch) -> Result<(), StoreError>;
+
+    /// Returns a snapshot of all tables. It costs nothing until it is read. As long as it exists, deleted and replaced
+    /// data keeps its disk space.
+    fn snapshot(&self) -> Result<Arc<dyn StoreSnapshot>, StoreError>;
+
+    /// Replaces all data by these entries. After an error or a crash nothing has changed.
+    fn replace_all(
+        &self,
+        entries: &mut dyn Iterator<Item = Result<Entry, StoreError>>,
+    ) -> Result<(), StoreError>;
+}
+
+impl dyn Store + '_ {
+    /// Passes the entries of a range to `visit`, lowest key first, until it fails.
+    pub(crate) fn each(
+        &self,
+        table: Table,
+        range: KeyRange<'_>,
+        mut visit: impl FnMut(&[u8], &[u8]) -> Result<(), StoreError>,
+    ) -> Result<(), StoreError> {
+        let mut outcome = Ok(());
+        self.scan(table, range, Order::Ascending, &mut |key, value| {
+            outcome = visit(key, value);
+            if outcome.is_ok() {
+                ControlFlow::Continue(())
+            } else {
+                ControlFlow::Break(())
+            }
+        })?;
+        outcome
+    }
+}
+
+/// A consistent view of a whole store.
+pub trait StoreSnapshot: Send + Sync + fmt::Debug {
+    /// Returns all entries, table by table, in the order of the keys.
+    fn entries(&self) -> Result<Entries, StoreError>;
+
+    /// Returns the entries of some tables.
+    fn entries_of(&self, tables: &[Table]) -> Result<Entries, StoreError> {
+        let tables = tables.to_vec();
+        let wanted = move |entry: &Result<Entry, StoreError>| match entry {
+            Ok((table, ..)) => tables.contains(table),
+            Err(_) => true,
+        };
+        Ok(Box::new(self.entries()?.filter(wanted)))
+    }
+
+    /// Returns the value of a key.
+    fn get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
+        for entry in self.entries_of(&[table])? {
+            let (_, found, value) = entry?;
+            if found == key {
+                return Ok(Some(value));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Passes the entries of a range to `visit` until it breaks.
+    fn scan(
+        &self,
+        table: Table,
+        range: KeyRange<'_>,
+        order: Order,
+        visit: Visit<'_>,
+    ) -> Result<(), StoreError>;
+}
+
+/// An iterator over the entries of a store.
+pub type Entries = Box<dyn Iterator<Item = Result<Entry, StoreError>> + Send>;

@@ -1,0 +1,182 @@
+//! `evm_snapshot` and `evm_revert`. A snapshot is a clone of what a revert restores, so both cost O(1).
+//!
+//! A revert restores blocks, state, pool, the chain's clock and the settings of the next block. It removes its own
+//! snapshot and all later ones. A revert to a removed snapshot returns `false` and changes nothing.
+//!
+//! A rollback and a reorg remove the snapshots that were taken after the block that stays. A reset and a loaded dump
+//! remove all snapshots.
+//!
+//! A revert does not change mining modes, impersonations, limits, keys and values, or the outcomes of requests. It
+//! restores the clock's *offset*, not its time: the clock then shows the time as if nothing had happened.
+
+use super::settings::Settings;
+use crate::{Head, Rejection, persistent::take_above, pool::Pool, state::State};
+use alloy::primitives::{Address, B256};
+use std::sync::Arc;
+
+/// The number of snapshots beyond which a plain `Cheat::Snapshot` removes the oldest, as old logs rely on. A leader
+/// refuses it there; `Cheat::FurtherSnapshot` removes none.
+pub const SNAPSHOTS_MAX: usize = 16_384;
+
+/// The snapshots to which a revert is possible, by id.
+#[derive(Clone, Debug)]
+pub(crate) struct Snapshots {
+    pub(crate) live: imbl::OrdMap<u64, Snapshot>,
+    pub(crate) next_id: u64,
+    /// The sum of their pools, bytes.
+    pub(crate) pool_bytes: usize,
+}
+
+impl Default for Snapshots {
+    fn default() -> Self {
+        Self::new(imbl::OrdMap::new(), 1)
+    }
+}
+
+/// The parts of a chain that a revert restores.
+#[derive(Clone, Debug)]
+pub(crate) struct Snapshot {
+    pub(crate) head: Arc<Head>,
+    pub(crate) hashes: imbl::OrdMap<u64, B256>,
+    pub(crate) state: State,
+    pub(crate) pool: Pool,
+    pub(crate) next_block: NextBlock,
+    pub(crate) version: u64,
+}
+
+/// The settings that apply to the next block only, and those that a revert restores with them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub(crate) struct NextBlock {
+    time_offset_seconds: i128,
+    timestamp: Option<u64>,
+    base_fee: Option<u64>,
+    prev_randao: Option<B256>,
+    coinbase: Address,
+}
+
+impl NextBlock {
+    pub(crate) fn of(settings: &Settings) -> Self {
+        Self {
+            time_offset_seconds: settings.time_offset_seconds,
+            timestamp: settings.next_block_timestamp,
+            base_fee: settings.next_base_fee,
+            prev_randao: settings.next_prev_randao,
+            coinbase: settings.coinbase,
+        }
+    }
+
+    pub(crate) fn restore(self, settings: &mut Settings) {
+        settings.time_offset_seconds = self.time_offset_seconds;
+        settings.next_block_timestamp = self.timestamp;
+        settings.next_base_fee = self.base_fee;
+        settings.next_prev_randao = self.prev_randao;
+        settings.coinbase = self.coinbase;
+    }
+}
+
+impl Snapshots {
+    pub(crate) fn new(live: imbl::OrdMap<u64, Snapshot>, next_id: u64) -> Self {
+        Self {
+            pool_bytes: live.values().map(|it| pool_size(&it.pool)).sum(),
+            live,
+            next_id,
+        }
+    }
+
+    /// Adds a snapshot and returns its id.
+    pub(super) fn take(&mut self, snapshot: Snapshot) -> u64 {
+        let id = self.next_id;
+        self.next_id += 1;
+        self.pool_bytes += pool_size(&snapshot.pool);
+        self.live.insert(id, snapshot);
+        id
+    }
+
+    /// Makes room for a plain `Cheat::Snapshot`.
+    pub(super) fn make_room(&mut self) {
+        if self.live.len() >= SNAPSHOTS_MAX
+            && let Some(oldest) = self.live.get_min().map(|(id, _)| *id)
+        {
+            self.remove(oldest);
+        }
+    }
+
+    /// Removes the snapshots that were taken after a version of the chain.
+    pub(crate) fn remove_after(&mut self, version: u64) {
+        // Later ids have later versions.
+        let later = self.live.iter().rev();
+        let later = later.take_while(|(_, snapshot)| snapshot.version > version);
+        for id in later.map(|(id, _)| *id).collect::<Vec<_>>() {
+            self.remove(id);
+        }
+    }
+
+    /// Removes a snapshot and all later ones, and returns it.
+    pub(crate) fn revert(&mut self, id: u64) -> Option<Snapshot> {
+        let snapshot = self.remove(id)?;
+        for (_, later) in take_above(&mut self.live, id) {
+            self.pool_bytes -= pool_size(&later.pool);
+        }
+        Some(snapshot)
+    }
+
+    fn remove(&mut self, id: u64) -> Option<Snapshot> {
+        let snapshot = self.live.remove(&id)?;
+        self.pool_bytes -= pool_size(&snapshot.pool);
+        Some(snapshot)
+    }
+}
+
+/// The memory of a transaction besides its bytes. After a restart, the snapshots do not share their transactions.
+const TRANSACTION_BYTES: usize = 1024;
+
+fn pool_size(pool: &Pool) -> usize {
+    pool.bytes() + pool.len() * TRANSACTION_BYTES
+}
+
+impl crate::Chain {
+    /// Checks that a snapshot with the current pool fits into the checkpoints.
+    pub(super) fn check_snapshot_room(&self, limit: crate::limits::Limit) -> Result<(), Rejection> {
+        if self.pool.is_empty() {
+            return Ok(());
+        }
+        let held = self.snapshots.pool_bytes;
+        Ok(limit.check(
+            held + pool_size(&self.pool),
+            "bytes of transactions that wait in snapshots",
+        )?)
+    }
+
+    /// Returns the number of snapshots to which a revert is possible.
+    pub fn snapshot_count(&self) -> usize {
+        self.snapshots.live.len()
+    }
+
+    /// Returns the snapshots to which a revert is possible: id, and number and hash of the newest block.
+    pub fn live_snapshots(&self) -> impl Iterator<Item = (u64, u64, B256)> + '_ {
+        let live = self.snapshots.live.iter();
+        live.map(|(id, snapshot)| (*id, snapshot.head.header.number, snapshot.head.hash))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::SNAPSHOTS_MAX;
+    use crate::{
+        command::{Cheat, Outcome},
+        spec::Hardfork,
+        testing::{TestNode, spec},
+    };
+
+    #[test]
+    fn no_snapshot_is_dropped_to_make_room() {
+        let mut node = TestNode::new(spec(Hardfork::LATEST));
+        for _ in 0..SNAPSHOTS_MAX {
+            node.cheat(Cheat::Snapshot);
+        }
+        assert!(node.chain.resolve_cheat(Cheat::Snapshot, 0).is_err());
+        assert!(node.chain.resolve_cheat(Cheat::FurtherSnapshot, 0).is_ok());
+        node.cheat(Cheat::FurtherSnapshot);
+        assert_eq!(node.cheat(Cheat::Revert { id: 1 }), Outcome::Flag(true));
+    }
+}

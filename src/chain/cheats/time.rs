@@ -1,0 +1,290 @@
+//! The chain's clock: real time, passed in by the caller, plus an offset.
+//!
+//! The timestamp of a block is the first of these that is set: the one that `evm_mine` or `evm_setNextBlockTimestamp`
+//! named; the parent's plus the fixed interval; the clock. It is always later than the parent's (Yellow Paper 4.4.4),
+//! so a second block within one second gets the next second. A named timestamp also moves the clock.
+//!
+//! The clock can move anywhere, also back (a negative `evm_increaseTime`). Until it has caught up, each block is one
+//! second after its parent. Blocks that follow each other within a second run ahead of the clock, which does not follow
+//! them, so nothing drifts. An increase counts from the newest block if that is ahead of the clock. Only the leader has
+//! the real time, so it writes the sum into the log entry ([`Chain::resolve_cheat`]). Until a block has used an
+//! increase, the head records it: a fixed interval and a restart from a dump do not take it back.
+//!
+//! Times go up to 2^64 - 1. An increase or a block beyond that is rejected, never truncated.
+//!
+//! `evm_revert` restores the clock's *offset*, so the clock shows the time as if nothing had happened meanwhile. A
+//! rollback and a reorg do not change the clock. A reset removes the offset. A loaded dump moves the clock forward to
+//! its newest block or its unused increase, never back.
+//!
+//! With `clock = "genesis"` in the config (anvil's `--timestamp`), the clock starts at the genesis block's time with
+//! the first log entry.
+
+#[cfg(test)]
+mod tests;
+
+use super::settings::Settings;
+use crate::{
+    Chain, Rejection,
+    command::{Cheat, Outcome},
+};
+use std::sync::Arc;
+
+/// The largest distance, in milliseconds, by which a new leader's clock may be behind the last entry and be corrected.
+/// Beyond it, one of the two clocks is wrong.
+const CLOCK_SKEW_MAX_MS: u64 = 60_000;
+
+impl Settings {
+    /// Returns the time on the chain's clock, Unix seconds; `None` after the last time that a block can have.
+    pub fn clock(&self, now_ms: u64) -> Option<u64> {
+        u64::try_from(self.unbounded_clock(now_ms).max(0)).ok()
+    }
+
+    /// Returns the clock's time without the bounds of a block's timestamp.
+    fn unbounded_clock(&self, now_ms: u64) -> i128 {
+        i128::from(now_ms / 1000).saturating_add(self.time_offset_seconds)
+    }
+}
+
+impl Chain {
+    /// Returns the real time, Unix milliseconds. It does not go back if a new leader's clock is slightly behind its
+    /// predecessor's.
+    pub fn real_time(&self, now_ms: u64) -> u64 {
+        let last = self.last_entry.created_at_ms;
+        if last.saturating_sub(now_ms) <= CLOCK_SKEW_MAX_MS {
+            now_ms.max(last)
+        } else {
+            now_ms
+        }
+    }
+
+    /// Returns the time on the chain's clock. A clock that starts with the genesis block does not advance until the
+    /// first entry.
+    fn clock(&self, now_ms: u64) -> Option<u64> {
+        if self.starts_clock() {
+            Some(self.head.header.timestamp)
+        } else {
+            self.settings.clock(self.real_time(now_ms))
+        }
+    }
+
+    /// Returns the time from which an interval counts: the newest block's if it is ahead of the clock. If blocks have a
+    /// fixed interval, only increases move it.
+    fn time(&self, now_ms: u64) -> Option<u64> {
+        let newest = self.head.header.timestamp;
+        if self.settings.block_timestamp_interval.is_some() {
+            Some(self.increased_time())
+        } else {
+            Some(self.clock(now_ms)?.max(newest))
+        }
+    }
+
+    /// Returns the newest block's time with the increases since.
+    fn increased_time(&self) -> u64 {
+        let newest = self.head.header.timestamp;
+        self.head.increased_to.unwrap_or_default().max(newest)
+    }
+
+    /// Returns the earliest time that cheats have set for the next block, if they have.
+    pub(crate) fn earliest_next_timestamp(&self) -> Option<u64> {
+        let earliest = self
+            .settings
+            .next_block_timestamp
+            .or(self.head.increased_to);
+        earliest.filter(|time| *time > self.head.header.timestamp)
+    }
+
+    /// Applies an increase of the log.
+    pub(super) fn increase_time(&mut self, seconds: i128) -> Outcome {
+        let offset = self.settings.time_offset_seconds.saturating_add(seconds);
+        self.settings.time_offset_seconds = offset;
+        let clock = self.settings.clock(self.last_entry.created_at_ms);
+        let clock = clock.unwrap_or(u64::MAX);
+        if seconds > 0 {
+            self.record_increase(clock);
+        } else {
+            self.limit_increase(clock);
+        }
+        Outcome::Seconds(offset)
+    }
+
+    /// Records that the next block is at `timestamp` or later.
+    pub(crate) fn record_increase(&mut self, timestamp: u64) {
+        let head = Arc::make_mut(&mut self.head);
+        head.increased_to = head.increased_to.max(Some(timestamp));
+    }
+
+    /// Takes back the part of an unused increase that lies after `timestamp`, to which the clock was set.
+    pub(super) fn limit_increase(&mut self, timestamp: u64) {
+        if self.head.increased_to > Some(timestamp) {
+            Arc::make_mut(&mut self.head).increased_to = Some(timestamp);
+        }
+    }
+
+    /// Returns whether the next entry starts the clock at the genesis block's time.
+    fn starts_clock(&self) -> bool {
+        self.version == 0 && self.spec.dev.clock_from_genesis
+    }
+
+    /// Starts the clock at the genesis block's time, if the next entry does so.
+    pub(crate) fn start_clock(&mut self, now_ms: u64) {
+        if self.starts_clock() {
+            let start = self.head.header.timestamp;
+            self.settings.time_offset_seconds = offset(start, now_ms);
+        }
+    }
+
+    /// Returns the timestamp of a block for calls and views. It never fails: at the end of the range it is the last
+    /// possible timestamp. Blocks are mined at [`Chain::mining_timestamp`].
+    pub fn next_timestamp(&self, now_ms: u64) -> u64 {
+        self.checked_timestamp(now_ms).unwrap_or(u64::MAX)
+    }
+
+    /// Returns the timestamp of a block that is mined now, or an error if no block can follow the newest one.
+    pub fn mining_timestamp(&self, now_ms: u64) -> Result<u64, Rejection> {
+        self.check_room(1)?;
+        self.checked_timestamp(now_ms)
+            .ok_or_else(|| self.past_end())
+    }
+
+    /// Returns the timestamp of a block `seconds` after the chain's time, or after the newest block if `from_newest`.
+    pub fn timestamp_after(
+        &self,
+        seconds: u64,
+        from_newest: bool,
+        now_ms: u64,
+    ) -> Result<u64, Rejection> {
+        self.check_room(1)?;
+        let newest = self.head.header.timestamp;
+        let start = if from_newest {
+            Some(newest)
+        } else {
+            self.time(now_ms)
+        };
+        // A block is later than its parent, even if `seconds` is 0.
+        let timestamp = start.and_then(|start| start.checked_add(seconds));
+        timestamp
+            .and_then(|timestamp| Some(timestamp.max(newest.checked_add(1)?)))
+            .ok_or_else(|| self.past_end())
+    }
+
+    fn checked_timestamp(&self, now_ms: u64) -> Option<u64> {
+        let newest = self.head.header.timestamp;
+        let settings = &self.settings;
+        let wanted = match (
+            settings.next_block_timestamp,
+            settings.block_timestamp_interval,
+        ) {
+            (Some(timestamp), _) => timestamp,
+            (None, Some(seconds)) => newest.checked_add(seconds)?.max(self.increased_time()),
+            (None, None) => self.clock(now_ms)?,
+        };
+        Some(wanted.max(newest.checked_add(1)?))
+    }
+
+    /// Checks that `blocks` more blocks can be numbered. The highest number stays unused, because readers add one to
+    /// the newest.
+    pub fn check_room(&self, blocks: u64) -> Result<(), Rejection> {
+        let number = self.head.header.number;
+        if number
+            .checked_add(blocks)
+            .is_some_and(|last| last < u64::MAX)
+        {
+            return Ok(());
+        }
+        Err(Rejection::InvalidValue(format!(
+            "block {number} cannot be followed by {blocks} more: block numbers end at {}",
+            u64::MAX - 1
+        )))
+    }
+
+    /// Returns the rejection of a block after the last possible timestamp.
+    pub fn past_end(&self) -> Rejection {
+        let newest = &self.head.header;
+        Rejection::InvalidValue(format!(
+            "the next block would be later than the last possible timestamp {}: block {} has timestamp {}; go back with `evm_revert` or `anvil_rollback`, or set an earlier time",
+            u64::MAX,
+            newest.number,
+            newest.timestamp
+        ))
+    }
+
+    /// Checks that a client may set this timestamp for the next block.
+    pub fn check_timestamp(&self, timestamp: u64) -> Result<(), Rejection> {
+        let previous = self.head.header.timestamp;
+        if timestamp > previous {
+            return Ok(());
+        }
+        Err(Rejection::TimestampInPast {
+            got: timestamp,
+            previous,
+        })
+    }
+
+    /// Checks a cheat on the leader, and replaces what depends on real time by values that are the same on every node.
+    /// Returns the cheat for the log, and its outcome if applying the cheat does not produce it.
+    pub fn resolve_cheat(
+        &self,
+        cheat: Cheat,
+        now_ms: u64,
+    ) -> Result<(Cheat, Option<Outcome>), Rejection> {
+        match cheat {
+            Cheat::IncreaseTime { seconds } => self.increased(seconds, now_ms),
+            Cheat::Snapshot if self.snapshot_count() >= crate::SNAPSHOTS_MAX => {
+                Err(Rejection::InvalidValue(
+                    "another client took a snapshot at the same time; take this one again"
+                        .to_owned(),
+                ))
+            }
+            other => self.check_cheat(&other).map(|()| (other, None)),
+        }
+    }
+
+    /// Returns an increase after which the next block is at least `seconds` later than the newest one.
+    fn increased(&self, seconds: i128, now_ms: u64) -> Result<(Cheat, Option<Outcome>), Rejection> {
+        let refuse = || {
+            Rejection::InvalidValue(format!(
+                "increasing time by {seconds} seconds leaves the range of the chain's clock, 0 to {}",
+                u64::MAX
+            ))
+        };
+        let settings = &self.settings;
+        let fixed = settings
+            .next_block_timestamp
+            .or(settings.block_timestamp_interval);
+        if seconds > 0 && fixed.is_some() {
+            // With a fixed time or interval the clock does not matter, only the next block's own timestamp.
+            let start = settings
+                .next_block_timestamp
+                .unwrap_or_else(|| self.increased_time());
+            let timestamp = u64::try_from(seconds)
+                .ok()
+                .and_then(|seconds| start.checked_add(seconds))
+                .ok_or_else(refuse)?;
+            // An increase below the interval must not make the block earlier.
+            let timestamp = timestamp.max(self.next_timestamp(now_ms));
+            let ahead = offset(timestamp, self.real_time(now_ms));
+            let cheat = Cheat::SetNextBlockTimestamp { timestamp };
+            return Ok((cheat, Some(Outcome::Seconds(ahead))));
+        }
+        let newest = i128::from(self.head.header.timestamp);
+        let clock = if self.starts_clock() {
+            newest
+        } else {
+            settings.unbounded_clock(self.real_time(now_ms))
+        };
+        let start = if seconds > 0 {
+            clock.max(newest)
+        } else {
+            clock.min(u64::MAX.into())
+        };
+        let shown = start.checked_add(seconds).ok_or_else(refuse)?;
+        u64::try_from(shown).map_err(|_| refuse())?;
+        let seconds = shown - clock;
+        Ok((Cheat::IncreaseTime { seconds }, None))
+    }
+}
+
+/// Returns the offset with which the clock shows `timestamp` at the real time `now_ms`.
+pub(crate) fn offset(timestamp: u64, now_ms: u64) -> i128 {
+    i128::from(timestamp) - i128::from(now_ms / 1000)
+}

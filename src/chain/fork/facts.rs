@@ -1,0 +1,196 @@
+//! Facts: the values of accounts, slots and block hashes at the block of a live network from which a chain forks.
+//!
+//! A fork begins with a small part of a state. Facts that an execution needs are fetched from the live network and
+//! stored in the log. So all nodes have the same facts, and no node needs the network to apply an entry again.
+//!
+//! *Invariants.* A fact never changes, and holds at every version of the fork. An unknown value is never zero. Reading
+//! it fails, or returns a guess if the caller collects [`MissingFacts`] and drops the result.
+
+use crate::state::account_info::AccountInfo;
+use alloy::primitives::{
+    Address, B256, Bytes, KECCAK256_EMPTY, U256, keccak256,
+    map::{HashMap, HashSet},
+};
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use std::{collections::BTreeSet, fmt, sync::Arc};
+
+/// The largest list of facts in bytes, which must fit into a log entry.
+pub const FACTS_BYTES_MAX: usize = 8 << 20;
+/// The number of facts that one request may fetch, however they depend on each other. A run with 30,000,000 gas reads
+/// fewer than 15,000.
+pub const REQUEST_FACTS_MAX: usize = 25_000;
+
+/// The subject of a fact.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub enum FactKey {
+    /// An account with its code.
+    Account(Address),
+    /// A storage slot of an account.
+    Slot(Address, U256),
+    /// The hash of the fork block or of an earlier one.
+    BlockHash(u64),
+}
+
+impl fmt::Display for FactKey {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Account(address) => write!(f, "account {address}"),
+            Self::Slot(address, slot) => write!(f, "slot {slot:#x} of {address}"),
+            Self::BlockHash(number) => write!(f, "the hash of block {number}"),
+        }
+    }
+}
+
+/// Lists keys for a message: the first ones, and how many others there are.
+pub(crate) fn list(keys: &[FactKey]) -> String {
+    const SHOWN: usize = 3;
+    let shown: Vec<_> = keys.iter().take(SHOWN).map(ToString::to_string).collect();
+    let shown = shown.join(", ");
+    match keys.len().saturating_sub(SHOWN) {
+        0 => shown,
+        others => format!("{shown} and {others} more"),
+    }
+}
+
+/// Begins a message about facts that cannot be read.
+pub(crate) fn unread(keys: &[FactKey]) -> String {
+    if keys.is_empty() {
+        return String::new();
+    }
+    format!("cannot read {} of the forked block: ", list(keys))
+}
+
+/// Values at the fork block.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Facts {
+    /// The fork block's hash.
+    pub block: B256,
+    /// Accounts; `None` for those that do not exist.
+    pub accounts: Vec<(Address, Option<AccountInfo>)>,
+    /// The code of each account that has one.
+    pub codes: Vec<Bytes>,
+    /// Storage slots: the account, the slot, and its value.
+    pub slots: Vec<(Address, U256, U256)>,
+    /// Hashes of blocks, by number.
+    pub block_hashes: Vec<(u64, B256)>,
+}
+
+/// A list of facts that cannot be used.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum BadFacts {
+    /// They are those of another block.
+    #[error("the values are those of block {0}, from which this chain does not fork")]
+    OtherBlock(B256),
+    /// A contract has no code.
+    #[error("the code of {0} is missing")]
+    NoCode(Address),
+    /// The facts are too large for a log entry.
+    #[error("the values have {0} bytes, at most {FACTS_BYTES_MAX} fit into an entry of the log")]
+    TooLarge(usize),
+}
+
+impl Facts {
+    /// Returns the approximate size in bytes.
+    pub fn size(&self) -> usize {
+        let codes: usize = self.codes.iter().map(|code| code.len()).sum();
+        codes + self.accounts.len() * 92 + self.slots.len() * 84 + self.block_hashes.len() * 40
+    }
+
+    /// Returns whether there are none.
+    pub fn is_empty(&self) -> bool {
+        self.accounts.is_empty() && self.slots.is_empty() && self.block_hashes.is_empty()
+    }
+
+    /// Adds the facts of another list.
+    pub fn extend(&mut self, other: Self) {
+        self.accounts.extend(other.accounts);
+        self.codes.extend(other.codes);
+        self.slots.extend(other.slots);
+        self.block_hashes.extend(other.block_hashes);
+    }
+
+    /// Divides the list into parts of at most `limit` bytes, or of a single account.
+    pub fn split(self, limit: usize) -> Vec<Self> {
+        if self.size() <= limit {
+            return vec![self];
+        }
+        let part = || Self {
+            block: self.block,
+            ..Self::default()
+        };
+        let codes: HashMap<B256, Bytes> = self
+            .codes
+            .into_iter()
+            .map(|it| (keccak256(&it), it))
+            .collect();
+        let mut parts = vec![part()];
+        let mut add = |fact: Self| match parts.last_mut() {
+            Some(last) if last.size() + fact.size() <= limit => last.extend(fact),
+            _ => parts.push(fact),
+        };
+        for (address, info) in self.accounts {
+            let code = info.and_then(|info| codes.get(&info.code_hash));
+            add(Self {
+                accounts: vec![(address, info)],
+                codes: code.cloned().into_iter().collect(),
+                ..part()
+            });
+        }
+        for slot in self.slots {
+            add(Self {
+                slots: vec![slot],
+                ..part()
+            });
+        }
+        for hash in self.block_hashes {
+            add(Self {
+                block_hashes: vec![hash],
+                ..part()
+            });
+        }
+        parts
+    }
+
+    /// Checks that each contract comes with its code.
+    pub(crate) fn check(&self) -> Result<(), BadFacts> {
+        if self.size() > FACTS_BYTES_MAX {
+            return Err(BadFacts::TooLarge(self.size()));
+        }
+        let codes: HashSet<B256> = self.codes.iter().map(keccak256).collect();
+        let lacks_code = |(_, info): &&(Address, Option<AccountInfo>)| {
+            info.is_some_and(|info| {
+                info.code_hash != KECCAK256_EMPTY && !codes.contains(&info.code_hash)
+            })
+        };
+        match self.accounts.iter().find(lacks_code) {
+            Some((address, _)) => Err(BadFacts::NoCode(*address)),
+            None => Ok(()),
+        }
+    }
+}
+
+/// The facts that a run asked for and that are not known. The run got a guess for each, so its result must be dropped
+/// if there are any.
+#[derive(Clone, Debug, Default)]
+pub struct MissingFacts(Arc<Mutex<BTreeSet<FactKey>>>);
+
+impl MissingFacts {
+    /// Adds a key.
+    pub(crate) fn add(&self, key: FactKey) {
+        self.0.lock().insert(key);
+    }
+
+    /// Returns whether nothing was missing.
+    pub fn is_empty(&self) -> bool {
+        self.0.lock().is_empty()
+    }
+
+    /// Takes the keys out.
+    pub fn take(&self) -> Vec<FactKey> {
+        std::mem::take(&mut *self.0.lock()).into_iter().collect()
+    }
+}
+
+#[cfg(test)]
+mod tests;

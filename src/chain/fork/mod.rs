@@ -1,0 +1,323 @@
+//! Forks of live networks (`--fork-url`, `anvil_reset` with `forking`): one log entry replaces the whole chain by a
+//! block of the live network, with what is known of its state.
+//!
+//! The chain continues from that block with the rules that were active there. Its accounts are those of the live
+//! network, with these exceptions: dev accounts get their balance, and those whose keys are public lose a delegation
+//! (EIP-7702), which sweepers left there.
+//!
+//! *Invariant.* The entry holds all that an empty block needs, so that mining alone never needs the network.
+
+pub mod facts;
+mod live;
+mod network;
+mod replay;
+#[cfg(test)]
+mod tests;
+
+use crate::{
+    Chain, Head,
+    archive::{RevertPoint, StateChanges},
+    block::{BlockRecord, RecentAncestors},
+    cheats::{rewind::HASHES, settings::Settings, snapshot::Snapshots, time::offset},
+    command::{ForkBase, ForkPoint},
+    pool::Pool,
+    spec::ChainSpec,
+    state::{AccountInfo, State, StateError, StateOverlay, StateRead as _},
+};
+use alloy::{
+    eips::{eip2935::HISTORY_STORAGE_ADDRESS, eip4788::BEACON_ROOTS_ADDRESS, eip7002, eip7251},
+    primitives::{Address, B256, Bytes, KECCAK256_EMPTY, U256, address, keccak256, map::HashMap},
+};
+use facts::{BadFacts, FactKey, Facts, MissingFacts};
+use serde::{Deserialize, Serialize};
+use std::{collections::BTreeSet, sync::Arc};
+
+pub use live::{ForkChoices, LiveAnswers, LiveError};
+pub use network::{RulesSource, hardfork_at};
+
+/// The fork that a chain is.
+#[derive(Clone, Debug)]
+pub struct Fork {
+    /// The start of the fork.
+    pub base: Arc<ForkBase>,
+    /// The rules of the config, to which a reset goes back.
+    configured: Arc<ChainSpec>,
+}
+
+impl Fork {
+    pub(super) fn new(base: Arc<ForkBase>, configured: Arc<ChainSpec>) -> Self {
+        Self { base, configured }
+    }
+
+    /// Returns the block from which the chain forks.
+    pub fn point(&self) -> ForkPoint {
+        self.base.point()
+    }
+}
+
+/// The dev accounts that have code on the live network.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct DevAccountsOnFork {
+    /// Accounts whose delegation (EIP-7702) the fork has removed.
+    pub undelegated: Vec<Address>,
+    /// Accounts that are contracts, which cannot send transactions (EIP-3607).
+    pub contracts: Vec<Address>,
+}
+
+/// A fork with all that it has read, to begin it again without the network. As JSON it is a file for users.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct ForkRecord {
+    /// The start of the fork.
+    pub base: ForkBase,
+    /// Later facts, in lists that fit into log entries.
+    #[serde(rename = "learned")]
+    pub added: Vec<Facts>,
+}
+
+/// The first accounts of anvil's, Hardhat's and ganache's mnemonics. Their keys are public.
+const PUBLIC_ACCOUNTS: [Address; 2] = [
+    address!("f39fd6e51aad88f6f4ce6ab8827279cfffb92266"),
+    address!("90f8bf6a479f320ead074411a4b0e7944ea8c9c1"),
+];
+/// The first bytes of a delegation's code (EIP-7702).
+const DELEGATION: [u8; 3] = [0xef, 0x01, 0x00];
+
+impl Fork {
+    /// Returns what became of the dev accounts, some of which have code on the live network.
+    pub fn dev_accounts(&self) -> DevAccountsOnFork {
+        let spec = &self.configured;
+        let loses_delegation = !self.base.keeps_delegations && has_public_keys(spec);
+        let codes = self.base.facts.codes.iter();
+        let codes: HashMap<B256, &Bytes> = codes.map(|code| (keccak256(code), code)).collect();
+        let mut found = DevAccountsOnFork::default();
+        for (address, info) in &self.base.facts.accounts {
+            let code = info.and_then(|info| codes.get(&info.code_hash));
+            let is_dev = spec.accounts.iter().any(|it| it.address == *address);
+            match code.filter(|_| is_dev) {
+                Some(code) if !is_delegation(code) => found.contracts.push(*address),
+                Some(_) if loses_delegation => found.undelegated.push(*address),
+                _ => {}
+            }
+        }
+        found
+    }
+}
+
+impl Chain {
+    /// Returns the live network's block from which the chain forks, if it does.
+    pub fn fork(&self) -> Option<&Arc<Fork>> {
+        self.fork.as_ref()
+    }
+
+    /// Returns the fork with all that it has read, if the chain is one.
+    pub fn fork_record(&self) -> Option<ForkRecord> {
+        let base = (*self.fork.as_ref()?.base).clone();
+        // The first list is the base's own.
+        let added = self.state.facts().skip(1);
+        Some(ForkRecord {
+            base,
+            added: added.map(|(_, facts)| (*facts).clone()).collect(),
+        })
+    }
+
+    /// Returns the rules of the config, which are not those of a fork.
+    pub fn configured_spec(&self) -> &Arc<ChainSpec> {
+        self.fork
+            .as_ref()
+            .map_or(&self.spec, |fork| &fork.configured)
+    }
+
+    /// Returns the same chain for a run that collects unknown facts. If `missing` is not empty afterwards, the run used
+    /// guesses, and its result must be dropped.
+    #[must_use]
+    pub fn collecting(&self, missing: &MissingFacts) -> Self {
+        Self {
+            state: self.state.collecting(missing),
+            ..self.clone()
+        }
+    }
+
+    /// Returns the result of BLOCKHASH for one of the 256 blocks before the next one.
+    pub fn ancestor_hash(&self, number: u64) -> Result<B256, StateError> {
+        let known = self.recent_hash(number);
+        let next = self.head.header.number.saturating_add(1);
+        let is_before = |fork: &Arc<Fork>| number < fork.base.header.number;
+        if known == B256::ZERO
+            && number.saturating_add(HASHES) >= next
+            && self.fork.as_ref().is_some_and(is_before)
+        {
+            return self.state.block_hash(number);
+        }
+        Ok(known)
+    }
+
+    /// Returns the parent's beacon root of the next block (EIP-4788). There is no beacon chain. On a fork the root is
+    /// not zero, because a written zero would look like an unknown slot.
+    pub(super) fn beacon_root(&self) -> B256 {
+        match self.fork {
+            Some(_) => keccak256(self.head.hash),
+            None => B256::ZERO,
+        }
+    }
+
+    /// Returns the base fee that the user has chosen for a fork, if its first own block is the next one.
+    pub(super) fn first_base_fee(&self) -> Option<u64> {
+        let base = &self.fork.as_ref()?.base;
+        let last_live = base.header.number + u64::from(base.replay.is_some());
+        let chosen = base.network.as_ref()?.base_fee;
+        chosen.filter(|_| self.head.header.number == last_live)
+    }
+
+    /// Returns the facts that a fork of this chain needs from the start.
+    pub fn first_facts(&self) -> Vec<FactKey> {
+        /// Slots that the system calls after the transactions read (EIP-7002, EIP-7251).
+        const QUEUE_SLOTS: u64 = 4;
+        let spec = self.configured_spec();
+        let mut keys = BTreeSet::new();
+        let funded = spec.genesis.alloc.keys().copied();
+        keys.extend(funded.map(FactKey::Account));
+        keys.insert(FactKey::Account(spec.genesis.coinbase));
+        // The contracts that system calls before the transactions write (EIP-2935, EIP-4788).
+        for ring in [HISTORY_STORAGE_ADDRESS, BEACON_ROOTS_ADDRESS] {
+            keys.insert(FactKey::Account(ring));
+        }
+        for queue in [
+            eip7002::WITHDRAWAL_REQUEST_PREDEPLOY_ADDRESS,
+            eip7251::CONSOLIDATION_REQUEST_PREDEPLOY_ADDRESS,
+        ] {
+            keys.insert(FactKey::Account(queue));
+            keys.extend((0..QUEUE_SLOTS).map(|slot| FactKey::Slot(queue, U256::from(slot))));
+        }
+        keys.into_iter().collect()
+    }
+
+    /// Returns the facts that the first block after `base` still lacks.
+    pub fn missing_of(&self, base: &Arc<ForkBase>) -> Vec<FactKey> {
+        let mut next = self.clone();
+        next.version += 1;
+        next.fork_from(base, 0, &mut StateChanges::default());
+        let timestamp = next.head.header.timestamp.saturating_add(1);
+        match next.build_block(&Pool::default(), timestamp) {
+            Err(crate::evm::execute::ExecutionError::MissingFacts(keys)) => keys,
+            _ => Vec::new(),
+        }
+    }
+
+    /// Checks facts on the leader before they are proposed.
+    pub fn check_facts(&self, facts: &Facts) -> Result<(), BadFacts> {
+        let hash = self.fork.as_ref().map(|fork| fork.base.hash);
+        if hash != Some(facts.block) {
+            return Err(BadFacts::OtherBlock(facts.block));
+        }
+        facts.check()
+    }
+
+    /// Adds facts. `self.version` is already incremented.
+    pub(super) fn add_facts(&mut self, facts: &Arc<Facts>, changes: &mut StateChanges) {
+        if self.check_facts(facts).is_ok() {
+            self.state.add_facts(self.version, facts);
+            changes.facts.push((self.version, Arc::clone(facts)));
+        }
+    }
+
+    /// Replaces the chain by a fork of a live network. `self.version` is already incremented.
+    pub(super) fn fork_from(
+        &mut self,
+        base: &Arc<ForkBase>,
+        proposed_at_ms: u64,
+        changes: &mut StateChanges,
+    ) {
+        let configured = Arc::clone(self.configured_spec());
+        let (fresh, _) = Self::genesis(Arc::clone(&configured));
+        changes.revert = Some(RevertPoint {
+            block_number: fresh.head.header.number,
+            version: 0,
+        });
+        // The keys of an earlier fork leave the state, too.
+        changes.facts.extend(self.state.facts());
+        let mut emptied = StateOverlay::new(fresh.state.clone());
+        for (address, _) in fresh.state.accounts() {
+            emptied.remove_account(address);
+        }
+        changes.diffs.push((self.version, emptied.finish().1));
+        let mut state = State::forked(&fresh.state);
+        state.add_facts(self.version, &base.facts);
+        changes.facts.push((self.version, Arc::clone(&base.facts)));
+        self.version += 1;
+        let (state, diff) = with_dev_accounts(state, &configured, base.keeps_delegations);
+        changes.diffs.push((self.version, diff));
+        let header = &base.header;
+        let block = BlockRecord::without_transactions(header.clone(), base.hash, self.version);
+        changes.blocks.push(Arc::new(block));
+        let spec = Arc::new(base.rules(&configured));
+        let mut settings = Settings::new(&spec);
+        settings.time_offset_seconds = offset(header.timestamp, proposed_at_ms);
+        let parent = header.number.checked_sub(1);
+        let parent = parent.map(|number| (number, header.parent_hash));
+        *self = Self {
+            head: Arc::new(Head {
+                header: header.clone(),
+                hash: base.hash,
+                total_difficulty: header.difficulty,
+                ancestors: RecentAncestors::default().with(base.hash, header, &[]),
+                built_at_ms: 0,
+                increased_to: None,
+            }),
+            hashes: parent
+                .into_iter()
+                .chain([(header.number, base.hash)])
+                .collect(),
+            state,
+            pool: Pool::default().with_price_bump(spec.dev.price_bump_percent),
+            settings,
+            snapshots: Snapshots {
+                next_id: self.snapshots.next_id,
+                ..Snapshots::default()
+            },
+            fork: Some(Arc::new(Fork::new(Arc::clone(base), configured))),
+            spec,
+            ..self.clone()
+        };
+    }
+}
+
+/// Gives the config's accounts their balance. An account with a public key loses its delegation.
+fn with_dev_accounts(
+    state: State,
+    spec: &ChainSpec,
+    keeps_delegations: bool,
+) -> (State, crate::state::StateDiff) {
+    let loses_delegation = !keeps_delegations && has_public_keys(spec);
+    let mut overlay = StateOverlay::new(state);
+    for (address, account) in &spec.genesis.alloc {
+        let Ok(known) = overlay.account(*address) else {
+            continue;
+        };
+        let mut info: AccountInfo = known.unwrap_or_default();
+        info.balance = account.balance;
+        let code = overlay.code(info.code_hash);
+        if loses_delegation && code.is_ok_and(|code| is_delegation(&code.original_bytes())) {
+            info.code_hash = KECCAK256_EMPTY;
+        }
+        if info != AccountInfo::default() {
+            overlay.set_account(*address, info);
+        }
+    }
+    overlay.finish()
+}
+
+/// Returns whether the keys of the dev accounts are published ones. Rules that were read from a file list no accounts,
+/// so the funded ones stand for them.
+fn has_public_keys(spec: &ChainSpec) -> bool {
+    if spec.accounts.is_empty() {
+        let funded = &spec.genesis.alloc;
+        return PUBLIC_ACCOUNTS.iter().any(|it| funded.contains_key(it));
+    }
+    let mut accounts = spec.accounts.iter();
+    accounts.any(|account| PUBLIC_ACCOUNTS.contains(&account.address))
+}
+
+/// Returns whether a code is a delegation (EIP-7702).
+fn is_delegation(code: &[u8]) -> bool {
+    code.starts_with(&DELEGATION)
+}

@@ -1,0 +1,397 @@
+//! Encodes a chain without its state and blocks, which the archive stores.
+
+use super::{
+    kv::KvEntry,
+    session::{Session, Sessions},
+    startup::Startup,
+    tokens::Tokens,
+};
+use crate::{
+    Chain, Fork, ForkBase, Head,
+    archive::{Archive, Checkpoint, store::StoreError},
+    block::RecentAncestors,
+    cheats::{
+        finality::Finality,
+        settings::Settings,
+        snapshot::{NextBlock, Snapshot, Snapshots},
+    },
+    command::EntryInfo,
+    pool::Pool,
+    spec::ChainSpec,
+    state::State,
+};
+use alloy::{
+    consensus::Header,
+    primitives::{Address, B256, Bytes, U256},
+};
+use alloy_rlp::Decodable;
+use praline_types::{
+    RequestId,
+    failpoint::{self, Failpoint},
+};
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+
+const FORMAT: u8 = 3;
+/// The format of a fork: the same, with the block from which it forks behind it.
+const FORK_FORMAT: u8 = 4;
+
+/// A stored chain that cannot be used.
+#[derive(Debug, thiserror::Error)]
+pub enum CheckpointError {
+    /// The bytes are damaged.
+    #[error(
+        "the stored chain cannot be read ({0}). If a majority of the other members runs, remove this node's data folder \
+         and restart the node, which then syncs from them. Otherwise keep the folder and restore a backup"
+    )]
+    Malformed(String),
+    /// Another version of the program wrote the checkpoint.
+    #[error(
+        "the stored chain has format {0}, this version of praline reads format {FORMAT}; use the version that wrote it"
+    )]
+    Format(u8),
+    /// The stored chain has another genesis block than the config.
+    #[error(
+        "the data folder holds a chain with genesis {stored}, but the config makes genesis {configured}; use another data folder or the config it was made with"
+    )]
+    OtherChain {
+        /// The stored chain's genesis hash.
+        stored: B256,
+        /// The configured chain's genesis hash.
+        configured: B256,
+    },
+    /// The archive failed.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+}
+
+#[derive(Serialize, Deserialize)]
+struct WireChain {
+    genesis: B256,
+    head: WireHead,
+    hashes: Vec<(u64, B256)>,
+    pool: Bytes,
+    settings: Settings,
+    snapshots: Vec<(u64, WireSnapshot)>,
+    next_snapshot: u64,
+    sessions: Vec<(RequestId, Session)>,
+    kv_entries: Vec<(String, KvEntry)>,
+    version: u64,
+    position: B256,
+    last_entry: EntryInfo,
+    /// A part of the [`Trailer`].
+    #[serde(skip)]
+    startup: Startup,
+    /// Stored behind the [`Trailer`], if there are any.
+    #[serde(skip)]
+    tokens: Tokens,
+}
+
+impl WireChain {
+    /// Returns the chain's head and those of its snapshots.
+    fn heads(&self) -> impl Iterator<Item = &WireHead> {
+        let of_snapshots = self.snapshots.iter().map(|(_, one)| &one.head);
+        std::iter::once(&self.head).chain(of_snapshots)
+    }
+
+    fn heads_mut(&mut self) -> impl Iterator<Item = &mut WireHead> {
+        let of_snapshots = self.snapshots.iter_mut().map(|(_, one)| &mut one.head);
+        std::iter::once(&mut self.head).chain(of_snapshots)
+    }
+}
+
+/// The last part of a checkpoint since version 0.2.0. Members of earlier versions ignore it in a snapshot.
+#[derive(Serialize, Deserialize)]
+struct Trailer {
+    hashes: Vec<Option<HeadHashes>>,
+    startup: Startup,
+    listed: Vec<Address>,
+    finality: Finality,
+}
+
+/// The hashes of a head and of its ancestors, which a header does not always give.
+#[derive(Clone, Serialize, Deserialize)]
+struct HeadHashes {
+    own: B256,
+    ancestors: Vec<B256>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct WireHead {
+    header: Bytes,
+    total_difficulty: U256,
+    ancestors: RecentAncestors,
+    built_at_ms: u64,
+    /// Stored behind all other parts, where older versions do not read.
+    #[serde(skip)]
+    increased_to: Option<u64>,
+    /// A part of the [`Trailer`].
+    #[serde(skip)]
+    hashes: Option<HeadHashes>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct WireSnapshot {
+    head: WireHead,
+    hashes: Vec<(u64, B256)>,
+    pool: Bytes,
+    next_block: NextBlock,
+    version: u64,
+}
+
+impl Checkpoint for Chain {
+    fn encode(&self) -> Vec<u8> {
+        let wire = WireChain {
+            genesis: self.genesis_hash,
+            head: wire_head(&self.head),
+            hashes: hashes(&self.hashes),
+            pool: self.pool.encode().into(),
+            settings: self.settings.clone(),
+            snapshots: self
+                .snapshots
+                .live
+                .iter()
+                .map(|(id, one)| (*id, wire(one)))
+                .collect(),
+            next_snapshot: self.snapshots.next_id,
+            sessions: if failpoint::is_enabled(Failpoint::CheckpointWithoutRequests) {
+                Vec::new()
+            } else {
+                self.sessions.to_list()
+            },
+            kv_entries: self
+                .kv_entries
+                .iter()
+                .map(|(key, entry)| (key.clone(), entry.clone()))
+                .collect(),
+            version: self.version,
+            position: self.position,
+            last_entry: self.last_entry,
+            startup: self.startup,
+            tokens: self.tokens.clone(),
+        };
+        // Writing into memory cannot fail. An empty checkpoint would be rejected at the next start.
+        encode(&wire, self.fork.as_ref().map(|fork| &fork.base)).unwrap_or_default()
+    }
+}
+
+/// The parts of a checkpoint that identify its chain.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CheckpointSummary {
+    /// The hash of the first block.
+    pub genesis: B256,
+    /// The newest block.
+    pub head: Head,
+    /// The chain's version: the number of its changes.
+    pub version: u64,
+    /// The number of the live network's block from which the chain forks, if it does.
+    pub fork_number: Option<u64>,
+}
+
+impl CheckpointSummary {
+    /// Decodes the summary of a checkpoint.
+    pub fn read(checkpoint: &[u8]) -> Result<Self, CheckpointError> {
+        let (wire, fork) = decode(checkpoint)?;
+        Ok(Self {
+            genesis: wire.genesis,
+            head: (*head(&wire.head, fork.as_deref())?).clone(),
+            version: wire.version,
+            fork_number: fork.map(|base| base.header.number),
+        })
+    }
+}
+
+/// Returns the checkpoint with encrypted private keys, for a backup.
+pub fn without_plain_keys(checkpoint: &[u8]) -> Result<Vec<u8>, CheckpointError> {
+    let (mut wire, fork) = decode(checkpoint)?;
+    wire.settings.keyring = wire.settings.keyring.encrypted();
+    encode(&wire, fork.as_ref()).map_err(malformed)
+}
+
+impl Sessions {
+    /// Decodes the sessions of a checkpoint.
+    pub fn read(checkpoint: &[u8]) -> Result<Self, CheckpointError> {
+        Ok(Self::from_list(decode(checkpoint)?.0.sessions))
+    }
+}
+
+fn encode(wire: &WireChain, fork: Option<&Arc<ForkBase>>) -> Result<Vec<u8>, postcard::Error> {
+    let bytes = match fork {
+        None => postcard::to_extend(wire, vec![FORMAT])?,
+        Some(base) => postcard::to_extend(base, postcard::to_extend(wire, vec![FORK_FORMAT])?)?,
+    };
+    let increases: Vec<_> = wire.heads().map(|head| head.increased_to).collect();
+    let trailer = Trailer {
+        hashes: wire.heads().map(|head| head.hashes.clone()).collect(),
+        startup: wire.startup,
+        listed: wire.settings.listed.iter().copied().collect(),
+        finality: wire.settings.finality,
+    };
+    let bytes = postcard::to_extend(&(increases, trailer), bytes)?;
+    if wire.tokens.is_empty() {
+        return Ok(bytes);
+    }
+    postcard::to_extend(&wire.tokens, bytes)
+}
+
+fn decode(checkpoint: &[u8]) -> Result<(WireChain, Option<Arc<ForkBase>>), CheckpointError> {
+    let (format, rest) = checkpoint
+        .split_first()
+        .ok_or_else(|| malformed("the checkpoint is empty"))?;
+    if ![FORMAT, FORK_FORMAT].contains(format) {
+        return Err(CheckpointError::Format(*format));
+    }
+    let (mut wire, rest) = postcard::take_from_bytes::<WireChain>(rest).map_err(malformed)?;
+    let (fork, rest) = if *format == FORK_FORMAT {
+        let (base, rest) = postcard::take_from_bytes(rest).map_err(malformed)?;
+        (Some(base), rest)
+    } else {
+        (None, rest)
+    };
+    if rest.is_empty() {
+        return Ok((wire, fork));
+    }
+    let (increases, rest): (Vec<_>, _) = postcard::take_from_bytes(rest).map_err(malformed)?;
+    for (head, increased_to) in wire.heads_mut().zip(increases) {
+        head.increased_to = increased_to;
+    }
+    if !rest.is_empty() {
+        let (trailer, rest): (Trailer, _) = postcard::take_from_bytes(rest).map_err(malformed)?;
+        if !rest.is_empty() {
+            wire.tokens = postcard::from_bytes(rest).map_err(malformed)?;
+        }
+        for (head, hashes) in wire.heads_mut().zip(trailer.hashes) {
+            head.hashes = hashes;
+        }
+        wire.startup = trailer.startup;
+        wire.settings.listed = trailer.listed.into_iter().collect();
+        wire.settings.finality = trailer.finality;
+    }
+    Ok((wire, fork))
+}
+
+impl Chain {
+    /// Restores a chain from its checkpoint. `state` is the state that was stored with it in `archive`.
+    pub fn restore(
+        spec: Arc<ChainSpec>,
+        checkpoint: &[u8],
+        state: State,
+        archive: &Archive,
+    ) -> Result<Self, CheckpointError> {
+        let (wire, base) = decode(checkpoint)?;
+        let configured = crate::spec::genesis::genesis(&spec).0.hash;
+        if wire.genesis != configured {
+            return Err(CheckpointError::OtherChain {
+                stored: wire.genesis,
+                configured,
+            });
+        }
+        let percent = spec.dev.price_bump_percent;
+        let origin = (archive, base.as_deref());
+        let live = snapshots(wire.snapshots, &state, wire.version, origin, percent)?;
+        Ok(Self {
+            genesis_hash: configured,
+            head: head(&wire.head, base.as_deref())?,
+            hashes: wire.hashes.into_iter().collect(),
+            pool: pool(&wire.pool, &state, percent)?,
+            state,
+            settings: wire.settings,
+            snapshots: Snapshots::new(live, wire.next_snapshot),
+            sessions: Sessions::from_list(wire.sessions),
+            tokens: wire.tokens,
+            kv_entries: wire.kv_entries.into_iter().collect(),
+            version: wire.version,
+            position: wire.position,
+            last_entry: wire.last_entry,
+            startup: wire.startup,
+            spec: base
+                .as_ref()
+                .map_or_else(|| Arc::clone(&spec), |base| Arc::new(base.rules(&spec))),
+            fork: base.map(|base| Arc::new(Fork::new(base, spec))),
+        })
+    }
+}
+
+/// Restores the states of the snapshots from the newest to the oldest, so that they share their common parts.
+fn snapshots(
+    list: Vec<(u64, WireSnapshot)>,
+    state: &State,
+    version: u64,
+    (archive, fork): (&Archive, Option<&ForkBase>),
+    price_bump_percent: u64,
+) -> Result<imbl::OrdMap<u64, Snapshot>, CheckpointError> {
+    let mut live = imbl::OrdMap::new();
+    let (mut state, mut version) = (state.clone(), version);
+    for (id, wire) in list.into_iter().rev() {
+        state = archive.rewind_unchecked(&state, version, wire.version)?;
+        version = wire.version;
+        let snapshot = Snapshot {
+            head: head(&wire.head, fork)?,
+            hashes: wire.hashes.into_iter().collect(),
+            state: state.clone(),
+            pool: pool(&wire.pool, &state, price_bump_percent)?,
+            next_block: wire.next_block,
+            version,
+        };
+        live.insert(id, snapshot);
+    }
+    Ok(live)
+}
+
+fn pool(bytes: &[u8], state: &State, price_bump_percent: u64) -> Result<Pool, CheckpointError> {
+    let mut pool = Pool::decode(bytes).map_err(malformed)?;
+    pool.follow_all(state);
+    Ok(pool.with_price_bump(price_bump_percent))
+}
+
+fn wire(snapshot: &Snapshot) -> WireSnapshot {
+    WireSnapshot {
+        head: wire_head(&snapshot.head),
+        hashes: hashes(&snapshot.hashes),
+        pool: snapshot.pool.encode().into(),
+        next_block: snapshot.next_block,
+        version: snapshot.version,
+    }
+}
+
+fn hashes(map: &imbl::OrdMap<u64, B256>) -> Vec<(u64, B256)> {
+    map.iter().map(|(number, hash)| (*number, *hash)).collect()
+}
+
+fn wire_head(head: &Head) -> WireHead {
+    WireHead {
+        header: alloy_rlp::encode(&head.header).into(),
+        total_difficulty: head.total_difficulty,
+        ancestors: head.ancestors.clone(),
+        built_at_ms: head.built_at_ms,
+        increased_to: head.increased_to,
+        hashes: Some(HeadHashes {
+            own: head.hash,
+            ancestors: head.ancestors.hashes(),
+        }),
+    }
+}
+
+fn head(wire: &WireHead, fork: Option<&ForkBase>) -> Result<Arc<Head>, CheckpointError> {
+    let header = Header::decode(&mut &wire.header[..]).map_err(malformed)?;
+    let (hash, ancestors) = if let Some(hashes) = &wire.hashes {
+        (hashes.own, wire.ancestors.with_hashes(&hashes.ancestors))
+    } else {
+        // Other networks may hash their headers differently.
+        let fork = fork.filter(|fork| fork.header == header);
+        let hash = fork.map_or_else(|| header.hash_slow(), |fork| fork.hash);
+        (hash, wire.ancestors.clone())
+    };
+    Ok(Arc::new(Head {
+        hash,
+        header,
+        total_difficulty: wire.total_difficulty,
+        ancestors,
+        built_at_ms: wire.built_at_ms,
+        increased_to: wire.increased_to,
+    }))
+}
+
+fn malformed(error: impl std::fmt::Display) -> CheckpointError {
+    CheckpointError::Malformed(error.to_string())
+}

@@ -1,0 +1,64 @@
+//! Keys and values that clients write through the log (`cluster_push`).
+
+use crate::command::EntryInfo;
+use serde::{Deserialize, Serialize};
+
+/// The number of keys that a chain holds at most. A write of one more is refused.
+pub const KV_ENTRIES_MAX: usize = 65_536;
+/// The largest sum of key and value, in bytes.
+pub const KV_ENTRY_BYTES_MAX: usize = 1 << 20;
+
+/// The largest sum of all keys and values, in bytes. Each checkpoint has all of them.
+pub const KV_BYTES_MAX: usize = 128 << 20;
+
+/// The values of a chain, by key.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct KvEntries {
+    entries: imbl::OrdMap<String, KvEntry>,
+    /// The sum of all keys and values.
+    bytes: usize,
+}
+
+impl KvEntries {
+    pub(crate) fn get(&self, key: &str) -> Option<&KvEntry> {
+        self.entries.get(key)
+    }
+
+    pub(crate) fn insert(&mut self, key: String, entry: KvEntry) {
+        let size = key.len() + entry.value.len();
+        let old = self.get(&key).map(|old| key.len() + old.value.len());
+        self.bytes = self.bytes + size - old.unwrap_or_default();
+        self.entries.insert(key, entry);
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.entries.len()
+    }
+
+    pub(crate) fn bytes(&self) -> usize {
+        self.bytes
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (&String, &KvEntry)> {
+        self.entries.iter()
+    }
+}
+
+impl FromIterator<(String, KvEntry)> for KvEntries {
+    fn from_iter<I: IntoIterator<Item = (String, KvEntry)>>(entries: I) -> Self {
+        let mut all = Self::default();
+        for (key, entry) in entries {
+            all.insert(key, entry);
+        }
+        all
+    }
+}
+
+/// A value and the log entry that wrote it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KvEntry {
+    /// The value, JSON text.
+    pub value: String,
+    /// The log entry that wrote it.
+    pub entry: EntryInfo,
+}

@@ -1,0 +1,11 @@
+//! The chain as a replicated state machine: applying entries, checkpoints, and the records that the log keeps beside
+//! the blocks.
+
+pub(crate) mod apply;
+pub(crate) mod checkpoint;
+pub(crate) mod divergence;
+pub mod kv;
+pub(crate) mod positions;
+pub mod session;
+pub mod startup;
+pub mod tokens;

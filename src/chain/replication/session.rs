@@ -1,0 +1,115 @@
+//! Outcomes of clients' requests, which make a retried request take effect once.
+//!
+//! They are a part of the replicated chain. Only the newest [`SESSIONS_MAX`] are kept. A retry may come later than that,
+//! from a node that was paused or cut off, so it names an [`Anchor`].
+
+use crate::command::Outcome;
+use praline_types::RequestId;
+use serde::{Deserialize, Serialize};
+
+/// The number of requests whose outcomes are kept.
+pub const SESSIONS_MAX: usize = 65_536;
+
+/// The outcome of one request.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Session {
+    /// The outcome so far.
+    pub outcome: Outcome,
+    /// Whether the request is finished.
+    pub complete: bool,
+}
+
+/// The newest finished request of a chain, taken before another request is sent. The later request's outcome is kept
+/// at least as long as the anchor's.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Anchor(Option<RequestId>);
+
+/// The outcomes of the newest requests, as a persistent value.
+#[derive(Clone, Debug, Default)]
+pub struct Sessions {
+    /// Ordered, because the ids of one node are consecutive: the requests of a block then change one path of the tree.
+    by_request: imbl::OrdMap<RequestId, (u64, Session)>,
+    by_age: imbl::OrdMap<u64, RequestId>,
+    next_age: u64,
+}
+
+impl Sessions {
+    /// Returns the outcome of a request, finished or not.
+    pub fn get(&self, request: &RequestId) -> Option<&Session> {
+        self.by_request.get(request).map(|(_, session)| session)
+    }
+
+    /// Returns the outcome of a finished request.
+    pub fn outcome(&self, request: &RequestId) -> Option<&Outcome> {
+        let session = self.get(request).filter(|session| session.complete);
+        session.map(|session| &session.outcome)
+    }
+
+    /// Returns the newest request, finished or not.
+    pub fn newest(&self) -> Option<RequestId> {
+        self.by_age.get_max().map(|(_, request)| *request)
+    }
+
+    /// Returns the anchor for a request that has not been sent yet. An unfinished request is none, because its next
+    /// entry renews its age.
+    pub fn anchor(&self) -> Anchor {
+        let mut newest_first = self.by_age.values().rev().copied();
+        Anchor(newest_first.find(|request| self.outcome(request).is_some()))
+    }
+
+    /// Returns whether the outcomes of all requests since the anchor are kept. Only then a request without an outcome
+    /// has not happened.
+    pub fn has_all_since(&self, Anchor(anchor): Anchor) -> bool {
+        self.by_age.len() < SESSIONS_MAX || anchor.is_some_and(|it| self.get(&it).is_some())
+    }
+
+    /// Returns the ids of all requests, oldest first.
+    pub fn requests(&self) -> impl Iterator<Item = RequestId> {
+        self.by_age.values().copied()
+    }
+
+    /// Returns whether the newest request of `earlier` is missing here. A chain with these sessions then does not
+    /// continue the chain with the sessions of `earlier`. Returns `false` where old requests were dropped, since that
+    /// proves nothing.
+    pub fn lacks_newest_of(&self, earlier: &Self) -> bool {
+        let newest = earlier.newest();
+        self.by_age.len() < SESSIONS_MAX
+            && newest.is_some_and(|request| self.get(&request).is_none())
+    }
+
+    /// Stores the outcome of a request and drops the oldest ones beyond [`SESSIONS_MAX`].
+    pub fn put(&mut self, request: RequestId, session: Session) {
+        let age = self.next_age;
+        self.next_age += 1;
+        if let Some((old_age, _)) = self.by_request.insert(request, (age, session)) {
+            self.by_age.remove(&old_age);
+        }
+        self.by_age.insert(age, request);
+        while self.by_age.len() > SESSIONS_MAX {
+            let Some((oldest, request)) = self.by_age.get_min().map(|(age, id)| (*age, *id)) else {
+                break;
+            };
+            self.by_age.remove(&oldest);
+            self.by_request.remove(&request);
+        }
+    }
+
+    /// Returns all requests with their outcomes, oldest first.
+    pub fn to_list(&self) -> Vec<(RequestId, Session)> {
+        // One pass and a sort replace a search of the tree for each request.
+        let mut list: Vec<_> = self.by_request.iter().collect();
+        list.sort_by_key(|(_, (age, _))| *age);
+        list.into_iter()
+            .map(|(request, (_, session))| (*request, session.clone()))
+            .collect()
+    }
+
+    /// Builds the sessions from the result of [`Sessions::to_list`].
+    pub fn from_list(list: Vec<(RequestId, Session)>) -> Self {
+        let mut sessions = Self::default();
+        for (request, session) in list {
+            sessions.put(request, session);
+        }
+        sessions
+    }
+}

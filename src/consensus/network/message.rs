@@ -1,0 +1,228 @@
+//! Defines the messages of the consensus, encoded with postcard.
+//!
+//! *Invariant.* The order of variants and fields is the wire format. Members of this version and the last one work
+//! together, so only three changes are possible:
+//!
+//! - a new request at the end of [`Request`]; an older member answers [`Response::Failed`];
+//! - a new response at the end of [`Response`], sent for new requests alone;
+//! - bytes behind a message. Older members ignore them, and newer ones recognize an older member by their absence
+//!   ([`Details`], and the cluster's id behind requests, see `identity`).
+//!
+//! A feature that all members must understand, such as a new kind of entry, waits until each member has advertised it
+//! ([`Details::protocol`]).
+
+use super::peers::{MessageKind, Transport};
+use crate::{
+    start::identity::ClusterId,
+    type_config::{LeaderId, LogId, StoredMembership, TypeConfig, Vote},
+};
+use alloy::primitives::Bytes;
+use openraft::{
+    AsyncRuntime,
+    raft::{
+        AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderRequest,
+        TransferLeaderResponse, VoteRequest, VoteResponse,
+    },
+};
+use praline_types::{
+    LogIndex, Member, MemberId,
+    failpoint::{self, Failpoint},
+};
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+/// The version of this protocol, raised with each feature that all members must understand. The first release
+/// announces none, which counts as 0. The last one that is named 0.1.0 announces 1, and 0.2.0 announces 2.
+pub(super) const PROTOCOL: u32 = 2;
+/// The time limit of a peer's answer to a [`Probe`].
+pub(crate) const ANSWER_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// A request from one member's consensus to another's.
+#[derive(Serialize, Deserialize)]
+#[serde(bound = "")]
+pub(crate) enum Request<RT: AsyncRuntime> {
+    Append(AppendEntriesRequest<TypeConfig<RT>>),
+    Vote(VoteRequest<TypeConfig<RT>>),
+    PreVote(VoteRequest<TypeConfig<RT>>),
+    TransferLeader(TransferLeaderRequest<TypeConfig<RT>>),
+    SnapshotChunk(SnapshotChunk),
+    SnapshotEnd(SnapshotEnd),
+    /// Asks for the member's state.
+    Status,
+    /// Proposes the id of a new cluster to a member that belongs to none. The answer is that of [`Request::Status`].
+    Propose(ClusterId),
+}
+
+/// The answer to a request of the same name.
+#[derive(Serialize, Deserialize)]
+#[serde(bound = "")]
+pub(crate) enum Response<RT: AsyncRuntime> {
+    Append(AppendEntriesResponse<TypeConfig<RT>>),
+    Vote(VoteResponse<TypeConfig<RT>>),
+    TransferLeader(TransferLeaderResponse<TypeConfig<RT>>),
+    SnapshotTaken,
+    SnapshotInstalled(SnapshotResponse<TypeConfig<RT>>),
+    /// The member could not serve the request, for this reason.
+    Failed(String),
+    Status(PeerStatus),
+}
+
+/// The state of a member's log, and the members in it.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct PeerStatus {
+    /// The last entry of its log.
+    pub(crate) last_log_index: Option<LogIndex>,
+    /// Whether the member leads and a majority has recently confirmed it.
+    pub(crate) leads: bool,
+    /// Whether the member votes; a recovering member does not.
+    pub(crate) votes: bool,
+    /// The member's vote.
+    pub(crate) vote: Vote,
+    /// The entry that set the last membership in its log.
+    pub(crate) membership_at: Option<LogIndex>,
+    /// The voters of that membership.
+    pub(crate) voters: BTreeSet<MemberId>,
+}
+
+/// The state that versions after 0.1.0 add, behind [`Response::Status`]. These fields are final: new ones would follow
+/// behind them as a value of their own.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Details {
+    /// See [`PROTOCOL`].
+    pub(crate) protocol: u32,
+    /// The member's cluster, or the id proposed for a new one.
+    pub(crate) cluster: Option<ClusterId>,
+    /// Whether the cluster has had a leader.
+    pub(crate) led: bool,
+    /// The members in its log, with their addresses.
+    pub(crate) members: BTreeMap<MemberId, Member>,
+}
+
+/// The answer of a member to [`Request::Status`].
+#[derive(Clone)]
+pub(crate) struct Probe {
+    pub(crate) status: PeerStatus,
+    /// `None`: the member runs version 0.1.0.
+    pub(crate) details: Option<Details>,
+    /// The voters by its log: one set, or during a change those before and those after it. They follow behind
+    /// [`Details`]; none: its version sends them only together.
+    pub(crate) voter_sets: Vec<BTreeSet<MemberId>>,
+    /// The leader in whose term the last membership was set. It follows behind the voters; `None`: there is none, or an
+    /// older version does not send it.
+    pub(crate) membership_leader: Option<LeaderId>,
+}
+
+impl Probe {
+    /// Asks a member for its state; `None` if there is no answer in time.
+    pub(crate) async fn request<RT: AsyncRuntime>(
+        transport: &dyn Transport,
+        id: MemberId,
+    ) -> Option<Self> {
+        let request = encode(&Request::<RT>::Status, 1);
+        let answer = transport.send(id, MessageKind::Consensus, request);
+        let answer = RT::timeout(ANSWER_TIMEOUT, answer).await.ok()?.ok()?;
+        Self::decode::<RT>(&answer)
+    }
+
+    /// Returns whether the cluster has had a leader. Then the log has more than its first entry or the restored backup.
+    pub(crate) fn led(&self) -> bool {
+        match &self.details {
+            Some(details) => details.led,
+            None => self.status.last_log_index > Some(0),
+        }
+    }
+
+    /// Returns the sets of voters of which each needs a majority. An older version sends one set.
+    pub(crate) fn voter_sets(&self) -> Vec<&BTreeSet<MemberId>> {
+        if self.voter_sets.is_empty() || failpoint::is_enabled(Failpoint::VoterSetsMerged) {
+            return vec![&self.status.voters];
+        }
+        self.voter_sets.iter().collect()
+    }
+
+    /// Encodes the answer.
+    pub(crate) fn encode<RT: AsyncRuntime>(&self) -> Bytes {
+        let status = Response::<RT>::Status(self.status.clone());
+        let bytes = postcard::to_extend(&status, Vec::new());
+        let bytes = bytes.and_then(|bytes| postcard::to_extend(&self.details, bytes));
+        let bytes = bytes.and_then(|bytes| postcard::to_extend(&self.voter_sets, bytes));
+        let bytes = bytes.and_then(|bytes| postcard::to_extend(&self.membership_leader, bytes));
+        bytes.map(Bytes::from).unwrap_or_default()
+    }
+
+    /// Decodes an answer.
+    pub(crate) fn decode<RT: AsyncRuntime>(bytes: &[u8]) -> Option<Self> {
+        let (response, rest) = postcard::take_from_bytes::<Response<RT>>(bytes).ok()?;
+        let Response::Status(status) = response else {
+            return None;
+        };
+        let (details, rest) = postcard::take_from_bytes(rest).unwrap_or_default();
+        let (voter_sets, rest) = postcard::take_from_bytes(rest).unwrap_or_default();
+        Some(Self {
+            status,
+            details,
+            voter_sets,
+            membership_leader: postcard::from_bytes(rest).unwrap_or_default(),
+        })
+    }
+}
+
+/// A chunk of a snapshot.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct SnapshotChunk {
+    /// Distinguishes transfers of the same sender.
+    pub(crate) transfer: u64,
+    /// The position of the chunk, from 0.
+    pub(super) sequence: u64,
+    /// At most [`crate::config::SNAPSHOT_CHUNK_BYTES`].
+    pub(crate) data: Bytes,
+}
+
+/// Ends a transfer and starts the installation.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct SnapshotEnd {
+    pub(crate) transfer: u64,
+    /// The number of chunks.
+    pub(super) chunks: u64,
+    /// The sum of their sizes.
+    pub(super) bytes: u64,
+    /// The CRC-32 of all chunks in order.
+    pub(super) crc32: u32,
+    /// The vote of the sending leader.
+    pub(crate) vote: Vote,
+    /// The last entry in the snapshot.
+    pub(crate) last_log_id: Option<LogId>,
+    /// The members at that entry.
+    pub(crate) membership: StoredMembership,
+}
+
+/// Encodes a message. All messages here can be encoded; an empty result would be refused by the peer.
+pub(crate) fn encode<T: Serialize>(message: &T, capacity: usize) -> Bytes {
+    // `to_extend` copies a payload byte by byte where it is compiled for size.
+    postcard::to_io(message, Vec::with_capacity(capacity))
+        .map(Bytes::from)
+        .unwrap_or_default()
+}
+
+/// Decodes a message.
+pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, postcard::Error> {
+    postcard::from_bytes(bytes)
+}
+
+/// Decodes bytes of a peer as a request and as an answer; see [`crate::fuzzing`].
+#[cfg(any(test, feature = "fuzzing"))]
+#[allow(clippy::missing_panics_doc)]
+pub fn fuzz_messages(data: &[u8]) {
+    use openraft_rt_tokio::TokioRuntime as Tokio;
+    if let Ok(request) = decode::<Request<Tokio>>(data) {
+        let bytes = encode(&request, 0);
+        assert!(
+            decode::<Request<Tokio>>(&bytes).is_ok(),
+            "the encoded request is not readable"
+        );
+    }
+    drop(decode::<Response<Tokio>>(data));
+}

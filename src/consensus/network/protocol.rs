@@ -1,0 +1,42 @@
+//! Determines which protocol versions the members run.
+//!
+//! A member must stop at an entry that it cannot decode. So entries of a new version are proposed only when no member
+//! is known to run an older one. A member that has been silent since this node started does not count. Such a member
+//! stops at the new entry, and continues after its upgrade.
+
+use super::{message::Probe, peers::Transport};
+use futures::future::join_all;
+use openraft::AsyncRuntime;
+use parking_lot::Mutex;
+use praline_types::MemberId;
+use std::{collections::BTreeMap, sync::Arc};
+
+/// The versions that members have announced. Clones share them.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Protocols(Arc<Mutex<BTreeMap<MemberId, u32>>>);
+
+impl Protocols {
+    /// Returns the members of a list that run a version before `protocol`, after asking those that have not announced it.
+    pub(crate) async fn older<RT: AsyncRuntime>(
+        &self,
+        transport: &dyn Transport,
+        members: Vec<MemberId>,
+        protocol: u32,
+    ) -> Vec<MemberId> {
+        let version = |id: &MemberId| self.0.lock().get(id).copied();
+        let unknown = members.iter().filter(|id| version(id) < Some(protocol));
+        join_all(unknown.map(async |id| {
+            if let Some(probe) = Probe::request::<RT>(transport, *id).await {
+                // Version 0.1.0 announces none.
+                let announced = probe.details.map_or(0, |details| details.protocol);
+                self.0.lock().insert(*id, announced);
+            }
+        }))
+        .await;
+        let is_older = |id: &MemberId| version(id).is_some_and(|it| it < protocol);
+        members.into_iter().filter(is_older).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,85 @@
+//! Determines the newest leader that a member without its log may have followed, from the answers of its peers.
+
+use super::restored::is_unused_vote;
+use crate::{
+    network::message::Probe,
+    type_config::{LeaderId, Vote},
+};
+use praline_types::{
+    MemberId, PublicKey,
+    failpoint::{self, Failpoint},
+};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Returns the peer with the latest membership. An unused backup has that of a config, at the position of its last entry,
+/// so it counts only where no peer has had a leader. A leader that was cut off may have set its membership at a later
+/// entry of an older term.
+pub(super) fn with_latest_membership(peers: &[(MemberId, Probe)]) -> Option<&Probe> {
+    let peers = || peers.iter().map(|(_, peer)| peer);
+    // An older version does not send the term.
+    let has_term =
+        |peer: &Probe| peer.membership_leader.is_some() || peer.status.membership_at.is_none();
+    let have_terms = peers().all(has_term);
+    let leader = |peer: &Probe| peer.membership_leader.filter(|_| have_terms);
+    peers().max_by_key(|peer| (peer.led(), leader(peer), peer.status.membership_at))
+}
+
+/// Returns the peers under their ids in the latest membership. A member that was removed and added again has a new one,
+/// which a config may not have; `keys` are those of the ids that were asked.
+pub(super) fn renumbered(
+    peers: &[(MemberId, Probe)],
+    keys: &BTreeMap<MemberId, PublicKey>,
+) -> Vec<(MemberId, Probe)> {
+    let latest = with_latest_membership(peers).and_then(|peer| peer.details.as_ref());
+    let members = latest.map(|details| &details.members);
+    let current = |asked: MemberId| {
+        let (key, mut members) = (keys.get(&asked)?, members?.iter());
+        let found = members.find(|(_, member)| member.public_key == *key)?;
+        Some(*found.0)
+    };
+    let peers = peers.iter();
+    peers
+        .map(|(asked, peer)| (current(*asked).unwrap_or(*asked), peer.clone()))
+        .collect()
+}
+
+/// Returns the leader or candidate that a member has voted for. An unused backup has the term of its own cluster, in which
+/// it has not voted.
+fn leader_of(vote: &Vote) -> LeaderId {
+    if is_unused_vote(vote) {
+        return Vote::new(0, vote.leader_id.node_id).leader_id;
+    }
+    vote.leader_id
+}
+
+/// Returns the newest leader that a member may have voted for; `None` if too few peers have answered. While the
+/// voters change, half of the earlier and half of the later ones must answer: a separated leader may have begun the
+/// change alone.
+pub(super) fn newest_leader(peers: &[(MemberId, Probe)]) -> Option<LeaderId> {
+    let status = || peers.iter().map(|(peer, it)| (peer, &it.status));
+    let latest = with_latest_membership(peers)?;
+    if latest.status.voters.is_empty() {
+        // No peer has a membership in its log.
+        return None;
+    }
+    // The votes of a recovering peer are lost.
+    let have_votes = |voters: &BTreeSet<MemberId>| {
+        // A member may have answered under two ids.
+        let has_vote = |voter: &&MemberId| status().any(|(peer, it)| peer == *voter && it.votes);
+        voters.iter().filter(has_vote).count()
+    };
+    // Half of the voters, rounded up, intersect every majority. So one of them has the next membership, if there is one.
+    // This member may be a voter there, although the first answers do not name it.
+    let mut own = latest.voter_sets().into_iter();
+    let is_enough = own.all(|set| have_votes(set) >= set.len().div_ceil(2));
+    if !is_enough && !failpoint::is_enabled(Failpoint::FollowsAfterDataLoss) {
+        return None;
+    }
+    // A removed member may have voted for itself in a later term, which no leader will have.
+    let is_voter = |peer: &MemberId| latest.voter_sets().iter().any(|set| set.contains(peer));
+    let votes = status().filter(|(peer, _)| is_voter(peer));
+    votes.map(|(_, it)| leader_of(&it.vote)).max()
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,106 @@
+//! Describes why a member's cluster does not work yet, for its operator.
+
+use parking_lot::Mutex;
+use std::{fmt, sync::Arc};
+
+/// The condition that a member waits for. The text names the remedy.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Waiting {
+    /// All initial members must run to start a new cluster.
+    Members {
+        /// The names of the members that do not answer.
+        missing: Vec<String>,
+    },
+    /// A member that lost its log must reach enough others before it votes.
+    Voters {
+        /// The voters that do not answer, or have lost their logs, too.
+        missing: Vec<String>,
+        /// The number of them that is needed.
+        needed: usize,
+        /// Whether all of them answer, and have lost their logs, too.
+        are_empty: bool,
+    },
+    /// A majority must be reachable.
+    Majority {
+        /// The voters that are not reachable.
+        missing: Vec<String>,
+        /// The number of them that is needed.
+        needed: usize,
+    },
+}
+
+impl fmt::Display for Waiting {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Members { missing } => write!(
+                f,
+                "waiting for {}: a new cluster starts when all its members run (`--bootstrap-majority` starts it without \
+                 the missing ones)",
+                list(missing)
+            ),
+            Self::Voters {
+                missing,
+                needed,
+                are_empty: true,
+            } => write!(
+                f,
+                "waiting for the log of {}: this node and they have lost theirs. Start them with their data folders. If those \
+                 are gone, start a node that has the chain with `--reads local`, save it with `praline backup`, and make a \
+                 new cluster with `praline restore`",
+                some(missing, *needed)
+            ),
+            Self::Voters {
+                missing,
+                needed,
+                are_empty: false,
+            } => write!(
+                f,
+                "waiting for {}: this node has lost its log and must reach them before it votes. If one of them has \
+                 another address now, write a new config for this node with `praline member config`",
+                some(missing, *needed)
+            ),
+            Self::Majority { missing, needed } => write!(
+                f,
+                "waiting for {}: a majority of the members must run. If others were added while this node was off, write a new \
+                 config for it with `praline member config`",
+                some(missing, *needed)
+            ),
+        }
+    }
+}
+
+/// Formats "2 of node1, node2 and node3", or all names.
+fn some(names: &[String], needed: usize) -> String {
+    if needed < names.len() {
+        format!("{needed} of {}", list(names))
+    } else {
+        list(names)
+    }
+}
+
+/// Formats "node1, node2 and node3".
+fn list(names: &[String]) -> String {
+    match names.split_last() {
+        Some((last, first)) if !first.is_empty() => format!("{} and {last}", first.join(", ")),
+        Some((last, _)) => last.clone(),
+        None => "the other members".to_owned(),
+    }
+}
+
+/// The condition that a member waits for at the moment. Clones share it.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct WaitingFor(Arc<Mutex<Option<Waiting>>>);
+
+impl WaitingFor {
+    pub(crate) fn get(&self) -> Option<Waiting> {
+        let waiting = self.0.lock();
+        waiting.clone()
+    }
+
+    pub(super) fn set(&self, waiting: Option<Waiting>) {
+        *self.0.lock() = waiting;
+    }
+}
+
+#[cfg(test)]
+mod tests;

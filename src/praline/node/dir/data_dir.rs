@@ -1,0 +1,546 @@
+//! Manages the folders of nodes.
+//!
+//! ```text
+//! ROOT/                 --data-dir, `.praline` beside the config, or a temporary folder
+//!   node1/              one folder a member, mode 0700
+//!     lock              held as long as a process uses the folder; the system releases it when the process ends
+//!     cluster.json      the cluster's id, the digest of the config that it began with, its genesis time, and the key of
+//!                       the folder's member: a copy of another member's folder has that member's votes
+//!     rules.json        the rules that the chain began with, without keys
+//!     settings.json     the settings of the last start beside them (see `start::settings`)
+//!     .gitignore        excludes the folder from repositories
+//!     restoring         exists until a backup is restored completely (see `restore`)
+//!     node.keys         the secret keys of all members, if `praline --nodes N` generated them (mode 0600)
+//!     last-dump.json    the files that the member has loaded or dumped last
+//!     …                 the files of `storage`
+//! ```
+//!
+//! *Invariant.* A folder is written only while its lock is held.
+
+use super::survey::{Content, Folder};
+use crate::{
+    config::{ClusterConfig, sync_name},
+    node::{NodeError, clock},
+};
+use alloy::primitives::{B256, hex};
+use praline_chain::Divergence;
+use praline_consensus::ClusterId;
+use praline_replica::backup::public_rules;
+use praline_types::PublicKey;
+use serde::{Deserialize, Serialize};
+use std::{
+    fs::{self, DirBuilder, File, TryLockError},
+    io::{self, Write as _},
+    path::{Path, PathBuf},
+    time::{Duration, SystemTime},
+};
+
+/// The prefix of temporary roots, which identifies those of killed processes.
+const TEMPORARY_PREFIX: &str = "praline-data-";
+/// The age from which the root of a killed process is removed.
+const LEFTOVER_AGE: Duration = Duration::from_mins(1);
+/// The format of a whole folder. Any change that an older program must not touch raises it, and is written afterwards.
+/// Format 3 has the log entries of version 0.2.0.
+const IDENTITY_FORMAT: u32 = 3;
+pub(super) const IDENTITY_FILE: &str = "cluster.json";
+/// The settings of the last start.
+pub(crate) const SETTINGS_FILE: &str = "settings.json";
+/// The file whose lock a working process holds.
+pub(crate) const LOCK_FILE: &str = "lock";
+/// The chain's rules as JSON.
+pub const RULES_FILE: &str = "rules.json";
+/// The file that exists while a backup is being restored. It is empty until the folder is complete.
+pub(super) const RESTORING_FILE: &str = "restoring";
+pub(super) const RESTORED: &[u8] = b"complete";
+
+/// The place of a member's data.
+#[derive(Debug)]
+pub enum DataLocation {
+    /// In memory, until the process ends.
+    Memory,
+    /// In a folder.
+    Disk(NodeDir),
+}
+
+impl DataLocation {
+    /// Returns the folder, if there is one.
+    pub fn path(&self) -> Option<&Path> {
+        match self {
+            Self::Memory => None,
+            Self::Disk(dir) => Some(dir.path()),
+        }
+    }
+
+    /// Returns the locked folder, if there is one.
+    pub(crate) fn dir(&self) -> Option<&NodeDir> {
+        match self {
+            Self::Memory => None,
+            Self::Disk(dir) => Some(dir),
+        }
+    }
+}
+
+/// Identifies the cluster of a member's folder.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Identity {
+    format: u32,
+    /// `None` before the member belongs to a cluster.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cluster_id: Option<ClusterId>,
+    /// See [`ClusterConfig::cluster_id`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub config_id: Option<B256>,
+    /// The public key of the folder's member. Version 0.1.0 does not store it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub member_key: Option<B256>,
+    /// See [`ClusterConfig::initial_members_digest`]. Version 0.1.0 does not store it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub founders: Option<B256>,
+    /// Whether the folder began with a backup.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_restored: bool,
+    /// Unix seconds.
+    pub genesis_timestamp: u64,
+}
+
+/// The field that all formats have.
+#[derive(Deserialize)]
+struct Format {
+    format: u32,
+}
+
+impl Identity {
+    pub(crate) fn config_id(&self) -> Option<B256> {
+        self.config_id.or(self.cluster_id)
+    }
+
+    /// Returns whether the folder's rules are those of a chain, and not just of a start that met no other member.
+    pub(crate) fn has_chain(&self) -> bool {
+        self.cluster_id.is_some() || self.is_restored
+    }
+
+    /// Stores it in a folder.
+    fn write(&self, folder: &Path) -> Result<(), NodeError> {
+        let text = serde_json::to_string_pretty(self).unwrap_or_default();
+        write_durably(&folder.join(IDENTITY_FILE), text.as_bytes())
+    }
+
+    /// Reads the identity of a folder, if it has one.
+    pub(crate) fn read(folder: &Path) -> Result<Option<Self>, NodeError> {
+        let path = folder.join(IDENTITY_FILE);
+        let text = match fs::read_to_string(&path) {
+            Ok(text) => text,
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+            Err(error) => return Err(NodeError::io("read", path)(error)),
+        };
+        let refuse = |reason| NodeError::Identity {
+            path: path.clone(),
+            reason,
+        };
+        // The format comes first, because newer ones may have other fields.
+        let format: Format =
+            serde_json::from_str(&text).map_err(|error| refuse(error.to_string()))?;
+        if format.format > IDENTITY_FORMAT {
+            return Err(NodeError::Newer {
+                folder: folder.to_owned(),
+                found: format.format,
+                known: IDENTITY_FORMAT,
+            });
+        }
+        let identity: Self =
+            serde_json::from_str(&text).map_err(|error| refuse(error.to_string()))?;
+        if identity.config_id().is_none() {
+            return Err(refuse("it names no config".to_owned()));
+        }
+        Ok(Some(identity))
+    }
+}
+
+/// Stores the key of a member that has started, if version 0.1.0 has left it out.
+pub(crate) fn add_key(folder: &Path, key: PublicKey) -> Result<(), NodeError> {
+    match Identity::read(folder)? {
+        Some(found) if found.member_key.is_none() => Identity {
+            member_key: Some(B256::new(key.0)),
+            ..found
+        }
+        .write(folder),
+        _ => Ok(()),
+    }
+}
+
+/// Stores the id of a member's cluster in its folder.
+pub(crate) fn join(folder: &Path, cluster: ClusterId) -> Result<(), NodeError> {
+    match Identity::read(folder)? {
+        Some(found) if found.cluster_id != Some(cluster) => Identity {
+            format: IDENTITY_FORMAT,
+            cluster_id: Some(cluster),
+            config_id: found.config_id(),
+            ..found
+        }
+        .write(folder),
+        _ => Ok(()),
+    }
+}
+
+/// Stores both blocks of a divergence for a bug report.
+pub(crate) fn write_divergence(divergence: &Divergence, folder: &Path) {
+    let path = folder.join(format!("divergence-{}.json", divergence.number));
+    match fs::write(&path, &divergence.report) {
+        Ok(()) => tracing::error!("stored both blocks in {}", path.display()),
+        Err(error) => tracing::error!("cannot store both blocks in {}: {error}", path.display()),
+    }
+}
+
+/// The folder of one member, locked.
+#[derive(Debug)]
+pub struct NodeDir {
+    path: PathBuf,
+    _lock: File,
+}
+
+impl NodeDir {
+    /// Makes the folder if it is not there and locks it.
+    pub fn open(root: &Path, name: &str) -> Result<Self, NodeError> {
+        let path = root.join(name);
+        create_private_dir(&path)?;
+        let lock_path = path.join(LOCK_FILE);
+        let lock = File::options()
+            .create(true)
+            .truncate(false)
+            .write(true)
+            .open(&lock_path)
+            .map_err(NodeError::io("create", &lock_path))?;
+        match lock.try_lock() {
+            Ok(()) => Ok(Self { path, _lock: lock }),
+            Err(TryLockError::WouldBlock) => Err(NodeError::DataInUse(path)),
+            Err(TryLockError::Error(error)) => Err(NodeError::io("lock", lock_path)(error)),
+        }
+    }
+
+    /// Returns the folder.
+    pub fn path(&self) -> &Path {
+        &self.path
+    }
+
+    /// Reads the folder's identity; `None` for a new folder.
+    pub fn identity(&self) -> Result<Option<Identity>, NodeError> {
+        Identity::read(&self.path)
+    }
+
+    /// Returns the time of the genesis block of the chain in the folder.
+    pub fn genesis_time(&self) -> Result<Option<u64>, NodeError> {
+        Ok(Folder::read(&self.path)?.genesis_time())
+    }
+
+    /// Returns the rules that the chain in the folder began with, as JSON.
+    pub fn rules(&self) -> Option<String> {
+        fs::read_to_string(self.path.join(RULES_FILE)).ok()
+    }
+
+    /// Checks that the folder belongs to this config, and marks a new folder. `cluster` is the cluster's id where this
+    /// process runs all members; otherwise they agree on one when they connect.
+    pub fn claim(
+        &self,
+        config: &ClusterConfig,
+        cluster: Option<ClusterId>,
+    ) -> Result<(), NodeError> {
+        let folder = Folder::read(&self.path)?;
+        check_owner(config, &folder)?;
+        self.mark(config, cluster, &folder)
+    }
+
+    /// Writes what the surveyed `folder` lacks to be that of this config's member, in the present format.
+    pub(crate) fn mark(
+        &self,
+        config: &ClusterConfig,
+        cluster: Option<ClusterId>,
+        folder: &Folder,
+    ) -> Result<(), NodeError> {
+        // The file may exist. A node also works without it.
+        let _ = File::create_new(self.path.join(".gitignore"))
+            .and_then(|mut file| file.write_all(b"*\n"));
+        // A key stays as it is: a start with a wrong config must change nothing (see `check_key`).
+        let found = folder.identity.unwrap_or_else(|| Identity {
+            format: IDENTITY_FORMAT,
+            cluster_id: None,
+            config_id: Some(config.cluster_id()),
+            member_key: own_key(config, &self.path),
+            founders: Some(config.initial_members_digest()),
+            is_restored: folder.content == Content::HalfRestored,
+            genesis_timestamp: config.chain.genesis.timestamp,
+        });
+        let identity = Identity {
+            format: IDENTITY_FORMAT,
+            cluster_id: cluster.or(found.cluster_id),
+            config_id: found.config_id(),
+            ..found
+        };
+        if folder.identity != Some(identity) {
+            identity.write(&self.path)?;
+        }
+        if folder.rules.is_some() {
+            return Ok(());
+        }
+        let text = serde_json::to_string(&public_rules(&config.rules())).unwrap_or_default();
+        write_durably(&self.path.join(RULES_FILE), text.as_bytes())
+    }
+
+    /// Returns whether it holds a chain, or the beginning of one. A chain that was restored, and has never been started,
+    /// does not count.
+    pub fn is_used(&self) -> bool {
+        Content::of(&self.path) == Content::Used
+    }
+
+    /// Marks the folder as complete. The folders of a cluster are complete when all have this mark.
+    pub(crate) fn complete_restoration(&self) -> Result<(), NodeError> {
+        let path = self.path.join(RESTORING_FILE);
+        sync_name(&path).map_err(NodeError::io("write", &path))?;
+        write_durably(&path, RESTORED)
+    }
+
+    /// Marks the folder until [`NodeDir::end_restoration`], and removes the files of an interrupted restoration.
+    pub(crate) fn begin_restoration(&self) -> Result<(), NodeError> {
+        write_durably(&self.path.join(RESTORING_FILE), b"")?;
+        self.remove_restored()
+    }
+
+    /// Removes the restored files.
+    pub(crate) fn remove_restored(&self) -> Result<(), NodeError> {
+        let log = self.path.join("log");
+        if log.exists() {
+            fs::remove_dir_all(&log).map_err(NodeError::io("remove", &log))?;
+        }
+        self.remove_chain()
+    }
+
+    /// Removes the chain and its rules. The identity goes last, so that the next start repeats an interrupted removal.
+    pub(super) fn remove_chain(&self) -> Result<(), NodeError> {
+        let chain = praline_chain::disk::FILE_NAME;
+        for name in [chain, SETTINGS_FILE, RULES_FILE, IDENTITY_FILE] {
+            let path = self.path.join(name);
+            if path.exists() {
+                let removed = fs::remove_file(&path).and_then(|()| sync_name(&path));
+                removed.map_err(NodeError::io("remove", &path))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Removes the mark, if there is one. All changes before it are durable first.
+    pub(crate) fn end_restoration(&self) -> Result<(), NodeError> {
+        let path = self.path.join(RESTORING_FILE);
+        if !path.exists() {
+            return Ok(());
+        }
+        let end = || {
+            sync_name(&path)?;
+            fs::remove_file(&path)?;
+            sync_name(&path)
+        };
+        end().map_err(NodeError::io("remove", &path))
+    }
+}
+
+/// Refuses a folder of another cluster, and the copy of another member's folder.
+pub(crate) fn check_owner(config: &ClusterConfig, folder: &Folder) -> Result<(), NodeError> {
+    let Some(found) = folder.identity else {
+        return Ok(());
+    };
+    let (path, wanted) = (folder.path.clone(), config.cluster_id());
+    if found.config_id() != Some(wanted) {
+        return Err(NodeError::OtherCluster {
+            path,
+            config: config.name(),
+            expected: short(wanted),
+            found: found.config_id().map(short).unwrap_or_default(),
+        });
+    }
+    let mut members = config.members.iter().map(|it| &it.member);
+    let owner = members.find(|it| Some(B256::new(it.public_key.0)) == found.member_key);
+    // Without an owner, the member has a new key (see `check_key`).
+    match owner.filter(|_| found.member_key != own_key(config, &path)) {
+        Some(other) => Err(NodeError::CopiedFolder {
+            path,
+            member: other.name.clone(),
+        }),
+        None => Ok(()),
+    }
+}
+
+/// Returns the key of the member after which a folder is named.
+fn own_key(config: &ClusterConfig, folder: &Path) -> Option<B256> {
+    let own = config.member_named(folder.file_name()?.to_str()?)?;
+    Some(B256::new(own.member.public_key.0))
+}
+
+fn short(id: B256) -> String {
+    hex::encode(&id[..4])
+}
+
+/// The folder with the members' folders.
+#[derive(Debug)]
+pub enum DataRoot {
+    /// No folder.
+    Memory,
+    /// A permanent folder.
+    Kept(PathBuf),
+    /// A folder that is removed when this is dropped.
+    Temporary(TemporaryRoot),
+}
+
+impl DataRoot {
+    /// Returns the folder, if there is one.
+    pub fn path(&self) -> Option<&Path> {
+        match self {
+            Self::Memory => None,
+            Self::Kept(path) => Some(path),
+            Self::Temporary(root) => Some(&root.path),
+        }
+    }
+
+    /// Returns the place of one member.
+    pub fn member(&self, name: &str) -> Result<DataLocation, NodeError> {
+        match self.path() {
+            None => Ok(DataLocation::Memory),
+            Some(root) => NodeDir::open(root, name).map(DataLocation::Disk),
+        }
+    }
+}
+
+/// A temporary folder with a lock of its own.
+#[derive(Debug)]
+pub struct TemporaryRoot {
+    path: PathBuf,
+    _lock: File,
+}
+
+impl TemporaryRoot {
+    /// Creates a root in the system's temporary folder, after removing those of killed processes.
+    pub fn create() -> Result<Self, NodeError> {
+        Self::create_in(&std::env::temp_dir())
+    }
+
+    /// Does the same in another folder.
+    pub fn create_in(parent: &Path) -> Result<Self, NodeError> {
+        let random = hex::encode(clock::random_bytes::<8>()?);
+        let path = parent.join(format!("{TEMPORARY_PREFIX}{random}"));
+        create_private_dir(&path)?;
+        remove_leftovers(parent, &path);
+        let lock_path = path.join(LOCK_FILE);
+        let lock = File::create_new(&lock_path).map_err(NodeError::io("create", &lock_path))?;
+        lock.lock().map_err(NodeError::io("lock", lock_path))?;
+        Ok(Self { path, _lock: lock })
+    }
+
+    /// Returns the folder.
+    pub fn path(&self) -> &Path {
+        &self.path
+    }
+}
+
+impl Drop for TemporaryRoot {
+    fn drop(&mut self) {
+        // The next start removes the rest.
+        let _ = fs::remove_dir_all(&self.path);
+    }
+}
+
+/// Removes temporary roots whose process has ended, which their lock shows. The age covers the moment between creating
+/// the folder and locking it. Roots of other users than that of `own` are left alone: they may contain anything.
+fn remove_leftovers(parent: &Path, own: &Path) {
+    let Ok(entries) = fs::read_dir(parent) else {
+        return;
+    };
+    for entry in entries.flatten() {
+        let is_ours = entry
+            .file_name()
+            .to_string_lossy()
+            .starts_with(TEMPORARY_PREFIX);
+        if is_ours && has_same_owner(&entry.path(), own) && is_old(&entry.path()) {
+            let lock = open_leftover(&entry.path().join(LOCK_FILE));
+            if lock.is_ok_and(|lock| lock.try_lock().is_ok()) && !has_running_member(&entry.path())
+            {
+                let _ = fs::remove_dir_all(entry.path());
+            }
+        }
+    }
+}
+
+/// Returns whether a member works in a root. A start with `--data-dir` locks only the members' folders.
+fn has_running_member(root: &Path) -> bool {
+    let mut folders = fs::read_dir(root).into_iter().flatten().flatten();
+    folders.any(|folder| {
+        let lock = open_leftover(&folder.path().join(LOCK_FILE));
+        lock.is_ok_and(|lock| lock.try_lock().is_err())
+    })
+}
+
+#[cfg(unix)]
+fn has_same_owner(one: &Path, other: &Path) -> bool {
+    use std::os::unix::fs::MetadataExt as _;
+    let owner = |path| {
+        fs::symlink_metadata(path)
+            .map(|metadata| metadata.uid())
+            .ok()
+    };
+    owner(one).is_some_and(|one| owner(other) == Some(one))
+}
+
+#[cfg(not(unix))]
+fn has_same_owner(_one: &Path, _other: &Path) -> bool {
+    true
+}
+
+/// Opens a lock in the folder for temporary files, where every user may write. A pipe would block the caller, and a
+/// link could lead anywhere.
+fn open_leftover(path: &Path) -> io::Result<File> {
+    let mut options = File::options();
+    options.write(true);
+    #[cfg(target_os = "linux")]
+    std::os::unix::fs::OpenOptionsExt::custom_flags(
+        &mut options,
+        libc::O_NONBLOCK | libc::O_NOFOLLOW,
+    );
+    if !fs::symlink_metadata(path)?.is_file() {
+        return Err(io::ErrorKind::InvalidInput.into());
+    }
+    options.open(path)
+}
+
+fn is_old(path: &Path) -> bool {
+    // The metadata must not be those of a link's target.
+    let modified = fs::symlink_metadata(path).and_then(|metadata| metadata.modified());
+    modified.is_ok_and(|time| {
+        SystemTime::now()
+            .duration_since(time)
+            .is_ok_and(|age| age > LEFTOVER_AGE)
+    })
+}
+
+fn create_private_dir(path: &Path) -> Result<(), NodeError> {
+    let mut builder = DirBuilder::new();
+    builder.recursive(true);
+    #[cfg(unix)]
+    std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
+    let new: Vec<&Path> = path.ancestors().take_while(|it| !it.exists()).collect();
+    let create = || -> io::Result<()> {
+        builder.create(path)?;
+        // Without its name a folder is lost with all that was synced in it.
+        new.into_iter().try_for_each(sync_name)
+    };
+    create().map_err(NodeError::io("create the folder", path))
+}
+
+/// Writes a file. After a crash it is there as a whole, or not at all.
+pub(crate) fn write_durably(path: &Path, bytes: &[u8]) -> Result<(), NodeError> {
+    let temporary = path.with_extension("new");
+    let write = || -> io::Result<()> {
+        let mut file = File::create(&temporary)?;
+        file.write_all(bytes)?;
+        file.sync_all()?;
+        fs::rename(&temporary, path)?;
+        sync_name(path)
+    };
+    write().map_err(NodeError::io("write", path))
+}

@@ -1,0 +1,90 @@
+//! Stores the cluster's id in the data folder and passes it to the network.
+
+use super::data_dir;
+use crate::{
+    config::ClusterConfig,
+    node::{DataLocation, NodeError, clock},
+};
+use parking_lot::Mutex;
+use praline_consensus::{ClusterId, ClusterRecord};
+use praline_net::Net;
+use std::{io, path::PathBuf, sync::OnceLock};
+
+/// Stores the id in `cluster.json`. The network then refuses members of other clusters.
+#[derive(Debug)]
+pub(crate) struct FolderRecord {
+    /// `None`: the data is in memory.
+    folder: Option<PathBuf>,
+    cluster: Mutex<Option<ClusterId>>,
+    config: ClusterId,
+    drawn: ClusterId,
+    net: OnceLock<Net>,
+}
+
+impl FolderRecord {
+    /// Reads the id from a member's folder; `given` is the id where this process runs all members.
+    pub(crate) fn new(
+        config: &ClusterConfig,
+        data: &DataLocation,
+        given: Option<ClusterId>,
+    ) -> Result<Self, NodeError> {
+        let cluster = match data {
+            DataLocation::Disk(folder) => folder.identity()?.and_then(|it| it.cluster_id),
+            DataLocation::Memory => given,
+        };
+        Ok(Self {
+            folder: data.path().map(PathBuf::from),
+            cluster: Mutex::new(cluster),
+            config: config.cluster_id(),
+            drawn: draw()?,
+            net: OnceLock::new(),
+        })
+    }
+
+    /// Sets the network that uses the id.
+    pub(crate) fn connect(&self, net: Option<&Net>) {
+        if let Some(net) = net {
+            // The call happens once.
+            let _ = self.net.set(net.clone());
+        }
+    }
+}
+
+/// Returns a random id.
+pub(crate) fn draw() -> Result<ClusterId, NodeError> {
+    clock::random_bytes().map(ClusterId::new)
+}
+
+impl ClusterRecord for FolderRecord {
+    fn cluster(&self) -> Option<ClusterId> {
+        *self.cluster.lock()
+    }
+
+    fn join(&self, cluster: ClusterId) -> io::Result<()> {
+        if self.cluster() != Some(cluster)
+            && let Some(folder) = &self.folder
+        {
+            data_dir::join(folder, cluster).map_err(io::Error::other)?;
+        }
+        *self.cluster.lock() = Some(cluster);
+        if let Some(net) = self.net.get() {
+            net.set_cluster(Some(cluster));
+        }
+        Ok(())
+    }
+
+    fn leave(&self) {
+        *self.cluster.lock() = None;
+        if let Some(net) = self.net.get() {
+            net.set_cluster(None);
+        }
+    }
+
+    fn draw(&self) -> ClusterId {
+        self.drawn
+    }
+
+    fn of_config(&self) -> ClusterId {
+        self.config
+    }
+}

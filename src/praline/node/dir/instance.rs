@@ -1,0 +1,102 @@
+//! Describes a detached program in a JSON file, which is locked while the program runs.
+
+use crate::node::clock;
+use serde::{Deserialize, Serialize};
+use std::{
+    fs::{self, File, OpenOptions},
+    io::{self, Write as _},
+    path::{Path, PathBuf},
+};
+
+/// The variable with the file's path for a program in the background.
+pub const INSTANCE_VARIABLE: &str = "PRALINE_INSTANCE";
+
+/// A running program.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Instance {
+    /// The process id.
+    pub pid: u32,
+    /// The version.
+    pub version: String,
+    /// The time at which it was ready, Unix seconds.
+    pub started_at: u64,
+    /// The URLs of its nodes.
+    pub rpc: Vec<String>,
+}
+
+/// The file of this process, which is removed on drop.
+#[derive(Debug)]
+pub struct HeldInstance {
+    path: PathBuf,
+    // The lock proves that the process runs.
+    file: Option<File>,
+}
+
+impl Instance {
+    /// Writes the file of this process and locks it.
+    pub fn hold(path: &Path, rpc: Vec<String>) -> io::Result<HeldInstance> {
+        let instance = Self {
+            pid: std::process::id(),
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            started_at: clock::now_seconds(),
+            rpc,
+        };
+        // The file gets its name after the lock, so that no other process removes it.
+        let hidden = path.with_extension("starting");
+        let mut file = OpenOptions::new()
+            .create(true)
+            .truncate(true)
+            .write(true)
+            .open(&hidden)?;
+        serde_json::to_writer(&mut file, &instance)?;
+        file.flush()?;
+        // Locks are mandatory on Windows: others could not read a file with an exclusive one.
+        file.lock_shared()?;
+        fs::rename(&hidden, path)?;
+        Ok(HeldInstance {
+            path: path.to_owned(),
+            file: Some(file),
+        })
+    }
+
+    /// Returns the program that holds the file, if one does.
+    pub fn read(path: &Path) -> Option<Self> {
+        let file = File::open(path).ok()?;
+        match file.try_lock() {
+            Err(fs::TryLockError::WouldBlock) => serde_json::from_reader(&file).ok(),
+            // No process holds the lock, or locks are not supported.
+            Ok(()) | Err(fs::TryLockError::Error(_)) => None,
+        }
+    }
+
+    /// Returns the file whose existence asks the program to stop, on systems without signals.
+    pub fn stop_request(path: &Path) -> PathBuf {
+        path.with_extension("stop")
+    }
+
+    /// Removes the files of a program that has ended: its description and its output.
+    pub fn remove_left_over(path: &Path) {
+        // The files may be gone already.
+        let _ = fs::remove_file(path);
+        let _ = fs::remove_file(path.with_extension("log"));
+        let _ = fs::remove_file(Self::stop_request(path));
+    }
+}
+
+impl HeldInstance {
+    /// Releases the lock and keeps the file, as a crash does.
+    #[cfg(test)]
+    pub(crate) fn keep_file(mut self) {
+        self.file = None;
+    }
+}
+
+impl Drop for HeldInstance {
+    fn drop(&mut self) {
+        if self.file.take().is_some() {
+            // The file may be gone already.
+            let _ = fs::remove_file(&self.path);
+        }
+    }
+}

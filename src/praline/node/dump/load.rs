@@ -1,0 +1,101 @@
+//! Reads and loads the dump of a start.
+
+use super::{DumpFileError, DumpFiles, file_at, last::Stamp, saved};
+use crate::{
+    node::NodeError,
+    telemetry::{Notice, Printer},
+};
+use praline_chain::{dump::Dump, startup::Filling};
+use praline_replica::{
+    api::Backend,
+    load::{LoadError, is_taken, load_first},
+};
+use std::{
+    fs::File,
+    io::{self, BufReader},
+    path::{Path, PathBuf},
+};
+
+/// A dump in memory.
+#[derive(Debug)]
+pub(in crate::node) struct ReadDump {
+    path: PathBuf,
+    /// The file when it was read.
+    stamp: Option<Stamp>,
+    pub(in crate::node) dump: Dump,
+}
+
+impl DumpFiles {
+    /// Returns the dump to load, if there is one.
+    pub(in crate::node) fn to_load(&self) -> Option<PathBuf> {
+        let path = file_at(self.load.as_ref()?);
+        (self.must_exist || path.exists()).then_some(path)
+    }
+
+    /// Loads a dump through a member that has claimed the chain.
+    pub(in crate::node) async fn load_into(
+        &self,
+        backend: &dyn Backend,
+        read: &ReadDump,
+        printer: &Printer,
+    ) -> Result<(), NodeError> {
+        let ReadDump { path, stamp, dump } = read;
+        let _notice = Notice::start(printer, format!("Loading `{}`", path.display()));
+        match load_first(backend, dump).await {
+            Ok(()) => {}
+            Err(LoadError::Write(error)) if is_taken(&error) => return Err(NodeError::Taken),
+            Err(_) if is_overtaken(backend).await => {
+                return Err(DumpFileError::Overtaken(path.clone()).into());
+            }
+            Err(error) => return Err(unloadable(path, error).into()),
+        }
+        if let Some(stamp) = stamp {
+            self.last.lock().await.add(stamp.clone());
+        }
+        printer.text(format!(
+            "Loaded {} blocks and {} accounts from `{}`",
+            dump.blocks(),
+            dump.accounts(),
+            path.display()
+        ));
+        Ok(())
+    }
+}
+
+async fn is_overtaken(backend: &dyn Backend) -> bool {
+    let chain = backend.read().await;
+    chain.is_ok_and(|chain| chain.startup().filling == Filling::Overtaken)
+}
+
+fn unloadable(path: &Path, error: impl Into<LoadError>) -> DumpFileError {
+    DumpFileError::Load {
+        path: path.to_owned(),
+        source: Box::new(error.into()),
+    }
+}
+
+impl ReadDump {
+    /// Reads a dump, plain or compressed.
+    pub(in crate::node) async fn read(
+        path: PathBuf,
+        printer: &Printer,
+    ) -> Result<Self, DumpFileError> {
+        let _notice = Notice::start(printer, format!("Reading `{}`", path.display()));
+        let of = path.clone();
+        let read = tokio::task::spawn_blocking(move || Self::read_here(of)).await;
+        read.unwrap_or(Err(DumpFileError::Panicked(path)))
+    }
+
+    fn read_here(path: PathBuf) -> Result<Self, DumpFileError> {
+        let unreadable = |source: io::Error| DumpFileError::Read {
+            path: path.clone(),
+            source,
+        };
+        // A file that changes from now on is another one.
+        let stamp = Stamp::of(&path).map_err(unreadable)?;
+        let file = BufReader::new(File::open(&path).map_err(unreadable)?);
+        let parsed = Dump::read(saved::json(Box::new(file)).map_err(unreadable)?);
+        let dump = parsed.map_err(|error| unloadable(&path, error))?;
+        Ok(Self { path, stamp, dump })
+    }
+}

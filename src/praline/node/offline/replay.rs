@@ -1,0 +1,430 @@
+//! Rebuilds the chain of a stopped node from its log, or that of a backup, on any machine and without a cluster.
+//!
+//! The log is executed again, entry by entry, from the genesis block on; each block is compared with the leader's in
+//! the log. Where the log was purged, the replay starts at the checkpoint. A backup has no log: its state is taken as
+//! it is, and the state's root is recomputed.
+//!
+//! *Invariants.* Nothing is written to the folder or the file. Only entries that are known to be committed are applied.
+//! The same entries give the same chain, on any machine. *Limit.* The chain is in memory.
+
+pub mod rehearsal;
+
+use super::restore;
+use crate::{
+    config::ClusterConfig,
+    node::{
+        NodeError,
+        dir::{data_dir::RULES_FILE, survey::Folder},
+        start::settings::{FirstRules, resume},
+    },
+    telemetry::{Printer, Progress},
+};
+use futures::future::BoxFuture;
+use praline_chain::{
+    Chain, Rejection,
+    archive::{Archive, MemoryStore, Store, StoreError},
+    command::{Outcome, Write},
+    disk::{ChainStore, FILE_NAME, OpenError},
+    evm::trace::TraceError,
+    spec::{ChainSpec, Hardfork},
+};
+use praline_consensus::{
+    Application as _, ApplicationError, MemberChange, MembershipError,
+    disk::{LogError, LogReader},
+    payload_of,
+};
+use praline_replica::{
+    Prepared, StartError,
+    api::{Backend, ClusterStatus, ReadError, WriteError},
+    backup::BackupError,
+};
+use praline_types::{LogIndex, MemberId, Role};
+use std::{
+    fs::{File, TryLockError},
+    io,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+/// The reason for which a chain was not rebuilt.
+#[derive(Debug, thiserror::Error)]
+pub enum ReplayError {
+    /// The folder is not that of a node.
+    #[error(
+        "`{}` is no data folder of a node: it has no {missing}; name the folder of one member, such as .praline/node1",
+        path.display()
+    )]
+    NotAFolder {
+        /// The folder.
+        path: PathBuf,
+        /// The missing file.
+        missing: &'static str,
+    },
+    /// The rules of the chain are not known.
+    #[error(
+        "the rules of the chain in `{}` are not in the folder ({reason}): pass the `--config` that it was made with",
+        path.display()
+    )]
+    Rules {
+        /// The folder.
+        path: PathBuf,
+        /// The reason.
+        reason: String,
+    },
+    /// A node uses the folder.
+    #[error("a node works on `{}`: stop it first", .0.display())]
+    InUse(PathBuf),
+    /// The replay cannot stop at this index.
+    #[error("cannot stop at entry {wanted}: {reason}")]
+    Index {
+        /// The requested index.
+        wanted: LogIndex,
+        /// The reason.
+        reason: String,
+    },
+    /// An entry is missing.
+    #[error("entry {0} is missing in the log: it is damaged")]
+    Missing(LogIndex),
+    /// The log and the executed entry differ.
+    #[error("entry {index} of the log: {source}")]
+    Entry {
+        /// The entry.
+        index: LogIndex,
+        /// The difference.
+        source: ApplicationError,
+    },
+    /// A block cannot be rehearsed.
+    #[error("cannot compare block {number}: {source}")]
+    Rehearsal {
+        /// The block's number.
+        number: u64,
+        /// The reason.
+        source: TraceError,
+    },
+    /// The rehearsal of a hardfork found transactions that break.
+    #[error("{count} of the transactions would break under {}", hardfork.name())]
+    Breaks {
+        /// Their number.
+        count: usize,
+        /// The hardfork.
+        hardfork: Hardfork,
+    },
+    /// The file or folder.
+    #[error("cannot read `{}`: {source}", path.display())]
+    Io {
+        /// The file or folder.
+        path: PathBuf,
+        /// The reason.
+        source: io::Error,
+    },
+    /// The log.
+    #[error(transparent)]
+    Log(#[from] LogError),
+    /// The store.
+    #[error(transparent)]
+    Open(#[from] OpenError),
+    /// The chain.
+    #[error(transparent)]
+    Start(#[from] StartError),
+    /// The chain.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    /// The backup.
+    #[error(transparent)]
+    Restore(#[from] restore::RestoreError),
+    /// The config.
+    #[error(transparent)]
+    Node(#[from] NodeError),
+}
+
+/// Looks at a chain while it is rebuilt.
+type Watch<'a> = dyn FnMut(Arc<Chain>, &Arc<Archive>) -> Result<(), ReplayError> + 'a;
+
+/// The start of a replay.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ReplayStart {
+    /// At its genesis block: everything was executed.
+    Genesis,
+    /// At a checkpoint behind this entry; the log before it is gone.
+    Checkpoint(LogIndex),
+    /// At the state of a backup, which ends with this entry.
+    Backup(LogIndex),
+}
+
+/// A rebuilt chain; a [`Backend`] that only reads.
+#[derive(Debug)]
+pub struct Replayed {
+    /// The start of the replay.
+    pub beginning: ReplayStart,
+    /// The last entry in it.
+    pub last_index: LogIndex,
+    /// The number of applied entries.
+    pub entries: u64,
+    /// Entries at the log's end that are not known to be committed.
+    pub uncommitted: u64,
+    chain: Arc<Chain>,
+    archive: Arc<Archive>,
+}
+
+/// Reads the data folder of one node without changing it, and keeps nodes from starting on it.
+#[derive(Debug)]
+pub struct StoppedNode {
+    path: PathBuf,
+    /// The chain's rules.
+    pub spec: Arc<ChainSpec>,
+    /// Its log.
+    pub log: LogReader,
+    _lock: Option<File>,
+}
+
+impl StoppedNode {
+    /// Opens a folder. The rules are those in the folder; the config stands in if it has lost them.
+    pub fn open(path: &Path, config: Option<ClusterConfig>) -> Result<Self, ReplayError> {
+        let not_a_folder = |missing| ReplayError::NotAFolder {
+            path: path.to_owned(),
+            missing,
+        };
+        if !path.join("log").is_dir() {
+            return Err(not_a_folder("log"));
+        }
+        if !path.join(FILE_NAME).is_file() {
+            return Err(not_a_folder(FILE_NAME));
+        }
+        let lock = lock(path)?;
+        let spec = rules(&Folder::read(path)?, config)?;
+        Ok(Self {
+            path: path.to_owned(),
+            spec: Arc::new(spec),
+            log: LogReader::open(&path.join("log"))?,
+            _lock: lock,
+        })
+    }
+
+    /// Opens the chain's file. Changes stay in memory.
+    pub fn archive(&self) -> Result<Arc<Archive>, ReplayError> {
+        let store = ChainStore::open_read_only(&self.path)?;
+        Ok(Arc::new(Archive::new(Arc::new(store))))
+    }
+
+    /// Returns whether the log reaches back to the first entry.
+    pub fn is_complete(&self) -> bool {
+        self.log.purged().is_none()
+    }
+
+    /// Rebuilds the chain up to `to`, or up to the last entry that is known to be committed.
+    pub fn replay(&self, to: Option<LogIndex>, printer: &Printer) -> Result<Replayed, ReplayError> {
+        self.replay_watched(to, printer, &mut |_, _| Ok(()))
+    }
+
+    /// Does the same, and calls `watch` with the chain at the start and after each entry.
+    fn replay_watched(
+        &self,
+        to: Option<LogIndex>,
+        printer: &Printer,
+        watch: &mut Watch<'_>,
+    ) -> Result<Replayed, ReplayError> {
+        let stored = self.archive()?;
+        let prepared = prepare(&self.spec, &stored)?;
+        let stored_index = prepared.stored_index();
+        let (prepared, archive, beginning) = if self.is_complete() {
+            let store: Arc<dyn Store> = Arc::new(MemoryStore::default());
+            let archive = Arc::new(Archive::new(store));
+            let prepared = prepare(&self.spec, &archive)?;
+            (prepared, archive, ReplayStart::Genesis)
+        } else {
+            let at = stored_index.unwrap_or_default();
+            (prepared, stored, ReplayStart::Checkpoint(at))
+        };
+        // A stored chain is always committed, also if the log has no record of this yet.
+        let committed = self.log.committed().max(stored_index);
+        let last = bound(to, beginning, committed.unwrap_or_default())?;
+        let first = prepared.stored_index().map_or(0, |index| index + 1);
+        watch(prepared.chain(), &archive)?;
+        let mut applier = prepared.applier();
+        let total = (last + 1).saturating_sub(first);
+        let mut progress = Progress::new(printer.clone(), "Replaying", total).aside();
+        let mut shown = prepared.chain().head().header.number;
+        for index in first..=last {
+            let entry = self.log.entry(index)?;
+            let entry = entry.ok_or(ReplayError::Missing(index))?;
+            let (position, payload) = payload_of(&entry);
+            let result = applier.apply(position, Arc::default(), payload);
+            result.map_err(|source| ReplayError::Entry { index, source })?;
+            watch(prepared.chain(), &archive)?;
+            let head = prepared.chain().head().header.number;
+            progress.advance(1, head.saturating_sub(shown), 0);
+            shown = head;
+        }
+        progress.finish();
+        Ok(Replayed {
+            beginning,
+            last_index: last,
+            entries: total,
+            uncommitted: self
+                .log
+                .last()
+                .unwrap_or(last)
+                .saturating_sub(last.max(committed.unwrap_or(0))),
+            chain: prepared.chain(),
+            archive,
+        })
+    }
+}
+
+/// Returns the last entry to apply, where `last` is the last committed one.
+fn bound(
+    to: Option<LogIndex>,
+    beginning: ReplayStart,
+    last: LogIndex,
+) -> Result<LogIndex, ReplayError> {
+    let Some(wanted) = to else { return Ok(last) };
+    let refuse = |reason| Err(ReplayError::Index { wanted, reason });
+    if wanted > last {
+        return refuse(format!(
+            "the log is known to be committed up to entry {last}"
+        ));
+    }
+    match beginning {
+        ReplayStart::Checkpoint(at) if wanted < at => refuse(format!(
+            "the log was purged, and the checkpoint from which the chain is rebuilt is at entry {at}"
+        )),
+        _ => Ok(wanted),
+    }
+}
+
+fn prepare(spec: &Arc<ChainSpec>, archive: &Arc<Archive>) -> Result<Prepared, StartError> {
+    praline_replica::prepare(Arc::clone(spec), Arc::clone(archive), Box::new(|_| {}))
+}
+
+/// Reads the chain in a backup.
+pub fn of_backup(
+    path: &Path,
+    to: Option<LogIndex>,
+    printer: &Printer,
+) -> Result<Replayed, ReplayError> {
+    let (_, manifest) = restore::check(path, printer)?;
+    let index = manifest.log_index;
+    if let Some(wanted) = to.filter(|wanted| *wanted != index) {
+        let reason = format!("a backup holds no log, only the chain at entry {index}");
+        return Err(ReplayError::Index { wanted, reason });
+    }
+    let store: Arc<dyn Store> = Arc::new(MemoryStore::default());
+    let archive = Arc::new(Archive::new(store));
+    let reader = restore::open(path)?;
+    let installed = reader.install(&archive, &[]);
+    installed.map_err(|source| restore::RestoreError::File {
+        path: path.to_owned(),
+        source,
+    })?;
+    let prepared = prepare(&Arc::new(manifest.rules), &archive)?;
+    let chain = prepared.chain();
+    if chain.head().hash != manifest.head_hash {
+        let source = BackupError::Malformed("its head is not the one that it names".to_owned());
+        let path = path.to_owned();
+        return Err(restore::RestoreError::File { path, source }.into());
+    }
+    Ok(Replayed {
+        beginning: ReplayStart::Backup(index),
+        last_index: index,
+        entries: 0,
+        uncommitted: 0,
+        chain,
+        archive,
+    })
+}
+
+/// Locks the folder; `None`: no node ever used it.
+fn lock(path: &Path) -> Result<Option<File>, ReplayError> {
+    let unreadable = |source| ReplayError::Io {
+        path: path.to_owned(),
+        source,
+    };
+    match File::open(path.join("lock")) {
+        Ok(file) => match file.try_lock_shared() {
+            Ok(()) => Ok(Some(file)),
+            Err(TryLockError::WouldBlock) => Err(ReplayError::InUse(path.to_owned())),
+            Err(TryLockError::Error(error)) => Err(unreadable(error)),
+        },
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        Err(error) => Err(unreadable(error)),
+    }
+}
+
+/// Returns the rules that the folder's chain began with. A config may have changed since, so it counts only if the folder
+/// has lost them.
+fn rules(folder: &Folder, config: Option<ClusterConfig>) -> Result<ChainSpec, ReplayError> {
+    let refuse = |reason| ReplayError::Rules {
+        path: folder.path.clone(),
+        reason: format!("{RULES_FILE}: {reason}"),
+    };
+    let first = FirstRules::of(folder);
+    let Some(mut config) = config else {
+        let text = folder.rules.as_ref();
+        let text = text.ok_or_else(|| refuse("the file cannot be read".to_owned()))?;
+        let bare = serde_json::from_str(text).map_err(|error| refuse(error.to_string()))?;
+        return Ok(match first {
+            Some(first) => first.spec(&bare)?,
+            None => bare,
+        });
+    };
+    if let Some(seconds) = folder.genesis_time() {
+        config.settle_genesis_time(seconds);
+    }
+    if let Some(first) = first.filter(|it| it.spec(&config.chain).is_ok()) {
+        resume(&mut config, &first)?;
+    }
+    Ok((*config.rules()).clone())
+}
+
+impl Replayed {
+    /// Returns the chain.
+    pub fn chain(&self) -> &Arc<Chain> {
+        &self.chain
+    }
+}
+
+impl Backend for Replayed {
+    fn write(&self, _write: Write) -> BoxFuture<'_, Result<Outcome, WriteError>> {
+        let sentence = "this chain is a replay, which is only read".to_owned();
+        Box::pin(async { Err(Rejection::InvalidValue(sentence).into()) })
+    }
+
+    fn read(&self) -> BoxFuture<'_, Result<Arc<Chain>, ReadError>> {
+        Box::pin(async { Ok(Arc::clone(&self.chain)) })
+    }
+
+    fn local(&self) -> Arc<Chain> {
+        Arc::clone(&self.chain)
+    }
+
+    fn archive(&self) -> &Arc<Archive> {
+        &self.archive
+    }
+
+    fn status(&self) -> ClusterStatus {
+        ClusterStatus {
+            node: 0,
+            name: "replay".to_owned(),
+            role: Role::Learner,
+            votes: false,
+            leader: None,
+            term: self.chain.last_entry().term,
+            commit_index: self.last_index,
+            applied_index: self.last_index,
+            blocked: None,
+            members: Vec::new(),
+        }
+    }
+
+    fn change_members(
+        &self,
+        _change: MemberChange,
+    ) -> BoxFuture<'_, Result<MemberId, MembershipError>> {
+        Box::pin(async { Err(MembershipError::NotLeader { leader: None }) })
+    }
+
+    fn now_ms(&self) -> u64 {
+        // The time must not depend on the replay.
+        self.chain.head().header.timestamp.saturating_mul(1000)
+    }
+}

@@ -1,0 +1,402 @@
+//! Creates the data folders of a cluster from a backup.
+//!
+//! The chain is written once and copied to the others; each member gets an empty log that ends where the backup does
+//! (`consensus::init_log_at`) and its `cluster.json`. The folders are marked until all of them are complete. No node
+//! starts in a marked folder, and the next restoration begins again.
+//!
+//! A restored member belongs to no cluster yet, and contacts the others at its first start. If none of them has had a
+//! leader, they start a new cluster from the backup. If a cluster runs, the member gets everything from it: the backup
+//! may be old, and the member may have voted before.
+//!
+//! *Invariants.* An incomplete file is refused before anything is created. A folder with a chain is never changed.
+//! After an error, all created files are removed.
+
+use crate::{
+    config::{ClusterConfig, Resumed},
+    node::{
+        NodeError,
+        dir::{data_dir::NodeDir, generated::store_keys, survey::Folder},
+        start::settings::{self, Difference, difference, follow_config},
+    },
+    telemetry::{Printer, Progress},
+};
+use alloy::primitives::B256;
+use praline_chain::{
+    accounts::DevAccount,
+    archive::{Archive, StoreError},
+    disk::{ChainStore, FILE_NAME, OpenError},
+    spec::ChainSpec,
+};
+use praline_consensus::{
+    disk::{DiskLog, LogError},
+    init_log_at, restored_record,
+};
+use praline_net::Tokio;
+use praline_replica::backup::{BackupError, BackupHasher, BackupReader, Manifest, stored_chain};
+use praline_types::LogPosition;
+use std::{
+    fs::{self, File},
+    io::{self, BufReader, Read},
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+const READ_BYTES: usize = 1 << 20;
+
+/// The reason for which a backup was not restored.
+#[derive(Debug, thiserror::Error)]
+pub enum RestoreError {
+    /// The file.
+    #[error("`{}`: {source}", path.display())]
+    File {
+        /// The file.
+        path: PathBuf,
+        /// The problem of the file.
+        source: BackupError,
+    },
+    /// A file or folder.
+    #[error("cannot use `{}`: {source}", path.display())]
+    Io {
+        /// The file or folder.
+        path: PathBuf,
+        /// The reason.
+        source: io::Error,
+    },
+    /// The config asks for another kind of chain.
+    #[error(
+        "the chain in `{}` was made with {what} {made}, and {config} asks for {asked}: ask for the same",
+        path.display()
+    )]
+    OtherRules {
+        /// The file.
+        path: PathBuf,
+        /// The config's name.
+        config: String,
+        /// The first property that differs.
+        what: &'static str,
+        /// Its value in the file.
+        made: String,
+        /// Its value in the config.
+        asked: String,
+    },
+    /// A folder that is in use.
+    #[error(
+        "`{}` holds a chain already: choose another `--data-dir`, or remove that folder first",
+        .0.display()
+    )]
+    Used(PathBuf),
+    /// The folder of another member, which would refuse the restored one.
+    #[error(
+        "the chain in `{}` began with other rules, accounts or members than the restored one would have: start the member \
+         without a backup, and it gets everything from the others; or choose another `--data-dir`",
+        .0.display()
+    )]
+    OtherSibling(PathBuf),
+    /// The folder or the config.
+    #[error(transparent)]
+    Node(#[from] NodeError),
+    /// The chain's store.
+    #[error(transparent)]
+    Open(#[from] OpenError),
+    /// The log.
+    #[error(transparent)]
+    Log(#[from] LogError),
+    /// The chain's store.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+}
+
+/// A backup and its new cluster.
+#[derive(Debug)]
+pub struct Restore {
+    /// The backup.
+    pub file: PathBuf,
+    /// The cluster to start from the backup.
+    pub config: ClusterConfig,
+    /// The folder for the members' folders.
+    pub data_root: PathBuf,
+    /// One member; `None`: all.
+    pub node: Option<String>,
+}
+
+/// Describes a restored backup.
+#[derive(Debug)]
+pub struct Restored {
+    /// Its manifest.
+    pub manifest: Manifest,
+    /// Its hash.
+    pub hash: B256,
+    /// The members' names.
+    pub members: Vec<String>,
+}
+
+/// Checks that a backup is complete, and returns its hash and manifest.
+pub fn check(path: &Path, printer: &Printer) -> Result<(B256, Manifest), RestoreError> {
+    let of_file = |source| RestoreError::File {
+        path: path.to_owned(),
+        source,
+    };
+    let unreadable = |source| of_file(BackupError::Io(source));
+    let mut file = File::open(path).map_err(unreadable)?;
+    let size = file.metadata().map_err(unreadable)?.len();
+    let mut progress = Progress::new(printer.clone(), "Checking", size).aside();
+    let mut hasher = BackupHasher::default();
+    let mut bytes = vec![0; READ_BYTES];
+    loop {
+        let count = file.read(&mut bytes).map_err(unreadable)?;
+        if count == 0 {
+            break;
+        }
+        hasher.update(&bytes[..count]);
+        progress.advance(count as u64, 0, 0);
+    }
+    let hash = hasher.finish().map_err(of_file)?;
+    progress.finish();
+    let reader = open(path)?;
+    Ok((hash, reader.manifest().clone()))
+}
+
+/// Opens a backup that was checked.
+pub fn open(path: &Path) -> Result<BackupReader<BufReader<File>>, RestoreError> {
+    let of_file = |source| RestoreError::File {
+        path: path.to_owned(),
+        source,
+    };
+    let file = File::open(path).map_err(|source| of_file(BackupError::Io(source)))?;
+    BackupReader::open(BufReader::with_capacity(READ_BYTES, file)).map_err(of_file)
+}
+
+/// Restores a backup as the module describes.
+pub async fn restore(mut restore: Restore, printer: &Printer) -> Result<Restored, RestoreError> {
+    let (hash, manifest) = check(&restore.file, printer)?;
+    let config = &mut restore.config;
+    if config.file.is_none() {
+        // Nothing asks for another chain.
+        config.chain = ChainSpec {
+            accounts: first_accounts(&config.chain, &manifest),
+            ..manifest.rules.clone()
+        };
+    }
+    adopt_rules(&restore.file, config, &manifest)?;
+    let config = &restore.config;
+    let names: Vec<String> = match &restore.node {
+        None => config
+            .members
+            .iter()
+            .map(|one| one.member.name.clone())
+            .collect(),
+        Some(name) if config.member_named(name).is_some() => vec![name.clone()],
+        Some(name) => {
+            let names: Vec<_> = config.members.iter().map(|m| &*m.member.name).collect();
+            return Err(RestoreError::Node(NodeError::UnknownMember {
+                config: config.name(),
+                name: name.clone(),
+                names: names.join(", "),
+            }));
+        }
+    };
+    let mut folders = Vec::new();
+    for name in &names {
+        let folder = NodeDir::open(&restore.data_root, name)?;
+        if folder.is_used() {
+            return Err(RestoreError::Used(folder.path().to_owned()));
+        }
+        folders.push(folder);
+    }
+    if let Some(sibling) = sibling_with_other_digest(config, &restore.data_root) {
+        return Err(RestoreError::OtherSibling(sibling));
+    }
+    let folders: Vec<&NodeDir> = folders.iter().collect();
+    fill_or_clear(&restore.file, config, &folders, &manifest, printer).await?;
+    Ok(Restored {
+        manifest,
+        hash,
+        members: names,
+    })
+}
+
+/// Returns the folder in `root` of a member that has a chain and would refuse one with the digest of this config.
+fn sibling_with_other_digest(config: &ClusterConfig, root: &Path) -> Option<PathBuf> {
+    let mut others = Folder::of_members(config, root)
+        .into_iter()
+        .filter(|folder| {
+            let identity = folder
+                .identity
+                .filter(|it| folder.is_used() && it.has_chain());
+            identity.is_some_and(|it| it.config_id() != Some(config.cluster_id()))
+        });
+    others.next().map(|folder| folder.path)
+}
+
+/// Restores a backup for a cluster that is about to start, and sets its genesis time. If a folder has a chain, the
+/// backup was restored earlier, and nothing happens.
+pub async fn restore_new(
+    file: &Path,
+    config: &mut ClusterConfig,
+    folders: &[&NodeDir],
+    printer: &Printer,
+) -> Result<(), RestoreError> {
+    if let Some(used) = folders.iter().find(|folder| folder.is_used()) {
+        let has_chain = |folder: &&NodeDir| folder.path().join(FILE_NAME).exists();
+        if folders.iter().all(|it| it.rules().is_none()) && !folders.iter().any(has_chain) {
+            // A start that joined no cluster has left its log. There is no chain that could continue.
+            return Err(RestoreError::Used(used.path().to_owned()));
+        }
+        printer.warning(&format!(
+            "`{}` has a chain already, which continues: `{}` is not restored again",
+            used.path().display(),
+            file.display()
+        ));
+        return Ok(());
+    }
+    let (_, manifest) = check(file, printer)?;
+    adopt_rules(file, config, &manifest)?;
+    fill_or_clear(file, config, folders, &manifest, printer).await
+}
+
+async fn fill_or_clear(
+    file: &Path,
+    config: &ClusterConfig,
+    folders: &[&NodeDir],
+    manifest: &Manifest,
+    printer: &Printer,
+) -> Result<(), RestoreError> {
+    for folder in folders {
+        folder.begin_restoration()?;
+    }
+    if let Err(error) = fill(file, config, folders, manifest, printer).await {
+        // The next restoration removes remaining files.
+        let _ = folders.iter().try_for_each(|folder| {
+            folder.remove_restored()?;
+            folder.end_restoration()
+        });
+        return Err(error);
+    }
+    // After an interruption either all folders can be started, or all can be restored again.
+    for folder in folders {
+        folder.complete_restoration()?;
+    }
+    for folder in folders {
+        folder.end_restoration()?;
+    }
+    Ok(())
+}
+
+/// Gives the config the rules of the backup, or refuses a config for another chain. Settings that may change from start
+/// to start follow the config from the first start on; see `start::settings`.
+fn adopt_rules(
+    path: &Path,
+    config: &mut ClusterConfig,
+    manifest: &Manifest,
+) -> Result<(), RestoreError> {
+    config.settle_genesis_time(manifest.rules.genesis.timestamp);
+    if let Some(Difference { what, made, asked }) = difference(&manifest.rules, &config.chain) {
+        return Err(RestoreError::OtherRules {
+            path: path.to_owned(),
+            config: config.name(),
+            what,
+            made,
+            asked,
+        });
+    }
+    let mut rules = ChainSpec {
+        accounts: first_accounts(&config.chain, manifest),
+        ..manifest.rules.clone()
+    };
+    follow_config(&mut rules, &config.chain);
+    config.resumed = Some(Resumed {
+        // Members with equal digests must execute the log by equal rules.
+        config_id: config.digest_with(&rules),
+        rules: Arc::new(rules),
+    });
+    Ok(())
+}
+
+/// Returns the accounts of a config without those that only the config funds: the first start adds and funds these.
+fn first_accounts(asked: &ChainSpec, manifest: &Manifest) -> Vec<DevAccount> {
+    let is_first = |it: &&DevAccount| {
+        let is_funded = |spec: &ChainSpec| spec.genesis.alloc.contains_key(&it.address);
+        is_funded(&manifest.rules) || !is_funded(asked)
+    };
+    asked.accounts.iter().filter(is_first).cloned().collect()
+}
+
+async fn fill(
+    file: &Path,
+    config: &ClusterConfig,
+    folders: &[&NodeDir],
+    manifest: &Manifest,
+    printer: &Printer,
+) -> Result<(), RestoreError> {
+    let position = LogPosition {
+        term: manifest.log_term,
+        index: manifest.log_index,
+    };
+    let mut progress = Progress::new(printer.clone(), "Restoring", folders.len() as u64);
+    let Some((first, others)) = folders.split_first() else {
+        return Ok(());
+    };
+    write_chain(file, config, first.path(), position)?;
+    progress.advance(1, manifest.blocks, 0);
+    let written = first.path().join(FILE_NAME);
+    for folder in others {
+        let path = folder.path().join(FILE_NAME);
+        let copy = || -> io::Result<()> {
+            fs::copy(&written, &path)?;
+            File::options().write(true).open(&path)?.sync_all()
+        };
+        copy().map_err(|source| RestoreError::Io {
+            path: path.clone(),
+            source,
+        })?;
+        progress.advance(1, 0, 0);
+    }
+    for folder in folders {
+        let path = folder.path().join("log");
+        let mut log = DiskLog::<Tokio>::open(&path)?;
+        let seeded = init_log_at(&mut log, position).await;
+        seeded.map_err(|source| RestoreError::Io { path, source })?;
+        let closed = tokio::task::spawn_blocking(move || {
+            log.close();
+            log.failure()
+        });
+        if let Ok(Some(failure)) = closed.await {
+            return Err(RestoreError::Io {
+                path: folder.path().to_owned(),
+                source: io::Error::other(failure),
+            });
+        }
+        store_keys(config, folder)?;
+        let rules = config.rules();
+        settings::begin(&rules, &rules, folder.path());
+        folder.claim(config, None)?;
+    }
+    progress.finish();
+    Ok(())
+}
+
+/// Writes the chain's store in a folder, and closes it.
+fn write_chain(
+    file: &Path,
+    config: &ClusterConfig,
+    folder: &Path,
+    position: LogPosition,
+) -> Result<(), RestoreError> {
+    let of_file = |source| RestoreError::File {
+        path: file.to_owned(),
+        source,
+    };
+    let archive = Archive::new(Arc::new(ChainStore::open(folder)?));
+    let record = restored_record(position, &config.membership());
+    let record = record.map_err(|source| RestoreError::Io {
+        path: folder.to_owned(),
+        source,
+    })?;
+    open(file)?.install(&archive, &record).map_err(of_file)?;
+    // Recomputes the state's root.
+    let stored = stored_chain(&config.rules(), &archive).map_err(|error| of_file(error.into()))?;
+    match stored {
+        Some(_) => Ok(()),
+        None => Err(of_file(BackupError::Empty)),
+    }
+}

@@ -1,0 +1,320 @@
+//! Reads the live network from which a chain forks.
+//!
+//! Fetched values go into the log, so that all members, restarts and replays share one request. A member without a
+//! connection to the network asks the others.
+
+mod answers;
+mod fetches;
+mod pooled;
+
+use super::source::{ForkTarget, Upstream, UpstreamError};
+use crate::{
+    api::WriteError,
+    log::ReplicatedLog,
+    message::{self, UpstreamAnswer, UpstreamQuery},
+    shared::Shared,
+};
+use alloy::primitives::Address;
+use answers::Answers;
+use futures::future::{join, join_all};
+use praline_chain::{
+    Chain, ForkBase, ForkPoint, Rejection,
+    command::Write,
+    facts::{FACTS_BYTES_MAX, FactKey, Facts},
+};
+use praline_types::MemberId;
+use std::{
+    collections::BTreeSet,
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
+
+pub(crate) use fetches::Fetches;
+pub(crate) use pooled::Pooled;
+
+/// The time limit for a request through another member.
+const MEMBER_LIMIT: Duration = Duration::from_mins(1);
+
+/// The connections of the cluster to the live network.
+#[derive(Clone, Debug)]
+pub(crate) struct Upstreams {
+    pub(crate) own: Arc<OnceLock<Arc<dyn Upstream>>>,
+    pub(crate) log: Arc<dyn ReplicatedLog>,
+    pub(crate) shared: Arc<Shared>,
+    pub(crate) answers: Arc<Answers>,
+    pub(crate) fetches: Fetches,
+    pub(crate) pooled: Pooled,
+}
+
+/// Restores the URL of a connection on drop, if a fork has changed it.
+struct UndoOnDrop<'a>(Option<(&'a dyn Upstream, ForkPoint)>);
+
+impl Drop for UndoOnDrop<'_> {
+    fn drop(&mut self) {
+        if let Some((own, at)) = self.0 {
+            own.undo_base(at);
+        }
+    }
+}
+
+impl Upstreams {
+    /// Returns this member's own connection, if it has a URL.
+    fn own(&self) -> Option<&Arc<dyn Upstream>> {
+        self.own.get().filter(|own| own.host().is_some())
+    }
+
+    /// Answers a query with this member's own connection. The call fails without a URL.
+    pub(crate) async fn answer(
+        &self,
+        query: UpstreamQuery,
+    ) -> Result<UpstreamAnswer, UpstreamError> {
+        let own = self.own().ok_or(UpstreamError::NoUrl)?;
+        Ok(match query {
+            UpstreamQuery::Facts(at, keys) => UpstreamAnswer::Facts(own.facts(at, keys).await?),
+            UpstreamQuery::AccessList(at, call) => {
+                UpstreamAnswer::AccessList(own.access_list(at, call).await)
+            }
+            UpstreamQuery::Call(at, method, params) => {
+                UpstreamAnswer::Call(own.call(at, method, params).await?)
+            }
+            // Whoever named the URL is not known here.
+            UpstreamQuery::SetUrl(_) if own.sends_keys_anywhere() => {
+                return Err(UpstreamError::NoUrl);
+            }
+            UpstreamQuery::SetUrl(url) => {
+                own.set_url(url, self.fork_point()).await?;
+                UpstreamAnswer::SetUrl
+            }
+        })
+    }
+
+    /// Returns the block from which this node's chain forks, if it does.
+    pub(crate) fn fork_point(&self) -> Option<ForkPoint> {
+        self.shared.head().fork().map(|fork| fork.point())
+    }
+
+    /// Sends another URL to all members. The URL is a secret, so it is not in the log, and a member that is down keeps
+    /// the URL of its config.
+    pub(crate) async fn set_url(&self, url: String) -> Result<(), UpstreamError> {
+        let own = self.own.get().ok_or(UpstreamError::NoUrl)?;
+        own.set_url(url.clone(), self.fork_point()).await?;
+        let request = message::encode(&message::Request::Upstream(UpstreamQuery::SetUrl(url)));
+        let request = request.map_err(|error| UpstreamError::Failed(error.to_string()))?;
+        let others = self.others().into_iter();
+        let answer = others.map(|id| self.log.call(id, request.clone(), MEMBER_LIMIT));
+        // A member whose URL does not lead to the fork's network forwards its queries to the others.
+        let _ = join_all(answer).await;
+        Ok(())
+    }
+
+    /// Returns the members that can be reached.
+    fn others(&self) -> Vec<MemberId> {
+        let members = self.log.status().membership.members.into_keys();
+        let own_id = self.log.id();
+        members
+            .filter(|id| *id != own_id && self.log.reachable(*id))
+            .collect()
+    }
+
+    /// Queries the live network, through another member if this one has no URL.
+    async fn query(&self, query: UpstreamQuery) -> Result<UpstreamAnswer, UpstreamError> {
+        let mut failure = UpstreamError::NoUrl;
+        if self.own().is_some() {
+            match self.answer(query.clone()).await {
+                Err(error @ UpstreamError::Failed(_)) => failure = error,
+                answer => return answer,
+            }
+        }
+        let request = message::encode(&message::Request::Upstream(query));
+        let request = request.map_err(|error| UpstreamError::Failed(error.to_string()))?;
+        for id in self.others() {
+            let answer = self.log.call(id, request.clone(), MEMBER_LIMIT).await;
+            let Ok(Ok((message::Response::Upstream(answer), data))) =
+                answer.map(|answer| message::decode_with(&answer))
+            else {
+                continue;
+            };
+            match answer {
+                Err(UpstreamError::NoUrl) => {}
+                Err(error @ UpstreamError::Failed(_)) => failure = error,
+                answer => return answer.map_err(|error| error.with_data(data)),
+            }
+        }
+        Err(failure)
+    }
+
+    async fn facts(&self, at: ForkPoint, keys: Vec<FactKey>) -> Result<Facts, UpstreamError> {
+        if keys.is_empty() {
+            return Ok(Facts::default());
+        }
+        match self.query(UpstreamQuery::Facts(at, keys)).await? {
+            UpstreamAnswer::Facts(facts) => Ok(facts),
+            _ => Err(UpstreamError::Failed(
+                "a member answered another request".to_owned(),
+            )),
+        }
+    }
+
+    /// Forwards a call to the live network. It must concern blocks up to the fork, because its answer is cached.
+    pub(crate) async fn call(
+        &self,
+        method: String,
+        params: String,
+    ) -> Result<String, UpstreamError> {
+        let at = self.fork_point().ok_or(UpstreamError::NoUrl)?;
+        let query = (method, params);
+        if let Some(answer) = self.answers.get(at.hash, &query) {
+            return Ok(answer);
+        }
+        let (method, params) = query.clone();
+        match self.query(UpstreamQuery::Call(at, method, params)).await? {
+            UpstreamAnswer::Call(json) => {
+                // A server that lags behind says `null` about what exists.
+                if json != "null" {
+                    self.answers.insert(at.hash, query, &json);
+                }
+                Ok(json)
+            }
+            _ => Err(UpstreamError::Failed(
+                "a member answered another request".to_owned(),
+            )),
+        }
+    }
+
+    /// Fetches facts, and those that `call` will probably read. Both requests run concurrently.
+    pub(crate) async fn fetch(
+        &self,
+        keys: Vec<FactKey>,
+        call: Option<String>,
+    ) -> Result<Vec<Facts>, WriteError> {
+        let chain = self.shared.head();
+        let at = chain.fork().ok_or(UpstreamError::NoUrl)?.point();
+        let wanted = with_accounts(&chain, keys);
+        let hint = async {
+            let query = call.map(|call| UpstreamQuery::AccessList(at, call));
+            match query {
+                Some(query) => self.query(query).await.ok(),
+                None => None,
+            }
+        };
+        let (facts, hint) = join(self.facts(at, wanted.iter().copied().collect()), hint).await;
+        let facts = facts.map_err(|error| {
+            WriteError::Rejected(Rejection::Upstream {
+                reason: error.to_string(),
+                keys: wanted.iter().copied().collect(),
+            })
+        });
+        let mut lists = vec![facts?];
+        if let Some(UpstreamAnswer::AccessList(listed)) = hint {
+            let listed = with_accounts(&chain, listed);
+            let more = listed.difference(&wanted).copied().collect();
+            // Only the requested facts are required.
+            lists.extend(self.facts(at, more).await.ok());
+        }
+        Ok(lists)
+    }
+
+    /// Prepares a fork: finds the block and reads the facts for its first blocks.
+    pub(crate) async fn base(&self, target: ForkTarget) -> Result<Arc<ForkBase>, UpstreamError> {
+        let own = self.own.get().ok_or(UpstreamError::NoUrl)?;
+        let has_url = target.url.is_some();
+        let base = own.base(target).await?;
+        // The client may also leave before the facts are read.
+        let mut undo = UndoOnDrop(has_url.then(|| (&**own, base.point())));
+        let found = self.with_facts(&**own, base).await?;
+        undo.0 = None;
+        Ok(found)
+    }
+
+    /// Restores the URL from before [`Self::base`], because the fork at this block failed.
+    pub(crate) fn undo_base(&self, at: ForkPoint) {
+        if let Some(own) = self.own.get() {
+            own.undo_base(at);
+        }
+    }
+
+    /// Adds the facts for the first blocks of a fork.
+    async fn with_facts(
+        &self,
+        own: &dyn Upstream,
+        mut base: ForkBase,
+    ) -> Result<Arc<ForkBase>, UpstreamError> {
+        const ROUNDS_MAX: usize = 8;
+        let chain = self.shared.head();
+        let mut keys = chain.first_facts();
+        keys.extend(base.family().first_facts());
+        for _ in 0..ROUNDS_MAX {
+            let read = own.facts(base.point(), keys).await?;
+            base.add_first_facts(read);
+            let found = Arc::new(base);
+            keys = chain.missing_of(&found);
+            if keys.is_empty() {
+                return Ok(found);
+            }
+            base = Arc::unwrap_or_clone(found);
+        }
+        Err(UpstreamError::Failed(format!(
+            "an empty block after {} would read more than a fork can begin with; choose an earlier block",
+            base.header.number
+        )))
+    }
+}
+
+/// Adds the accounts of slots, and removes known keys.
+fn with_accounts(chain: &Chain, keys: Vec<FactKey>) -> BTreeSet<FactKey> {
+    let account_of = |key: &FactKey| match key {
+        FactKey::Slot(address, _) => Some(FactKey::Account(*address)),
+        _ => None,
+    };
+    let accounts: Vec<_> = keys.iter().filter_map(account_of).collect();
+    let all = accounts.into_iter().chain(keys);
+    all.filter(|key| chain.state().lacks(key)).collect()
+}
+
+/// Divides facts into writes that fit into log entries.
+pub(crate) fn writes(lists: Vec<Facts>) -> Vec<Write> {
+    let mut parts: Vec<Facts> = Vec::new();
+    let lists = lists
+        .into_iter()
+        .flat_map(|facts| facts.split(FACTS_BYTES_MAX / 2));
+    for facts in lists.filter(|facts| !facts.is_empty()) {
+        match parts.last_mut() {
+            Some(last) if last.size() + facts.size() < FACTS_BYTES_MAX / 2 => last.extend(facts),
+            _ => parts.push(facts),
+        }
+    }
+    parts
+        .into_iter()
+        .map(|facts| Write::Facts(Arc::new(facts)))
+        .collect()
+}
+
+/// Returns a write as a call (a JSON object), to predict its reads.
+pub(crate) fn call_of(write: &Write) -> Option<String> {
+    use alloy::consensus::Transaction as _;
+    let request = match write {
+        Write::Transaction(signed) => {
+            let transaction = &signed.envelope;
+            let to: Option<Address> = transaction.to();
+            return Some(
+                serde_json::json!({
+                    "from": signed.sender,
+                    "to": to,
+                    "value": transaction.value(),
+                    "data": transaction.input(),
+                })
+                .to_string(),
+            );
+        }
+        Write::Unsigned(request) | Write::Permitted { request, .. } => request,
+        _ => return None,
+    };
+    let call = alloy::rpc::types::TransactionRequest {
+        from: request.from,
+        to: request.to,
+        value: request.value,
+        input: request.input.clone(),
+        ..Default::default()
+    };
+    serde_json::to_string(&call).ok()
+}

@@ -1,0 +1,5 @@
+//! The state of a forked network: `source` is the interface to its upstream node, and `fetcher` brings its values into
+//! the log.
+
+pub(crate) mod fetcher;
+pub mod source;

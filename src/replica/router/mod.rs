@@ -1,0 +1,597 @@
+//! Sends writes to the leader. A write is sent again after a change of the leader, until it is applied here or its time
+//! is over. The request id makes all attempts one write.
+
+mod attempts;
+mod branch;
+mod forking;
+mod peers;
+pub(crate) mod pending_requests;
+mod pool_facts;
+pub(crate) mod prepare;
+
+use crate::{
+    api::{ReadError, Unavailable, Unfinished, WriteError},
+    certificate::collect::Certifier,
+    environment::Environment,
+    fork::fetcher::{self, Upstreams},
+    log::{
+        ReplicatedLog,
+        versions::{downgraded, fallback_of, is_new, protocol_of, unreadable},
+    },
+    members::Members,
+    message::{self, Request, Response, Submitted},
+    producer::{Submissions, too_large},
+    read_index::{ReadIndex, ask, unavailable},
+    shared::Shared,
+};
+use alloy::consensus::Transaction as _;
+use attempts::Attempts;
+use futures::{
+    FutureExt as _,
+    channel::oneshot,
+    future::{Either, select},
+};
+use praline_chain::{
+    Chain, Rejection,
+    cancel::{CancelFlag, NEVER_CANCELLED},
+    command::{Outcome, Write},
+    facts::{FactKey, MissingFacts},
+    limits::NodeLimits,
+    load::LoadStep,
+    session::Anchor,
+};
+use praline_consensus::{LeaderView, MAX_ENTRY_BYTES};
+use praline_types::{
+    ByteBudget, MemberId, RequestId,
+    failpoint::{self, Failpoint},
+};
+use prepare::{Estimator, prepare};
+use std::{sync::Arc, time::Duration};
+use tracing::Instrument as _;
+
+/// The pause before the next attempt without a leader.
+const RETRY_MS: u64 = 10;
+
+/// The size of a forwarded write, bytes. JSON uses two digits for each byte.
+const FORWARDED_BYTES_MAX: usize = 2 * MAX_ENTRY_BYTES + (64 << 10);
+/// The memory for large writes of other nodes, bytes.
+pub(super) const FORWARDED_TOTAL_MAX: usize = 256 << 20;
+/// The time in which a leader must confirm its leadership, before a client gets the error that its write is unfinished.
+const LEADER_CHECK: Duration = Duration::from_millis(300);
+/// The longest execution time of a transaction, whatever its gas limit.
+const EXECUTION_MS_MAX: u64 = 60_000;
+/// The gas that a slow machine executes in a millisecond.
+const GAS_PER_MS_LEAST: u64 = 5_000;
+/// The bytes of a dump that a slow machine loads in a millisecond.
+const LOAD_BYTES_PER_MS_LEAST: u64 = 500;
+/// The time that a slow machine needs for an almost empty block.
+const MINING_MS_PER_BLOCK: u64 = 10;
+
+/// Sends writes to the leader.
+#[derive(Clone, Debug)]
+pub(super) struct Router {
+    pub(super) log: Arc<dyn ReplicatedLog>,
+    pub(super) environment: Arc<dyn Environment>,
+    pub(super) shared: Arc<Shared>,
+    pub(super) submissions: Submissions,
+    pub(super) read_index: ReadIndex,
+    pub(super) members: Members,
+    pub(super) timeout_ms: u64,
+    pub(super) limits: Arc<NodeLimits>,
+    pub(super) certifier: Arc<Certifier>,
+    pub(super) upstreams: Upstreams,
+    /// The memory for large writes of other nodes, whose clients may have hung up.
+    pub(super) forwarded: ByteBudget,
+    /// The router of the main chain, if this is that of a branch.
+    pub(super) main: Option<Arc<Self>>,
+}
+
+/// Removes a request from the waiters when the client hangs up.
+struct Registered<'a> {
+    shared: &'a Shared,
+    request: RequestId,
+}
+
+/// Cancels an estimate when its client hangs up.
+struct CancelOnDrop(CancelFlag);
+
+impl Drop for CancelOnDrop {
+    fn drop(&mut self) {
+        self.0.cancel();
+    }
+}
+
+impl Drop for Registered<'_> {
+    fn drop(&mut self) {
+        self.shared.outcomes.remove(&self.request);
+    }
+}
+
+impl Router {
+    /// Commits a write; see [`crate::api::Backend::write`]. If a fork lacks facts, this node fetches them first.
+    pub(super) async fn write(&self, write: Write) -> Result<Outcome, WriteError> {
+        self.write_with_note(write, "nothing was changed").await
+    }
+
+    /// Commits a write. `note` ends an error of the live network, and says what the chain is without the write.
+    async fn write_with_note(&self, write: Write, note: &str) -> Result<Outcome, WriteError> {
+        // The prediction is needed once.
+        let mut call = self
+            .upstreams
+            .fork_point()
+            .and_then(|_| fetcher::call_of(&write));
+        // A delayed earlier attempt may find the facts, so all attempts are one request.
+        let attempts = Attempts::new(self.environment.request_id());
+        let may_happen = || attempts.may_happen() || self.has_begun(&attempts.request);
+        // Each round brings new facts, so their number bounds the rounds.
+        let mut facts = 0;
+        loop {
+            let keys = match self.attempt(&attempts, &write).await {
+                Err(WriteError::Rejected(Rejection::MissingFacts(keys))) => keys,
+                Ok(outcome @ Outcome::Transaction(_)) => {
+                    self.fetch_for_pool(call);
+                    return Ok(outcome);
+                }
+                result => return result,
+            };
+            let limit = self.limits.fork_facts;
+            let fetched = if facts > limit.value {
+                let reason = format!(
+                    "one request may fetch {limit} new accounts and slots of the live network; those so \
+                     far are kept, so send it again"
+                );
+                Err(Rejection::Upstream { reason, keys }.into())
+            } else {
+                facts += keys.len().max(1);
+                self.fetch_facts(keys, call.take()).await
+            };
+            attempts.set_may_happen(may_happen());
+            if fetched.is_err() && attempts.may_happen() {
+                return Err(self.unknown_outcome());
+            }
+            fetched.map_err(|error| nothing_done(error, note))?;
+        }
+    }
+
+    /// Returns whether a part of a write is in the chain.
+    fn has_begun(&self, request: &RequestId) -> bool {
+        self.shared.head().sessions().get(request).is_some()
+    }
+
+    fn unknown_outcome(&self) -> WriteError {
+        WriteError::Unavailable(unavailable(&*self.log, &self.shared, true))
+    }
+
+    /// Fetches facts of the live network and adds them to the log.
+    pub(super) async fn fetch_facts(
+        &self,
+        keys: Vec<FactKey>,
+        call: Option<String>,
+    ) -> Result<(), WriteError> {
+        // The leader may refuse a write for a fork that this node has not applied yet.
+        self.caught_up().await?;
+        // A chain that is no longer a fork needs no facts.
+        let fork @ Some(_) = self.upstreams.fork_point() else {
+            return Ok(());
+        };
+        let router = self.clone();
+        let known = keys.clone();
+        let begin = || async move { router.fetch(keys, call).await }.boxed();
+        let asked = (fork, &known[..]);
+        let fetches = &self.upstreams.fetches;
+        let fetched = fetches.join(&*self.environment, asked, begin).await;
+        if let Err(WriteError::Rejected(_)) = fetched {
+            self.caught_up().await?;
+            // The chain was replaced, so the next attempt needs other facts.
+            if self.upstreams.fork_point() != fork {
+                return Ok(());
+            }
+        }
+        fetched
+    }
+
+    /// Waits until this node has applied all entries that were committed before.
+    async fn caught_up(&self) -> Result<(), WriteError> {
+        let ReadError::Unavailable(unavailable) = match self.read_index.wait().await {
+            Ok(()) => return Ok(()),
+            Err(error) => error,
+        };
+        Err(WriteError::Unavailable(unavailable))
+    }
+
+    async fn fetch(&self, keys: Vec<FactKey>, call: Option<String>) -> Result<(), WriteError> {
+        let lists = match &self.main {
+            Some(main) => self.facts_through(main, keys, call).await?,
+            None => self.upstreams.fetch(keys, call).await?,
+        };
+        for write in fetcher::writes(lists) {
+            self.write_once(write).await?;
+        }
+        Ok(())
+    }
+
+    async fn write_once(&self, write: Write) -> Result<Outcome, WriteError> {
+        let attempts = Attempts::new(self.environment.request_id());
+        self.attempt(&attempts, &write).await
+    }
+
+    /// Prepares a write and sends it to the leader.
+    async fn attempt(&self, attempts: &Attempts, write: &Write) -> Result<Outcome, WriteError> {
+        let request = attempts.request;
+        let now_ms = self.environment.monotonic_ms();
+        let write = match self.prepared(write).await {
+            Ok(write) => Arc::new(write),
+            // An earlier attempt may have taken effect, and so caused this error.
+            Err(error) if attempts.may_happen() && !lacks_facts(&error) => {
+                let outcome = self.shared.head().sessions().outcome(&request).cloned();
+                return outcome.ok_or_else(|| self.unknown_outcome());
+            }
+            Err(error) => return Err(error),
+        };
+        let timeout_ms = self.timeout_ms.saturating_add(mining_ms(&write));
+        let deadline = now_ms.saturating_add(timeout_ms);
+        let span = tracing::debug_span!("write", ?request);
+        self.write_prepared(attempts, write, (now_ms, deadline))
+            .instrument(span)
+            .await
+    }
+
+    async fn write_prepared(
+        &self,
+        attempts: &Attempts,
+        write: Arc<Write>,
+        (began_ms, deadline): (u64, u64),
+    ) -> Result<Outcome, WriteError> {
+        tracing::debug!("received a write");
+        let request = attempts.request;
+        let applied = self.shared.outcomes.register(request);
+        let _registered = Registered {
+            shared: &self.shared,
+            request,
+        };
+        // An earlier attempt may have been applied before this one was registered.
+        if let Some(outcome) = self.shared.head().sessions().outcome(&request) {
+            return Ok(outcome.clone());
+        }
+        let time_is_over = Box::pin(self.time_is_over(began_ms, deadline, attempts));
+        let submission = Box::pin(self.submit(attempts, &write, deadline));
+        let answer = Box::pin(answer(applied, submission));
+        let waiting = match select(answer, time_is_over).await {
+            Either::Left((Some(answer), _)) => return answer,
+            Either::Left((None, _)) => None,
+            Either::Right(((), answer)) => Some(answer),
+        };
+        let may_happen =
+            attempts.may_happen() && !failpoint::is_enabled(Failpoint::UnknownOutcomeDenied);
+        let fault = unavailable(&*self.log, &self.shared, may_happen);
+        let waited_ms = self.environment.monotonic_ms().saturating_sub(began_ms);
+        let mut unfinished = None;
+        if may_happen {
+            let asked = Box::pin(self.unfinished(waited_ms));
+            unfinished = match waiting {
+                None => asked.await,
+                // The write may be applied before the leader answers.
+                Some(answer) => match select(answer, asked).await {
+                    Either::Left((Some(answer), _)) => return answer,
+                    Either::Left((None, asked)) => asked.await,
+                    Either::Right((unfinished, _)) => unfinished,
+                },
+            };
+        }
+        tracing::debug!(may_happen, "a write timed out");
+        let unconfirmed = self.members.unconfirmed(fault.known_leader, waited_ms);
+        Err(WriteError::Unavailable(Unavailable {
+            unfinished: unfinished.or(unconfirmed),
+            ..fault
+        }))
+    }
+
+    /// Waits until the deadline. Without a leader that has the write, the wait ends earlier by the time for the
+    /// execution.
+    async fn time_is_over(&self, began_ms: u64, deadline_ms: u64, attempts: &Attempts) {
+        for end_ms in [began_ms.saturating_add(self.timeout_ms), deadline_ms] {
+            let left_ms = end_ms.saturating_sub(self.environment.monotonic_ms());
+            self.environment.sleep(Duration::from_millis(left_ms)).await;
+            if !attempts.may_happen() {
+                return;
+            }
+        }
+    }
+
+    /// Returns the write in a form that all members can decode.
+    async fn readable(&self, write: &Write) -> Result<Write, WriteError> {
+        let names = |ids: Vec<_>| -> Vec<String> {
+            ids.into_iter().map(|id| self.members.name(id)).collect()
+        };
+        if let Some((protocol, what)) = protocol_of(write) {
+            let outdated = self.log.members_before(protocol).await;
+            if !outdated.is_empty() {
+                return Err(unreadable(what, &names(outdated)).into());
+            }
+        }
+        if let Some((protocol, older)) = fallback_of(write)
+            && !self.log.members_before(protocol).await.is_empty()
+        {
+            return Ok(older);
+        }
+        if !is_new(write) {
+            return Ok(write.clone());
+        }
+        let outdated = self.log.older_members().await;
+        if outdated.is_empty() {
+            return Ok(write.clone());
+        }
+        Ok(downgraded(write.clone(), &names(outdated))?)
+    }
+
+    /// Returns the leader that has the write, if a majority confirms it.
+    async fn unfinished(&self, waited_ms: u64) -> Option<Unfinished> {
+        let asked = Box::pin(ask(&*self.log, &self.shared, LEADER_CHECK));
+        let timer = self.environment.sleep(LEADER_CHECK);
+        let Either::Left((Ok(_), _)) = select(asked, timer).await else {
+            return None;
+        };
+        let leader = self.members.name(self.log.view().leader?);
+        Some(Unfinished::Write { leader, waited_ms })
+    }
+
+    /// Prepares a write for the leader. This node may be behind. So estimates, and refusals by this node's state, need
+    /// a linearizable read first.
+    async fn prepared(&self, write: &Write) -> Result<Write, WriteError> {
+        let write = self.readable(write).await?;
+        let depends = match &write {
+            Write::Unsigned(request) | Write::Permitted { request, .. } => request.gas.is_none(),
+            _ => false,
+        };
+        if !depends
+            && let Ok(prepared) = prepare_on(
+                &self.shared.head(),
+                write.clone(),
+                self.environment.now_ms(),
+                Estimator {
+                    pending: self.shared.archive.pending_block(),
+                    cancel: &NEVER_CANCELLED,
+                },
+            )
+        {
+            return Ok(prepared);
+        }
+        self.caught_up().await?;
+        self.prepared_aside(write).await
+    }
+
+    /// Prepares a write without delaying other tasks, until the client hangs up.
+    async fn prepared_aside(&self, write: Write) -> Result<Write, WriteError> {
+        let (head, now_ms) = (self.shared.head(), self.environment.now_ms());
+        let cancel = CancelOnDrop(CancelFlag::within(&self.limits));
+        let flag = cancel.0.clone();
+        let (sender, prepared) = oneshot::channel();
+        let archive = Arc::clone(&self.shared.archive);
+        let work = move || {
+            let estimator = Estimator {
+                pending: archive.pending_block(),
+                cancel: &flag,
+            };
+            // The client may have hung up.
+            let _ = sender.send(prepare_on(&head, write, now_ms, estimator));
+        };
+        let computed = Box::pin(async {
+            self.environment.compute(Box::new(work)).await;
+            prepared.await
+        });
+        let timer = self
+            .environment
+            .sleep(Duration::from_millis(self.timeout_ms));
+        let Either::Left((prepared, _)) = select(computed, timer).await else {
+            let reason = format!(
+                "its gas could not be estimated within {} ms: name the gas",
+                self.timeout_ms
+            );
+            return Err(Rejection::InvalidTransaction(reason).into());
+        };
+        prepared.unwrap_or_else(|_| {
+            let reason = "its gas could not be estimated".to_owned();
+            Err(Rejection::InvalidTransaction(reason).into())
+        })
+    }
+
+    /// Resolves when the leader has committed or refused the write. Other leaders are tried in turn.
+    async fn submit(
+        &self,
+        attempts: &Attempts,
+        write: &Arc<Write>,
+        deadline_ms: u64,
+    ) -> Result<(), WriteError> {
+        let mut hint = None;
+        loop {
+            let changed = self.log.changed();
+            let left = deadline_ms.saturating_sub(self.environment.monotonic_ms());
+            let mut view = self.log.view();
+            view.leader = view.leader.or(hint.take());
+            let request = (
+                attempts.request,
+                attempts.anchor(self.shared.head().sessions()),
+            );
+            let was_uncertain = attempts.may_happen();
+            // From here on, a cancelled request has an unknown outcome.
+            attempts.set_may_happen(was_uncertain || view.leader.is_some());
+            match self.try_leader(request, write, view, left).await {
+                Submitted::Done => return Ok(()),
+                Submitted::Rejected(rejection) => {
+                    attempts.set_may_happen(was_uncertain);
+                    return Err(rejection.into());
+                }
+                Submitted::NotLeader {
+                    leader,
+                    may_happen: maybe,
+                } => {
+                    attempts.set_may_happen(was_uncertain || maybe);
+                    if !was_uncertain && !maybe && self.shared.outage().is_some() {
+                        let fault = unavailable(&*self.log, &self.shared, false);
+                        return Err(WriteError::Unavailable(fault));
+                    }
+                    hint = leader.filter(|leader| *leader != self.log.id());
+                }
+            }
+            let pause = self.environment.sleep(Duration::from_millis(RETRY_MS));
+            select(changed, pause).await;
+        }
+    }
+
+    async fn try_leader(
+        &self,
+        (request, anchor): (RequestId, Anchor),
+        write: &Arc<Write>,
+        view: LeaderView,
+        left_ms: u64,
+    ) -> Submitted {
+        if view.leads() {
+            let submitted = self
+                .submissions
+                .submit(request, Some(anchor), write.clone());
+            let lost = Box::pin(self.wait_leader_lost(self.log.id(), view.term));
+            return match select(Box::pin(submitted), lost).await {
+                Either::Left((submitted, _)) => submitted,
+                Either::Right(_) => Submitted::NotLeader {
+                    leader: None,
+                    may_happen: true,
+                },
+            };
+        }
+        let nowhere = Submitted::NotLeader {
+            leader: None,
+            may_happen: false,
+        };
+        let Some(leader) = view.leader.filter(|leader| *leader != self.log.id()) else {
+            return nowhere;
+        };
+        // The leader does not learn of a client that leaves. The next attempt continues with the other blocks.
+        let left_ms = match &**write {
+            Write::Mine { .. } => left_ms.min(self.timeout_ms),
+            _ => left_ms,
+        };
+        let question = Request::Write {
+            request,
+            write: Arc::clone(write),
+            limit_ms: left_ms,
+        };
+        let Ok(question) = message::encode(&(question, Some(anchor))) else {
+            return nowhere;
+        };
+        if question.len() > FORWARDED_BYTES_MAX {
+            return Submitted::Rejected(too_large(question.len()));
+        }
+        // A lost leader is detected by its term. This limit only ends a hanging connection.
+        let changed = self.wait_leader_lost(leader, view.term);
+        let call = self
+            .log
+            .call(leader, question, Duration::from_millis(left_ms.max(1)));
+        match select(call, Box::pin(changed)).await {
+            Either::Left((Ok(answer), _)) => match message::decode(&answer) {
+                Ok(Response::Write(submitted)) => submitted,
+                _ => nowhere,
+            },
+            Either::Left((Err(failure), _)) if !failure.may_have_happened => nowhere,
+            Either::Left((Err(_), _)) | Either::Right(_) => Submitted::NotLeader {
+                leader: None,
+                may_happen: true,
+            },
+        }
+    }
+
+    /// Waits until another leader or none is known, or the term is over.
+    async fn wait_leader_lost(&self, leader: MemberId, term: praline_types::Term) {
+        loop {
+            let changed = self.log.changed();
+            let view = self.log.view();
+            if view.leader != Some(leader) || view.term != term {
+                return;
+            }
+            changed.await;
+        }
+    }
+}
+
+fn lacks_facts(error: &WriteError) -> bool {
+    matches!(error, WriteError::Rejected(Rejection::MissingFacts(_)))
+}
+
+/// Adds to an error of the live network that the write it was needed for did not happen.
+fn nothing_done(error: WriteError, note: &str) -> WriteError {
+    match error {
+        WriteError::Rejected(Rejection::Upstream { reason, keys }) => {
+            WriteError::Rejected(Rejection::Upstream {
+                reason: format!("{reason}; {note}"),
+                keys,
+            })
+        }
+        // The outcome of the facts' own entry does not matter to the write.
+        WriteError::Unavailable(unavailable) => WriteError::Unavailable(Unavailable {
+            may_happen: false,
+            unfinished: None,
+            ..unavailable
+        }),
+        error @ WriteError::Rejected(_) => error,
+    }
+}
+
+/// Prepares a write, or returns all facts that a fork lacks for it.
+fn prepare_on(
+    head: &Chain,
+    write: Write,
+    now_ms: u64,
+    estimator: Estimator<'_>,
+) -> Result<Write, WriteError> {
+    if head.fork().is_none() {
+        return prepare(head, write, now_ms, estimator);
+    }
+    let missing = MissingFacts::default();
+    let prepared = prepare(&head.collecting(&missing), write, now_ms, estimator);
+    match missing.take() {
+        keys if keys.is_empty() => prepared,
+        keys => Err(Rejection::MissingFacts(keys).into()),
+    }
+}
+
+/// Waits until a write is applied here or refused. Returns `None` if the node stops.
+async fn answer(
+    applied: oneshot::Receiver<Outcome>,
+    submission: impl Future<Output = Result<(), WriteError>> + Unpin,
+) -> Option<Result<Outcome, WriteError>> {
+    match select(applied, submission).await {
+        Either::Left((outcome, _)) => outcome.ok().map(Ok),
+        Either::Right((Ok(()), applied)) => applied.await.ok().map(Ok),
+        Either::Right((Err(error), _)) => Some(Err(error)),
+    }
+}
+
+/// Returns the execution time of a write that mines. A client that requests many blocks waits longer.
+fn mining_ms(write: &Write) -> u64 {
+    let execution = |gas: u64| (gas / GAS_PER_MS_LEAST).min(EXECUTION_MS_MAX);
+    match write {
+        Write::Transaction(transaction) => execution(transaction.envelope.gas_limit()),
+        Write::Unsigned(request) | Write::Permitted { request, .. } => {
+            execution(request.gas.unwrap_or_default())
+        }
+        Write::Mine { count, .. } => count.saturating_mul(MINING_MS_PER_BLOCK),
+        Write::MineRange { .. } => EXECUTION_MS_MAX,
+        Write::Import(blocks) => {
+            // The headers come from outside and have not been checked.
+            let gas = blocks.iter().map(|block| block.header.gas_used);
+            let gas = gas.fold(0, u64::saturating_add);
+            let empty = (blocks.len() as u64).saturating_mul(MINING_MS_PER_BLOCK);
+            empty.saturating_add(gas / GAS_PER_MS_LEAST)
+        }
+        Write::Reorg { depth, .. } | Write::Remine { depth, .. } => {
+            depth.saturating_mul(MINING_MS_PER_BLOCK)
+        }
+        Write::Load(part) | Write::LoadFirst { part, .. } => {
+            let bytes: usize = part.steps.iter().map(LoadStep::size).sum();
+            bytes as u64 / LOAD_BYTES_PER_MS_LEAST
+        }
+        _ => 0,
+    }
+}
+
+#[cfg(test)]
+mod tests;

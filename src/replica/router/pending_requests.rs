@@ -1,0 +1,60 @@
+//! Holds the requests that wait for their outcome.
+//!
+//! *Invariant.* The lock is held for a single map operation, never across an await.
+
+use futures::channel::oneshot;
+use parking_lot::Mutex;
+use praline_chain::command::Outcome;
+use praline_types::RequestId;
+use std::collections::HashMap;
+
+/// The requests of this node's clients that are not applied yet.
+#[derive(Debug, Default)]
+pub(crate) struct PendingRequests(Mutex<HashMap<RequestId, oneshot::Sender<Outcome>>>);
+
+impl PendingRequests {
+    /// Registers a request and returns the receiver of its outcome.
+    pub(super) fn register(&self, request: RequestId) -> oneshot::Receiver<Outcome> {
+        let (sender, receiver) = oneshot::channel();
+        self.0.lock().insert(request, sender);
+        receiver
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.lock().is_empty()
+    }
+
+    /// Removes a request whose client has hung up.
+    pub(super) fn remove(&self, request: &RequestId) {
+        self.0.lock().remove(request);
+    }
+
+    /// Answers all requests that have an outcome.
+    pub(crate) fn resolve_done(&self, outcome: impl Fn(&RequestId) -> Option<Outcome>) {
+        let mut waiters = self.0.lock();
+        let done: Vec<(RequestId, Outcome)> = waiters
+            .keys()
+            .filter_map(|request| Some((*request, outcome(request)?)))
+            .collect();
+        for (request, outcome) in done {
+            if let Some(waiter) = waiters.remove(&request) {
+                // The client may have hung up.
+                let _ = waiter.send(outcome);
+            }
+        }
+    }
+
+    /// Answers these requests.
+    pub(crate) fn resolve(&self, answers: Vec<(RequestId, Outcome)>) {
+        if answers.is_empty() {
+            return;
+        }
+        let mut waiters = self.0.lock();
+        for (request, outcome) in answers {
+            if let Some(waiter) = waiters.remove(&request) {
+                // The client may have hung up.
+                let _ = waiter.send(outcome);
+            }
+        }
+    }
+}

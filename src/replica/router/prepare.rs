@@ -1,0 +1,174 @@
+//! Prepares writes on the node that received them. All work that needs no order happens here, before the leader gets
+//! the write.
+
+use crate::api::WriteError;
+use alloy::{
+    primitives::{Address, KECCAK256_EMPTY},
+    rpc::types::TransactionRequest,
+};
+use praline_chain::{
+    Chain, Rejection,
+    cancel::CancelFlag,
+    command::{Permission, Write},
+    evm::call::{CallContext, CallError, estimate_gas},
+    pending::PendingBlock,
+    pool::validate::{self, Rules},
+    spec::Hardfork,
+    state::{StateError, StateRead},
+    transaction::BlobError,
+};
+use praline_types::task::block_in_place_if;
+
+/// What an estimate of gas needs beside the chain.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Estimator<'a> {
+    /// The transactions that come before.
+    pub(crate) pending: &'a PendingBlock,
+    /// Stops the estimate.
+    pub(crate) cancel: &'a CancelFlag,
+}
+
+/// Checks and completes a write on this node's chain.
+pub(crate) fn prepare(
+    chain: &Chain,
+    write: Write,
+    now_ms: u64,
+    estimator: Estimator<'_>,
+) -> Result<Write, WriteError> {
+    match write {
+        Write::Transaction(transaction) => {
+            let rules = Rules {
+                spec: chain.spec(),
+                forks: chain.next_rules(chain.next_timestamp(now_ms)),
+                chain_id: chain.settings().chain_id,
+                block_gas_limit: chain.settings().block_gas_limit,
+                min_gas_price: chain.settings().min_gas_price,
+            };
+            validate::stateless(&transaction, &rules)?;
+            // The first blob proof of a process loads the trusted setup.
+            block_in_place_if(transaction.sidecar.is_some(), || transaction.verify_blobs())
+                .map_err(|error| Rejection::InvalidTransaction(error.to_string()))?;
+            Ok(Write::Transaction(transaction))
+        }
+        Write::Unsigned(mut request) => {
+            complete(chain, &mut request, None, now_ms, estimator)?;
+            Ok(Write::Unsigned(request))
+        }
+        Write::Permitted {
+            mut request,
+            permission,
+        } => {
+            complete(chain, &mut request, Some(permission), now_ms, estimator)?;
+            Ok(Write::Permitted {
+                request,
+                permission,
+            })
+        }
+        other => Ok(other),
+    }
+}
+
+/// Fills in the sender, the gas and the price of an unsigned transaction.
+fn complete(
+    chain: &Chain,
+    request: &mut TransactionRequest,
+    permission: Option<Permission>,
+    now_ms: u64,
+    estimator: Estimator<'_>,
+) -> Result<(), Rejection> {
+    if request.blob_versioned_hashes.is_some() && request.sidecar.is_none() {
+        let missing = BlobError::Missing.to_string();
+        return Err(Rejection::InvalidTransaction(missing));
+    }
+    request.from = Some(sender_of(chain, request, permission, now_ms)?);
+    let dev = &chain.spec().dev;
+    if request.gas.is_none() {
+        request.gas = Some(match dev.default_transaction_gas {
+            Some(gas) => gas,
+            None => block_in_place_if(runs_code(chain, request)?, || {
+                estimate(chain, request, now_ms, estimator)
+            })?,
+        });
+    }
+    if let Some(price) = dev.default_gas_price
+        && has_open_gas_price(chain, request, now_ms)
+    {
+        let least = chain.settings().min_gas_price;
+        request.gas_price = Some(price.max(chain.next_base_fee().into()).max(least));
+    }
+    Ok(())
+}
+
+/// Returns whether the transaction does more than transfer value.
+fn runs_code(chain: &Chain, request: &TransactionRequest) -> Result<bool, StateError> {
+    let Some(to) = request.to.and_then(|to| to.to().copied()) else {
+        return Ok(true);
+    };
+    let account = chain.state().account(to)?;
+    Ok(account.is_some_and(|account| account.code_hash != KECCAK256_EMPTY))
+}
+
+/// Returns whether the request needs a gas price and has none.
+fn has_open_gas_price(chain: &Chain, request: &TransactionRequest, now_ms: u64) -> bool {
+    let is_open = request.gas_price.is_none()
+        && request.max_fee_per_gas.is_none()
+        && request.max_priority_fee_per_gas.is_none();
+    let rules = chain.next_rules(chain.next_timestamp(now_ms));
+    let is_old = matches!(request.transaction_type, Some(0 | 1))
+        || (request.transaction_type.is_none() && !rules.is_active(Hardfork::London));
+    is_open && is_old
+}
+
+/// Estimates the gas of a transaction on the pending block, as anvil does.
+pub(crate) fn estimate(
+    chain: &Chain,
+    request: &TransactionRequest,
+    now_ms: u64,
+    Estimator { pending, cancel }: Estimator<'_>,
+) -> Result<u64, Rejection> {
+    let failed = |reason: String| Rejection::InvalidTransaction(reason);
+    let timestamp = chain.next_timestamp(now_ms);
+    let pending = if chain.pool().is_empty() {
+        None
+    } else {
+        Some(pending.state(chain, timestamp, cancel)?)
+    };
+    let block_hash = |number| chain.ancestor_hash(number);
+    let gas_limit = chain.settings().block_gas_limit;
+    let context = CallContext {
+        spec: chain.spec(),
+        chain_id: chain.settings().chain_id,
+        header: &chain.next_header(timestamp),
+        state: pending.as_ref().unwrap_or(chain.state()),
+        block_hash: &block_hash,
+        signatures: &chain.settings().signatures,
+        min_gas_price: chain.settings().min_gas_price,
+        // What fits into a block can be sent, however large that is.
+        gas_cap: chain.spec().whole_block_gas(gas_limit),
+        cancel,
+    };
+    // The leader assigns the nonce later.
+    let request = TransactionRequest {
+        nonce: None,
+        ..request.clone()
+    };
+    estimate_gas(&context, &request, None, None).map_err(|error| match error {
+        CallError::Reverted { reason, data } => Rejection::Reverted { reason, data },
+        CallError::Rejected(rejection) => rejection,
+        other => failed(other.to_string()),
+    })
+}
+
+/// Returns the sender of a request, if the chain can send from it. Without `from`, this is the first dev account, as in
+/// anvil.
+pub(crate) fn sender_of(
+    chain: &Chain,
+    request: &TransactionRequest,
+    permission: Option<Permission>,
+    now_ms: u64,
+) -> Result<Address, Rejection> {
+    let first = || chain.accounts().first().copied();
+    let sender = request.from.or_else(first).unwrap_or_default();
+    chain.may_send(sender, permission, now_ms)?;
+    Ok(sender)
+}

@@ -1,0 +1,190 @@
+//! Loads a dump into the cluster, one write for each part.
+
+use crate::api::{Backend, ReadError, Unavailable, WriteError};
+use praline_chain::{
+    Chain, ForkRecord, Rejection,
+    command::{Outcome, Write},
+    dump::{Dump, DumpError},
+    load::{LoadPart, LoadStep, STEP_BYTES_MAX, parts},
+    startup::taken,
+};
+use praline_consensus::MAX_ENTRY_BYTES;
+use praline_types::task::block_in_place;
+use std::sync::Arc;
+
+// A part with one step must fit into an entry.
+const _: () = assert!(STEP_BYTES_MAX + (64 << 10) <= MAX_ENTRY_BYTES);
+
+/// The number of a start's attempts to write a part without a leader. Each one waits for the time limit of a write.
+const START_TRIES: usize = 60;
+
+/// The reason for which a dump was not loaded. Earlier parts stay, and the dump can be loaded again.
+#[derive(Debug, thiserror::Error)]
+pub enum LoadError {
+    /// The dump cannot be read.
+    #[error(transparent)]
+    Dump(#[from] DumpError),
+    /// The dump cannot be loaded.
+    #[error(transparent)]
+    Rejected(#[from] Rejection),
+    /// The cluster did not accept a write.
+    #[error(transparent)]
+    Write(#[from] WriteError),
+}
+
+impl From<ReadError> for WriteError {
+    fn from(ReadError::Unavailable(unavailable): ReadError) -> Self {
+        Self::Unavailable(unavailable)
+    }
+}
+
+/// Reads a dump and divides it into parts for a chain that is no fork. This expensive step needs no cluster.
+pub fn prepare(dump: &Dump) -> Result<Vec<Arc<LoadPart>>, LoadError> {
+    divided(dump.steps()?)
+}
+
+/// Does the same for this chain.
+pub fn prepare_for(dump: &Dump, chain: &Chain) -> Result<Vec<Arc<LoadPart>>, LoadError> {
+    divided(dump.steps_for(chain)?)
+}
+
+fn divided(steps: Vec<LoadStep>) -> Result<Vec<Arc<LoadPart>>, LoadError> {
+    Ok(parts(steps)?.into_iter().map(Arc::new).collect())
+}
+
+/// Checks all parts before the first one changes the chain. A fork may lack facts for them, which are fetched later.
+pub fn check(chain: &Chain, parts: &[Arc<LoadPart>]) -> Result<(), Rejection> {
+    for part in parts {
+        match chain.check_load(part) {
+            Ok(()) | Err(Rejection::MissingFacts(_)) => {}
+            refused => return refused,
+        }
+    }
+    Ok(())
+}
+
+/// Loads a dump at a client's request. A fork of another block of the same network becomes the dump's fork first.
+pub async fn load_dump(backend: &dyn Backend, dump: &Dump) -> Result<(), LoadError> {
+    let chain = backend.read().await.map_err(WriteError::from)?;
+    let Some(record) = dump.fork().filter(|_| dump.needs_own_fork(&chain)) else {
+        return load_with(backend, dump, Write::Load).await;
+    };
+    // A damaged dump must not replace the chain.
+    block_in_place(|| prepare(dump))?;
+    let fork = Write::Fork {
+        base: Arc::new(record.base.clone()),
+        only_new: false,
+    };
+    backend.write(fork).await?;
+    match load_with(backend, dump, Write::Load).await {
+        Err(LoadError::Write(error)) => Err(interrupted(error, "its fork").into()),
+        loaded => loaded,
+    }
+}
+
+/// Returns whether a start's write was refused because the start has no claim on the chain.
+pub fn is_taken(error: &WriteError) -> bool {
+    matches!(error, WriteError::Rejected(rejection) if *rejection == taken())
+}
+
+/// Loads a dump at a start that has claimed the chain.
+pub async fn load_first(backend: &dyn Backend, dump: &Dump) -> Result<(), LoadError> {
+    let write = |part| Write::LoadFirst { part, newest: None };
+    load_with(backend, dump, write).await
+}
+
+async fn load_with(
+    backend: &dyn Backend,
+    dump: &Dump,
+    write: fn(Arc<LoadPart>) -> Write,
+) -> Result<(), LoadError> {
+    if let Some(record) = dump.fork() {
+        add_facts(backend, record).await?;
+    }
+    let chain = backend.read().await.map_err(WriteError::from)?;
+    let parts = block_in_place(|| prepare_for(dump, &chain))?;
+    Ok(write_parts(backend, &parts, write).await?)
+}
+
+/// Adds those facts of a record that the chain lacks, if it is a fork of the same block.
+pub async fn add_facts(backend: &dyn Backend, record: &ForkRecord) -> Result<(), WriteError> {
+    for facts in std::iter::once(&*record.base.facts).chain(&record.added) {
+        let chain = backend.read().await?;
+        if chain
+            .fork()
+            .is_none_or(|it| it.base.hash != record.base.hash)
+        {
+            break;
+        }
+        let lacked = chain.state().lacked(facts);
+        if !lacked.is_empty() {
+            backend.write(Write::Facts(Arc::new(lacked))).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Loads the parts of a dump. Each write has its time limit.
+pub async fn load(backend: &dyn Backend, parts: &[Arc<LoadPart>]) -> Result<(), WriteError> {
+    write_parts(backend, parts, Write::Load).await
+}
+
+async fn write_parts(
+    backend: &dyn Backend,
+    parts: &[Arc<LoadPart>],
+    write: fn(Arc<LoadPart>) -> Write,
+) -> Result<(), WriteError> {
+    // All that can fail for the dump's own sake comes before the first change.
+    let chain = backend.read().await?;
+    block_in_place(|| check(&chain, parts))?;
+    // The first round brings the accounts, and the second one their slots.
+    for _ in 0..2 {
+        let missing = backend
+            .local()
+            .missing_for_load(parts.iter().map(|it| &**it));
+        if !missing.is_empty() {
+            backend.fetch_facts(missing, None).await?;
+        }
+    }
+    for (done, part) in parts.iter().enumerate() {
+        match write_part(backend, write(Arc::clone(part))).await {
+            Ok(_) => {}
+            Err(error) if done == 0 => return Err(error),
+            Err(error) => {
+                let done = format!("{done} of its {} parts", parts.len());
+                return Err(interrupted(error, &done));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Writes a part. A start has no client to repeat it, and a part that has taken effect can be loaded again.
+async fn write_part(backend: &dyn Backend, write: Write) -> Result<Outcome, WriteError> {
+    if matches!(write, Write::LoadFirst { .. }) {
+        for _ in 1..START_TRIES {
+            match backend.write(write.clone()).await {
+                Err(WriteError::Unavailable(_)) => {}
+                decided => return decided,
+            }
+        }
+    }
+    backend.write(write).await
+}
+
+/// Returns the error of a load after the chain has got what `done` names.
+fn interrupted(error: WriteError, done: &str) -> WriteError {
+    match error {
+        WriteError::Rejected(rejection) => {
+            let reason = rejection.to_string();
+            let reason = reason.trim_end_matches("; nothing was changed");
+            let sentence =
+                format!("{reason}; the chain has {done} already, so load the dump again");
+            Rejection::InvalidValue(sentence).into()
+        }
+        WriteError::Unavailable(unavailable) => WriteError::Unavailable(Unavailable {
+            may_happen: true,
+            ..unavailable
+        }),
+    }
+}

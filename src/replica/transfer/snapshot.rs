@@ -1,0 +1,163 @@
+//! Encodes snapshots of the archive for peers, and the data beside the chain in a checkpoint. Loads the stored chain.
+
+use alloy::primitives::Bytes;
+use praline_chain::{
+    Chain, ChainPoint, CheckpointError, Positions,
+    archive::{Archive, ArchiveSnapshot, Checkpoint, StoreError},
+    spec::ChainSpec,
+};
+use praline_consensus::{AppliedState, SnapshotSource};
+use praline_types::{
+    LogPosition,
+    failpoint::{self, Failpoint},
+};
+use serde::{Deserialize, Serialize};
+use std::{io, sync::Arc};
+
+/// The reason for which a chain cannot start.
+#[derive(Debug, thiserror::Error)]
+pub enum StartError {
+    /// The stored chain is not valid.
+    #[error(transparent)]
+    Checkpoint(#[from] CheckpointError),
+    /// The archive failed.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    /// The data beside the stored chain is not valid.
+    #[error(
+        "the stored chain cannot be read ({0}). If a majority of the other members runs, remove this node's data folder \
+         and start the node again: the chain is recovered from them. Otherwise keep the folder and restore a backup"
+    )]
+    Malformed(String),
+}
+
+/// The encoded chain with its log record.
+#[derive(Debug)]
+pub(crate) struct StoredChain {
+    pub(crate) chain: Arc<Chain>,
+    pub(crate) stored: AppliedState,
+    pub(crate) positions: Positions,
+}
+
+/// The wire form of a checkpoint. New fields belong at the end of [`Trailer`]: version 0.1.0 writes none, and ignores
+/// them.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct WireStored {
+    position: Option<LogPosition>,
+    record: Vec<u8>,
+    /// Has the wire form of a `Vec<u8>`, but is copied as a whole.
+    pub(crate) chain: Bytes,
+}
+
+/// The data behind a [`WireStored`], except in a backup.
+#[derive(Default, Serialize, Deserialize)]
+struct Trailer {
+    positions: Vec<ChainPoint>,
+}
+
+impl WireStored {
+    /// Encodes a checkpoint.
+    pub(super) fn encoded(
+        position: Option<LogPosition>,
+        record: Vec<u8>,
+        chain: Vec<u8>,
+    ) -> Vec<u8> {
+        let wire = Self {
+            position,
+            record,
+            chain: chain.into(),
+        };
+        // Encoding to memory cannot fail. An empty checkpoint would be refused at the next start.
+        postcard::to_stdvec(&wire).unwrap_or_default()
+    }
+
+    /// Decodes a checkpoint and the positions of its chain.
+    pub(crate) fn decode(bytes: &[u8]) -> Result<(Self, Positions), postcard::Error> {
+        let (wire, rest) = postcard::take_from_bytes::<Self>(bytes)?;
+        let trailer = if rest.is_empty() {
+            Trailer::default()
+        } else {
+            postcard::from_bytes(rest)?
+        };
+        Ok((wire, trailer.positions.into_iter().collect()))
+    }
+
+    /// Encodes a checkpoint without the record of the consensus, which names the members of one cluster.
+    pub(super) fn portable(position: LogPosition, chain: Vec<u8>) -> Vec<u8> {
+        Self::encoded(Some(position), Vec::new(), chain)
+    }
+
+    /// Returns the position of the checkpoint in the log.
+    pub(crate) fn applied_state(&self) -> AppliedState {
+        AppliedState {
+            position: self.position,
+            record: self.record.clone(),
+        }
+    }
+}
+
+impl Checkpoint for StoredChain {
+    fn encode(&self) -> Vec<u8> {
+        let bytes = WireStored::encoded(
+            self.stored.position,
+            self.stored.record.clone(),
+            self.chain.encode(),
+        );
+        let trailer = Trailer {
+            positions: self.positions.to_list(),
+        };
+        postcard::to_extend(&trailer, bytes).unwrap_or_default()
+    }
+}
+
+/// Returns the stored chain, its position in the log, and its earlier positions.
+pub(crate) fn load(
+    spec: &Arc<ChainSpec>,
+    archive: &Archive,
+) -> Result<Option<(Chain, AppliedState, Positions)>, StartError> {
+    let Some((state, checkpoint)) = archive.load()? else {
+        return Ok(None);
+    };
+    let (wire, mut positions) = WireStored::decode(&checkpoint)
+        .map_err(|error| StartError::Malformed(error.to_string()))?;
+    let chain = Chain::restore(spec.clone(), &wire.chain, state, archive)?;
+    let stored = wire.applied_state();
+    if let Some(at) = stored.position {
+        // Version 0.1.0 and backups store no earlier positions.
+        positions.put(ChainPoint {
+            index: at.index,
+            position: chain.position(),
+        });
+    }
+    Ok(Some((chain, stored, positions)))
+}
+
+/// Flushes the archive, and returns a snapshot of it with its position: `begun`, or that of an entry applied since.
+pub(crate) fn take(
+    archive: &Archive,
+    begun: AppliedState,
+) -> Result<(AppliedState, Arc<dyn SnapshotSource>), StartError> {
+    if !failpoint::is_enabled(Failpoint::CheckpointNotFlushed) {
+        archive.flush()?;
+    }
+    let snapshot = archive.snapshot()?;
+    let stored = snapshot
+        .checkpoint()?
+        .map(|bytes| WireStored::decode(&bytes));
+    let stored = stored.transpose();
+    let stored = stored.map_err(|error| StartError::Malformed(error.to_string()))?;
+    let index = |state: &AppliedState| state.position.map(|at| at.index);
+    let stored = stored.map(|(wire, _)| wire.applied_state());
+    let later = stored.filter(|stored| index(stored) > index(&begun));
+    Ok((later.unwrap_or(begun), Arc::new(PeerSnapshot(snapshot))))
+}
+
+/// A snapshot of the archive for a peer.
+#[derive(Debug)]
+struct PeerSnapshot(ArchiveSnapshot);
+
+impl SnapshotSource for PeerSnapshot {
+    fn chunks(&self) -> io::Result<Box<dyn Iterator<Item = io::Result<Vec<u8>>> + Send>> {
+        self.0.chunks()
+    }
+}

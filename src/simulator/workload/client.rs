@@ -1,0 +1,98 @@
+//! Executes a client's operation at a node.
+
+use super::writes::{key_name, value_of, write};
+use crate::{
+    checks::{
+        history::{History, Reply, Request},
+        invariants::Invariants,
+    },
+    plan::Operation,
+    world::{
+        executor::{self, Timer},
+        forked_network,
+        node::Process,
+    },
+};
+use futures::future::{Either, select};
+use praline_chain::Rejection;
+use praline_replica::api::{Backend as _, WriteError};
+use std::{pin::pin, time::Duration};
+
+/// Begins an operation at a node and returns its number. The answer goes to the history, unless the node ends before or
+/// the client hangs up after `hang_up_after`.
+pub(crate) fn send(
+    process: &Process,
+    (history, invariants): (&History, &Invariants),
+    operation: Operation,
+    hang_up_after: Option<Duration>,
+) -> u64 {
+    let number = history.begin(process.owner.node, |number| match operation {
+        Operation::Push(key) => Request::Push {
+            key,
+            value: value_of(number),
+        },
+        Operation::Get(key) => Request::Get { key },
+        _ => Request::Write,
+    });
+    let (process, history, invariants) = (process.clone(), history.clone(), invariants.clone());
+    executor::spawn_for(process.owner, number, async move {
+        let answer = pin!(answer(&process, &invariants, operation, number));
+        let reply = match hang_up_after {
+            None => answer.await,
+            Some(hang_up_after) => match select(answer, Timer::after(hang_up_after)).await {
+                Either::Left((reply, _)) => reply,
+                Either::Right(_) => return,
+            },
+        };
+        history.end(number, reply);
+    });
+    number
+}
+
+async fn answer(
+    process: &Process,
+    invariants: &Invariants,
+    operation: Operation,
+    number: u64,
+) -> Reply {
+    match operation {
+        Operation::Fork => return forked_network::fork(&process.replica).await,
+        Operation::ReadNetwork(value) => {
+            return forked_network::read(&process.replica, process.owner.node, invariants, value)
+                .await;
+        }
+        _ => {}
+    }
+    let Some(write) = write(process, operation, number) else {
+        return read(process, operation).await;
+    };
+    match process.replica.write(write).await {
+        Ok(outcome) => Reply::Done(outcome),
+        Err(WriteError::Rejected(rejection)) => {
+            if matches!(rejection, Rejection::MissingFacts(_)) {
+                let problem = format!("operation {number} has not got its facts: {rejection}");
+                invariants.violated(problem);
+            }
+            Reply::Refused(rejection.to_string())
+        }
+        Err(WriteError::Unavailable(unavailable)) => Reply::Unavailable {
+            may_happen: unavailable.may_happen,
+        },
+    }
+}
+
+async fn read(process: &Process, operation: Operation) -> Reply {
+    let Ok(chain) = process.replica.read().await else {
+        return Reply::ReadFailed;
+    };
+    let value = match operation {
+        Operation::Get(key) => chain
+            .kv_entry(&key_name(key))
+            .map(|entry| entry.value.clone()),
+        _ => None,
+    };
+    Reply::Read {
+        position: chain.position(),
+        value,
+    }
+}
