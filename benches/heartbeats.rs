@@ -8,7 +8,7 @@
 #[path = "../tests/harness/mod.rs"]
 #[allow(dead_code, unused_imports)] // tests need more
 mod harness;
-#[path = "../tests/cluster/heavy_work.rs"]
+#[path = "../tests/cluster/replication/heavy_work.rs"]
 mod heavy_work;
 
 use harness::{Cluster, Node, Options, PATIENCE};

@@ -5,21 +5,13 @@
 // Each test is one story.
 #![allow(clippy::too_many_lines)]
 
-#[path = "fork/anvil.rs"]
 mod anvil;
-#[path = "fork/boundary.rs"]
 mod boundary;
-#[path = "fork/chaos.rs"]
 mod chaos;
-#[path = "fork/failures.rs"]
 mod failures;
-#[path = "fork/proxy.rs"]
 mod proxy;
-#[path = "fork/purity.rs"]
 mod purity;
-#[path = "fork/secrets.rs"]
 mod secrets;
-#[path = "fork/start.rs"]
 mod start;
 
 use crate::harness::{Cluster, Connection, Options, PATIENCE, Program, free_ports, quantity};

@@ -21,19 +21,16 @@
 //! The tests named `…upgraded…` need the same variable, which may list several programs as `PATH` does; without it they
 //! count as skipped.
 
-#[path = "golden/fork.rs"]
 mod fork;
-#[path = "golden/make.rs"]
 mod make;
-#[path = "golden/tokens.rs"]
 mod tokens;
 
 use crate::{
-    backup::settle,
-    damage::assert_refused,
     harness::{
         CallError, Cluster, Connection, Ended, Node, Options, Program, free_ports, quantity, run,
     },
+    replication::damage::assert_refused,
+    storage::backup::settle,
 };
 use serde_json::{Value, json};
 use std::{

@@ -11,13 +11,9 @@
 //! PRALINE_MODEL_SEEDS=100..400 cargo test --test cluster model::
 //! ```
 
-#[path = "model/branches.rs"]
 mod branches;
-#[path = "model/network.rs"]
 pub(crate) mod network;
-#[path = "model/reads.rs"]
 mod reads;
-#[path = "model/steps.rs"]
 mod steps;
 
 use crate::harness::{Connection, Program, free_ports};

@@ -1,6 +1,5 @@
 //! Tests reads on both sides of the fork block, and changes of the fork.
 
-#[path = "providers.rs"]
 mod providers;
 
 use super::{proxy::Delivery, *};

@@ -1,6 +1,5 @@
 //! Tests the flags that select a live network, its block and the options of requests.
 
-#[path = "networks.rs"]
 mod networks;
 
 use super::{proxy::Delivery, *};

@@ -2,9 +2,9 @@
 
 use super::{alone, archive, common_facts, ended, facts, fork, imported_account, old_programs};
 use crate::{
-    backup::{live, settle},
     harness::{Cluster, Options},
-    methods,
+    rpc::methods,
+    storage::backup::{live, settle},
 };
 use serde_json::json;
 use std::{fs, path::Path, process::Command};
@@ -38,7 +38,7 @@ async fn make() {
 /// Returns the table of methods at the commit that a version's folder names.
 fn methods_of(version: &str) -> String {
     let commit = fs::read_to_string(archive(version, "").with_file_name("commit")).unwrap();
-    let table = format!("{}:tests/cluster/methods.txt", commit.trim());
+    let table = format!("{}:tests/cluster/rpc/methods.txt", commit.trim());
     let shown = Command::new("git").args(["show", &table]).output().unwrap();
     assert!(shown.status.success(), "no {table}");
     String::from_utf8(shown.stdout).unwrap()

@@ -1,9 +1,9 @@
 //! Tests whole chains under Amsterdam, and its rehearsal: `praline replay --compare`.
 
 use crate::{
-    backup::backup,
     golden::alone_with,
     harness::{Cluster, Node, Options, quantity, run, unpack},
+    storage::backup::backup,
 };
 use alloy::{hex, primitives::keccak256};
 use serde_json::{Value, json};

@@ -8,17 +8,12 @@
 //! PRALINE_LOAD_SECONDS=3600 cargo test --test cluster endurance -- --ignored --nocapture
 //! ```
 
-#[path = "endurance/audit.rs"]
 mod audit;
-#[path = "endurance/clients.rs"]
 mod clients;
-#[path = "endurance/strikes.rs"]
 mod strikes;
 
-use crate::{
-    harness::{Cluster, Options, PATIENCE},
-    load::pause_after,
-};
+use super::load::pause_after;
+use crate::harness::{Cluster, Options, PATIENCE};
 use audit::Audit;
 use clients::{Clients, Tally};
 use futures::FutureExt as _;

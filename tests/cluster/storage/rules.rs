@@ -1,11 +1,11 @@
 //! Tests that members execute the log by the rules that their chain began with, while the config changes.
 
+use super::backup::{backup, twin};
 use crate::{
-    backup::{backup, twin},
-    damage::assert_refused,
-    flags::node_at,
+    cli::flags::node_at,
     golden::alone_with,
     harness::{Cluster, Options, PATIENCE, Program, free_ports, quantity, run},
+    replication::damage::assert_refused,
 };
 use serde_json::{Value, json};
 use std::{fs, time::Instant};

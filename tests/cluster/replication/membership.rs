@@ -1,9 +1,7 @@
 //! Tests changes of the membership and transfers of leadership while clients write.
 
-use crate::{
-    harness::{CallError, Cluster, Connection, Options, PATIENCE, identity, quantity, run},
-    load::{Account, SINK},
-};
+use super::load::{Account, SINK};
+use crate::harness::{CallError, Cluster, Connection, Options, PATIENCE, identity, quantity, run};
 use serde_json::{Value, json};
 use std::{
     collections::HashMap,

@@ -2,10 +2,8 @@
 //!
 //! A preloaded library (`clock_steps.c`) shifts the clock of each process by the offset in a file.
 
-use crate::{
-    harness::{Cluster, Options, quantity},
-    load::Load,
-};
+use super::load::Load;
+use crate::harness::{Cluster, Options, quantity};
 use serde_json::json;
 use std::{
     fs,
@@ -19,7 +17,8 @@ const DAY: i64 = 24 * HOUR;
 
 /// Builds the library; returns `None` without a C compiler, or if the system cannot preload it.
 fn library(folder: &Path) -> Option<PathBuf> {
-    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cluster/clock_steps.c");
+    let source =
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cluster/replication/clock_steps.c");
     let library = folder.join("clock_steps.so");
     let built = Command::new("cc")
         .args(["-shared", "-fPIC", "-O1", "-o"])

@@ -1,7 +1,7 @@
 //! Tests that keys and passphrases are readable only for the user who runs the node.
 
 use crate::{
-    command_line::single,
+    cli::command_line::single,
     harness::{Connection, run},
 };
 use serde_json::{Value, json};

@@ -20,8 +20,8 @@ fn the_tests_of_the_safety_properties_exist() {
     let mut all = String::new();
     sources(&root.join("src"), &mut all);
     sources(&root.join("tests"), &mut all);
-    let failpoints = include_str!("../../src/types/failpoint.rs");
-    let page = include_str!("../../docs/architecture.md");
+    let failpoints = include_str!("../../../src/types/failpoint.rs");
+    let page = include_str!("../../../docs/architecture.md");
     let mut count = 0;
     for row in page.lines().filter(|line| line.starts_with("| **")) {
         for name in row.split('`').skip(1).step_by(2) {

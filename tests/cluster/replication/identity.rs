@@ -1,12 +1,12 @@
 //! Tests members whose data folder lost a part or was restored, clusters that were started separately, and members that
 //! return after the membership has changed.
 
+use super::damage::assert_refused;
 use crate::{
-    backup::{backup, settle},
-    damage::assert_refused,
-    flags::node_at,
+    cli::flags::node_at,
     golden::alone_with,
     harness::{Cluster, Options, PATIENCE, Program, free_ports, quantity, run, unpack},
+    storage::backup::{backup, settle},
 };
 use serde_json::{Value, json};
 use std::{

@@ -1,9 +1,7 @@
 //! Tests killed nodes, under load and all at once, and their restart.
 
-use crate::{
-    harness::{Cluster, Options, PATIENCE, quantity},
-    load::{Load, pause_after},
-};
+use super::load::{Load, pause_after};
+use crate::harness::{Cluster, Options, PATIENCE, quantity};
 use serde_json::json;
 use std::time::{Duration, Instant};
 

@@ -1,9 +1,7 @@
 //! Tests commit certificates: `cluster_getCertificate` and `praline verify`.
 
-use crate::{
-    damage::assert_refused,
-    harness::{Cluster, identity, run},
-};
+use super::damage::assert_refused;
+use crate::harness::{Cluster, identity, run};
 use serde_json::{Value, json};
 use std::{fs, path::Path};
 

@@ -1,8 +1,8 @@
 //! Tests `praline backup` and `praline restore`: all nodes write the same file, and new clusters start from it.
 
 use crate::{
-    damage::assert_refused,
     harness::{Cluster, Ended, Options, Program, free_ports, quantity, run},
+    replication::damage::assert_refused,
 };
 use serde_json::{Value, json};
 use std::{

@@ -1,9 +1,9 @@
 //! Tests the effects of flags, also of those of anvil and ganache, on a running node, and nodes in the background.
 
+use super::command_line::single;
 use crate::{
-    command_line::single,
-    damage::assert_refused,
     harness::{self, Cluster, Node, Options, Program, free_ports, run},
+    replication::damage::assert_refused,
 };
 use serde_json::{Value, json};
 use std::{fs, os::unix::fs::PermissionsExt as _, path::Path, process::Command};

@@ -1,8 +1,8 @@
 //! Tests the first steps of a new user: the output of a start, errors that name the remedy, and the end.
 
 use crate::{
-    damage::assert_refused,
     harness::{Cluster, Options, PATIENCE, Program, free_ports, run},
+    replication::damage::assert_refused,
 };
 use serde_json::json;
 use std::{

@@ -1,7 +1,7 @@
 //! Tests tokens with the program: its commands, its output, a restart, and the manual's proxy.
 
 use crate::{
-    command_line::single,
+    cli::command_line::single,
     harness::{Program, free_ports, run, skip},
 };
 use std::{fs, path::Path, process::Stdio, time::Duration};
@@ -121,7 +121,7 @@ async fn start_proxy(folder: &Path, front: u16, port: &str) -> tokio::process::C
         .unwrap();
     assert!(made.status.success(), "{made:?}");
 
-    let (_, recipe) = include_str!("../../docs/security.md")
+    let (_, recipe) = include_str!("../../../docs/security.md")
         .split_once("```nginx")
         .unwrap();
     let (recipe, _) = recipe.split_once("```").unwrap();

@@ -1,9 +1,7 @@
 //! Tests that heavy work costs no leader its leadership: the consensus has its own threads.
 
-use crate::{
-    harness::{Cluster, Options},
-    heavy_work::Work,
-};
+use super::heavy_work::Work;
+use crate::harness::{Cluster, Options};
 use serde_json::{Value, json};
 use std::time::Duration;
 

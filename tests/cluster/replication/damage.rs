@@ -1,9 +1,7 @@
 //! Tests damaged and full disks, and wrong keys: the affected node reports the error, and the others lose nothing.
 
-use crate::{
-    harness::{Cluster, Ended, Options, config, free_ports, identity},
-    load::Load,
-};
+use super::load::Load;
+use crate::harness::{Cluster, Ended, Options, config, free_ports, identity};
 use serde_json::json;
 use std::{
     fs,

@@ -1,10 +1,10 @@
 //! Tests `praline replay` and `praline verify DIR`, which read a stopped node's folder on another machine without
 //! changing it.
 
+use super::backup::{answers, backup, live, settle, twin};
 use crate::{
-    backup::{answers, backup, live, settle, twin},
-    damage::assert_refused,
     harness::{Cluster, Options, Program, run},
+    replication::damage::assert_refused,
 };
 use serde_json::json;
 use std::{

@@ -2,8 +2,8 @@
 //! `status` and `keys`.
 
 use crate::{
-    damage::assert_refused,
     harness::{Cluster, Connection, Options, Program, free_ports, run},
+    replication::damage::assert_refused,
 };
 use serde_json::{Value, json};
 use std::fs;

@@ -1,13 +1,13 @@
 //! Runs the examples of `src/praline/examples`.
 
-#[path = "../../src/praline/examples/failover.rs"]
+#[path = "../../../src/praline/examples/failover.rs"]
 mod failover;
-#[path = "../../src/praline/examples/in_a_test.rs"]
+#[path = "../../../src/praline/examples/in_a_test.rs"]
 mod in_a_test;
 #[allow(dead_code)] // its `main` serves until it is interrupted
-#[path = "../../src/praline/examples/own_server.rs"]
+#[path = "../../../src/praline/examples/own_server.rs"]
 mod own_server;
-#[path = "../../src/praline/examples/reorg.rs"]
+#[path = "../../../src/praline/examples/reorg.rs"]
 mod reorg;
 
 use crate::harness::skip;

@@ -1,10 +1,7 @@
 //! Tests what scripts for earlier versions rely on. `tests/surface.txt` lists the public names.
 
-use crate::{
-    command_line::single,
-    flags::node_at,
-    harness::{Program, program_under_test, run},
-};
+use super::{command_line::single, flags::node_at};
+use crate::harness::{Program, program_under_test, run};
 use serde_json::json;
 use std::{fs, os::unix::fs::PermissionsExt as _};
 use tokio::{
@@ -123,7 +120,7 @@ async fn a_backup_needs_no_endpoint_in_its_url() {
 #[tokio::test]
 async fn every_route_of_the_public_surface_responds() {
     let (_program, _folder, port) = single(&[], &[]).await;
-    let surface = include_str!("../surface.txt").lines();
+    let surface = include_str!("../../surface.txt").lines();
     let routes: Vec<&str> = surface.filter_map(|it| it.strip_prefix("route ")).collect();
     assert!(routes.len() >= 8, "{routes:?}");
     for route in routes {

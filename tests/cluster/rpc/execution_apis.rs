@@ -4,9 +4,7 @@
 //! tests count as skipped. The result of a `speconly` case must match its method's schema (`schemas.json`,
 //! if the folder has it). Every other response must be equal to the expected JSON, except for error messages.
 
-#[path = "execution_apis/case.rs"]
 mod case;
-#[path = "execution_apis/schema.rs"]
 mod schema;
 
 use crate::harness::{Connection, Program, free_ports};

@@ -353,7 +353,7 @@ async fn a_killed_member_comes_back_without_its_memory() {
 async fn an_injected_fault_reaches_the_socket_file() {
     use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
     let flags = ["--allow-faults", "--ipc", "one.ipc"];
-    let (_program, folder, _) = crate::command_line::single(&flags, &[]).await;
+    let (_program, folder, _) = crate::cli::command_line::single(&flags, &[]).await;
     let stream = tokio::net::UnixStream::connect(folder.path().join("one.ipc")).await;
     let mut stream = BufReader::new(stream.unwrap());
     for (call, expected) in [
