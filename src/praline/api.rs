@@ -30,7 +30,7 @@ pub trait ClusterApi {
     #[method(name = "addMember")]
     async fn add_member(&self, member: &NewMember) -> RpcResult<Member>;
 
-    /// Gives a learner a vote.
+    /// Promotes a learner to a voter.
     #[method(name = "promoteMember")]
     async fn promote_member(&self, name: &str) -> RpcResult<bool>;
 
@@ -50,11 +50,11 @@ pub trait ClusterApi {
     #[method(name = "get")]
     async fn get(&self, key: &str) -> RpcResult<Option<Note>>;
 
-    /// Returns what a fork has read of its network, as a file for `--fork-facts`.
+    /// Returns the state that a fork has fetched from upstream, as a file for `--fork-facts`.
     #[method(name = "forkFacts")]
     async fn fork_facts(&self) -> RpcResult<Value>;
 
-    /// Cuts the connections between groups of members. The others form one more group.
+    /// Partitions the network into groups of members. The others form one more group.
     #[method(name = "partition")]
     async fn partition(&self, groups: &[Vec<String>], seconds: Option<f64>) -> RpcResult<Report>;
 
@@ -70,7 +70,7 @@ pub trait ClusterApi {
     #[method(name = "pause")]
     async fn pause(&self, name: &str, seconds: Option<f64>) -> RpcResult<Report>;
 
-    /// Ends a member's pause.
+    /// Resumes a paused member.
     #[method(name = "resume")]
     async fn resume(&self, name: &str) -> RpcResult<Report>;
 
@@ -78,7 +78,7 @@ pub trait ClusterApi {
     #[method(name = "heal")]
     async fn heal(&self) -> RpcResult<Report>;
 
-    /// Ends a member, as SIGKILL does.
+    /// Kills a member, as SIGKILL does.
     #[method(name = "kill")]
     async fn kill(&self, name: &str) -> RpcResult<Report>;
 
@@ -108,7 +108,7 @@ pub struct Status {
     pub head: Head,
     /// The members in its log.
     pub members: Vec<Member>,
-    /// The reason for which it cannot write now.
+    /// Why it cannot write at present.
     pub reason: Option<String>,
 }
 
@@ -126,15 +126,15 @@ pub struct Head {
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct Member {
-    /// Its number, which no other member gets.
+    /// Its id, which is never reused.
     pub id: u64,
     /// Its name.
     pub name: String,
     /// Its ed25519 key, in hex.
     pub public_key: String,
-    /// Its role, if the answering node knows it.
+    /// Its role, if the queried node knows it.
     pub role: Option<String>,
-    /// Whether the answering node has a connection to it.
+    /// Whether the queried node has a connection to it.
     #[serde(default)]
     pub reachable: bool,
     /// `host:port` for other members.
@@ -157,7 +157,7 @@ pub struct NewMember {
     pub rpc: String,
 }
 
-/// What the config of a joining machine must match.
+/// The values that the config of a joining member must match.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
@@ -168,7 +168,7 @@ pub struct Identity {
     pub founders: B256,
     /// The time of the genesis block, Unix seconds.
     pub genesis_timestamp: u64,
-    /// What the chain began with, for `first_rules` in the config's `[cluster]`.
+    /// The initial chain spec, for `first_rules` in the config's `[cluster]`.
     pub first_rules: Option<String>,
 }
 
@@ -184,12 +184,12 @@ pub struct Note {
     pub term: u64,
 }
 
-/// The members that have carried out a command, and the others.
+/// The members that have executed a command, and the others.
 #[derive(Clone, Debug, Deserialize)]
 #[non_exhaustive]
 pub struct Report {
-    /// Those that have.
+    /// The members that have executed it.
     pub applied: Vec<String>,
-    /// Those that have not answered.
+    /// The members that have not responded.
     pub unreachable: Vec<String>,
 }

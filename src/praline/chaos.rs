@@ -31,10 +31,10 @@ use alloy::{
 use jsonrpsee::proc_macros::rpc;
 use serde::{Deserialize, Serialize};
 
-/// The methods that steer chaos URLs. A URL is known only to the node that made it.
+/// The methods that control chaos URLs. A URL is known only to the node that created it.
 #[rpc(client)]
 pub trait ChaosApi {
-    /// Makes a URL.
+    /// Creates a URL.
     #[method(name = "chaos_create")]
     async fn chaos_create(&self, options: &Options) -> RpcResult<ChaosUrl>;
 
@@ -42,7 +42,7 @@ pub trait ChaosApi {
     #[method(name = "chaos_set")]
     async fn chaos_set(&self, name: &str, options: &Options) -> RpcResult<ChaosUrl>;
 
-    /// Orders one certain fault.
+    /// Injects one specific fault.
     #[method(name = "chaos_next")]
     async fn chaos_next(&self, name: &str, order: &Order) -> RpcResult<bool>;
 
@@ -50,7 +50,7 @@ pub trait ChaosApi {
     #[method(name = "chaos_journal")]
     async fn chaos_journal(&self, name: &str) -> RpcResult<Vec<JournalEntry>>;
 
-    /// Compares an app's logs with those of the true chain.
+    /// Compares an app's logs with those of the canonical chain.
     #[method(name = "chaos_check")]
     async fn chaos_check(&self, name: &str, check: &Check) -> RpcResult<Losses>;
 
@@ -90,13 +90,13 @@ options! {
         branch: String,
         /// The faults that the other fields change.
         profile: Profile,
-        /// The seed of all draws; random by default.
+        /// The seed of all random choices; random by default.
         seed: u64,
-        /// The form of refusals.
+        /// The provider whose errors it imitates.
         dialect: Dialect,
         /// The methods whose calls have faults; all by default.
         methods: Vec<String>,
-        /// The blocks that each backend is behind.
+        /// The lag of each backend, in blocks.
         backends: Vec<u64>,
         /// A call fails with status 503.
         errors: f64,
@@ -117,28 +117,28 @@ options! {
     }
     /// See [`Options::latency`].
     Latency {
-        /// The least delay, milliseconds.
+        /// The minimum delay, milliseconds.
         ms: u64,
-        /// The largest further delay, milliseconds.
+        /// The maximum additional delay, milliseconds.
         jitter: u64,
     }
     /// See [`Options::rate_limit`].
     RateLimit {
-        /// The calls of a second that do not get status 429.
+        /// The maximum number of calls per second; the rest get status 429.
         per_second: u64,
     }
     /// See [`Options::batch`].
     Batch {
-        /// The calls of a batch.
+        /// The maximum number of calls in a batch.
         max: u64,
     }
     /// See [`Options::logs`].
     Logs {
-        /// The blocks of a search.
+        /// The maximum block range of a query.
         max_range: u64,
-        /// The logs of a search.
+        /// The maximum number of logs in a result.
         max_results: u64,
-        /// The answer for blocks that a backend lacks.
+        /// The response for blocks that a backend lacks.
         past_head: PastHead,
     }
     /// See [`Options::socket`].
@@ -180,12 +180,12 @@ options! {
     }
 }
 
-/// One certain fault.
+/// One specific fault.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Order {
     /// The fault.
     pub fault: Fault,
-    /// The method whose next call has it; `None`: the next call, socket or block that can have it.
+    /// The method whose next call it hits; `None`: the next call, socket or block to which it applies.
     pub method: Option<String>,
 }
 
@@ -223,20 +223,20 @@ pub struct JournalEntry {
     pub repetition: Option<u64>,
 }
 
-/// What is wrong with an app's logs.
+/// The differences between an app's logs and the chain's.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[non_exhaustive]
 pub struct Losses {
-    /// True logs that it lacks.
+    /// Canonical logs that it lacks.
     pub missing: Vec<Log>,
-    /// True logs that it has more than once.
+    /// Canonical logs that it has more than once.
     pub doubled: Vec<Log>,
     /// Its logs that are not in the chain.
     pub removed: Vec<RemovedLog>,
 }
 
 impl Losses {
-    /// Returns whether the app has exactly the true logs.
+    /// Returns whether the app has exactly the canonical logs.
     pub fn is_empty(&self) -> bool {
         self.missing.is_empty() && self.doubled.is_empty() && self.removed.is_empty()
     }

@@ -30,12 +30,12 @@ use std::{
 /// The time limit for the next chunk of a backup.
 const PIECE_TIME_LIMIT: Duration = Duration::from_mins(1);
 
-/// The reason for which a backup was not made.
+/// Why a backup was not made.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum TransferError {
     #[error("cannot write `{}`: {source}", path.display())]
     File { path: PathBuf, source: io::Error },
-    #[error("`{}` exists: choose another name, or a folder, in which the backup is named by its hash", .0.display())]
+    #[error("`{}` exists: choose another name, or a directory, in which the backup is named by its hash", .0.display())]
     Exists(PathBuf),
     #[error("{url}: {source}{}", source.advice())]
     Node { url: String, source: CallError },
@@ -128,7 +128,7 @@ struct PartialFile {
 impl Drop for PartialFile {
     fn drop(&mut self) {
         if !self.is_complete {
-            // The name ends in `.part`, so a remaining file is no backup.
+            // The name ends in `.part`, so a leftover file is not mistaken for a backup.
             let _ = fs::remove_file(&self.path);
         }
     }
@@ -136,11 +136,11 @@ impl Drop for PartialFile {
 
 /// Fetches the backup, and returns its file and its hash.
 async fn fetch(flags: &BackupFlags, printer: &Printer) -> Result<(PathBuf, B256), TransferError> {
-    let in_folder = flags.path.is_dir();
-    if flags.path.exists() && !in_folder {
+    let is_dir = flags.path.is_dir();
+    if flags.path.exists() && !is_dir {
         return Err(TransferError::Exists(flags.path.clone()));
     }
-    let path = if in_folder {
+    let path = if is_dir {
         flags
             .path
             .join(format!("praline-{}.part", std::process::id()))
@@ -152,7 +152,7 @@ async fn fetch(flags: &BackupFlags, printer: &Printer) -> Result<(PathBuf, B256)
         is_complete: false,
     };
     let hash = stream(&flags.node.url, &part.path, printer).await?;
-    let path = if in_folder {
+    let path = if is_dir {
         let name = format!("praline-{}.backup", hex::encode(&hash[..8]));
         flags.path.join(name)
     } else {

@@ -9,7 +9,7 @@ use crate::{
 
 /// The default config, with three tabs, with published keys.
 const BROWSER_CONFIG: &str = include_str!("../../../chain-config/browser.toml");
-/// The port for the other members of the first native one.
+/// The peer port of the first native member.
 const PEER_PORT: u16 = 3001;
 
 pub(super) fn run(flags: &BrowserFlags, printer: &Printer) -> Result<(), CliError> {
@@ -18,7 +18,11 @@ pub(super) fn run(flags: &BrowserFlags, printer: &Printer) -> Result<(), CliErro
         Some(path) => ClusterConfig::load(path, &settings)?,
         None => ClusterConfig::parse(BROWSER_CONFIG, None, &settings)?,
     };
-    let tabs = config.members.iter().filter(|it| it.is_tab()).count();
+    let tabs = config
+        .members
+        .iter()
+        .filter(|member| member.is_tab())
+        .count();
     if usize::from(flags.native) >= tabs {
         return Err(CliError::Flag {
             flag: "--native",

@@ -1,4 +1,4 @@
-//! Connects the commands to a running node, and words their errors.
+//! Connects the commands to a running node, and formats their errors.
 
 use http_body_util::{BodyExt as _, Empty, Limited};
 use hyper::body::{Bytes, Incoming};
@@ -11,21 +11,21 @@ use praline_types::split_address;
 use serde_json::Value;
 use std::{error::Error, io, iter::successors, time::Duration};
 
-/// The time limit for a quick answer; a slower node counts as down.
+/// The timeout of quick calls; a slower node counts as down.
 pub(super) const QUICK: Duration = Duration::from_secs(2);
-/// The time limit for long work of a node.
+/// The timeout of long-running calls.
 pub(super) const LONG: Duration = Duration::from_mins(5);
 /// The size of the largest message: a block in hex.
 const MESSAGE_BYTES_MAX: u32 = 128 << 20;
-/// The length of the longest text of a refusal.
-const REFUSAL_BYTES_MAX: usize = 4096;
+/// The size limit of an HTTP error's body.
+const ERROR_BODY_BYTES_MAX: usize = 4096;
 
-/// The reason for which a call has no result.
+/// Why a call has no result.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum CallError {
     #[error("`{0}` is not a URL of a node; write it as http://host:port")]
     Url(String),
-    #[error("no answer within {0} s")]
+    #[error("no response within {0} s")]
     Timeout(u64),
     #[error("{0}")]
     Connect(String),
@@ -33,14 +33,14 @@ pub(super) enum CallError {
     Http(String),
     #[error("the address is not that of a JSON-RPC server: {0}")]
     Json(String),
-    #[error("the node answered: {message}")]
+    #[error("the node responded: {message}")]
     Rpc { code: i32, message: String },
-    #[error("the node answered with HTTP status {status}: {sentence}")]
-    Refused { status: u16, sentence: String },
+    #[error("the node responded with HTTP status {status}: {message}")]
+    Refused { status: u16, message: String },
 }
 
 impl CallError {
-    /// Returns the remedy for a node that does not answer.
+    /// Returns the remedy for a node that does not respond.
     pub(super) fn advice(&self) -> &'static str {
         match self {
             Self::Connect(_) => "; name a running node with `--url http://HOST:PORT`",
@@ -48,7 +48,7 @@ impl CallError {
         }
     }
 
-    /// Words a failure of the connection by its first cause.
+    /// Describes a connection failure by its root cause.
     pub(super) fn of_transport(error: &(dyn Error + 'static)) -> Self {
         let causes = || successors(Some(error), |&error| error.source());
         let first = causes().last().unwrap_or(error);
@@ -69,7 +69,7 @@ impl CallError {
             ClientError::Transport(error) => match error.downcast_ref() {
                 Some(&transport::Error::Rejected { status_code }) => Self::Refused {
                     status: status_code,
-                    sentence: match status_code {
+                    message: match status_code {
                         401 => "it needs a valid token, as in http://HOST:PORT/t/TOKEN",
                         _ => "it does not serve this client at this path",
                     }
@@ -97,8 +97,8 @@ pub(super) async fn ask<T>(
         .max_response_size(MESSAGE_BYTES_MAX)
         .build(checked(url)?)
         .map_err(|_| CallError::Url(url.to_owned()))?;
-    let answer = calls(&client).await;
-    answer.map_err(|error| CallError::of(error, limit))
+    let response = calls(&client).await;
+    response.map_err(|error| CallError::of(error, limit))
 }
 
 /// Calls a method without a typed form, which may take long. `params` is a list.
@@ -120,13 +120,13 @@ pub(super) async fn download(url: &str, page: &str) -> Result<Incoming, CallErro
     if status.is_success() {
         return Ok(response.into_body());
     }
-    let text = Limited::new(response.into_body(), REFUSAL_BYTES_MAX).collect();
+    let text = Limited::new(response.into_body(), ERROR_BODY_BYTES_MAX).collect();
     let text = text
         .await
         .map_err(|error| CallError::of_transport(&*error))?;
     Err(CallError::Refused {
         status: status.as_u16(),
-        sentence: String::from_utf8_lossy(&text.to_bytes()).trim().to_owned(),
+        message: String::from_utf8_lossy(&text.to_bytes()).trim().to_owned(),
     })
 }
 

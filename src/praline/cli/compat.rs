@@ -16,12 +16,12 @@ enum Action {
     Unless(&'static str, &'static str),
 }
 
-/// The number of values behind the flag.
+/// The number of values that follow the flag.
 #[derive(Clone, Copy)]
 enum Values {
     None,
     One,
-    Perhaps,
+    Optional,
 }
 
 struct CompatFlag {
@@ -58,7 +58,7 @@ const TABLE: &[CompatFlag] = &[
     ),
     flag(
         "fork.deleteCache",
-        Values::Perhaps,
+        Values::Optional,
         Action::Warn("cached values stay valid, because they belong to a block's hash"),
     ),
     flag("celo", Values::None, Action::Refuse(OTHER_NETWORK)),
@@ -67,13 +67,13 @@ const TABLE: &[CompatFlag] = &[
         Values::One,
         Action::Only("ethereum", OTHER_NETWORK),
     ),
-    flag("prune-history", Values::Perhaps, ALL_KEPT),
+    flag("prune-history", Values::Optional, ALL_KEPT),
     flag("max-persisted-states", Values::One, ALL_KEPT),
     flag("transaction-block-keeper", Values::One, ALL_KEPT),
     flag(
         "cache-path",
         Values::One,
-        Action::Warn("`--data-dir` selects the folder of the data"),
+        Action::Warn("`--data-dir` selects the data directory"),
     ),
     CompatFlag {
         aliases: &["tracing"],
@@ -93,7 +93,7 @@ const TABLE: &[CompatFlag] = &[
         Values::One,
         Action::Unless(
             "true",
-            "requests run concurrently; writes take effect in one order, each before its answer",
+            "requests run concurrently; writes take effect in one order, each before its response",
         ),
     ),
     flag(
@@ -104,14 +104,14 @@ const TABLE: &[CompatFlag] = &[
     flag(
         "no-fork-node-info",
         Values::None,
-        Action::Warn("a fork takes its rules from the network's blocks"),
+        Action::Warn("a fork takes its chain spec from the upstream blocks"),
     ),
     flag("lock", Values::None, LOCK),
     flag("passphrase", Values::One, LOCK),
     flag(
         "chunk-size",
         Values::One,
-        Action::Warn("answers are sent whole"),
+        Action::Warn("responses are sent whole"),
     ),
 ];
 
@@ -125,22 +125,22 @@ impl CompatFlags {
     /// Returns the warnings about accepted flags.
     pub(super) fn warnings(&self) -> Vec<String> {
         self.each(|verdict, value| match verdict {
-            Action::Warn(sentence) => Some(sentence),
-            Action::Unless(same, sentence) if value != Some(same) => Some(sentence),
+            Action::Warn(message) => Some(message),
+            Action::Unless(same, message) if value != Some(same) => Some(message),
             _ => None,
         })
-        .map(|(name, sentence)| format!("`--{name}` changes nothing: {sentence}"))
+        .map(|(name, message)| format!("`--{name}` changes nothing: {message}"))
         .collect()
     }
 
-    /// Returns the sentence about the first refused flag.
-    pub(super) fn refusal(&self) -> Option<String> {
+    /// Returns the error message for the first refused flag.
+    pub(super) fn rejection(&self) -> Option<String> {
         self.each(|verdict, value| match verdict {
-            Action::Refuse(sentence) => Some(sentence),
-            Action::Only(same, sentence) if value != Some(same) => Some(sentence),
+            Action::Refuse(message) => Some(message),
+            Action::Only(same, message) if value != Some(same) => Some(message),
             _ => None,
         })
-        .map(|(name, sentence)| format!("`--{name}`: {sentence}"))
+        .map(|(name, message)| format!("`--{name}`: {message}"))
         .next()
     }
 
@@ -150,7 +150,7 @@ impl CompatFlags {
     ) -> impl Iterator<Item = (&'static str, &'static str)> + 'a {
         self.given.iter().filter_map(move |(index, value)| {
             let flag = TABLE.get(*index)?;
-            check(flag.verdict, value.as_deref()).map(|sentence| (flag.name, sentence))
+            check(flag.verdict, value.as_deref()).map(|message| (flag.name, message))
         })
     }
 }
@@ -168,7 +168,7 @@ impl Args for CompatFlags {
             command.arg(match flag.values {
                 Values::None => arg.action(ArgAction::SetTrue),
                 Values::One => arg.action(ArgAction::Append).allow_hyphen_values(true),
-                Values::Perhaps => arg
+                Values::Optional => arg
                     .action(ArgAction::Append)
                     .num_args(0..=1)
                     .default_missing_value("true"),
@@ -194,7 +194,7 @@ impl FromArgMatches for CompatFlags {
             .enumerate()
             .filter_map(|(index, flag)| match flag.values {
                 Values::None => matches.get_flag(flag.name).then_some((index, None)),
-                Values::One | Values::Perhaps => matches
+                Values::One | Values::Optional => matches
                     .get_one::<String>(flag.name)
                     .map(|value| (index, Some(value.clone()))),
             })

@@ -20,17 +20,17 @@ use std::{
 
 /// The exit code that a shell shows after SIGKILL.
 const EXIT_KILLED: i32 = 128 + 9;
-/// The time limit for the last lines before an exit or a new start.
+/// The timeout for flushing the output before an exit or a restart.
 const FLUSH_LIMIT: Duration = Duration::from_secs(1);
 
-/// The place of the data of a cluster in one process.
+/// Where a cluster in one process stores its data.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StorageMode {
     /// In memory.
     Memory,
-    /// In a temporary folder, which is removed at exit.
+    /// In a temporary directory, which is removed at exit.
     Temporary,
-    /// In a permanent folder.
+    /// In a permanent directory.
     Folder(PathBuf),
 }
 
@@ -39,9 +39,9 @@ pub enum StorageMode {
 pub struct RunCluster {
     /// The cluster.
     pub config: ClusterConfig,
-    /// The place of the data.
+    /// Where the data is stored.
     pub storage: StorageMode,
-    /// The file that describes a detached program.
+    /// The file that describes a detached instance.
     pub instance: Option<PathBuf>,
     /// Whether the end of standard input stops it, as SIGTERM does.
     pub exit_with_stdin: bool,
@@ -54,7 +54,7 @@ pub struct RunCluster {
 pub struct RunMember {
     /// The cluster.
     pub config: ClusterConfig,
-    /// The folder of folders.
+    /// The parent of the members' directories.
     pub data_root: PathBuf,
     /// Which member; `None`: the first free one.
     pub node: Option<String>,
@@ -98,8 +98,8 @@ pub async fn run_member(run: RunMember, printer: &Printer) -> Result<(), NodeErr
     };
     let running = async {
         let nodes = start_or_exit(run.config, members, None, printer, &mut signals).await?;
-        let folder = nodes.rows.first().map(|row| run.data_root.join(&row.name));
-        let place = folder.map_or(DataPlace::Memory, DataPlace::Kept);
+        let dir = nodes.rows.first().map(|row| run.data_root.join(&row.name));
+        let place = dir.map_or(DataPlace::Memory, DataPlace::Kept);
         serve(nodes, &place, None, printer, &mut signals).await
     };
     match running.await {
@@ -110,7 +110,7 @@ pub async fn run_member(run: RunMember, printer: &Printer) -> Result<(), NodeErr
     }
 }
 
-/// Starts the members. A signal meanwhile ends the process, without a dump of the unfinished chain.
+/// Starts the members. A signal during startup ends the process, without a dump of the unfinished chain.
 async fn start_or_exit(
     config: ClusterConfig,
     members: Members,
@@ -123,7 +123,7 @@ async fn start_or_exit(
         started = &mut starting => started,
         () = signals.next() => {
             if let Some(DataPlace::Temporary(root)) = place {
-                // The next start removes the rest.
+                // The next start removes any leftovers.
                 let _ = fs::remove_dir_all(root);
             }
             printer.flush(FLUSH_LIMIT);
@@ -197,7 +197,7 @@ fn write_files(nodes: &Nodes) -> Result<(), NodeError> {
 /// Replaces this process with a new start of the program. The call returns only on failure.
 fn start_again(printer: &Printer) -> NodeError {
     printer.text(
-        "A cluster runs already: leaving the restored backup and syncing from the other members",
+        "A cluster is already running: discarding the restored backup and syncing from the other members",
     );
     printer.flush(FLUSH_LIMIT);
     let program = match std::env::current_exe() {

@@ -14,7 +14,7 @@ enum Ours {
     Switch(&'static str),
     /// The opposite of a switch.
     Off(&'static str),
-    /// A header of the requests to a live network, with the text before the value.
+    /// A header of the requests to the upstream node, with the text before the value.
     Header(&'static str),
     /// A number of blocks before the newest one.
     Before(&'static str),
@@ -126,7 +126,7 @@ const NAMES: &[(&str, Ours)] = &[
 /// Translates the words after the program's name.
 pub(super) fn translate(words: impl IntoIterator<Item = OsString>) -> Vec<OsString> {
     let words: Vec<OsString> = words.into_iter().collect();
-    // Behind a command such as `praline node`, short flags belong to the command.
+    // After a subcommand such as `praline node`, short flags belong to the command.
     let is_plain = words
         .first()
         .is_none_or(|first| first.to_string_lossy().starts_with('-'));

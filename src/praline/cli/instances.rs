@@ -2,7 +2,7 @@
 //!
 //! A detached program runs in a process group of its own and writes its output to a file. A JSON file beside it
 //! describes the program, and is locked while the program runs. An unlocked file belongs to a crashed program and is
-//! removed. The folder is `$XDG_STATE_HOME/praline/instances`, by default `~/.local/state/praline/instances`.
+//! removed. The directory is `$XDG_STATE_HOME/praline/instances`, by default `~/.local/state/praline/instances`.
 
 use super::CliError;
 use crate::{
@@ -30,10 +30,10 @@ const PAUSE: Duration = Duration::from_millis(20);
 /// The lines of its output that are shown if it does not start.
 const SHOWN_LINES: usize = 20;
 
-/// The reason for which an operation on a detached program failed.
+/// Why an operation on a detached program failed.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum InstanceError {
-    #[error("there is no home folder to keep instances in: set XDG_STATE_HOME or HOME")]
+    #[error("there is no home directory to keep instances in: set XDG_STATE_HOME or HOME")]
     NoHome,
     #[error("cannot use `{}`: {source}", path.display())]
     File { path: PathBuf, source: io::Error },
@@ -50,8 +50,8 @@ fn file_error(path: &Path) -> impl FnOnce(io::Error) -> InstanceError {
     move |source| InstanceError::File { path, source }
 }
 
-/// Returns the folder of the files, and creates it if necessary.
-fn folder() -> Result<PathBuf, InstanceError> {
+/// Returns the directory of the files, and creates it if necessary.
+fn instances_dir() -> Result<PathBuf, InstanceError> {
     let absolute = |name: &str| {
         let path = env::var_os(name).map(PathBuf::from);
         path.filter(|path| path.is_absolute())
@@ -60,18 +60,18 @@ fn folder() -> Result<PathBuf, InstanceError> {
         .or_else(|| absolute("HOME").map(|home| home.join(".local").join("state")))
         .or_else(|| absolute("LOCALAPPDATA"))
         .ok_or(InstanceError::NoHome)?;
-    let folder = state.join("praline").join("instances");
-    fs::create_dir_all(&folder).map_err(file_error(&folder))?;
-    Ok(folder)
+    let dir = state.join("praline").join("instances");
+    fs::create_dir_all(&dir).map_err(file_error(&dir))?;
+    Ok(dir)
 }
 
 /// Starts this program again with the same arguments, and returns when it is ready.
 pub(super) fn detach(printer: &Printer) -> Result<(), CliError> {
-    let folder = folder()?;
-    let name = free_name(&folder)?;
+    let dir = instances_dir()?;
+    let name = free_name(&dir)?;
     let (record, log) = (
-        folder.join(format!("{name}.json")),
-        folder.join(format!("{name}.log")),
+        dir.join(format!("{name}.json")),
+        dir.join(format!("{name}.log")),
     );
     let mut child = spawn(&record, &log)?;
     let mut start = Some(Instant::now());
@@ -134,12 +134,12 @@ pub(super) fn is_instance() -> bool {
 }
 
 /// Returns two words that are not the name of another instance.
-fn free_name(folder: &Path) -> Result<String, CliError> {
+fn free_name(dir: &Path) -> Result<String, CliError> {
     loop {
         let entropy: [u8; 16] = clock::random_bytes()?;
         let phrase = mnemonic_from_entropy(&entropy).unwrap_or_default();
         let name = phrase.split(' ').take(2).collect::<Vec<_>>().join("_");
-        if !name.is_empty() && !folder.join(format!("{name}.json")).exists() {
+        if !name.is_empty() && !dir.join(format!("{name}.json")).exists() {
             return Ok(name);
         }
     }
@@ -152,19 +152,19 @@ fn last_lines(text: &str) -> String {
 
 /// Runs `praline instances …`.
 pub(super) fn run(action: &InstancesAction, printer: &Printer) -> Result<(), CliError> {
-    let folder = folder()?;
+    let dir = instances_dir()?;
     match action {
-        InstancesAction::List => list(&folder, printer),
-        InstancesAction::Stop(flags) => stop(&folder, &flags.name, printer),
+        InstancesAction::List => list(&dir, printer),
+        InstancesAction::Stop(flags) => stop(&dir, &flags.name, printer),
     }
     .map_err(CliError::from)
 }
 
-/// Returns the running instances, and removes the files of others.
-fn running(folder: &Path) -> Result<Vec<(String, Instance)>, InstanceError> {
+/// Returns the running instances, and removes the files of dead ones.
+fn running(dir: &Path) -> Result<Vec<(String, Instance)>, InstanceError> {
     let mut found = Vec::new();
-    for entry in fs::read_dir(folder).map_err(file_error(folder))? {
-        let path = entry.map_err(file_error(folder))?.path();
+    for entry in fs::read_dir(dir).map_err(file_error(dir))? {
+        let path = entry.map_err(file_error(dir))?.path();
         if path.extension().is_none_or(|extension| extension != "json") {
             continue;
         }
@@ -176,12 +176,12 @@ fn running(folder: &Path) -> Result<Vec<(String, Instance)>, InstanceError> {
             None => Instance::remove_left_over(&path),
         }
     }
-    found.sort_by(|one, other| one.0.cmp(&other.0));
+    found.sort_by(|left, right| left.0.cmp(&right.0));
     Ok(found)
 }
 
-fn list(folder: &Path, printer: &Printer) -> Result<(), InstanceError> {
-    let instances = running(folder)?;
+fn list(dir: &Path, printer: &Printer) -> Result<(), InstanceError> {
+    let instances = running(dir)?;
     if printer.format() == Format::Json {
         for (name, instance) in &instances {
             let text = json!({
@@ -231,13 +231,13 @@ fn uptime(seconds: u64) -> String {
     }
 }
 
-fn stop(folder: &Path, name: &str, printer: &Printer) -> Result<(), InstanceError> {
-    let instances = running(folder)?;
+fn stop(dir: &Path, name: &str, printer: &Printer) -> Result<(), InstanceError> {
+    let instances = running(dir)?;
     let (_, instance) = instances
         .iter()
         .find(|(known, _)| known == name)
         .ok_or_else(|| InstanceError::Unknown(name.to_owned()))?;
-    let record = folder.join(format!("{name}.json"));
+    let record = dir.join(format!("{name}.json"));
     terminate(instance.pid, &record)
         .map_err(|error| InstanceError::Signal(name.to_owned(), error))?;
     let mut start = Some(Instant::now());
@@ -252,15 +252,15 @@ fn stop(folder: &Path, name: &str, printer: &Printer) -> Result<(), InstanceErro
         thread::sleep(PAUSE);
     }
     Instance::remove_left_over(&record);
-    // The output is no longer needed, and may be gone already.
-    let _ = fs::remove_file(folder.join(format!("{name}.log")));
+    // The log file is obsolete, and may already be deleted.
+    let _ = fs::remove_file(dir.join(format!("{name}.log")));
     printer.text(format!("The instance `{name}` has stopped."));
     printer.json(&json!({ "event": "stopped", "name": name }));
     Ok(())
 }
 
-/// Asks the program to stop, so that it writes its dump. Rust has no safe function for SIGTERM, and slim images have no
-/// `kill` but the shell's. Windows can only kill a process without a window, so there the program watches a file.
+/// Requests a graceful shutdown, so that the instance writes its dump. Rust has no safe API to send SIGTERM, and slim
+/// images have `kill` only as a shell builtin. Windows cannot signal a windowless process, so there it watches a file.
 fn terminate(pid: u32, record: &Path) -> io::Result<()> {
     if cfg!(windows) {
         return fs::write(Instance::stop_request(record), "");

@@ -1,4 +1,4 @@
-//! Chooses the node that the program stands in for by the name that it is called by, and prints that node's version.
+//! Derives `--like` from the program's name (`argv[0]`), and prints the imitated node's version.
 
 use super::{CliError, flags::random_phrase};
 use crate::config::Settings;
@@ -14,8 +14,8 @@ pub(super) fn arguments() -> Vec<OsString> {
     let mut words: Vec<_> = env::args_os().collect();
     let name = words
         .first()
-        .and_then(|it| Path::new(it).file_stem()?.to_str());
-    let persona = name.and_then(|name| personas().find(|it| it.programs.contains(&name)));
+        .and_then(|program| Path::new(program).file_stem()?.to_str());
+    let persona = name.and_then(|name| personas().find(|persona| persona.programs.contains(&name)));
     // Commands such as `ganache instances list` do not have the flag.
     let starts = (words.get(1)).is_none_or(|word| word.to_string_lossy().starts_with('-'));
     if let Some(persona) = persona.filter(|_| starts && flag_in(&words).is_none()) {
@@ -24,15 +24,17 @@ pub(super) fn arguments() -> Vec<OsString> {
     words
 }
 
-/// Returns the answer to `--version` with `--like`: that node's line, which tools read, and then ours.
+/// Returns the output of `--version` with `--like`: that node's line, which tools read, and then ours.
 pub(super) fn version(words: &[OsString]) -> Option<String> {
-    words.iter().find(|it| *it == "--version" || *it == "-V")?;
+    words
+        .iter()
+        .find(|word| *word == "--version" || *word == "-V")?;
     let name = flag_in(words).or_else(|| env::var("PRALINE_LIKE").ok())?;
-    let theirs = personas().find(|it| it.name == name)?.version;
+    let theirs = personas().find(|persona| persona.name == name)?.version;
     Some(format!("{theirs}\npraline {}", env!("CARGO_PKG_VERSION")))
 }
 
-/// The keys that name the accounts, or a chain whose balances belong to the accounts of earlier starts.
+/// The keys that rule out random accounts: they set the accounts, or load a chain that funds those of earlier starts.
 const WITH_ACCOUNTS: [&str; 6] = [
     "accounts.mnemonic",
     "account",
@@ -42,10 +44,11 @@ const WITH_ACCOUNTS: [&str; 6] = [
     "files.load_state",
 ];
 
-/// Sets a random phrase, if the node of `--like` has one and no flag decides on the accounts.
+/// Sets a random mnemonic, if the imitated node uses one and no flag sets the accounts.
 pub(super) fn draw_accounts(settings: &mut Settings) -> Result<(), CliError> {
-    let name = settings.get("server.like").and_then(|it| it.as_str());
-    let is_random = personas().any(|it| Some(it.name) == name && it.has_random_accounts);
+    let name = settings.get("server.like").and_then(|value| value.as_str());
+    let is_random =
+        personas().any(|persona| Some(persona.name) == name && persona.has_random_accounts);
     if is_random && WITH_ACCOUNTS.iter().all(|key| settings.get(key).is_none()) {
         let flag = "--like";
         let phrase = random_phrase("12").map_err(|reason| CliError::Flag { flag, reason })?;

@@ -35,10 +35,10 @@ use std::{
 };
 use toml::{Table, Value as Toml};
 
-/// The reason for which a command failed.
+/// Why a command failed.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum MemberError {
-    #[error("no node answers: {0}; start one, or choose one with `--url`")]
+    #[error("no node responds: {0}; start one, or choose one with `--url`")]
     NoNode(String),
     #[error("{0}")]
     Refused(String),
@@ -60,11 +60,11 @@ pub(super) enum MemberError {
         problem: crate::config::Problem,
     },
     #[error(
-        "the cluster at {url} does not run on {config}, but on other rules, accounts or founders; name the config that its \
-         nodes were started with (`--config FILE`)"
+        "the cluster at {url} does not run on {config}, but on another chain spec, other accounts or other initial \
+         members; name the config that its nodes were started with (`--config FILE`)"
     )]
     OtherConfig { url: String, config: String },
-    #[error("the config `{}` is no TOML: {source}", path.display())]
+    #[error("the config `{}` is not TOML: {source}", path.display())]
     Toml {
         path: PathBuf,
         source: toml::de::Error,
@@ -122,7 +122,7 @@ pub(super) fn run(flags: MemberFlags, printer: &Printer) -> Result<(), CliError>
             change(&flags, remove, done, printer)
         }
         MemberCommand::List(flags) => start::block_on(async move {
-            let cluster = Cluster::find(&flags.place).await?;
+            let cluster = Cluster::find(&flags.cluster).await?;
             let members = cluster.members().await?;
             printer.print(Target::Stdout, list(&members, printer.format()));
             Ok::<(), CliError>(())
@@ -138,7 +138,7 @@ fn change(
     printer: &Printer,
 ) -> Result<(), CliError> {
     start::block_on(async move {
-        let cluster = Cluster::find(&flags.place).await?;
+        let cluster = Cluster::find(&flags.cluster).await?;
         cluster.work(call).await?;
         let text = match printer.format() {
             Format::Json => json!({ "name": flags.name }).to_string(),
@@ -162,15 +162,15 @@ fn add(flags: &AddFlags, printer: &Printer) -> Result<(), CliError> {
         None => return Err(MemberError::NoKey.into()),
     };
     if let Some(path) = flags.machine.out.as_ref().filter(|path| path.exists()) {
-        // The check precedes the change, so that no member lacks a config.
+        // The check precedes the change, so that a member is added only if its config can be written.
         return Err(CliError::Write {
             path: path.clone(),
             source: io::ErrorKind::AlreadyExists.into(),
         });
     }
     start::block_on(async move {
-        let cluster = Cluster::find(&flags.place).await?;
-        let base = Base::load(flags.place.config.as_deref())?;
+        let cluster = Cluster::find(&flags.cluster).await?;
+        let base = Base::load(flags.cluster.config.as_deref())?;
         let identity = cluster.identity(&base).await?;
         let new = NewMember {
             name: flags.name.clone(),
@@ -189,8 +189,8 @@ fn add(flags: &AddFlags, printer: &Printer) -> Result<(), CliError> {
 
 fn config(flags: &ConfigFlags, printer: &Printer) -> Result<(), CliError> {
     start::block_on(async move {
-        let cluster = Cluster::find(&flags.place).await?;
-        let base = Base::load(flags.place.config.as_deref())?;
+        let cluster = Cluster::find(&flags.cluster).await?;
+        let base = Base::load(flags.cluster.config.as_deref())?;
         let identity = cluster.identity(&base).await?;
         let members = match cluster.members_with(&flags.name).await {
             Err(MemberError::Behind { name, .. }) => return Err(MemberError::Unknown(name).into()),
@@ -202,7 +202,7 @@ fn config(flags: &ConfigFlags, printer: &Printer) -> Result<(), CliError> {
     })
 }
 
-/// Writes a file with access for its owner only. The config may have phrases and keys of accounts.
+/// Writes a file with access for its owner only. The config may have mnemonics and keys of accounts.
 fn write_private(path: &Path, text: &str) -> io::Result<()> {
     let mut options = std::fs::File::options();
     let mut file = open_private(options.write(true).create_new(true), path)?;
@@ -213,16 +213,16 @@ fn write_private(path: &Path, text: &str) -> io::Result<()> {
 #[derive(Debug)]
 struct Cluster {
     url: String,
-    /// The nodes that were not asked yet. One of them may be on this machine.
+    /// The nodes that have not been tried yet. One of them may be on this machine.
     others: Vec<String>,
 }
 
 impl Cluster {
-    /// Finds the first node that answers.
-    async fn find(place: &ClusterArgs) -> Result<Self, CliError> {
-        let urls: Vec<String> = match &place.url {
+    /// Finds the first node that responds.
+    async fn find(flags: &ClusterArgs) -> Result<Self, CliError> {
+        let urls: Vec<String> = match &flags.url {
             Some(url) => vec![url.trim_end_matches('/').to_owned()],
-            None => start::load(place.config.as_deref(), &Settings::default())?
+            None => start::load(flags.config.as_deref(), &Settings::default())?
                 .members
                 .iter()
                 .map(|member| format!("http://{}", member.member.rpc_address))
@@ -248,15 +248,15 @@ impl Cluster {
         call: impl AsyncFn(&HttpClient) -> Result<T, ClientError>,
     ) -> Result<T, MemberError> {
         let refused = match client::ask(&self.url, client::LONG, &call).await {
-            Ok(answer) => return Ok(answer),
+            Ok(response) => return Ok(response),
             Err(CallError::Rpc { code, message }) if code == UNAUTHORIZED => message,
             Err(error) => return Err(failure(&self.url, error)),
         };
         for url in &self.others {
             match client::ask(url, client::LONG, &call).await {
-                Ok(answer) => return Ok(answer),
+                Ok(response) => return Ok(response),
                 Err(CallError::Rpc { code, .. }) if code == UNAUTHORIZED => {}
-                // This node is down. The answer of the first one has the remedy.
+                // This node is down. The first node's error names the remedy.
                 Err(CallError::Connect(_)) => {}
                 Err(error) => return Err(failure(url, error)),
             }
@@ -264,7 +264,8 @@ impl Cluster {
         Err(MemberError::Refused(refused))
     }
 
-    /// Returns the cluster's identity, if it runs on this config. It has the first rules if the config has changed since.
+    /// Returns the cluster's identity, if it runs on this config. After a change of the config, it includes
+    /// the initial chain spec.
     async fn identity(&self, base: &Base) -> Result<Identity, CliError> {
         let members = self.members().await?;
         // Earlier versions take no parameter.
@@ -283,7 +284,7 @@ impl Cluster {
         self.work(async |node| node.members().await).await
     }
 
-    /// Returns the members as soon as `name` is one of them, because the answering node may be behind.
+    /// Returns the members as soon as `name` is one of them, because the queried node may lag.
     async fn members_with(&self, name: &str) -> Result<Vec<Member>, MemberError> {
         let end = Instant::now() + LAG_LIMIT;
         loop {
@@ -305,8 +306,8 @@ impl Cluster {
 fn failure(url: &str, error: CallError) -> MemberError {
     match error {
         CallError::Rpc { message, .. } => {
-            let sentence = message.strip_prefix("invalid argument 0: ");
-            MemberError::Refused(sentence.unwrap_or(&message).to_owned())
+            let reason = message.strip_prefix("invalid argument 0: ");
+            MemberError::Refused(reason.unwrap_or(&message).to_owned())
         }
         other => MemberError::NoNode(format!("{url}: {other}")),
     }
@@ -314,25 +315,25 @@ fn failure(url: &str, error: CallError) -> MemberError {
 
 fn list(members: &[Member], format: Format) -> String {
     if format == Format::Json {
-        let all = members.iter().map(|it| {
+        let all = members.iter().map(|member| {
             json!({
-                "id": it.id, "name": it.name, "publicKey": it.public_key, "role": it.role,
-                "reachable": it.reachable, "peer": it.peer_address, "rpc": it.rpc_address,
+                "id": member.id, "name": member.name, "publicKey": member.public_key, "role": member.role,
+                "reachable": member.reachable, "peer": member.peer_address, "rpc": member.rpc_address,
             })
         });
         return all.collect::<Value>().to_string();
     }
     let mut rows =
         vec![["ID", "NAME", "ROLE", "REACHABLE", "PEER", "RPC", "KEY"].map(str::to_owned)];
-    rows.extend(members.iter().map(|it| {
+    rows.extend(members.iter().map(|member| {
         [
-            it.id.to_string(),
-            it.name.clone(),
-            it.role.clone().unwrap_or_else(|| "-".to_owned()),
-            if it.reachable { "yes" } else { "no" }.to_owned(),
-            it.peer_address.clone(),
-            it.rpc_address.clone(),
-            it.public_key.clone(),
+            member.id.to_string(),
+            member.name.clone(),
+            member.role.clone().unwrap_or_else(|| "-".to_owned()),
+            if member.reachable { "yes" } else { "no" }.to_owned(),
+            member.peer_address.clone(),
+            member.rpc_address.clone(),
+            member.public_key.clone(),
         ]
     }));
     super::status::aligned(&rows)
@@ -426,7 +427,7 @@ impl Base {
         }
         let members = members.iter().map(|member| {
             let mut section = Table::new();
-            // TOML has no numbers above i64's, and no log reaches them.
+            // TOML integers are `i64`, and a log index never exceeds that.
             section.insert(
                 "id".into(),
                 i64::try_from(member.id).unwrap_or(i64::MAX).into(),
@@ -448,7 +449,9 @@ impl Base {
 }
 
 fn has(table: &Table, section: &str, key: &str) -> bool {
-    table.get(section).is_some_and(|it| it.get(key).is_some())
+    table
+        .get(section)
+        .is_some_and(|section| section.get(key).is_some())
 }
 
 fn set(table: &mut Table, section: &str, key: &str, value: Toml) {

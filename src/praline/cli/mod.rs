@@ -1,11 +1,11 @@
 //! Reads the command line, checks the config, and calls `node` or one of the tools.
 //!
-//! Exit codes: 0 after SIGINT or SIGTERM, 1 for an error (`Error: …` on stderr, one sentence), 2 for a wrong flag
+//! Exit codes: 0 after SIGINT or SIGTERM, 1 for an error (`Error: …` on stderr, one line), 2 for a wrong flag
 //! (clap's message on stderr).
 //!
 //! ```text
 //! ganache   ganache's spellings → ours        flags/     the flags by group
-//! compat    flags without a meaning here         start      praline, praline node
+//! compat    flags without a meaning here      start      praline, praline node
 //! foreground   signals, banner, end of a run
 //! keys, status, transfer, instances, …   the other commands
 //! ```
@@ -52,7 +52,7 @@ use std::{
 /// The time limit for printing the last lines.
 const FLUSH_LIMIT: Duration = Duration::from_millis(200);
 
-/// The error of a command, as one sentence.
+/// The error of a command, printed as one line.
 #[derive(Debug, thiserror::Error)]
 enum CliError {
     #[error(transparent)]
@@ -125,9 +125,9 @@ pub fn main() -> ExitCode {
     let words: Vec<_> = words.collect();
     let matches = flags::command_for(&words).get_matches_from(words);
     let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
-    if let Some(sentence) = cli.run.compat.refusal() {
+    if let Some(message) = cli.run.compat.rejection() {
         flags::command()
-            .error(clap::error::ErrorKind::UnknownArgument, sentence)
+            .error(clap::error::ErrorKind::UnknownArgument, message)
             .exit();
     }
     let (display, task) = match flags::settings(&matches) {
@@ -164,9 +164,11 @@ enum Task {
 fn plan(cli: Cli, settings: &Settings) -> (DisplayConfig, Result<Task, CliError>) {
     let task = match cli.command {
         None if cli.run.detach && !instances::is_instance() => Ok(Task::Detach),
-        None => start::Cluster::new(*cli.run, settings).map(|it| Task::Cluster(Box::new(it))),
+        None => {
+            start::Cluster::new(*cli.run, settings).map(|cluster| Task::Cluster(Box::new(cluster)))
+        }
         Some(Command::Node(node)) => {
-            start::Member::new(*node, settings).map(|it| Task::Member(Box::new(it)))
+            start::Member::new(*node, settings).map(|member| Task::Member(Box::new(member)))
         }
         Some(tool) => Ok(Task::Tool(tool)),
     };
@@ -206,7 +208,7 @@ fn run(task: Task, printer: &Printer) -> Result<(), CliError> {
         Task::Tool(tool) => tool,
     };
     match tool {
-        // Handled as a task of its own.
+        // `plan` turns this command into `Task::Member`.
         Command::Node(_) => Ok(()),
         Command::Browser(browser) => browser::run(&browser, printer),
         Command::Keys(keys) => keys::run(&keys, printer),

@@ -7,7 +7,7 @@ use std::{env, io, path::PathBuf, process::Command};
 /// The simulator's name in released packages, and the one that cargo gives it.
 const NAMES: [&str; 2] = ["praline-simulator", "simulator"];
 
-/// The reason for which the simulator did not start.
+/// Why the simulator did not start.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum SimError {
     #[error(

@@ -1,4 +1,4 @@
-//! `praline` and `praline node`: choose the config and the data folder, then run.
+//! `praline` and `praline node`: choose the config and the data directory, then run.
 
 use super::{
     CliError,
@@ -19,7 +19,7 @@ use std::{
 pub(super) const DEFAULT_PORT: u16 = 8545;
 /// The largest number of threads.
 const THREADS_MAX: usize = 1024;
-/// The folder of `praline node`, beside the config.
+/// The data directory of `praline node`, beside the config.
 const DEFAULT_DATA_DIR: &str = ".praline";
 
 /// `praline`: a whole cluster in this process, with its checked config.
@@ -32,7 +32,7 @@ pub(super) struct Cluster {
 impl Cluster {
     pub(super) fn new(flags: RunFlags, settings: &Settings) -> Result<Self, CliError> {
         let path = flags.config.path.as_deref();
-        // The nodes that this one may stand in for are single ones.
+        // anvil, ganache and Hardhat are single nodes, so `--like` implies one node.
         let stands_in = path.is_none() && settings.get("server.like").is_some();
         let mut settings = settings.clone();
         if stands_in {
@@ -57,7 +57,7 @@ impl Cluster {
             config.listen_from(port)?;
         }
         let storage = match config.storage.data_dir.clone() {
-            Some(folder) => StorageMode::Folder(folder),
+            Some(dir) => StorageMode::Folder(dir),
             None if config.storage.ephemeral => StorageMode::Memory,
             None => StorageMode::Temporary,
         };
@@ -69,8 +69,8 @@ impl Cluster {
     }
 
     pub(super) fn run(self, printer: &Printer) -> Result<(), CliError> {
-        for sentence in self.flags.compat.warnings() {
-            printer.warning(&sentence);
+        for message in self.flags.compat.warnings() {
+            printer.warning(&message);
         }
         let threads = self.config.process.threads;
         let run = RunCluster {
@@ -120,7 +120,7 @@ pub(super) fn load(path: Option<&Path>, settings: &Settings) -> Result<ClusterCo
     }
 }
 
-/// Returns the data folder of `praline node`.
+/// Returns the data directory of `praline node`.
 pub(super) fn data_root(config: &ClusterConfig) -> PathBuf {
     let beside = || {
         let file = config.file.as_deref().and_then(Path::parent);
@@ -144,8 +144,8 @@ fn block_on_threads<E>(
 where
     CliError: From<E>,
 {
-    // Each connection needs a file handle, and the usual limit of 1024 is too low. The program also works without the
-    // change.
+    // Each connection needs a file handle, and the usual limit of 1024 is too low. A failure to raise it is
+    // not fatal.
     let _ = rlimit::increase_nofile_limit(u64::MAX);
     let cores = std::thread::available_parallelism().map_or(2, usize::from);
     let threads = match threads {

@@ -13,14 +13,14 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// The reason for which a cluster does not work.
+/// Why a cluster does not work.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum StatusError {
     #[error(
-        "no node answers at {0}; if the cluster has other ports, choose a node with `--url http://HOST:PORT`"
+        "no node responds at {0}; if the cluster has other ports, choose a node with `--url http://HOST:PORT`"
     )]
     Unreachable(String),
-    #[error("{up} of {all} nodes answer and {quorum} are needed: start more of them")]
+    #[error("{up} of {all} nodes respond and {quorum} are needed: start more of them")]
     NoQuorum {
         up: usize,
         all: usize,
@@ -34,21 +34,21 @@ fn votes(member: &Member) -> bool {
     member.role.as_deref() != Some(LEARNER)
 }
 
-/// The time without a change after which a cluster is not starting any more.
+/// A cluster that makes no progress for this long has finished starting, or has failed to.
 const START_LIMIT: Duration = Duration::from_secs(2);
-/// The longest time for a start.
+/// The upper bound of the wait for a starting cluster.
 const START_LIMIT_MAX: Duration = Duration::from_secs(15);
 /// The pause between two checks.
 const START_PAUSE: Duration = Duration::from_millis(50);
 /// The role of a read replica, which counts in no majority.
 const LEARNER: &str = "learner";
 
-/// A node and its answer.
+/// A node and its response.
 #[derive(Debug)]
 struct Row {
     name: String,
     url: String,
-    answer: Result<Status, String>,
+    response: Result<Status, String>,
 }
 
 pub(super) fn run(flags: &StatusFlags, printer: &Printer) -> Result<(), CliError> {
@@ -74,10 +74,10 @@ pub(super) fn run(flags: &StatusFlags, printer: &Printer) -> Result<(), CliError
     start::block_on(async move {
         let mut wait = StartWait::new(Instant::now());
         let (rows, verdict) = loop {
-            let answers = targets
+            let requests = targets
                 .iter()
                 .map(|(name, url)| request_status(name.clone(), url.clone()));
-            let mut rows = join_all(answers).await;
+            let mut rows = join_all(requests).await;
             if flags.urls.is_empty() {
                 follow(&mut rows).await;
             }
@@ -96,14 +96,14 @@ pub(super) fn run(flags: &StatusFlags, printer: &Printer) -> Result<(), CliError
     })
 }
 
-/// The progress of a starting cluster: the nodes that answer, with their roles and terms.
+/// The progress of a starting cluster: the nodes that respond, with their roles and terms.
 #[derive(Debug, PartialEq, Eq)]
 struct Progress(Vec<(String, Option<String>, u64)>);
 
 impl Progress {
     fn of(rows: &[Row]) -> Self {
-        let answers = rows.iter().filter_map(|row| row.answer.as_ref().ok());
-        let nodes = answers.map(|it| (it.node.clone(), it.role.clone(), it.term));
+        let responses = rows.iter().filter_map(|row| row.response.as_ref().ok());
+        let nodes = responses.map(|status| (status.node.clone(), status.role.clone(), status.term));
         Self(nodes.collect())
     }
 }
@@ -125,7 +125,7 @@ impl StartWait {
         }
     }
 
-    /// Returns whether nothing has changed for so long that the nodes are not starting.
+    /// Returns whether the wait has timed out. Progress extends the deadline.
     fn is_over(&mut self, seen: Progress, now: Instant) -> bool {
         if seen != self.last_seen {
             self.last_seen = seen;
@@ -136,38 +136,44 @@ impl StartWait {
 }
 
 async fn request_status(name: String, url: String) -> Row {
-    let answer = client::ask(&url, client::QUICK, async |node| node.status().await).await;
-    let answer = answer.map_err(|error| error.to_string());
-    let name = answer.as_ref().map_or(name, |status| status.node.clone());
+    let response = client::ask(&url, client::QUICK, async |node| node.status().await).await;
+    let response = response.map_err(|error| error.to_string());
+    let name = response.as_ref().map_or(name, |status| status.node.clone());
     // A node that `--url` names has the URL as its name, too.
     let [name, url] = [name, url].map(|text| praline_chain::tokens::hide(&text));
-    Row { name, url, answer }
+    Row {
+        name,
+        url,
+        response,
+    }
 }
 
 /// Replaces the members of the config with those of the cluster.
 async fn follow(rows: &mut Vec<Row>) {
-    let answers = rows.iter().filter_map(|row| row.answer.as_ref().ok());
-    let Some(newest) = answers.max_by_key(|status| (status.term, status.commit_index)) else {
+    let responses = rows.iter().filter_map(|row| row.response.as_ref().ok());
+    let Some(newest) = responses.max_by_key(|status| (status.term, status.commit_index)) else {
         return;
     };
     let members = newest.members.clone();
-    rows.retain(|row| row.answer.is_ok() || members.iter().any(|it| it.name == row.name));
+    rows.retain(|row| row.response.is_ok() || members.iter().any(|member| member.name == row.name));
     let is_new = |member: &&Member| {
         !member.rpc_address.ends_with(":0") && rows.iter().all(|row| row.name != member.name)
     };
-    let new = members
-        .iter()
-        .filter(is_new)
-        .map(|it| request_status(it.name.clone(), format!("http://{}", it.rpc_address)));
+    let new = members.iter().filter(is_new).map(|member| {
+        request_status(
+            member.name.clone(),
+            format!("http://{}", member.rpc_address),
+        )
+    });
     let new = join_all(new).await;
     rows.extend(new);
 }
 
-/// Checks that a majority answers and agrees on one leader in the newest term.
+/// Checks that a majority responds and agrees on one leader in the newest term.
 fn check_agreement(rows: &[Row]) -> Result<(), StatusError> {
     let up: Vec<&Status> = rows
         .iter()
-        .filter_map(|row| row.answer.as_ref().ok())
+        .filter_map(|row| row.response.as_ref().ok())
         .collect();
     if up.is_empty() {
         let urls: Vec<&str> = rows.iter().map(|row| row.url.as_str()).collect();
@@ -179,15 +185,15 @@ fn check_agreement(rows: &[Row]) -> Result<(), StatusError> {
         status.leader.is_some() || status.term > 0 && has_voter
     });
     let learners = rows.iter().filter(|_| has_voters).filter(|row| {
-        let answer = row.answer.as_ref();
-        let own = answer.is_ok_and(|status| status.role.as_deref() == Some(LEARNER));
-        let is_learner = |it: &Member| it.name == row.name && !votes(it);
+        let response = row.response.as_ref();
+        let own = response.is_ok_and(|status| status.role.as_deref() == Some(LEARNER));
+        let is_learner = |member: &Member| member.name == row.name && !votes(member);
         own || up
             .iter()
             .any(|status| status.members.iter().any(is_learner))
     });
-    let answers = rows.len() - learners.count();
-    if answers == 0 {
+    let voters = rows.len() - learners.count();
+    if voters == 0 {
         // Only read replicas were asked.
         let has_leader = up.iter().all(|status| status.leader.is_some());
         return has_leader.then_some(()).ok_or(StatusError::NoLeader);
@@ -196,23 +202,25 @@ fn check_agreement(rows: &[Row]) -> Result<(), StatusError> {
         .into_iter()
         .filter(|status| !has_voters || status.role.as_deref() != Some(LEARNER))
         .collect();
-    // The nodes' number of members is more reliable than that of a list of URLs.
+    // The membership that the nodes report is more reliable than the number of URLs.
     let all = up
         .iter()
         .map(|status| {
             let members = status.members.iter();
-            members.filter(|it| !has_voters || votes(it)).count()
+            members
+                .filter(|member| !has_voters || votes(member))
+                .count()
         })
         .max()
         .unwrap_or(0)
-        .max(answers);
+        .max(voters);
     // A new cluster starts with all its members.
     let quorum = if has_voters {
         praline_types::majority(all)
     } else {
         all
     };
-    if up.len() < quorum && up.len() < answers || up.is_empty() {
+    if up.len() < quorum && up.len() < voters || up.is_empty() {
         return Err(StatusError::NoQuorum {
             up: up.len(),
             all,
@@ -241,7 +249,7 @@ fn table(rows: &[Row]) -> String {
     let mut cells: Vec<[String; 10]> = vec![TITLES.map(str::to_owned)];
     let mut notes = Vec::new();
     for row in rows {
-        match &row.answer {
+        match &row.response {
             Ok(status) => cells.push(line(row, status, newest)),
             Err(reason) => {
                 let mut line = [(); 10].map(|()| "-".to_owned());
@@ -304,7 +312,7 @@ fn line(row: &Row, status: &Status, newest: u64) -> [String; 10] {
 /// Returns the highest commit index of all nodes.
 fn newest_commit(rows: &[Row]) -> u64 {
     rows.iter()
-        .filter_map(|row| row.answer.as_ref().ok())
+        .filter_map(|row| row.response.as_ref().ok())
         .map(|status| status.commit_index.max(status.applied_index))
         .max()
         .unwrap_or(0)
@@ -313,7 +321,7 @@ fn newest_commit(rows: &[Row]) -> u64 {
 fn as_json(rows: &[Row]) -> Value {
     let newest = newest_commit(rows);
     rows.iter()
-        .map(|row| match &row.answer {
+        .map(|row| match &row.response {
             Ok(status) => json!({
                 "node": row.name, "url": row.url, "up": true, "role": status.role,
                 "term": status.term, "leader": status.leader,

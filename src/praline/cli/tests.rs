@@ -90,8 +90,8 @@ fn flags_have_anvils_and_ganaches_names() {
     }
     assert!(settings_of(&["--silent"]).display().quiet);
     assert_eq!(settings_of(&["keys", "-vvv"]).display().verbosity, 3);
-    let folder = config_of(&["--db", "x"]).unwrap().storage.data_dir;
-    assert_eq!(folder.unwrap().to_str(), Some("x"));
+    let dir = config_of(&["--db", "x"]).unwrap().storage.data_dir;
+    assert_eq!(dir.unwrap().to_str(), Some("x"));
     let node = parse(&["node", "--node", "b", "--data-dir", "x"]).unwrap();
     assert!(matches!(node.command, Some(Command::Node(node)) if node.node.as_deref() == Some("b")));
 }
@@ -181,7 +181,7 @@ fn wrong_flags_are_refused() {
         assert_eq!(error.kind(), kind, "{words:?}");
         assert_eq!(error.exit_code(), 2);
     }
-    for (words, sentence) in [
+    for (words, message) in [
         (
             &["--chain-id", "x"][..],
             "`--chain-id`: invalid value: string \"x\"",
@@ -204,14 +204,14 @@ fn wrong_flags_are_refused() {
     ] {
         let error = CliError::from(config_of(words).unwrap_err());
         assert_eq!(error.code(), 2);
-        assert!(error.to_string().starts_with(sentence), "{error}");
+        assert!(error.to_string().starts_with(message), "{error}");
     }
     let alone = flags::settings(&matched(&["--account", "0x12"]).unwrap());
     assert_eq!(alone.unwrap_err().code(), 2);
 }
 
 #[test]
-fn a_live_network_is_named_as_in_anvil_and_ganache() {
+fn the_upstream_node_is_named_as_in_anvil_and_ganache() {
     for words in [
         &["-f", "https://x/KEY@17"][..],
         &["--fork-url", "https://x/KEY", "--fork-block-number", "17"],
@@ -257,12 +257,12 @@ fn mining_flags_have_the_meaning_of_anvil() {
         (&["-b", "2"], false, 2000),
         (&["-b", "0.25"], false, 250),
         (&["-b", "86400"], false, 86_400_000),
-        // ganache's word for mining at once.
+        // In ganache, a block time of 0 means automine.
         (&["-b", "0"], true, 0),
         (&["-b", "0.5", "--mixed-mining"], true, 500),
         (&["--no-mining"], false, 0),
     ] {
-        // Also over a config with both.
+        // The flag also overrides a config that sets both.
         let text = "[mining]\nautomine = true\ninterval_ms = 7\n";
         let over = ClusterConfig::parse(text, None, &settings_of(words)).unwrap();
         let own = config_of(words).unwrap();
@@ -439,14 +439,14 @@ fn further_settings_reach_the_chain_and_the_servers() {
     assert!(
         ["localhost", "a.example", "b.example"]
             .iter()
-            .all(|host| hosts.iter().any(|one| one == host))
+            .all(|host| hosts.iter().any(|bound| bound == host))
     );
     assert_eq!(server.rpc_endpoint.as_deref(), Some("/rpc"));
     assert!(!server.websockets && server.call_gas_limit == Some(1_000_000));
     let paths: Vec<_> = config
         .members
         .iter()
-        .filter_map(|one| config.ipc_path(one))
+        .filter_map(|member| config.ipc_path(member))
         .collect();
     assert_eq!(
         paths,
@@ -461,7 +461,7 @@ fn further_settings_reach_the_chain_and_the_servers() {
 fn host_names_are_checked_where_only_this_machine_can_connect() {
     let takes = |words: &[&str], name: &str| match config_of(words).unwrap().server.names([]) {
         Allowed::Any => true,
-        Allowed::Only(names) => names.iter().any(|it| it == name),
+        Allowed::Only(names) => names.iter().any(|allowed| allowed == name),
     };
     assert!(takes(&[], "localhost") && !takes(&[], "x.example"));
     assert!(takes(&["--host", "0.0.0.0"], "x.example"));
@@ -500,7 +500,7 @@ fn flags_without_effect_are_accepted_with_one_warning() {
         let warnings = said(words);
         assert_eq!(warnings.len(), 1, "{words:?}");
         assert!(warnings[0].starts_with("`--"), "{warnings:?}");
-        assert_eq!(parse(words).unwrap().run.compat.refusal(), None);
+        assert_eq!(parse(words).unwrap().run.compat.rejection(), None);
     }
     for words in [
         &["--chain.asyncRequestProcessing", "true"][..],
@@ -508,7 +508,7 @@ fn flags_without_effect_are_accepted_with_one_warning() {
         &["--flavor", "ethereum"],
     ] {
         assert!(said(words).is_empty(), "{words:?}");
-        assert_eq!(parse(words).unwrap().run.compat.refusal(), None);
+        assert_eq!(parse(words).unwrap().run.compat.rejection(), None);
     }
     for words in [
         &["--celo"][..],
@@ -516,7 +516,7 @@ fn flags_without_effect_are_accepted_with_one_warning() {
         &["--fork.network", "mainnet"],
     ] {
         assert!(
-            parse(words).unwrap().run.compat.refusal().is_some(),
+            parse(words).unwrap().run.compat.rejection().is_some(),
             "{words:?}"
         );
     }
@@ -524,7 +524,8 @@ fn flags_without_effect_are_accepted_with_one_warning() {
 
 #[test]
 fn times_are_seconds_or_dates() {
-    let time = |text| config_of(&["--timestamp", text]).map(|it| it.chain.genesis.timestamp);
+    let time =
+        |text| config_of(&["--timestamp", text]).map(|config| config.chain.genesis.timestamp);
     for (text, seconds) in [
         ("0", 0),
         ("0x10", 16),
@@ -552,10 +553,10 @@ fn times_are_seconds_or_dates() {
 
 #[test]
 fn the_commands_of_containers_are_understood() {
-    let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts/docker");
+    let dir = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts/docker");
     let mut commands = 0;
     for file in ["Dockerfile", "compose.yaml"] {
-        let text = std::fs::read_to_string(folder.join(file)).unwrap();
+        let text = std::fs::read_to_string(dir.join(file)).unwrap();
         for line in text.lines().map(str::trim) {
             let Some(list) = line
                 .strip_prefix("CMD ")
@@ -575,7 +576,7 @@ fn the_commands_of_containers_are_understood() {
         commands, 4,
         "the health check, and one for each of three nodes"
     );
-    let config = ClusterConfig::load(&folder.join("cluster.toml"), &Settings::default()).unwrap();
+    let config = ClusterConfig::load(&dir.join("cluster.toml"), &Settings::default()).unwrap();
     assert_eq!(config.members.len(), 3);
 }
 

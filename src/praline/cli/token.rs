@@ -10,13 +10,13 @@ use crate::telemetry::Printer;
 use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::{Value, json};
 
-/// The reason for which a node did not do what it was asked.
+/// Why a token command failed.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum TokenError {
     #[error("{url}: {source}{}", source.advice())]
     Node { url: String, source: CallError },
-    #[error("the answer of {url} is not that of Praline")]
-    Answer { url: String },
+    #[error("the response of {url} is not that of a Praline node")]
+    UnexpectedResponse { url: String },
 }
 
 #[derive(Deserialize)]
@@ -45,7 +45,11 @@ async fn ask(action: &TokenAction, printer: &Printer) -> Result<(), TokenError> 
         }
         TokenAction::List { node } => {
             let tokens: Vec<Listed> = call(&node.url, "cluster_tokens", json!([])).await?;
-            let width = tokens.iter().map(|it| it.name.len()).max().unwrap_or(0);
+            let width = tokens
+                .iter()
+                .map(|token| token.name.len())
+                .max()
+                .unwrap_or(0);
             for Listed { name, role } in tokens {
                 printer.text(format!("{name:width$}  {role}"));
                 printer.json(&json!({"name": name, "role": role}));
@@ -67,7 +71,9 @@ async fn call<T: DeserializeOwned>(
 ) -> Result<T, TokenError> {
     let url = url.to_owned();
     match client::work(&url, method, &params).await {
-        Ok(result) => serde_json::from_value(result).or(Err(TokenError::Answer { url })),
+        Ok(result) => {
+            serde_json::from_value(result).or(Err(TokenError::UnexpectedResponse { url }))
+        }
         Err(source) => Err(TokenError::Node { url, source }),
     }
 }

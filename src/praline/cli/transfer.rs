@@ -24,7 +24,7 @@ use std::{
 /// The size of the blocks in a request, bytes.
 const REQUEST_BYTES: usize = 1 << 20;
 
-/// The reason for which blocks were not copied.
+/// Why blocks were not copied.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum TransferError {
     #[error("cannot use `{}`: {source}", path.display())]
@@ -33,8 +33,8 @@ pub(super) enum TransferError {
     Node { url: String, source: CallError },
     #[error("cannot write `{}`: {source}", path.display())]
     Write { path: PathBuf, source: DumpError },
-    #[error("the answer of {url} is not that of Praline: {answer}")]
-    Answer { url: String, answer: String },
+    #[error("the response of {url} is not that of a Praline node: {response}")]
+    UnexpectedResponse { url: String, response: String },
     #[error(
         "there is no block {wanted}: the chain at {url} ends with block {head}; choose another `--last`"
     )]
@@ -73,7 +73,7 @@ async fn export_facts(flags: &ForkExportFlags, printer: &Printer) -> Result<(), 
         }
     })?;
     printer.text(format!(
-        "Wrote what the chain has read of its live network to `{}`",
+        "Wrote the state that the fork has fetched from upstream to `{}`",
         flags.file.display()
     ));
     Ok(())
@@ -134,14 +134,14 @@ async fn export_file(flags: &ExportFlags, printer: &Printer) -> Result<(), Trans
     let mut progress = Progress::new(printer.clone(), "Exporting", 0);
     for number in first..=last {
         let params = json!([format!("0x{number:x}")]);
-        let answer = work(to, "debug_getRawBlock", &params).await;
-        let answer = answer.map_err(|source| TransferError::Incomplete {
+        let response = work(to, "debug_getRawBlock", &params).await;
+        let response = response.map_err(|source| TransferError::Incomplete {
             path: to.file.clone(),
             number,
             source: Box::new(source),
         })?;
         let block: Bytes =
-            serde_json::from_value(answer.clone()).map_err(|_| unexpected(to, &answer))?;
+            serde_json::from_value(response.clone()).map_err(|_| unexpected(to, &response))?;
         out.write_all(&block).map_err(unusable)?;
         progress.advance(block.len() as u64, 1, 0);
     }
@@ -155,23 +155,23 @@ async fn export_file(flags: &ExportFlags, printer: &Printer) -> Result<(), Trans
 }
 
 async fn number(flags: &TransferFlags, method: &str) -> Result<u64, TransferError> {
-    let answer = work(flags, method, &json!([])).await?;
-    let text = answer.as_str().and_then(|text| text.strip_prefix("0x"));
+    let response = work(flags, method, &json!([])).await?;
+    let text = response.as_str().and_then(|text| text.strip_prefix("0x"));
     text.and_then(|digits| u64::from_str_radix(digits, 16).ok())
-        .ok_or_else(|| unexpected(flags, &answer))
+        .ok_or_else(|| unexpected(flags, &response))
 }
 
 async fn work(flags: &TransferFlags, method: &str, params: &Value) -> Result<Value, TransferError> {
-    let answer = client::work(&flags.node.url, method, params).await;
-    answer.map_err(|source| TransferError::Node {
+    let response = client::work(&flags.node.url, method, params).await;
+    response.map_err(|source| TransferError::Node {
         url: flags.node.url.clone(),
         source,
     })
 }
 
-fn unexpected(flags: &TransferFlags, answer: &Value) -> TransferError {
-    TransferError::Answer {
+fn unexpected(flags: &TransferFlags, response: &Value) -> TransferError {
+    TransferError::UnexpectedResponse {
         url: flags.node.url.clone(),
-        answer: answer.to_string(),
+        response: response.to_string(),
     }
 }

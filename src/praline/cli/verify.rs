@@ -1,4 +1,4 @@
-//! `praline verify`: checks a certificate, a backup or a data folder, and prints one sentence.
+//! `praline verify`: checks a certificate, a backup or a data directory, and prints one line.
 //!
 //! The check needs no cluster. Exit code 0 means valid, 1 means invalid or unreadable.
 
@@ -24,13 +24,13 @@ use std::{
 /// The size limit of a certificate. That of the largest cluster has a hundredth of it.
 const CERTIFICATE_BYTES_MAX: u64 = 1 << 20;
 
-/// The reason for which the check failed.
+/// Why the check failed.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum VerifyError {
     #[error("cannot read `{}`: {source}", path.display())]
     Read { path: PathBuf, source: io::Error },
     #[error(
-        "`{}` is not a certificate ({source}); save the answer of cluster_getCertificate",
+        "`{}` is not a certificate ({source}); save the result of cluster_getCertificate",
         path.display()
     )]
     NotACertificate {
@@ -62,13 +62,13 @@ pub(super) enum VerifyError {
 
 pub(super) fn run(flags: &VerifyFlags, printer: &Printer) -> Result<(), CliError> {
     if flags.path.is_dir() {
-        for folder in folders(&flags.path) {
+        for dir in member_dirs(&flags.path) {
             let config = flags.config.as_deref();
             let config = config.map(|path| start::load(Some(path), &Settings::default()));
-            let found = StoppedNode::open(&folder, config.transpose()?)
+            let found = StoppedNode::open(&dir, config.transpose()?)
                 .map_err(verify::VerifyError::Replay)
                 .and_then(|node| verify::folder(&node, printer));
-            print_summary(&folder, found, printer)?;
+            print_summary(&dir, found, printer)?;
         }
         Ok(())
     } else if backup::is_backup(&flags.path) {
@@ -79,8 +79,8 @@ pub(super) fn run(flags: &VerifyFlags, printer: &Printer) -> Result<(), CliError
     }
 }
 
-/// Returns the folder itself, or the folders of all members in it.
-fn folders(path: &Path) -> Vec<PathBuf> {
+/// Returns the directory itself, or the directories of all members in it.
+fn member_dirs(path: &Path) -> Vec<PathBuf> {
     let is_node = |path: &Path| path.join("log").is_dir();
     let below = std::fs::read_dir(path).into_iter().flatten().flatten();
     let mut nodes: Vec<_> = below
@@ -94,7 +94,7 @@ fn folders(path: &Path) -> Vec<PathBuf> {
     nodes
 }
 
-/// Prints one sentence about a folder or a backup.
+/// Prints one line about a directory or a backup.
 fn print_summary(
     path: &Path,
     found: Result<Verified, verify::VerifyError>,
@@ -146,11 +146,11 @@ fn print_summary(
     Ok(())
 }
 
-/// A certificate, or the answer to a call that contains one.
+/// A certificate, or a JSON-RPC response that contains one.
 #[derive(Deserialize)]
 #[serde(untagged)]
 enum Wrapped {
-    Answer { result: Certificate },
+    Response { result: Certificate },
     Bare(Certificate),
 }
 
@@ -190,7 +190,7 @@ fn read_certificate(path: &Path) -> Result<Certificate, VerifyError> {
         source,
     };
     match serde_json::from_str(&text) {
-        Ok(Wrapped::Answer { result } | Wrapped::Bare(result)) => Ok(result),
+        Ok(Wrapped::Response { result } | Wrapped::Bare(result)) => Ok(result),
         // serde's error for the untagged type has no detail, so the type itself is parsed again.
         Err(_) => serde_json::from_str(&text).map_err(refuse),
     }
@@ -210,7 +210,7 @@ fn keys(flags: &VerifyFlags, certificate: &Certificate) -> Result<Vec<PublicKey>
     if let Some(path) = &flags.config {
         let config = start::load(Some(path), &Settings::default())?;
         check_cluster(&config, certificate)?;
-        let keys = config.members.iter().map(|one| one.member.public_key);
+        let keys = config.members.iter().map(|entry| entry.member.public_key);
         return Ok(keys.collect());
     }
     let block = certificate.block_number;

@@ -1,4 +1,4 @@
-//! Creates the accounts of the genesis block, from a phrase or one by one.
+//! Creates the accounts of the genesis block, from a mnemonic or one by one.
 
 use super::{
     Ether, Wallet,
@@ -18,14 +18,14 @@ use std::collections::BTreeMap;
 const DEFAULT_COUNT: u64 = 10;
 const DEFAULT_BALANCE_ETHER: u64 = 10_000;
 
-/// The keys of every node, the balances of the genesis block, and the phrase.
+/// The keys of every node, the balances of the genesis block, and the mnemonic.
 pub(super) struct Accounts {
     pub(super) signers: Vec<DevAccount>,
     pub(super) alloc: BTreeMap<Address, GenesisAccount>,
     pub(super) wallet: Option<Wallet>,
 }
 
-/// Reads `[accounts]` (a phrase) and `[[account]]` (one by one). The default is anvil's ten accounts.
+/// Reads `[accounts]` (a mnemonic) and `[[account]]` (one by one). The default is anvil's ten accounts.
 pub(super) fn resolve(
     phrase: Option<&AccountsSection>,
     named: &[AccountSection],

@@ -1,4 +1,4 @@
-//! Creates the rules of the chain from the sections `[chain]`, `[mining]`, `[accounts]` and `[[account]]`.
+//! Creates the chain spec from the sections `[chain]`, `[mining]`, `[accounts]` and `[[account]]`.
 
 use super::{
     GenesisTime, SEPARATE_GENESIS_TIMESTAMP, Wallet,
@@ -20,7 +20,7 @@ use std::collections::BTreeMap;
 pub(super) const DEFAULT_CHAIN_ID: u64 = 31_337;
 pub(super) const DEFAULT_BASE_FEE: u64 = 1_000_000_000;
 
-/// The rules, the source of the genesis time, and the phrase.
+/// The chain spec, the source of the genesis time, and the mnemonic.
 pub(super) struct Resolved {
     pub(super) spec: ChainSpec,
     pub(super) genesis_time: GenesisTime,
@@ -82,7 +82,8 @@ pub(super) fn resolve(file: &File, origins: &Provenance<'_>) -> Result<Resolved,
             code_size: section.code_size_limit.map(bytes),
             transaction_gas_limit: section.enforce_transaction_gas_limit,
             block_gas_limit: section.enforce_block_gas_limit.unwrap_or(true),
-            transactions_per_block: number(mining.transactions_per_block).map(|it| it as usize),
+            transactions_per_block: number(mining.transactions_per_block)
+                .map(|count| count as usize),
         },
         dev: dev_options(section, mining, origins)?,
     };
@@ -103,7 +104,7 @@ fn genesis(section: &ChainSection, base: GenesisSpec, genesis_time: GenesisTime)
         },
         gas_limit: number(section.gas_limit).unwrap_or(base.gas_limit),
         base_fee: number(section.base_fee).unwrap_or(base.base_fee),
-        coinbase: section.coinbase.map_or(base.coinbase, |it| it.0),
+        coinbase: section.coinbase.map_or(base.coinbase, |address| address.0),
         extra_data: extra_data(section).unwrap_or(base.extra_data),
         difficulty: match number(section.difficulty) {
             Some(difficulty) if !base.difficulty.is_zero() => U256::from(difficulty),
@@ -172,7 +173,7 @@ fn dev_options(
     // ganache also accepts indexes of dev accounts, which are unlocked anyway.
     let unlocked = section.unlocked.iter().flatten();
     let unlocked = unlocked.filter(|text| text.parse::<u32>().is_err());
-    let unlocked = unlocked.map(|text| text.parse::<AccountAddress>().map(|it| it.0));
+    let unlocked = unlocked.map(|text| text.parse::<AccountAddress>().map(|address| address.0));
     Ok(DevOptions {
         default_gas_price: number(section.default_gas_price).map(u128::from),
         default_transaction_gas: match section.default_transaction_gas {

@@ -60,7 +60,7 @@ pub(super) struct Document {
 }
 
 /// The innermost value at a position of the text.
-struct Found {
+struct KeySpan {
     keys: Vec<String>,
     span: Range<usize>,
 }
@@ -103,7 +103,7 @@ impl Document {
         toml::from_str(&self.text).map_err(|error| self.explain(&error))
     }
 
-    /// Returns the place of a key. For a missing key, this is the nearest table above it.
+    /// Returns the location of a key. For a missing key, this is the nearest table above it.
     pub(super) fn place(&self, key: Key) -> Place {
         let offset = DeTable::parse(&self.text)
             .ok()
@@ -123,7 +123,7 @@ impl Document {
             .map_or(1, |before| before.matches('\n').count() + 1)
     }
 
-    /// Converts an error of the TOML parser or serde to one sentence.
+    /// Converts an error of the TOML parser or serde to a one-line message.
     fn explain(&self, error: &toml::de::Error) -> ConfigError {
         let offset = error.span().map_or(0, |span| span.start);
         let found = DeTable::parse(&self.text)
@@ -182,13 +182,13 @@ fn entry<'a, 'i>(table: &'a DeTable<'i>, name: &str) -> Option<Entry<'a, 'i>> {
 }
 
 /// Returns the innermost key whose text or value contains `offset`.
-fn find_in_table(table: &DeTable<'_>, offset: usize) -> Option<Found> {
+fn find_in_table(table: &DeTable<'_>, offset: usize) -> Option<KeySpan> {
     table
         .iter()
         .filter_map(|(key, value)| {
             let mut found = match find_in_value(value, offset) {
                 Some(found) => found,
-                None if holds(&key.span(), offset) => Found {
+                None if holds(&key.span(), offset) => KeySpan {
                     keys: Vec::new(),
                     span: key.span(),
                 },
@@ -200,14 +200,14 @@ fn find_in_table(table: &DeTable<'_>, offset: usize) -> Option<Found> {
         .min_by_key(|found| found.span.len())
 }
 
-fn find_in_value(value: &Spanned<DeValue<'_>>, offset: usize) -> Option<Found> {
+fn find_in_value(value: &Spanned<DeValue<'_>>, offset: usize) -> Option<KeySpan> {
     let inner = match value.get_ref() {
         DeValue::Table(table) => find_in_table(table, offset),
         DeValue::Array(array) => array.iter().find_map(|item| find_in_value(item, offset)),
         _ => None,
     };
     let itself = || {
-        holds(&value.span(), offset).then(|| Found {
+        holds(&value.span(), offset).then(|| KeySpan {
             keys: Vec::new(),
             span: value.span(),
         })

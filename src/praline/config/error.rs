@@ -1,10 +1,10 @@
-//! Defines the errors of a config. Each is one sentence for its author.
+//! Defines the errors of a config. Each is one line that names the value and the remedy.
 
 use super::{MEMBERS_MAX, Timing};
 use praline_chain::accounts::AccountError;
 use std::{fmt, io, path::PathBuf};
 
-/// The place of a wrong value.
+/// The location of an invalid value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Place {
     /// A line of the file. The dotted key may be empty for invalid TOML.
@@ -30,7 +30,7 @@ impl fmt::Display for Place {
     }
 }
 
-/// The reason for which a config cannot be used.
+/// Why a config cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum ConfigError {
     /// The file cannot be read.
@@ -54,7 +54,7 @@ pub enum ConfigError {
     /// A value is not valid.
     #[error("{place}: {problem}")]
     Invalid {
-        /// The place of the value.
+        /// The location of the value.
         place: Place,
         /// The problem of the value.
         problem: Problem,
@@ -105,7 +105,7 @@ pub enum Problem {
     #[error("this key already belongs to {0}; make a new pair with `praline keys`")]
     DuplicateKey(String),
     #[error(
-        "{0} is already the number of {1}; numbers are given by `praline member add`, one a member for ever"
+        "{0} is already the number of {1}; `praline member add` assigns the numbers and never reuses one"
     )]
     DuplicateId(u64, String),
     #[error(

@@ -1,4 +1,4 @@
-//! Defines `[fork]`: the live network from which a new chain forks.
+//! Defines `[fork]`: the upstream network of a new chain.
 //!
 //! *Invariant.* Members may have different settings here, such as URLs, because the fork itself is an entry of the log.
 
@@ -58,7 +58,7 @@ fn urls<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Vec<UrlAndB
     let mut texts: Vec<String> = Vec::new();
     for part in list(deserializer)?.unwrap_or_default() {
         match texts.last_mut() {
-            // A comma belongs to the URL before it, unless another one follows.
+            // A comma belongs to the URL before it, unless another URL follows.
             Some(last) if !part.contains("://") => {
                 last.push(',');
                 last.push_str(&part);
@@ -90,7 +90,7 @@ impl FromStr for UrlAndBlock {
     }
 }
 
-/// A file with `URL` or `URL@BLOCK` on its first line, which keeps a key out of the list of processes.
+/// A file with `URL` or `URL@BLOCK` on its first line, which keeps an API key out of the process list.
 #[derive(Clone, Debug)]
 struct UrlInFile(UrlAndBlock);
 
@@ -116,7 +116,7 @@ impl FromStr for TransactionHash {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let hash = text.parse().map(Self);
-        hash.map_err(|_| format!("`{text}` is no transaction's hash; write 0x and 64 digits"))
+        hash.map_err(|_| format!("`{text}` is not a transaction hash; write 0x and 64 digits"))
     }
 }
 
@@ -137,7 +137,7 @@ fn block<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<Str
             let is_tag = matches!(text.as_str(), "latest" | "safe" | "finalized" | "earliest");
             if !is_tag && !text.starts_with("0x") && text.parse::<i64>().is_err() {
                 let problem = format!(
-                    "`{text}` is no block; write a number, a hash, latest, safe or finalized"
+                    "`{text}` is not a block; write a number, a hash, latest, safe or finalized"
                 );
                 return Err(serde::de::Error::custom(problem));
             }
@@ -146,14 +146,14 @@ fn block<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<Str
     }))
 }
 
-/// The live network from which a new chain forks.
+/// The upstream network of a new chain.
 #[derive(Clone, Debug, Default)]
 pub struct ForkConfig {
-    /// The URL; none: the chain is no fork, or another member has the URL.
+    /// The URL; none: the chain is not a fork, or another member has the URL.
     pub urls: Vec<UpstreamUrl>,
-    /// Whether no requests are allowed.
+    /// Whether upstream requests are forbidden.
     pub offline: bool,
-    /// The block, and the changed rules.
+    /// The block, and overrides of the chain spec.
     pub target: ForkTarget,
     /// The options of requests.
     pub options: Options,
@@ -174,7 +174,7 @@ fn headers(parts: Vec<String>) -> Vec<String> {
     headers
 }
 
-/// The longest time limit of a request to the live network, and the meaning of 0.
+/// The longest timeout of an upstream request; 0 selects it.
 const TIMEOUT_MAX: Duration = Duration::from_mins(10);
 
 impl ForkSection {
@@ -193,7 +193,7 @@ impl ForkSection {
     }
 
     /// Names the keys of `[chain]` that are set, and that a fork takes from its network. Each key is listed here, so a
-    /// new one needs a decision.
+    /// new key does not compile until it is classified.
     fn unapplied(&self, chain: &ChainSection) -> Option<String> {
         #[rustfmt::skip]
         let ChainSection {
@@ -206,7 +206,7 @@ impl ForkSection {
             pool_balance_checks: _, unlocked: _,
         } = chain;
         // The shipped configs spell out defaults, and a flag sets both keys.
-        let differs = |set: Option<u64>, usual| set.is_some_and(|it| it != usual);
+        let differs = |set: Option<u64>, usual| set.is_some_and(|value| value != usual);
         let usual_limit = GenesisSpec::gas_limit_at(Hardfork::LATEST);
         #[rustfmt::skip]
         let keys = [
@@ -221,7 +221,7 @@ impl ForkSection {
             (difficulty.is_some(), "`--difficulty`"),
             (*create2_deployer == Some(false), "`--disable-default-create2-deployer`"),
         ];
-        let names: Vec<&str> = keys.iter().filter(|it| it.0).map(|it| it.1).collect();
+        let names: Vec<&str> = keys.iter().filter(|key| key.0).map(|key| key.1).collect();
         (!names.is_empty()).then(|| {
             format!(
                 "not applied, because a fork continues its network's block and state: {}",
@@ -248,25 +248,25 @@ impl From<ForkSection> for ForkConfig {
             ms => Duration::from_millis(ms).min(TIMEOUT_MAX),
         };
         let mut given = section.url;
-        given.extend(section.url_file.map(|it| it.0));
+        given.extend(section.url_file.map(|file| file.0));
         let mut headers = headers(section.headers.unwrap_or_default());
         if section.offline {
-            // Without a configured host, the headers would go to each that a client names.
+            // Without a configured host, the headers would leak to any host that a client names.
             given.clear();
             headers.clear();
         }
-        let at = given.iter().find_map(|it| it.block.clone());
+        let at = given.iter().find_map(|source| source.block.clone());
         let user = match (section.username, section.password) {
             (None, None) => None,
             (name, password) => Some((name.unwrap_or_default(), password.unwrap_or_default())),
         };
-        let urls = given.into_iter().map(|it| match &user {
-            None => it.url,
-            Some((name, password)) => it.url.with_user(name, password),
+        let urls = given.into_iter().map(|source| match &user {
+            None => source.url,
+            Some((name, password)) => source.url.with_user(name, password),
         });
         let cache = match (section.cache, section.cache_path) {
             (Some(false), _) => CacheUse::None,
-            (_, Some(folder)) => CacheUse::OfAll(folder),
+            (_, Some(dir)) => CacheUse::OfAll(dir),
             _ => usual_cache().map_or(CacheUse::None, CacheUse::OfRemotes),
         };
         let rate = number(section.requests_per_second).filter(|rate| *rate > 0);
@@ -276,7 +276,7 @@ impl From<ForkSection> for ForkConfig {
             target: ForkTarget {
                 url: None,
                 block: section.block.or(at),
-                transaction: section.transaction.map(|it| it.0),
+                transaction: section.transaction.map(|hash| hash.0),
                 network: number(section.chain_id),
                 keeps_delegations: section.keep_delegations,
                 chain_id: number(section.own_chain_id),
@@ -286,7 +286,8 @@ impl From<ForkSection> for ForkConfig {
             },
             options: Options {
                 headers,
-                retries: number(section.retries).map_or(usual.retries, |it| it.min(1000) as u32),
+                retries: number(section.retries)
+                    .map_or(usual.retries, |retries| retries.min(1000) as u32),
                 backoff: number(section.retry_backoff_ms).map_or(usual.backoff, backoff),
                 timeout: number(section.timeout_ms).map_or(usual.timeout, timeout),
                 compute_units: number(section.compute_units_per_second)
@@ -301,7 +302,7 @@ impl From<ForkSection> for ForkConfig {
     }
 }
 
-/// Returns the folder for cached values of live networks: `praline/forks` among the user's caches.
+/// Returns the directory for cached upstream state: `praline/forks` among the user's caches.
 fn usual_cache() -> Option<PathBuf> {
     let absolute = |name: &str| {
         let path = env::var_os(name).map(PathBuf::from);

@@ -20,7 +20,7 @@ use std::{
 /// The size of the largest key file.
 const KEY_FILE_BYTES_MAX: u64 = 4096;
 
-/// The place of a member's secret key.
+/// Where a member's secret key is stored.
 #[derive(Clone, Debug)]
 pub enum SecretSource {
     /// In the config, which makes it public. This is for demonstrations.
@@ -119,7 +119,7 @@ pub fn write_key_file(path: &Path, key: &SigningKey) -> io::Result<()> {
     let mut file = open_private(File::options().write(true).create_new(true), path)?;
     let written = writeln!(file, "{}", hex::encode(key.to_keypair_bytes()));
     if let Err(error) = written.and_then(|()| file.sync_all()) {
-        // Half a key would keep the node from starting when the disk has space again.
+        // A partly written key file would block later starts, even after the disk has space again.
         let _ = std::fs::remove_file(path);
         return Err(error);
     }

@@ -41,9 +41,13 @@ impl ClusterConfig {
         Ok(())
     }
 
-    /// Lets the last `count` members of tabs run natively, with ports of this machine from these on.
+    /// Turns the last `count` tab members into native ones, with consecutive local ports from the given ones.
     pub fn run_natively(&mut self, count: usize, peer_port: u16, rpc_port: u16) {
-        let tabs = self.members.iter_mut().rev().filter(|it| it.is_tab());
+        let tabs = self
+            .members
+            .iter_mut()
+            .rev()
+            .filter(|member| member.is_tab());
         for (member, step) in tabs.take(count).zip(0..) {
             member.member.peer_address = format!("127.0.0.1:{}", peer_port + step);
             member.member.rpc_address = format!("127.0.0.1:{}", rpc_port + step);
@@ -52,7 +56,7 @@ impl ClusterConfig {
 
     /// Sets the relay's port for tabs.
     pub fn set_relay_port(&mut self, port: u16) {
-        for member in self.members.iter_mut().filter(|it| it.is_tab()) {
+        for member in self.members.iter_mut().filter(|member| member.is_tab()) {
             member.member.peer_address = with_port(&member.member.peer_address, port);
         }
     }
@@ -89,10 +93,10 @@ fn with_port(address: &str, port: u16) -> String {
     format!("{host}:{port}")
 }
 
-/// Checks all members; relative key files are relative to `folder`.
+/// Checks all members; relative key files are relative to `dir`.
 pub(super) fn resolve(
     sections: Vec<MemberSection>,
-    folder: &Path,
+    dir: &Path,
     relay: &str,
     origins: &Provenance<'_>,
 ) -> Result<Vec<MemberConfig>, ConfigError> {
@@ -110,7 +114,7 @@ pub(super) fn resolve(
             .map_err(|problem| origins.invalid(at("public_key"), problem))?;
         seen.add_key(public_key, &section.name)
             .map_err(|problem| origins.invalid(at("public_key"), problem))?;
-        let secret = secret_of(&section, public_key, folder)
+        let secret = secret_of(&section, public_key, dir)
             .map_err(|(name, problem)| origins.invalid(at(name), problem))?;
         let member = Member {
             name: section.name,
@@ -132,7 +136,7 @@ pub(super) fn resolve(
 fn secret_of(
     section: &MemberSection,
     public_key: PublicKey,
-    folder: &Path,
+    dir: &Path,
 ) -> Result<SecretSource, (&'static str, Problem)> {
     match (&section.secret_key, &section.key_file) {
         (Some(_), Some(_)) => Err(("key_file", Problem::TwoSecrets)),
@@ -140,7 +144,7 @@ fn secret_of(
             .and_then(|key| identity::check_pair(&key, public_key).map(|()| key))
             .map(SecretSource::InFile)
             .map_err(|problem| ("secret_key", problem)),
-        (None, Some(path)) => Ok(SecretSource::KeyFile(folder.join(path))),
+        (None, Some(path)) => Ok(SecretSource::KeyFile(dir.join(path))),
         (None, None) => Ok(SecretSource::Elsewhere),
     }
 }

@@ -1,7 +1,7 @@
 //! Reads the settings of a cluster from a TOML file, environment variables, flags and defaults.
 //!
 //! A flag takes precedence over a `PRALINE_…` variable, the file and the default. Flags are keys of the file's table
-//! (`settings`). An error is one sentence that names the file, the line and the key, or the flag.
+//! (`settings`). An error is one line that names the file, the line and the key, or the flag.
 //!
 //! *Invariants.* Only the config file and key files are opened here; there are no sockets, no clock and no randomness.
 //! A [`ClusterConfig`] is always consistent, as far as this can be checked without a start.
@@ -51,7 +51,7 @@ use std::{
     sync::Arc,
 };
 
-/// The default config, relative to the current folder.
+/// The default config, relative to the current directory.
 pub const DEFAULT_CONFIG_PATH: &str = "chain-config/cluster.toml";
 
 /// The same config, built into the program.
@@ -79,10 +79,10 @@ pub struct Timing {
     pub write_timeout_ms: u64,
 }
 
-/// The place of the data.
+/// Where the data is stored.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StorageConfig {
-    /// The folder with a folder for each member; `None`: the default of the command.
+    /// The parent of the members' directories; `None`: the default of the command.
     pub data_dir: Option<PathBuf>,
     /// Whether all data stays in memory, if one process runs all members.
     pub ephemeral: bool,
@@ -99,10 +99,10 @@ pub enum GenesisTime {
     Start,
 }
 
-/// The phrase of the dev accounts.
+/// The mnemonic of the dev accounts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Wallet {
-    /// The BIP-39 phrase.
+    /// The BIP-39 mnemonic.
     pub mnemonic: String,
     /// The BIP-32 path, without the account's index at the end.
     pub derivation_path: String,
@@ -115,7 +115,7 @@ pub struct MemberConfig {
     pub id: MemberId,
     /// The public properties.
     pub member: Member,
-    /// The place of the secret key.
+    /// Where the secret key is stored.
     pub secret: SecretSource,
 }
 
@@ -124,7 +124,7 @@ pub struct MemberConfig {
 pub struct Resumed {
     /// The [`ClusterConfig::cluster_id`] at that time.
     pub config_id: B256,
-    /// The rules for executing log entries.
+    /// The chain spec for executing log entries.
     pub rules: Arc<ChainSpec>,
 }
 
@@ -137,15 +137,15 @@ pub struct ClusterConfig {
     pub members: Vec<MemberConfig>,
     /// The digest of the initial members, for a member that was added later. Others compute it.
     pub founders: Option<B256>,
-    /// What the chain began with, as JSON, for a member that was added after a change of the config.
+    /// The initial chain spec as JSON, for a member that was added after a change of the config.
     pub first_rules: Option<String>,
-    /// The rules of the chain. Its genesis timestamp is final after [`ClusterConfig::settle_genesis_time`].
+    /// The chain spec. Its genesis timestamp is final after [`ClusterConfig::settle_genesis_time`].
     pub chain: ChainSpec,
-    /// The rules of an existing chain.
+    /// The initial settings of an existing chain.
     pub resumed: Option<Resumed>,
     /// The source of the genesis timestamp.
     pub genesis_time: GenesisTime,
-    /// The phrase of the dev accounts, if there is one.
+    /// The mnemonic of the dev accounts, if there is one.
     pub wallet: Option<Wallet>,
     /// Timing of the consensus.
     pub timing: Timing,
@@ -153,13 +153,13 @@ pub struct ClusterConfig {
     pub bootstrap_majority: bool,
     /// The consistency of reads.
     pub reads: Reads,
-    /// The live network from which a new chain forks.
+    /// The upstream network of a new chain.
     pub fork: ForkConfig,
     /// The settings of RPC servers.
     pub server: ServerConfig,
     /// The address of this machine for peers.
     pub peer_host: IpAddr,
-    /// The place and amount of stored data.
+    /// The settings of storage.
     pub storage: StorageConfig,
     /// The files beside the data.
     pub files: FilesConfig,
@@ -179,15 +179,15 @@ impl ClusterConfig {
         Self::parse(&text, Some(path), settings)
     }
 
-    /// Does the same for a text. Relative paths start at the folder of `path`.
+    /// Does the same for a text. Relative paths start at the directory of `path`.
     pub fn parse(
         text: &str,
         path: Option<&Path>,
         settings: &Settings,
     ) -> Result<Self, ConfigError> {
         let document = document::Document::of_file(path, text)?;
-        let folder = path.and_then(Path::parent).unwrap_or(Path::new(""));
-        let file = settings.over(&document, folder)?;
+        let dir = path.and_then(Path::parent).unwrap_or(Path::new(""));
+        let file = settings.over(&document, dir)?;
         resolve::resolve(&document, file, path, settings)
     }
 
@@ -247,22 +247,22 @@ impl ClusterConfig {
 
     /// Creates the config of a member's server.
     pub fn serve_on(&self, listen: Listen) -> RpcConfig {
-        let addresses = self.members.iter().map(|it| &it.member.rpc_address);
+        let addresses = self.members.iter().map(|entry| &entry.member.rpc_address);
         let own = addresses.filter_map(|address| split_address(address));
         self.server
             .serve_on(listen, own.map(|(name, _)| name.to_owned()))
     }
 
-    /// Returns the socket file of a member, if the config has one.
+    /// Returns the IPC path of a member, if the config has one.
     pub fn ipc_path(&self, member: &MemberConfig) -> Option<PathBuf> {
         let first = self.server.ipc.as_ref()?;
         if member.id == 1 {
             return Some(first.clone());
         }
         let stem = first.file_stem().unwrap_or_default().to_string_lossy();
-        let extension = first
-            .extension()
-            .map_or_else(String::new, |one| format!(".{}", one.to_string_lossy()));
+        let extension = first.extension().map_or_else(String::new, |extension| {
+            format!(".{}", extension.to_string_lossy())
+        });
         Some(first.with_file_name(format!("{stem}-{}{extension}", member.id)))
     }
 
@@ -281,12 +281,15 @@ impl ClusterConfig {
         }
     }
 
-    /// Returns a digest of the settings that all members share: the chain's rules, and the names and keys of the
+    /// Returns a digest of the settings that all members share: the chain spec, and the names and keys of the
     /// initial members, in order. Nodes with different digests refuse each other. Addresses, timing and server limits
     /// may differ. Later members are in the log, not in the digest.
     pub fn cluster_id(&self) -> B256 {
         let resumed = self.resumed.as_ref();
-        resumed.map_or_else(|| self.digest_with(&self.chain), |it| it.config_id)
+        resumed.map_or_else(
+            || self.digest_with(&self.chain),
+            |resumed| resumed.config_id,
+        )
     }
 
     /// Returns the [`ClusterConfig::cluster_id`] of these members for a chain that begins with `rules`.
@@ -294,10 +297,13 @@ impl ClusterConfig {
         digest(&("praline cluster 2", rules, self.initial_members_digest()))
     }
 
-    /// Returns the rules for executing log entries.
+    /// Returns the chain spec for executing log entries.
     pub fn rules(&self) -> Arc<ChainSpec> {
         let resumed = self.resumed.as_ref();
-        resumed.map_or_else(|| Arc::new(self.chain.clone()), |it| Arc::clone(&it.rules))
+        resumed.map_or_else(
+            || Arc::new(self.chain.clone()),
+            |resumed| Arc::clone(&resumed.rules),
+        )
     }
 
     /// Returns a digest of the initial members' names and keys, in order.
@@ -327,7 +333,7 @@ impl ClusterConfig {
         }
         // Tabs connect through the relay, which is local.
         let is_elsewhere =
-            |it: &MemberConfig| !it.is_tab() && !is_loopback(&it.member.peer_address);
+            |entry: &MemberConfig| !entry.is_tab() && !is_loopback(&entry.member.peer_address);
         if self.members.iter().any(is_elsewhere) && self.peer_host.is_loopback() {
             warnings.push(format!(
                 "members of {} are on other machines, but this node listens for peers at {} alone: set `host` in \

@@ -40,7 +40,7 @@ pub(super) fn to_toml(json: &str) -> Result<String, String> {
     for (number, node) in (1..).zip(nodes) {
         let wei = node.balance.get().trim_matches('"').parse::<U256>();
         let wei =
-            wei.map_err(|_| format!("`balance` of node {number} is no whole number of wei"))?;
+            wei.map_err(|_| format!("`balance` of node {number} is not a whole number of wei"))?;
         let [public, secret] = [node.public_key, node.secret_key].map(toml::Value::from);
         // As in the original, a node's public key is the private key of its account.
         let _ = write!(

@@ -1,4 +1,4 @@
-//! Opens files that may hold keys or phrases, so that only their owner can read them.
+//! Opens files that may hold keys or mnemonics, so that only their owner can read them.
 
 use std::{
     fs::{File, OpenOptions},
@@ -51,16 +51,16 @@ mod tests {
 
     #[test]
     fn new_and_replaced_files_are_private() {
-        let folder = tempfile::tempdir().unwrap();
+        let dir = tempfile::tempdir().unwrap();
         let mode = |path: &Path| fs::metadata(path).unwrap().permissions().mode() & 0o777;
-        let (new, old) = (folder.path().join("new"), folder.path().join("old"));
+        let (new, old) = (dir.path().join("new"), dir.path().join("old"));
         create_private(&new).unwrap();
         assert_eq!(mode(&new), 0o600);
         fs::write(&old, "readable").unwrap();
         fs::set_permissions(&old, fs::Permissions::from_mode(0o644)).unwrap();
         create_private(&old).unwrap();
         assert_eq!((mode(&old), fs::read(&old).unwrap()), (0o600, Vec::new()));
-        let appended = folder.path().join("log");
+        let appended = dir.path().join("log");
         open_private(File::options().append(true).create(true), &appended).unwrap();
         assert_eq!(mode(&appended), 0o600);
     }

@@ -1,7 +1,7 @@
 //! Defines the settings of a process, which may differ between nodes: its output, its files beside the data, and its
 //! threads.
 //!
-//! *Invariant.* These settings do not affect the chain's rules, so the cluster's digest does not cover them.
+//! *Invariant.* These settings do not affect the chain spec, so the cluster's digest does not cover them.
 
 use serde::Deserialize;
 use std::{num::NonZeroU64, path::PathBuf};
@@ -82,7 +82,7 @@ pub struct FilesConfig {
     pub config_out: Option<PathBuf>,
     /// The file for accounts and keys in ganache's form.
     pub account_keys: Option<PathBuf>,
-    /// The folder of a compiler's artifacts.
+    /// The directory of a compiler's artifacts.
     pub artifacts: Option<PathBuf>,
 }
 

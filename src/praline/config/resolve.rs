@@ -24,7 +24,7 @@ pub(super) fn resolve(
     settings: &Settings,
 ) -> Result<ClusterConfig, ConfigError> {
     let origins = Provenance { document, settings };
-    let folder = path.and_then(Path::parent).unwrap_or(Path::new(""));
+    let dir = path.and_then(Path::parent).unwrap_or(Path::new(""));
     if file.member.is_empty() {
         file.member = builtin_members()?;
     }
@@ -38,9 +38,9 @@ pub(super) fn resolve(
         return Err(origins.invalid(Key::of("peers", "relay"), problem));
     }
     let sections = std::mem::take(&mut file.member);
-    let members = members::resolve(sections, folder, relay, &origins)?;
+    let members = members::resolve(sections, dir, relay, &origins)?;
     let founders = founders(file.cluster.founders.as_deref(), &members, &origins)?;
-    let rules = chain::resolve(&file, &origins)?;
+    let resolved = chain::resolve(&file, &origins)?;
     let server = file.server;
     if server.vm_errors_on_rpc_response && server.throw_on_transaction_failures {
         let key = Key::of("server", "throw_on_transaction_failures");
@@ -52,18 +52,17 @@ pub(super) fn resolve(
         members,
         founders,
         first_rules: file.cluster.first_rules.clone(),
-        chain: rules.spec,
+        chain: resolved.spec,
         resumed: None,
-        genesis_time: rules.genesis_time,
-        wallet: rules.wallet,
+        genesis_time: resolved.genesis_time,
+        wallet: resolved.wallet,
         timing: timing(&file.cluster, &origins)?,
         bootstrap_majority: file.cluster.bootstrap_majority,
         reads: file.cluster.reads,
         fork: file.fork.resolve(&file.chain),
         server,
-        peer_host: peer_host.map_err(|sentence| {
-            origins.invalid(Key::of("peers", "host"), Problem::Type(sentence))
-        })?,
+        peer_host: peer_host
+            .map_err(|message| origins.invalid(Key::of("peers", "host"), Problem::Type(message)))?,
         storage: storage(file.storage, &origins)?,
         files: file.files,
         display: file.display,

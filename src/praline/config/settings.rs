@@ -86,8 +86,8 @@ impl Settings {
             single.set(key, Some(value.clone()), flag);
             single.as_file().is_ok()
         };
-        // TOML's integers end at 2^63. A key that takes no text cannot have more, and people write the largest `u64` for
-        // "no limit".
+        // Users write `u64::MAX` for "no limit", but TOML integers are `i64`. So a larger number is clamped, unless
+        // the key accepts text.
         let number = number.ok().and_then(|number| match i64::try_from(number) {
             Err(_) if u64::try_from(number).is_ok() && !fits(&"1".into()) => Some(i64::MAX),
             exact => exact.ok(),
@@ -105,7 +105,10 @@ impl Settings {
     /// Returns the value that a key gets.
     pub(crate) fn get(&self, key: &str) -> Option<&Value> {
         let key = key.split_once('.').unwrap_or((key, ""));
-        let last = self.0.iter().rfind(|it| (it.table, it.name) == key);
+        let last = self
+            .0
+            .iter()
+            .rfind(|setting| (setting.table, setting.name) == key);
         last?.value.as_ref()
     }
 
@@ -120,22 +123,24 @@ impl Settings {
 
     /// Returns the settings of the output, as far as these keys are valid.
     pub fn display(&self) -> DisplayConfig {
-        let own = self.0.iter().filter(|it| it.table == "display");
+        let own = self.0.iter().filter(|setting| setting.table == "display");
         let display = Self(own.cloned().collect()).as_file();
         display.map(|file| file.display).unwrap_or_default()
     }
 
-    /// Reads a file with these keys in place of its own. The file's paths are relative to `folder`.
-    pub(super) fn over(&self, document: &Document, folder: &Path) -> Result<File, ConfigError> {
+    /// Reads a file with these keys in place of its own. The file's paths are relative to `dir`.
+    pub(super) fn over(&self, document: &Document, dir: &Path) -> Result<File, ConfigError> {
         let mut table = document.table()?;
         for (section, name) in PATHS {
-            if let Some(Value::String(path)) =
-                table.get_mut(section).and_then(|it| it.get_mut(name))
+            if let Some(Value::String(path)) = table
+                .get_mut(section)
+                .and_then(|section| section.get_mut(name))
             {
-                *path = folder.join(&*path).display().to_string();
+                *path = dir.join(&*path).display().to_string();
             }
         }
-        let sets_genesis = |it: &Setting| (it.table, it.name) == ("chain", "genesis_file");
+        let sets_genesis =
+            |setting: &Setting| (setting.table, setting.name) == ("chain", "genesis_file");
         if let Some(Value::Table(chain)) = table.get_mut("chain")
             && (chain.contains_key("genesis_file") || self.0.iter().any(sets_genesis))
         {
@@ -172,7 +177,7 @@ impl Settings {
 fn add_defaults_of_like(table: &mut Table) {
     let value = |section: &str, name: &str| table.get(section)?.get(name).cloned();
     // A wrong name is reported with all other values.
-    let Some(like) = value("server", "like").and_then(|it| it.try_into::<Like>().ok()) else {
+    let Some(like) = value("server", "like").and_then(|name| name.try_into::<Like>().ok()) else {
         return;
     };
     let mut defaults = Settings::default();
@@ -182,19 +187,19 @@ fn add_defaults_of_like(table: &mut Table) {
     let is_fork = ["url", "url_file"]
         .iter()
         .any(|key| value("fork", key).is_some());
-    defaults.0.retain(|it| {
-        let is_replaced = match it.table {
-            // A fork needs the rules of its network, whose contracts use newer instructions.
-            "chain" if it.name == "hardfork" && is_fork => true,
+    defaults.0.retain(|setting| {
+        let is_replaced = match setting.table {
+            // A fork needs the upstream hardfork, because the contracts there use newer opcodes.
+            "chain" if setting.name == "hardfork" && is_fork => true,
             "chain" => {
-                value("chain", "genesis_file").is_some() && OF_GENESIS_FILE.contains(&it.name)
+                value("chain", "genesis_file").is_some() && OF_GENESIS_FILE.contains(&setting.name)
             }
-            "fork" => value("chain", it.name.trim_start_matches("own_")).is_some(),
-            // The section would add the accounts of a phrase to the listed ones.
+            "fork" => value("chain", setting.name.trim_start_matches("own_")).is_some(),
+            // The section would add the accounts of a mnemonic to the listed ones.
             "accounts" => table.contains_key("account") && !table.contains_key("accounts"),
             _ => false,
         };
-        !is_replaced && value(it.table, it.name).is_none()
+        !is_replaced && value(setting.table, setting.name).is_none()
     });
     for setting in &defaults.0 {
         setting.lay_over(table);
@@ -230,10 +235,10 @@ pub(super) struct Provenance<'a> {
 impl Provenance<'_> {
     /// Creates an error for the value of `key`, with its flag or its line.
     pub(super) fn invalid(&self, key: Key, problem: Problem) -> ConfigError {
-        let sets = |it: &&Setting| {
-            it.value.is_some()
-                && it.table == key.table
-                && (it.name == key.name || it.name.is_empty())
+        let sets = |setting: &&Setting| {
+            setting.value.is_some()
+                && setting.table == key.table
+                && (setting.name == key.name || setting.name.is_empty())
         };
         let setting = self.settings.0.iter().rev().find(sets);
         let place = match setting {

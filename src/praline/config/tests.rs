@@ -53,7 +53,7 @@ fn refusal_after(text: &str) -> String {
 
 #[test]
 fn every_wrong_value_is_named_with_file_line_and_key() {
-    for (text, sentence) in [
+    for (text, message) in [
         (
             "[chain]\nchain_id = \"x\"",
             "lab.toml:14: `chain.chain_id`: invalid value: string \"x\", expected a number from 0 to 18446744073709551615, decimal or with 0x",
@@ -139,7 +139,7 @@ fn every_wrong_value_is_named_with_file_line_and_key() {
             "lab.toml:13: this is not TOML: unclosed table, expected `]`",
         ),
     ] {
-        assert_eq!(refusal_after(text), sentence, "for {text:?}");
+        assert_eq!(refusal_after(text), message, "for {text:?}");
     }
 }
 
@@ -147,7 +147,7 @@ fn every_wrong_value_is_named_with_file_line_and_key() {
 fn members_that_contradict_each_other_are_named() {
     let [(public1, seed1), (public2, _)] = PAIRS;
     let good = two_members();
-    for (old, new, sentence) in [
+    for (old, new, message) in [
         ("name = \"b\"", "name = \"a\"", "lab.toml:8: `member.name`: `a` is already the name of another member; give each its own".to_owned()),
         ("name = \"b\"", "name = \"b/c\"", "lab.toml:8: `member.name`: `b/c` cannot name a member; use 1 to 32 letters, digits, `-` and `_`".to_owned()),
         ("127.0.0.1:3001", "127.0.0.1:3000", "lab.toml:9: `member.peer`: `127.0.0.1:3000` is already the peer address of a; give each member and each server its own port".to_owned()),
@@ -165,7 +165,7 @@ fn members_that_contradict_each_other_are_named() {
         // Only the second member is changed.
         let at = good.rfind(old).unwrap();
         let text = format!("{}{new}{}", &good[..at], &good[at + old.len()..]);
-        assert_eq!(refusal(&text), sentence, "for {new:?}");
+        assert_eq!(refusal(&text), message, "for {new:?}");
     }
     let halves = good.replace(&format!("{seed1}{public1}"), &format!("{seed1}{public2}"));
     assert_eq!(
@@ -221,7 +221,7 @@ fn a_flag_beats_the_file_and_is_blamed_for_its_own_values() {
         flagged.listen_from(65535).unwrap_err().to_string(),
         "`--port`: the ports from 65535 on do not suffice for 2 members; choose a lower one"
     );
-    for (key, value, sentence) in [
+    for (key, value, message) in [
         ("chain.hardfork", "x", "`--flag`: `x` is not a hardfork;"),
         ("chain.chain_id", "0", "`--flag`: 0 is out of range;"),
         (
@@ -241,7 +241,7 @@ fn a_flag_beats_the_file_and_is_blamed_for_its_own_values() {
         ),
     ] {
         let said = load([(key, value)].into()).unwrap_err().to_string();
-        assert!(said.starts_with(sentence), "{said}");
+        assert!(said.starts_with(message), "{said}");
     }
 }
 
@@ -350,7 +350,7 @@ fn the_digest_of_a_config_is_the_same_in_every_version() {
         assert_eq!(
             parse(text).unwrap().cluster_id().to_string(),
             digest,
-            "a new field of the chain's rules needs `#[serde(default, skip_serializing_if = …)]`, which leaves it out where \
+            "a new field of the chain spec needs `#[serde(default, skip_serializing_if = …)]`, which leaves it out where \
              it has its default"
         );
     }
@@ -358,15 +358,15 @@ fn the_digest_of_a_config_is_the_same_in_every_version() {
 
 #[test]
 fn a_key_file_must_be_private_and_of_the_pair() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("b.key");
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("b.key");
     let text = two_members().replace(
         &format!("secret_key = \"{}\"", PAIRS[1].1),
         "key_file = \"b.key\"",
     );
     let config = ClusterConfig::parse(
         &text,
-        Some(&folder.path().join("lab.toml")),
+        Some(&dir.path().join("lab.toml")),
         &Settings::default(),
     )
     .unwrap();
@@ -459,11 +459,11 @@ fn members_elsewhere_need_an_open_host() {
 
 #[test]
 fn a_genesis_file_beats_the_config_and_a_flag_beats_both() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("lab.toml");
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("lab.toml");
     let genesis = r#"{ "config": { "chainId": 99, "londonBlock": 0, "terminalTotalDifficulty": 0, "shanghaiTime": 0 },
         "gasLimit": "0x1c9c380", "timestamp": "0x5", "alloc": {} }"#;
-    std::fs::write(folder.path().join("genesis.json"), genesis).unwrap();
+    std::fs::write(dir.path().join("genesis.json"), genesis).unwrap();
     let own = "[chain]\nchain_id = 5\ngas_limit = 40000000\ngenesis_file = \"genesis.json\"\n";
     let text = two_members() + own;
     let load = |settings: Settings| ClusterConfig::parse(&text, Some(&path), &settings);
@@ -476,7 +476,7 @@ fn a_genesis_file_beats_the_config_and_a_flag_beats_both() {
     let chain = flagged.unwrap().chain;
     assert_eq!(chain.chain_id, 7);
     assert_eq!(chain.genesis_rules().fork, Hardfork::Cancun);
-    std::fs::write(folder.path().join("genesis.json"), "{").unwrap();
+    std::fs::write(dir.path().join("genesis.json"), "{").unwrap();
     let error = load(Settings::default()).unwrap_err().to_string();
     assert!(
         error.contains("`chain.genesis_file`: the genesis file"),
@@ -485,7 +485,7 @@ fn a_genesis_file_beats_the_config_and_a_flag_beats_both() {
 }
 
 #[test]
-fn the_moment_of_the_answer_is_a_part_of_the_chain() {
+fn instamine_is_a_part_of_the_chain_spec() {
     use praline_chain::spec::Instamine;
     let strict = || Settings::from([("mining.instamine", "strict")]);
     for (text, settings, wanted) in [

@@ -8,7 +8,7 @@ pub(super) fn read(path: &Path) -> io::Result<String> {
     decode(fs::read(path)?)
 }
 
-/// Decodes UTF-8 or UTF-16, and drops a byte order mark. Without one, UTF-16 shows by the zero byte of the first
+/// Decodes UTF-8 or UTF-16, and drops a byte order mark. Without one, UTF-16 is detected by the zero byte of the first
 /// character, which is ASCII in JSON and TOML.
 pub(crate) fn decode(bytes: Vec<u8>) -> io::Result<String> {
     let utf16 = |unit: fn([u8; 2]) -> u16| {
@@ -22,7 +22,7 @@ pub(crate) fn decode(bytes: Vec<u8>) -> io::Result<String> {
         [0xfe, 0xff, ..] | [0, 1..=255, ..] => utf16(u16::from_be_bytes),
         _ => String::from_utf8(bytes).ok(),
     };
-    let problem = "the file is no text in UTF-8 or UTF-16; save it as UTF-8";
+    let problem = "the file is not text in UTF-8 or UTF-16; save it as UTF-8";
     let mut text = text.ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, problem))?;
     if text.starts_with('\u{feff}') {
         text.remove(0);

@@ -188,7 +188,7 @@ pub(super) fn list<'de, D: Deserializer<'de>>(
     }
     Ok(Some(match List::deserialize(deserializer)? {
         List::Items(items) => items,
-        List::Text(text) => text.split(',').map(|it| it.trim().to_owned()).collect(),
+        List::Text(text) => text.split(',').map(|item| item.trim().to_owned()).collect(),
     }))
 }
 

@@ -15,19 +15,19 @@ use std::{fmt::Write as _, net::SocketAddr, path::PathBuf, sync::Arc};
 
 const RULE: &str = "==================";
 
-/// The place of the data.
+/// Where the data is stored.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DataPlace {
     /// In memory.
     Memory,
-    /// In a folder that is removed at exit.
+    /// In a directory that is removed at exit.
     Temporary(PathBuf),
-    /// In a permanent folder.
+    /// In a permanent directory.
     Kept(PathBuf),
 }
 
 impl DataPlace {
-    /// Returns whether the folder was removed.
+    /// Returns whether the directory was removed.
     pub(crate) fn is_removed(&self) -> bool {
         match self {
             Self::Memory => false,
@@ -50,13 +50,13 @@ pub struct NodeRow {
 /// The content of the banner.
 #[derive(Clone, Debug)]
 pub struct Banner<'a> {
-    /// The cluster, its genesis time settled.
+    /// The config, with its final genesis time.
     pub config: &'a ClusterConfig,
     /// The nodes of this process.
     pub nodes: &'a [NodeRow],
-    /// The place of the data.
+    /// Where the data is stored.
     pub data: &'a DataPlace,
-    /// The fork, with the host of its live network; `None`: the chain is no fork.
+    /// The fork, with the upstream host; `None`: the chain is not a fork.
     pub fork: Option<(Arc<Fork>, Option<String>)>,
     /// The last block of an existing chain.
     pub continues_at: Option<u64>,
@@ -69,8 +69,8 @@ impl Banner<'_> {
         printer.json(&self.started());
         if self.has_public_keys_behind_roles() {
             printer.warning(
-                "the keys of the dev accounts are public, so roles do not protect them: whoever may send transactions \
-                 can spend their ether; start a new chain with `--mnemonic-random`",
+                "the keys of the dev accounts are public, so roles do not protect them: any client that may send \
+                 transactions can spend their ether; start a new chain with `--mnemonic-random`",
             );
         }
         if let Some((fork, _)) = &self.fork {
@@ -87,13 +87,14 @@ impl Banner<'_> {
         }
     }
 
-    /// Returns whether a node with restricted roles and a published phrase is open to other machines, or named for a proxy.
+    /// Returns whether the node restricts roles, has a well-known mnemonic, and is reachable remotely or by a proxy.
     fn has_public_keys_behind_roles(&self) -> bool {
         let (server, wallet) = (&self.config.server, self.config.wallet.as_ref());
         let is_reachable =
             server.allowed_hosts.is_some() || server.host.iter().any(|host| !host.is_loopback());
-        let is_public =
-            wallet.is_some_and(|it| [DEFAULT_MNEMONIC, GANACHE_MNEMONIC].contains(&&*it.mnemonic));
+        let is_public = wallet.is_some_and(|wallet| {
+            [DEFAULT_MNEMONIC, GANACHE_MNEMONIC].contains(&&*wallet.mnemonic)
+        });
         is_reachable && is_public && server.anonymous != Anonymous::Cheat
     }
 
@@ -101,41 +102,44 @@ impl Banner<'_> {
     pub(super) fn text(&self, style: Style) -> String {
         let mut out = format!("praline {}\n", env!("CARGO_PKG_VERSION"));
         self.accounts(&mut out, style);
-        let mut facts = Vec::new();
+        let mut fields = Vec::new();
         if let Some(wallet) = &self.config.wallet {
-            facts.push(("Mnemonic", wallet.mnemonic.clone()));
-            facts.push(("Derivation path", wallet.derivation_path.clone()));
+            fields.push(("Mnemonic", wallet.mnemonic.clone()));
+            fields.push(("Derivation path", wallet.derivation_path.clone()));
         }
         if style.is_piped() {
-            if !facts.is_empty() {
+            if !fields.is_empty() {
                 section(&mut out, style, "Wallet");
-                write_facts(&mut out, std::mem::take(&mut facts));
+                write_fields(&mut out, std::mem::take(&mut fields));
             }
             self.sections_for_scripts(&mut out, style);
         }
-        facts.push(("Chain ID", self.chain_id().to_string()));
+        fields.push(("Chain ID", self.chain_id().to_string()));
         if let Some((fork, host)) = &self.fork {
-            let (point, host) = (fork.point(), host.as_deref().unwrap_or("a live network"));
-            facts.push((
+            let (point, host) = (
+                fork.point(),
+                host.as_deref().unwrap_or("an upstream network"),
+            );
+            fields.push((
                 "Fork",
                 format!("of {host} at block {}, {}", point.number, point.hash),
             ));
         }
         if let Some((fork, _)) = &self.fork {
-            facts.push(("Rules", rules(fork)));
-            facts.extend(dev_accounts(fork));
+            fields.push(("Rules", chain_spec(fork)));
+            fields.extend(dev_accounts(fork));
         }
         if self.config.members.len() > 1 {
             let nodes = self.nodes.iter();
             let nodes = nodes.map(|node| format!("{} at port {}", node.name, node.rpc.port()));
-            facts.push(("Nodes", nodes.collect::<Vec<_>>().join(", ")));
+            fields.push(("Nodes", nodes.collect::<Vec<_>>().join(", ")));
         }
-        facts.push(("Data", self.data()));
+        fields.push(("Data", self.data()));
         if let Some(file) = &self.config.file {
-            facts.push(("Config", file.display().to_string()));
+            fields.push(("Config", file.display().to_string()));
         }
         out.push('\n');
-        write_facts(&mut out, facts);
+        write_fields(&mut out, fields);
         out.push('\n');
         if let (true, Some(node)) = (self.config.server.page, self.nodes.first()) {
             let _ = writeln!(out, "To look inside, open {} in a browser.", self.url(node));
@@ -148,7 +152,7 @@ impl Banner<'_> {
     fn sections_for_scripts(&self, out: &mut String, style: Style) {
         let genesis = &self.config.chain.genesis;
         let mut values = vec![("Chain ID", self.chain_id())];
-        // A fork has the genesis block of its live network.
+        // A fork has the genesis block of its upstream network.
         if self.fork.is_none() {
             values.extend([
                 ("Base Fee", genesis.base_fee),
@@ -194,7 +198,7 @@ impl Banner<'_> {
         section(out, style, "Available Accounts");
         for (index, account) in spec.accounts.iter().enumerate() {
             let funded = spec.genesis.alloc.get(&account.address);
-            let balance = format_ether(funded.map_or(U256::ZERO, |it| it.balance));
+            let balance = format_ether(funded.map_or(U256::ZERO, |account| account.balance));
             let balance = balance.trim_end_matches('0').trim_end_matches('.');
             let balance = if balance.is_empty() { "0" } else { balance };
             let _ = writeln!(out, "({index}) {} ({balance} ETH)", account.address);
@@ -242,8 +246,8 @@ impl Banner<'_> {
     }
 }
 
-/// Returns the rules of a fork, and where they come from.
-fn rules(fork: &Fork) -> String {
+/// Returns a fork's hardfork and network family, and how they were determined.
+fn chain_spec(fork: &Fork) -> String {
     let family = match fork.base.family() {
         Family::Ethereum => "",
         Family::Optimism(_) => " on the OP Stack",
@@ -253,7 +257,7 @@ fn rules(fork: &Fork) -> String {
         .base
         .network
         .as_ref()
-        .map(|it| format!(", {}", it.source));
+        .map(|network| format!(", {}", network.source));
     format!(
         "{}{family}{}",
         fork.base.hardfork.name(),
@@ -261,7 +265,7 @@ fn rules(fork: &Fork) -> String {
     )
 }
 
-/// Returns notes about dev accounts that have code on the live network.
+/// Returns notes about dev accounts that have code on the upstream network.
 fn dev_accounts(fork: &Fork) -> Vec<(&'static str, String)> {
     let found = fork.dev_accounts();
     let list = |addresses: &[Address]| {
@@ -290,8 +294,8 @@ fn dev_accounts(fork: &Fork) -> Vec<(&'static str, String)> {
     lines
 }
 
-fn write_facts(out: &mut String, facts: Vec<(&str, String)>) {
-    for (title, value) in facts {
+fn write_fields(out: &mut String, fields: Vec<(&str, String)>) {
+    for (title, value) in fields {
         let _ = writeln!(out, "{:16} {value}", format!("{title}:"));
     }
 }

@@ -72,33 +72,33 @@ impl Printer {
     }
 
     /// Prints a failed request as anvil does: the request on one line, the error on the next.
-    pub fn failed_request(&self, node: Option<&str>, method: &str, params: &str, sentence: &str) {
-        let sentence = cut(sentence);
+    pub fn failed_request(&self, node: Option<&str>, method: &str, params: &str, message: &str) {
+        let message = cut(message);
         match self.format() {
             Format::Text => {
-                let (asked, sentence) = (shortened(params), quoted(&sentence));
+                let (asked, message) = (shortened(params), quoted(&message));
                 self.text(format!(
-                    "RPC request failed:\n    Request: {method} {asked}\n    Error: {sentence}\n"
+                    "RPC request failed:\n    Request: {method} {asked}\n    Error: {message}\n"
                 ));
             }
             Format::Json => self.json(&json!({
-                "event": "requestFailed", "node": node, "method": method, "error": sentence,
+                "event": "requestFailed", "node": node, "method": method, "error": message,
             })),
             Format::Quiet => {}
         }
     }
 
-    /// Prints parameters and answer of a request.
-    pub fn bodies(&self, node: Option<&str>, method: &str, params: &str, answer: &str) {
+    /// Prints parameters and response of a request.
+    pub fn bodies(&self, node: Option<&str>, method: &str, params: &str, response: &str) {
         match self.format() {
             Format::Text => self.text(format!(
                 "   > {method} {}\n   < {}",
                 shortened(params),
-                shortened(answer)
+                shortened(response)
             )),
             Format::Json => self.json(&json!({
                 "event": "bodies", "node": node, "method": method,
-                "params": shortened(params), "answer": shortened(answer),
+                "params": shortened(params), "answer": shortened(response),
             })),
             Format::Quiet => {}
         }
@@ -118,7 +118,7 @@ impl Printer {
     /// Prints output of `console.log` as anvil and Hardhat do.
     pub fn console(&self, node: Option<&str>, line: &str) {
         match self.format() {
-            // Programs that start a node read its address from such a line.
+            // Harnesses would parse a contract's `Listening on` line as the node's address.
             Format::Text if line.starts_with("Listening on") => {
                 self.text(format!(" {}", quoted(line)));
             }

@@ -1,4 +1,4 @@
-//! Says what a start waits for, if that takes longer than users wait without a word.
+//! Prints what a slow startup step is waiting for.
 
 use super::Printer;
 use serde_json::json;
@@ -8,17 +8,17 @@ use std::{
     time::Duration,
 };
 
-/// The time for which a step is silent. Two short steps in a row stay below two seconds.
+/// The delay before the notice. Two silent steps in a row take less than two seconds.
 const SILENCE: Duration = Duration::from_millis(900);
 
-/// Prints a line if it is not dropped soon.
+/// A guard that prints the notice unless it is dropped before the delay ends.
 #[derive(Debug)]
 pub(crate) struct Notice {
     _running: Sender<()>,
 }
 
 impl Notice {
-    /// Begins a step. The timer has a thread, because the step may block that of its task.
+    /// Begins a step. The timer has its own thread, because the step may block the runtime.
     pub(crate) fn start(printer: &Printer, step: String) -> Self {
         let (running, ended) = mpsc::channel();
         let printer = printer.clone();

@@ -20,10 +20,10 @@ use std::{
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
-/// The number of waiting lines. Further ones are dropped.
+/// The capacity of the queue in lines; the rest are dropped.
 const QUEUE_LINES_MAX: usize = 8192;
 
-/// The size of all waiting lines.
+/// The capacity of the queue in bytes.
 const QUEUE_BYTES_MAX: usize = 16 * 1024 * 1024;
 
 /// The size of one write.
@@ -55,7 +55,7 @@ enum Job {
     Flush(SyncSender<()>),
 }
 
-/// A waiting text with its reserved memory.
+/// A queued text with its reserved memory.
 struct Text {
     text: String,
     _room: Reservation,
@@ -180,7 +180,7 @@ impl Printer {
     }
 
     /// Prints a warning on one line. Harnesses look for the word "Warning".
-    pub fn warning(&self, sentence: &str) {
+    pub fn warning(&self, message: &str) {
         match self.format {
             Format::Text => {
                 let target = if self.is_muted {
@@ -188,18 +188,18 @@ impl Printer {
                 } else {
                     Target::Stderr
                 };
-                self.print(target, format!("Warning: {sentence}"));
+                self.print(target, format!("Warning: {message}"));
             }
             Format::Json => {
-                self.json(&serde_json::json!({ "event": "warning", "message": sentence }));
+                self.json(&serde_json::json!({ "event": "warning", "message": message }));
             }
             Format::Quiet => {}
         }
     }
 
     /// Prints the failure that ends the program, even with `--quiet`: an exit code alone explains nothing.
-    pub fn error(&self, sentence: &str) {
-        self.print(Target::Stderr, format!("Error: {sentence}"));
+    pub fn error(&self, message: &str) {
+        self.print(Target::Stderr, format!("Error: {message}"));
     }
 
     /// Waits until all earlier lines are written, or until `limit`.

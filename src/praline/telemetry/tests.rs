@@ -37,7 +37,7 @@ impl Write for Memory {
     }
 }
 
-/// An output whose reader has gone.
+/// A closed pipe.
 #[derive(Debug)]
 struct Closed;
 
@@ -207,7 +207,7 @@ fn a_warning_is_one_write_with_the_word_that_harnesses_look_for() {
 }
 
 #[test]
-fn requests_and_blocks_are_said_in_anvils_words() {
+fn requests_and_blocks_are_printed_as_in_anvil() {
     let (printer, stdout, _) = printer(Format::Text);
     printer.request(None, "eth_chainId");
     printer.request(Some("node2"), "evm_mine");
@@ -271,7 +271,7 @@ fn a_reader_that_has_stopped_costs_lines_and_nothing_else() {
     }
     assert!(printer.dropped_lines() > 0);
     printer.flush(Duration::from_millis(10));
-    // A few long lines are too much, too.
+    // A few long lines exceed the limit in bytes.
     let printer = Printer::with_outputs(Format::Text, Style::default(), Stuck, io::sink());
     for _ in 0..100 {
         printer.text("x".repeat(1_000_000));
@@ -416,7 +416,7 @@ fn keys_go_to_a_file_in_ganaches_form() {
 }
 
 #[test]
-fn the_banner_shows_the_folder_and_whether_the_chain_is_new() {
+fn the_banner_shows_the_directory_and_whether_the_chain_is_new() {
     let (config, rows) = (config(), rows());
     let data = DataPlace::Kept("mychain".into());
     let path = std::path::absolute("mychain").unwrap();

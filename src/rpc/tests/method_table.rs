@@ -1,6 +1,6 @@
 //! Tests the table of methods: those of ganache, anvil and Hardhat (`methods.tsv`) beside those of this program.
 //!
-//! The test fails if docs/rpc.md has another table. `PRALINE_REWRITE=1 cargo test -p praline-rpc method_table` writes it.
+//! The test fails if docs/rpc.md is outdated. `PRALINE_REWRITE=1 cargo test -p praline-rpc method_table` writes it.
 #![allow(clippy::unwrap_used)]
 
 use super::bad_input::kinds::signature;
@@ -50,7 +50,7 @@ fn cell(value: &str) -> &str {
     }
 }
 
-/// The authority that a method needs, as in docs/security.md.
+/// The right that a method needs, as in docs/security.md.
 fn word(access: Access) -> &'static str {
     match access {
         Access::Read => "read",

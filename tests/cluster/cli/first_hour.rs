@@ -86,11 +86,11 @@ async fn status_counts_all_members_and_names_the_flag_for_another_port() {
     let status = ["status", "--config", "cluster.toml"];
     let ended = run(cluster.folder(), status).await;
     let remedy = "choose a node with `--url";
-    assert_refused(&ended, 1, &["no node answers at", remedy]);
+    assert_refused(&ended, 1, &["no node responds at", remedy]);
     cluster.nodes[0].launch();
     cluster.nodes[0].until_listening().await;
     let ended = run(cluster.folder(), status).await;
-    assert_refused(&ended, 1, &["1 of 3 nodes answer and 3 are needed"]);
+    assert_refused(&ended, 1, &["1 of 3 nodes respond and 3 are needed"]);
 }
 
 #[tokio::test]

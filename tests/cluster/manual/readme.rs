@@ -26,7 +26,7 @@ fn script_of(readme: &str, section: &str) -> (String, usize) {
     (script, checks)
 }
 
-/// Runs a shell script in an empty folder and a new network namespace, if this machine allows that.
+/// Runs a shell script in an empty directory and a new network namespace, if this machine allows that.
 fn runs(script: &str) {
     let tools = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/clients/node_modules/.bin");
     let has_namespaces = Command::new("unshare")
@@ -46,7 +46,7 @@ fn runs(script: &str) {
         "set -em\nip link set lo up\ntrap 'kill $(jobs -p) 2>/dev/null; wait' EXIT\n\
          expect() {{ [[ $2 == \"$1\" ]] || {{ echo \"wanted $1, got $2\"; exit 1; }}; }}\n{script}"
     );
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let program = program_under_test();
     let path = std::env::join_paths(
         [program.parent().unwrap(), &tools]
@@ -56,7 +56,7 @@ fn runs(script: &str) {
     );
     let output = Command::new("unshare")
         .args(["-rn", "bash", "-c", &script])
-        .current_dir(folder.path())
+        .current_dir(dir.path())
         .env("PATH", path.unwrap())
         .env("TOOLS", tools.parent().unwrap())
         .output()

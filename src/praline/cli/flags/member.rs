@@ -10,7 +10,7 @@ Examples:
                                                  a learner, and the config for its machine
   praline node --config node4.toml --node node4  it gets the whole chain, and serves all of the RPC
   praline member promote node4                   it votes
-  praline member remove node2                    for a machine that is gone, or whose disk is
+  praline member remove node2                    after the loss of a machine or its disk
 
 A node that lost its disk can start again under its own name: it syncs from the others and votes when that is safe.";
 
@@ -23,13 +23,13 @@ pub(in crate::cli) struct MemberFlags {
 
 #[derive(Debug, Subcommand)]
 pub(in crate::cli) enum MemberCommand {
-    /// Add a learner: a read replica, and print the config for its machine
+    /// Add a learner (a read replica), and print the config for its machine
     Add(Box<AddFlags>),
-    /// Make the config for the machine of a member once more
+    /// Print the config for a member's machine again
     Config(ConfigFlags),
-    /// Make a learner a voter
+    /// Promote a learner to a voter
     Promote(NameFlags),
-    /// Remove a member; its name and key can be given again, its number never is
+    /// Remove a member; its name and key can be reused, its id cannot
     Remove(NameFlags),
     /// Show all members
     List(ListFlags),
@@ -38,7 +38,7 @@ pub(in crate::cli) enum MemberCommand {
 /// Selects the cluster.
 #[derive(Debug, Args)]
 pub(in crate::cli) struct ClusterArgs {
-    /// The config [default: chain-config/cluster.toml, or the same as built in]
+    /// Config file [default: chain-config/cluster.toml, or its built-in copy]
     #[arg(
         short,
         long,
@@ -69,7 +69,7 @@ pub(in crate::cli) struct AddFlags {
     #[command(flatten)]
     pub(in crate::cli) machine: MachineFlags,
     #[command(flatten)]
-    pub(in crate::cli) place: ClusterArgs,
+    pub(in crate::cli) cluster: ClusterArgs,
 }
 
 #[derive(Debug, Args)]
@@ -80,16 +80,16 @@ pub(in crate::cli) struct ConfigFlags {
     #[command(flatten)]
     pub(in crate::cli) machine: MachineFlags,
     #[command(flatten)]
-    pub(in crate::cli) place: ClusterArgs,
+    pub(in crate::cli) cluster: ClusterArgs,
 }
 
 /// The settings of one machine.
 #[derive(Debug, Args)]
 pub(in crate::cli) struct MachineFlags {
-    /// Its key file, as its config shall name it [default: NAME.key]
+    /// Its key file, as its config will name it [default: NAME.key]
     #[arg(long, value_name = "FILE")]
     pub(in crate::cli) key_file: Option<PathBuf>,
-    /// Write its config to a new file, in place of printing it
+    /// Write its config to a new file, instead of printing it
     #[arg(short, long, value_name = "FILE")]
     pub(in crate::cli) out: Option<PathBuf>,
 }
@@ -100,11 +100,11 @@ pub(in crate::cli) struct NameFlags {
     #[arg(value_name = "NAME")]
     pub(in crate::cli) name: String,
     #[command(flatten)]
-    pub(in crate::cli) place: ClusterArgs,
+    pub(in crate::cli) cluster: ClusterArgs,
 }
 
 #[derive(Debug, Args)]
 pub(in crate::cli) struct ListFlags {
     #[command(flatten)]
-    pub(in crate::cli) place: ClusterArgs,
+    pub(in crate::cli) cluster: ClusterArgs,
 }

@@ -40,7 +40,7 @@ Examples:
   praline --nodes 1 --port 9545                 a plain dev chain on one port
   praline --nodes 5 --ephemeral -b 2            five nodes in memory, a block every two seconds
   praline node                                  one node of three; run it in three terminals
-  praline node --config lab.toml --node node2   a certain node, for example on a machine of its own
+  praline node --config lab.toml --node node2   a specific node, for example on a machine of its own
   praline status                                who leads, who lags, who is down
   praline keys --count 3                        identities for a config of your own
   praline --nodes 1 --detach                    in the background; praline instances stop NAME ends it
@@ -52,12 +52,12 @@ the variable, which beats the config. All keys of a config are explained in chai
 const NODE_EXAMPLES: &str = "\
 Examples:
   praline node                            the first node of chain-config/cluster.toml that is free
-  praline node --node node2               a certain one
+  praline node --node node2               a specific one
   praline node --config lab.toml --node b --host 0.0.0.0 --peer-host 0.0.0.0
                                           one of several machines
 
 The chain is set by the config alone, because all nodes must agree on it. Data is always on disk:
-the node takes up where it stopped, also after SIGKILL.";
+the node resumes where it stopped, also after SIGKILL.";
 
 /// The flags that `praline -h` shows.
 const COMMON: [&str; 14] = [
@@ -120,16 +120,16 @@ pub(super) enum Command {
     Import(TransferFlags),
     /// Export the blocks of a running chain to a file, as geth's `export` does
     Export(ExportFlags),
-    /// Export the values that a running chain has read of its live network
+    /// Export the state that a running fork has fetched from upstream
     #[command(subcommand)]
     Fork(ForkAction),
-    /// Check a certificate, a backup or the data folder of a stopped node, offline
+    /// Check a certificate, a backup or the data directory of a stopped node, offline
     Verify(VerifyFlags),
     /// Save the whole chain of a running cluster to one file
     Backup(BackupFlags),
     /// Replay the log of a stopped node, or a backup, and print the blocks
     Replay(ReplayFlags),
-    /// Create the data folders of a cluster from a backup
+    /// Create the data directories of a cluster from a backup
     Restore(Box<RestoreFlags>),
     /// Add, promote, remove and list the members of a running cluster
     Member(MemberFlags),
@@ -150,7 +150,7 @@ pub(super) enum Command {
 pub(super) struct RunFlags {
     #[command(flatten)]
     pub(super) config: ConfigFlag,
-    /// Number of nodes, in place of the config's members; 1: a plain dev chain
+    /// Number of nodes, instead of the config's members; 1: a plain dev chain
     #[arg(long, value_name = "N", env = "PRALINE_NODES", help_heading = "Cluster",
           value_parser = clap::value_parser!(u8).range(1..=15))]
     pub(super) nodes: Option<u8>,
@@ -197,7 +197,7 @@ pub(super) struct NodeFlags {
         help_heading = "Cluster"
     )]
     pub(super) node: Option<String>,
-    /// Refused with a reason, because the other members use this address
+    /// Always an error: the other members rely on the address in the config
     #[arg(short, long, hide = true, value_parser = no_port)]
     port: Option<u16>,
     #[command(flatten)]
@@ -216,7 +216,7 @@ pub(super) struct EmbeddingFlags {
     pub(super) exit_with_stdin: bool,
 }
 
-/// Creates the parser. Environment variables are explained in one sentence at the end of the help.
+/// Creates the parser. Environment variables are explained once, at the end of the help.
 pub(super) fn command() -> clap::Command {
     fn complete(command: clap::Command) -> clap::Command {
         let command = command.mut_args(|arg| arg.hide_env(true));
@@ -252,7 +252,7 @@ pub(super) fn command_for(words: &[OsString]) -> clap::Command {
         let help = arg.get_help().map(ToString::to_string).unwrap_or_default();
         let end = [" [", "; ", ": "]
             .iter()
-            .filter_map(|it| help.find(it))
+            .filter_map(|separator| help.find(separator))
             .min();
         let help = help[..end.unwrap_or(help.len())].to_owned();
         arg.help(help).help_heading(None::<&'static str>)

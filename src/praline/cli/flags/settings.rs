@@ -36,41 +36,41 @@ enum Of {
 const GROUPS: &[(&str, Of, &[Row])] = &[
     ("Cluster", Of::Nodes, &[
         ("cluster.reads", "--reads <MODE>", "Consistency of reads of `latest`: linearizable (the state of the whole cluster) or local (that of this node) [default: linearizable]"),
-        ("cluster.write_timeout_ms", "--write-timeout <MS>", "Time limit of a request without a leader, in milliseconds [default: 5000]"),
+        ("cluster.write_timeout_ms", "--write-timeout <MS>", "Timeout of a request while there is no leader, in milliseconds [default: 5000]"),
     ]),
     ("Cluster", Of::Cluster, &[
-        ("server.like", "--like <NODE>", "Stand in for anvil, ganache or hardhat: one node, with that one's version, errors and defaults [default: by the program's name]"),
+        ("server.like", "--like <NODE>", "Imitate anvil, ganache or hardhat: a single node with its version, errors and defaults [default: by the program's name]"),
     ]),
     ("Cluster", Of::Node, &[
         ("peers.host", "--peer-host <IP>", "IP address for connections of peers; 0.0.0.0 allows other machines [default: 127.0.0.1]"),
         ("cluster.bootstrap_majority", "--bootstrap-majority", "Start a new cluster with a majority of its members. This is safe only if the others have never run"),
     ]),
     ("Fork", Of::Nodes, &[
-        ("fork.url", "-f --fork-url --rpc-url <URL>...", "Fork a live network: http(s):// or ws(s)://…, with @BLOCK at the end for a certain block. PRALINE_FORK_URL keeps a key out of the list of processes"),
+        ("fork.url", "-f --fork-url --rpc-url <URL>...", "Fork the network of this upstream node: http(s):// or ws(s)://…, with @BLOCK at the end for a specific block. PRALINE_FORK_URL keeps an API key out of the process list"),
         ("fork.block", "--fork-block-number <BLOCK>", "Block of the fork: a number, -N for N blocks before the newest, a hash, safe or finalized [default: latest]"),
         ("fork.transaction", "--fork-transaction-hash <HASH>", "Fork before the block of this transaction, and execute the block up to the transaction"),
-        ("fork.url_file", "--fork-url-file <FILE>", "File with the URL"),
-        ("files.fork_facts", "--fork-facts <FILE>", "File with values of the live network. It is read at the start if it exists, and written at the end, so that the next run needs no network"),
-        ("fork.offline", "--fork-offline", "Send no requests to the network. A value that `--fork-facts` lacks is an error"),
-        ("fork.headers", "--fork-header --fork-headers <HEADER>...", "HTTP header for requests to the network, as `Name: value`"),
-        ("fork.username", "--fork-username <NAME>", "User name for the network's server"),
-        ("fork.password", "--fork-password <WORD>", "Password for the network's server"),
-        ("fork.chain_id", "--fork-chain-id <ID>", "Chain id of the network, which is then not requested"),
-        ("fork.keep_delegations", "--fork-keep-delegations", "Keep delegations (EIP-7702) of dev accounts on the live network"),
-        ("fork.cache=false", "--no-storage-caching", "Do not cache values of the network for later runs"),
-        ("fork.cache_path", "--fork-cache-path <DIR>", "Folder of this cache, which then also has chains on this machine [default: praline/forks in the user's cache folder]"),
-        ("fork.retries", "--retries <NUM>", "Number of repetitions of a failed request to the network [default: 5]"),
-        ("fork.retry_backoff_ms", "--fork-retry-backoff <MS>", "Pause before the first repetition, in milliseconds. It doubles each time [default: 1000]"),
-        ("fork.timeout_ms", "--timeout <MS>", "Time limit of a request to the network, in milliseconds [default: 45000]"),
-        ("fork.compute_units_per_second", "--compute-units-per-second --cups <CUPS>", "Limit of the network's provider, for the pause after a refusal [default: 330]"),
-        ("fork.requests_per_second", "--fork-requests-per-second <NUM>", "Maximum number of requests to the network in a second; 0: no limit [default: 0]"),
+        ("fork.url_file", "--fork-url-file <FILE>", "File that contains the upstream URL"),
+        ("files.fork_facts", "--fork-facts <FILE>", "File with the state fetched from upstream. It is read at the start if it exists, and written at the end, so that the next run needs no network"),
+        ("fork.offline", "--fork-offline", "Send no requests upstream. A value that `--fork-facts` lacks is an error"),
+        ("fork.headers", "--fork-header --fork-headers <HEADER>...", "HTTP header for upstream requests, as `Name: value`"),
+        ("fork.username", "--fork-username <NAME>", "User name for the upstream node"),
+        ("fork.password", "--fork-password <PASSWORD>", "Password for the upstream node"),
+        ("fork.chain_id", "--fork-chain-id <ID>", "Chain id of the upstream network, which is then not requested"),
+        ("fork.keep_delegations", "--fork-keep-delegations", "Keep delegations (EIP-7702) of dev accounts on the upstream network"),
+        ("fork.cache=false", "--no-storage-caching", "Do not cache upstream state for later runs"),
+        ("fork.cache_path", "--fork-cache-path <DIR>", "Directory of the fork cache, which is then also used for upstream nodes on this machine [default: praline/forks in the user's cache directory]"),
+        ("fork.retries", "--retries <NUM>", "Number of retries of a failed upstream request [default: 5]"),
+        ("fork.retry_backoff_ms", "--fork-retry-backoff <MS>", "Backoff before the first retry, in milliseconds. It doubles each time [default: 1000]"),
+        ("fork.timeout_ms", "--timeout <MS>", "Timeout of an upstream request, in milliseconds [default: 45000]"),
+        ("fork.compute_units_per_second", "--compute-units-per-second --cups <CUPS>", "Rate limit of the upstream provider, which sets the backoff after it is exceeded [default: 330]"),
+        ("fork.requests_per_second", "--fork-requests-per-second <NUM>", "Maximum number of upstream requests per second; 0: no limit [default: 0]"),
         ("fork.rate_limit=false", "--no-rate-limit --no-rpc-rate-limit", "Do not count compute units"),
     ]),
     ("Chain", Of::Cluster, &[
         ("chain.chain_id fork.own_chain_id", "--chain-id <ID>", "Chain id [default: 31337, or that of the forked network]"),
         ("chain.network_id fork.own_network_id", "-i --network-id <ID>", "Result of net_version [default: the chain id]"),
         ("chain.hardfork fork.rules", "-k --hardfork <FORK>", "Hardfork, from frontier to amsterdam, for example cancun [default: latest]"),
-        ("chain.network", "--network <NAME>", "Rules beside the hardfork's: ethereum, optimism (L1 fee, deposits) or arbitrum [default: ethereum, or that of the forked network]"),
+        ("chain.network", "--network <NAME>", "Network family: ethereum, optimism (L1 fee, deposits) or arbitrum [default: ethereum, or that of the forked network]"),
         ("chain.network=optimism", "--optimism", "The same as `--network optimism`"),
         ("chain.genesis_file", "--genesis --init <FILE>", "geth's genesis.json: chain id, hardforks and initial state"),
         ("chain.gas_limit fork.own_gas_limit", "-l --gas-limit <GAS>", "Gas limit of a block [default: 30000000; 200000000 from amsterdam on]"),
@@ -93,15 +93,15 @@ const GROUPS: &[(&str, Of, &[Row])] = &[
         ("chain.pool_balance_checks=false", "--disable-pool-balance-checks", "Accept transactions whose sender lacks funds"),
     ]),
     ("Accounts", Of::Cluster, &[
-        ("-accounts account", "--account <KEY,WEI>...", "Dev account with a balance in wei, in place of those of a phrase"),
+        ("-accounts account", "--account <KEY,WEI>...", "Dev account with a balance in wei, instead of those of a mnemonic"),
         ("accounts.count", "-a --accounts <NUM>", "Number of dev accounts [default: 10]"),
         ("accounts.balance_ether", "-e --balance <ETHER>", "Balance of each dev account, in ether [default: 10000]"),
         ("accounts.funded", "--fund-accounts <ADDRESS:ETHER>...", "Balances of further accounts, in ether"),
-        ("accounts.mnemonic", "-m --mnemonic <PHRASE>", "BIP-39 phrase of the dev accounts [default: test test … junk]"),
-        ("accounts.mnemonic", "--mnemonic-random [WORDS=12]", "Generate a phrase with this number of words [default: 12]"),
-        ("accounts.mnemonic", "--mnemonic-seed-unsafe <SEED>", "Generate the phrase as anvil does with this seed"),
-        ("accounts.mnemonic", "--seed <TEXT>", "Generate the phrase as ganache does with this seed"),
-        ("accounts.mnemonic", "-d --deterministic", "The phrase of `ganache --deterministic`: myth like … collect"),
+        ("accounts.mnemonic", "-m --mnemonic <PHRASE>", "BIP-39 mnemonic of the dev accounts [default: test test … junk]"),
+        ("accounts.mnemonic", "--mnemonic-random [WORDS=12]", "Generate a mnemonic with this number of words [default: 12]"),
+        ("accounts.mnemonic", "--mnemonic-seed-unsafe <SEED>", "Generate the mnemonic as anvil does with this seed"),
+        ("accounts.mnemonic", "--seed <TEXT>", "Generate the mnemonic as ganache does with this seed"),
+        ("accounts.mnemonic", "-d --deterministic", "Use the mnemonic of `ganache --deterministic`: myth like … collect"),
         ("accounts.derivation_path", "--derivation-path <PATH>", "BIP-32 path of the dev accounts [default: m/44'/60'/0'/0/]"),
         ("chain.unlocked", "-u --unlock <ADDRESS>...", "Allow eth_sendTransaction from these addresses without their keys"),
         ("chain.auto_impersonate", "--auto-impersonate --auto-unlock", "Allow eth_sendTransaction from any address without its key"),
@@ -113,7 +113,7 @@ const GROUPS: &[(&str, Of, &[Row])] = &[
         ("mining.automine", "--mixed-mining", "Mine for each transaction and every `--block-time` seconds"),
         ("mining.order", "--order <ORDER>", "Order of transactions in a block: fees (highest first) or fifo (oldest first) [default: fees]"),
         ("mining.transactions_per_block", "--max-transactions <NUM>", "Maximum number of transactions in a block"),
-        ("mining.instamine", "--instamine <MODE>", "Answer eth_sendTransaction after mining (eager) or before it (strict) [default: eager]"),
+        ("mining.instamine", "--instamine <MODE>", "Respond to eth_sendTransaction after mining (eager) or before it (strict) [default: eager]"),
         ("mining.timestamp_increment_seconds", "--timestamp-increment <SECONDS>", "Seconds between the timestamps of blocks; `clock`: real time [default: clock]"),
         ("mining.price_bump_percent", "--price-bump <PERCENT>", "Minimum price increase of a replacement transaction, in percent [default: 10]"),
         ("mining.slots_in_an_epoch", "--slots-in-an-epoch <BLOCKS>", "Blocks by which `safe` is behind the newest block, and `finalized` behind `safe` [default: 0]"),
@@ -130,13 +130,13 @@ const GROUPS: &[(&str, Of, &[Row])] = &[
         ("server.anonymous", "--anonymous <ROLE>", "Role of clients without a token, except programs on this machine: none, read, send (signed transactions) or cheat [default: cheat]"),
         ("server.allowed_hosts", "--allowed-hosts <NAME>...", "Host names of this server for browsers, besides localhost and IP addresses; `*`: any [default: `*` if `--host` allows other machines]"),
         ("server.rpc_endpoint", "--rpc-endpoint <PATH>", "Path of the RPC endpoint, for example /rpc [default: any path]"),
-        ("server.branches", "--branches", "Answer at prool's paths: /1, /2, … are branches of the chain, made at their first use"),
+        ("server.branches", "--branches", "Serve prool's paths: /1, /2, … are branches of the chain, created on first use"),
         ("server.page=false", "--no-page", "Do not serve the web page"),
-        ("files.artifacts", "--artifacts <DIR>", "Foundry's out/, Hardhat's artifacts/ or Truffle's build/contracts/, for stack traces of failures and names on the web page"),
+        ("files.artifacts", "--artifacts <DIR>", "Compiler output for Solidity stack traces and names: Foundry's out/, Hardhat's artifacts/ or Truffle's build/contracts/"),
         ("server.websockets=false", "--no-ws", "Refuse WebSocket connections"),
-        ("server.ipc", "--ipc --ipcpath [PATH=/tmp/praline.ipc]", "Path of a socket file for local clients; node 2 adds -2 [default without a path: /tmp/praline.ipc]"),
+        ("server.ipc", "--ipc --ipcpath [PATH=/tmp/praline.ipc]", "Path of an IPC socket; node 2 adds -2 [default without a path: /tmp/praline.ipc]"),
         ("server.call_gas_limit", "--call-gas-limit <GAS>", "Gas limit of eth_call and eth_estimateGas [default: 50000000, or a higher block gas limit]"),
-        ("server.errors", "--errors <WHOSE>", "Style of error codes and texts: geth, anvil, ganache or hardhat [default: geth]"),
+        ("server.errors", "--errors <STYLE>", "Style of error codes and texts: geth, anvil, ganache or hardhat [default: geth]"),
         ("server.vm_errors_on_rpc_response", "--vm-errors-on-rpc-response", "Return ganache's error for a failed transaction instead of its hash"),
         ("server.throw_on_transaction_failures", "--throw-on-transaction-failures", "Return Hardhat's error (code 3) for a failed transaction instead of its hash"),
     ]),
@@ -144,7 +144,7 @@ const GROUPS: &[(&str, Of, &[Row])] = &[
         ("-storage.data_dir storage.ephemeral", "--ephemeral", "Keep all data in memory"),
     ]),
     ("State", Of::Nodes, &[
-        ("storage.ephemeral=false storage.data_dir", "--data-dir --db <DIR>", "Folder of the chain, which continues at the next start [default: a temporary folder; `praline node`: .praline beside the config]"),
+        ("storage.ephemeral=false storage.data_dir", "--data-dir --db <DIR>", "Data directory; the chain in it continues at the next start [default: a temporary directory; `praline node`: .praline beside the config]"),
         ("files.import_chain", "--import-chain <FILE>", "Import blocks at the start: RLP, as `geth export` and `praline export` write them"),
         ("files.config_out", "--config-out <FILE>", "Write accounts, keys and addresses to a JSON file, in anvil's form"),
         ("-files.load_state -files.dump_state files.state", "--state <FILE>", "Load the chain from this dump if it exists, and write it at the end"),
@@ -184,13 +184,15 @@ struct Flag {
 impl Flag {
     fn new(heading: &'static str, (keys, written, help): Row) -> Self {
         let mut words = written.split(' ');
-        let short = words.clone().next().filter(|it| it.len() == 2);
+        let short = words.clone().next().filter(|word| word.len() == 2);
         Self {
             keys,
             help,
             heading,
-            short: short.and_then(|it| it.chars().nth(1)),
-            shown: words.find(|it| it.starts_with("--")).unwrap_or_default(),
+            short: short.and_then(|word| word.chars().nth(1)),
+            shown: words
+                .find(|word| word.starts_with("--"))
+                .unwrap_or_default(),
             written,
         }
     }
@@ -201,15 +203,15 @@ impl Flag {
 
     fn aliases(&self) -> impl Iterator<Item = &'static str> {
         let names = self.written.split(' ');
-        let names = names.filter_map(|it| it.strip_prefix("--"));
+        let names = names.filter_map(|word| word.strip_prefix("--"));
         names.skip(1)
     }
 
     /// Returns the keys that get a value.
     fn sets(&self) -> impl Iterator<Item = &'static str> {
-        let keys = self.keys.split(' ').filter(|it| it.contains('.'));
-        let keys = keys.filter(|it| !it.starts_with(['-', '~']));
-        keys.map(|it| it.split('=').next().unwrap_or(it))
+        let keys = self.keys.split(' ').filter(|key| key.contains('.'));
+        let keys = keys.filter(|key| !key.starts_with(['-', '~']));
+        keys.map(|key| key.split('=').next().unwrap_or(key))
     }
 
     fn arg(&self) -> Arg {
@@ -273,7 +275,7 @@ impl Flag {
 
     /// Returns the value of the flag's variable. That of a switch is `true` or `false`.
     fn variable(&self) -> Result<Option<String>, CliError> {
-        // The only variable of anvil, which container files set.
+        // anvil's only variable; Dockerfiles and compose files set it.
         let anvils = || {
             env::var("ANVIL_IP_ADDR")
                 .ok()
@@ -335,7 +337,10 @@ pub(super) fn add(command: Command) -> Command {
     let flags: Vec<Flag> = flags_of(command.get_name()).collect();
     let args = flags.iter().map(|flag| {
         let excludes = |other: &&Flag| {
-            other.name() != flag.name() && flag.sets().any(|key| other.sets().any(|it| it == key))
+            other.name() != flag.name()
+                && flag
+                    .sets()
+                    .any(|key| other.sets().any(|other_key| other_key == key))
         };
         let others = flags.iter().filter(excludes).map(Flag::name);
         flag.arg().conflicts_with_all(others.collect::<Vec<_>>())
@@ -372,7 +377,7 @@ pub(in crate::cli) fn keys() -> impl Iterator<Item = (&'static str, &'static str
     rows.flat_map(|(keys, flag, _)| {
         let keys = keys
             .split([' ', '='])
-            .filter(|it| it.contains('.') || it.starts_with("acc"));
+            .filter(|word| word.contains('.') || word.starts_with("acc"));
         keys.map(move |key| (*flag, key.trim_start_matches(['-', '~'])))
     })
 }

@@ -10,7 +10,7 @@ use std::{
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Cluster")]
 pub(in crate::cli) struct ConfigFlag {
-    /// The config [default: chain-config/cluster.toml, or the same as built in]
+    /// Config file [default: chain-config/cluster.toml, or its built-in copy]
     #[arg(
         short = 'c',
         long = "config",
@@ -23,7 +23,7 @@ pub(in crate::cli) struct ConfigFlag {
 
 #[derive(Debug, Args)]
 pub(in crate::cli) struct BrowserFlags {
-    /// The config [default: three tabs, as in chain-config/browser.toml]
+    /// Config file [default: three tabs, as in chain-config/browser.toml]
     #[arg(
         short = 'c',
         long = "config",
@@ -73,7 +73,7 @@ pub(in crate::cli) struct KeysFlags {
 pub(in crate::cli) struct StatusFlags {
     #[command(flatten)]
     pub(in crate::cli) config: ConfigFlag,
-    /// URL of a node, in place of the config's members, for example http://127.0.0.1:9545
+    /// URL of a node, instead of the config's members, for example http://127.0.0.1:9545
     #[arg(
         short,
         long = "url",
@@ -162,9 +162,9 @@ pub(in crate::cli) struct ForkExportFlags {
 
 #[derive(Debug, Subcommand)]
 pub(in crate::cli) enum InstancesAction {
-    /// Show the detached instances that run
+    /// List the running detached instances
     List,
-    /// Stop one, as SIGTERM does, and wait until it has ended
+    /// Stop an instance, as SIGTERM does, and wait until it has ended
     Stop(StopFlags),
 }
 
@@ -187,7 +187,7 @@ pub(in crate::cli) struct SimFlags {
     /// Number of seeds, one after the other
     #[arg(short = 'n', long, value_name = "NUM")]
     pub(in crate::cli) count: Option<String>,
-    /// Steps to carry out, for example 1,4-7 [default: all]
+    /// Steps to execute, for example 1,4-7 [default: all]
     #[arg(long, value_name = "LIST")]
     pub(in crate::cli) only: Option<String>,
     /// Print all events

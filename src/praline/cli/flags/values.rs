@@ -34,7 +34,7 @@ pub(super) fn given(flag: &str, text: &str) -> Result<Given, String> {
     Ok(Given::Text(text))
 }
 
-/// Draws a phrase with this number of words.
+/// Generates a mnemonic with this number of words.
 pub(in crate::cli) fn random_phrase(words: &str) -> Result<String, String> {
     let refuse = || format!("a phrase has 12, 15, 18, 21 or 24 words, not {words}");
     let count: usize = words.parse().map_err(|_| refuse())?;
@@ -68,7 +68,7 @@ fn accounts(text: &str) -> Result<Value, String> {
     accounts.collect::<Result<Vec<_>, _>>().map(Value::Array)
 }
 
-/// Reads seconds with decimals. 0 means mining at once, as in ganache.
+/// Reads seconds with decimals. 0 means automine, as in ganache.
 fn milliseconds(text: &str) -> Result<String, String> {
     let refuse = || format!("`{text}` is not a number of seconds from 0 to 86400");
     let (whole, decimals) = text.split_once('.').unwrap_or((text, "0"));

@@ -3,9 +3,9 @@
 use super::*;
 
 #[test]
-fn folders_without_a_lock_are_removed() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = |name: &str| folder.path().join(name);
+fn records_without_a_lock_are_removed() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = |name: &str| dir.path().join(name);
     let held = Instance::hold(&path("alive.json"), vec!["http://127.0.0.1:1".to_owned()]).unwrap();
     let crashed = Instance::hold(&path("crashed.json"), Vec::new()).unwrap();
     // As in a crash, the lock is released and the file stays.
@@ -13,7 +13,7 @@ fn folders_without_a_lock_are_removed() {
     fs::write(path("crashed.log"), "said").unwrap();
     fs::write(path("broken.json"), "{").unwrap();
     fs::write(path("other.txt"), "").unwrap();
-    let found = running(folder.path()).unwrap();
+    let found = running(dir.path()).unwrap();
     assert_eq!(found.len(), 1);
     assert_eq!(found[0].0, "alive");
     assert_eq!(found[0].1.pid, std::process::id());
@@ -22,24 +22,24 @@ fn folders_without_a_lock_are_removed() {
     assert!(!path("broken.json").exists() && path("other.txt").exists());
     drop(held);
     assert!(!path("alive.json").exists());
-    assert!(running(folder.path()).unwrap().is_empty());
+    assert!(running(dir.path()).unwrap().is_empty());
 }
 
 #[test]
 fn an_unknown_name_is_refused_and_names_are_free() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let printer = Printer::with_outputs(
         Format::Quiet,
         crate::telemetry::Style::default(),
         io::sink(),
         io::sink(),
     );
-    let error = stop(folder.path(), "no_such", &printer).unwrap_err();
+    let error = stop(dir.path(), "no_such", &printer).unwrap_err();
     assert_eq!(
         error.to_string(),
         "no instance named `no_such` is running; `praline instances list` shows those that are"
     );
-    let name = free_name(folder.path()).unwrap();
+    let name = free_name(dir.path()).unwrap();
     assert_eq!(name.split('_').count(), 2, "{name}");
 }
 

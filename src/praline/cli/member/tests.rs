@@ -39,7 +39,7 @@ fn identity_of(config: &ClusterConfig) -> Identity {
     }
 }
 
-/// The members of [`BASE`] and a third one, the first of them gone.
+/// The members of [`BASE`] and a third one, without the first.
 fn members() -> Vec<Member> {
     [
         (
@@ -83,7 +83,11 @@ fn the_config_for_a_new_machine_is_whole_and_of_the_same_cluster() {
     assert_eq!(joined.cluster_id(), initial.cluster_id());
     assert_eq!(joined.chain, initial.chain);
     assert_eq!(
-        joined.members.iter().map(|it| it.id).collect::<Vec<_>>(),
+        joined
+            .members
+            .iter()
+            .map(|member| member.id)
+            .collect::<Vec<_>>(),
         [2, 16]
     );
     let own = joined.member_named("c").unwrap();
@@ -113,13 +117,13 @@ fn added_members_need_the_digest_of_the_initial_members_and_an_id_of_their_own()
     );
 }
 
-/// The node answers with the members before the change, until it has applied it.
+/// The node returns the old members until it has applied the change.
 #[tokio::test]
 async fn a_new_member_is_waited_for_at_a_node_that_is_behind() {
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
-    let answers = tokio::spawn(async move {
+    let server = tokio::spawn(async move {
         for count in [1, 1, 2] {
             let (mut stream, _) = listener.accept().await.unwrap();
             let mut request = Vec::new();
@@ -127,23 +131,23 @@ async fn a_new_member_is_waited_for_at_a_node_that_is_behind() {
                 stream.read_buf(&mut request).await.unwrap();
             }
             let all = members();
-            let listed = all.iter().take(count).map(|it| {
+            let listed = all.iter().take(count).map(|member| {
                 json!({
-                    "id": it.id, "name": it.name, "publicKey": it.public_key, "role": null,
-                    "reachable": true, "peerAddress": it.peer_address, "rpcAddress": it.rpc_address,
+                    "id": member.id, "name": member.name, "publicKey": member.public_key, "role": null,
+                    "reachable": true, "peerAddress": member.peer_address, "rpcAddress": member.rpc_address,
                 })
             });
             let listed: Vec<Value> = listed.collect();
             let body = json!({"jsonrpc": "2.0", "id": 0, "result": listed}).to_string();
-            let answer = format!(
+            let response = format!(
                 "HTTP/1.1 200 OK\r\ncontent-length: {}\r\n\r\n{body}",
                 body.len()
             );
-            stream.write_all(answer.as_bytes()).await.unwrap();
+            stream.write_all(response.as_bytes()).await.unwrap();
         }
     });
     let others = Vec::new();
     let members = Cluster { url, others }.members_with("c").await.unwrap();
     assert_eq!(members.len(), 2);
-    answers.await.unwrap();
+    server.await.unwrap();
 }

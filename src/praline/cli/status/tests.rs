@@ -5,7 +5,13 @@ use super::*;
 fn a_cluster_is_waited_for_while_its_nodes_come() {
     let start = Instant::now();
     let after = |seconds| start + Duration::from_secs(seconds);
-    let up = |count: u64| Progress((0..count).map(|it| (it.to_string(), None, 0)).collect());
+    let up = |count: u64| {
+        Progress(
+            (0..count)
+                .map(|index| (index.to_string(), None, 0))
+                .collect(),
+        )
+    };
     let mut wait = StartWait::new(start);
     assert!(!wait.is_over(up(0), after(1)));
     assert!(!wait.is_over(up(1), after(2)));

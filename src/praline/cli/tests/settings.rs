@@ -27,7 +27,9 @@ fn every_flag_sets_a_key_that_the_shipped_config_explains() {
     let shown = shown();
     let mut count = 0;
     for (flag, key) in flags::keys() {
-        let is_table = shown.iter().any(|it| it.split('.').next() == Some(key));
+        let is_table = shown
+            .iter()
+            .any(|shown| shown.split('.').next() == Some(key));
         assert!(shown.contains(key) || is_table, "{flag}: `{key}`");
         count += 1;
     }
@@ -49,14 +51,14 @@ fn flags_of_dumps_beat_the_config() {
         (path("both.json"), path("both.json"))
     );
     assert!(!of_file.must_exist, "a first start has no dump yet");
-    assert_eq!(of_file.interval.map(|it| it.as_secs()), Some(7));
+    assert_eq!(of_file.interval.map(|interval| interval.as_secs()), Some(7));
     let loaded = dumps(&["--load-state", "l.json", "-s", "3"], both);
     assert_eq!(
         (loaded.load, loaded.dump),
         (path("l.json"), path("both.json"))
     );
     assert!(loaded.must_exist);
-    assert_eq!(loaded.interval.map(|it| it.as_secs()), Some(3));
+    assert_eq!(loaded.interval.map(|interval| interval.as_secs()), Some(3));
     let one = "load_state = \"one.json\"";
     let of_file = dumps(&[], one);
     assert_eq!((of_file.load, of_file.dump), (path("one.json"), None));
@@ -85,21 +87,21 @@ fn flags_of_display_and_storage_beat_the_config() {
     );
 }
 
-/// Returns all of a config that a fork goes by: its choices, and the rules that it does not take from its network.
+/// Returns the settings that apply to a fork: its options, and the parts of the chain spec that are not from upstream.
 fn applied_by_forks(config: &ClusterConfig) -> String {
     let mut choices = config.fork.options.choices.clone();
     choices.unapplied = None;
     let (spec, mut dev) = (&config.chain, config.chain.dev.clone());
     (dev.clock_from_genesis, dev.create2_deployer) = (false, true);
     let pool = (spec.order, spec.min_gas_price, spec.auto_impersonate);
-    let rules = (spec.mining, pool, &spec.limits, dev, spec.genesis.coinbase);
-    format!("{choices:?} {rules:?}")
+    let local = (spec.mining, pool, &spec.limits, dev, spec.genesis.coinbase);
+    format!("{choices:?} {local:?}")
 }
 
 #[test]
 fn a_fork_applies_each_flag_of_the_chain_or_says_that_it_does_not() {
-    let folder = tempfile::tempdir().unwrap();
-    let genesis = folder.path().join("genesis.json");
+    let dir = tempfile::tempdir().unwrap();
+    let genesis = dir.path().join("genesis.json");
     let text =
         r#"{"config":{"chainId":31337},"gasLimit":"0x1c9c380","difficulty":"0x1","alloc":{}}"#;
     std::fs::write(&genesis, text).unwrap();
@@ -110,7 +112,7 @@ fn a_fork_applies_each_flag_of_the_chain_or_says_that_it_does_not() {
     let rows: BTreeSet<&str> = rows.map(|(row, _)| row).collect();
     assert!(rows.len() > 30, "{rows:?}");
     for row in rows {
-        let flag = row.split(' ').find(|it| it.starts_with("--")).unwrap();
+        let flag = row.split(' ').find(|word| word.starts_with("--")).unwrap();
         let value = row
             .split_once('<')
             .map(|(_, name)| match name.trim_end_matches(['>', '.']) {
@@ -131,7 +133,7 @@ fn a_fork_applies_each_flag_of_the_chain_or_says_that_it_does_not() {
         let config = config_of(&words).unwrap();
         let unapplied = config.fork.options.choices.unapplied.as_ref();
         match unapplied {
-            Some(sentence) => assert!(sentence.contains(flag), "{flag}: {sentence}"),
+            Some(message) => assert!(message.contains(flag), "{flag}: {message}"),
             None => assert_ne!(
                 applied_by_forks(&config),
                 applied_by_forks(&plain),

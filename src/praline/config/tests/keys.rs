@@ -1,4 +1,4 @@
-//! The keys of a config: each explained, each checked, paths where the file is.
+//! Tests that each config key is documented and validated, and that paths are relative to the file.
 
 use super::*;
 use crate::config::ColorChoice;

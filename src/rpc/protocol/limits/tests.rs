@@ -78,7 +78,7 @@ fn each_key_sets_its_own_limit_and_no_other() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_refusal_names_its_key_with_a_code_that_clients_do_not_retry() {
     let (zero, topic) = (Address::ZERO, format!("{:#066x}", 1));
-    let three = |one: Value| json!([one, one, one]);
+    let three = |item: Value| json!([item, item, item]);
     let addresses = json!([zero, Address::repeat_byte(1), Address::repeat_byte(2)]);
     let topics = json!([[topic, format!("{:#066x}", 2), format!("{:#066x}", 3)]]);
     let calls = three(json!({"to": zero}));
@@ -113,13 +113,13 @@ async fn a_refusal_names_its_key_with_a_code_that_clients_do_not_retry() {
         let limits = limits_of(json!({key: 2}));
         let servers = Servers::with(limits, crate::Allowed::Any).await;
         let call = json!({"id": 1, "method": method, "params": params}).to_string();
-        let answer: Value = serde_json::from_str(&servers.post(1, &call).await).unwrap();
+        let response: Value = serde_json::from_str(&servers.post(1, &call).await).unwrap();
         let (code, message) = (
-            &answer["error"]["code"],
-            answer["error"]["message"].to_string(),
+            &response["error"]["code"],
+            response["error"]["message"].to_string(),
         );
-        assert!(message.contains(&format!("`server.{key}`")), "{answer}");
-        assert!(code == -32602 || code == -32000, "{answer}");
+        assert!(message.contains(&format!("`server.{key}`")), "{response}");
+        assert!(code == -32602 || code == -32000, "{response}");
     }
 }
 
@@ -129,7 +129,8 @@ async fn ordinary_work_meets_no_limit() {
     // The contract logs once, in its constructor.
     let creation = json!([{"from": servers.account(0), "data": "0x5f5fa0"}]);
     let receipt = servers.call(1, "eth_sendTransactionSync", creation).await;
-    let others = (0..10_000_u64).map(|it| json!(Address::left_padding_from(&it.to_be_bytes())));
+    let others =
+        (0..10_000_u64).map(|index| json!(Address::left_padding_from(&index.to_be_bytes())));
     let mut addresses: Vec<Value> = others.collect();
     for found in [0, 1] {
         let filter = json!([{"fromBlock": "earliest", "address": addresses}]);
