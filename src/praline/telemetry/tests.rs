@@ -242,13 +242,30 @@ fn requests_and_blocks_are_printed_as_in_anvil() {
 }
 
 #[test]
-fn a_member_without_subscribers_continues() {
-    let printer = Printer::with_outputs(Format::Text, Style::default(), Closed, Closed);
-    for _ in 0..100_000 {
-        printer.text("x");
-    }
-    printer.error("y");
-    printer.flush(Duration::from_secs(5));
+fn a_closed_output_does_not_stop_the_other_one() {
+    let print = |printer: Printer| {
+        for _ in 0..3 {
+            printer.text("x");
+            printer.error("y");
+            printer.flush(Duration::from_secs(5));
+        }
+        assert_eq!(printer.dropped_lines(), 0);
+    };
+    let (style, stdout, stderr) = (Style::default(), Memory::default(), Memory::default());
+    print(Printer::with_outputs(
+        Format::Text,
+        style,
+        Closed,
+        stderr.clone(),
+    ));
+    assert_eq!(stderr.text(), "Error: y\n".repeat(3));
+    print(Printer::with_outputs(
+        Format::Text,
+        style,
+        stdout.clone(),
+        Closed,
+    ));
+    assert_eq!(stdout.text(), "x\n".repeat(3));
 }
 
 #[test]
