@@ -77,7 +77,7 @@ pub use spec::hardfork_config::{ForkConfig, ForkConfigs};
 pub struct Chain {
     spec: Arc<spec::ChainSpec>,
     genesis_hash: B256,
-    /// The block of a live network from which the chain forks.
+    /// The block of an upstream network from which the chain forks.
     fork: Option<Arc<Fork>>,
     head: Arc<Head>,
     /// The hashes of the newest 256 blocks, for BLOCKHASH.
@@ -108,8 +108,8 @@ pub struct Head {
     pub ancestors: block::RecentAncestors,
     /// Unix milliseconds at the leader when it proposed the block; 0 if unknown, as after a rollback or a load.
     pub built_at_ms: u64,
-    /// The time to which `evm_increaseTime` has moved the clock since this block. Unlike the clock, it tells an increase
-    /// from time that has passed, so a fixed interval and a dump can keep it.
+    /// The time to which `evm_increaseTime` has moved the clock since this block. Unlike the clock, it distinguishes an
+    /// increase from elapsed time, so a fixed interval and a dump can keep it.
     pub increased_to: Option<u64>,
 }
 
@@ -158,7 +158,7 @@ impl Chain {
         (chain, changes)
     }
 
-    /// Returns the rules of the chain.
+    /// Returns the chain spec.
     pub fn spec(&self) -> &Arc<spec::ChainSpec> {
         &self.spec
     }

@@ -111,7 +111,7 @@ impl Limit {
         )))
     }
 
-    /// Returns the refusal of work that has reached the limit, so that its whole need is unknown.
+    /// Returns the error for work that was stopped at the limit, so that its total need is unknown.
     pub fn reached(self, what: &str) -> Exceeded {
         Exceeded(format!("too many {what}: the limit is {self}"))
     }

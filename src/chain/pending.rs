@@ -165,7 +165,7 @@ impl PendingBlock {
 }
 
 impl End {
-    /// Returns the end behind the transactions of `built`.
+    /// Returns the conditions for appending a transaction to `built`.
     fn after(self, built: &BuiltBlock) -> Self {
         let header = &built.block.header;
         let base_fee = header.base_fee_per_gas.unwrap_or_default();
@@ -173,7 +173,7 @@ impl End {
             .block
             .transactions
             .iter()
-            .filter_map(|it| it.effective_tip(base_fee));
+            .filter_map(|transaction| transaction.effective_tip(base_fee));
         Self {
             gas_left: self.gas_left.saturating_sub(header.gas_used),
             lowest_tip: tips.fold(self.lowest_tip, u128::min),
@@ -181,7 +181,7 @@ impl End {
         }
     }
 
-    /// Returns whether the next block of `chain` meets these transactions last, and has no room for any of them.
+    /// Returns whether these transactions come last in the order of the next block of `chain`, and none of them fits.
     fn is_full_for(self, added: &[Arc<SignedTransaction>], chain: &Chain, timestamp: u64) -> bool {
         let header = chain.next_header(timestamp);
         let base_fee = header.base_fee_per_gas.unwrap_or_default();

@@ -195,10 +195,10 @@ pub enum Rejection {
     /// A cheat has an invalid value. The text has the details.
     #[error("{0}")]
     InvalidValue(String),
-    /// The chain is a fork, and lacks these values of the live network. With them the write can be done.
+    /// The chain is a fork, and lacks these values of the upstream network. With them the write can be done.
     #[error("this chain lacks {} of the live network from which it forks", facts::list(.0))]
     MissingFacts(Vec<FactKey>),
-    /// The live network from which the chain forks did not answer.
+    /// The upstream network from which the chain forks did not respond.
     #[error("{}{reason}", facts::unread(.keys))]
     Upstream {
         /// The reason, with the network's host and a remedy.
@@ -231,7 +231,8 @@ impl From<StateError> for Rejection {
     }
 }
 
-/// Returns the advice for a number that is no time. It may be a number of blocks for `evm_mine`, or of seconds.
+/// Returns a hint for a number that is too small for a timestamp. It may be meant as a number of blocks for `evm_mine`,
+/// or of seconds.
 fn count_advice(got: u64, previous: u64) -> &'static str {
     const YEAR_SECONDS: u64 = 31_536_000;
     if got < YEAR_SECONDS && previous > YEAR_SECONDS {

@@ -1,4 +1,4 @@
-//! Helpers for tests of chains: rules, accounts, entries, and a chain with its archive.
+//! Helpers for tests of chains: chain specs, accounts, entries, and a chain with its archive.
 #![allow(clippy::unwrap_used)]
 #![cfg_attr(not(test), allow(dead_code))] // the fuzz targets need some of it
 
@@ -25,7 +25,7 @@ use std::sync::Arc;
 /// The time at which tests take place, Unix milliseconds.
 pub const NOW_MS: u64 = 1_700_000_000_000;
 
-/// Returns the rules of a chain with three rich accounts.
+/// Returns the spec of a chain with three rich accounts.
 pub fn spec(hardfork: Hardfork) -> Arc<ChainSpec> {
     let accounts: Vec<_> = (1..=3_u8)
         .map(|number| DevAccount::from_key(B256::repeat_byte(number)).unwrap())

@@ -26,7 +26,7 @@ pub enum ViewError {
     /// The block with this hash is not in the chain (EIP-1898).
     #[error("hash is not currently canonical")]
     NotCanonical,
-    /// The client has left, or the time is over (geth's words).
+    /// The client has disconnected, or the request timed out (geth's words).
     #[error("execution aborted")]
     Cancelled,
     /// The store failed.
@@ -103,7 +103,7 @@ impl View {
 
     /// Returns the block with this tag or hash. The `pending` block is built from the pool.
     pub fn block(&self, id: BlockId) -> Result<Option<Arc<BlockRecord>>, ViewError> {
-        // So loops over many blocks end.
+        // This check makes loops over many blocks cancellable.
         if self.cancel.is_cancelled() {
             return Err(ViewError::Cancelled);
         }
@@ -171,8 +171,16 @@ impl View {
 
     /// Returns the block of a mined transaction, and the transaction's index in it.
     pub fn transaction(&self, hash: B256) -> Result<Option<(Arc<BlockRecord>, usize)>, ViewError> {
-        let network = self.chain().fork().and_then(|it| it.base.network.as_ref());
-        let alias = network.and_then(|it| it.aliases.iter().find(|(live, _)| *live == hash));
+        let network = self
+            .chain()
+            .fork()
+            .and_then(|fork| fork.base.network.as_ref());
+        let alias = network.and_then(|network| {
+            network
+                .aliases
+                .iter()
+                .find(|(upstream, _)| *upstream == hash)
+        });
         let hash = alias.map_or(hash, |(_, own)| *own);
         let Some((number, index)) = self.archive.transaction(hash)? else {
             return Ok(None);

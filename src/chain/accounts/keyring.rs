@@ -307,7 +307,11 @@ impl Chain {
             return false;
         };
         change(&mut entry);
-        let configured = self.spec.accounts.iter().any(|one| one.address == address);
+        let configured = self
+            .spec
+            .accounts
+            .iter()
+            .any(|account| account.address == address);
         let changed = &mut self.settings.keyring.changed;
         if entry.is_removed() && !configured {
             changed.remove(&address);

@@ -36,7 +36,7 @@ pub const DEFAULT_PATH: &str = "m/44'/60'/0'/0/";
 /// The largest number of accounts from one mnemonic. Each takes some 100 µs at the start of every node.
 pub const MAX_ACCOUNTS: usize = 100_000;
 /// The largest number of characters in an error that repeats a client's input.
-const MAX_SENTENCE: usize = 500;
+const MAX_MESSAGE_CHARS: usize = 500;
 
 /// A key, mnemonic or message that cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -163,8 +163,8 @@ impl DevAccount {
     pub fn sign_typed_data(&self, data: &TypedData) -> Result<Signature, AccountError> {
         let hash = data.eip712_signing_hash().map_err(|error| {
             // The message repeats the whole invalid value.
-            let sentence = error.to_string();
-            AccountError::TypedData(sentence.chars().take(MAX_SENTENCE).collect())
+            let message = error.to_string();
+            AccountError::TypedData(message.chars().take(MAX_MESSAGE_CHARS).collect())
         })?;
         self.sign_hash(hash)
     }

@@ -164,13 +164,17 @@ impl Auditor<'_> {
         let count = block.receipts.len();
         let by = "is the number of its transactions";
         self.same("receipts", &count, &block.transactions.len(), by)?;
-        let receipts: Vec<_> = block.receipts.iter().map(|it| &it.receipt).collect();
+        let receipts: Vec<_> = block
+            .receipts
+            .iter()
+            .map(|record| &record.receipt)
+            .collect();
         let root = crate::l2::receipts_root(&block.transactions, &block.receipts);
         let by = "is what its receipts give";
         self.same("receiptsRoot", &header.receipts_root, &root, by)?;
         let bloom = receipts
             .iter()
-            .fold(Bloom::ZERO, |sum, it| sum | it.bloom());
+            .fold(Bloom::ZERO, |sum, receipt| sum | receipt.bloom());
         self.same("logsBloom", &header.logs_bloom, &bloom, by)?;
         let (mut gas, mut logs) = (0, 0);
         for record in &block.receipts {
@@ -200,7 +204,7 @@ impl Auditor<'_> {
         let block = self.block;
         let found = archive
             .block_by_hash(block.hash)?
-            .map(|it| it.header.number);
+            .map(|block| block.header.number);
         let number = Some(block.header.number);
         let by = "is the position of the block";
         self.same("index of block hashes", &found, &number, by)?;
@@ -219,7 +223,7 @@ impl Auditor<'_> {
 }
 
 /// Checks one block of an archive except its state root: hash, link to its parent, roots of body and receipts,
-/// signatures, indexes. Statements of a dump about its blocks cannot be checked.
+/// signatures, indexes. Values that were taken from a dump cannot be checked.
 pub fn audit_block(
     archive: &Archive,
     chain: &Chain,
@@ -233,7 +237,7 @@ pub fn audit_block(
     if let Some(fork) = chain.fork()
         && fork.base.header.number == number
     {
-        // Its body is the live network's.
+        // Its body is the upstream network's.
         let by = "is the block from which the chain forks";
         auditor.same("hash", &block.hash, &fork.base.hash, by)?;
         return Ok(block);

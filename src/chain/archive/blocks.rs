@@ -152,7 +152,9 @@ impl Archive {
             return Ok(Some(block.state_version()));
         }
         let Some(bytes) = self.store.get(Table::Blocks, &number.to_be_bytes())? else {
-            return Ok(self.stored_in_range(number)?.map(|it| it.state_version()));
+            return Ok(self
+                .stored_in_range(number)?
+                .map(|block| block.state_version()));
         };
         BlockRecord::decode_state_version(&bytes)
             .map(Some)
@@ -174,7 +176,7 @@ impl Archive {
     pub fn log_index(&self, mut number: u64) -> Result<Option<u64>, StoreError> {
         if self
             .block_by_number(number)?
-            .is_some_and(|it| it.range.is_some())
+            .is_some_and(|block| block.range.is_some())
         {
             number = self.nearest(number, Order::Ascending)?.unwrap_or(number);
         }
@@ -210,14 +212,16 @@ impl Archive {
         }
     }
 
-    /// Looks up a hash in the index of transactions. An alias is stored as the transaction's own hash, whose length no
-    /// list of places has.
+    /// Looks up a hash in the index of transactions. An alias is stored as the transaction's own hash. Its length
+    /// distinguishes it from a list of places.
     fn transaction_entry(&self, hash: B256) -> Result<IndexEntry, StoreError> {
         let (places, alias) = {
             let inner = self.read();
             let frozen = inner.frozen.iter().flat_map(|layer| layer.places(&hash));
             let places: Vec<_> = inner.active.places(&hash).chain(frozen).collect();
-            let alias = inner.layers().find_map(|it| it.aliases.get(&hash).copied());
+            let alias = inner
+                .layers()
+                .find_map(|layer| layer.aliases.get(&hash).copied());
             (places, alias)
         };
         if let found @ IndexEntry::Place(..) = self.first_valid(hash, places)? {
@@ -238,7 +242,9 @@ impl Archive {
     fn first_valid(&self, hash: B256, places: Vec<(u64, usize)>) -> Result<IndexEntry, StoreError> {
         for (number, index) in places {
             let block = self.block_by_number(number)?;
-            let found = block.as_ref().and_then(|it| it.transactions.get(index));
+            let found = block
+                .as_ref()
+                .and_then(|block| block.transactions.get(index));
             if found.is_some_and(|found| *found.hash() == hash) {
                 return Ok(IndexEntry::Place(number, index));
             }
@@ -270,7 +276,10 @@ impl Archive {
         // After a revert, the stored index may still name a removed block.
         let block = self.block_by_number(number)?;
         let transaction = block.and_then(|block| block.transactions.get(index).cloned());
-        Ok(transaction.filter(|one| one.sidecar_hashes().contains(&versioned_hash)))
+        Ok(
+            transaction
+                .filter(|transaction| transaction.sidecar_hashes().contains(&versioned_hash)),
+        )
     }
 
     /// Returns the numbers, ascending, of the blocks from `from` to `to` whose bloom `accepts` matches. Blocks without

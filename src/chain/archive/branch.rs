@@ -1,7 +1,7 @@
 //! Branches of an archive: copies in constant time, which live in memory.
 //!
-//! A branch reads a snapshot of the store, under copies of the layers, and never flushes. So nothing that happens to
-//! the original reaches it, and it needs no mechanism that the original lacks.
+//! A branch reads a snapshot of the store, under copies of the layers, and never flushes. So later changes of the
+//! original do not affect it, and both share all code.
 
 use super::{
     Archive, Inner,
@@ -26,7 +26,7 @@ impl Archive {
         };
         inner.installed = 0;
         if inner.frozen.is_none() {
-            // Appends to a layer of its own copy nothing.
+            // With a new active layer, appends need not copy the shared ones.
             inner.frozen = Some(Arc::<Layer>::new(mem::take(&mut inner.active)));
         }
         Ok(Self {
@@ -44,7 +44,7 @@ impl Archive {
     }
 }
 
-/// A snapshot as a store.
+/// A read-only store over a snapshot.
 #[derive(Debug)]
 struct ReadOnly(Arc<dyn StoreSnapshot>);
 

@@ -33,7 +33,7 @@ pub(super) fn entries(
     for entry in source.entries_of(&[Table::Facts])? {
         let facts = postcard::from_bytes::<Facts>(&entry?.2);
         let facts = facts.map_err(|error| corrupt(Table::Facts, error.to_string()))?;
-        of_facts.extend(facts.codes.into_iter().map(|it| (keccak256(&it), it)));
+        of_facts.extend(facts.codes.into_iter().map(|code| (keccak256(&code), code)));
     }
     of_facts.retain(|hash, _| codes.remove(hash));
     let of_facts = of_facts.into_iter();
@@ -54,7 +54,8 @@ pub(super) fn entries(
 }
 
 impl ArchiveSnapshot {
-    /// Returns the chunks of the canonical snapshot, which is equal on every node with the same chain. `checkpoint` replaces the stored one, which contains values of this node.
+    /// Returns the chunks of the canonical snapshot, which is equal on every node with the same chain. `checkpoint`
+    /// replaces the stored one, which contains values of this node.
     pub fn canonical_chunks(
         &self,
         checkpoint: Vec<u8>,
@@ -80,7 +81,7 @@ impl Archive {
             }
             Ok(entry) => indexed(entry, &mut places),
         });
-        // The index names the oldest carrier of a blob.
+        // The index has the oldest transaction that carries a blob.
         let mut blobs = BTreeSet::new();
         let mut indexed = indexed.filter(|entry| match entry {
             Ok((Table::Blobs, hash, _)) => blobs.insert(hash.clone()),

@@ -126,7 +126,7 @@ pub(super) fn put_block(block: &BlockRecord, batch: &mut Batch) {
     }
 }
 
-/// Returns the stored places of a transaction that a revert leaves.
+/// Returns the stored places of a transaction that remain after a revert.
 fn places_left(
     hash: &B256,
     revert: Option<RevertPoint>,
@@ -148,14 +148,17 @@ pub(super) fn put_blobs(block: &BlockRecord, batch: &mut Batch) {
     }
 }
 
-/// Lets the index of blobs name their oldest carrier, which is the last one that a revert removes.
+/// Indexes each blob under the oldest transaction that carries it, which a revert removes last.
 fn keep_older_blobs(
     block: &BlockRecord,
     revert: Option<RevertPoint>,
     store: &dyn Store,
     batch: &mut Batch,
 ) -> Result<(), StoreError> {
-    let blobs = block.transactions.iter().flat_map(|it| it.sidecar_hashes());
+    let blobs = block
+        .transactions
+        .iter()
+        .flat_map(|transaction| transaction.sidecar_hashes());
     for hash in blobs {
         let Some(place) = store.get(Table::Blobs, &hash[..])? else {
             continue;
@@ -179,7 +182,8 @@ fn remove_blocks(
     batch.remove_above(Table::Blocks, &last, |_, value| {
         let block = decode_block(value)?;
         let transactions = block.transactions.iter();
-        let hashes = transactions.map(|it| (Table::Transactions, it.envelope.tx_hash().to_vec()));
+        let hashes = transactions
+            .map(|transaction| (Table::Transactions, transaction.envelope.tx_hash().to_vec()));
         let number = (Table::BlockNumbers, block.hash.to_vec());
         Ok(hashes.chain([number]).collect())
     });
@@ -190,7 +194,7 @@ fn remove_blocks(
     let mut removed = Vec::new();
     store.each(Table::Blocks, above(&last), |_, value| {
         let transactions = decode_block(value)?.transactions;
-        removed.extend(transactions.iter().map(|it| *it.hash()));
+        removed.extend(transactions.iter().map(|transaction| *transaction.hash()));
         Ok(())
     })?;
     for hash in removed {

@@ -112,7 +112,7 @@ impl Archive {
             {
                 (state, from) = (kept.clone().with_codes_of(head).informed_by(head), *known);
             }
-            // A reader whose head is reverted must not leave its result to others.
+            // A state that was rebuilt from a reverted head must not be cached.
             (!inner.is_reverted(head_version)).then(|| self.epoch.load(Ordering::Acquire))
         };
         if version > from {
@@ -130,8 +130,8 @@ impl Archive {
         Ok(state)
     }
 
-    /// Corrects the history of folders of format 2. At the first write of a slot whose fact is beside the trie, it has
-    /// that fact as the previous value, although the trie had none.
+    /// Corrects the history of directories of format 2. At the first write of a slot whose fact is beside the trie, it
+    /// has that fact as the previous value, although the trie had none.
     pub(super) fn correct_recorded_facts(
         &self,
         diff: &mut StateDiff,
@@ -328,8 +328,8 @@ impl Archive {
         }
     }
 
-    /// Returns whether a slot had the live network's value at version `after`, although its account was removed later.
-    /// A slot that was not read by then has no history.
+    /// Returns whether a slot had the upstream network's value at version `after`, although its account was removed
+    /// later. A slot that was not read by then has no history.
     fn had_network_slot(
         &self,
         key: (Address, U256),

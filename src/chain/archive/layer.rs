@@ -143,15 +143,15 @@ impl Layer {
                 self.repeated.entry(hash).or_default().push(older);
             }
             for hash in transaction.sidecar_hashes() {
-                // The oldest carrier is the last one that a revert removes.
+                // Index the oldest transaction with the blob, which a revert removes last.
                 self.blobs.entry(*hash).or_insert((number, index));
             }
         }
         self.blocks.insert(number, Arc::clone(block));
     }
 
-    /// Removes everything above the point, here and in the layers below. `state` is the chain's after the revert: it may
-    /// keep the code of a removed contract, and then a new contract with this code does not bring it again.
+    /// Removes everything above the point, here and in the layers below. `state` is the chain's after the revert: it
+    /// may keep the code of a removed contract, and then a new contract with this code does not bring it again.
     pub(super) fn revert(&mut self, point: RevertPoint, state: &State) {
         take_above(&mut self.log_indexes, point.block_number);
         let mut freed = 0;
@@ -166,7 +166,11 @@ impl Layer {
                     None => self.transactions.remove(hash),
                 };
                 for hash in transaction.sidecar_hashes() {
-                    if self.blobs.get(hash).is_some_and(|it| it.0 == number) {
+                    if self
+                        .blobs
+                        .get(hash)
+                        .is_some_and(|location| location.0 == number)
+                    {
                         self.blobs.remove(hash);
                     }
                 }
@@ -240,7 +244,8 @@ fn previous_bytes(changed: &Changed) -> usize {
     (changed.accounts.len() + changed.slots.len()) * VERSION_BYTES
 }
 
-/// Returns room for one version. Most keys change once in a layer, and a first `push` would allocate four.
+/// Returns a list with capacity for one version. Most keys change once in a layer, and a first `push` would allocate
+/// four.
 fn one_version<T>() -> Versions<T> {
     Vec::with_capacity(1)
 }

@@ -217,7 +217,7 @@ impl Archive {
         Ok(removed)
     }
 
-    /// Returns the block after the last one, which all readers of the chain share as they share the others.
+    /// Returns the cache of the pending block, which all readers of the chain share.
     pub fn pending_block(&self) -> &PendingBlock {
         &self.pending_block
     }
@@ -227,7 +227,7 @@ impl Archive {
         self.read().pending_bytes()
     }
 
-    /// Flushes if it is worth it. A checkpoint with many requests is written only with as much other data, or after
+    /// Flushes if enough data is pending. A large checkpoint is written only with at least as much other data, or after
     /// [`MAX_FLUSH_DELAY`]. `waited`: the time since the last flush. Returns whether it flushed.
     pub fn flush_if_due(&self, waited: Duration) -> Result<bool, StoreError> {
         let checkpoint_bytes = self.checkpoint_bytes.load(Ordering::Relaxed);
@@ -429,7 +429,7 @@ impl Inner {
             state: state.clone(),
             changed_keys,
         });
-        // The oldest state takes the memory of the next one's changes.
+        // The oldest state keeps the values alive that the next one changed.
         let mut held: usize = self
             .recent
             .iter()

@@ -1,11 +1,11 @@
 //! Keeps the last whole states that were rebuilt from the history, so that the next one costs only its distance from
-//! the nearest. A walk over the chain, in either direction, is then linear in all.
+//! the nearest. A walk over the chain, in either direction, then takes linear time in total.
 
 use super::{Archive, store::StoreError};
 use crate::state::State;
 use std::{collections::VecDeque, sync::atomic::Ordering};
 
-/// The number of kept states, and so of walks that do not slow each other.
+/// The number of cached states. So many concurrent walks do not evict each other.
 const STATES_MAX: usize = 4;
 
 /// Whole states by version, the last used one last.

@@ -64,7 +64,7 @@ pub enum Table {
     Blobs = 11,
     /// Number → index of the log entry with the block.
     LogIndexes = 12,
-    /// Version → values of the live network that it added, on a fork.
+    /// Version → values of the upstream network that it added, on a fork.
     Facts = 13,
 }
 

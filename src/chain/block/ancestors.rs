@@ -54,27 +54,29 @@ impl RecentAncestors {
 
     /// Returns the hashes, oldest first.
     pub(crate) fn hashes(&self) -> Vec<B256> {
-        self.0.iter().map(|one| one.hash).collect()
+        self.0.iter().map(|ancestor| ancestor.hash).collect()
     }
 
     /// Returns the same ancestors with these hashes. Other networks may hash their headers differently.
     pub(crate) fn with_hashes(&self, hashes: &[B256]) -> Self {
-        let named = self.0.iter().zip(hashes).map(|(one, hash)| Ancestor {
+        let named = self.0.iter().zip(hashes).map(|(ancestor, hash)| Ancestor {
             hash: *hash,
-            ..Ancestor::clone(one)
+            ..Ancestor::clone(ancestor)
         });
         Self(named.map(Arc::new).collect())
     }
 
     /// Returns the header of the ancestor with this hash.
     pub(crate) fn header(&self, hash: B256) -> Option<&Header> {
-        let found = self.0.iter().find(|one| one.hash == hash)?;
+        let found = self.0.iter().find(|ancestor| ancestor.hash == hash)?;
         Some(&found.header)
     }
 
     /// Returns whether one of the ancestors has this ommer.
     pub(crate) fn has_ommer(&self, hash: B256) -> bool {
-        self.0.iter().any(|one| one.ommers.contains(&hash))
+        self.0
+            .iter()
+            .any(|ancestor| ancestor.ommers.contains(&hash))
     }
 }
 
@@ -95,9 +97,9 @@ impl From<Vec<WireAncestor>> for RecentAncestors {
 
 impl From<RecentAncestors> for Vec<WireAncestor> {
     fn from(ancestors: RecentAncestors) -> Self {
-        let write = |one: &Arc<Ancestor>| WireAncestor {
-            header: alloy_rlp::encode(&one.header).into(),
-            ommers: one.ommers.clone(),
+        let write = |ancestor: &Arc<Ancestor>| WireAncestor {
+            header: alloy_rlp::encode(&ancestor.header).into(),
+            ommers: ancestor.ommers.clone(),
         };
         ancestors.0.iter().map(write).collect()
     }

@@ -62,8 +62,11 @@ impl BlockRecord {
             (false, true) => FORMAT_WITH_LIST,
             (true, true) => FORMAT_FROM_DUMP_WITH_LIST,
         };
-        let is_l2 = self.receipts.iter().any(|it| it.l2.is_some())
-            || self.transactions.iter().any(|it| it.is_deposit());
+        let is_l2 = self.receipts.iter().any(|receipt| receipt.l2.is_some())
+            || self
+                .transactions
+                .iter()
+                .any(|transaction| transaction.is_deposit());
         out.push(if is_l2 { format + OF_L2 } else { format });
         alloy_rlp::Header {
             list: true,
@@ -267,7 +270,7 @@ impl ReceiptRecord {
             l2: self
                 .l2
                 .as_ref()
-                .map(|it| postcard::to_stdvec(it).unwrap_or_default().into()),
+                .map(|fields| postcard::to_stdvec(fields).unwrap_or_default().into()),
         }
     }
 }

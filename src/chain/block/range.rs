@@ -1,8 +1,8 @@
 //! Ranges of empty blocks, which are stored as their last block and made when they are read.
 //!
-//! The blocks of a range differ in number and time, and in what follows from them. A chain of header hashes could not be
-//! skipped, so their hashes are drawn from a seed. Each block still names its parent's hash, and a hash gives its block's
-//! number without an index.
+//! The blocks of a range differ in number and time, and in what follows from them. A chain of header hashes could not
+//! be skipped, so their hashes are drawn from a seed. Each block still names its parent's hash, and a hash gives its
+//! block's number without an index.
 
 use super::{BlockRecord, slot::slots_in};
 use alloy::{
@@ -12,7 +12,7 @@ use alloy::{
 use alloy_rlp::{RlpDecodable, RlpEncodable};
 use serde::{Deserialize, Serialize};
 
-/// The empty blocks up to the one that has this value.
+/// A range of empty blocks, which is stored in its last block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, RlpDecodable, RlpEncodable, Serialize, Deserialize)]
 pub struct EmptyRange {
     /// The first block's number.
@@ -25,7 +25,7 @@ pub struct EmptyRange {
     pub seed: B256,
 }
 
-/// The bytes of a hash that the seed decides. The others have the number, masked so that they look as random.
+/// The number of bytes of a hash that derive from the seed. The rest is the block number, masked to look random.
 const DRAWN_BYTES: usize = 24;
 
 impl EmptyRange {
@@ -109,13 +109,13 @@ impl BlockRecord {
             })
     }
 
-    /// Returns whether a block with a range is the one that the range makes.
+    /// Returns whether a block equals the last block that its range generates.
     pub(crate) fn fits_its_range(&self) -> bool {
         self.range.is_none() || self.in_range(self.header.number).as_ref() == Some(self)
     }
 
-    /// Returns the records that replace a range which ends at this block after a revert. The block stands alone, because
-    /// cheats may follow it, and a dump has one state for each record.
+    /// Returns the records that replace a range which ends at this block after a revert. The block stands alone,
+    /// because cheats may follow it, and a dump has one state for each record.
     pub(crate) fn cut_range(&self) -> Vec<Self> {
         let Some(range) = self.range else {
             return Vec::new();

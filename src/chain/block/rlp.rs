@@ -17,11 +17,11 @@ pub(crate) fn encode_block(
     let mut payload = Vec::new();
     header.encode(&mut payload);
     let mut list = Vec::new();
-    for one in transactions {
-        if one.is_deposit() {
-            one.encode_2718().encode(&mut list);
+    for transaction in transactions {
+        if transaction.is_deposit() {
+            transaction.encode_2718().encode(&mut list);
         } else {
-            one.envelope.encode(&mut list);
+            transaction.envelope.encode(&mut list);
         }
     }
     let head = RlpHeader {

@@ -52,8 +52,8 @@ pub struct BuiltBlock {
     pub too_slow: Option<B256>,
     /// The evicted transactions that exceed other limits, with the reasons.
     pub exceeding: Vec<(B256, String)>,
-    /// Hashes of pool transactions that were left out, because they read values of the live network that a fork lacks,
-    /// with the keys of these values.
+    /// Hashes of pool transactions that were left out, because they read values of the upstream network that a fork
+    /// lacks, with the keys of these values.
     pub missing_facts: Vec<(B256, Vec<FactKey>)>,
     /// Whether a client named the timestamp.
     pub timestamp_named: bool,

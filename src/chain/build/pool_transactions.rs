@@ -1,7 +1,7 @@
 //! Sources of a block's transactions: the pool on the leader, the proposed block on followers.
 
 use crate::{
-    evm::execute::{ExecutionError, Refusal, TransactionSource},
+    evm::execute::{Exclusion, ExecutionError, TransactionSource},
     fork::facts::FactKey,
     pool::ReadyTransactions,
     spec::ChainSpec,
@@ -87,7 +87,7 @@ impl PoolTransactions {
         self
     }
 
-    /// Takes the hashes of transactions that read unknown values of the live network, with the keys of those.
+    /// Takes the hashes of transactions that read unknown values of the upstream network, with the keys of those.
     pub(crate) fn take_missing_facts(&mut self) -> Vec<(B256, Vec<FactKey>)> {
         std::mem::take(&mut self.missing_facts)
     }
@@ -125,24 +125,26 @@ impl TransactionSource for PoolTransactions {
     fn refused(
         &mut self,
         transaction: &Arc<SignedTransaction>,
-        refusal: Refusal,
+        exclusion: Exclusion,
     ) -> Result<(), ExecutionError> {
         self.room += 1;
         self.blob_gas_room += transaction.envelope.blob_gas_used().unwrap_or_default();
         self.bytes_room += bytes_of(transaction);
         self.ready.skip_sender(transaction.sender);
-        match refusal {
-            Refusal::Unfunded(_) if self.keeps_unfunded => {}
-            Refusal::Invalid(_) | Refusal::Unfunded(_) => self.evicted.push(*transaction.hash()),
-            Refusal::DoesNotFit | Refusal::Late(_) => self.misfits_left -= 1,
-            Refusal::Exceeds(reason) => {
+        match exclusion {
+            Exclusion::Unfunded(_) if self.keeps_unfunded => {}
+            Exclusion::Invalid(_) | Exclusion::Unfunded(_) => {
+                self.evicted.push(*transaction.hash());
+            }
+            Exclusion::DoesNotFit | Exclusion::Late(_) => self.misfits_left -= 1,
+            Exclusion::Exceeds(reason) => {
                 self.evicted.push(*transaction.hash());
                 self.exceeding.push((*transaction.hash(), reason));
             }
-            Refusal::MissingFacts(keys) => {
+            Exclusion::MissingFacts(keys) => {
                 self.missing_facts.push((*transaction.hash(), keys));
             }
-            Refusal::TooSlow => {
+            Exclusion::TooSlow => {
                 self.evicted.push(*transaction.hash());
                 self.too_slow = Some(*transaction.hash());
             }

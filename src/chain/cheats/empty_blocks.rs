@@ -1,7 +1,7 @@
 //! Adds a range of empty blocks to the chain, in a time that does not depend on its length.
 //!
 //! As in Hardhat, these blocks are not executed: they keep the state, the base fee and the difficulty. So they pay no
-//! rewards, and the contracts of EIP-2935 and EIP-4788 do not learn of them.
+//! rewards, and the contracts of EIP-2935 and EIP-4788 do not record them.
 
 #[cfg(test)]
 mod tests;
@@ -57,7 +57,9 @@ impl Chain {
     ) -> Result<(), Rejection> {
         self.check_room(count)?;
         let parent = &self.head.header;
-        let seconds = count.checked_mul(interval_seconds).filter(|it| *it > 0);
+        let seconds = count
+            .checked_mul(interval_seconds)
+            .filter(|seconds| *seconds > 0);
         if seconds.is_none_or(|seconds| parent.timestamp.checked_add(seconds).is_none()) {
             return Err(self.past_end());
         }
@@ -80,7 +82,7 @@ impl Chain {
         Ok(())
     }
 
-    /// Follows the blocks of a range before its last one, as far as the head depends on them.
+    /// Updates the parts of the head that depend on the blocks of a range before its last one.
     pub(crate) fn pass_range(&mut self, last: &BlockRecord) {
         let Some(range) = last.range else { return };
         let number = last.header.number;

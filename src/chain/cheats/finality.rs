@@ -1,4 +1,4 @@
-//! Says which blocks are `safe` and `finalized`.
+//! Determines which blocks are `safe` and `finalized`.
 //!
 //! By default both are the head, because a majority has committed it. With epochs they follow one and two epochs
 //! behind, as in anvil, and they can be halted as on a network that has lost a third of its validators.
@@ -32,7 +32,7 @@ impl Finality {
         }
     }
 
-    /// Follows a block that is added. After a revert it replaces a final one, and is not final for that reason.
+    /// Accounts for a new block. A block that replaces a finalized one after a revert does not inherit its finality.
     pub(crate) fn add_block(&mut self, number: u64) {
         let parent = number.saturating_sub(1);
         self.safe = self.safe.min(parent);

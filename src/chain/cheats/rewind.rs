@@ -67,7 +67,7 @@ impl Chain {
         let number = height
             .checked_sub(depth)
             .filter(|number| *number >= first.min(height));
-        let refuse = |sentence: String| RewindError::Rejected(Rejection::InvalidValue(sentence));
+        let refuse = |message: String| RewindError::Rejected(Rejection::InvalidValue(message));
         let Some(number) = number else {
             return Err(refuse(format!(
                 "{what} depth must not exceed current chain height: current height {height}, depth {depth}"
@@ -99,14 +99,14 @@ impl Chain {
         Ok(next)
     }
 
-    /// Returns the chain as a node has it that is `depth` blocks behind, or as far back as states are known. It has this
+    /// Returns the chain of a node that lags by `depth` blocks, or by fewer if older states are unknown. It has this
     /// chain's pool and settings, and is for reads only.
     pub fn earlier(&self, depth: u64, history: &dyn History) -> Result<Self, StoreError> {
         let height = self.head.header.number;
         let first = self.spec.genesis.number.max(height.saturating_sub(depth));
         let mut chain = self.clone();
         for number in first..height {
-            if let Some(block) = history.block(number)?.filter(|it| it.has_state()) {
+            if let Some(block) = history.block(number)?.filter(|block| block.has_state()) {
                 chain.version = last_version(&block, history)?;
                 chain.state = history.state(&self.state, self.version, chain.version)?;
                 chain.state.settle();

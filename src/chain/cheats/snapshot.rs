@@ -77,7 +77,10 @@ impl NextBlock {
 impl Snapshots {
     pub(crate) fn new(live: imbl::OrdMap<u64, Snapshot>, next_id: u64) -> Self {
         Self {
-            pool_bytes: live.values().map(|it| pool_size(&it.pool)).sum(),
+            pool_bytes: live
+                .values()
+                .map(|snapshot| pool_size(&snapshot.pool))
+                .sum(),
             live,
             next_id,
         }
@@ -92,7 +95,7 @@ impl Snapshots {
         id
     }
 
-    /// Makes room for a plain `Cheat::Snapshot`.
+    /// Evicts the oldest snapshot if a plain `Cheat::Snapshot` would exceed the limit.
     pub(super) fn make_room(&mut self) {
         if self.live.len() >= SNAPSHOTS_MAX
             && let Some(oldest) = self.live.get_min().map(|(id, _)| *id)

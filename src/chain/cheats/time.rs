@@ -113,7 +113,7 @@ impl Chain {
         head.increased_to = head.increased_to.max(Some(timestamp));
     }
 
-    /// Takes back the part of an unused increase that lies after `timestamp`, to which the clock was set.
+    /// Cancels the part of an unused increase that lies after `timestamp`, to which the clock was set.
     pub(super) fn limit_increase(&mut self, timestamp: u64) {
         if self.head.increased_to > Some(timestamp) {
             Arc::make_mut(&mut self.head).increased_to = Some(timestamp);

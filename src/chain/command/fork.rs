@@ -1,4 +1,4 @@
-//! Defines the content of the log entry with which a fork of a live network begins.
+//! Defines the content of the log entry with which a fork of an upstream network begins.
 
 use crate::{
     block::ImportedBlock,
@@ -12,7 +12,7 @@ use alloy_rlp::Decodable as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::sync::Arc;
 
-/// A block of a live network, from which a chain forks.
+/// A block of an upstream network, from which a chain forks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ForkPoint {
     /// Its number.
@@ -21,29 +21,29 @@ pub struct ForkPoint {
     pub hash: B256,
 }
 
-/// All with which a fork begins.
+/// The initial data of a fork.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(remote = "Self")]
 pub struct ForkBase {
-    /// The live network's block.
+    /// The upstream network's block.
     #[serde(with = "wire::rlp")]
     pub header: Header,
-    /// Its hash, as the live network has it.
+    /// Its hash, as the upstream network has it.
     pub hash: B256,
     /// The chain id from now on.
     pub chain_id: u64,
-    /// The rules from now on.
+    /// The hardfork schedule from now on.
     pub hardfork: Hardfork,
     /// The gas limit of blocks from now on.
     pub gas_limit: u64,
     /// Values at the block that are known from the start.
     pub facts: Arc<Facts>,
-    /// The block as the live network shows it, with the hashes of its transactions: JSON.
+    /// The block as the upstream network shows it, with the hashes of its transactions: JSON.
     pub shown: String,
-    /// Whether dev accounts keep the delegations (EIP-7702) that they have on the live network.
+    /// Whether dev accounts keep the delegations (EIP-7702) that they have on the upstream network.
     #[serde(default)]
     pub keeps_delegations: bool,
-    /// The beginning of the live network's next block, which the fork executes first.
+    /// The beginning of the upstream network's next block, which the fork executes first.
     #[serde(default)]
     pub replay: Option<Arc<ImportedBlock>>,
     /// The network's own rules; `None` in the forks of earlier versions, which have Ethereum's.
@@ -51,7 +51,7 @@ pub struct ForkBase {
     pub network: Option<Arc<LiveNetwork>>,
 }
 
-/// What a fork knows of its live network beside the block, and its settings beside the rules.
+/// What a fork knows of its upstream network beside the block, and its settings beside the rules.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LiveNetwork {
     /// The network's own chain id, for which its transactions are signed.
@@ -60,13 +60,13 @@ pub struct LiveNetwork {
     pub family: Family,
     /// Where the hardfork comes from.
     pub source: RulesSource,
-    /// Sentences about what is not emulated or not applied.
+    /// Warnings about what is not emulated or not applied.
     pub warnings: Vec<String>,
     /// The result of `net_version`; `None`: the fork's chain id.
     pub network_id: Option<u64>,
     /// The base fee of the fork's first own block, wei; `None`: it follows from the network's.
     pub base_fee: Option<u64>,
-    /// The network's hashes of replayed transactions whose encoding has another one, each with that one.
+    /// Pairs of upstream hash and local hash, for replayed transactions that are encoded differently here.
     pub aliases: Vec<(B256, B256)>,
 }
 
@@ -152,21 +152,26 @@ impl ForkBase {
     pub fn family(&self) -> Family {
         self.network
             .as_ref()
-            .map(|it| it.family)
+            .map(|network| network.family)
             .unwrap_or_default()
     }
 
-    /// Returns the sentences about what is not emulated or not applied.
+    /// Returns the warnings about what is not emulated or not applied.
     pub fn warnings(&self) -> &[String] {
-        self.network.as_ref().map_or(&[], |it| &it.warnings)
+        self.network
+            .as_ref()
+            .map_or(&[], |network| &network.warnings)
     }
 
-    /// Returns whether the fork is another one without [`Self::network`], which earlier versions cannot read.
+    /// Returns whether the fork depends on [`Self::network`], which earlier versions cannot read.
     pub fn needs_network(&self) -> bool {
-        self.network.as_ref().is_some_and(|it| {
-            let has_settings = it.network_id.is_some() || it.base_fee.is_some();
-            let replays_other = self.replay.is_some() && it.chain_id != self.chain_id;
-            !it.family.is_ethereum() || has_settings || replays_other || !it.aliases.is_empty()
+        self.network.as_ref().is_some_and(|network| {
+            let has_settings = network.network_id.is_some() || network.base_fee.is_some();
+            let replays_other = self.replay.is_some() && network.chain_id != self.chain_id;
+            !network.family.is_ethereum()
+                || has_settings
+                || replays_other
+                || !network.aliases.is_empty()
         })
     }
 
@@ -178,8 +183,8 @@ impl ForkBase {
         }
     }
 
-    /// Returns whether the headers are the same after they were encoded. An entry of the log that cannot be decoded would
-    /// stop all members.
+    /// Returns whether the headers are the same after they were encoded. An entry of the log that cannot be decoded
+    /// would stop all members.
     pub fn is_encodable(&self) -> bool {
         let replayed = self.replay.iter().map(|block| &block.header);
         replayed.chain([&self.header]).all(|header| {
@@ -188,10 +193,10 @@ impl ForkBase {
         })
     }
 
-    /// Returns the rules of the fork of a chain with these ones.
+    /// Returns the fork's chain spec, derived from the configured one.
     pub(crate) fn rules(&self, configured: &ChainSpec) -> ChainSpec {
         let header = &self.header;
-        let network_id = self.network.as_ref().and_then(|it| it.network_id);
+        let network_id = self.network.as_ref().and_then(|network| network.network_id);
         let mut forks = ForkSchedule::at_genesis(self.hardfork);
         forks.family = self.family();
         let mut dev = configured.dev.clone();

@@ -253,7 +253,8 @@ pub enum Cheat {
         /// Whether both blocks stay where they are.
         halted: Option<bool>,
     },
-    /// `evm_snapshot` beyond [`SNAPSHOTS_MAX`](crate::SNAPSHOTS_MAX), where [`Cheat::Snapshot`] would remove the oldest.
+    /// `evm_snapshot` beyond [`SNAPSHOTS_MAX`](crate::SNAPSHOTS_MAX), where [`Cheat::Snapshot`] would remove the
+    /// oldest.
     FurtherSnapshot,
 }
 
@@ -329,7 +330,7 @@ pub enum Write {
         /// The permission.
         permission: Permission,
     },
-    /// Replaces the whole chain by a fork of a live network.
+    /// Replaces the whole chain by a fork of an upstream network.
     Fork {
         /// The start of the fork.
         base: Arc<ForkBase>,
@@ -338,7 +339,8 @@ pub enum Write {
     },
     /// Adds values at the block from which the chain forks.
     Facts(Arc<Facts>),
-    /// Executes the beginning of the live network's next block, if the fork has one and nothing else has happened yet.
+    /// Executes the beginning of the upstream network's next block, if the fork has one and nothing else has happened
+    /// yet.
     Replay,
     /// A part of a dump, for a chain without later requests: several members may load the same file at their start, and
     /// clients may use the chain meanwhile.
@@ -350,7 +352,7 @@ pub enum Write {
     },
     /// Records what a member's start does once for the whole cluster.
     Start(Arc<StartStep>),
-    /// Replaces the newest blocks by others with the same transactions, as a reorg of a live network does. The leader
+    /// Replaces the newest blocks by others with the same transactions, as a reorg of a public network does. The leader
     /// takes them from its own head, so that no transaction is lost to a race.
     Remine {
         /// The number of blocks; fewer are replaced if the others are finalized.
@@ -519,11 +521,11 @@ pub enum Body {
     },
     /// A part of a dump.
     Load(Arc<LoadPart>),
-    /// A fork of a live network, in place of the whole chain.
+    /// A fork of an upstream network, in place of the whole chain.
     Fork(Arc<ForkBase>),
     /// Values at the block from which the chain forks.
     Facts(Arc<Facts>),
-    /// The beginning of the live network's block after the one from which the chain forks.
+    /// The beginning of the upstream network's block after the one from which the chain forks.
     Replay,
     /// Removes the newest blocks, and adds those of another branch, if there is one.
     Rewind {

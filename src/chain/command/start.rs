@@ -8,18 +8,18 @@ use serde::{Deserialize, Serialize};
 /// A step of a member's start.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum StartStep {
-    /// Claims a new chain, to fill it with a fork, blocks or a dump.
+    /// Claims a new chain, to initialize it with a fork, blocks or a dump.
     Begin {
-        /// The member that fills it.
+        /// The member that initializes it.
         member: MemberId,
         /// The unfinished claim that this one replaces.
         replaces: Option<RequestId>,
         /// Whether the chain goes back to its genesis first.
         resets: bool,
     },
-    /// Ends the claim: the chain is filled.
+    /// Ends the claim: the chain is initialized.
     Finish,
-    /// Ends the claim after an error. Another start may fill the chain.
+    /// Ends the claim after an error. Another start may initialize the chain.
     Abandon,
     /// Records that the blocks of a file were imported.
     Imported {

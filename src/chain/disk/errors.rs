@@ -34,7 +34,7 @@ pub enum OpenError {
         known: u32,
     },
     /// The file is damaged.
-    #[error("{} is damaged ({problem}): if a majority of the other members runs, remove this node's data folder and start it again, and it gets everything from them. Otherwise keep the folder and restore a backup (`praline restore`)", path.display())]
+    #[error("{} is damaged ({problem}): if a majority of the other members runs, remove this node's data directory and start it again, and it gets everything from them. Otherwise keep the directory and restore a backup (`praline restore`)", path.display())]
     Damaged {
         /// The file.
         path: PathBuf,
@@ -137,8 +137,8 @@ pub(super) fn store_error(path: &Path, failure: Failure) -> StoreError {
     let path = path.display();
     let damaged = |problem: &str| {
         StoreError::Backend(format!(
-            "{path} is damaged ({problem}): if a majority of the other members runs, remove this node's data folder and \
-             start it again, and it gets everything from them. Otherwise keep the folder and restore a backup \
+            "{path} is damaged ({problem}): if a majority of the other members runs, remove this node's data directory and \
+             start it again, and it gets everything from them. Otherwise keep the directory and restore a backup \
              (`praline restore`)"
         ))
     };

@@ -306,7 +306,7 @@ fn remove_some(transaction: &WriteTransaction, removal: &Removal) -> Result<bool
         }
     }
     dependents.sort_unstable_by_key(|(table, _)| *table as usize);
-    for of_table in dependents.chunk_by(|one, next| one.0 == next.0) {
+    for of_table in dependents.chunk_by(|entry, next| entry.0 == next.0) {
         let mut stored = transaction.open_table(definition(of_table[0].0))?;
         for (_, key) in of_table {
             stored.remove(&key[..])?;

@@ -1,7 +1,7 @@
 //! Finds the chain among the blocks of a dump, and reads its blocks.
 //!
-//! Praline lists the blocks of one chain, with their hashes. anvil lists all blocks that it has, in any order and without
-//! hashes. Its versions of 2024 wrote headers that no client can encode, and at first no receipts.
+//! Praline lists the blocks of one chain, with their hashes. anvil lists all blocks that it has, in any order and
+//! without hashes. Its versions of 2024 wrote headers that no client can encode, and at first no receipts.
 
 use super::{Dump, DumpError, DumpedBlock, MinedTransaction};
 use crate::{
@@ -37,7 +37,7 @@ impl Dump {
         let named = self
             .blocks
             .iter()
-            .map(|it| Some((it.header.number, (it.hash?, it))));
+            .map(|block| Some((block.header.number, (block.hash?, block))));
         if let Some(chain) = named.collect() {
             return chain;
         }
@@ -57,7 +57,10 @@ impl Dump {
             return chain;
         };
         let (mut hash, mut below) = (*hash, u64::MAX);
-        while let Some(block) = by_hash.get(&hash).filter(|it| it.header.number <= below) {
+        while let Some(block) = by_hash
+            .get(&hash)
+            .filter(|block| block.header.number <= below)
+        {
             chain.insert(block.header.number, (hash, *block));
             let Some(number) = block.header.number.checked_sub(1) else {
                 break;
@@ -71,10 +74,11 @@ impl Dump {
     /// block or a receipt names it.
     fn by_hash(&self, fork: Option<&ForkBase>) -> HashMap<B256, &DumpedBlock> {
         let of_receipts = self.transactions.iter();
-        let of_receipts = of_receipts.filter_map(|it| Some((it.block_number?, it.block_hash)));
+        let of_receipts =
+            of_receipts.filter_map(|mined| Some((mined.block_number?, mined.block_hash)));
         let headers = self.blocks.iter().map(|block| &block.header);
         let of_children =
-            headers.filter_map(|it| Some((it.number.checked_sub(1)?, it.parent_hash)));
+            headers.filter_map(|header| Some((header.number.checked_sub(1)?, header.parent_hash)));
         let names: Vec<(u64, B256)> = of_receipts.chain(of_children).collect();
         let named: HashSet<B256> = names.iter().map(|(_, hash)| *hash).collect();
         let names: HashMap<u64, B256> = names.into_iter().collect();
@@ -132,7 +136,7 @@ pub(super) fn record(
                 "only some transactions of block {number} have a receipt"
             )));
         }
-        let transaction = transaction(json, mined.map(|it| it.info.from), number)?;
+        let transaction = transaction(json, mined.map(|mined| mined.info.from), number)?;
         let own = *transaction.hash();
         transactions.push(Arc::new(transaction));
         let Some(mined) = mined else { continue };
@@ -184,7 +188,7 @@ pub(super) fn transaction(
     let mut json: Value =
         serde_json::from_str(json.get()).map_err(|error| malformed(error.to_string()))?;
     let impersonated = json.get("impersonated_sender");
-    let impersonated = impersonated.and_then(|it| Address::deserialize(it).ok());
+    let impersonated = impersonated.and_then(|sender| Address::deserialize(sender).ok());
     let mut inner = match json.get_mut("transaction") {
         Some(inner) => inner.take(),
         None => json,

@@ -96,6 +96,6 @@ pub(super) fn from_json(json: &str) -> Result<Bytes, DumpError> {
             .then(|| bytecode.slice(..original_len))
             .ok_or_else(malformed);
     }
-    let delegation = forms.delegation.map(|it| it.raw);
+    let delegation = forms.delegation.map(|delegation| delegation.raw);
     forms.raw.or(delegation).ok_or_else(malformed)
 }

@@ -42,7 +42,7 @@ impl Chain {
     }
 
     fn check_steps(&self, part: &LoadPart) -> Result<(), Rejection> {
-        let refuse = |sentence: String| Err(Rejection::InvalidValue(sentence));
+        let refuse = |message: String| Err(Rejection::InvalidValue(message));
         let mut before: Option<u64> = None;
         for step in &part.steps {
             if step.size() > STEP_BYTES_MAX {
@@ -93,7 +93,7 @@ impl Chain {
     }
 
     /// Returns facts that a fork needs before these parts change it: accounts, or slots if all accounts are known. The
-    /// live network has no slots of most accounts of a dump.
+    /// upstream network has no slots of most accounts of a dump.
     pub fn missing_for_load<'a>(
         &self,
         parts: impl IntoIterator<Item = &'a LoadPart>,

@@ -1,8 +1,8 @@
-//! Says what a list of accounts cannot: that an account or a slot is gone.
+//! Records removed accounts and slots, which a plain list of accounts cannot express.
 //!
-//! A load puts a dump's accounts over the state with which a chain begins: its genesis state, or the live network's. So a
-//! dump also lists what was removed from that state, as empty accounts and zero slots, which anvil understands. Its marks
-//! make the load exact.
+//! A load puts a dump's accounts over the state with which a chain begins: its genesis state, or the upstream
+//! network's. So a dump also lists what was removed from that state, as empty accounts and zero slots, which anvil
+//! understands. Its marks make the load exact.
 
 use crate::{
     Chain,
@@ -20,7 +20,7 @@ pub(super) struct Marks {
     /// Accounts that do not exist. Other empty accounts do.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) removed: BTreeSet<Address>,
-    /// Accounts of the live network that were destroyed and made again, so that they inherit no slot.
+    /// Accounts of the upstream network that were destroyed and made again, so that they inherit no slot.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) local_storage: BTreeSet<Address>,
     /// Accounts whose nonce is below their first one.
@@ -65,7 +65,10 @@ impl<'a> Listing<'a> {
                 marks.local_storage.insert(*address);
             }
         }
-        let removed = marks.removed.iter().map(|it| (*it, AccountInfo::default()));
+        let removed = marks
+            .removed
+            .iter()
+            .map(|address| (*address, AccountInfo::default()));
         let mut accounts: Vec<_> = state.accounts().chain(removed).collect();
         accounts.sort_unstable_by_key(|(address, _)| *address);
         Self {

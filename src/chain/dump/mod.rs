@@ -91,7 +91,7 @@ pub struct Dump {
     praline: Option<Extension>,
 }
 
-/// What anvil's format cannot say about a chain.
+/// The fields that extend anvil's format.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Extension {
     #[serde(deserialize_with = "known_format")]
@@ -230,7 +230,7 @@ impl Dump {
         self.praline.as_ref()?.fork_flags
     }
 
-    /// Returns whether a fork must begin anew with [`Dump::fork`] before it can be the dumped chain: it is of another
+    /// Returns whether a fork must be reset to [`Dump::fork`] before it can load the dump: it is of another
     /// block of the same network, or has destroyed a contract whose slots the dump leaves to the network.
     pub fn needs_own_fork(&self, chain: &Chain) -> bool {
         let (Some(extension), Some(own), Some(other)) = (&self.praline, self.fork(), chain.fork())

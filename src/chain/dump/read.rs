@@ -4,7 +4,8 @@
 //! come first, with unknown states. The accounts and the head come last. A dump without blocks, as older versions of
 //! anvil wrote it, still contains the number, time and base fee with which the chain continues.
 //!
-//! An account of the dump replaces the current one. On a fork, the slots that it does not list are the live network's.
+//! An account of the dump replaces the current one. On a fork, the slots that it does not list are the upstream
+//! network's.
 
 use super::{
     BlockEnv, Dump, DumpError, HistoricalState,
@@ -65,7 +66,7 @@ impl Dump {
         let mined: Mined<'_> = self
             .transactions
             .iter()
-            .map(|one| ((one.block_hash, one.info.transaction_index), one))
+            .map(|mined| ((mined.block_hash, mined.info.transaction_index), mined))
             .collect();
         let states: HashMap<B256, &HistoricalState> = self
             .historical_states
@@ -73,7 +74,7 @@ impl Dump {
             .flatten()
             .map(|(hash, state)| (*hash, state))
             .collect();
-        let mut plan = Plan::new(fork.map(Chain::state));
+        let mut plan = StepBuilder::new(fork.map(Chain::state));
         let mut aliases = Vec::new();
         let head = chain.keys().next_back().copied();
         for (number, block) in &chain {
@@ -143,19 +144,19 @@ struct Account<'a> {
 }
 
 /// The steps of a load so far.
-struct Plan<'a> {
+struct StepBuilder<'a> {
     steps: Vec<LoadStep>,
     /// The size of the last step.
     last_bytes: usize,
     /// The state of the fork that loads the dump.
     fork: Option<&'a State>,
-    /// The slots that this fork has set to zero, with their values on the live network.
+    /// The slots that this fork has set to zero, with their values on the upstream network.
     zeroed: BTreeMap<Address, Slots>,
     /// The last historical state in the steps.
     before: Option<&'a HistoricalState>,
 }
 
-impl<'a> Plan<'a> {
+impl<'a> StepBuilder<'a> {
     fn new(fork: Option<&'a State>) -> Self {
         Self {
             steps: Vec::new(),
@@ -188,7 +189,8 @@ impl<'a> Plan<'a> {
             self.replace(&Account {
                 address: *address,
                 nonce: account.nonce,
-                keeps_higher_nonce: marks.is_none_or(|it| !it.lowered_nonces.contains(address))
+                keeps_higher_nonce: marks
+                    .is_none_or(|marks| !marks.lowered_nonces.contains(address))
                     && self.before.is_none(),
                 balance: account.balance,
                 code: account.code.clone(),
@@ -240,7 +242,10 @@ impl<'a> Plan<'a> {
 
     /// Removes the accounts of the last historical state that the next state lacks.
     fn remove_all_but(&mut self, stays: impl Fn(&Address) -> bool) {
-        let before = self.before.into_iter().flat_map(|it| it.accounts.keys());
+        let before = self
+            .before
+            .into_iter()
+            .flat_map(|state| state.accounts.keys());
         for address in before.filter(|address| !stays(address)) {
             self.change(AccountChange::Removed { address: *address });
         }
@@ -259,7 +264,7 @@ impl<'a> Plan<'a> {
             // The fork's own writes are undone, and those of the states before this one.
             slots.extend(state.written_slots(address));
             slots.extend(self.zeroed.get(&address).unwrap_or(&NO_SLOTS));
-            let before = self.before.map_or(&NO_SLOTS, |it| it.slots(&address));
+            let before = self.before.map_or(&NO_SLOTS, |state| state.slots(&address));
             slots.extend(before.keys().map(|slot| (*slot, U256::ZERO)));
         }
         slots.extend(account.slots);
@@ -275,7 +280,7 @@ impl<'a> Plan<'a> {
             balance,
             ..
         } = *account;
-        // Only a dump with marks tells an empty account from a removed one.
+        // Only a dump with marks distinguishes an empty account from a removed one.
         let is_kept_empty =
             account.marks.is_some() && nonce == 0 && balance.is_zero() && account.code.is_empty();
         let (mut slots, mut clears_storage) = (slots.into_iter().peekable(), clears);

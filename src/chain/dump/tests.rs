@@ -257,10 +257,10 @@ fn a_transaction_that_would_take_much_memory_is_refused() {
     let json = format!("[{}]", vec![r#"{"a":0}"#; 200_000].join(","));
     let json = serde_json::value::RawValue::from_string(json).unwrap();
     let refusal = blocks::transaction(&json, None, 7).unwrap_err();
-    let sentence = refusal.to_string();
+    let message = refusal.to_string();
     assert!(
-        sentence.contains("block 7") && sentence.contains("too many values"),
-        "{sentence}"
+        message.contains("block 7") && message.contains("too many values"),
+        "{message}"
     );
 }
 

@@ -281,7 +281,7 @@ fn states(
             hashes.pop_front();
         }
         list.next(out)?;
-        // With all facts, a state does not show when they were read.
+        // With all facts added, the output does not depend on when they were fetched.
         state.settle();
         one_state(hash, &Listing::new(&state, origin), &hashes, out)?;
     }

@@ -57,7 +57,9 @@ impl AccessListBuilder {
     /// Returns the number of accounts and slots.
     pub(super) fn items(&self) -> u64 {
         let accounts = self.list.accounts.values();
-        accounts.map(|it| 1 + it.storage.storage.len() as u64).sum()
+        accounts
+            .map(|account| 1 + account.storage.storage.len() as u64)
+            .sum()
     }
 
     /// Returns the list's RLP, whose hash is in the header.

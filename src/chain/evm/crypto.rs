@@ -67,8 +67,8 @@ mod tests {
         for part in [&Z[..], &Y, &COMMITMENT, &PROOF] {
             input.extend_from_slice(part);
         }
-        let answer = kzg_point_evaluation::run(&input, 50_000).unwrap();
-        assert_eq!(answer.bytes[..], kzg_point_evaluation::RETURN_VALUE[..]);
+        let output = kzg_point_evaluation::run(&input, 50_000).unwrap();
+        assert_eq!(output.bytes[..], kzg_point_evaluation::RETURN_VALUE[..]);
         input[40] ^= 1;
         let wrong = kzg_point_evaluation::run(&input, 50_000).unwrap_err();
         assert_eq!(wrong, PrecompileHalt::BlobVerifyKzgProofFailed);

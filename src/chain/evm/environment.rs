@@ -1,4 +1,4 @@
-//! Creates the environment of an EVM run from the chain's rules and a block's header.
+//! Creates the environment of an EVM run from the chain spec and a block's header.
 
 use super::time_limit::{MEMORY, memory_gas};
 use crate::{

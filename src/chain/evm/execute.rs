@@ -59,7 +59,7 @@ pub enum ExecutionError {
     /// The block as a whole is invalid, or the state could not be read.
     #[error("block execution failed: {0}")]
     Block(String),
-    /// The chain is a fork, and lacks values of the live network that the execution needs.
+    /// The chain is a fork, and lacks values of the upstream network that the execution needs.
     #[error("the chain lacks {} of the live network from which it forks", facts::list(.0))]
     MissingFacts(Vec<FactKey>),
 }
@@ -79,7 +79,7 @@ pub(crate) const TOO_SLOW: &str =
 
 /// The reason why a transaction is not included in the block.
 #[derive(Debug)]
-pub(crate) enum Refusal {
+pub(crate) enum Exclusion {
     /// The transaction is invalid on this state.
     Invalid(String),
     /// The sender cannot pay for it.
@@ -92,7 +92,7 @@ pub(crate) enum Refusal {
     Exceeds(String),
     /// The transactions before it have used up the block's time, or its room for logs.
     Late(String),
-    /// The transaction reads values of the live network that the chain lacks.
+    /// The transaction reads values of the upstream network that the chain lacks.
     MissingFacts(Vec<FactKey>),
 }
 
@@ -104,7 +104,7 @@ pub(crate) trait TransactionSource {
     fn refused(
         &mut self,
         transaction: &Arc<SignedTransaction>,
-        refusal: Refusal,
+        exclusion: Exclusion,
     ) -> Result<(), ExecutionError>;
 }
 
@@ -328,7 +328,7 @@ where
     while let Some(transaction) = source.next() {
         let has_less_time = is_late || !transactions.is_empty();
         if let Some(reason) = limit.and_then(|limit| used_up(limit, logged, has_less_time)) {
-            source.refused(&transaction, Refusal::Late(reason))?;
+            source.refused(&transaction, Exclusion::Late(reason))?;
             continue;
         }
         let cap = executor.evm().cfg_env().tx_gas_limit_cap();
@@ -347,21 +347,21 @@ where
         let missing = executor.evm_mut().db_mut().overlay.take_missing();
         if !missing.is_empty() {
             is_late |= is_stopped;
-            source.refused(&transaction, Refusal::MissingFacts(missing))?;
+            source.refused(&transaction, Exclusion::MissingFacts(missing))?;
             continue;
         }
         let output = match output {
             Ok(output) => output,
             Err(error) => {
                 is_late |= is_stopped;
-                let refusal = match exceeded {
-                    Some(exceeded) => Refusal::Exceeds(exceeded.into()),
-                    // The time of a whole block may be enough for it.
-                    None if is_stopped && has_less_time => Refusal::Late(TOO_SLOW.to_owned()),
-                    None if is_stopped => Refusal::TooSlow,
-                    None => refusal(error)?,
+                let exclusion = match exceeded {
+                    Some(exceeded) => Exclusion::Exceeds(exceeded.into()),
+                    // It may still fit as the first transaction of a block.
+                    None if is_stopped && has_less_time => Exclusion::Late(TOO_SLOW.to_owned()),
+                    None if is_stopped => Exclusion::TooSlow,
+                    None => exclusion(error)?,
                 };
-                source.refused(&transaction, refusal)?;
+                source.refused(&transaction, exclusion)?;
                 continue;
             }
         };
@@ -389,7 +389,7 @@ where
     })
 }
 
-/// Returns why a block takes no further transaction. Its first one gets to run, however late it is.
+/// Returns why a block takes no further transaction. The first transaction runs even after the deadline.
 fn used_up(limit: TimeLimit<'_>, logged: usize, has_begun: bool) -> Option<String> {
     match limit
         .limits
@@ -420,7 +420,8 @@ fn created_address<H>(
     }
 }
 
-/// Returns the result of a transaction if its deposits can be decoded (EIP-6110). Others would fail the whole block.
+/// Returns the result of a transaction if its deposits can be decoded (EIP-6110). A malformed deposit would fail the
+/// whole block.
 fn with_valid_deposits<T: TxResult>(
     rules: &ForkRules,
     output: T,
@@ -449,19 +450,21 @@ where
     }
 }
 
-fn refusal(error: BlockExecutionError) -> Result<Refusal, ExecutionError> {
+fn exclusion(error: BlockExecutionError) -> Result<Exclusion, ExecutionError> {
     match error {
         BlockExecutionError::Validation(
             BlockValidationError::TransactionGasLimitMoreThanAvailableBlockGas { .. },
-        ) => Ok(Refusal::DoesNotFit),
+        ) => Ok(Exclusion::DoesNotFit),
         BlockExecutionError::Validation(BlockValidationError::DepositRequestDecode(reason)) => {
-            Ok(Refusal::Invalid(reason))
+            Ok(Exclusion::Invalid(reason))
         }
         BlockExecutionError::Validation(BlockValidationError::InvalidTx { error, .. }) => {
-            let sentence = error.to_string();
+            let message = error.to_string();
             Ok(match error.as_invalid_tx_err() {
-                Some(InvalidTransaction::LackOfFundForMaxFee { .. }) => Refusal::Unfunded(sentence),
-                _ => Refusal::Invalid(sentence),
+                Some(InvalidTransaction::LackOfFundForMaxFee { .. }) => {
+                    Exclusion::Unfunded(message)
+                }
+                _ => Exclusion::Invalid(message),
             })
         }
         other => Err(block_error(other)),

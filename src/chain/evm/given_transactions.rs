@@ -1,6 +1,6 @@
 //! Provides the transactions of a given block to its execution.
 
-use super::execute::{ExecutionError, Refusal, TOO_SLOW, TransactionSource};
+use super::execute::{Exclusion, ExecutionError, TOO_SLOW, TransactionSource};
 use crate::transaction::SignedTransaction;
 use std::sync::Arc;
 
@@ -16,16 +16,16 @@ impl TransactionSource for GivenTransactions<'_> {
     fn refused(
         &mut self,
         transaction: &Arc<SignedTransaction>,
-        refusal: Refusal,
+        exclusion: Exclusion,
     ) -> Result<(), ExecutionError> {
-        let reason = match refusal {
-            Refusal::Invalid(reason)
-            | Refusal::Unfunded(reason)
-            | Refusal::Exceeds(reason)
-            | Refusal::Late(reason) => reason,
-            Refusal::DoesNotFit => "it exceeds the rest of the block's gas".to_owned(),
-            Refusal::MissingFacts(keys) => return Err(ExecutionError::MissingFacts(keys)),
-            Refusal::TooSlow => TOO_SLOW.to_owned(),
+        let reason = match exclusion {
+            Exclusion::Invalid(reason)
+            | Exclusion::Unfunded(reason)
+            | Exclusion::Exceeds(reason)
+            | Exclusion::Late(reason) => reason,
+            Exclusion::DoesNotFit => "it exceeds the rest of the block's gas".to_owned(),
+            Exclusion::MissingFacts(keys) => return Err(ExecutionError::MissingFacts(keys)),
+            Exclusion::TooSlow => TOO_SLOW.to_owned(),
         };
         Err(ExecutionError::InvalidTransaction {
             hash: *transaction.hash(),

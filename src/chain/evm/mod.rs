@@ -1,7 +1,6 @@
 //! Executes transactions, blocks and calls in the EVM. Only this module uses revm's and alloy-evm's execution.
 
 mod block_access_list;
-mod brief;
 pub mod bundle;
 pub mod call;
 mod cancel;
@@ -15,6 +14,7 @@ pub(crate) mod environment;
 pub mod execute;
 pub(crate) mod given_transactions;
 pub(crate) mod intrinsic;
+mod low_gas;
 mod overlay_database;
 pub(crate) mod precompiles;
 pub mod simulate;

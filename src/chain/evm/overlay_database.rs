@@ -108,7 +108,7 @@ impl Database for OverlayDatabase<'_> {
         }
         let account = self.overlay.read_account(address)?;
         if self.tracks_occupied
-            && account.is_none_or(|one| one.nonce == 0 && one.code_hash == KECCAK256_EMPTY)
+            && account.is_none_or(|info| info.nonce == 0 && info.code_hash == KECCAK256_EMPTY)
             && self.overlay.state().storage_of(address).next().is_some()
         {
             self.occupied.insert(address);

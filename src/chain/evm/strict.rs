@@ -305,7 +305,7 @@ impl<'a, 'w> Evm for BlockEvm<'a, 'w> {
         if !self.is_strict {
             return self.inner.transact_system_call(caller, contract, data);
         }
-        // These are revm's steps with another limit. alloy-evm does not lend its EVM, so they run on a second one.
+        // These are revm's steps with another limit. alloy-evm does not expose its EVM, so they run on a second one.
         let environment = EvmEnv::new(self.inner.cfg_env().clone(), self.inner.block().clone());
         let mut evm = EthEvmBuilder::new(self.inner.db_mut(), environment)
             .build()
@@ -355,7 +355,7 @@ pub(crate) fn check_prague<'r>(
         (Hardfork::Amsterdam, 8282, BUILDER_DEPOSIT_CONTRACT_ADDRESS),
         (Hardfork::Amsterdam, 8282, BUILDER_EXIT_CONTRACT_ADDRESS),
     ];
-    for (_, eip, contract) in queues.into_iter().filter(|it| rules.is_active(it.0)) {
+    for (_, eip, contract) in queues.into_iter().filter(|queue| rules.is_active(queue.0)) {
         let account = state.account(contract).map_err(|error| error.to_string())?;
         if account.is_none_or(|account| account.code_hash == KECCAK256_EMPTY) {
             return Err(format!(

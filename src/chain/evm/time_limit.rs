@@ -24,12 +24,12 @@ use std::sync::{
     atomic::{AtomicBool, AtomicUsize, Ordering},
 };
 
-/// Gas that lasts for about a second at most. A transaction with no more runs without the inspector, which slows down
+/// Gas that executes in about a second at most. A transaction within it runs without the inspector, which slows down
 /// the interpreter.
 const UNWATCHED_GAS: u64 = 30_000_000;
 /// Instructions between two checks of the clock.
 const STEPS_PER_CHECK: u32 = 1024;
-/// Gas between two checks of the clock: few instructions may copy gigabytes.
+/// Gas between two checks of the clock: a few opcodes can copy gigabytes, so counting steps is not enough.
 const GAS_PER_CHECK: u64 = 1_000_000;
 const MODEXP: Address = Address::with_last_byte(0x05);
 const BLAKE2F: Address = Address::with_last_byte(0x09);
@@ -203,7 +203,7 @@ impl<C: ContextTr<Journal: JournalExt>> Inspector<C> for TimeLimitInspector<'_> 
     fn step_end(&mut self, interpreter: &mut Interpreter, context: &mut C) {
         let action = interpreter.bytecode.action().as_ref();
         let is_limited = self.limits_memory
-            && matches!(action, Some(InterpreterAction::Return(it)) if it.result == InstructionResult::MemoryLimitOOG);
+            && matches!(action, Some(InterpreterAction::Return(end)) if end.result == InstructionResult::MemoryLimitOOG);
         if is_limited && can_pay_memory(interpreter, self.limits()) {
             self.stopped
                 .exceed(self.limits().transaction_memory_bytes.reached(MEMORY));
@@ -218,8 +218,8 @@ pub(super) fn memory_gas(bytes: u64) -> u64 {
     3 * words + words * words / 512
 }
 
-/// Returns whether a frame has the gas for all the memory that is left. With less, it runs out of gas on the other nodes,
-/// too.
+/// Returns whether a frame has the gas for all the memory that is left. With less, it runs out of gas on the other
+/// nodes, too.
 fn can_pay_memory(interpreter: &Interpreter, limits: &NodeLimits) -> bool {
     let has = interpreter.memory.size() as u64;
     let outside = interpreter.memory.local_memory_offset();
@@ -235,7 +235,7 @@ fn price(address: Address, input: &[u8], spec: SpecId) -> u64 {
     if address == BLAKE2F {
         return input
             .first_chunk()
-            .map_or(0, |it| u32::from_be_bytes(*it).into());
+            .map_or(0, |rounds| u32::from_be_bytes(*rounds).into());
     }
     let mut price = 0;
     if address == MODEXP {

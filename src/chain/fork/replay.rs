@@ -9,7 +9,7 @@ use crate::{
     build::Template,
     evm::{
         environment::ValidationMode,
-        execute::{ExecutionError, Refusal, TransactionSource},
+        execute::{Exclusion, ExecutionError, TransactionSource},
         time_limit::TimeLimit,
     },
     import::ImportedBlock,
@@ -33,21 +33,21 @@ impl TransactionSource for Replayed<'_> {
     fn refused(
         &mut self,
         transaction: &Arc<SignedTransaction>,
-        refusal: Refusal,
+        refusal: Exclusion,
     ) -> Result<(), ExecutionError> {
         let reason = match refusal {
-            Refusal::MissingFacts(keys) => {
+            Exclusion::MissingFacts(keys) => {
                 self.missing.extend(keys);
                 return Ok(());
             }
             // The transaction may depend on a skipped one.
             _ if !self.missing.is_empty() => return Ok(()),
-            Refusal::Invalid(reason)
-            | Refusal::Unfunded(reason)
-            | Refusal::Exceeds(reason)
-            | Refusal::Late(reason) => reason,
-            Refusal::DoesNotFit => "it exceeds the rest of the block's gas".to_owned(),
-            Refusal::TooSlow => crate::evm::execute::TOO_SLOW.to_owned(),
+            Exclusion::Invalid(reason)
+            | Exclusion::Unfunded(reason)
+            | Exclusion::Exceeds(reason)
+            | Exclusion::Late(reason) => reason,
+            Exclusion::DoesNotFit => "it exceeds the rest of the block's gas".to_owned(),
+            Exclusion::TooSlow => crate::evm::execute::TOO_SLOW.to_owned(),
         };
         Err(ExecutionError::InvalidTransaction {
             hash: *transaction.hash(),

@@ -132,7 +132,11 @@ impl Chain {
     fn check_body(&self, rules: &ForkRules, block: &ImportedBlock) -> Result<(), BadBlock> {
         let header = &block.header;
         let number = header.number;
-        let envelopes: Vec<_> = block.transactions.iter().map(|one| &one.envelope).collect();
+        let envelopes: Vec<_> = block
+            .transactions
+            .iter()
+            .map(|transaction| &transaction.envelope)
+            .collect();
         let root = proofs::calculate_transaction_root(&envelopes);
         must_be(number, "transactionsRoot", &root, &header.transactions_root)?;
         ommers::check(self, rules, block)?;
@@ -152,7 +156,7 @@ impl Chain {
         if let Some(params) = rules.blobs {
             let used: u64 = envelopes
                 .iter()
-                .filter_map(|one| (**one).blob_gas_used())
+                .filter_map(|transaction| (**transaction).blob_gas_used())
                 .sum();
             must_be(number, "blobGasUsed", &Some(used), &header.blob_gas_used)?;
             let max = params.max_blob_gas_per_block();

@@ -306,7 +306,11 @@ fn the_first_wrong_field_is_named() {
     }
     let mut block = good.clone();
     block.transactions.swap(1, 2);
-    let envelopes: Vec<_> = block.transactions.iter().map(|one| &one.envelope).collect();
+    let envelopes: Vec<_> = block
+        .transactions
+        .iter()
+        .map(|transaction| &transaction.envelope)
+        .collect();
     block.header.transactions_root = proofs::calculate_transaction_root(&envelopes);
     let bad = chain.import_block(&block).unwrap_err();
     assert!(bad.field.starts_with("transaction 0x"), "{bad}");

@@ -89,7 +89,7 @@ impl Pool {
     ) -> Result<(), Rejection> {
         let old = self.by_nonce(new.sender, new.nonce());
         let count = self.len() + usize::from(old.is_none());
-        let bytes = self.bytes + new.size() - old.map_or(0, |it| it.size());
+        let bytes = self.bytes + new.size() - old.map_or(0, |old| old.size());
         let room = limits.pool_transactions.check(count, "transactions");
         room.and(limits.pool_bytes.check(bytes, "bytes"))
             .map_err(|exceeded| {
@@ -185,7 +185,7 @@ impl Pool {
         }
     }
 
-    /// Takes over the nonces of the accounts that a step has changed. `state` is the one after it.
+    /// Updates the nonces of the accounts that a step has changed. `state` is the one after it.
     pub fn follow(&mut self, state: &State, diff: &StateDiff) {
         for address in diff.accounts.keys() {
             if self.senders.contains_key(address) {
@@ -194,7 +194,7 @@ impl Pool {
         }
     }
 
-    /// Takes over the nonces of all senders, from a state whose difference is not known.
+    /// Updates the nonces of all senders, from a state whose difference is not known.
     pub(crate) fn follow_all(&mut self, state: &State) {
         for sender in self.senders.clone().keys() {
             self.follow_sender(state, *sender);
@@ -203,7 +203,9 @@ impl Pool {
 
     fn follow_sender(&mut self, state: &State, sender: Address) {
         // A fork has read each sender's account for its admission.
-        let nonce = state.stored_account(sender).map_or(0, |it| it.nonce);
+        let nonce = state
+            .stored_account(sender)
+            .map_or(0, |account| account.nonce);
         self.change(sender, |queue| queue.set_account_nonce(nonce));
     }
 

@@ -46,7 +46,7 @@ impl ReadyTransactions {
         for sender in senders {
             work::count(Work::Sender);
             let (nonce, queue) = (account_nonce(sender)?, pool.senders.get(&sender));
-            heads.extend(queue.and_then(|it| candidate(it, sender, nonce, base_fee, order)));
+            heads.extend(queue.and_then(|queue| candidate(queue, sender, nonce, base_fee, order)));
         }
         Ok(Self {
             senders: pool.senders.clone(),

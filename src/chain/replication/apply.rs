@@ -123,7 +123,7 @@ impl Chain {
         let mut admitted = Vec::new();
         let outcome = next.apply_body(entry, history, &mut changes, &mut admitted)?;
         changes.version = next.version;
-        let answers = next.answer(entry, &outcome);
+        let answers = next.record_outcomes(entry, &outcome);
         Ok(Applied {
             chain: next,
             changes,
@@ -278,7 +278,7 @@ impl Chain {
         for block in built {
             next.append_block(block, entry.proposed_at_ms)?;
         }
-        let answers = next.answer(entry, &Outcome::Done);
+        let answers = next.record_outcomes(entry, &Outcome::Done);
         Ok(Some((next, answers)))
     }
 
@@ -318,7 +318,7 @@ impl Chain {
     }
 
     /// Stores the outcomes of the entry's requests, and returns those that it finished.
-    fn answer(&mut self, entry: &Entry, outcome: &Outcome) -> Vec<(RequestId, Outcome)> {
+    fn record_outcomes(&mut self, entry: &Entry, outcome: &Outcome) -> Vec<(RequestId, Outcome)> {
         let mut answers = Vec::new();
         for Answer {
             request,

@@ -33,7 +33,7 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
 const FORMAT: u8 = 3;
-/// The format of a fork: the same, with the block from which it forks behind it.
+/// The format of a fork's checkpoint, which appends the block from which it forks.
 const FORK_FORMAT: u8 = 4;
 
 /// A stored chain that cannot be used.
@@ -41,8 +41,8 @@ const FORK_FORMAT: u8 = 4;
 pub enum CheckpointError {
     /// The bytes are damaged.
     #[error(
-        "the stored chain cannot be read ({0}). If a majority of the other members runs, remove this node's data folder \
-         and restart the node, which then syncs from them. Otherwise keep the folder and restore a backup"
+        "the stored chain cannot be read ({0}). If a majority of the other members runs, remove this node's data directory \
+         and restart the node, which then syncs from them. Otherwise keep the directory and restore a backup"
     )]
     Malformed(String),
     /// Another version of the program wrote the checkpoint.
@@ -52,7 +52,7 @@ pub enum CheckpointError {
     Format(u8),
     /// The stored chain has another genesis block than the config.
     #[error(
-        "the data folder holds a chain with genesis {stored}, but the config makes genesis {configured}; use another data folder or the config it was made with"
+        "the data directory holds a chain with genesis {stored}, but the config makes genesis {configured}; use another data directory or the config it was made with"
     )]
     OtherChain {
         /// The stored chain's genesis hash.
@@ -90,12 +90,15 @@ struct WireChain {
 impl WireChain {
     /// Returns the chain's head and those of its snapshots.
     fn heads(&self) -> impl Iterator<Item = &WireHead> {
-        let of_snapshots = self.snapshots.iter().map(|(_, one)| &one.head);
+        let of_snapshots = self.snapshots.iter().map(|(_, snapshot)| &snapshot.head);
         std::iter::once(&self.head).chain(of_snapshots)
     }
 
     fn heads_mut(&mut self) -> impl Iterator<Item = &mut WireHead> {
-        let of_snapshots = self.snapshots.iter_mut().map(|(_, one)| &mut one.head);
+        let of_snapshots = self
+            .snapshots
+            .iter_mut()
+            .map(|(_, snapshot)| &mut snapshot.head);
         std::iter::once(&mut self.head).chain(of_snapshots)
     }
 }
@@ -151,7 +154,7 @@ impl Checkpoint for Chain {
                 .snapshots
                 .live
                 .iter()
-                .map(|(id, one)| (*id, wire(one)))
+                .map(|(id, snapshot)| (*id, wire(snapshot)))
                 .collect(),
             next_snapshot: self.snapshots.next_id,
             sessions: if failpoint::is_enabled(Failpoint::CheckpointWithoutRequests) {
@@ -184,7 +187,7 @@ pub struct CheckpointSummary {
     pub head: Head,
     /// The chain's version: the number of its changes.
     pub version: u64,
-    /// The number of the live network's block from which the chain forks, if it does.
+    /// The number of the upstream network's block from which the chain forks, if it does.
     pub fork_number: Option<u64>,
 }
 

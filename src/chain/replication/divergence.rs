@@ -40,7 +40,7 @@ impl fmt::Display for Divergence {
             return write!(
                 f,
                 "this node has another chain than the leader: its position after log entry {entry} is {got} here and {want} \
-                 there. Keep its data folder, which may hold writes that the others lack, and restart the node with an empty \
+                 there. Keep its data directory, which may hold writes that the others lack, and restart the node with an empty \
                  one, which is synced from the cluster"
             );
         }
@@ -52,7 +52,7 @@ impl fmt::Display for Divergence {
             write!(f, " (transaction {hash})")?;
         }
         f.write_str(
-            "; keep its data folder for a bug report, and restart it with an empty one, which is synced from the cluster",
+            "; keep its data directory for a bug report, and restart it with an empty one, which is synced from the cluster",
         )
     }
 }
@@ -110,10 +110,10 @@ fn report(divergence: &Divergence, built: &BuiltBlock, proposed: &ProposedBlock)
         "here": {
             "value": divergence.got,
             "header": header(&block.header),
-            "receipts": receipts.map(|it| raw(&it.receipt.encoded_2718())).collect::<Vec<_>>(),
+            "receipts": receipts.map(|record| raw(&record.receipt.encoded_2718())).collect::<Vec<_>>(),
         },
         "log": {"value": divergence.want, "header": header(&proposed.header)},
-        "transactions": transactions.map(|it| raw(&it.encode_2718())).collect::<Vec<_>>(),
+        "transactions": transactions.map(|transaction| raw(&transaction.encode_2718())).collect::<Vec<_>>(),
     });
     format!("{sides:#}")
 }

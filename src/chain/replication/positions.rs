@@ -43,7 +43,7 @@ impl Positions {
         // Index `i` expires at `i + RECENT * 2^n`, where 2^n is the largest power of two that divides it. Exactly one
         // index expires at a time, because the sum has the same `n`.
         let distance = 1_u64.checked_shl(index.trailing_zeros());
-        let distance = distance.and_then(|it| it.checked_mul(RECENT));
+        let distance = distance.and_then(|distance| distance.checked_mul(RECENT));
         if let Some(expired) = distance.and_then(|distance| index.checked_sub(distance)) {
             self.0.remove(&expired);
         }
@@ -98,7 +98,7 @@ impl Positions {
 impl FromIterator<ChainPoint> for Positions {
     fn from_iter<I: IntoIterator<Item = ChainPoint>>(points: I) -> Self {
         let points = points.into_iter();
-        Self(points.map(|it| (it.index, it.position)).collect())
+        Self(points.map(|point| (point.index, point.position)).collect())
     }
 }
 

@@ -1,7 +1,7 @@
 //! Outcomes of clients' requests, which make a retried request take effect once.
 //!
-//! They are a part of the replicated chain. Only the newest [`SESSIONS_MAX`] are kept. A retry may come later than that,
-//! from a node that was paused or cut off, so it names an [`Anchor`].
+//! They are a part of the replicated chain. Only the newest [`SESSIONS_MAX`] are kept. A retry may come later than
+//! that, from a node that was paused or cut off, so it names an [`Anchor`].
 
 use crate::command::Outcome;
 use praline_types::RequestId;
@@ -50,17 +50,18 @@ impl Sessions {
         self.by_age.get_max().map(|(_, request)| *request)
     }
 
-    /// Returns the anchor for a request that has not been sent yet. An unfinished request is none, because its next
-    /// entry renews its age.
+    /// Returns the anchor for a request that has not been sent yet. An unfinished request cannot be an anchor, because
+    /// its next entry renews its age.
     pub fn anchor(&self) -> Anchor {
         let mut newest_first = self.by_age.values().rev().copied();
         Anchor(newest_first.find(|request| self.outcome(request).is_some()))
     }
 
-    /// Returns whether the outcomes of all requests since the anchor are kept. Only then a request without an outcome
-    /// has not happened.
+    /// Returns whether the outcomes of all requests since the anchor are kept. Only then does a missing outcome prove
+    /// that a request was not executed.
     pub fn has_all_since(&self, Anchor(anchor): Anchor) -> bool {
-        self.by_age.len() < SESSIONS_MAX || anchor.is_some_and(|it| self.get(&it).is_some())
+        self.by_age.len() < SESSIONS_MAX
+            || anchor.is_some_and(|request| self.get(&request).is_some())
     }
 
     /// Returns the ids of all requests, oldest first.

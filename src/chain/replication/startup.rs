@@ -1,10 +1,10 @@
-//! Records what starts do once for the whole cluster: fill a new chain, import a file, apply a changed config.
+//! Records what starts do once for the whole cluster: initialize a new chain, import a file, apply a changed config.
 //!
-//! A start claims a new chain before it fills it with a fork, blocks or a dump, and ends the claim afterwards. So no
-//! member infers from the chain's content what is left to do, and reverts and resets do not make a flag act again.
+//! A start claims a new chain before it initializes it with a fork, blocks or a dump, and ends the claim afterwards. So
+//! no member infers from the chain's content what is left to do, and reverts and resets do not make a flag act again.
 //!
-//! *Invariant.* A chain is filled only while it has no writes but those of its claims. Any other write ends the claim,
-//! because filling would remove that write. Facts of a fork change nothing, and do not count.
+//! *Invariant.* A chain is initialized only while it has no writes but those of its claims. Any other write ends the
+//! claim, because initializing would remove that write. Facts of a fork change nothing, and do not count.
 
 #[cfg(test)]
 mod tests;
@@ -28,7 +28,7 @@ pub const STALLED_MS: u64 = 60_000;
 /// What starts have done to a chain.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Startup {
-    /// The state of the chain's first data.
+    /// The progress of the chain's initialization.
     pub filling: Filling,
     /// The digest of the last file of blocks that a start has imported completely.
     pub imported: Option<B256>,
@@ -39,23 +39,23 @@ pub struct Startup {
     pub last_reset: u64,
 }
 
-/// The state of a chain's first data.
+/// The progress of a chain's initialization.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Filling {
     /// No start has claimed the chain.
     #[default]
     Unclaimed,
-    /// A start fills the chain, or did so until it was killed.
+    /// A start initializes the chain, or did so until it was killed.
     Claimed(Claim),
-    /// The last start has failed, and the next one may fill the chain.
+    /// The last start has failed, and the next one may initialize the chain.
     Abandoned,
-    /// The chain is filled.
+    /// The chain is initialized.
     Finished,
-    /// A client has written to the chain before it was filled.
+    /// A client has written to the chain before it was initialized.
     Overtaken,
 }
 
-/// A start's exclusive right to fill the chain.
+/// A start's exclusive right to initialize the chain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Claim {
     /// The member that starts.
@@ -82,7 +82,7 @@ impl Startup {
         }
     }
 
-    /// Follows an entry before it is applied to a chain of this version.
+    /// Updates the record for an entry, before that is applied to a chain of this version.
     pub(super) fn observe(&mut self, entry: &Entry, version: u64) {
         if matches!(entry.body, Body::Cheat(Cheat::Reset) | Body::Fork(_)) {
             self.last_reset = version + 1;
@@ -113,7 +113,7 @@ impl Chain {
         &self.startup
     }
 
-    /// Returns whether a start may still fill the chain. Blocks that were mined at intervals do not prevent that.
+    /// Returns whether a start may still initialize the chain. Blocks that were mined at intervals do not prevent that.
     pub fn is_new(&self) -> bool {
         match self.startup.filling {
             Filling::Unclaimed => self.sessions.newest().is_none(),
@@ -132,12 +132,15 @@ impl Chain {
     pub fn check_start(&self, step: &StartStep, request: &RequestId) -> Result<(), Rejection> {
         let is_allowed = match step {
             StartStep::Begin { replaces, .. } => {
-                self.is_new() && self.startup.claim().map(|it| it.request) == *replaces
+                self.is_new() && self.startup.claim().map(|claim| claim.request) == *replaces
             }
             StartStep::Finish | StartStep::Abandon => self.is_claimed_by(request),
             StartStep::Imported { .. } => true,
             StartStep::Configure(change) => {
-                let keys = change.funded.iter().map(|it| FactKey::Account(it.0));
+                let keys = change
+                    .funded
+                    .iter()
+                    .map(|account| FactKey::Account(account.0));
                 let missing: Vec<_> = keys.filter(|key| self.state.lacks(key)).collect();
                 if !missing.is_empty() {
                     return Err(Rejection::MissingFacts(missing));
@@ -160,7 +163,7 @@ impl Chain {
             StartStep::Begin { member, resets, .. } => {
                 let answer = entry.answers.first();
                 let request = answer.ok_or_else(|| ApplyError::Refused(taken()))?.request;
-                // The first entry finds the genesis.
+                // Before the first entry the chain is at its genesis already.
                 if *resets && self.version > 1 {
                     self.begin_again(entry.proposed_at_ms, history, changes)?;
                 }
@@ -219,7 +222,7 @@ impl Chain {
             let account = self.state.account(address);
             account.is_ok_and(|account| account == self.state.network_account(address))
         };
-        let unused = change.funded.iter().filter(|it| is_unused(it.0));
+        let unused = change.funded.iter().filter(|account| is_unused(account.0));
         unused
             .map(|&(address, balance)| Cheat::SetBalance { address, balance })
             .collect()

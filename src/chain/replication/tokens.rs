@@ -138,7 +138,7 @@ impl Tokens {
         self.place(&token.name).is_ok_and(|at| self.0[at] == *token)
     }
 
-    /// Finds the token of a secret. It compares all bits of all hashes, so the time does not show a near miss.
+    /// Finds the token of a secret. It compares all bits of all hashes, so its duration reveals no partial match.
     pub fn find(&self, secret: &[u8]) -> Option<&Token> {
         let number = |digest: B256| U256::from_le_bytes(digest.0);
         let shown = number(keccak256(secret));

@@ -35,7 +35,7 @@ pub struct ForkSchedule {
     blobs: BTreeMap<Hardfork, BlobSchedule>,
     /// The contract whose deposits become requests of the block (EIP-6110), if there is one.
     pub deposit_contract: Option<Address>,
-    /// The kind of network. Ethereum is left out, so that the rules keep their digest.
+    /// The kind of network. Ethereum is left out, so that the chain spec keeps its digest.
     #[serde(default, skip_serializing_if = "Family::is_ethereum")]
     pub family: Family,
 }
@@ -68,8 +68,8 @@ impl ForkSchedule {
         // The draft is no predecessor of any fork, so the list lacks it.
         let activations = forks
             .chain([fork])
-            .filter(|one| *one <= fork && *one != Hardfork::Paris)
-            .map(|one| (one, 0))
+            .filter(|earlier| *earlier <= fork && *earlier != Hardfork::Paris)
+            .map(|earlier| (earlier, 0))
             .collect();
         Self {
             activations,

@@ -1,4 +1,4 @@
-//! The limits on gas that follow from a chain's rules. Blocks, the pool, calls and estimates all take them from here.
+//! The limits on gas that follow from a chain spec. Blocks, the pool, calls and estimates all take them from here.
 
 use super::{ChainSpec, ForkRules, GenesisSpec, Hardfork};
 use alloy::eips::eip7825::MAX_TX_GAS_LIMIT_OSAKA;
@@ -7,7 +7,8 @@ use alloy::eips::eip7825::MAX_TX_GAS_LIMIT_OSAKA;
 const TRANSACTION_GAS_MAX: u64 = u32::MAX as u64;
 /// The gas that a call may always use, as in geth.
 pub const CALL_GAS_MIN: u64 = 50_000_000;
-/// The gas that a large block gas limit gives to calls. They run for some seconds at most, so others need not wait long.
+/// The most gas that calls inherit from a large block gas limit. It lasts some seconds, which bounds the wait of other
+/// requests.
 const CALL_GAS_MAX: u64 = 1_000_000_000;
 /// The gas that stands for a whole block where blocks have no limit.
 const UNLIMITED_BLOCK_GAS: u64 = 10_000_000_000;
@@ -72,7 +73,7 @@ impl ChainSpec {
             .clamp(CALL_GAS_MIN, CALL_GAS_MAX)
     }
 
-    /// Does the same for those who may use a whole block, however large: local programs, and senders without `gas`.
+    /// Does the same for callers that may use a whole block, however large: local programs, and senders without `gas`.
     pub fn whole_block_gas(&self, block_gas_limit: u64) -> u64 {
         let most = block_gas_limit.max(UNLIMITED_BLOCK_GAS);
         self.gas_in_block(block_gas_limit).clamp(CALL_GAS_MIN, most)

@@ -1,6 +1,6 @@
 //! Builds the genesis block: its state, with the system contracts of the fork, and its header.
 //!
-//! The system contracts are those of the fork's EIPs, as on a live chain: EIP-4788 from Cancun; EIP-2935, 7002 and 7251
+//! The system contracts are those of the fork's EIPs, as on mainnet: EIP-4788 from Cancun; EIP-2935, 7002 and 7251
 //! from Prague; EIP-8282 from Amsterdam. A geth genesis file specifies the whole state instead.
 
 use super::{ChainSpec, ForkRules, GenesisAccount, Hardfork};

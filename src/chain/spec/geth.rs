@@ -39,7 +39,7 @@ pub enum GenesisFileError {
     /// A number does not fit into its field.
     #[error("`{0}` is too large")]
     TooLarge(&'static str),
-    /// No longer returned: Amsterdam is supported.
+    /// Never returned; kept for compatibility.
     #[error("`config.amsterdamTime` is not supported")]
     Amsterdam,
     /// The chain uses another consensus.
@@ -126,7 +126,7 @@ fn with_long_numbers_quoted(json: &str) -> String {
     for piece in json.split_inclusive([':', ',', '}']) {
         let number = piece.trim_end_matches([',', '}']).trim();
         let is_long =
-            number.parse::<u64>().is_err() && number.bytes().all(|it| it.is_ascii_digit());
+            number.parse::<u64>().is_err() && number.bytes().all(|byte| byte.is_ascii_digit());
         if is_long && !number.is_empty() && out.trim_end_matches([':', ' ']).ends_with('"') {
             out.push_str(&piece.replacen(number, &format!("\"{number}\""), 1));
         } else {

@@ -1,6 +1,6 @@
 //! The configuration of a chain at its current, next and last fork (EIP-7910).
 //!
-//! *Invariant.* The result depends on the rules and the head alone, so it is equal on all nodes.
+//! *Invariant.* The result depends on the chain spec and the head alone, so it is equal on all nodes.
 
 use super::{ForkRules, Hardfork};
 use crate::{Chain, evm::precompiles::active_precompiles};

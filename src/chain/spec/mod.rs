@@ -1,4 +1,4 @@
-//! The rules of one chain: identity, forks, genesis, limits. They never change and are equal on all nodes.
+//! The chain spec: identity, forks, genesis, limits. It never changes and is equal on all nodes.
 
 mod forks;
 mod gas;
@@ -118,11 +118,11 @@ pub enum Instamine {
     /// The response follows the block, so the receipt exists.
     #[default]
     Eager,
-    /// The response precedes the block, as on a live network.
+    /// The response precedes the block, as on a public network.
     Strict,
 }
 
-/// The rules of one chain.
+/// The specification of one chain.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChainSpec {
     /// The chain id at the start (EIP-155).
@@ -174,7 +174,9 @@ impl ChainSpec {
             balance,
             ..GenesisAccount::default()
         };
-        let alloc = accounts.iter().map(|it| (it.address, rich.clone()));
+        let alloc = accounts
+            .iter()
+            .map(|account| (account.address, rich.clone()));
         Self {
             chain_id: 31337,
             network_id: 31337,

@@ -38,8 +38,8 @@ pub struct DevOptions {
     pub memory_bytes: Option<u64>,
     /// The accounts that are impersonated from the start.
     pub unlocked: Vec<Address>,
-    /// The blocks by which `safe` is behind the head, and `finalized` behind `safe`. Without a lag, the rules have the
-    /// digest that they have in earlier versions.
+    /// The blocks by which `safe` is behind the head, and `finalized` behind `safe`. Without a lag, the chain spec has
+    /// the digest that it has in earlier versions.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub slots_in_an_epoch: u64,
 }

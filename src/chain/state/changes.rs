@@ -1,4 +1,4 @@
-//! Tells a fork's own changes from the live network's values, for dumps and loads.
+//! Separates a fork's own changes from the upstream network's values, for dumps and loads.
 
 use super::{
     AccountInfo, State,
@@ -9,23 +9,23 @@ use alloy::primitives::{Address, B256, KECCAK256_EMPTY, U256};
 use std::collections::{BTreeMap, BTreeSet};
 
 impl State {
-    /// Returns the known accounts that exist on the live network, as they are there.
+    /// Returns the known accounts that exist on the upstream network, as they are there.
     pub(crate) fn network_accounts(&self) -> impl Iterator<Item = (Address, AccountInfo)> + '_ {
         let facts = self.known.iter().flat_map(|known| &known.index.accounts);
         facts.filter_map(|(address, (_, info))| Some((*address, (*info)?)))
     }
 
-    /// Returns an account as the live network has it, if it is known to exist there.
+    /// Returns an account as the upstream network has it, if it is known to exist there.
     pub(crate) fn network_account(&self, address: Address) -> Option<AccountInfo> {
         self.known.as_ref()?.index.accounts.get(&address)?.1
     }
 
-    /// Returns whether the account was made anew here, so that it inherits no slot from the live network.
+    /// Returns whether the account was made anew here, so that it inherits no slot from the upstream network.
     pub(crate) fn has_own_storage(&self, address: Address) -> bool {
         self.leaf(address).is_some_and(is_own)
     }
 
-    /// Returns the slots that were set to zero here, by account, with their values on the live network.
+    /// Returns the slots that were set to zero here, by account, with their values on the upstream network.
     pub(crate) fn zeroed_slots(&self) -> BTreeMap<Address, BTreeMap<U256, U256>> {
         let mut zeroed = BTreeMap::<_, BTreeMap<_, _>>::new();
         let facts = self.known.iter().flat_map(|known| &known.index.slots);
@@ -56,13 +56,16 @@ impl State {
     pub fn lacked(&self, facts: &Facts) -> Facts {
         let mut facts = facts.clone();
         let lacks = |key| self.lacks(&key);
-        facts.accounts.retain(|it| lacks(FactKey::Account(it.0)));
+        facts
+            .accounts
+            .retain(|account| lacks(FactKey::Account(account.0)));
         let index = self.known.as_ref().map(|known| &known.index);
         // A revert may need a slot that the present state does not.
         let slots = &mut facts.slots;
-        slots.retain(|it| index.is_some_and(|index| !index.slots.contains_key(&(it.0, it.1))));
+        slots
+            .retain(|slot| index.is_some_and(|index| !index.slots.contains_key(&(slot.0, slot.1))));
         let hashes = &mut facts.block_hashes;
-        hashes.retain(|it| lacks(FactKey::BlockHash(it.0)));
+        hashes.retain(|hash| lacks(FactKey::BlockHash(hash.0)));
         facts
     }
 
@@ -84,7 +87,7 @@ impl State {
         facts.slots.sort_unstable();
         let hashes = index.block_hashes.iter().map(|(key, hash)| (*key, *hash));
         facts.block_hashes = hashes
-            .filter(|it| !base.block_hashes.contains(it))
+            .filter(|hash| !base.block_hashes.contains(hash))
             .collect();
         facts.block_hashes.sort_unstable();
         let infos = facts.accounts.iter().filter_map(|(_, info)| *info);

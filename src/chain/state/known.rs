@@ -4,8 +4,8 @@
 //! is the same on all nodes. An account or a slot that is not in the trie is absent only if there is such a fact, or if
 //! it was removed here.
 //!
-//! A contract that is destroyed here and made again inherits no slot from the live network: [`OWN_STORAGE`] marks it.
-//! The mark is a slot like others, so that reverts, restarts and roots include it.
+//! A contract that is destroyed here and made again inherits no slot from the upstream network: [`OWN_STORAGE`] marks
+//! it. The mark is a slot like others, so that reverts, restarts and roots include it.
 //!
 //! Facts are known by the version of the chain that brought them. A state of an older version may get newer facts
 //! ([`State::informed_by`]): its trie lacks them, and they are read beside it.
@@ -26,7 +26,7 @@ use std::{
     sync::{Arc, LazyLock},
 };
 
-/// The slot that marks a storage that inherits no values from the live network. Its number is a text, which no
+/// The slot that marks a storage that inherits no values from the upstream network. Its number is a text, which no
 /// contract computes.
 pub(crate) const OWN_STORAGE: U256 = U256::from_be_bytes(*b"praline: a storage that is local");
 /// Its key in a storage trie.
@@ -106,7 +106,7 @@ impl Known {
     }
 }
 
-/// Returns whether the account's storage inherits no values from the live network.
+/// Returns whether the account's storage inherits no values from the upstream network.
 pub(super) fn is_own(account: &Account) -> bool {
     account.storage.get(&OWN_STORAGE_KEY).is_some()
 }
@@ -122,7 +122,7 @@ impl State {
         }
     }
 
-    /// Returns the same state, which collects the keys of unknown facts in `missing` and answers with guesses.
+    /// Returns the same state, which collects the keys of unknown facts in `missing` and returns guesses.
     #[must_use]
     pub(crate) fn collecting(&self, missing: &MissingFacts) -> Self {
         let mut state = self.clone();
@@ -137,15 +137,15 @@ impl State {
         self.known.is_some()
     }
 
-    /// Returns whether reads may be answered with guesses.
+    /// Returns whether reads may return guesses.
     pub(crate) fn is_collecting(&self) -> bool {
         let known = self.known.as_ref();
         known.is_some_and(|known| known.missing.is_some())
     }
 
-    /// Returns whether a read of this state, or of a clone, was answered with a guess.
+    /// Returns whether a read of this state, or of a clone, returned a guess.
     pub(crate) fn has_guessed(&self) -> bool {
-        let missing = self.known.as_ref().and_then(|it| it.missing.as_ref());
+        let missing = self.known.as_ref().and_then(|known| known.missing.as_ref());
         missing.is_some_and(|missing| !missing.is_empty())
     }
 
@@ -162,7 +162,7 @@ impl State {
         };
         match key {
             FactKey::Account(address) => !known.index.accounts.contains_key(address),
-            // An older block needs the value that a later one has overwritten unread.
+            // An older block needs the value, which a later block overwrote without reading it.
             FactKey::Slot(address, slot) if is_ring(*address) => {
                 known.slot(*address, *slot, true).is_none()
             }
@@ -187,8 +187,8 @@ impl State {
         Some(*value).filter(|value| !value.is_zero())
     }
 
-    /// Returns whether the state's root commits to the key: to its value, or to its absence. It does not where a fork
-    /// learned of it later.
+    /// Returns whether the state's root commits to the key: to its value, or to its absence. It does not if a fork
+    /// fetched the key later.
     pub fn covers(&self, key: &FactKey) -> bool {
         let Some(known) = &self.known else {
             return true;
@@ -247,19 +247,19 @@ impl State {
         }
     }
 
-    /// Returns whether the account exists on the live network, as far as is known.
+    /// Returns whether the account exists on the upstream network, as far as is known.
     pub(super) fn is_on_network(&self, address: Address) -> bool {
         let known = self.known.as_ref();
         let fact = known.and_then(|known| known.index.accounts.get(&address));
         fact.is_some_and(|(_, info)| info.is_some())
     }
 
-    /// Returns whether the live network has an account whose storage was removed here.
+    /// Returns whether the upstream network has an account whose storage was removed here.
     pub(crate) fn has_lost_storage(&self, address: Address) -> bool {
         self.is_on_network(address) && self.leaf(address).is_none_or(is_own)
     }
 
-    /// Returns whether the live network may have slots of the account that this fork has not read.
+    /// Returns whether the upstream network may have slots of the account that this fork has not read.
     pub fn has_unread_slots(&self, address: Address) -> bool {
         let Some(known) = &self.known else {
             return false;
@@ -270,7 +270,7 @@ impl State {
         }
     }
 
-    /// Returns a slot as the live network has it, whatever was done here.
+    /// Returns a slot as the upstream network has it, whatever was done here.
     pub(crate) fn network_slot(&self, address: Address, slot: U256) -> Result<U256, StateError> {
         let known = self.known.as_ref();
         let fact = known.and_then(|known| known.index.slots.get(&(address, slot)));
@@ -334,7 +334,8 @@ impl State {
         lists.map(|(version, facts)| (*version, Arc::clone(facts)))
     }
 
-    /// Returns the facts with these keys as the live network has them at the fork block, and the keys of unknown ones.
+    /// Returns the facts with these keys as the upstream network has them at the fork block, and the keys of unknown
+    /// ones.
     pub fn known_facts(&self, block: B256, keys: &BTreeSet<FactKey>) -> (Facts, Vec<FactKey>) {
         let mut facts = Facts {
             block,
@@ -400,15 +401,18 @@ impl State {
         let Some(known) = &mut self.known else { return };
         let lists = known.index.lists_after(known.settled);
         for (_, facts) in lists.take_while(|(learned, _)| **learned <= version) {
-            let accounts = facts.accounts.iter().map(|it| (it.0, None));
+            let accounts = facts.accounts.iter().map(|account| (account.0, None));
             keys.accounts.extend(accounts);
-            let slots = facts.slots.iter().map(|it| ((it.0, it.1), U256::ZERO));
+            let slots = facts
+                .slots
+                .iter()
+                .map(|slot| ((slot.0, slot.1), U256::ZERO));
             keys.storage.extend(slots);
         }
         known.settled = known.settled.max(version);
     }
 
-    /// Puts the facts into the trie that are only beside it.
+    /// Inserts the known facts that the trie lacks.
     pub(crate) fn settle(&mut self) {
         let Some(known) = &self.known else { return };
         let (index, settled) = (Arc::clone(&known.index), known.settled);
@@ -443,7 +447,7 @@ impl State {
         }
     }
 
-    /// Removes the facts behind a version from the trie, which then has the root of that version again.
+    /// Removes the facts newer than a version from the trie, which then has the root of that version again.
     pub(crate) fn unsettle(&mut self, version: u64) {
         let Some(known) = &mut self.known else { return };
         if known.settled <= version {

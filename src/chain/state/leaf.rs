@@ -51,7 +51,8 @@ pub fn limit_hash_cache() {
     let _ = alloy_primitives::init_keccak_cache(CACHED_HASHES);
 }
 
-/// Returns the key of an account in the trie. Most blocks and reads concern the same few addresses, so hashes are cached.
+/// Returns the key of an account in the trie. Most blocks and reads concern the same few addresses, so hashes are
+/// cached.
 pub(crate) fn hashed_address(address: impl AsRef<[u8]>) -> B256 {
     keccak256_cached(address)
 }

@@ -84,7 +84,7 @@ pub struct State {
     accounts: Trie<Account>,
     /// Every code that an account has or had, with its jump table.
     codes: imbl::HashMap<B256, Bytecode>,
-    /// The facts about the live network, on a fork.
+    /// The facts about the upstream network, on a fork.
     known: Option<Known>,
 }
 
@@ -144,7 +144,7 @@ impl State {
         address: Address,
         first: B256,
     ) -> impl Iterator<Item = (U256, U256)> + '_ {
-        let slots = self.leaf(address).map(|it| it.storage.iter_from(first));
+        let slots = self.leaf(address).map(|leaf| leaf.storage.iter_from(first));
         let slots = slots.into_iter().flatten();
         let slots = slots.map(|(_, slot)| (slot.slot, slot.value));
         slots.filter(|(slot, _)| *slot != OWN_STORAGE)

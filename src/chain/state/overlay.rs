@@ -36,7 +36,7 @@ pub struct StateOverlay {
 /// The treatment of unknown facts in an overlay.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Unknown {
-    /// As its state does.
+    /// Behaves like the underlying state.
     #[default]
     AsState,
     /// Collects their keys and returns guesses. The result of the execution must be dropped.
@@ -114,7 +114,7 @@ impl StateOverlay {
         missing.into_iter().collect()
     }
 
-    /// Answers a read of an unknown fact.
+    /// Handles a read of an unknown fact.
     pub(crate) fn unknown<T>(&mut self, key: FactKey, guess: T) -> Result<T, StateError> {
         match (self.unknown, key) {
             (Unknown::AsState, _) => return self.state.unknown(key, guess),
@@ -154,7 +154,7 @@ impl StateOverlay {
         self.mark_storage(address);
     }
 
-    /// Marks the storage of an account that the live network has as one of this chain. Does nothing without the
+    /// Marks the storage of an account that the upstream network has as one of this chain. Does nothing without the
     /// account.
     fn mark_storage(&mut self, address: Address) {
         if self.state.is_on_network(address) {
@@ -176,7 +176,10 @@ impl StateOverlay {
     /// Sets a slot, or removes it if the value is zero. Does nothing if the account does not exist.
     pub fn set_storage(&mut self, address: Address, slot: U256, value: U256) {
         let account = self.touch_account(address);
-        let Some(key) = account.filter(|it| it.now.is_some()).map(|it| it.key) else {
+        let Some(key) = account
+            .filter(|account| account.now.is_some())
+            .map(|account| account.key)
+        else {
             return;
         };
         let touched = self.overwrite_slot(key, address, slot);
@@ -239,12 +242,14 @@ impl StateOverlay {
     /// Returns the changed state, and the previous values of everything that differs.
     pub fn finish(self) -> (State, StateDiff) {
         let accounts = self.accounts.into_iter();
-        let accounts = accounts.filter(|(_, it)| it.before != it.now);
+        let accounts = accounts.filter(|(_, account)| account.before != account.now);
         let slots = self.slots.into_iter();
-        let slots = slots.filter(|(_, it)| it.is_written && it.stored != it.now);
+        let slots = slots.filter(|(_, slot)| slot.is_written && slot.stored != slot.now);
         let diff = StateDiff {
-            accounts: accounts.map(|(key, it)| (key, it.before)).collect(),
-            storage: slots.map(|(key, it)| (key, it.stored)).collect(),
+            accounts: accounts
+                .map(|(key, account)| (key, account.before))
+                .collect(),
+            storage: slots.map(|(key, slot)| (key, slot.stored)).collect(),
             codes: self.codes.into_iter().collect(),
         };
         (self.state, diff)

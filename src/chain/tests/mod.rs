@@ -93,10 +93,10 @@ fn a_block_that_differs_stops_the_node_and_names_the_field() {
     let ApplyError::Divergence(divergence) = error else {
         panic!("{error}");
     };
-    let sentence = divergence.to_string();
+    let message = divergence.to_string();
     assert!(
-        sentence.contains("diverged at block 1: `gasUsed` is 0 here and 21 in the log"),
-        "{sentence}"
+        message.contains("diverged at block 1: `gasUsed` is 0 here and 21 in the log"),
+        "{message}"
     );
     // The report contains both headers.
     let report: serde_json::Value = serde_json::from_str(&divergence.report).unwrap();

@@ -70,13 +70,13 @@ async fn three_nodes_run_amsterdam_through_a_crash_an_export_and_a_dump() {
     let node = &cluster.nodes[follower];
     let largest = send(node, json!({"data": "0x620100005ff3"})).await;
     assert_eq!(largest["status"], "0x1");
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let url = |node: &Node| format!("http://{}", node.rpc);
-    let ended = run(folder.path(), ["export", "chain.rlp", "--url", &url(node)]).await;
+    let ended = run(dir.path(), ["export", "chain.rlp", "--url", &url(node)]).await;
     assert_eq!(ended.status.code(), Some(0), "{}", ended.stderr);
     let other = three().await;
     let ended = run(
-        folder.path(),
+        dir.path(),
         ["import", "chain.rlp", "--url", &url(&other.nodes[0])],
     )
     .await;
@@ -94,7 +94,7 @@ async fn three_nodes_run_amsterdam_through_a_crash_an_export_and_a_dump() {
     });
     assert!(list.as_array().unwrap().contains(&written), "{list}");
     let dump = node.ask("anvil_dumpState", json!([])).await;
-    let (_program, loaded) = alone_with(&[], folder.path(), &AMSTERDAM).await;
+    let (_program, loaded) = alone_with(&[], dir.path(), &AMSTERDAM).await;
     loaded
         .call_until_leader("anvil_loadState", json!([dump]))
         .await;
@@ -111,14 +111,14 @@ async fn three_nodes_run_amsterdam_through_a_crash_an_export_and_a_dump() {
     );
     cluster.nodes[follower].stop().await;
     let data = cluster.data(follower);
-    let ended = run(folder.path(), ["verify", data.to_str().unwrap()]).await;
+    let ended = run(dir.path(), ["verify", data.to_str().unwrap()]).await;
     assert_eq!(ended.status.code(), Some(0), "{}", ended.stderr);
 }
 
 #[tokio::test]
 async fn a_fork_continues_the_slots_of_its_network_and_asks_it_for_earlier_lists() {
-    let folders = [(); 2].map(|()| tempfile::tempdir().unwrap());
-    let (_program, network) = alone_with(&[], folders[0].path(), &AMSTERDAM).await;
+    let dirs = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let (_program, network) = alone_with(&[], dirs[0].path(), &AMSTERDAM).await;
     set_codes(&network).await;
     network.ask("evm_increaseTime", json!([12_000])).await;
     network.ask("evm_mine", json!([])).await;
@@ -126,7 +126,7 @@ async fn a_fork_continues_the_slots_of_its_network_and_asks_it_for_earlier_lists
     assert!(slot >= 1_000, "{slot}");
     let url = format!("http://{}", network.rpc);
     let flags = ["--hardfork", "amsterdam", "--fork-url", &url];
-    let (_program, fork) = alone_with(&[], folders[1].path(), &flags).await;
+    let (_program, fork) = alone_with(&[], dirs[1].path(), &flags).await;
     assert_eq!(access_list(&fork).await, access_list(&network).await);
     let time = quantity(&network.head().await["timestamp"]) + 120;
     fork.ask("evm_setNextBlockTimestamp", json!([time])).await;
@@ -135,16 +135,16 @@ async fn a_fork_continues_the_slots_of_its_network_and_asks_it_for_earlier_lists
     assert!(access_list(&fork).await.to_string().contains(WRITER));
 }
 
-/// The archive is the folder of `praline --nodes 1 --hardfork amsterdam` of the last build with the draft. Its blocks
-/// have a transaction that a reservoir would save, and one that stores SLOTNUM.
+/// The archive is the directory of `praline --nodes 1 --hardfork amsterdam` of the last build with the draft. Its
+/// blocks have a transaction that a reservoir would save, and one that stores SLOTNUM.
 #[tokio::test]
 async fn a_chain_of_the_draft_replays_and_continues_by_its_own_rules() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cluster/golden");
-    unpack(&golden.join("amsterdam-draft.tar.gz"), folder.path());
+    unpack(&golden.join("amsterdam-draft.tar.gz"), dir.path());
     let facts: Value =
-        serde_json::from_slice(&fs::read(folder.path().join("facts.json")).unwrap()).unwrap();
-    let (program, node) = alone_with(&[], folder.path(), &AMSTERDAM).await;
+        serde_json::from_slice(&fs::read(dir.path().join("facts.json")).unwrap()).unwrap();
+    let (program, node) = alone_with(&[], dir.path(), &AMSTERDAM).await;
     assert_eq!(node.head().await["hash"], facts["head"]);
     assert_eq!(send(&node, json!({"to": WRITER})).await["status"], "0x1");
     assert!(node.head().await.get("slotNumber").is_none());
@@ -155,19 +155,19 @@ async fn a_chain_of_the_draft_replays_and_continues_by_its_own_rules() {
             .stderr
             .contains("a draft of `amsterdam`")
     );
-    let ended = run(folder.path(), ["replay", "data/node1"]).await;
+    let ended = run(dir.path(), ["replay", "data/node1"]).await;
     assert!(
         ended.stdout.contains(facts["head"].as_str().unwrap()),
         "{}",
         ended.stderr
     );
-    let ended = run(folder.path(), ["verify", "data/node1"]).await;
+    let ended = run(dir.path(), ["verify", "data/node1"]).await;
     assert_eq!(ended.status.code(), Some(0), "{}", ended.stderr);
 }
 
 /// Returns the exit code and the JSON lines of a comparison.
-async fn compared(folder: &Path, args: &[&str]) -> (Option<i32>, Vec<Value>) {
-    let ended = run(folder, ["replay", "--json"].iter().chain(args)).await;
+async fn compared(dir: &Path, args: &[&str]) -> (Option<i32>, Vec<Value>) {
+    let ended = run(dir, ["replay", "--json"].iter().chain(args)).await;
     let lines = ended
         .stdout
         .lines()
@@ -197,19 +197,19 @@ async fn the_rehearsal_lists_what_breaks_also_if_it_was_reverted() {
     let first = send(node, payment.clone()).await;
     send(node, payment).await;
     let dump = node.ask("anvil_dumpState", json!([])).await;
-    let folder = tempfile::tempdir().unwrap();
-    let folder = folder.path();
-    backup(&cluster, 0, folder, "chain.backup").await;
+    let dir = tempfile::tempdir().unwrap();
+    let dir = dir.path();
+    backup(&cluster, 0, dir, "chain.backup").await;
     cluster.nodes[0].stop().await;
     let data = cluster.data(0);
     let data = data.to_str().unwrap();
     let abi = json!([{"type": "function", "name": "write", "inputs": []}]);
-    fs::create_dir(folder.join("out")).unwrap();
+    fs::create_dir(dir.join("out")).unwrap();
     let artifact = json!({"abi": abi, "deployedBytecode": {"object": WRITER_CODE}});
-    fs::write(folder.join("out/Writer.json"), artifact.to_string()).unwrap();
+    fs::write(dir.join("out/Writer.json"), artifact.to_string()).unwrap();
 
     let args = [data, "--compare", "amsterdam", "--artifacts", "out"];
-    let (code, lines) = compared(folder, &args).await;
+    let (code, lines) = compared(dir, &args).await;
     let [call, transfer, summary] = &lines[..] else {
         panic!("{lines:?}")
     };
@@ -229,20 +229,16 @@ async fn the_rehearsal_lists_what_breaks_also_if_it_was_reverted() {
     assert_eq!(call["calls"][1], failed);
     assert_eq!(transfer["enoughGasLimit"], 204_600);
     assert_eq!([&summary["transactions"], &summary["breaks"]], [3, 2]);
-    let text = run(folder, ["replay"].iter().chain(&args)).await.stdout;
+    let text = run(dir, ["replay"].iter().chain(&args)).await.stdout;
     assert!(
         text.contains("Writer.write() at 0x") && text.contains("runs out of its 50000 gas"),
         "{text}"
     );
 
     // A backup has the blocks that were left.
-    let (code, lines) = compared(folder, &["chain.backup", "--compare", "amsterdam"]).await;
+    let (code, lines) = compared(dir, &["chain.backup", "--compare", "amsterdam"]).await;
     assert_eq!((code, &lines[0], lines.len()), (Some(1), transfer, 2));
-    let (code, lines) = compared(
-        folder,
-        &[data, "--baseline", "cancun", "--compare", "prague"],
-    )
-    .await;
+    let (code, lines) = compared(dir, &[data, "--baseline", "cancun", "--compare", "prague"]).await;
     assert_eq!((code, lines.len()), (Some(0), 1));
 
     // A dump has no earlier states.
@@ -255,8 +251,8 @@ async fn the_rehearsal_lists_what_breaks_also_if_it_was_reverted() {
     let (code, lines) = compared(loaded.path(), &["data/node1", "--compare", "amsterdam"]).await;
     assert_eq!((code, &lines[2]["unknown"]), (Some(0), &json!(2)));
 
-    // The limit that it names does.
-    let (_program, node) = alone_with(&[], folder, &AMSTERDAM).await;
+    // The suggested gas limit is enough.
+    let (_program, node) = alone_with(&[], dir, &AMSTERDAM).await;
     set_codes(&node).await;
     let enough = call["enoughGasLimit"].as_u64().unwrap();
     for (gas, status) in [(enough - 1, "0x0"), (enough, "0x1")] {

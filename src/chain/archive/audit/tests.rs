@@ -84,18 +84,18 @@ type Damage = fn(&mut BlockRecord);
 #[test]
 fn the_first_wrong_field_is_named() {
     let damages: [(&str, Damage); 7] = [
-        ("hash", |it| it.hash = B256::repeat_byte(1)),
-        ("hash", |it| it.header.timestamp += 1),
-        ("parentHash", |it| {
-            it.header.parent_hash = B256::repeat_byte(1);
-            it.hash = it.header.hash_slow();
+        ("hash", |block| block.hash = B256::repeat_byte(1)),
+        ("hash", |block| block.header.timestamp += 1),
+        ("parentHash", |block| {
+            block.header.parent_hash = B256::repeat_byte(1);
+            block.hash = block.header.hash_slow();
         }),
-        ("transactionsRoot", |it| it.transactions.clear()),
-        ("receipts", |it| it.receipts.clear()),
-        ("receipts.gasUsed", |it| it.receipts[0].gas_used += 1),
-        ("stateRoot", |it| {
-            it.header.state_root = B256::repeat_byte(1);
-            it.hash = it.header.hash_slow();
+        ("transactionsRoot", |block| block.transactions.clear()),
+        ("receipts", |block| block.receipts.clear()),
+        ("receipts.gasUsed", |block| block.receipts[0].gas_used += 1),
+        ("stateRoot", |block| {
+            block.header.state_root = B256::repeat_byte(1);
+            block.hash = block.header.hash_slow();
         }),
     ];
     for (field, change) in damages {

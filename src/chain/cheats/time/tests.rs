@@ -136,8 +136,8 @@ fn an_increase_out_of_the_clocks_range_is_refused() {
     let chain = node().chain;
     for seconds in [i128::from(u64::MAX), i128::from(i64::MIN), i128::MAX] {
         let refused = chain.resolve_cheat(Cheat::IncreaseTime { seconds }, NOW_MS);
-        let sentence = refused.unwrap_err().to_string();
-        assert!(sentence.contains(&seconds.to_string()), "{sentence}");
+        let message = refused.unwrap_err().to_string();
+        assert!(message.contains(&seconds.to_string()), "{message}");
     }
 }
 

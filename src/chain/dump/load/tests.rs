@@ -236,7 +236,7 @@ fn invalid_dumps_are_refused() {
     };
     let genesis = node.archive.block_by_number(0).unwrap().unwrap();
     let genesis: Bytes = genesis.encode().into();
-    for (steps, sentence) in [
+    for (steps, message) in [
         (vec![block(Bytes::from_static(&[1, 2]))], "the dump holds"),
         (
             vec![block(genesis.clone()), block(genesis)],
@@ -248,7 +248,7 @@ fn invalid_dumps_are_refused() {
         ),
     ] {
         let refused = node.chain.check_load(&LoadPart { steps }).unwrap_err();
-        assert!(refused.to_string().contains(sentence), "{refused}");
+        assert!(refused.to_string().contains(message), "{refused}");
     }
 }
 

@@ -2,12 +2,12 @@
 
 use super::{
     super::{
-        brief::{self, BRIEF_GAS},
         cancel::cancellable,
         console::{self, ConsoleRecorder},
         database::StateDatabase,
         ecrecover::{self, Signatures},
         environment::{call_environment, check_memory},
+        low_gas::{self, LOW_GAS},
     },
     CallContext, CallError,
     halt::{LastStep, halt_message, needs_last_step},
@@ -219,18 +219,18 @@ impl<'a> CallExecutor<'a> {
 
     /// Does what [`Self::run`] does, if that takes some milliseconds at most. Returns `None` if it may take longer, if
     /// the run fails, and if it may have called the console.
-    pub(super) fn run_briefly(&mut self, gas: u64) -> Option<ExecutionResult> {
-        if gas <= BRIEF_GAS {
+    pub(super) fn run_with_low_gas(&mut self, gas: u64) -> Option<ExecutionResult> {
+        if gas <= LOW_GAS {
             let result = self.run(gas).ok()?;
             return self.console_run.is_none().then_some(result);
         }
-        if self.transaction.gas_price > 0 || !brief::is_possible(self.environment.cfg_env.spec) {
+        if self.transaction.gas_price > 0 || !low_gas::is_possible(self.environment.cfg_env.spec) {
             return None;
         }
-        let run = self.execute(BRIEF_GAS, NoOpInspector {}, brief::brief);
+        let run = self.execute(LOW_GAS, NoOpInspector {}, low_gas::guarded);
         let (ResultAndState { result, state }, _) = run.ok()?;
         let is_same = !result.is_halt()
-            && brief::had_enough(result.gas().total_gas_spent())
+            && low_gas::had_enough(result.gas().total_gas_spent())
             && !console::is_touched(&state);
         is_same.then_some(result)
     }
@@ -312,7 +312,7 @@ impl<'a> CallExecutor<'a> {
         self.database = evm.ctx.journaled_state.database;
         let outcome = outcome.map_err(|error| self.error(error))?;
         check_memory(&outcome.result, self.spec, self.limits)
-            .map_err(|it| CallError::Halted(it.into()))?;
+            .map_err(|exceeded| CallError::Halted(exceeded.into()))?;
         Ok((outcome, evm.inspector))
     }
 

@@ -1,5 +1,5 @@
-//! Counts the inner calls of a run that fail. A contract may catch such a failure, so the run's own result does not show
-//! that it had too little gas.
+//! Counts the inner calls of a run that fail. A contract may catch such a failure, so the run's own result does not
+//! show that it had too little gas.
 
 use alloy::primitives::{Address, map::HashMap};
 use revm::{

@@ -72,7 +72,7 @@ pub enum CallError {
 #[derive(derive_more::Debug)]
 #[debug("CallContext(block {})", header.number)]
 pub struct CallContext<'a> {
-    /// The rules of the chain.
+    /// The chain spec.
     pub spec: &'a ChainSpec,
     /// The current chain id.
     pub chain_id: u64,
@@ -131,7 +131,7 @@ pub fn call_briefly(
 ) -> Option<Result<CallResult, CallError>> {
     let mut executor = CallExecutor::new(context, request, state_overrides, None).ok()?;
     let gas = context.gas_limit(request);
-    let result = executor.run_briefly(gas)?;
+    let result = executor.run_with_low_gas(gas)?;
     Some(outcome(&mut executor, result, gas))
 }
 

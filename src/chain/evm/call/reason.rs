@@ -19,7 +19,8 @@ pub(in crate::evm) fn revert_reason(data: &[u8]) -> Option<String> {
     None
 }
 
-/// Returns the size of a REVERT's data in an answer: as hex, and again as the reason, in which an invalid byte becomes three.
+/// Returns the size of a REVERT's data in a response: as hex, and again as the reason, in which an invalid byte becomes
+/// three.
 pub(in crate::evm) fn revert_bytes(data: &[u8]) -> usize {
     5 * data.len()
 }

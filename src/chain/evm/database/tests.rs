@@ -30,7 +30,7 @@ const BUDGET_BYTES: usize = 3 << 20;
 /// Reads the balances of the addresses behind its own while its gas lasts: 360 of them for a million.
 const READER: Bytes = bytes!("305b600101803150600156");
 
-/// Calls `run` in the first block of a chain, with an answer of at most `bytes`.
+/// Calls `run` in the first block of a chain, with a response of at most `bytes`.
 fn in_context<T>(bytes: usize, run: impl FnOnce(&CallContext<'_>, TraceLimits<'_>) -> T) -> T {
     let (chain, _) = Chain::genesis(spec(Hardfork::LATEST));
     let (_, _, built) = block(&chain, &[]);
@@ -73,7 +73,10 @@ fn what_a_sequence_of_calls_or_transactions_reads_has_one_limit() {
         let transactions: Vec<_> = (0..COUNT as u64)
             .map(|nonce| transaction(account, nonce, TxKind::Create, 0, READER))
             .collect();
-        let bundle: Vec<_> = transactions.iter().map(|it| (**it).clone()).collect();
+        let bundle: Vec<_> = transactions
+            .iter()
+            .map(|transaction| (**transaction).clone())
+            .collect();
         let block = TracedBlock {
             spec: context.spec,
             chain_id: context.chain_id,
@@ -160,7 +163,7 @@ fn the_revert_reasons_in_a_trace_are_counted() {
 }
 
 #[test]
-fn a_thousand_transfers_pass_however_small_the_answer_must_be() {
+fn a_thousand_transfers_pass_however_small_the_response_must_be() {
     in_context(1_000, |context, limits| {
         let from = context.spec.accounts[0].address;
         let transfer = |number: u64| {

@@ -210,7 +210,7 @@ impl Simulation<'_> {
         let (output, logs, failure) = match result {
             ExecutionResult::Success { output, logs, .. } => (output.into_data(), logs, None),
             ExecutionResult::Revert { output, .. } => {
-                self.answer_bytes += revert_bytes(&output);
+                self.response_bytes += revert_bytes(&output);
                 let reason = revert_reason(&output);
                 let failure = CallFailure::Reverted {
                     reason,
@@ -236,8 +236,10 @@ impl Simulation<'_> {
         });
         block.next_log_index = recorder.next_index();
         let logs = recorder.into_logs();
-        let log_bytes = logs.iter().map(|it| it.log.data.data.len() + LOG_BYTES);
-        self.answer_bytes += RESULT_BYTES + 2 * (output.len() + log_bytes.sum::<usize>());
+        let log_bytes = logs
+            .iter()
+            .map(|indexed| indexed.log.data.data.len() + LOG_BYTES);
+        self.response_bytes += RESULT_BYTES + 2 * (output.len() + log_bytes.sum::<usize>());
         block.outcomes.push(CallOutcome {
             output,
             gas_used: gas.tx_gas_used(),

@@ -92,7 +92,7 @@ pub struct HeaderOverrides {
 #[derive(derive_more::Debug)]
 #[debug("SimulateContext(on block {})", base.number)]
 pub struct SimulateContext<'a> {
-    /// The rules of the chain.
+    /// The chain spec.
     pub spec: &'a ChainSpec,
     /// The current chain id.
     pub chain_id: u64,
@@ -108,8 +108,8 @@ pub struct SimulateContext<'a> {
     pub signatures: &'a Signatures,
     /// The gas limit of all calls together.
     pub gas_cap: u64,
-    /// The same limit for a first attempt, which counts unless a call is short of gas. The gas that is left is the
-    /// default of a call, and so a part of the hashes: this limit keeps them equal to geth's.
+    /// The limit of a first attempt, whose result is used unless a call runs short of gas. A call without `gas` gets
+    /// the remaining gas, which affects the hashes; this limit keeps them equal to geth's.
     pub first_gas_cap: u64,
     /// Aborts the simulation.
     pub cancel: &'a CancelFlag,
@@ -259,7 +259,7 @@ pub fn simulate(
             context: &context,
             request,
             blocks: Vec::with_capacity(planned.len()),
-            answer_bytes: 0,
+            response_bytes: 0,
         };
         let outcome = planned.iter().try_for_each(|block| {
             simulation.check_limits()?;
@@ -290,7 +290,7 @@ struct Simulation<'a> {
     is_short_of_gas: bool,
     blocks: Vec<SimulatedBlock>,
     /// The approximate size of the results so far as JSON.
-    answer_bytes: usize,
+    response_bytes: usize,
 }
 
 impl Simulation<'_> {
@@ -299,7 +299,7 @@ impl Simulation<'_> {
         if self.context.cancel.is_cancelled() {
             return Err(TraceError::Timeout.into());
         }
-        let bytes = self.answer_bytes + self.overlay.memory_bytes();
+        let bytes = self.response_bytes + self.overlay.memory_bytes();
         Ok(self.context.limits.check(bytes)?)
     }
 }

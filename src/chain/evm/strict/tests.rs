@@ -192,7 +192,11 @@ fn traced_gas(
             assert_eq!((got.nonce, got.balance), (wanted.nonce, wanted.balance));
         }
     }
-    block.receipts.iter().map(|it| it.gas_used).collect()
+    block
+        .receipts
+        .iter()
+        .map(|receipt| receipt.gas_used)
+        .collect()
 }
 
 #[test]

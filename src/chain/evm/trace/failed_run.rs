@@ -1,4 +1,4 @@
-//! Records the way on which a transaction or a call came to its failure, by executing it again.
+//! Records the execution path that led to the failure of a transaction or a call, by executing it again.
 //!
 //! A frame's jumps and its code give all instructions that it executed. Of its inner calls only the last one is kept,
 //! because a failure that travels up the stack comes from there.
@@ -84,7 +84,10 @@ impl Frame {
     }
 
     fn bytes(&self) -> usize {
-        let inner = self.last_call.as_ref().map_or(0, |(_, it)| it.bytes());
+        let inner = self
+            .last_call
+            .as_ref()
+            .map_or(0, |(_, frame)| frame.bytes());
         self.input.len() + self.output.len() + size_of_val(&self.jumps[..]) + inner
     }
 }

@@ -18,7 +18,7 @@ use revm::{
 };
 use std::cell::{Cell, RefCell};
 
-/// The size by which a part of the common budget exceeds its need, bytes.
+/// The headroom that a reservation from the shared budget adds to its need, bytes.
 const RESERVED_AHEAD_BYTES: usize = 1 << 20;
 /// Instructions between two checks of the clock.
 const STEPS_PER_CHECK: usize = 1024;
@@ -178,7 +178,8 @@ pub(super) trait RecordedSize {
     fn step_bytes(&self, _opcode: u8) -> usize {
         0
     }
-    /// Returns whether the records have the outputs and init codes of frames, and [`Self::recorded_bytes`] does not count them.
+    /// Returns whether the records have the outputs and init codes of frames, and [`Self::recorded_bytes`] does not
+    /// count them.
     fn has_uncounted_outputs(&self) -> bool {
         false
     }
@@ -246,8 +247,8 @@ impl<T: RecordedSize> LimitedInspector<'_, T> {
         self.count_buffer(size_of::<usize>() * context.journal_ref().depth());
     }
 
-    /// Returns whether a limit stops the run. The clock is read at calls, which may run a slow precompile, and otherwise
-    /// seldom.
+    /// Returns whether a limit stops the run. The clock is read at calls, which may run a slow precompile, and
+    /// otherwise seldom.
     fn check<C>(&mut self, context: &mut C, is_call: bool) -> bool
     where
         C: ContextTr<Journal: JournalExt>,

@@ -16,7 +16,7 @@
 //! ```
 //!
 //! Struct logs are written as JSON while the transaction runs, so a trace needs no more memory than its text. Where
-//! revm-inspectors deviates from geth (gas of CREATE, error messages, refunds, indices of logs), this folder has its
+//! revm-inspectors deviates from geth (gas of CREATE, error messages, refunds, indices of logs), this directory has its
 //! own tracer.
 //!
 //! *Invariant.* All functions here are pure: the same block and options give the same text. The caller provides the
@@ -121,7 +121,7 @@ pub enum TraceError {
     /// The state could not be read.
     #[error(transparent)]
     State(#[from] StateError),
-    /// The answer could not be written.
+    /// The response could not be written.
     #[error("the trace cannot be written as JSON: {0}")]
     Json(#[from] serde_json::Error),
 }
@@ -130,7 +130,7 @@ pub enum TraceError {
 #[derive(derive_more::Debug)]
 #[debug("TracedBlock({})", header.number)]
 pub struct TracedBlock<'a> {
-    /// The rules of the chain.
+    /// The chain spec.
     pub spec: &'a ChainSpec,
     /// The current chain id, for blocks whose transactions have none.
     pub chain_id: u64,

@@ -1,8 +1,8 @@
 //! Rehearses a hardfork: runs each transaction of a block under two sets of rules, and reports those whose outcome
 //! differs.
 //!
-//! *Invariant.* Both runs begin with the state that the transaction had on its chain, so one that breaks does not take
-//! the later ones with it. Other gas alone is no other outcome, nor are the logs of transfers (EIP-7708).
+//! *Invariant.* Both runs begin with the state that the transaction had on its chain, so a failure does not affect
+//! later transactions. Differences in gas alone, or in the logs of transfers (EIP-7708), do not count.
 
 mod frames;
 #[cfg(test)]
@@ -162,7 +162,7 @@ pub fn rehearse(
     Ok(changes)
 }
 
-/// Tells a state that the chain lacks, which concerns single transactions, from other errors.
+/// Separates missing state, which affects single transactions only, from other errors.
 fn or_lacking<T>(result: Result<T, TraceError>) -> Result<Result<T, String>, TraceError> {
     match result {
         Err(TraceError::State(error @ (StateError::Missing(_) | StateError::Unknown(_)))) => {
@@ -181,10 +181,10 @@ struct Rules {
 }
 
 impl Rules {
-    /// Returns the block under `fork`. A cap on gas that is new since the fork `since` holds on every chain: it is one of
-    /// the things to rehearse.
+    /// Returns the block under `fork`. A cap on gas that is new since the fork `since` holds on every chain: it is one
+    /// of the things to rehearse.
     fn new(block: &TracedBlock<'_>, fork: Hardfork, since: Hardfork) -> Self {
-        let is_new = |one| since < one && one <= fork;
+        let is_new = |other| since < other && other <= fork;
         // Without the accounts, whose copy would cost more than the block.
         let mut spec = ChainSpec {
             limits: block.spec.limits.clone(),
@@ -234,7 +234,7 @@ impl Run {
         gas: u64,
     ) -> Result<Self, TraceError> {
         let mut environment = rules.environment.clone();
-        // Whether a limit would do does not depend on what the sender can afford.
+        // Whether a gas limit is enough must not depend on the sender's balance.
         environment.cfg_env.disable_balance_check = gas != transaction.envelope.gas_limit();
         let (spec, base_fee) = (environment.cfg_env.spec, environment.block_env.basefee);
         let change = |run: &mut TxEnv| {
@@ -372,7 +372,7 @@ fn enough_gas(
     let too_little = best.outcome.gas_used.saturating_sub(1);
     let is_enough = |gas| match or_lacking(Run::new(replay, transaction, rules, gas))? {
         Ok(run) => Ok(!run.is_worse_than(before)),
-        // It has left the path of the best run.
+        // This run took another path than the run with the most gas.
         Err(_) => Ok(false),
     };
     bisect(too_little, rules.highest_gas, |_, _| false, is_enough).map(Some)

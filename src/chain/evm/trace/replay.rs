@@ -87,7 +87,7 @@ impl<'a> Replay<'a> {
     fn begin(&mut self, block: &TracedBlock<'_>, rules: ForkRules) -> Result<(), TraceError> {
         let fresh = self.database.fresh();
         let mut database = std::mem::replace(&mut self.database, fresh);
-        // Only forks have such roots here, and then all that the calls write differs from zero.
+        // Only forks have non-zero beacon roots, and there the system calls never write zero.
         let root = block.header.parent_beacon_block_root;
         database.overwrite(root.is_some_and(|root| !root.is_zero()));
         let evm = EthEvmBuilder::new(database, self.environment.clone()).build();

@@ -151,11 +151,11 @@ fn a_running_chain_passes_to_amsterdam_and_its_blocks_are_imported() {
             before.import_new_block(&wrong, None).unwrap_err().field
         };
         assert_eq!(
-            refused(|it| it.block_access_list_hash = Some(B256::ZERO)),
+            refused(|header| header.block_access_list_hash = Some(B256::ZERO)),
             "blockAccessListHash"
         );
         assert_eq!(
-            refused(|it| it.slot_number = it.slot_number.xor(Some(1))),
+            refused(|header| header.slot_number = header.slot_number.xor(Some(1))),
             "slotNumber"
         );
         node.cheat(Cheat::IncreaseTime { seconds: 1_000 });

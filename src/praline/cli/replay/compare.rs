@@ -26,7 +26,7 @@ pub(super) fn run(
     if names.as_ref().is_some_and(ContractNames::is_empty) {
         return Err(CliError::Flag {
             flag: "--artifacts",
-            reason: "the folder has no artifacts; name Foundry's out/ or Hardhat's artifacts/"
+            reason: "the directory has no artifacts; name Foundry's out/ or Hardhat's artifacts/"
                 .to_owned(),
         });
     }
@@ -74,7 +74,7 @@ pub(super) fn run(
 struct Counts {
     all: usize,
     breaks: usize,
-    /// Those among `breaks` that no gas limit mends.
+    /// Those among `breaks` that no gas limit fixes.
     hopeless: usize,
     differs: usize,
     unknown: usize,
@@ -135,7 +135,7 @@ fn as_text(finding: &Finding, names: &ContractNames) -> String {
     };
     let runs = |before: &Outcome, after: &Outcome| {
         [("before", before), ("after ", after)]
-            .map(|(word, it)| format!("{word}  {}", outcome_text(it)))
+            .map(|(word, outcome)| format!("{word}  {}", outcome_text(outcome)))
     };
     let mut lines = Vec::new();
     match &finding.change {
@@ -200,10 +200,10 @@ fn call_name(call: &Call, names: &ContractNames) -> String {
     let Some(to) = call.to else {
         return format!("new {}", contract.unwrap_or("contract"));
     };
-    let function = call.selector.map(|it| {
+    let function = call.selector.map(|selector| {
         names
-            .function(it)
-            .map_or_else(|| it.to_string(), str::to_owned)
+            .function(selector)
+            .map_or_else(|| selector.to_string(), str::to_owned)
     });
     match (contract, function) {
         (Some(contract), Some(function)) => format!("{contract}.{function} at {to}"),

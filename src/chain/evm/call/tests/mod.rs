@@ -1,9 +1,9 @@
 #![allow(clippy::unwrap_used)]
 
 mod access_list;
-mod brief;
 mod estimate;
 mod limits;
+mod low_gas;
 mod overrides;
 
 use super::*;

@@ -17,7 +17,7 @@ const ALICE: Address = address!("a11ce00000000000000000000000000000000001");
 const BOB: Address = address!("b0b0000000000000000000000000000000000002");
 const CONTRACT: Address = address!("cccc000000000000000000000000000000000003");
 const GAS_CAP: u64 = 50_000_000;
-const ANSWER_BYTES_MAX: usize = 16 << 20;
+const RESPONSE_BYTES_MAX: usize = 16 << 20;
 
 /// Creates a chain with dev accounts and one empty block.
 fn chain() -> Chain {
@@ -49,7 +49,7 @@ fn simulate_within(
         first_gas_cap: GAS_CAP,
         cancel,
         limits: TraceLimits {
-            bytes: ANSWER_BYTES_MAX,
+            bytes: RESPONSE_BYTES_MAX,
             stopwatch: cancel,
             memory: None,
         },

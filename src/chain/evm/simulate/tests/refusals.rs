@@ -75,9 +75,9 @@ fn calls_that_no_block_could_hold_end_the_simulation() {
     ];
     for validation in [true, false] {
         assert_eq!(violation(validation, changed(|_| ())), None);
-        for (change, sentence) in cases {
-            let told = violation(validation, changed(change)).unwrap().to_string();
-            assert!(told.starts_with(sentence), "{told}");
+        for (change, message) in cases {
+            let error = violation(validation, changed(change)).unwrap().to_string();
+            assert!(error.starts_with(message), "{error}");
         }
     }
 }
@@ -89,11 +89,11 @@ fn nonces_and_fees_count_with_validation_alone() {
     for block in [nonce(4), nonce(6), free()] {
         assert_eq!(violation(false, block), None);
     }
-    let told = |block| violation(true, block).unwrap().to_string();
-    assert!(told(nonce(4)).starts_with("nonce too low: "));
-    assert!(told(nonce(4)).ends_with("tx: 4 state: 5"));
-    assert!(told(nonce(6)).starts_with("nonce too high: "));
-    assert!(told(free()).ends_with("maxFeePerGas: 0, baseFee: 10"));
+    let error = |block| violation(true, block).unwrap().to_string();
+    assert!(error(nonce(4)).starts_with("nonce too low: "));
+    assert!(error(nonce(4)).ends_with("tx: 4 state: 5"));
+    assert!(error(nonce(6)).starts_with("nonce too high: "));
+    assert!(error(free()).ends_with("maxFeePerGas: 0, baseFee: 10"));
 }
 
 #[test]
@@ -108,21 +108,21 @@ fn blobs_are_checked() {
         }],
         ..BlockStateCalls::default()
     };
-    let told = |block| violation(false, block).map(|violation| violation.to_string());
-    assert_eq!(told(block(vec![hash], 1)), None);
-    assert_eq!(told(block(vec![hash], 0)), None);
+    let error = |block| violation(false, block).map(|violation| violation.to_string());
+    assert_eq!(error(block(vec![hash], 1)), None);
+    assert_eq!(error(block(vec![hash], 0)), None);
     assert!(
-        told(block(vec![], 1))
+        error(block(vec![], 1))
             .unwrap()
             .contains("missing blob hashes")
     );
     assert!(
-        told(block(vec![hash; 7], 1))
+        error(block(vec![hash; 7], 1))
             .unwrap()
             .contains("too many blobs")
     );
     assert!(
-        told(block(vec![B256::ZERO], 1))
+        error(block(vec![B256::ZERO], 1))
             .unwrap()
             .contains("invalid hash version")
     );
@@ -134,7 +134,7 @@ fn blobs_are_checked() {
     assert_eq!(simulated[0].block.header.blob_gas_used, Some(2 << 17));
     let mut dear = block(vec![hash], 5);
     dear.block.blob_base_fee = Some(U256::from(6));
-    assert!(told(dear).unwrap().contains("blobBaseFee: 6"));
+    assert!(error(dear).unwrap().contains("blobBaseFee: 6"));
 }
 
 /// 256 blocks whose system contracts were replaced by `code`.

@@ -31,7 +31,7 @@ struct FlatFrame<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     error: Option<&'a str>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    result: Option<Outcome<'a>>,
+    result: Option<ActionResult<'a>>,
     subtraces: usize,
     trace_address: &'a [usize],
     transaction_hash: Option<B256>,
@@ -68,7 +68,7 @@ enum Action<'a> {
 
 #[derive(Serialize)]
 #[serde(untagged)]
-enum Outcome<'a> {
+enum ActionResult<'a> {
     #[serde(rename_all = "camelCase")]
     Call { gas_used: U64, output: &'a Bytes },
     #[serde(rename_all = "camelCase")]
@@ -154,7 +154,7 @@ impl CallRecorder {
     }
 }
 
-fn parts(frame: &Frame) -> (&'static str, Action<'_>, Option<Outcome<'_>>) {
+fn parts(frame: &Frame) -> (&'static str, Action<'_>, Option<ActionResult<'_>>) {
     let gas = U64::from(frame.gas);
     let gas_used = U64::from(frame.gas_used);
     let value = frame.value.unwrap_or_default();
@@ -176,7 +176,7 @@ fn parts(frame: &Frame) -> (&'static str, Action<'_>, Option<Outcome<'_>>) {
                 init: &frame.input,
                 value,
             },
-            Some(Outcome::Create {
+            Some(ActionResult::Create {
                 address: frame.shown_to(),
                 code: &frame.output,
                 gas_used,
@@ -192,7 +192,7 @@ fn parts(frame: &Frame) -> (&'static str, Action<'_>, Option<Outcome<'_>>) {
                 to: frame.to,
                 value,
             },
-            Some(Outcome::Call {
+            Some(ActionResult::Call {
                 gas_used,
                 output: &frame.output,
             }),

@@ -57,7 +57,10 @@ fn an_inner_call_with_fixed_gas_needs_the_reservoir_even_if_its_failure_is_caugh
         let codes = [(CONTRACT, WRITER), (CALLER, &caller[..])];
         let (ending, calls, enough) = broken(&codes, CALLER, &[1_000_000]);
         assert_eq!(ending == Ending::Success, is_caught);
-        let path: Vec<_> = calls.iter().map(|it| (it.to, it.is_out_of_gas)).collect();
+        let path: Vec<_> = calls
+            .iter()
+            .map(|call| (call.to, call.is_out_of_gas))
+            .collect();
         assert_eq!(path, [(Some(CALLER), false), (Some(CONTRACT), true)]);
         assert_eq!((calls[1].gas, &calls[1].code[..]), (50_000, WRITER));
         // The reservoir pays for the part of the slot that the call's own gas does not.

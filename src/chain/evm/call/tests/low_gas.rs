@@ -1,26 +1,26 @@
-//! Tests that brief runs have the results of full runs, and that calls that may take long get a full run.
+//! Tests that the low-gas fast path has the results of full runs, and that calls that may take long get a full run.
 
 use super::*;
 
 impl TestState {
-    fn brief(&self, request: &TransactionRequest) -> Option<Result<CallResult, CallError>> {
+    fn fast(&self, request: &TransactionRequest) -> Option<Result<CallResult, CallError>> {
         self.in_context(|context| call_briefly(context, request, None))
     }
 }
 
 #[test]
-fn short_calls_run_briefly() {
+fn short_calls_take_the_fast_path() {
     let state = returns(&hex!("600154")); // SLOAD(1)
-    let brief = state.brief(&to_contract()).unwrap().unwrap();
-    assert_eq!(brief, state.call(&to_contract()).unwrap());
+    let fast = state.fast(&to_contract()).unwrap().unwrap();
+    assert_eq!(fast, state.call(&to_contract()).unwrap());
     let failing = TestState::new(REVERT_INPUT);
     let data = Revert::from("boom").abi_encode();
-    let error = message(failing.brief(&with_input(data)).unwrap());
+    let error = message(failing.fast(&with_input(data)).unwrap());
     assert_eq!(error, "execution reverted: boom");
     // An external call as compilers write it: the gas is that of the frame.
     let state = returns(&hex!("60205f5f5f60ee5afa505f51"));
     let word = |result: Option<Result<CallResult, CallError>>| result.unwrap().unwrap().output;
-    assert_eq!(word(state.brief(&to_contract())).len(), 32);
+    assert_eq!(word(state.fast(&to_contract())).len(), 32);
 }
 
 #[test]
@@ -34,13 +34,13 @@ fn calls_that_depend_on_the_gas_limit_are_not_shortened() {
     ];
     for (code, does) in cases {
         let state = TestState::new(&hex::decode(code).unwrap());
-        assert!(state.brief(&to_contract()).is_none(), "{does}");
+        assert!(state.fast(&to_contract()).is_none(), "{does}");
     }
     let priced = to_contract().gas_price(u128::from(GWEI));
-    assert!(TestState::new(&[]).brief(&priced).is_none());
+    assert!(TestState::new(&[]).fast(&priced).is_none());
     // The caller's own limit is not changed, so that it may show.
     let limited = to_contract().gas_limit(100_000);
-    let left = returns(&hex!("5a")).brief(&limited).unwrap().unwrap();
+    let left = returns(&hex!("5a")).fast(&limited).unwrap().unwrap();
     assert!(U256::from_be_slice(&left.output) < U256::from(79_000));
 }
 
@@ -69,14 +69,14 @@ proptest! {
 
     /// Contracts that read their gas, hash much, and call themselves with and without a limit.
     #[test]
-    fn a_brief_result_is_that_of_the_whole_run(
+    fn a_result_of_the_fast_path_is_that_of_the_whole_run(
         pieces in prop::collection::vec(piece(), 1..4),
         input in 0..6usize,
     ) {
         let code = [&pieces.concat()[..], &hex!("60205ff3")].concat();
         let (state, request) = (TestState::new(&code), with_input(vec![1; input]));
-        if let Some(brief) = state.brief(&request) {
-            prop_assert_eq!(brief.unwrap(), state.call(&request).unwrap());
+        if let Some(fast) = state.fast(&request) {
+            prop_assert_eq!(fast.unwrap(), state.call(&request).unwrap());
         }
     }
 }

@@ -1,8 +1,8 @@
-//! Runs a call with little gas where more gas would give the same result. Such a run is short, whatever the contract
-//! does.
+//! The low-gas fast path: runs a call with little gas where more gas would give the same result. Such a run is short,
+//! whatever the contract does.
 //!
 //! The gas limit shows in a result in three ways:
-//! - *The sender pays for it.* A call with a gas price never runs briefly.
+//! - *The sender pays for it.* A call with a gas price never takes this path.
 //! - *A contract reads GAS.* This aborts the run, except right before a call, which takes the value as its own limit.
 //! - *A frame runs out of gas.* By EIP-150 a frame that got less than it would have got has all but a 64th of what is left,
 //!   and it burns all of that. Up to a depth of [`DEPTH_MAX`] frames this is more than half of the limit. So a run that
@@ -20,12 +20,12 @@ use revm::{
     primitives::hardfork::SpecId,
 };
 
-/// The gas limit of a brief run. It pays for some milliseconds of the slowest instructions.
-pub(super) const BRIEF_GAS: u64 = 500_000;
-/// The largest depth of frames in a brief run: (63/64)^32 is 0.6.
+/// The gas limit of the fast path. It pays for some milliseconds of the slowest instructions.
+pub(super) const LOW_GAS: u64 = 500_000;
+/// The largest depth of frames on the fast path: (63/64)^32 is 0.6.
 const DEPTH_MAX: usize = 32;
 
-/// Returns whether the rules are those of the module's argument: EIP-150 applies, and failed frames burn all their gas
+/// Returns whether the fast path is sound under these rules: EIP-150 applies, and failed frames burn all their gas
 /// (they get a part of it back by EIP-8037).
 pub(super) fn is_possible(rules: SpecId) -> bool {
     rules.is_enabled_in(SpecId::TANGERINE) && !rules.is_enabled_in(SpecId::AMSTERDAM)
@@ -33,11 +33,11 @@ pub(super) fn is_possible(rules: SpecId) -> bool {
 
 /// Returns whether a run had enough gas in all of its frames.
 pub(super) fn had_enough(spent: u64) -> bool {
-    spent < BRIEF_GAS / 2
+    spent < LOW_GAS / 2
 }
 
 /// Makes the runs of `evm` abort where their result may depend on the gas limit.
-pub(super) fn brief<D: Database, I, P>(evm: EthEvm<D, I, P>) -> EthEvm<D, I, P> {
+pub(super) fn guarded<D: Database, I, P>(evm: EthEvm<D, I, P>) -> EthEvm<D, I, P> {
     let mut inner = evm.into_inner();
     let table = inner.instruction.instruction_table_mut();
     table[usize::from(GAS)] = Instruction::new(gas);
