@@ -2,34 +2,37 @@
 //!
 //! The caller sets a flag, and the EVM checks it at every jump and call. This layer therefore needs no clock.
 
-use crate::limits::{DEFAULT, NodeLimits};
+use crate::limits::LimitsInForce;
 use std::sync::{
     Arc,
     atomic::{AtomicBool, Ordering},
 };
 
-/// A flag that cancels executions, with the limits at which they abort themselves. Clones share it.
+/// A flag that cancels the executions of one request. Clones share it.
+///
+/// A node creates it with [`CancelFlag::within`], which attaches the request's limits.
 #[derive(Clone, Debug)]
-pub struct CancelFlag(Option<Arc<(AtomicBool, Option<Arc<NodeLimits>>)>>);
+pub struct CancelFlag(Option<Arc<(AtomicBool, LimitsInForce)>>);
 
-/// The flag of executions that are never cancelled, such as committed blocks.
+/// The flag of executions that are never cancelled, such as committed blocks. It has the default limits.
 pub static NEVER_CANCELLED: CancelFlag = CancelFlag(None);
 
 impl CancelFlag {
-    /// Creates a flag that is not set.
+    /// Creates a flag that is not set, with the default limits.
     pub fn new() -> Self {
-        Self(Some(Arc::default()))
+        Self::carrying(LimitsInForce::Default)
     }
 
-    /// Does the same with a node's own limits.
-    pub fn within(limits: &Arc<NodeLimits>) -> Self {
-        Self(Some(Arc::new((false.into(), Some(Arc::clone(limits))))))
+    /// Creates a flag that is not set, and that carries these limits.
+    pub(crate) fn carrying(limits: LimitsInForce) -> Self {
+        Self(Some(Arc::new((false.into(), limits))))
     }
 
-    /// Returns the limits of the executions.
-    pub fn limits(&self) -> &NodeLimits {
-        let own = self.0.as_ref().and_then(|flag| flag.1.as_deref());
-        own.unwrap_or(&DEFAULT)
+    /// Returns the limits that the flag carries.
+    pub(crate) fn carried(&self) -> &LimitsInForce {
+        self.0
+            .as_ref()
+            .map_or(&LimitsInForce::Default, |flag| &flag.1)
     }
 
     /// Cancels the executions that have this flag or a clone of it.

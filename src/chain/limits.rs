@@ -2,8 +2,8 @@
 //!
 //! *Invariant.* No entry of the log is checked against them, so members with other values have the same chain.
 
-use crate::Rejection;
-use std::fmt;
+use crate::{Rejection, cancel::CancelFlag};
+use std::{fmt, sync::Arc};
 
 /// Passes rows to a macro, and these behind them, in the form of the server's table.
 #[macro_export]
@@ -71,6 +71,32 @@ node_limits!(define {});
 impl Default for NodeLimits {
     fn default() -> Self {
         DEFAULT.clone()
+    }
+}
+
+/// The limits of one request's executions.
+#[derive(Debug)]
+pub(crate) enum LimitsInForce {
+    /// [`DEFAULT`], for callers without a config: offline tools and tests.
+    Default,
+    /// The limits that a node has for the caller.
+    Configured(Arc<NodeLimits>),
+}
+
+/// The contexts of calls, simulations and traces are public structs, so a field for limits would break their users.
+/// The limits are therefore attached to their flag.
+impl CancelFlag {
+    /// Creates a flag that is not set, for executions with a node's own limits.
+    pub fn within(limits: &Arc<NodeLimits>) -> Self {
+        Self::carrying(LimitsInForce::Configured(Arc::clone(limits)))
+    }
+
+    /// Returns the limits of the executions: those of [`CancelFlag::within`], and [`DEFAULT`] for any other flag.
+    pub fn limits(&self) -> &NodeLimits {
+        match self.carried() {
+            LimitsInForce::Default => &DEFAULT,
+            LimitsInForce::Configured(limits) => limits,
+        }
     }
 }
 

@@ -6,7 +6,7 @@
 use std::{
     collections::BTreeMap,
     fmt, io,
-    ops::{Bound, ControlFlow},
+    ops::{Bound, ControlFlow, RangeBounds},
     sync::Arc,
 };
 
@@ -278,14 +278,32 @@ pub trait StoreSnapshot: Send + Sync + fmt::Debug {
         Ok(None)
     }
 
-    /// Passes the entries of a range to `visit` until it breaks.
+    /// Passes the entries of a range to `visit` until it breaks. The default reads the whole table, and holds the
+    /// range in memory.
     fn scan(
         &self,
         table: Table,
         range: KeyRange<'_>,
         order: Order,
         visit: Visit<'_>,
-    ) -> Result<(), StoreError>;
+    ) -> Result<(), StoreError> {
+        let mut selected = Vec::new();
+        for entry in self.entries_of(&[table])? {
+            let (_, key, value) = entry?;
+            if RangeBounds::<[u8]>::contains(&range, key.as_slice()) {
+                selected.push((key, value));
+            }
+        }
+        if order == Order::Descending {
+            selected.reverse();
+        }
+        for (key, value) in &selected {
+            if visit(key, value).is_break() {
+                break;
+            }
+        }
+        Ok(())
+    }
 }
 
 /// An iterator over the entries of a store.

@@ -1,4 +1,12 @@
 //! Executes transactions, blocks and calls in the EVM. Only this module uses revm's and alloy-evm's execution.
+//!
+//! *Invariants.*
+//! - Every run is a pure function of chain spec, header, state and transactions. Callers provide clocks and flags.
+//! - Blocks, calls, simulations and traces take their environment from `environment`, so a prediction has the rules of
+//!   the block that would follow it. `call` and `simulate` list where they differ on purpose.
+//! - Only `execute` returns changes that become part of a chain. All other runs discard theirs.
+//! - A block of the log runs without this node's limits and cannot be cancelled, so all nodes get the same result.
+//! - A failed read of the state aborts the run. It never counts as zero, nor as a failed transaction.
 
 mod block_access_list;
 pub mod bundle;

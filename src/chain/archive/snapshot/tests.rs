@@ -84,3 +84,38 @@ fn every_damage_is_seen() {
 fn an_empty_store_has_an_empty_snapshot() {
     assert_eq!(read(chunks(&MemoryStore::default())).unwrap(), vec![]);
 }
+
+#[test]
+fn a_snapshot_that_only_lists_its_entries_scans_like_a_store() {
+    use crate::archive::store::{Entries, Order, StoreSnapshot};
+    use std::ops::{Bound, ControlFlow};
+
+    #[derive(Debug)]
+    struct Listing(MemoryStore);
+    impl StoreSnapshot for Listing {
+        fn entries(&self) -> Result<Entries, StoreError> {
+            self.0.snapshot()?.entries()
+        }
+    }
+
+    let listing = Listing(store());
+    let (low, high) = (5_u64.to_be_bytes(), 9_u64.to_be_bytes());
+    let lengths = |order, count| {
+        let range = (Bound::Excluded(&low[..]), Bound::Included(&high[..]));
+        let mut lengths = Vec::new();
+        let mut visit = |_: &[u8], value: &[u8]| {
+            lengths.push(value.len());
+            if lengths.len() < count {
+                ControlFlow::Continue(())
+            } else {
+                ControlFlow::Break(())
+            }
+        };
+        listing
+            .scan(Table::Blocks, range, order, &mut visit)
+            .unwrap();
+        lengths
+    };
+    assert_eq!(lengths(Order::Ascending, 10), [6, 7, 8, 9]);
+    assert_eq!(lengths(Order::Descending, 3), [9, 8, 7]);
+}
