@@ -1,8 +1,8 @@
-//! One request: its calls as JSON, and for each of them a result or a fault.
+//! Encodes calls as one request, and decodes a result or a fault for each of them.
 
 use super::{
     fault::{Fault, Kind, RpcFailure},
-    http::{Answer, TransportError},
+    http::{HttpResponse, TransportError},
     rpc::RpcCall,
 };
 use alloy::primitives::bytes::Bytes;
@@ -12,7 +12,7 @@ use serde::Deserialize;
 use serde_json::value::RawValue;
 use std::fmt::Write as _;
 
-/// The memory of an answer as a tree of values, bytes.
+/// The memory limit of a parsed response, bytes.
 const PARSED_BYTES_MAX: usize = 512 << 20;
 
 /// The outcome of a call in one request.
@@ -28,7 +28,7 @@ struct Response<'a> {
     error: Option<&'a RawValue>,
 }
 
-/// Tells the result `null` from a missing one.
+/// Distinguishes the result `null` from a missing one.
 fn present<'de, D: serde::Deserializer<'de>>(json: D) -> Result<Option<Box<RawValue>>, D::Error> {
     Box::deserialize(json).map(Some)
 }
@@ -80,59 +80,65 @@ impl From<TransportError> for Fault {
 }
 
 /// Returns the outcome of each open call. The body counts whatever the status is.
-pub(crate) fn replies(answer: &Answer, open: &[usize]) -> Result<Vec<Reply>, Fault> {
-    if parsed_json_bytes(&answer.body) > PARSED_BYTES_MAX {
-        return Err(Fault::new(Kind::Lasting, "its answer has too many values"));
+pub(crate) fn replies(http: &HttpResponse, open: &[usize]) -> Result<Vec<Reply>, Fault> {
+    if parsed_json_bytes(&http.body) > PARSED_BYTES_MAX {
+        return Err(Fault::new(
+            Kind::Lasting,
+            "its response has too many values",
+        ));
     }
-    let texts = serde_json::from_slice::<Vec<&RawValue>>(&answer.body)
-        .or_else(|_| serde_json::from_slice(&answer.body).map(|one| vec![one]));
-    // A response takes much more memory than the shortest text of one.
+    let texts = serde_json::from_slice::<Vec<&RawValue>>(&http.body)
+        .or_else(|_| serde_json::from_slice(&http.body).map(|single| vec![single]));
+    // Surplus responses are dropped: a parsed one takes much more memory than its shortest JSON.
     let texts = texts.unwrap_or_default().into_iter().take(open.len());
     let mut replies: Vec<Option<Reply>> = vec![None; open.len()];
     let mut of_all = None;
-    for response in texts.filter_map(|one| serde_json::from_str::<Response<'_>>(one.get()).ok()) {
-        let place = open.iter().position(|at| Some(*at) == response.id());
-        match (place.or((open.len() == 1).then_some(0)), response.reply()) {
-            (Some(place), reply) => replies[place] = reply,
+    for response in texts.filter_map(|text| serde_json::from_str::<Response<'_>>(text.get()).ok()) {
+        let index = open.iter().position(|at| Some(*at) == response.id());
+        match (index.or((open.len() == 1).then_some(0)), response.reply()) {
+            (Some(index), reply) => replies[index] = reply,
             (None, Some(Err(fault))) => of_all = Some(fault),
             (None, _) => {}
         }
     }
     let with_status = |reply: Option<Reply>| match reply {
         Some(Ok(result)) => Ok(result),
-        Some(Err(fault)) => Err(by_status(answer, Some(fault))),
-        None => Err(by_status(answer, of_all.clone())),
+        Some(Err(fault)) => Err(by_status(http, Some(fault))),
+        None => Err(by_status(http, of_all.clone())),
     };
     Ok(replies.into_iter().map(with_status).collect())
 }
 
 /// Adds what the HTTP status says to the error in the body. Other bodies, such as the page of a proxy, are not shown.
-fn by_status(answer: &Answer, said: Option<Fault>) -> Fault {
-    let code = answer.status.as_u16();
-    let words = said.as_ref().map(|it| match &it.error {
+fn by_status(http: &HttpResponse, rpc_error: Option<Fault>) -> Fault {
+    let code = http.status.as_u16();
+    let words = rpc_error.as_ref().map(|fault| match &fault.error {
         Some(error) => format!(" ({})", error.message),
-        None => format!(" ({})", it.reason),
+        None => format!(" ({})", fault.reason),
     });
     let status = format!(
-        "it answers with HTTP status {code}{}",
+        "it responds with HTTP status {code}{}",
         words.unwrap_or_default()
     );
-    let is_limit = said.as_ref().is_some_and(|it| it.kind == Kind::Limit);
+    let is_limit = rpc_error
+        .as_ref()
+        .is_some_and(|fault| fault.kind == Kind::Limit);
     let check = |kind, what| Fault::new(kind, format!("{status}; check {what}"));
-    let fault = match (code, said) {
+    let fault = match (code, rpc_error) {
         (401, _) => check(Kind::Denied, "the key in the URL or the headers"),
         (402 | 403, _) if !is_limit => check(Kind::Lasting, "the key in the URL or the headers"),
         (300..=399 | 404 | 405, None) => check(Kind::Lasting, "the URL's path"),
         (429, _) => Fault::new(Kind::Limit, status),
-        (_, Some(said)) => said,
+        (_, Some(rpc_error)) => rpc_error,
         (413, None) => Fault::new(Kind::Lasting, status),
-        _ if answer.status == StatusCode::OK => {
-            Fault::new(Kind::Unknown, "its answer is incomplete, or no JSON-RPC")
-        }
+        _ if http.status == StatusCode::OK => Fault::new(
+            Kind::Unknown,
+            "its response is incomplete, or is not JSON-RPC",
+        ),
         _ => Fault::new(Kind::Unknown, status),
     };
     Fault {
-        after: answer.retry_after,
+        after: http.retry_after,
         ..fault
     }
 }

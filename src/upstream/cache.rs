@@ -1,10 +1,10 @@
-//! Caches the values of live networks in files, one for each block. All runs of this user share them.
+//! Caches the values of upstream networks in files, one for each block. All runs of this user share them.
 //!
 //! A file has a line for each list of facts: its checksum, a space, and JSON. Lines are added in one piece and never
 //! changed, so several programs can write at once. A line that a crash cut off is skipped.
 //!
-//! *Invariants.* Only answers of the network are written here, never values that a chain has changed. The files can be
-//! deleted at any time.
+//! *Invariants.* Only responses of the network are written here, never values that a chain has changed. The files can
+//! be deleted at any time.
 
 use alloy::primitives::{Address, B256, Bytes, U256, keccak256};
 use parking_lot::Mutex;
@@ -25,13 +25,13 @@ use std::{
 /// The size of the largest file, bytes. A file is read as a whole.
 const FILE_BYTES_MAX: u64 = 64 << 20;
 /// The size of all files, bytes. The oldest ones are removed beyond it.
-const FOLDER_BYTES_MAX: u64 = 1 << 30;
+const DIR_BYTES_MAX: u64 = 1 << 30;
 const EXTENSION: &str = "facts";
 
-/// The files of a folder.
+/// The cache files in a directory.
 #[derive(Clone, Debug)]
 pub(crate) struct Cache {
-    folder: PathBuf,
+    dir: PathBuf,
     /// The block that was read last.
     block: Arc<Mutex<Option<Block>>>,
 }
@@ -48,9 +48,9 @@ struct Block {
 }
 
 impl Cache {
-    pub(crate) fn new(folder: PathBuf) -> Self {
+    pub(crate) fn new(dir: PathBuf) -> Self {
         Self {
-            folder,
+            dir,
             block: Arc::default(),
         }
     }
@@ -71,19 +71,19 @@ impl Cache {
             cache.with(facts.block, |block| block.append(&path, &facts))
         });
         if let Ok(Err(error)) = written.await {
-            tracing::warn!(%error, folder = %self.folder.display(), "cannot cache values of the live network");
+            tracing::warn!(%error, dir = %self.dir.display(), "cannot cache values of the upstream network");
         }
     }
 
     fn path(&self, hash: B256) -> PathBuf {
-        self.folder.join(format!("{hash}.{EXTENSION}"))
+        self.dir.join(format!("{hash}.{EXTENSION}"))
     }
 
     fn with<T>(&self, hash: B256, work: impl FnOnce(&mut Block) -> T) -> T {
         let mut block = self.block.lock();
         let is_open = block.as_ref().is_some_and(|block| block.hash == hash);
         if !is_open {
-            make_room(&self.folder);
+            make_room(&self.dir);
         }
         let found = block.take().filter(|_| is_open);
         let found = found.unwrap_or_else(|| Block::read(hash, &self.path(hash)));
@@ -170,8 +170,8 @@ impl Block {
         if self.bytes > FILE_BYTES_MAX {
             return Ok(());
         }
-        if let Some(folder) = path.parent() {
-            fs::create_dir_all(folder)?;
+        if let Some(dir) = path.parent() {
+            fs::create_dir_all(dir)?;
         }
         let mut file = File::options().create(true).append(true).open(path)?;
         file.write_all(line.as_bytes())
@@ -194,24 +194,26 @@ fn decoded(line: &[u8]) -> Option<Facts> {
 }
 
 /// Removes the oldest files until the others fit.
-fn make_room(folder: &Path) {
-    let Ok(entries) = fs::read_dir(folder) else {
+fn make_room(dir: &Path) {
+    let Ok(entries) = fs::read_dir(dir) else {
         return;
     };
     let files = entries.filter_map(|entry| {
         let path = entry.ok()?.path();
         let about = path.metadata().ok()?;
-        let is_ours = path.extension().is_some_and(|it| it == EXTENSION);
+        let is_ours = path
+            .extension()
+            .is_some_and(|extension| extension == EXTENSION);
         is_ours.then_some((about.modified().ok()?, about.len(), path))
     });
     let mut files: Vec<_> = files.collect();
     files.sort_unstable();
     let mut bytes: u64 = files.iter().map(|(_, length, _)| length).sum();
     for (_, length, path) in files {
-        if bytes + FILE_BYTES_MAX <= FOLDER_BYTES_MAX {
+        if bytes + FILE_BYTES_MAX <= DIR_BYTES_MAX {
             return;
         }
-        // Another program may have been faster.
+        // Another process may have removed it already.
         let _ = fs::remove_file(path);
         bytes -= length;
     }

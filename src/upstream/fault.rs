@@ -1,7 +1,6 @@
-//! Why a call has no result.
+//! Classifies the reasons for which a call has no result.
 //!
-//! *Invariant.* Known codes and words only save time: they shorten or lengthen pauses. A fault in unknown words is
-//! treated as one that may pass.
+//! *Invariant.* Known codes and phrases only tune the backoff. An unrecognized error is treated as transient.
 
 use serde::Deserialize;
 use serde_json::value::RawValue;
@@ -45,7 +44,7 @@ pub(crate) const NO_STATE: &[&str] = &[
     "old block",
     "archive",
 ];
-/// Phrases about an answer that is too large.
+/// Phrases about a response that is too large.
 const TOO_LARGE: &[&str] = &[
     "results",
     "response size",
@@ -64,12 +63,12 @@ pub(crate) struct RpcFailure {
     pub(crate) data: Option<Box<RawValue>>,
 }
 
-/// What is known about a fault.
+/// The class of a fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
-    /// The server cannot be reached, whatever is asked.
+    /// The server is unreachable.
     Down,
-    /// The server refuses the key, whatever is asked.
+    /// The server rejects the credentials.
     Denied,
     /// The same request would fail again.
     Lasting,
@@ -77,9 +76,9 @@ pub(crate) enum Kind {
     Limit,
     /// The server lacks a block or a state. Behind a load balancer, another one may have it.
     Behind,
-    /// No answer came in time.
+    /// The request timed out.
     Slow,
-    /// Nothing is known.
+    /// The error is not recognized.
     Unknown,
 }
 
@@ -87,7 +86,7 @@ pub(crate) enum Kind {
 #[derive(Clone, Debug)]
 pub(crate) struct Fault {
     pub(crate) kind: Kind,
-    /// It may hold keys.
+    /// The message, which may contain keys.
     pub(crate) reason: String,
     /// The server's own error.
     pub(crate) error: Option<RpcFailure>,

@@ -18,14 +18,14 @@ use std::{
 };
 use tokio_rustls::rustls::{ClientConfig, RootCertStore, crypto::ring};
 
-/// The size of the largest answer, bytes.
-pub(crate) const ANSWER_BYTES_MAX: usize = 64 << 20;
+/// The size of the largest response, bytes.
+pub(crate) const RESPONSE_BYTES_MAX: usize = 64 << 20;
 /// The number of connections that are kept for later requests.
 pub(crate) const IDLE_MAX: usize = 16;
 /// The number of redirects that a request follows.
 const REDIRECTS_MAX: usize = 10;
 
-/// The reason for which a request has no answer.
+/// The reason for which a request has no response.
 #[derive(Clone, Debug, thiserror::Error)]
 pub(crate) enum TransportError {
     #[error("{0}")]
@@ -36,15 +36,15 @@ pub(crate) enum TransportError {
     WebSocket(String),
     #[error("the request cannot be made: a header or the URL has invalid characters")]
     Request,
-    #[error("the connection was cut during the answer")]
+    #[error("the connection was cut during the response")]
     Cut,
-    /// A repetition does not help.
-    #[error("the answer has more than {ANSWER_BYTES_MAX} bytes; ask for less at once")]
+    /// A retry cannot succeed.
+    #[error("upstream response exceeds {RESPONSE_BYTES_MAX} bytes; narrow the request")]
     TooLarge,
 }
 
 impl From<reqwest::Error> for TransportError {
-    /// Keeps the first cause alone: the outer errors repeat the URL.
+    /// Keeps only the root cause: the outer errors repeat the URL.
     fn from(error: reqwest::Error) -> Self {
         let error = error.without_url();
         let mut cause: &dyn Error = &error;
@@ -59,26 +59,26 @@ impl From<reqwest::Error> for TransportError {
     }
 }
 
-/// An answer.
+/// A complete response.
 #[derive(Debug)]
-pub(crate) struct Answer {
+pub(crate) struct HttpResponse {
     pub(crate) status: StatusCode,
-    /// The time for which the server requests a pause.
+    /// The value of `Retry-After`.
     pub(crate) retry_after: Option<Duration>,
     pub(crate) body: Bytes,
 }
 
-impl Answer {
+impl HttpResponse {
     /// Reads a whole response.
     pub(crate) async fn read(mut response: Response) -> Result<Self, TransportError> {
         let retry_after = response.headers().get(header::RETRY_AFTER);
         let seconds = retry_after.and_then(|value| value.to_str().ok()?.parse().ok());
-        if response.content_length() > Some(ANSWER_BYTES_MAX as u64) {
+        if response.content_length() > Some(RESPONSE_BYTES_MAX as u64) {
             return Err(TransportError::TooLarge);
         }
         let mut body = Vec::new();
         while let Some(chunk) = response.chunk().await.map_err(|_| TransportError::Cut)? {
-            if body.len() + chunk.len() > ANSWER_BYTES_MAX {
+            if body.len() + chunk.len() > RESPONSE_BYTES_MAX {
                 return Err(TransportError::TooLarge);
             }
             body.extend_from_slice(&chunk);
@@ -111,22 +111,22 @@ impl Http {
         }
     }
 
-    /// Posts JSON and returns the whole answer.
-    pub(crate) async fn post(&self, body: Bytes) -> Result<Answer, TransportError> {
+    /// Posts JSON and returns the whole response.
+    pub(crate) async fn post(&self, body: Bytes) -> Result<HttpResponse, TransportError> {
         let request = |client: &Client, url| {
             let request = client.post(url).body(body.clone());
             request.header(header::CONTENT_TYPE, "application/json")
         };
         let response = match self.send(request).await {
-            // The server may have closed a kept connection a moment ago. Reads can be repeated.
+            // The server may have closed a pooled connection a moment ago. All requests are reads, so a retry is safe.
             Err(TransportError::Http(_)) => self.send(request).await,
             response => response,
         };
-        Answer::read(response?).await
+        HttpResponse::read(response?).await
     }
 
-    /// Sends a request, and follows redirects. reqwest would take headers that it does not know to be keys to another
-    /// host, and drop the body after the status 301.
+    /// Sends a request, and follows redirects. reqwest's own policy would forward custom headers, which may hold keys,
+    /// to another host, and would drop the body after status 301.
     pub(crate) async fn send(
         &self,
         request: impl Fn(&Client, Url) -> RequestBuilder,
@@ -150,7 +150,7 @@ impl Http {
     }
 }
 
-/// Returns the target of a redirect, unless it would end the encryption.
+/// Returns the target of a redirect, unless it downgrades HTTPS to HTTP.
 fn redirected(response: &Response, from: &Url) -> Option<Url> {
     let location = response.headers().get(header::LOCATION);
     let location = location.filter(|_| response.status().is_redirection())?;
@@ -164,7 +164,7 @@ fn client(url: &UpstreamUrl) -> Result<Client, TransportError> {
         .redirect(Policy::none())
         .pool_max_idle_per_host(IDLE_MAX)
         .tls_backend_preconfigured(TLS.clone().map_err(TransportError::Connect)?);
-    // A proxy's loopback address is not this machine's.
+    // A proxy would resolve a loopback address to its own machine.
     let builder = if url.is_local() {
         builder.no_proxy()
     } else {
@@ -173,7 +173,8 @@ fn client(url: &UpstreamUrl) -> Result<Client, TransportError> {
     Ok(builder.build()?)
 }
 
-/// Trusts the system's authorities, or those that `SSL_CERT_FILE` names, and Mozilla's list: a container often has none.
+/// Trusts the system's authorities, or those that `SSL_CERT_FILE` names, and Mozilla's list: a container often has
+/// none.
 static TLS: LazyLock<Result<ClientConfig, String>> = LazyLock::new(|| {
     let mut roots: RootCertStore = webpki_roots::TLS_SERVER_ROOTS.iter().cloned().collect();
     let own = rustls_native_certs::load_native_certs();

@@ -1,4 +1,4 @@
-//! Reads a live network: the block from which a chain forks, and missing parts of its state.
+//! Reads an upstream network: the block from which a chain forks, and missing parts of its state.
 //!
 //! ```text
 //! lib     the replica's requests           → start: the block with which a fork begins
@@ -6,11 +6,11 @@
 //! rpc     sizes of batches, attempts       → batch, fault: one request → http, websocket
 //! ```
 //!
-//! *Invariants.* State is read by the hash of its block, so that a reorganisation of the live network mixes nothing.
-//! The URL, which often holds a key, stays in `url`: messages name the scheme and the host.
+//! *Invariants.* State is read by the hash of its block, so that a reorganisation of the upstream network mixes
+//! nothing. The URL often holds a key, so messages show only its scheme and host.
 //!
-//! *Why no library for JSON-RPC.* Providers limit the calls of a batch one by one, and the clients at hand retry a batch
-//! as a whole.
+//! *Why no library for JSON-RPC.* Providers rate-limit each call of a batch separately, but existing clients retry a
+//! batch as a whole.
 
 mod batch;
 mod cache;
@@ -39,20 +39,20 @@ use std::{path::PathBuf, sync::Arc, time::Duration};
 
 pub use url::{BadUrl, UpstreamUrl};
 
-/// The options of requests to a live network.
+/// The options of requests to an upstream network.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Options {
     /// Headers of each request, as `name: value`. They may hold keys.
     pub headers: Vec<String>,
-    /// The number of repetitions of a request.
+    /// The number of retries of a request.
     pub retries: u32,
-    /// The pause before the first repetition. Each later one is twice as long.
+    /// The backoff before the first retry. Each later one is twice as long.
     pub backoff: Duration,
-    /// The time limit of an answer.
+    /// The timeout of a request.
     pub timeout: Duration,
     /// The provider's limit for a second, in its own units; `None`: no limit.
     pub compute_units: Option<u64>,
-    /// The least time from one request to the next; `None`: any.
+    /// The minimum interval between requests; `None`: no limit.
     pub request_interval: Option<Duration>,
     /// The cache for later runs.
     pub cache: CacheUse,
@@ -60,16 +60,16 @@ pub struct Options {
     pub choices: ForkChoices,
 }
 
-/// The place of the cache.
+/// The location of the cache.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum CacheUse {
     /// There is no cache.
     #[default]
     None,
-    /// In this folder, unless the network is a chain on this machine: cheats change its state under the same block
+    /// In this directory, unless the network is a chain on this machine: cheats change its state under the same block
     /// hash.
     OfRemotes(PathBuf),
-    /// In this folder.
+    /// In this directory.
     OfAll(PathBuf),
 }
 
@@ -95,7 +95,7 @@ impl Default for Options {
     }
 }
 
-/// The client of a live network, whose URLs can change.
+/// The client of an upstream network, whose URLs can change.
 #[derive(Debug, Default)]
 pub struct Client {
     options: Options,
@@ -105,14 +105,14 @@ pub struct Client {
     endpoints: RwLock<Endpoints>,
 }
 
-/// The number of forks whose earlier servers are known. More are hardly ever prepared at once.
+/// The number of pending forks for which the previous servers are kept. More rarely overlap.
 const PREVIOUS_MAX: usize = 16;
 
-/// The servers of a live network, in the order of their use.
+/// The servers of an upstream network, in the order of their use.
 #[derive(Clone, Debug, Default)]
 struct Endpoints {
     list: Vec<Arc<Endpoint>>,
-    /// Those before each of the last forks with a URL, oldest first.
+    /// The servers that each recent fork with a URL replaced, oldest first, for `undo_base`.
     previous: Vec<(ForkPoint, Vec<Arc<Endpoint>>)>,
 }
 
@@ -122,9 +122,7 @@ impl Client {
     pub fn new(urls: Vec<UpstreamUrl>, options: Options) -> Self {
         let cache = match &options.cache {
             CacheUse::None => None,
-            CacheUse::OfRemotes(folder) | CacheUse::OfAll(folder) => {
-                Some(Cache::new(folder.clone()))
-            }
+            CacheUse::OfRemotes(dir) | CacheUse::OfAll(dir) => Some(Cache::new(dir.clone())),
         };
         let client = Self {
             hosts: urls.iter().map(ToString::to_string).collect(),
@@ -133,9 +131,9 @@ impl Client {
             endpoints: RwLock::default(),
         };
         let last = urls.len().saturating_sub(1);
-        let list = urls.into_iter().enumerate().map(|(place, url)| {
-            // The next server follows soon.
-            let retries = if place == last { u32::MAX } else { 1 };
+        let list = urls.into_iter().enumerate().map(|(index, url)| {
+            // A server with a fallback is retried only once.
+            let retries = if index == last { u32::MAX } else { 1 };
             let options = Options {
                 retries: client.options.retries.min(retries),
                 ..client.options.clone()
@@ -147,8 +145,8 @@ impl Client {
         client
     }
 
-    /// Returns the connection to a URL that a client has named. The headers of the config may be keys, and go to the hosts
-    /// of the config alone. A config without a host leaves the choice to programs on this machine.
+    /// Returns an endpoint for a URL from a client. The configured headers may hold keys, so only configured hosts get
+    /// them. Without a configured host every URL gets them, and only local clients may name one.
     fn endpoint_of(&self, url: UpstreamUrl) -> Arc<Endpoint> {
         let mut options = self.options.clone();
         if !self.hosts.is_empty() && !self.hosts.contains(&url.to_string()) {
@@ -169,7 +167,7 @@ impl Client {
         change(&mut self.endpoints.write());
     }
 
-    /// Sends a request to one server after the other until one answers. A server without the block of the fork is
+    /// Sends a request to one server after the other until one responds. A server without the block of the fork is
     /// skipped.
     async fn try_each<'a, T>(
         &'a self,
@@ -183,13 +181,13 @@ impl Client {
             if let Some(at) = at.filter(|_| !is_alone)
                 && let Err(error) = start::check(&endpoint, at).await
             {
-                tracing::warn!(host = %endpoint.url, %error, "skipping a server of the live network");
+                tracing::warn!(host = %endpoint.url, %error, "skipping a server of the upstream network");
                 failure = error;
                 continue;
             }
             match ask(endpoint).await {
                 Err(error @ UpstreamError::Failed(_)) => failure = error,
-                answer => return answer,
+                response => return response,
             }
         }
         Err(failure)
@@ -274,7 +272,7 @@ fn parsed(url: &str) -> Result<UpstreamUrl, UpstreamError> {
 impl Upstream for Client {
     fn uses(&self, url: &str) -> bool {
         let endpoints = self.endpoints.read();
-        parsed(url).is_ok_and(|url| endpoints.list.iter().any(|one| one.url == url))
+        parsed(url).is_ok_and(|url| endpoints.list.iter().any(|endpoint| endpoint.url == url))
     }
 
     fn host(&self) -> Option<String> {
@@ -305,12 +303,12 @@ impl Upstream for Client {
     fn undo_base(&self, at: ForkPoint) {
         self.change(|endpoints| {
             let Endpoints { list, previous } = endpoints;
-            let Some(place) = previous.iter().rposition(|(point, _)| *point == at) else {
+            let Some(index) = previous.iter().rposition(|(point, _)| *point == at) else {
                 return;
             };
-            let (_, before) = previous.remove(place);
-            // A later fork goes back to these servers, if it fails, too.
-            let after = previous.get_mut(place).map_or(list, |(_, after)| after);
+            let (_, before) = previous.remove(index);
+            // If a later fork is undone as well, it restores these servers.
+            let after = previous.get_mut(index).map_or(list, |(_, after)| after);
             *after = before;
         });
     }
@@ -344,7 +342,7 @@ impl Upstream for Client {
                 params,
                 need: Need::Value,
             };
-            let answer = self.try_each(Some(at), |endpoint| {
+            let response = self.try_each(Some(at), |endpoint| {
                 let request = request.clone();
                 Box::pin(async move {
                     // The request names blocks by number, so a single server may have another network's.
@@ -352,7 +350,7 @@ impl Upstream for Client {
                     endpoint.forward(request, at).await
                 })
             });
-            Ok(answer.await?.get().to_owned())
+            Ok(response.await?.get().to_owned())
         })
     }
 }

@@ -1,4 +1,4 @@
-//! Keeps the time between two requests to one server.
+//! Enforces a minimum interval between two requests to one server.
 //!
 //! *Invariant.* A request takes its time slot when it begins, so one that is dropped during the wait delays no other.
 
@@ -10,7 +10,7 @@ use tokio::{sync::Mutex, time::Instant};
 pub(crate) struct Pace(Mutex<Option<Instant>>);
 
 impl Pace {
-    /// Waits until a request may begin, and keeps the next one back for `interval`.
+    /// Waits until a request may begin, and delays the next one by `interval`.
     pub(crate) async fn wait(&self, interval: Duration) {
         let mut next = self.0.lock().await;
         let now = Instant::now();

@@ -1,12 +1,12 @@
-//! Sends JSON-RPC to one server, and adapts to its limits without knowing its words.
+//! Sends JSON-RPC to one server, and adapts to its limits without depending on its error messages.
 //!
-//! | a request brings | then |
+//! | a request returns | next step |
 //! |---|---|
-//! | some results | the other calls follow; that is progress, and no attempt is used up |
-//! | no result for several calls | half of them follow at once; the size grows again with later results |
-//! | no result for one call | a pause that doubles, up to `--retries` times |
+//! | some results | the other calls are sent again; this does not count as an attempt |
+//! | no result for several calls | half of them are sent at once; the batch size grows again after successes |
+//! | no result for one call | exponential backoff, up to `--retries` times |
 //!
-//! *Invariant.* A server's message is cut, and parts of the URL and of the headers are removed from it, before it
+//! *Invariant.* A server's message is truncated, and parts of the URL and of the headers are removed from it, before it
 //! leaves this module.
 
 mod forward;
@@ -17,7 +17,7 @@ use super::{
     Options,
     batch::{Reply, body, replies},
     fault::{Fault, Kind},
-    http::{Answer, Http, TransportError},
+    http::{Http, HttpResponse, TransportError},
     pace::Pace,
     secrets::Secrets,
     url::UpstreamUrl,
@@ -42,14 +42,14 @@ use tries::Tries;
 
 /// The largest batch, calls.
 const BATCH_MAX: u64 = 100;
-/// The largest sum of the answers that are read for one request, bytes.
-const ANSWERS_BYTES_MAX: usize = 128 << 20;
+/// The largest sum of the responses that are read for one request, bytes.
+const RESPONSES_BYTES_MAX: usize = 128 << 20;
 /// The number of concurrent requests.
 const REQUESTS_MAX: usize = 16;
-/// The number of concurrent requests for one list of calls. The others have no place in the queue yet, so that a long
+/// The number of concurrent requests for one list of calls. The rest are not queued yet, so that a long
 /// list does not delay short ones.
 pub(crate) const LIST_REQUESTS_MAX: usize = REQUESTS_MAX / 2;
-/// The time limit of a prediction. Without one, more rounds of requests follow.
+/// The timeout of a prediction. A missing prediction only costs more round trips.
 const PREDICTION_LIMIT: Duration = Duration::from_secs(5);
 /// The number of characters of a server's message that are shown.
 const SHOWN_CHARS_MAX: usize = 200;
@@ -66,7 +66,7 @@ pub(crate) struct RpcCall {
 /// What counts as the result of a call in a list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Need {
-    /// A value. A server that answers `null` lags behind.
+    /// A value. A server that returns `null` lags behind.
     Value,
     /// A value at a block that is named by its hash (EIP-1898), which not all servers understand.
     ByHash,
@@ -102,11 +102,11 @@ pub(crate) struct Endpoint {
     permits: Arc<Semaphore>,
     /// Calls in a batch.
     batch: Mutex<Portion>,
-    /// The largest batch that it has answered in full. A smaller one does not fail because of its size.
+    /// The largest batch that it has served in full. A smaller one does not fail because of its size.
     proven: AtomicUsize,
     /// The number of requests that have brought results.
-    answered: AtomicUsize,
-    /// Whether the last request has failed for good. The next ones are not repeated until one succeeds.
+    served: AtomicUsize,
+    /// Whether the last request failed after all retries. Later requests are not retried until one succeeds.
     is_failing: AtomicBool,
     /// Whether it has read the state by hash.
     pub(crate) knows_hashes: AtomicBool,
@@ -114,7 +114,7 @@ pub(crate) struct Endpoint {
     pub(crate) refuses_hashes: AtomicBool,
     /// Whether it has predicted a call with an override of the state.
     pub(crate) knows_overrides: AtomicBool,
-    /// The last block of a fork that it has shown to have.
+    /// The last fork block that the server was verified to have.
     pub(crate) checked: Mutex<B256>,
     /// The hash of a fork's block, with the blocks up to it that some of its servers may lack.
     recent: Mutex<Option<(B256, Arc<[RecentBlock]>)>>,
@@ -143,7 +143,7 @@ impl Endpoint {
             permits: Arc::new(Semaphore::new(REQUESTS_MAX)),
             batch: Mutex::new(Portion::new(BATCH_MAX)),
             proven: AtomicUsize::new(0),
-            answered: AtomicUsize::new(0),
+            served: AtomicUsize::new(0),
             is_failing: AtomicBool::new(false),
             knows_hashes: AtomicBool::new(false),
             refuses_hashes: AtomicBool::new(false),
@@ -167,9 +167,9 @@ impl Endpoint {
     ) -> Result<Vec<Box<RawValue>>, UpstreamError> {
         let mut results = vec![None; calls.len()];
         let mut tries = Tries::new(self);
-        // After a request without results, one smaller request tries the server.
+        // After a request without results, one smaller request probes the server.
         let mut probe: Option<usize> = None;
-        // The size to go on with, if the smaller requests fail, too.
+        // The batch size to restore if the smaller requests fail, too.
         let mut resume: Option<Portion> = None;
         let mut most = usize::MAX;
         loop {
@@ -180,10 +180,10 @@ impl Endpoint {
             }
             open.truncate(probe.unwrap_or(before));
             let failed = self.send_open(calls, &open, &mut most, &mut results).await;
-            if answers_bytes(&results) > ANSWERS_BYTES_MAX {
-                return Err(self.failed(format!(
-                    "its answers have more than {ANSWERS_BYTES_MAX} bytes"
-                )));
+            if responses_bytes(&results) > RESPONSES_BYTES_MAX {
+                return Err(
+                    self.failed(format!("its responses exceed {RESPONSES_BYTES_MAX} bytes"))
+                );
             }
             let has_progress = open_calls(&results).len() < before;
             if has_progress {
@@ -222,7 +222,7 @@ impl Endpoint {
 
     /// Returns the size of the batch after one without results.
     fn halve(&self, size: usize, fault: &Fault, resume: &mut Option<Portion>) -> usize {
-        // Each attempt of this kind takes the whole time limit.
+        // Each attempt of this kind takes the whole timeout.
         let is_slow = fault.kind == Kind::Slow;
         let size = if is_slow { size.div_ceil(2) } else { size };
         let mut batch = self.batch.lock();
@@ -233,7 +233,7 @@ impl Endpoint {
         (size / 2).max(1)
     }
 
-    /// Calls methods once, without repetitions. Returns the results that arrive within a short time.
+    /// Calls methods once, without retries. Returns the results that arrive within a short time.
     pub(crate) async fn call_once(&self, calls: &[RpcCall]) -> Vec<Option<Box<RawValue>>> {
         let (mut results, mut most) = (vec![None; calls.len()], usize::MAX);
         let open = open_calls(&results);
@@ -255,9 +255,12 @@ impl Endpoint {
         }
     }
 
-    /// Cuts a server's message, and removes parts that may be keys.
+    /// Truncates a server's message, and removes parts that may be keys.
     pub(crate) fn redacted(&self, words: &str) -> String {
-        let shown: String = words.chars().filter(|it| !it.is_control()).collect();
+        let shown: String = words
+            .chars()
+            .filter(|character| !character.is_control())
+            .collect();
         let shown = self.secrets.hidden(&shown);
         shown.chars().take(SHOWN_CHARS_MAX).collect()
     }
@@ -278,7 +281,7 @@ impl Endpoint {
     }
 
     /// Sends open calls in batches of up to `most`, until one fails, and stores the results, up to
-    /// [`ANSWERS_BYTES_MAX`].
+    /// [`RESPONSES_BYTES_MAX`].
     async fn send_open(
         &self,
         calls: &[RpcCall],
@@ -288,8 +291,8 @@ impl Endpoint {
     ) -> Option<Failed> {
         let mut sent = FuturesUnordered::new();
         let mut failed: Option<Failed> = None;
-        let mut bytes = answers_bytes(results);
-        while bytes <= ANSWERS_BYTES_MAX {
+        let mut bytes = responses_bytes(results);
+        while bytes <= RESPONSES_BYTES_MAX {
             while failed.is_none() && !unsent.is_empty() && sent.len() < LIST_REQUESTS_MAX {
                 let size = (self.batch.lock().size() as usize).min(*most);
                 let (part, rest) = unsent.split_at(size.min(unsent.len()));
@@ -299,20 +302,20 @@ impl Endpoint {
             let Some((part, replies)) = sent.next().await else {
                 break;
             };
-            let is_heard = part.len() == 1 || replies.iter().any(Result::is_ok);
-            let (mut first, mut answered) = (None, 0);
+            let is_own = part.len() == 1 || replies.iter().any(Result::is_ok);
+            let (mut first, mut served) = (None, 0);
             for (at, reply) in part.iter().zip(replies) {
-                match self.result(calls[*at].need, reply, is_heard) {
+                match self.result(calls[*at].need, reply, is_own) {
                     Ok(json) => {
                         bytes += json.get().len();
                         results[*at] = Some(json);
-                        answered += 1;
+                        served += 1;
                     }
                     Err(fault) => first = first.or(Some((*at, fault))),
                 }
             }
-            if answered > 0 {
-                self.note_answer();
+            if served > 0 {
+                self.record_success();
             }
             let Some((call, fault)) = first else {
                 self.proven.fetch_max(part.len(), Relaxed);
@@ -321,7 +324,7 @@ impl Endpoint {
                 continue;
             };
             failed = failed.or(Some(Failed {
-                refused: (answered == 0).then_some(part.len()),
+                refused: (served == 0).then_some(part.len()),
                 call,
                 fault,
             }));
@@ -329,15 +332,15 @@ impl Endpoint {
         failed
     }
 
-    fn note_answer(&self) {
+    fn record_success(&self) {
         self.is_failing.store(false, Relaxed);
-        self.answered.fetch_add(1, Relaxed);
+        self.served.fetch_add(1, Relaxed);
     }
 
-    /// Judges the reply to a call in a list. `is_heard`: an error is not that of the whole batch.
-    fn result(&self, need: Need, reply: Reply, is_heard: bool) -> Reply {
+    /// Applies a call's [`Need`] to its reply. `is_own`: an error belongs to this call, not to the whole batch.
+    fn result(&self, need: Need, reply: Reply, is_own: bool) -> Reply {
         match (need, reply) {
-            (Need::Optional, Err(fault)) if is_heard && fault.kind != Kind::Limit => Ok(null()),
+            (Need::Optional, Err(fault)) if is_own && fault.kind != Kind::Limit => Ok(null()),
             (Need::Value | Need::ByHash, Ok(json)) if json.get() == "null" => {
                 Err(Fault::new(Kind::Behind, NO_VALUE))
             }
@@ -349,11 +352,11 @@ impl Endpoint {
         }
     }
 
-    /// Sends a request as soon as the pace allows it and there is a permit; `None`: there was no answer in time.
+    /// Sends a request as soon as the pace allows it and there is a permit; `None` after a timeout.
     fn exchange(
         &self,
         body: bytes::Bytes,
-    ) -> impl Future<Output = Option<Result<Answer, TransportError>>> + Send + use<> {
+    ) -> impl Future<Output = Option<Result<HttpResponse, TransportError>>> + Send + use<> {
         let (is_websocket, limit) = (self.url.is_websocket(), self.options.timeout);
         let (http, sockets) = (Arc::clone(&self.http), Arc::clone(&self.sockets));
         let permits = Arc::clone(&self.permits);
@@ -375,16 +378,16 @@ impl Endpoint {
 
     /// Sends calls in one request, and returns a reply for each.
     async fn send(&self, calls: &[RpcCall], open: &[usize]) -> Vec<Reply> {
-        // A task holds the permit, because a caller that is no longer polled would keep it from other requests. The task is
-        // aborted when the `JoinSet` is dropped.
+        // A task holds the permit, because a caller that is no longer polled would keep it from other requests. The
+        // task is aborted when the `JoinSet` is dropped.
         let mut task = JoinSet::new();
         task.spawn(self.exchange(body(calls, open)));
         let all = match task.join_next().await.and_then(Result::ok).flatten() {
-            Some(Ok(answer)) => replies(&answer, open),
+            Some(Ok(response)) => replies(&response, open),
             Some(Err(error)) => Err(error.into()),
             None => {
                 let seconds = self.options.timeout.as_secs_f32();
-                let reason = format!("no answer within {seconds} s");
+                let reason = format!("no response within {seconds} s");
                 Err(Fault::new(Kind::Slow, reason))
             }
         };
@@ -400,7 +403,7 @@ fn open_calls(results: &Results) -> Vec<usize> {
     all.filter(|at| results[*at].is_none()).collect()
 }
 
-fn answers_bytes(results: &Results) -> usize {
+fn responses_bytes(results: &Results) -> usize {
     results.iter().flatten().map(|json| json.get().len()).sum()
 }
 
@@ -415,6 +418,6 @@ pub(crate) fn read<T: DeserializeOwned>(
 ) -> Result<T, UpstreamError> {
     serde_json::from_str(json.get()).map_err(|error| {
         let error = endpoint.redacted(&error.to_string());
-        endpoint.failed(format!("an answer has another form: {error}"))
+        endpoint.failed(format!("a response is malformed: {error}"))
     })
 }

@@ -1,4 +1,4 @@
-//! The keys in a URL and in headers: sent with each request, and removed from what a server says.
+//! The keys in a URL and in headers: sent with each request, and removed from a server's messages.
 
 use super::url::UpstreamUrl;
 use base64::{Engine as _, prelude::BASE64_STANDARD};
@@ -51,7 +51,7 @@ impl Secrets {
             for text in &spellings {
                 secrets.extend(text.split(['=', ':']).map(str::to_owned));
                 secrets.extend(
-                    text.split(|it: char| !it.is_alphanumeric())
+                    text.split(|character: char| !character.is_alphanumeric())
                         .map(str::to_owned),
                 );
             }

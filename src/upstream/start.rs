@@ -1,4 +1,4 @@
-//! Finds the block of a live network with which a fork begins.
+//! Finds the upstream block with which a fork begins.
 
 use super::rpc::{Endpoint, NO_VALUE, Need, RpcCall, read};
 use alloy::primitives::{B256, U64};
@@ -33,22 +33,22 @@ async fn base(endpoint: &Endpoint, target: ForkTarget) -> Result<ForkBase, Upstr
     if choices.hardfork.is_none() {
         requests.push(RpcCall::new("eth_config", &json!([])).needing(Need::Optional));
     }
-    let answers = endpoint.call_all(&requests).await;
+    let responses = endpoint.call_all(&requests).await;
     let lacks =
         format!("it has no block {wanted}; name an earlier one, or leave it out for the newest");
-    let mut answers = or_lacks(endpoint, answers, &lacks)?.into_iter();
-    let block = answers.next().unwrap_or_default();
+    let mut responses = or_lacks(endpoint, responses, &lacks)?.into_iter();
+    let block = responses.next().unwrap_or_default();
     let chain_id = match target.network {
         Some(chain_id) => chain_id,
-        None => read::<U64>(endpoint, &answers.next().unwrap_or_default())?.to(),
+        None => read::<U64>(endpoint, &responses.next().unwrap_or_default())?.to(),
     };
-    let live = LiveAnswers {
+    let upstream = LiveAnswers {
         chain_id,
         block: block.get(),
-        config: &read(endpoint, &answers.next().unwrap_or_default())?,
+        config: &read(endpoint, &responses.next().unwrap_or_default())?,
         next: next.as_ref().zip(target.transaction),
     };
-    let base = ForkBase::of_live(live, &choices);
+    let base = ForkBase::of_live(upstream, &choices);
     let base = base.map_err(|error| endpoint.failed(endpoint.redacted(&error.to_string())))?;
     *endpoint.checked.lock() = base.hash;
     Ok(base)
@@ -75,13 +75,13 @@ async fn request_of(endpoint: &Endpoint, wanted: &str) -> Result<RpcCall, Upstre
     })
 }
 
-/// Says what a server lacks that has answered `null` to each attempt.
+/// Replaces the error by `lacks` if the server returned `null` to every attempt.
 fn or_lacks<T>(
     endpoint: &Endpoint,
-    answer: Result<T, UpstreamError>,
+    response: Result<T, UpstreamError>,
     lacks: &str,
 ) -> Result<T, UpstreamError> {
-    answer.map_err(|error| match error {
+    response.map_err(|error| match error {
         error if error == endpoint.failed(NO_VALUE) => endpoint.failed(lacks),
         error => endpoint.named(error),
     })

@@ -1,7 +1,7 @@
-//! Reads the state at one block: keys become calls, and their answers facts.
+//! Reads the state at one block: keys become calls, and their responses facts.
 //!
-//! *Invariant.* All values are of one block. A server that reads the state by number alone has to show, with each
-//! request, that the block with this number is still the same.
+//! *Invariant.* All values are of one block. A server that reads the state by number alone is also asked for the
+//! block's hash with each list of calls, which detects a reorg.
 
 use super::{
     fault::{NO_BLOCK, NO_STATE, says},
@@ -87,7 +87,7 @@ pub(crate) async fn facts(
     facts.map_err(|error| with_remedy(endpoint, at, error))
 }
 
-/// Finds out whether a server that has just answered by number refuses hashes, or had only lagged behind.
+/// Finds out whether a server that has just served a read by number refuses hashes, or had only lagged behind.
 async fn learn_hashes(endpoint: &Endpoint, block: &Value) {
     let calls = requests(&FactKey::Slot(Address::ZERO, U256::ZERO), block);
     endpoint.call_once(&calls).await;
@@ -139,18 +139,18 @@ async fn facts_at(
     if is_by_number {
         all.push(RpcCall::new("eth_getBlockByNumber", &json!([block, false])));
     }
-    let mut answers = endpoint.call_all(&all).await?;
-    if is_by_number && let Some(block) = answers.pop() {
+    let mut responses = endpoint.call_all(&all).await?;
+    if is_by_number && let Some(block) = responses.pop() {
         check_block(endpoint, at, &block)?;
     }
-    let mut answers = answers.into_iter();
+    let mut responses = responses.into_iter();
     let mut facts = Facts {
         block: at.hash,
         ..Facts::default()
     };
     let mut codes = BTreeSet::new();
     for key in keys {
-        let mut next = || answers.next().unwrap_or_default();
+        let mut next = || responses.next().unwrap_or_default();
         match key {
             FactKey::Account(address) => {
                 let results = [next(), next(), next()];
@@ -195,18 +195,18 @@ fn account(
 /// The largest number of keys that are read because of a prediction.
 const PREDICTED_MAX: usize = 4_096;
 
-/// Returns the keys that a call will probably read. Without an answer the list is empty, and the call's execution finds
-/// them.
+/// Returns the keys that a call will probably read. Without a response the list is empty, and the call's execution
+/// finds them.
 pub(crate) async fn access_list(endpoint: &Endpoint, at: ForkPoint, call: &str) -> Vec<FactKey> {
     let mut requests = predictions(call, &at_block(endpoint, at));
     if endpoint.knows_overrides.load(Ordering::Relaxed) {
         requests.truncate(1);
     }
-    let answers = endpoint.call_once(&requests).await;
+    let responses = endpoint.call_once(&requests).await;
     // A server that ignores the override fails for a sender without ether, and then gets both calls again.
-    let knows = matches!(answers.first(), Some(Some(_)));
+    let knows = matches!(responses.first(), Some(Some(_)));
     endpoint.knows_overrides.store(knows, Ordering::Relaxed);
-    let lists = answers
+    let lists = responses
         .iter()
         .flatten()
         .filter_map(|json| read::<AccessListResult>(endpoint, json).ok());
@@ -227,7 +227,7 @@ pub(crate) async fn access_list(endpoint: &Endpoint, at: ForkPoint, call: &str) 
 /// The ether of a sender in a prediction beside the call's value, wei: geth charges its gas cap at real prices.
 const RICH: u128 = u128::MAX;
 
-/// Returns the calls that predict the reads of a call. Its sender often has no ether on the live network. So the first
+/// Returns the calls that predict the reads of a call. Its sender often has no ether upstream. So the first
 /// one overrides the balance, which not all servers support, and the other one sends no ether.
 fn predictions(call: &str, block: &Value) -> Vec<RpcCall> {
     let Ok(Value::Object(mut call)) = serde_json::from_str(call) else {

@@ -23,7 +23,7 @@ use tokio::{
     net::{TcpListener, TcpStream},
 };
 
-/// Answers the requests of a server one after the other: the number of the request and its JSON give status and body.
+/// Maps a request's number and JSON to the status and body of its response.
 type Script = dyn Fn(usize, &Value) -> (u16, String) + Send + Sync;
 
 /// Starts a server, and returns a client of it with the requests that the server has seen.
@@ -72,10 +72,10 @@ async fn serve(stream: TcpStream, script: Arc<Script>, seen: Arc<Mutex<Vec<Value
             seen.push(request.clone());
             seen.len()
         };
-        let (status, answer) = script(number, &request);
-        let length = answer.len();
-        let answer = format!("HTTP/1.1 {status} x\r\ncontent-length: {length}\r\n\r\n{answer}");
-        stream.write_all(answer.as_bytes()).await.unwrap();
+        let (status, response) = script(number, &request);
+        let length = response.len();
+        let response = format!("HTTP/1.1 {status} x\r\ncontent-length: {length}\r\n\r\n{response}");
+        stream.write_all(response.as_bytes()).await.unwrap();
     }
 }
 
@@ -86,18 +86,18 @@ fn calls(request: &Value) -> Vec<Value> {
     }
 }
 
-/// Answers a call, or each call of a batch.
-fn answered(request: &Value, answer: impl Fn(&Value) -> Value) -> String {
-    let answers: Vec<Value> = calls(request).iter().map(answer).collect();
+/// Responds to a call, or to each call of a batch.
+fn respond(request: &Value, response: impl Fn(&Value) -> Value) -> String {
+    let responses: Vec<Value> = calls(request).iter().map(response).collect();
     match request {
-        Value::Array(_) => json!(answers).to_string(),
-        _ => answers[0].to_string(),
+        Value::Array(_) => json!(responses).to_string(),
+        _ => responses[0].to_string(),
     }
 }
 
-/// Answers each call with the slot's own number or the block, or with the errors that `refuse` gives.
+/// Responds to each call with the slot's own number or the block, or with the errors that `refuse` gives.
 fn slots(request: &Value, refuse: impl Fn(&Value) -> Option<Value>) -> String {
-    answered(request, |call| match refuse(call) {
+    respond(request, |call| match refuse(call) {
         Some(error) => json!({"jsonrpc": "2.0", "id": call["id"], "error": error}),
         None if call["method"] == "eth_getBlockByNumber" => {
             json!({"jsonrpc": "2.0", "id": call["id"], "result": {"hash": AT.hash}})
@@ -186,7 +186,7 @@ async fn a_block_that_was_reorganised_is_not_read() {
     let other = B256::repeat_byte(8);
     // This server reads the state by number alone.
     let (client, _) = server(Arc::new(move |_, request: &Value| {
-        let answer = |call: &Value| {
+        let response = |call: &Value| {
             let is_block = call["method"] == "eth_getBlockByNumber";
             let result = match call["params"][2].is_object() {
                 true => return json!({"id": call["id"], "error": {"code": -32602, "message": "no hash"}}),
@@ -195,7 +195,7 @@ async fn a_block_that_was_reorganised_is_not_read() {
             };
             json!({"id": call["id"], "result": result})
         };
-        (200, answered(request, answer))
+        (200, respond(request, response))
     }))
     .await;
     let error = read(&client, 2).await.unwrap_err().to_string();
@@ -214,7 +214,7 @@ async fn a_block_that_was_reorganised_is_not_read() {
 }
 
 #[tokio::test]
-async fn a_second_server_answers_for_one_that_fails() {
+async fn a_second_server_replaces_one_that_fails() {
     let (bad, _) = server(Arc::new(|_, _: &Value| (500, String::new()))).await;
     let (good, seen) = server(Arc::new(|_, request: &Value| {
         (200, slots(request, |_| None))
@@ -232,7 +232,7 @@ async fn a_second_server_answers_for_one_that_fails() {
 #[tokio::test]
 async fn servers_that_disagree_are_not_mixed() {
     let (other, asked) = server(Arc::new(|_, request: &Value| {
-        let answer = |call: &Value| {
+        let response = |call: &Value| {
             let result = if call["method"] == "eth_getBlockByNumber" {
                 json!({ "hash": B256::repeat_byte(8) })
             } else {
@@ -240,7 +240,7 @@ async fn servers_that_disagree_are_not_mixed() {
             };
             json!({"id": call["id"], "result": result})
         };
-        (200, answered(request, answer))
+        (200, respond(request, response))
     }))
     .await;
     let (right, _) = server(Arc::new(|_, request: &Value| {
@@ -267,19 +267,19 @@ async fn a_server_is_reached_through_a_websocket() {
         while let Ok((stream, _)) = listener.accept().await {
             *count.lock().unwrap() += 1;
             let mut socket = tokio_tungstenite::accept_async(stream).await.unwrap();
-            // It answers twice, and closes.
+            // It responds twice, and closes.
             for _ in 0..2 {
                 let request = loop {
                     match socket.next().await.unwrap().unwrap() {
                         Message::Text(text) => break text,
-                        // The answer to a ping.
+                        // The response to a ping.
                         other => assert!(other.is_pong(), "{other:?}"),
                     }
                 };
                 let request: Value = serde_json::from_str(&request).unwrap();
                 socket.send(Message::Ping(vec![1].into())).await.unwrap();
-                let answer = slots(&request, |_| None);
-                socket.send(Message::text(answer)).await.unwrap();
+                let response = slots(&request, |_| None);
+                socket.send(Message::text(response)).await.unwrap();
             }
         }
     });
@@ -293,7 +293,7 @@ async fn a_server_is_reached_through_a_websocket() {
 
 #[tokio::test]
 async fn read_values_are_cached_for_later_runs() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let (first, seen) = server(Arc::new(|_, request: &Value| {
         (200, slots(request, |_| None))
     }))
@@ -306,7 +306,7 @@ async fn read_values_are_cached_for_later_runs() {
         };
         Client::new(vec![url.clone()], options)
     };
-    let path = folder.path().to_owned();
+    let path = dir.path().to_owned();
     let client = client_with(CacheUse::OfAll(path.clone()));
     assert_eq!(read(&client, 3).await.unwrap(), [1, 2, 3]);
     // A crash in the middle of a line costs this line alone.
@@ -322,7 +322,7 @@ async fn read_values_are_cached_for_later_runs() {
     assert_eq!(seen.len(), 3);
     assert_eq!(calls(&seen[2]).len(), 2, "slots 3 and 4 alone");
     drop(seen);
-    // A chain on this machine is left out, unless the user names a folder.
+    // A chain on this machine is left out, unless the user names a directory.
     let client = client_with(CacheUse::OfRemotes(path));
     assert!(client.cache(&client.endpoints().unwrap()[0]).is_none());
 }
@@ -348,7 +348,7 @@ async fn requests_keep_the_pace_that_the_config_allows() {
 }
 
 #[tokio::test]
-async fn a_server_s_words_have_no_keys() {
+async fn a_server_s_messages_have_no_keys() {
     let (client, _) = server(Arc::new(|_, request: &Value| {
         let error = json!({"code": -32000, "message": "key canary (header-canary) is\nunknown"});
         (200, slots(request, |_| Some(error.clone())))
@@ -370,8 +370,8 @@ async fn servers_without_batches_or_eip_1898_are_supported() {
     let (client, seen) = server(Arc::new(|_, request: &Value| {
         if request.is_array() {
             let error = json!({"code": -32600, "message": "batches are not supported"});
-            let answer = json!({"jsonrpc": "2.0", "id": null, "error": error});
-            return (200, answer.to_string());
+            let response = json!({"jsonrpc": "2.0", "id": null, "error": error});
+            return (200, response.to_string());
         }
         let refuse = |call: &Value| {
             let error = json!({"code": -32602, "message": "invalid argument 2"});
@@ -384,7 +384,10 @@ async fn servers_without_batches_or_eip_1898_are_supported() {
     let before = seen.lock().unwrap().len();
     assert_eq!(read(&client, 2).await.unwrap(), [1, 2]);
     let seen = seen.lock().unwrap();
-    let single: Vec<_> = seen[before..].iter().filter(|it| !it.is_array()).collect();
+    let single: Vec<_> = seen[before..]
+        .iter()
+        .filter(|request| !request.is_array())
+        .collect();
     // Two slots, and the block, which may be another one by now.
     assert_eq!(single.len(), 3);
     let by_number = |request: &&&Value| request["params"][2] == "0x11";
@@ -393,7 +396,7 @@ async fn servers_without_batches_or_eip_1898_are_supported() {
 
 /// A server that takes no batches gets its calls side by side, and the smaller batches are no failed attempts.
 #[tokio::test]
-async fn calls_one_by_one_are_under_way_together() {
+async fn calls_one_by_one_run_concurrently() {
     let (client, seen) = server(Arc::new(|_, request: &Value| match request {
         Value::Array(calls) if calls.len() > 3 => (413, "too many".to_owned()),
         _ => (200, slots(request, |_| None)),
@@ -411,13 +414,13 @@ async fn calls_one_by_one_are_under_way_together() {
     assert!(seen.lock().unwrap().len() < 400);
 }
 
-/// While a server is down, only the first client waits for the repetitions.
+/// While a server is down, only the first client waits for the retries.
 #[tokio::test]
 async fn a_server_that_is_down_is_named_at_once() {
     let is_up = Arc::new(AtomicBool::new(false));
-    let answers = Arc::clone(&is_up);
+    let responds = Arc::clone(&is_up);
     let (client, seen) = server(Arc::new(move |_, request: &Value| {
-        if answers.load(Ordering::Relaxed) {
+        if responds.load(Ordering::Relaxed) {
             (200, slots(request, |_| None))
         } else {
             (500, String::new())
@@ -425,12 +428,12 @@ async fn a_server_that_is_down_is_named_at_once() {
     }))
     .await;
     // The client repeats a request three times.
-    for (answers, requests) in [(false, 4), (false, 1), (true, 1), (false, 4)] {
-        is_up.store(answers, Ordering::Relaxed);
+    for (responds, requests) in [(false, 4), (false, 1), (true, 1), (false, 4)] {
+        is_up.store(responds, Ordering::Relaxed);
         match read(&client, 1).await {
-            Ok(values) => assert!(answers && values == [1]),
+            Ok(values) => assert!(responds && values == [1]),
             Err(error) => assert!(
-                !answers && error.to_string().contains("status 500"),
+                !responds && error.to_string().contains("status 500"),
                 "{error}"
             ),
         }
@@ -456,11 +459,11 @@ async fn a_wrong_key_is_refused_at_once() {
     assert_eq!(seen.lock().unwrap().len(), 1);
 }
 
-/// The sender of a call is often poor on the live network, where its reads are predicted.
+/// The sender of a call often has no ether upstream, where its reads are predicted.
 #[tokio::test]
 async fn reads_of_a_call_with_ether_are_predicted() {
     let (client, seen) = server(Arc::new(|_, request: &Value| {
-        let answer = |call: &Value| {
+        let response = |call: &Value| {
             if !call["params"][2].is_null() {
                 let error = json!({"code": -32602, "message": "too many arguments"});
                 return json!({"id": call["id"], "error": error});
@@ -469,8 +472,8 @@ async fn reads_of_a_call_with_ether_are_predicted() {
                 {"address": Address::repeat_byte(2), "storageKeys": [B256::with_last_byte(3)]},
             ]}})
         };
-        let answers: Vec<Value> = calls(request).iter().map(answer).collect();
-        (200, json!(answers).to_string())
+        let responses: Vec<Value> = calls(request).iter().map(response).collect();
+        (200, json!(responses).to_string())
     }))
     .await;
     let call =
@@ -527,11 +530,11 @@ async fn unreadable_values_are_explained_without_the_key() {
 }
 
 #[tokio::test]
-async fn more_answers_than_calls_are_not_kept() {
+async fn more_responses_than_calls_are_not_kept() {
     let (client, _) = server(Arc::new(|_, request: &Value| {
-        let mut answers: Vec<Value> = serde_json::from_str(&slots(request, |_| None)).unwrap();
-        answers.resize(200_000, json!({}));
-        (200, serde_json::to_string(&answers).unwrap())
+        let mut responses: Vec<Value> = serde_json::from_str(&slots(request, |_| None)).unwrap();
+        responses.resize(200_000, json!({}));
+        (200, serde_json::to_string(&responses).unwrap())
     }))
     .await;
     assert_eq!(read(&client, 3).await.unwrap(), [1, 2, 3]);
@@ -560,7 +563,7 @@ async fn headers_stay_with_the_hosts_of_the_config() {
 
 /// A few megabytes of JSON can take gigabytes as a tree of values.
 #[tokio::test]
-async fn an_answer_of_very_many_values_is_refused() {
+async fn a_response_of_very_many_values_is_refused() {
     let nothing = format!("[{}]", vec!["{}"; 1_200_000].join(","));
     let (client, seen) = server(Arc::new(move |_, _: &Value| {
         (
@@ -569,8 +572,8 @@ async fn an_answer_of_very_many_values_is_refused() {
         )
     }))
     .await;
-    let answer = client.call(AT, "eth_getLogs".to_owned(), "[{}]".to_owned());
-    let error = answer.await.unwrap_err().to_string();
+    let response = client.call(AT, "eth_getLogs".to_owned(), "[{}]".to_owned());
+    let error = response.await.unwrap_err().to_string();
     assert!(error.contains("too many values"), "{error}");
     assert_eq!(seen.lock().unwrap().len(), 1);
 }

@@ -1,4 +1,4 @@
-//! The URL of a live network. Its path, its query and its user often are a key, so it shows its scheme and host alone.
+//! The URL of an upstream network. Path, query and user often hold a key, so only scheme and host are shown.
 
 use std::{fmt, str::FromStr};
 
@@ -43,16 +43,18 @@ impl Scheme {
     }
 }
 
-/// A text that is no URL of a live network. It is not repeated, because a part of it may be a key.
+/// An invalid upstream URL. The error omits the input, which may contain a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BadUrl {
     /// The URL has another scheme, or none.
     #[error(
-        "the URL of a live network begins with http://, https://, ws:// or wss://; no provider is known by its name"
+        "the URL of an upstream network begins with http://, https://, ws:// or wss://; no provider is known by its name"
     )]
     Scheme,
     /// Host or port are wrong.
-    #[error("the URL of a live network has no valid host and port; write it as https://host/path")]
+    #[error(
+        "the URL of an upstream network has no valid host and port; write it as https://host/path"
+    )]
     Host,
 }
 
@@ -105,9 +107,9 @@ impl UpstreamUrl {
     /// Splits `URL@BLOCK`.
     pub fn split_block(text: &str) -> (&str, Option<&str>) {
         let is_block = |text: &str| {
-            let is_hex = text
-                .strip_prefix("0x")
-                .is_some_and(|it| !it.is_empty() && it.chars().all(|it| it.is_ascii_hexdigit()));
+            let is_hex = text.strip_prefix("0x").is_some_and(|hex| {
+                !hex.is_empty() && hex.chars().all(|digit| digit.is_ascii_hexdigit())
+            });
             is_hex
                 || text.parse::<i64>().is_ok()
                 || matches!(text, "latest" | "safe" | "finalized" | "earliest")
@@ -142,7 +144,9 @@ impl FromStr for UpstreamUrl {
             _ => (address, scheme.default_port()),
         };
         let host = host.trim_matches(['[', ']']);
-        if host.is_empty() || host.contains(|it: char| it.is_whitespace() || it.is_control()) {
+        if host.is_empty()
+            || host.contains(|character: char| character.is_whitespace() || character.is_control())
+        {
             return Err(BadUrl::Host);
         }
         Ok(Self {

@@ -1,6 +1,7 @@
-//! Connections to one server over `WebSocket` (RFC 6455), kept for the next request. Each carries one request at a time.
+//! Connections to one server over `WebSocket` (RFC 6455), kept for the next request. Each carries one request at a
+//! time.
 
-use super::http::{ANSWER_BYTES_MAX, Answer, Http, IDLE_MAX, TransportError};
+use super::http::{Http, HttpResponse, IDLE_MAX, RESPONSE_BYTES_MAX, TransportError};
 use alloy::primitives::bytes::Bytes;
 use futures::{SinkExt as _, StreamExt as _};
 use parking_lot::Mutex;
@@ -25,15 +26,19 @@ type Socket = WebSocketStream<Upgraded>;
 pub(crate) struct Sockets(Mutex<Vec<Socket>>);
 
 impl Sockets {
-    /// Sends JSON and returns the whole answer.
-    pub(crate) async fn send(&self, http: &Http, body: Bytes) -> Result<Answer, TransportError> {
+    /// Sends JSON and returns the whole response.
+    pub(crate) async fn send(
+        &self,
+        http: &Http,
+        body: Bytes,
+    ) -> Result<HttpResponse, TransportError> {
         let text = Utf8Bytes::try_from(body).map_err(|_| TransportError::Request)?;
         let idle = self.0.lock().pop();
         if let Some(socket) = idle {
-            // The server may have closed it long ago. Reads can be repeated.
-            let answer = self.exchange(socket, text.clone()).await;
-            if matches!(answer, Ok(_) | Err(TransportError::TooLarge)) {
-                return answer;
+            // The server may have closed it long ago. All requests are reads, so a retry is safe.
+            let response = self.exchange(socket, text.clone()).await;
+            if matches!(response, Ok(_) | Err(TransportError::TooLarge)) {
+                return response;
             }
         }
         match open(http).await? {
@@ -46,7 +51,7 @@ impl Sockets {
         &self,
         mut socket: Socket,
         text: Utf8Bytes,
-    ) -> Result<Answer, TransportError> {
+    ) -> Result<HttpResponse, TransportError> {
         let failed = |error: tungstenite::Error| TransportError::WebSocket(error.to_string());
         socket.send(Message::Text(text)).await.map_err(failed)?;
         let body = loop {
@@ -54,7 +59,7 @@ impl Sockets {
                 Some(Ok(Message::Text(text))) => break Bytes::from(text),
                 Some(Ok(Message::Binary(bytes))) => break bytes,
                 Some(Ok(Message::Close(_))) | None => {
-                    let reason = "the server closed it without an answer";
+                    let reason = "the server closed it without a response";
                     return Err(TransportError::WebSocket(reason.to_owned()));
                 }
                 Some(Ok(_)) => {}
@@ -66,7 +71,7 @@ impl Sockets {
         if idle.len() < IDLE_MAX {
             idle.push(socket);
         }
-        Ok(Answer {
+        Ok(HttpResponse {
             status: StatusCode::OK,
             retry_after: None,
             body,
@@ -74,8 +79,8 @@ impl Sockets {
     }
 }
 
-/// Opens a socket. The inner error is the HTTP answer of a server that refuses.
-async fn open(http: &Http) -> Result<Result<Socket, Answer>, TransportError> {
+/// Opens a socket. The inner error is the HTTP response of a server that refuses.
+async fn open(http: &Http) -> Result<Result<Socket, HttpResponse>, TransportError> {
     let key = generate_key();
     let response = http.send(|client, url| {
         client
@@ -87,17 +92,17 @@ async fn open(http: &Http) -> Result<Result<Socket, Answer>, TransportError> {
     });
     let response = response.await?;
     if response.status() != StatusCode::SWITCHING_PROTOCOLS {
-        return Answer::read(response).await.map(Err);
+        return HttpResponse::read(response).await.map(Err);
     }
     let accepted = response.headers().get(header::SEC_WEBSOCKET_ACCEPT);
-    if accepted.is_none_or(|it| *it != derive_accept_key(key.as_bytes())) {
+    if accepted.is_none_or(|accepted| *accepted != derive_accept_key(key.as_bytes())) {
         let reason = "the server's handshake is wrong".to_owned();
         return Err(TransportError::WebSocket(reason));
     }
     let config = WebSocketConfig::default()
         .read_buffer_size(BUFFER_BYTES)
-        .max_message_size(Some(ANSWER_BYTES_MAX))
-        .max_frame_size(Some(ANSWER_BYTES_MAX));
+        .max_message_size(Some(RESPONSE_BYTES_MAX))
+        .max_frame_size(Some(RESPONSE_BYTES_MAX));
     let stream = response.upgrade().await?;
     let socket = WebSocketStream::from_raw_socket(stream, Role::Client, Some(config));
     Ok(Ok(socket.await))

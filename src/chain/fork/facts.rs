@@ -1,10 +1,10 @@
-//! Facts: the values of accounts, slots and block hashes at the block of a live network from which a chain forks.
+//! Facts: the values of accounts, slots and block hashes at the upstream block from which a chain forks.
 //!
-//! A fork begins with a small part of a state. Facts that an execution needs are fetched from the live network and
+//! A fork begins with a small part of a state. Facts that an execution needs are fetched from the upstream node and
 //! stored in the log. So all nodes have the same facts, and no node needs the network to apply an entry again.
 //!
 //! *Invariants.* A fact never changes, and holds at every version of the fork. An unknown value is never zero. Reading
-//! it fails, or returns a guess if the caller collects [`MissingFacts`] and drops the result.
+//! it fails, or returns a placeholder if the caller collects [`MissingFacts`] and drops the result.
 
 use crate::state::account_info::AccountInfo;
 use alloy::primitives::{
@@ -21,7 +21,7 @@ pub const FACTS_BYTES_MAX: usize = 8 << 20;
 /// fewer than 15,000.
 pub const REQUEST_FACTS_MAX: usize = 25_000;
 
-/// The subject of a fact.
+/// The key of a fact.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum FactKey {
     /// An account with its code.
@@ -79,7 +79,7 @@ pub struct Facts {
 /// A list of facts that cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BadFacts {
-    /// They are those of another block.
+    /// The facts belong to another block.
     #[error("the values are those of block {0}, from which this chain does not fork")]
     OtherBlock(B256),
     /// A contract has no code.
@@ -122,7 +122,7 @@ impl Facts {
         let codes: HashMap<B256, Bytes> = self
             .codes
             .into_iter()
-            .map(|it| (keccak256(&it), it))
+            .map(|code| (keccak256(&code), code))
             .collect();
         let mut parts = vec![part()];
         let mut add = |fact: Self| match parts.last_mut() {
@@ -170,8 +170,8 @@ impl Facts {
     }
 }
 
-/// The facts that a run asked for and that are not known. The run got a guess for each, so its result must be dropped
-/// if there are any.
+/// The facts that a run asked for and that are not known. The run got a placeholder for each, so its result must be
+/// dropped if there are any.
 #[derive(Clone, Debug, Default)]
 pub struct MissingFacts(Arc<Mutex<BTreeSet<FactKey>>>);
 

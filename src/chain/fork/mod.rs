@@ -1,14 +1,14 @@
-//! Forks of live networks (`--fork-url`, `anvil_reset` with `forking`): one log entry replaces the whole chain by a
-//! block of the live network, with what is known of its state.
+//! Forks of upstream networks (`--fork-url`, `anvil_reset` with `forking`): one log entry replaces the whole chain by
+//! an upstream block and the known part of its state.
 //!
-//! The chain continues from that block with the rules that were active there. Its accounts are those of the live
-//! network, with these exceptions: dev accounts get their balance, and those whose keys are public lose a delegation
-//! (EIP-7702), which sweepers left there.
+//! The chain continues from that block with the rules that were active there. Its accounts are the upstream
+//! network's, with these exceptions: dev accounts get their balance, and those whose keys are public lose a delegation
+//! (EIP-7702), because sweeper bots set one on most networks.
 //!
 //! *Invariant.* The entry holds all that an empty block needs, so that mining alone never needs the network.
 
+mod base;
 pub mod facts;
-mod live;
 mod network;
 mod replay;
 #[cfg(test)]
@@ -32,15 +32,15 @@ use facts::{BadFacts, FactKey, Facts, MissingFacts};
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, sync::Arc};
 
-pub use live::{ForkChoices, LiveAnswers, LiveError};
+pub use base::{ForkChoices, LiveAnswers, LiveError};
 pub use network::{RulesSource, hardfork_at};
 
-/// The fork that a chain is.
+/// The origin of a forked chain.
 #[derive(Clone, Debug)]
 pub struct Fork {
     /// The start of the fork.
     pub base: Arc<ForkBase>,
-    /// The rules of the config, to which a reset goes back.
+    /// The config's chain spec, which a reset restores.
     configured: Arc<ChainSpec>,
 }
 
@@ -55,7 +55,7 @@ impl Fork {
     }
 }
 
-/// The dev accounts that have code on the live network.
+/// The dev accounts that have code on the upstream network.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct DevAccountsOnFork {
     /// Accounts whose delegation (EIP-7702) the fork has removed.
@@ -64,7 +64,7 @@ pub struct DevAccountsOnFork {
     pub contracts: Vec<Address>,
 }
 
-/// A fork with all that it has read, to begin it again without the network. As JSON it is a file for users.
+/// A fork with all fetched facts, which can be restarted offline. Its JSON is the file of `--fork-facts`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ForkRecord {
     /// The start of the fork.
@@ -83,7 +83,7 @@ const PUBLIC_ACCOUNTS: [Address; 2] = [
 const DELEGATION: [u8; 3] = [0xef, 0x01, 0x00];
 
 impl Fork {
-    /// Returns what became of the dev accounts, some of which have code on the live network.
+    /// Returns the dev accounts that have code on the upstream network.
     pub fn dev_accounts(&self) -> DevAccountsOnFork {
         let spec = &self.configured;
         let loses_delegation = !self.base.keeps_delegations && has_public_keys(spec);
@@ -92,7 +92,10 @@ impl Fork {
         let mut found = DevAccountsOnFork::default();
         for (address, info) in &self.base.facts.accounts {
             let code = info.and_then(|info| codes.get(&info.code_hash));
-            let is_dev = spec.accounts.iter().any(|it| it.address == *address);
+            let is_dev = spec
+                .accounts
+                .iter()
+                .any(|account| account.address == *address);
             match code.filter(|_| is_dev) {
                 Some(code) if !is_delegation(code) => found.contracts.push(*address),
                 Some(_) if loses_delegation => found.undelegated.push(*address),
@@ -104,12 +107,12 @@ impl Fork {
 }
 
 impl Chain {
-    /// Returns the live network's block from which the chain forks, if it does.
+    /// Returns the upstream network's block from which the chain forks, if it does.
     pub fn fork(&self) -> Option<&Arc<Fork>> {
         self.fork.as_ref()
     }
 
-    /// Returns the fork with all that it has read, if the chain is one.
+    /// Returns the fork with all fetched facts, if the chain is one.
     pub fn fork_record(&self) -> Option<ForkRecord> {
         let base = (*self.fork.as_ref()?.base).clone();
         // The first list is the base's own.
@@ -120,15 +123,15 @@ impl Chain {
         })
     }
 
-    /// Returns the rules of the config, which are not those of a fork.
+    /// Returns the config's chain spec, without the changes of a fork.
     pub fn configured_spec(&self) -> &Arc<ChainSpec> {
         self.fork
             .as_ref()
             .map_or(&self.spec, |fork| &fork.configured)
     }
 
-    /// Returns the same chain for a run that collects unknown facts. If `missing` is not empty afterwards, the run used
-    /// guesses, and its result must be dropped.
+    /// Returns a clone that records unknown facts in `missing`. If `missing` is not empty after a run, the run used
+    /// placeholders, and its result must be dropped.
     #[must_use]
     pub fn collecting(&self, missing: &MissingFacts) -> Self {
         Self {
@@ -163,9 +166,9 @@ impl Chain {
     /// Returns the base fee that the user has chosen for a fork, if its first own block is the next one.
     pub(super) fn first_base_fee(&self) -> Option<u64> {
         let base = &self.fork.as_ref()?.base;
-        let last_live = base.header.number + u64::from(base.replay.is_some());
+        let last_upstream = base.header.number + u64::from(base.replay.is_some());
         let chosen = base.network.as_ref()?.base_fee;
-        chosen.filter(|_| self.head.header.number == last_live)
+        chosen.filter(|_| self.head.header.number == last_upstream)
     }
 
     /// Returns the facts that a fork of this chain needs from the start.
@@ -220,7 +223,7 @@ impl Chain {
         }
     }
 
-    /// Replaces the chain by a fork of a live network. `self.version` is already incremented.
+    /// Replaces the chain by a fork of an upstream network. `self.version` is already incremented.
     pub(super) fn fork_from(
         &mut self,
         base: &Arc<ForkBase>,
@@ -233,7 +236,7 @@ impl Chain {
             block_number: fresh.head.header.number,
             version: 0,
         });
-        // The keys of an earlier fork leave the state, too.
+        // The facts of an earlier fork are removed from the state, too.
         changes.facts.extend(self.state.facts());
         let mut emptied = StateOverlay::new(fresh.state.clone());
         for (address, _) in fresh.state.accounts() {
@@ -306,12 +309,14 @@ fn with_dev_accounts(
     overlay.finish()
 }
 
-/// Returns whether the keys of the dev accounts are published ones. Rules that were read from a file list no accounts,
-/// so the funded ones stand for them.
+/// Returns whether the keys of the dev accounts are published ones. A chain spec from a file lists no accounts,
+/// so the funded addresses are checked instead.
 fn has_public_keys(spec: &ChainSpec) -> bool {
     if spec.accounts.is_empty() {
         let funded = &spec.genesis.alloc;
-        return PUBLIC_ACCOUNTS.iter().any(|it| funded.contains_key(it));
+        return PUBLIC_ACCOUNTS
+            .iter()
+            .any(|address| funded.contains_key(address));
     }
     let mut accounts = spec.accounts.iter();
     accounts.any(|account| PUBLIC_ACCOUNTS.contains(&account.address))

@@ -1,7 +1,7 @@
-//! Finds the rules of a live network at one of its blocks.
+//! Finds the rules of an upstream network at one of its blocks.
 //!
-//! Other networks keep the form of their headers while their EVM follows Ethereum's. So a header can show that rules are
-//! new, but only that of a dev chain shows that they are old.
+//! Many networks adopt Ethereum's EVM upgrades without adding the header fields. So a header's fields give a lower
+//! bound of the hardfork, and the exact hardfork only on a dev chain.
 
 use crate::{
     l2::{ArbitrumRules, Family, FamilyName, OpRules},
@@ -60,9 +60,9 @@ pub enum RulesSource {
     Schedule,
     /// The fields of the block.
     Header,
-    /// The network's answer to `eth_config` (EIP-7910).
+    /// The network's response to `eth_config` (EIP-7910).
     Config,
-    /// Nothing says that the network is older than Ethereum.
+    /// The default: no source shows an older hardfork.
     Newest,
 }
 
@@ -78,25 +78,25 @@ impl fmt::Display for RulesSource {
     }
 }
 
-/// A block of a live network.
-pub(super) struct Live<'a> {
+/// A block of the upstream network.
+pub(super) struct UpstreamBlock<'a> {
     pub(super) chain_id: u64,
     pub(super) header: &'a Header,
-    /// The block as the network shows it.
+    /// The block's JSON from the network.
     pub(super) json: &'a Value,
 }
 
-/// Returns the rules of a live network at one of its blocks, by the chain id and the header alone.
+/// Returns the rules of an upstream network at one of its blocks, by the chain id and the header alone.
 pub fn hardfork_at(chain_id: u64, header: &Header) -> Hardfork {
-    let live = Live {
+    let block = UpstreamBlock {
         chain_id,
         header,
         json: &Value::Null,
     };
-    live.hardfork(live.family(None), &Value::Null).0
+    block.hardfork(block.family(None), &Value::Null).0
 }
 
-impl Live<'_> {
+impl UpstreamBlock<'_> {
     /// Returns the kind of network: the named one, or else by the chain id or the header.
     pub(super) fn family(&self, named: Option<FamilyName>) -> Family {
         let (id, header) = (&self.chain_id, self.header);
@@ -113,32 +113,33 @@ impl Live<'_> {
         match named.unwrap_or(found) {
             FamilyName::Ethereum => Family::Ethereum,
             FamilyName::Optimism => Family::Optimism(OpRules::of(*id, header)),
-            FamilyName::Arbitrum => {
-                Family::Arbitrum(ArbitrumRules::of(header, l1_number.map(|it| it.to())))
-            }
+            FamilyName::Arbitrum => Family::Arbitrum(ArbitrumRules::of(
+                header,
+                l1_number.map(|number| number.to()),
+            )),
         }
     }
 
-    /// Returns the newest hardfork that anything shows. `config`: the network's answer to `eth_config`.
+    /// Returns the newest hardfork that any source shows. `config`: the network's response to `eth_config`.
     pub(super) fn hardfork(&self, family: Family, config: &Value) -> (Hardfork, RulesSource) {
         let shown = by_fields(self.header);
-        let scheduled = self.scheduled().map(|it| (it, RulesSource::Schedule));
+        let scheduled = self.scheduled().map(|fork| (fork, RulesSource::Schedule));
         let configured = configured(config, self.header.timestamp, family);
-        let configured = configured.map(|it| (it, RulesSource::Config));
+        let configured = configured.map(|fork| (fork, RulesSource::Config));
         let old = match family {
             Family::Optimism(rules) => rules.old_hardfork(self.header),
             Family::Arbitrum(rules) => rules.old_hardfork(),
             Family::Ethereum => DEV_CHAINS.contains(&self.chain_id).then_some(shown),
         };
-        // No field tells Prague from the hardforks up to Amsterdam.
-        let old = old.filter(|it| *it != Hardfork::Prague || !family.is_ethereum());
+        // The headers of Prague and of later hardforks before Amsterdam have the same fields.
+        let old = old.filter(|fork| *fork != Hardfork::Prague || !family.is_ethereum());
         let known = match (scheduled, configured) {
             (Some(first), Some(second)) if second.0 > first.0 => Some(second),
             (first, second) => first.or(second),
         };
-        let known = known.or(old.map(|it| (it, RulesSource::Header)));
+        let known = known.or(old.map(|fork| (fork, RulesSource::Header)));
         match known.unwrap_or((Hardfork::LATEST, RulesSource::Newest)) {
-            // Every header fits the oldest rules that fields can tell apart.
+            // `by_fields` returns Berlin for all older headers, too, so Berlin overrides nothing.
             (known, _) if shown > known.max(Hardfork::Berlin) => (shown, RulesSource::Header),
             known => known,
         }
@@ -162,13 +163,15 @@ impl Live<'_> {
         Hardfork::ALL.iter().copied().rfind(is_active)
     }
 
-    /// Returns what users must know about the parts of the network that are not emulated.
+    /// Returns a warning about the parts of the network that are not emulated.
     pub(super) fn warning(&self, family: Family) -> Option<String> {
         let id = &self.chain_id;
         let fields = self.json.as_object().into_iter().flatten();
         let is_new = |name: &&str| !KNOWN_FIELDS.split(' ').any(|known| known == *name);
-        let fields = fields.filter(|it| !it.1.is_null()).map(|it| it.0.as_str());
-        // The names are a server's text, and reach a terminal.
+        let fields = fields
+            .filter(|field| !field.1.is_null())
+            .map(|field| field.0.as_str());
+        // The names are untrusted and are printed to a terminal, so they are escaped and truncated.
         let new = fields
             .filter(is_new)
             .take(8)
@@ -213,22 +216,22 @@ fn by_fields(header: &Header) -> Hardfork {
     }
 }
 
-/// Returns the hardfork that an answer to `eth_config` shows, if it had begun at this time. The answer has no name, and
-/// exists from Cancun on.
+/// Returns the hardfork that a response to `eth_config` shows, if it was active at `time`. The response does not name
+/// the hardfork, and the method exists from Cancun on.
 fn configured(config: &Value, time: u64, family: Family) -> Option<Hardfork> {
     let current = &config["current"];
-    let number = |json: &Value| U64::deserialize(json).ok().map(|it| it.to::<u64>());
+    let number = |json: &Value| U64::deserialize(json).ok().map(|number| number.to::<u64>());
     if number(&current["activationTime"])? > time {
         return None;
     }
-    // Clients have had the names as keys and as values.
+    // Some clients write the names as keys, others as values.
     let names = format!("{}{}", current["precompiles"], current["systemContracts"]);
     let has = |name: &str| names.contains(name);
     if has("BUILDER_") {
         return Some(Hardfork::Amsterdam);
     }
     if !family.is_ethereum() {
-        // They have had Osaka's precompile before Osaka, so the answer does not tell.
+        // These networks had P256VERIFY before Osaka, so its presence proves nothing.
         return None;
     }
     match (has("BLS12"), has("P256VERIFY")) {

@@ -1,7 +1,8 @@
-//! The beginning of the live network's next block, executed on the block from which a chain forks
+//! Executes a prefix of the next upstream block on top of the block from which a chain forks
 //! (`--fork-transaction-hash`).
 //!
-//! *Invariant.* The block has the live one's time, beneficiary, randomness and prices, and the roots of this chain.
+//! *Invariant.* The block has the upstream block's time, beneficiary, randomness and prices, and the roots of this
+//! chain.
 
 use super::facts::FactKey;
 use crate::{
@@ -57,7 +58,7 @@ impl TransactionSource for Replayed<'_> {
 }
 
 impl Chain {
-    /// Returns whether the fork has a live block that is not executed yet.
+    /// Returns whether the fork has an upstream block that is not executed yet.
     pub fn lacks_replay(&self) -> bool {
         self.replayed().is_some()
     }
@@ -68,25 +69,27 @@ impl Chain {
         fork.base.replay.as_deref()
     }
 
-    /// Executes the transactions of the live network's next block, without changing the chain.
+    /// Executes the transactions of the next upstream block, without changing the chain.
     pub fn replay_block(&self, limit: Option<TimeLimit<'_>>) -> Result<BuiltBlock, ExecutionError> {
         let Some(block) = self.replayed() else {
             let reason = "there is no live block to execute".to_owned();
             return Err(ExecutionError::Block(reason));
         };
-        let (live, next) = (&block.header, self.next_header(block.header.timestamp));
+        let (upstream, next) = (&block.header, self.next_header(block.header.timestamp));
         let header = Header {
-            beneficiary: live.beneficiary,
-            difficulty: live.difficulty,
-            gas_limit: live.gas_limit,
-            extra_data: live.extra_data.clone(),
-            mix_hash: live.mix_hash,
-            base_fee_per_gas: next.base_fee_per_gas.and(live.base_fee_per_gas),
-            excess_blob_gas: next.excess_blob_gas.and(live.excess_blob_gas),
+            beneficiary: upstream.beneficiary,
+            difficulty: upstream.difficulty,
+            gas_limit: upstream.gas_limit,
+            extra_data: upstream.extra_data.clone(),
+            mix_hash: upstream.mix_hash,
+            base_fee_per_gas: next.base_fee_per_gas.and(upstream.base_fee_per_gas),
+            excess_blob_gas: next.excess_blob_gas.and(upstream.excess_blob_gas),
             parent_beacon_block_root: next
                 .parent_beacon_block_root
-                .and(live.parent_beacon_block_root),
-            slot_number: next.slot_number.map(|own| live.slot_number.unwrap_or(own)),
+                .and(upstream.parent_beacon_block_root),
+            slot_number: next
+                .slot_number
+                .map(|own| upstream.slot_number.unwrap_or(own)),
             ..next
         };
         let mut source = Replayed {
@@ -103,7 +106,11 @@ impl Chain {
         };
         // The transactions are signed for the network, and their contracts read its id.
         let mut chain = self.clone();
-        if let Some(network) = self.fork.as_ref().and_then(|it| it.base.network.as_ref()) {
+        if let Some(network) = self
+            .fork
+            .as_ref()
+            .and_then(|fork| fork.base.network.as_ref())
+        {
             chain.settings.chain_id = network.chain_id;
         }
         let built = chain.run_block(template, &mut source)?;

@@ -59,10 +59,10 @@ impl Numbers {
 }
 
 /// Reads facts of a chain that others fork.
-fn facts(live: &Chain, keys: &[FactKey]) -> Facts {
-    let state = live.state();
+fn facts(upstream: &Chain, keys: &[FactKey]) -> Facts {
+    let state = upstream.state();
     let mut facts = Facts {
-        block: live.head().hash,
+        block: upstream.head().hash,
         ..Facts::default()
     };
     for key in keys {
@@ -77,13 +77,13 @@ fn facts(live: &Chain, keys: &[FactKey]) -> Facts {
                 let value = state.storage(*address, *slot).unwrap();
                 facts.slots.push((*address, *slot, value));
                 if !facts.accounts.iter().any(|(known, _)| known == address) {
-                    facts.extend(self::facts(live, &[FactKey::Account(*address)]));
+                    facts.extend(self::facts(upstream, &[FactKey::Account(*address)]));
                 }
             }
             FactKey::BlockHash(number) => {
                 facts
                     .block_hashes
-                    .push((*number, live.recent_hash(*number)));
+                    .push((*number, upstream.recent_hash(*number)));
             }
         }
     }
@@ -91,13 +91,13 @@ fn facts(live: &Chain, keys: &[FactKey]) -> Facts {
 }
 
 /// Returns the beginning of a fork of a chain at its head, without facts.
-fn base(live: &Chain) -> ForkBase {
-    let head = live.head();
+fn base(upstream: &Chain) -> ForkBase {
+    let head = upstream.head();
     ForkBase {
         header: head.header.clone(),
         hash: head.hash,
         chain_id: 31337,
-        hardfork: live.next_rules(head.header.timestamp + 1).fork,
+        hardfork: upstream.next_rules(head.header.timestamp + 1).fork,
         gas_limit: 30_000_000,
         facts: Arc::default(),
         shown: String::new(),
@@ -108,18 +108,18 @@ fn base(live: &Chain) -> ForkBase {
 }
 
 /// Forks a chain at its head.
-fn fork(node: &mut TestNode, live: &Chain) {
-    fork_from(node, live, base(live));
+fn fork(node: &mut TestNode, upstream: &Chain) {
+    fork_from(node, upstream, base(upstream));
 }
 
-fn fork_from(node: &mut TestNode, live: &Chain, base: ForkBase) {
-    let base = complete(&node.chain, live, base);
+fn fork_from(node: &mut TestNode, upstream: &Chain, base: ForkBase) {
+    let base = complete(&node.chain, upstream, base);
     node.apply(Body::Fork(base));
 }
 
 /// Adds the facts that a chain needs to begin a fork.
-fn complete(chain: &Chain, live: &Chain, mut base: ForkBase) -> Arc<ForkBase> {
-    base.facts = Arc::new(facts(live, &chain.first_facts()));
+fn complete(chain: &Chain, upstream: &Chain, mut base: ForkBase) -> Arc<ForkBase> {
+    base.facts = Arc::new(facts(upstream, &chain.first_facts()));
     loop {
         let complete = Arc::new(base.clone());
         let missing = chain.missing_of(&complete);
@@ -127,18 +127,18 @@ fn complete(chain: &Chain, live: &Chain, mut base: ForkBase) -> Arc<ForkBase> {
             return complete;
         }
         let mut more = (*base.facts).clone();
-        more.extend(facts(live, &missing));
+        more.extend(facts(upstream, &missing));
         base.facts = Arc::new(more);
     }
 }
 
-fn add_facts(node: &mut TestNode, live: &Chain, keys: &[FactKey]) {
+fn add_facts(node: &mut TestNode, upstream: &Chain, keys: &[FactKey]) {
     assert!(!keys.is_empty());
-    node.apply(Body::Facts(Arc::new(facts(live, keys))));
+    node.apply(Body::Facts(Arc::new(facts(upstream, keys))));
 }
 
 /// Mines transactions, and adds the facts that they need.
-fn mine(node: &mut TestNode, live: &Chain, transactions: &[Arc<SignedTransaction>]) {
+fn mine(node: &mut TestNode, upstream: &Chain, transactions: &[Arc<SignedTransaction>]) {
     let mut pool = Pool::default();
     for transaction in transactions {
         let nonce = node.chain.nonce(transaction.sender).unwrap();
@@ -153,12 +153,12 @@ fn mine(node: &mut TestNode, live: &Chain, transactions: &[Arc<SignedTransaction
             node.apply(Body::Blocks(vec![built.proposal()]));
             return;
         }
-        add_facts(node, live, &missing);
+        add_facts(node, upstream, &missing);
     }
 }
 
 /// Reads the values that the tests' transactions can change, and adds them.
-fn values(node: &mut TestNode, live: &Chain) -> Vec<(Option<AccountInfo>, Vec<U256>)> {
+fn values(node: &mut TestNode, upstream: &Chain) -> Vec<(Option<AccountInfo>, Vec<U256>)> {
     let mut addresses: Vec<_> = (0xa0..0xa8).map(Address::with_last_byte).collect();
     addresses.extend([CONTRACT, node.chain.configured_spec().accounts[0].address]);
     loop {
@@ -168,7 +168,7 @@ fn values(node: &mut TestNode, live: &Chain) -> Vec<(Option<AccountInfo>, Vec<U2
             let slots = (0..14).map(|slot| chain.state().storage(*address, U256::from(slot)));
             let mut account = chain.state().account(*address).unwrap();
             // A fork gives dev accounts their balance anew.
-            if let Some(account) = account.as_mut().filter(|it| it.nonce > 0) {
+            if let Some(account) = account.as_mut().filter(|account| account.nonce > 0) {
                 account.balance = U256::ZERO;
             }
             (account, slots.collect::<Result<Vec<_>, _>>().unwrap())
@@ -176,56 +176,57 @@ fn values(node: &mut TestNode, live: &Chain) -> Vec<(Option<AccountInfo>, Vec<U2
         let values = addresses.iter().map(read).collect();
         match missing.take() {
             keys if keys.is_empty() => return values,
-            keys => add_facts(node, live, &keys),
+            keys => add_facts(node, upstream, &keys),
         }
     }
 }
 
-fn live() -> TestNode {
-    let mut live = TestNode::new(spec(Hardfork::LATEST));
-    live.cheat(Cheat::SetCode {
+fn upstream() -> TestNode {
+    let mut upstream = TestNode::new(spec(Hardfork::LATEST));
+    upstream.cheat(Cheat::SetCode {
         address: CONTRACT,
         code: CODE,
     });
-    live
+    upstream
 }
 
 #[test]
 fn a_fork_continues_as_the_chain_itself_would() {
     for seed in 0..24 {
         let mut numbers = Numbers(seed);
-        let mut live = live();
+        let mut upstream = upstream();
         let mut nonce = 0;
         let mut next = |numbers: &mut Numbers, chain: &Chain| {
             nonce += 1;
             numbers.transaction(chain, nonce - 1)
         };
         for _ in 0..numbers.below(12) {
-            let sent = next(&mut numbers, &live.chain);
-            live.mine(&[sent]);
+            let sent = next(&mut numbers, &upstream.chain);
+            upstream.mine(&[sent]);
         }
-        let origin = live.chain.clone();
+        let origin = upstream.chain.clone();
         let mut forked = TestNode::new(spec(Hardfork::LATEST));
         forked.mine(&[]);
         fork(&mut forked, &origin);
         for _ in 0..8 {
             let sent = [
-                next(&mut numbers, &live.chain),
-                next(&mut numbers, &live.chain),
+                next(&mut numbers, &upstream.chain),
+                next(&mut numbers, &upstream.chain),
             ];
-            live.mine(&sent);
+            upstream.mine(&sent);
             mine(&mut forked, &origin, &sent);
-            let number = live.chain.head().header.number;
-            let blocks = [&live, &forked].map(|node| node.archive.block_by_number(number).unwrap());
+            let number = upstream.chain.head().header.number;
+            let blocks =
+                [&upstream, &forked].map(|node| node.archive.block_by_number(number).unwrap());
             let [one, other] = blocks.map(Option::unwrap);
             assert_eq!(one.receipts, other.receipts, "seed {seed}, block {number}");
             assert_eq!(one.header.base_fee_per_gas, other.header.base_fee_per_gas);
         }
-        let wanted = values(&mut live, &origin);
+        let wanted = values(&mut upstream, &origin);
         assert_eq!(values(&mut forked, &origin), wanted, "seed {seed}");
         assert_same(&forked.chain, &forked.restarted().chain);
         assert_same(&forked.chain, &forked.copied().chain);
-        // The old states have the roots of their blocks, whatever was learned since.
+        // The old states have the roots of their blocks, even after later facts were added.
         audit_states(&forked.chain, &forked.archive, |_| {}).unwrap();
         let first = origin.head().header.number;
         let mut parent = None;
@@ -238,15 +239,15 @@ fn a_fork_continues_as_the_chain_itself_would() {
 
 #[test]
 fn a_revert_keeps_facts_and_a_reset_removes_them() {
-    let mut live = live();
-    let sender = live.chain.spec().accounts[0].clone();
+    let mut upstream = upstream();
+    let sender = upstream.chain.spec().accounts[0].clone();
     let write = |nonce, slot: u64, value: u64| {
         let words = [U256::from(slot), U256::from(value)];
         let input = words.map(|word| word.to_be_bytes::<32>()).concat();
         transaction(&sender, nonce, TxKind::Call(CONTRACT), 0, input.into())
     };
-    live.mine(&[write(0, 1, 11), write(1, 5, 55)]);
-    let origin = live.chain.clone();
+    upstream.mine(&[write(0, 1, 11), write(1, 5, 55)]);
+    let origin = upstream.chain.clone();
     let mut node = TestNode::new(spec(Hardfork::LATEST));
     fork(&mut node, &origin);
     let (genesis, before) = (origin.head().header.number, node.chain.state().root());
@@ -285,24 +286,24 @@ fn a_revert_keeps_facts_and_a_reset_removes_them() {
 /// A reset to the same block can come between a request for facts and their entry.
 #[test]
 fn a_slot_without_its_account_stays_unknown() {
-    let mut live = live();
+    let mut upstream = upstream();
     let slot = U256::from(1);
     let value = U256::from(11);
-    live.cheat(Cheat::SetStorageAt {
+    upstream.cheat(Cheat::SetStorageAt {
         address: CONTRACT,
         slot,
         value,
     });
     let mut node = TestNode::new(spec(Hardfork::LATEST));
-    fork(&mut node, &live.chain);
+    fork(&mut node, &upstream.chain);
     let key = FactKey::Slot(CONTRACT, slot);
-    let mut alone = facts(&live.chain, &[key]);
+    let mut alone = facts(&upstream.chain, &[key]);
     alone.accounts.clear();
     node.apply(Body::Facts(Arc::new(alone)));
-    add_facts(&mut node, &live.chain, &[FactKey::Account(CONTRACT)]);
+    add_facts(&mut node, &upstream.chain, &[FactKey::Account(CONTRACT)]);
     assert!(node.chain.state().lacks(&key));
     assert_same(&node.chain, &node.restarted().chain);
-    add_facts(&mut node, &live.chain, &[key]);
+    add_facts(&mut node, &upstream.chain, &[key]);
     let found = node.chain.state().storage(CONTRACT, slot);
     assert_eq!(found.unwrap(), value);
     assert_same(&node.chain, &node.restarted().chain);
@@ -310,15 +311,15 @@ fn a_slot_without_its_account_stays_unknown() {
 
 #[test]
 fn a_block_hash_before_the_fork_is_learned() {
-    let mut live = live();
+    let mut upstream = upstream();
     for _ in 0..5 {
-        live.mine(&[]);
+        upstream.mine(&[]);
     }
     // `sstore(0, blockhash(number() - 4))`.
     let code = bytes!("6004430340" "5f55" "00");
     let address = Address::repeat_byte(0xbb);
-    live.cheat(Cheat::SetCode { address, code });
-    let origin = live.chain.clone();
+    upstream.cheat(Cheat::SetCode { address, code });
+    let origin = upstream.chain.clone();
     let mut node = TestNode::new(spec(Hardfork::LATEST));
     fork(&mut node, &origin);
     let sender = &origin.spec().accounts[0];

@@ -1,7 +1,7 @@
-//! Arbitrum: contracts see the numbers of L1's blocks, and ask `ArbSys` for the chain's own.
+//! Arbitrum: NUMBER returns an L1 block number, and `ArbSys` returns the L2 block number.
 //!
-//! The state of the live network has the instruction INVALID as the code of each of its precompiles. They are emulated
-//! in this instruction, so a mock that a cheat puts at their address replaces them.
+//! In Arbitrum's state, the code of each precompile is the opcode INVALID. The precompiles are emulated in the handler
+//! of this opcode, so a cheat can replace one by setting its code.
 
 use crate::spec::Hardfork;
 use alloy::{
@@ -28,7 +28,7 @@ pub(super) const STUB: Bytes = Bytes::from_static(&[INVALID]);
 /// The gas of a function of `ArbSys`.
 const CALL_GAS: u64 = 803;
 
-/// The rules of a network of Arbitrum. L1 gets one block with each block of the chain.
+/// The rules of a network of Arbitrum. The L1 block number grows by one with each local block.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ArbitrumRules {
     /// The version of `ArbOS`; 0: unknown.
@@ -37,16 +37,16 @@ pub struct ArbitrumRules {
     pub number: u64,
     /// L1's number at that block.
     pub l1_number: u64,
-    /// L1's number at the next block, if that is one of the live network.
+    /// L1's number at the next block, if that block is replayed from the upstream network.
     pub next_l1_number: Option<u64>,
 }
 
 impl ArbitrumRules {
-    /// Returns the rules that a live header shows. Its `mixHash` has four numbers: messages to L1, L1's block, and the
-    /// version are the first three.
+    /// Returns the rules that an upstream header shows. Its `mixHash` packs four numbers, of which the first three are
+    /// the count of messages to L1, the L1 block number and the version.
     pub(crate) fn of(header: &Header, l1_number: Option<u64>) -> Self {
         let (version, l1_block) = match U256::from_be_bytes(header.mix_hash.0).into_limbs() {
-            // The last one is zero, but for a server that only imitates the network.
+            // The fourth number is zero, except on a mock of the network.
             [0, version, l1_block, _] => (version, l1_block),
             _ => (0, 0),
         };
@@ -86,8 +86,8 @@ impl ArbitrumRules {
 
 type Run<'a, D> = InstructionContext<'a, EthEvmContext<D>, EthInterpreter>;
 
-/// Replaces the instructions that differ. They are plain functions, so L1's number reaches them in the block's
-/// difficulty, which no instruction shows here.
+/// Replaces the opcodes that differ. Handlers are function pointers and capture nothing, so the L1 block number is
+/// passed in the block's difficulty, which no opcode exposes here.
 pub(super) fn with_instructions<D: Database, I, P>(
     rules: ArbitrumRules,
     evm: EthEvm<D, I, P>,
@@ -123,7 +123,7 @@ fn is_recent(number: U256, current: U256) -> bool {
     number < current && current - number <= U256::from(BLOCK_HASH_HISTORY)
 }
 
-/// Gives a recent block of L1 a made-up hash, as the network does.
+/// Returns a synthetic hash for a recent L1 block, as the network does.
 fn block_hash<D: Database>(run: Run<'_, D>) -> InstructionExecResult {
     let number = run.interpreter.stack.pop()?;
     let is_known = is_recent(number, run.host.block.difficulty);
@@ -144,7 +144,7 @@ fn precompile<D: Database>(run: Run<'_, D>) -> InstructionExecResult {
     let input = interpreter.input.input.bytes(host);
     let is = |function: &str| address == ARB_SYS && input.starts_with(&keccak256(function)[..4]);
     let (current, argument) = (host.block.number, input.get(4..36).map(U256::from_be_slice));
-    let answer = if is("arbBlockNumber()") {
+    let returned = if is("arbBlockNumber()") {
         Ok(current)
     } else if is("arbChainID()") {
         Ok(U256::from(host.cfg.chain_id))
@@ -171,7 +171,7 @@ fn precompile<D: Database>(run: Run<'_, D>) -> InstructionExecResult {
             reason.as_bytes(),
         ))
     };
-    let (result, output) = match answer {
+    let (result, output) = match returned {
         Ok(word) => (InstructionResult::Return, word.to_be_bytes::<32>().into()),
         Err(data) => (InstructionResult::Revert, data),
     };

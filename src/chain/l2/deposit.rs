@@ -1,9 +1,9 @@
 //! Deposits of the OP Stack: transactions of type 0x7e, which come from L1 and have no signature.
 //!
-//! Pool, blocks, archive and tracers hold a deposit as the legacy transaction with the same call and no gas price. The
-//! place of its signature has the fields that are left: `r` is the source hash, `s` the minted ether below 128 bits that
-//! are set, and `v` says whether it is a system transaction. Such an `s` is above the order of the curve, so no signed
-//! transaction has it. Hashes, roots and clients get the network's own encoding.
+//! Pool, blocks, archive and tracers store a deposit as a legacy transaction with the same call and a gas price of
+//! zero. The signature carries the other fields: `r` is the source hash, the low half of `s` is the minted ether, and
+//! `v` is the system flag. The high half of `s` is all ones, which is above the order of the curve, so no signed
+//! transaction has such an `s`. Hashes, roots and RPC responses use the network's own encoding.
 
 use crate::{
     block::ReceiptRecord,
@@ -26,7 +26,7 @@ pub const DEPOSIT_TYPE: u8 = op_alloy_consensus::DEPOSIT_TX_TYPE_ID;
 const MARK: U256 = U256::from_limbs([0, 0, u64::MAX, u64::MAX]);
 
 impl SignedTransaction {
-    /// Returns a deposit as a transaction. `nonce`, its sender's, is no part of its hash.
+    /// Returns a deposit as a transaction. `nonce` is the sender's nonce, and does not affect the hash.
     pub fn of_deposit(deposit: &Deposit, nonce: u64) -> Self {
         let call = TxLegacy {
             chain_id: None,
@@ -92,7 +92,7 @@ impl SignedTransaction {
     }
 }
 
-/// Returns the receipt of a transaction as its block hashes it.
+/// Returns the receipt of a transaction encoded for the receipts root.
 pub fn encode_receipt(transaction: &SignedTransaction, record: &ReceiptRecord) -> Vec<u8> {
     let receipt = record.receipt.as_receipt();
     let Some(receipt) = receipt.filter(|_| transaction.is_deposit()) else {
@@ -108,9 +108,11 @@ pub fn encode_receipt(transaction: &SignedTransaction, record: &ReceiptRecord) -
 
 /// Returns the root of a block's transactions.
 pub fn transactions_root(transactions: &[Arc<SignedTransaction>]) -> B256 {
-    proofs::ordered_trie_root_with_encoder(transactions, |one, out| match one.deposit() {
-        Some(deposit) => deposit.encode_2718(out),
-        None => one.envelope.encode_2718(out),
+    proofs::ordered_trie_root_with_encoder(transactions, |transaction, out| {
+        match transaction.deposit() {
+            Some(deposit) => deposit.encode_2718(out),
+            None => transaction.envelope.encode_2718(out),
+        }
     })
 }
 
@@ -118,7 +120,10 @@ pub fn transactions_root(transactions: &[Arc<SignedTransaction>]) -> B256 {
 pub fn receipts_root(transactions: &[Arc<SignedTransaction>], receipts: &[ReceiptRecord]) -> B256 {
     let all: Vec<_> = receipts.iter().enumerate().collect();
     proofs::ordered_trie_root_with_encoder(&all, |(index, record), out| {
-        match transactions.get(*index).filter(|one| one.is_deposit()) {
+        match transactions
+            .get(*index)
+            .filter(|transaction| transaction.is_deposit())
+        {
             Some(deposit) => out.extend(encode_receipt(deposit, record)),
             None => record.receipt.encode_2718(out),
         }

@@ -1,4 +1,4 @@
-//! What a transaction of the OP Stack pays beside its gas: for its data on L1, and to the operator.
+//! Computes the fees that an OP Stack transaction pays in addition to its gas: the L1 data fee and the operator fee.
 
 use super::OpUpgrade;
 use alloy::primitives::U256;
@@ -31,13 +31,13 @@ pub struct L1Prices {
     pub upgrade: OpUpgrade,
     /// L1's base fee, wei.
     pub base_fee: U256,
-    /// Its factor.
+    /// The scalar of L1's base fee.
     pub base_fee_scalar: U256,
     /// L1's blob base fee, wei; from Ecotone on.
     pub blob_base_fee: U256,
-    /// Its factor.
+    /// The scalar of L1's blob base fee.
     pub blob_base_fee_scalar: u32,
-    /// The gas that each transaction takes on L1 beside its data; before Ecotone.
+    /// The fixed L1 gas of each transaction; before Ecotone.
     pub overhead: U256,
     /// The operator's price of gas; from Isthmus on.
     pub operator_scalar: u32,
@@ -52,7 +52,7 @@ pub struct L1Fee {
     pub prices: L1Prices,
     /// The gas of its data on L1.
     pub gas: U256,
-    /// Wei.
+    /// The fee, wei.
     pub fee: U256,
 }
 

@@ -1,6 +1,6 @@
-//! What the OP Stack and Arbitrum do otherwise than Ethereum, as far as contracts and clients see it.
+//! Emulates the differences of the OP Stack and Arbitrum from Ethereum, as far as contracts and clients see them.
 //!
-//! *Invariant.* The rest of the chain knows them through [`Family`] alone, a part of each block's rules. With
+//! *Invariant.* The rest of the crate uses them only through [`Family`], a part of each block's rules. With
 //! [`Family::Ethereum`] each of its functions does nothing, or what Ethereum does.
 //!
 //! Sources: the OP Stack's specification (execution engine and deposits, from Bedrock to Jovian), and Arbitrum's
@@ -43,15 +43,15 @@ use revm::{
 use serde::{Deserialize, Serialize};
 use std::{str::FromStr, sync::Arc};
 
-/// The kind of network whose rules a chain has beside those of its hardfork.
+/// The kind of network whose rules apply on top of a chain's hardfork.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Family {
-    /// Ethereum, and each network that is not emulated otherwise.
+    /// Ethereum, and each network without an emulation of its own.
     #[default]
     Ethereum,
-    /// OP Mainnet, Base and their like.
+    /// OP Mainnet, Base and other OP Stack chains.
     Optimism(OpRules),
-    /// Arbitrum One and its like.
+    /// Arbitrum One and other Nitro chains.
     Arbitrum(ArbitrumRules),
 }
 
@@ -97,17 +97,17 @@ impl From<FamilyName> for Family {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[allow(clippy::large_enum_variant, reason = "receipts hold it in a box")]
 pub enum L2Receipt {
-    /// What a transaction has paid beside its gas.
+    /// The fees that a transaction paid in addition to its gas.
     Optimism(L1Fee),
-    /// The number of L1's block.
+    /// The L1 block number.
     Arbitrum(u64),
 }
 
 /// The result of a transaction, with the fields for its receipt.
-type Outcome<E> = Result<(ResultAndState, Option<L2Receipt>), EVMError<E>>;
+type TransactResult<E> = Result<(ResultAndState, Option<L2Receipt>), EVMError<E>>;
 
 impl Family {
-    /// Returns whether there are no other rules than Ethereum's.
+    /// Returns whether only Ethereum's rules apply.
     pub fn is_ethereum(&self) -> bool {
         *self == Self::Ethereum
     }
@@ -117,7 +117,7 @@ impl Family {
         matches!(self, Self::Optimism(_))
     }
 
-    /// Returns the base fee of the block after `parent`; `None`: that has none.
+    /// Returns the base fee of the block after `parent`; `None` if `parent` has no base fee.
     pub fn next_base_fee(self, parent: &Header) -> Option<u64> {
         match self {
             Self::Optimism(rules) => rules.next_base_fee(parent),
@@ -133,7 +133,7 @@ impl Family {
         }
     }
 
-    /// Returns what each transaction reads, so that a fork has it from its start.
+    /// Returns the keys that every transaction reads, which a fork fetches at its start.
     pub fn first_facts(self) -> Vec<FactKey> {
         match self {
             Self::Ethereum => Vec::new(),
@@ -147,7 +147,7 @@ impl Family {
         matches!(self, Self::Arbitrum(_)).then_some((arbitrum::ARB_SYS, arbitrum::STUB))
     }
 
-    /// Gives a new EVM the instructions and precompiles. Its inspector must be enabled afterwards.
+    /// Installs the family's opcodes and precompiles in a new EVM. The caller must enable the inspector afterwards.
     pub(crate) fn prepare<D: Database, I>(
         self,
         mut evm: EthEvm<D, I, PrecompilesMap>,
@@ -162,7 +162,7 @@ impl Family {
         }
     }
 
-    /// Adds RIP-7212, which both have had before Ethereum got it with Osaka.
+    /// Adds P256VERIFY (RIP-7212), which both families activated before Ethereum did in Osaka.
     pub(crate) fn add_precompiles(self, precompiles: &mut PrecompilesMap) {
         let has_p256 = match self {
             Self::Ethereum => false,
@@ -178,13 +178,13 @@ impl Family {
         }
     }
 
-    /// Runs a signed transaction, which `run` describes to the EVM. Calls pay no fees, and run without this.
+    /// Executes a signed transaction; `run` is its EVM environment. Calls pay no fees and bypass this function.
     pub(crate) fn transact<D: Database, I>(
         self,
         evm: &mut EthEvm<D, I, PrecompilesMap>,
         signed: &SignedTransaction,
         run: TxEnv,
-    ) -> Outcome<D::Error>
+    ) -> TransactResult<D::Error>
     where
         I: Inspector<EthEvmContext<D>>,
     {
@@ -195,7 +195,7 @@ impl Family {
         Ok((evm.transact_raw(run)?, l1_block.map(L2Receipt::Arbitrum)))
     }
 
-    /// Refuses the types of transactions that the network lacks.
+    /// Rejects transaction types that the network does not support.
     pub(crate) fn check_type(self, transaction: &SignedTransaction) -> Result<(), Rejection> {
         let is_foreign = transaction.is_deposit() && !self.has_deposits();
         if is_foreign || (transaction.is_blob() && !self.is_ethereum()) {
@@ -209,8 +209,8 @@ impl Family {
 }
 
 impl Chain {
-    /// Returns a transaction as it enters `pool`. A deposit gets its sender's next nonce; the sender of another one must
-    /// have the L1 fee, too.
+    /// Prepares a transaction for `pool`. A deposit gets its sender's next nonce. The sender of any other transaction
+    /// must also be able to pay the L1 fee.
     pub fn for_pool(
         &self,
         transaction: Arc<SignedTransaction>,

@@ -1,6 +1,6 @@
 //! The OP Stack: its base fee, and the fees and deposits around a run of the EVM.
 
-use super::{L1Prices, L2Receipt, Outcome, l1_fee::SLOTS};
+use super::{L1Prices, L2Receipt, TransactResult, l1_fee::SLOTS};
 use crate::{fork::facts::FactKey, spec::Hardfork, transaction::SignedTransaction};
 use alloy::{
     consensus::Header,
@@ -74,7 +74,7 @@ impl Default for OpRules {
 }
 
 impl OpRules {
-    /// Returns the rules that a live header shows.
+    /// Returns the rules that an upstream header shows.
     pub(crate) fn of(chain_id: u64, header: &Header) -> Self {
         let jovian = decode_jovian_extra_data(&header.extra_data).ok();
         let holocene = decode_holocene_extra_data(&header.extra_data).ok();
@@ -96,16 +96,18 @@ impl OpRules {
         };
         let usual = Self::default();
         let is_canyon = upgrade > OpUpgrade::Bedrock || header.withdrawals_root.is_some();
-        let named = jovian.map(|it| (it.0, it.1)).or(holocene);
-        let (elasticity, denominator) = named.filter(|it| it.0 > 0 && it.1 > 0).unwrap_or((
-            usual.elasticity,
-            if is_canyon { usual.denominator } else { 50 },
-        ));
+        let named = jovian.map(|params| (params.0, params.1)).or(holocene);
+        let (elasticity, denominator) = named
+            .filter(|params| params.0 > 0 && params.1 > 0)
+            .unwrap_or((
+                usual.elasticity,
+                if is_canyon { usual.denominator } else { 50 },
+            ));
         Self {
             upgrade,
             denominator,
             elasticity,
-            min_base_fee: jovian.map_or(0, |it| it.2),
+            min_base_fee: jovian.map_or(0, |params| params.2),
         }
     }
 
@@ -143,7 +145,7 @@ pub(super) fn transact<D: Database, I: Inspector<EthEvmContext<D>>>(
     evm: &mut EthEvm<D, I, PrecompilesMap>,
     signed: &SignedTransaction,
     run: TxEnv,
-) -> Outcome<D::Error> {
+) -> TransactResult<D::Error> {
     if let Some(deposit) = signed.deposit() {
         return Ok((run_deposit(evm, run, U256::from(deposit.mint))?, None));
     }
@@ -151,7 +153,9 @@ pub(super) fn transact<D: Database, I: Inspector<EthEvmContext<D>>>(
     let prices = L1Prices::read(rules.upgrade, |slot| database.storage(L1_BLOCK, slot))?;
     let fee = prices.fee(&signed.encode_2718());
     let prepaid = fee.total(run.gas_limit);
-    let balance = database.basic(sender)?.map_or(U256::ZERO, |it| it.balance);
+    let balance = database
+        .basic(sender)?
+        .map_or(U256::ZERO, |account| account.balance);
     let needed = run.max_balance_spending()?.saturating_add(prepaid);
     if balance < needed {
         return Err(EVMError::Transaction(
@@ -213,7 +217,7 @@ fn run_deposit<D: Database, I: Inspector<EthEvmContext<D>>>(
         }
         outcome => return outcome,
     };
-    // The journal must not keep the sender from before this change.
+    // Clears the journal, which would otherwise cache the sender's stale account.
     evm.ctx_mut().journaled_state.finalize();
     let mut state = EvmState::default();
     let account = credit(&mut state, evm.db_mut(), sender, mint)?;
@@ -226,7 +230,7 @@ fn run_deposit<D: Database, I: Inspector<EthEvmContext<D>>>(
     Ok(ResultAndState::new(result, state))
 }
 
-/// Adds ether to an account among the changes of a transaction.
+/// Credits an account in a transaction's state changes.
 fn credit<'s, D: Database>(
     state: &'s mut EvmState,
     database: &mut D,
@@ -235,7 +239,7 @@ fn credit<'s, D: Database>(
 ) -> Result<&'s mut Account, D::Error> {
     let account = match state.entry(address) {
         Entry::Occupied(known) => known.into_mut(),
-        Entry::Vacant(place) => place.insert(database.basic(address)?.unwrap_or_default().into()),
+        Entry::Vacant(entry) => entry.insert(database.basic(address)?.unwrap_or_default().into()),
     };
     account.mark_touch();
     account.info.balance = account.info.balance.saturating_add(amount);

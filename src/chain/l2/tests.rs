@@ -1,4 +1,4 @@
-//! The rules of other networks: which ones a live block gets, and what they do.
+//! The rules of other networks: which ones an upstream block gets, and what they do.
 
 mod execution;
 mod networks;
@@ -12,13 +12,13 @@ use serde_json::{Value, json};
 const NOW: u64 = 1_790_000_000;
 
 /// Returns a block with the fields of London and others.
-fn live_block(others: &[&Value]) -> Value {
+fn upstream_block(others: &[&Value]) -> Value {
     let mut block = json!({
         "number": "0x1600000", "hash": B256::repeat_byte(5), "parentHash": B256::repeat_byte(4),
         "timestamp": format!("{NOW:#x}"), "gasLimit": "0x3938700", "gasUsed": "0x0", "baseFeePerGas": "0x4c4b40",
         "difficulty": "0x0", "transactions": [],
     });
-    for (name, value) in others.iter().flat_map(|it| it.as_object().unwrap()) {
+    for (name, value) in others.iter().flat_map(|fields| fields.as_object().unwrap()) {
         block[name] = value.clone();
     }
     block
@@ -40,13 +40,13 @@ fn jovian() -> Value {
 }
 
 fn base_of(chain_id: u64, block: &Value, config: &Value, choices: &ForkChoices) -> ForkBase {
-    let answers = LiveAnswers {
+    let responses = LiveAnswers {
         chain_id,
         block: &block.to_string(),
         config,
         next: None,
     };
-    ForkBase::of_live(answers, choices).unwrap()
+    ForkBase::of_live(responses, choices).unwrap()
 }
 
 fn prices(

@@ -1,6 +1,6 @@
-//! Forwards a client's call, whose error may be its answer.
+//! Forwards a client's call, for which an error can be the correct response.
 //!
-//! An error in unknown words is the call's own if the server answers a simple call in between, and then gives it again.
+//! An unrecognized error is passed on if the server handles a simple call and then returns an error again.
 
 use super::{Endpoint, NO_VALUE, RpcCall, null, tries::Tries};
 use crate::{
@@ -19,7 +19,7 @@ const LAG_BLOCKS_MAX: u64 = 1_000;
 const LIMIT_EXCEEDED: i64 = -32005;
 
 impl Endpoint {
-    /// Returns the answer to a call about blocks up to `at`. A search of several blocks that fails while the server
+    /// Returns the response to a call about blocks up to `at`. A search of several blocks that fails while the server
     /// works is refused at once, so that the caller divides it.
     pub(crate) async fn forward(
         &self,
@@ -42,31 +42,31 @@ impl Endpoint {
                     }
                 }
                 Ok(json) => {
-                    self.note_answer();
+                    self.record_success();
                     return self.with_recent_logs(&call, json, at).await;
                 }
                 Err(fault) => fault,
             };
-            let is_said = fault.error.is_some();
+            let has_rpc_error = fault.error.is_some();
             // Most nodes have dropped the state of old blocks, so this is rarely a lag.
             if fault.kind == Kind::Behind && !says(&fault.reason, NO_BLOCK) {
                 fault.kind = Kind::Unknown;
             }
             let is_unclear = match fault.kind {
                 Kind::Down | Kind::Denied | Kind::Behind => false,
-                Kind::Lasting => is_divisible && !is_said,
+                Kind::Lasting => is_divisible && !has_rpc_error,
                 Kind::Limit | Kind::Slow => is_divisible,
-                Kind::Unknown => is_divisible || is_said,
+                Kind::Unknown => is_divisible || has_rpc_error,
             };
             if is_unclear {
-                if has_worked && is_said {
+                if has_worked && has_rpc_error {
                     return Err(self.error(&fault));
                 }
                 has_worked = self.works().await;
                 match (has_worked, is_divisible) {
                     (true, true) => return Err(self.refusal(&fault)),
                     (true, false) => continue,
-                    // The error is the server's, and no answer to this call.
+                    // The server is failing, so the error says nothing about this call.
                     (false, _) => fault.error = None,
                 }
             }
@@ -79,7 +79,7 @@ impl Endpoint {
         replies.pop().unwrap_or_else(|| Ok(null()))
     }
 
-    /// Returns whether the server answers a simple call.
+    /// Returns whether the server responds to a simple call.
     async fn works(&self) -> bool {
         let call = RpcCall::new("eth_blockNumber", &json!([]));
         self.send_one(&call).await.is_ok()
@@ -106,11 +106,11 @@ fn is_divisible(call: &RpcCall) -> bool {
     }
     call.method == "eth_getLogs"
         && serde_json::from_str(&call.params)
-            .is_ok_and(|[it]: [Range; 1]| it.from_block < it.to_block)
+            .is_ok_and(|[range]: [Range; 1]| range.from_block < range.to_block)
 }
 
 /// Returns whether a call is about a whole block that exists, and that a lagging server may lack. With an index, `null`
-/// is an answer.
+/// is a valid result.
 fn names_recent_block(call: &RpcCall, at: ForkPoint) -> bool {
     let params: Vec<&RawValue> = serde_json::from_str(&call.params).unwrap_or_default();
     let Some(first) = params.first().filter(|_| !call.method.ends_with("Index")) else {

@@ -1,7 +1,7 @@
-//! Completes answers about the newest blocks before a fork.
+//! Completes responses about the newest blocks before a fork.
 //!
-//! Behind a load balancer, a server that lacks these blocks says that their transactions are unknown, and may leave
-//! out their logs without an error. So their headers are read once, and tell which answers cannot be complete.
+//! Behind a load balancer, a server that lacks these blocks reports their transactions as unknown, and may leave
+//! out their logs without an error. So their headers are read once, and show which responses are incomplete.
 
 use super::{Endpoint, RpcCall};
 use alloy::{
@@ -30,15 +30,20 @@ pub(super) struct RecentBlock {
 }
 
 impl Endpoint {
-    /// Returns the blocks up to `at` that were recent when this was first asked.
+    /// Returns the blocks up to `at` that were recent at the first call.
     async fn recent(&self, at: ForkPoint) -> Result<Arc<[RecentBlock]>, UpstreamError> {
-        if let Some((_, known)) = self.recent.lock().as_ref().filter(|it| it.0 == at.hash) {
+        if let Some((_, known)) = self
+            .recent
+            .lock()
+            .as_ref()
+            .filter(|cached| cached.0 == at.hash)
+        {
             return Ok(Arc::clone(known));
         }
         let head = self
             .call(RpcCall::new("eth_blockNumber", &json!([])))
             .await?;
-        let head = serde_json::from_str(head.get()).map_or(0, |it: U64| it.to::<u64>());
+        let head = serde_json::from_str(head.get()).map_or(0, |number: U64| number.to::<u64>());
         let first = head.max(at.number).saturating_sub(RECENT_BLOCKS - 1);
         let header =
             |number| RpcCall::new("eth_getBlockByNumber", &json!([U64::from(number), false]));
@@ -46,13 +51,14 @@ impl Endpoint {
         let blocks = self.call_all(&calls).await?;
         let blocks = blocks
             .iter()
-            .filter_map(|it| serde_json::from_str(it.get()).ok());
+            .filter_map(|json| serde_json::from_str(json.get()).ok());
         let blocks: Arc<[RecentBlock]> = blocks.collect();
         *self.recent.lock() = Some((at.hash, Arc::clone(&blocks)));
         Ok(blocks)
     }
 
-    /// Returns whether a call names a recent block or one of its transactions by hash, so that `null` is no answer.
+    /// Returns whether a call names a recent block or one of its transactions by hash, so that `null` is a wrong
+    /// result.
     pub(super) async fn names_recent_hash(
         &self,
         call: &RpcCall,
@@ -60,19 +66,20 @@ impl Endpoint {
     ) -> Result<bool, UpstreamError> {
         let params: Vec<&RawValue> = serde_json::from_str(&call.params).unwrap_or_default();
         let first = params.first().filter(|_| !call.method.ends_with("Index"));
-        let Some(hash) = first.and_then(|it| serde_json::from_str::<B256>(it.get()).ok()) else {
+        let Some(hash) = first.and_then(|json| serde_json::from_str::<B256>(json.get()).ok())
+        else {
             return Ok(false);
         };
         let has = |block: &RecentBlock| block.hash == hash || block.transactions.contains(&hash);
         Ok(self.recent(at).await?.iter().any(has))
     }
 
-    /// Adds the logs that a search may have missed: those of recent blocks behind its last log. They are asked for by
+    /// Adds the logs that a search may have missed: those of recent blocks after its last log. They are requested by
     /// the block's hash, which a server without that block must refuse.
     pub(super) async fn with_recent_logs(
         &self,
         call: &RpcCall,
-        answer: Box<RawValue>,
+        response: Box<RawValue>,
         at: ForkPoint,
     ) -> Result<Box<RawValue>, UpstreamError> {
         #[derive(Deserialize)]
@@ -83,22 +90,22 @@ impl Endpoint {
         let search =
             (call.method == "eth_getLogs").then(|| serde_json::from_str(&call.params).ok());
         let Some([filter]): Option<[Filter; 1]> = search.flatten() else {
-            return Ok(answer);
+            return Ok(response);
         };
         let (Some(from), Some(to)) = (filter.get_from_block(), filter.get_to_block()) else {
-            return Ok(answer);
+            return Ok(response);
         };
         let is_old = to.saturating_add(RECENT_BLOCKS) <= at.number;
-        let logs = (!is_old).then(|| serde_json::from_str::<Vec<&RawValue>>(answer.get()).ok());
+        let logs = (!is_old).then(|| serde_json::from_str::<Vec<&RawValue>>(response.get()).ok());
         let Some(mut logs) = logs.flatten() else {
-            return Ok(answer);
+            return Ok(response);
         };
         let last = logs
             .last()
-            .and_then(|it| serde_json::from_str::<Log>(it.get()).ok());
+            .and_then(|json| serde_json::from_str::<Log>(json.get()).ok());
         let unproven = last.map_or(from, |log| log.block_number.to::<u64>().saturating_add(1))..=to;
         if unproven.is_empty() {
-            return Ok(answer);
+            return Ok(response);
         }
         let recent = self.recent(at).await?;
         let may_have = |block: &&RecentBlock| {

@@ -1,4 +1,4 @@
-//! The pauses between requests without results, and the end of the attempts.
+//! Backs off between failed requests, and decides when to give up.
 
 use super::Endpoint;
 use crate::fault::{Fault, Kind, NO_STATE, says};
@@ -7,7 +7,7 @@ use std::{sync::atomic::Ordering::Relaxed, time::Duration};
 
 /// The number of units that most providers charge for a read.
 const UNITS_PER_CALL: u64 = 20;
-/// The longest pause before a repetition.
+/// The longest pause before a retry.
 const PAUSE_MAX: Duration = Duration::from_secs(30);
 /// How many times shorter the pauses are for a server that lacks a block. It catches up soon, or never.
 const BEHIND_SPEED: u32 = 4;
@@ -21,8 +21,8 @@ pub(super) struct Tries<'a> {
     /// The requests that have met a server without the block.
     behind: u32,
     pause: Duration,
-    /// [`Endpoint::answered`] before the last attempt.
-    answered: usize,
+    /// [`Endpoint::served`] before the last attempt.
+    served: usize,
 }
 
 impl<'a> Tries<'a> {
@@ -32,18 +32,18 @@ impl<'a> Tries<'a> {
             count: 0,
             behind: 0,
             pause: endpoint.options.backoff,
-            answered: endpoint.answered.load(Relaxed),
+            served: endpoint.served.load(Relaxed),
         }
     }
 
-    /// Follows a request with some results. The others follow at once, unless the provider requests a pause.
+    /// Handles a request with some results. The other calls are sent at once, unless the provider requests a pause.
     pub(super) async fn after_progress(&self, fault: &Fault) {
         if fault.kind == Kind::Limit {
             self.sleep(fault.after.unwrap_or(self.pause)).await;
         }
     }
 
-    /// Follows a batch without results. A smaller one follows at once; only time that is lost counts as an attempt.
+    /// Handles a batch without results. A smaller one is sent at once; only a timeout or a pause counts as an attempt.
     pub(super) async fn after_batch(&mut self, fault: &Fault) {
         self.count += u32::from(fault.kind == Kind::Slow || fault.after.is_some());
         if let Some(pause) = fault.after {
@@ -51,16 +51,15 @@ impl<'a> Tries<'a> {
         }
     }
 
-    /// Follows a single call without a result: pauses, or returns its error.
+    /// Handles a single call without a result: pauses, or returns its error.
     pub(super) async fn after_call(&mut self, fault: &Fault) -> Result<(), UpstreamError> {
         let endpoint = self.endpoint;
         if matches!(fault.kind, Kind::Denied | Kind::Lasting) {
             return Err(endpoint.error(fault));
         }
         // Other lists have used up the provider's limit, so this one only waits for its turn.
-        let answered = endpoint.answered.load(Relaxed);
-        if std::mem::replace(&mut self.answered, answered) != answered && fault.kind == Kind::Limit
-        {
+        let served = endpoint.served.load(Relaxed);
+        if std::mem::replace(&mut self.served, served) != served && fault.kind == Kind::Limit {
             self.after_progress(fault).await;
             return Ok(());
         }
@@ -81,7 +80,7 @@ impl<'a> Tries<'a> {
         }
         if self.count == 2 && !is_behind {
             let reason = endpoint.redacted(&fault.reason);
-            tracing::warn!(host = %endpoint.url, reason, "the live network does not answer; trying again");
+            tracing::warn!(host = %endpoint.url, reason, "the upstream node does not respond; retrying");
         }
         self.sleep(fault.after.unwrap_or(pause)).await;
         self.pause = self.pause.saturating_mul(2);
@@ -99,7 +98,7 @@ impl<'a> Tries<'a> {
         ))
     }
 
-    /// Pauses, at least until the provider's units for one call are back.
+    /// Pauses, at least until the provider has refilled the compute units of one call.
     async fn sleep(&self, pause: Duration) {
         let units = self.endpoint.options.compute_units;
         let refill = units.map_or(0, |units| 1000 * UNITS_PER_CALL / units.max(1));

@@ -16,11 +16,11 @@ async fn a_header_with_gaps_becomes_one_that_can_be_encoded() {
         "excessBlobGas": "0x0", "parentBeaconBlockRoot": word(0), "transactions": [], "uncles": [], "size": "0x200",
     });
     let (client, _) = server(Arc::new(move |_, request: &Value| {
-        let answer = |call: &Value| match call["method"].as_str() {
+        let response = |call: &Value| match call["method"].as_str() {
             Some("eth_chainId") => json!({"jsonrpc": "2.0", "id": call["id"], "result": "0xa86a"}),
             _ => json!({"jsonrpc": "2.0", "id": call["id"], "result": block}),
         };
-        (200, answered(request, answer))
+        (200, respond(request, response))
     }))
     .await;
     let base = client.base(ForkTarget::default()).await.unwrap();

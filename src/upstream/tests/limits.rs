@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::{
-    http::ANSWER_BYTES_MAX,
+    http::RESPONSE_BYTES_MAX,
     rpc::{LIST_REQUESTS_MAX, RpcCall},
 };
 
@@ -21,14 +21,14 @@ async fn a_revert_is_not_taken_for_a_rate_limit() {
             (200, slots(request, |_| Some(error.clone())))
         }))
         .await;
-        let answer = client.endpoints().unwrap()[0].call(call()).await;
-        assert!(matches!(answer, Err(UpstreamError::Refused { .. })));
+        let response = client.endpoints().unwrap()[0].call(call()).await;
+        assert!(matches!(response, Err(UpstreamError::Refused { .. })));
         assert_eq!(seen.lock().unwrap().len(), 1);
     }
 }
 
 #[tokio::test]
-async fn an_answer_that_is_too_large_is_requested_once() {
+async fn a_response_that_is_too_large_is_requested_once() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
     let client = Client::new(vec![url.parse().unwrap()], Options::default());
@@ -37,11 +37,11 @@ async fn an_answer_that_is_too_large_is_requested_once() {
     let (mut stream, _) = listener.accept().await.unwrap();
     drop(listener);
     stream.read_u8().await.unwrap();
-    let length = ANSWER_BYTES_MAX + 1;
+    let length = RESPONSE_BYTES_MAX + 1;
     let head = format!("HTTP/1.1 200 x\r\ncontent-length: {length}\r\n\r\n");
     stream.write_all(head.as_bytes()).await.unwrap();
     let error = asked.await.unwrap().unwrap_err().to_string();
-    assert!(error.ends_with("ask for less at once"), "{error}");
+    assert!(error.ends_with("narrow the request"), "{error}");
 }
 
 #[tokio::test]

@@ -1,4 +1,4 @@
-//! Providers with limits, lags and words of their own.
+//! Providers with limits, lags and error messages of their own.
 
 use super::*;
 use std::sync::atomic::AtomicU64;
@@ -18,7 +18,7 @@ impl Dice {
         list[self.below(list.len() as u64) as usize].clone()
     }
 
-    /// Draws an error, mostly in words that no list has.
+    /// Draws an error, mostly with an unrecognized message.
     fn error(&self) -> Value {
         let code = self.pick(&[31, -32000, -32005, -32020, -32603, -32700, 429, 7]);
         let own = format!("oops {:x}", self.below(1 << 32));
@@ -44,7 +44,7 @@ fn refuse(form: u64, error: &Value, request: &Value) -> (u16, String) {
 }
 const FORMS: u64 = 8;
 
-/// Returns a client of the same server with more patience.
+/// Returns a client of the same server with more retries.
 fn patient(client: &Client) -> Client {
     let options = Options {
         retries: 12,
@@ -61,7 +61,7 @@ async fn each_read_is_right_behind_a_provider_that_is_drawn_at_random() {
         let (batch, form) = (dice.pick(&[1, 3, 10, 50, 1000]), dice.below(FORMS));
         let (error, no_hashes) = (dice.error(), dice.below(4) == 0);
         let (outages, lags) = (dice.pick(&[0, 10, 25]), dice.pick(&[0, 6, 25]));
-        let answers = dice.pick(&[15, 1000]);
+        let responses = dice.pick(&[15, 1000]);
         let (client, _) = server(Arc::new(move |_, request: &Value| {
             if calls(request).len() > batch {
                 return refuse(form, &error, request);
@@ -70,11 +70,11 @@ async fn each_read_is_right_behind_a_provider_that_is_drawn_at_random() {
                 return refuse(dice.below(FORMS), &dice.error(), request);
             }
             let count = AtomicU64::new(0);
-            let answer = |call: &Value| {
+            let response = |call: &Value| {
                 let id = &call["id"];
                 if no_hashes && call["params"][2].is_object() {
                     json!({"id": id, "error": {"code": -32700, "message": "cannot wrap an object"}})
-                } else if count.fetch_add(1, Ordering::Relaxed) >= answers {
+                } else if count.fetch_add(1, Ordering::Relaxed) >= responses {
                     json!({"id": id, "error": error})
                 } else if dice.below(100) < lags {
                     dice.pick(&[
@@ -85,7 +85,7 @@ async fn each_read_is_right_behind_a_provider_that_is_drawn_at_random() {
                     serde_json::from_str(&slots(call, |_| None)).unwrap()
                 }
             };
-            (200, answered(request, answer))
+            (200, respond(request, response))
         }))
         .await;
         let client = patient(&client);
@@ -124,7 +124,7 @@ async fn a_limit_of_three_calls_is_found_at_once() {
 }
 
 #[tokio::test]
-async fn one_bad_answer_does_not_keep_batches_small() {
+async fn one_bad_response_does_not_keep_batches_small() {
     let (client, seen) = server(Arc::new(|number, request: &Value| match number {
         1 => (408, String::new()),
         _ => (200, slots(request, |_| None)),
@@ -176,14 +176,14 @@ async fn a_wide_search_is_refused_at_once_in_any_form() {
 }
 
 #[tokio::test]
-async fn a_forwarded_call_outlasts_a_lag_and_a_limit_in_unknown_words() {
+async fn a_forwarded_call_outlasts_a_lag_and_a_limit_with_an_unknown_message() {
     let (client, _) = server(Arc::new(|number, _: &Value| {
-        let answer = match number {
+        let response = match number {
             1 => json!({"id": 0, "result": null}),
             2..=5 => json!({"id": 0, "error": {"code": 7, "message": "oops"}}),
             _ => json!({"id": 0, "result": "0x2"}),
         };
-        (200, answer.to_string())
+        (200, response.to_string())
     }))
     .await;
     let count = forward(

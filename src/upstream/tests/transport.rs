@@ -3,7 +3,7 @@
 use super::*;
 use std::io::Write as _;
 
-/// Starts a server that gives one answer to each request, and returns its address with the heads of the requests.
+/// Starts a server that gives one response to each request, and returns its address with the heads of the requests.
 async fn fixed(head: String, body: Vec<u8>) -> (String, Arc<Mutex<Vec<String>>>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());

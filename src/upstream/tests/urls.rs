@@ -1,4 +1,4 @@
-//! The URLs of live networks.
+//! The URLs of upstream networks.
 
 use super::*;
 

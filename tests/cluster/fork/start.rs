@@ -192,7 +192,7 @@ async fn requests_are_made_as_the_flags_say() {
     ];
     let ended = Program::start(folder.path(), args).ended().await;
     assert!(
-        ended.stderr.contains("no answer within 0.1 s (2 tries)"),
+        ended.stderr.contains("no response within 0.1 s (2 tries)"),
         "{}",
         ended.stderr
     );

@@ -34,12 +34,12 @@ pub(super) fn word_pair(slot: u64, value: u64) -> Bytes {
 
 /// A chain with the factory.
 pub(super) fn with_factory(hardfork: Hardfork) -> TestNode {
-    let mut live = TestNode::new(spec(hardfork));
-    live.cheat(Cheat::SetCode {
+    let mut upstream = TestNode::new(spec(hardfork));
+    upstream.cheat(Cheat::SetCode {
         address: FACTORY,
         code: factory(),
     });
-    live
+    upstream
 }
 
 /// Makes legacy transactions, which all hardforks have.
@@ -54,7 +54,7 @@ impl Sender {
 }
 
 /// Reads a slot after a block, and adds it if it is unknown.
-fn slot_after(node: &mut TestNode, live: &Chain, number: u64, slot: u64) -> U256 {
+fn slot_after(node: &mut TestNode, upstream: &Chain, number: u64, slot: u64) -> U256 {
     loop {
         let missing = MissingFacts::default();
         let chain = Arc::new(node.chain.collecting(&missing));
@@ -63,23 +63,23 @@ fn slot_after(node: &mut TestNode, live: &Chain, number: u64, slot: u64) -> U256
         let value = at.state.storage(store(), U256::from(slot)).unwrap();
         match missing.take() {
             keys if keys.is_empty() => return value,
-            keys => add_facts(node, live, &keys),
+            keys => add_facts(node, upstream, &keys),
         }
     }
 }
 
 #[test]
 fn a_contract_that_is_made_again_has_nothing_of_the_network_s_storage() {
-    let mut live = with_factory(Hardfork::Shanghai);
+    let mut upstream = with_factory(Hardfork::Shanghai);
     let mut sender = Sender(0);
-    let make = sender.send(&live.chain, TxKind::Call(FACTORY), Bytes::new());
-    live.mine(&[make]);
+    let make = sender.send(&upstream.chain, TxKind::Call(FACTORY), Bytes::new());
+    upstream.mine(&[make]);
     for slot in 1..=3 {
         let words = word_pair(slot, 10 + slot);
-        let write = sender.send(&live.chain, TxKind::Call(store()), words);
-        live.mine(&[write]);
+        let write = sender.send(&upstream.chain, TxKind::Call(store()), words);
+        upstream.mine(&[write]);
     }
-    let origin = live.chain.clone();
+    let origin = upstream.chain.clone();
     let mut forked = TestNode::new(spec(Hardfork::Shanghai));
     fork(&mut forked, &origin);
     let first = origin.head().header.number;
@@ -126,7 +126,7 @@ fn a_contract_that_is_made_again_has_nothing_of_the_network_s_storage() {
     check(&mut forked);
     check(&mut forked.restarted());
     check(&mut forked.copied());
-    // Learning slot 3 for the old blocks has changed nothing of the new ones.
+    // Fetching slot 3 for the old blocks has not changed the new ones.
     mine(&mut forked, &origin, &[]);
     audit_states(&forked.chain, &forked.archive, |_| {}).unwrap();
     forked.archive.flush().unwrap();
@@ -157,9 +157,9 @@ fn a_fork_at_any_block_has_the_same_history() {
         Hardfork::Prague,
         Hardfork::Osaka,
     ] {
-        let mut live = with_factory(hardfork);
+        let mut upstream = with_factory(hardfork);
         let (mut sender, mut numbers) = (Sender(0), Numbers(hardfork as u64));
-        let (mut origins, mut sent) = (vec![live.chain.clone()], Vec::new());
+        let (mut origins, mut sent) = (vec![upstream.chain.clone()], Vec::new());
         for _ in 0..10 {
             let transactions: Vec<_> = (0..3)
                 .map(|_| {
@@ -169,11 +169,11 @@ fn a_fork_at_any_block_has_the_same_history() {
                         3 => (Address::with_last_byte(0xa0), Bytes::new()),
                         _ => (store(), word_pair(numbers.below(4), numbers.below(3))),
                     };
-                    sender.send(&live.chain, TxKind::Call(to), input)
+                    sender.send(&upstream.chain, TxKind::Call(to), input)
                 })
                 .collect();
-            live.mine(&transactions);
-            origins.push(live.chain.clone());
+            upstream.mine(&transactions);
+            origins.push(upstream.chain.clone());
             sent.push(transactions);
         }
         for (at, origin) in origins.iter().enumerate() {
@@ -182,16 +182,16 @@ fn a_fork_at_any_block_has_the_same_history() {
             for transactions in &sent[at..] {
                 mine(&mut forked, origin, transactions);
                 let number = forked.chain.head().header.number;
-                let [one, other] = [&live, &forked]
+                let [one, other] = [&upstream, &forked]
                     .map(|node| node.archive.block_by_number(number).unwrap().unwrap());
                 let place = format!("{hardfork:?}, fork at {at}, block {number}");
                 assert_eq!(one.receipts, other.receipts, "{place}");
                 assert_eq!(one.header.gas_used, other.header.gas_used, "{place}");
                 assert_eq!(one.header.base_fee_per_gas, other.header.base_fee_per_gas);
             }
-            let head = live.chain.head().header.number;
+            let head = upstream.chain.head().header.number;
             for slot in 0..4 {
-                let wanted = live
+                let wanted = upstream
                     .chain
                     .state()
                     .storage(store(), U256::from(slot))
@@ -205,7 +205,7 @@ fn a_fork_at_any_block_has_the_same_history() {
 }
 
 /// Returns the factory's code after a block.
-fn code_after(node: &mut TestNode, live: &Chain, number: u64) -> Bytes {
+fn code_after(node: &mut TestNode, upstream: &Chain, number: u64) -> Bytes {
     loop {
         let missing = MissingFacts::default();
         let chain = Arc::new(node.chain.collecting(&missing));
@@ -217,26 +217,26 @@ fn code_after(node: &mut TestNode, live: &Chain, number: u64) -> Bytes {
                 let code = at.state.code(account.unwrap().code_hash).unwrap();
                 return code.original_bytes();
             }
-            keys => add_facts(node, live, &keys),
+            keys => add_facts(node, upstream, &keys),
         }
     }
 }
 
 #[test]
 fn a_contract_that_was_read_at_the_head_has_its_code_at_older_blocks() {
-    let live = with_factory(Hardfork::LATEST).chain;
-    let first = live.head().header.number;
+    let upstream = with_factory(Hardfork::LATEST).chain;
+    let first = upstream.head().header.number;
     for oldest_first in [false, true] {
         let mut forked = TestNode::new(spec(Hardfork::LATEST));
-        fork(&mut forked, &live);
-        mine(&mut forked, &live, &[]);
-        mine(&mut forked, &live, &[]);
+        fork(&mut forked, &upstream);
+        mine(&mut forked, &upstream, &[]);
+        mine(&mut forked, &upstream, &[]);
         let mut numbers = [first + 2, first + 1, first];
         if oldest_first {
             numbers.reverse();
         }
         for number in numbers {
-            assert_eq!(code_after(&mut forked, &live, number), factory());
+            assert_eq!(code_after(&mut forked, &upstream, number), factory());
         }
     }
 }
@@ -244,13 +244,13 @@ fn a_contract_that_was_read_at_the_head_has_its_code_at_older_blocks() {
 /// The first fork stores a code that the genesis block has, too.
 #[test]
 fn two_forks_and_a_reset_keep_the_codes_of_the_genesis_block() {
-    let live = TestNode::new(spec(Hardfork::LATEST)).chain;
+    let upstream = TestNode::new(spec(Hardfork::LATEST)).chain;
     let mut node = TestNode::new(spec(Hardfork::LATEST));
     let codes = node.chain.state().codes();
     let codes: Vec<_> = codes.map(|(hash, code)| (*hash, code)).collect();
     assert!(!codes.is_empty());
-    fork(&mut node, &live);
-    add_facts(&mut node, &live, &[FactKey::Account(FACTORY)]);
+    fork(&mut node, &upstream);
+    add_facts(&mut node, &upstream, &[FactKey::Account(FACTORY)]);
     for (_, code) in &codes {
         node.cheat(Cheat::SetCode {
             address: FACTORY,
@@ -258,7 +258,7 @@ fn two_forks_and_a_reset_keep_the_codes_of_the_genesis_block() {
         });
     }
     node.archive.flush().unwrap();
-    fork(&mut node, &live);
+    fork(&mut node, &upstream);
     node.archive.flush().unwrap();
     node.cheat(Cheat::Reset);
     let again = node.restarted();

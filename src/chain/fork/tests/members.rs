@@ -17,7 +17,7 @@ struct Members {
     /// The bodies of all entries, each with the chain's position before it.
     log: Vec<(B256, Body)>,
     /// The network from which the chain forks.
-    live: Chain,
+    upstream: Chain,
     numbers: Numbers,
 }
 
@@ -29,7 +29,7 @@ impl Members {
             node.archive.flush().unwrap();
         }
         Self {
-            live: nodes[0].chain.clone(),
+            upstream: nodes[0].chain.clone(),
             nodes,
             log: Vec::new(),
             numbers: Numbers(seed),
@@ -55,7 +55,7 @@ impl Members {
     }
 
     fn add(&mut self, missing: &[FactKey]) {
-        let facts = facts(&self.live, missing);
+        let facts = facts(&self.upstream, missing);
         self.apply(Body::Facts(Arc::new(facts)));
     }
 
@@ -111,7 +111,7 @@ impl Members {
 
     /// Sets a code that contracts and the genesis block may have, too.
     fn set_code(&mut self) {
-        let codes: Vec<_> = self.chain().state().codes().map(|it| it.1).collect();
+        let codes: Vec<_> = self.chain().state().codes().map(|(_, code)| code).collect();
         let which = self.numbers.below(codes.len() as u64 + 1) as usize;
         let address = Address::with_last_byte(0xa0 + self.numbers.below(3) as u8);
         self.cheat(Cheat::SetCode {
@@ -136,7 +136,11 @@ impl Members {
             }
             22..25 => self.cheat(Cheat::Snapshot),
             25..28 => {
-                let ids: Vec<_> = self.chain().live_snapshots().map(|it| it.0).collect();
+                let ids: Vec<_> = self
+                    .chain()
+                    .live_snapshots()
+                    .map(|snapshot| snapshot.0)
+                    .collect();
                 let which = self.numbers.below(ids.len() as u64 + 1) as usize;
                 if let Some(id) = ids.get(which) {
                     self.cheat(Cheat::Revert { id: *id });
@@ -165,9 +169,9 @@ impl Members {
     /// Forks the chain as it is now, or the one from which it was forked before.
     fn fork(&mut self) {
         if self.chain().fork().is_none() {
-            self.live = self.chain().clone();
+            self.upstream = self.chain().clone();
         }
-        let base = complete(self.chain(), &self.live, base(&self.live));
+        let base = complete(self.chain(), &self.upstream, base(&self.upstream));
         self.apply(Body::Fork(base));
     }
 

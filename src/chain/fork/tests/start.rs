@@ -1,4 +1,4 @@
-//! Tests the start of a fork: dev accounts, the part of a live block, roots and proofs.
+//! Tests the start of a fork: dev accounts, the part of an upstream block, roots and proofs.
 
 use super::*;
 use crate::{accounts::DevAccount, import::ImportedBlock};
@@ -30,23 +30,23 @@ fn dev_accounts_can_be_used_although_sweepers_have_them() {
     ] {
         let spec = with_first_key(key);
         let address = spec.accounts[0].address;
-        let mut live = TestNode::new(Arc::clone(&spec));
-        live.cheat(Cheat::SetCode {
+        let mut upstream = TestNode::new(Arc::clone(&spec));
+        upstream.cheat(Cheat::SetCode {
             address,
             code: sweeper.clone(),
         });
-        live.cheat(Cheat::SetBalance {
+        upstream.cheat(Cheat::SetBalance {
             address,
             balance: U256::from(1),
         });
-        live.cheat(Cheat::SetNonce { address, nonce: 7 });
-        live.mine(&[]);
+        upstream.cheat(Cheat::SetNonce { address, nonce: 7 });
+        upstream.mine(&[]);
         let mut node = TestNode::new(spec);
         let base = ForkBase {
             keeps_delegations,
-            ..base(&live.chain)
+            ..base(&upstream.chain)
         };
-        fork_from(&mut node, &live.chain, base);
+        fork_from(&mut node, &upstream.chain, base);
         let account = node.chain.state().account(address).unwrap().unwrap();
         assert_eq!(account.nonce, 7);
         assert_eq!(account.balance, U256::from(10_u64).pow(U256::from(21)));
@@ -60,11 +60,11 @@ fn dev_accounts_can_be_used_although_sweepers_have_them() {
 /// So a fork begins after two rounds of requests: one for the block, and one for these facts.
 #[test]
 fn the_first_facts_are_enough_for_an_empty_block() {
-    let live = live().chain;
+    let upstream = upstream().chain;
     let node = TestNode::new(spec(Hardfork::LATEST));
     let base = ForkBase {
-        facts: Arc::new(facts(&live, &node.chain.first_facts())),
-        ..base(&live)
+        facts: Arc::new(facts(&upstream, &node.chain.first_facts())),
+        ..base(&upstream)
     };
     assert_eq!(node.chain.missing_of(&Arc::new(base)), []);
 }
@@ -100,18 +100,18 @@ fn a_fork_has_the_rules_of_its_block() {
 }
 
 #[test]
-fn a_fork_continues_with_a_part_of_a_live_block() {
-    let mut live = live();
-    live.mine(&[]);
-    let origin = live.chain.clone();
+fn a_fork_continues_with_a_part_of_an_upstream_block() {
+    let mut upstream = upstream();
+    upstream.mine(&[]);
+    let origin = upstream.chain.clone();
     let account = origin.spec().accounts[0].clone();
-    live.cheat(Cheat::SetCoinbase {
+    upstream.cheat(Cheat::SetCoinbase {
         address: Address::repeat_byte(0xcb),
     });
-    live.cheat(Cheat::SetNextPrevRandao {
+    upstream.cheat(Cheat::SetNextPrevRandao {
         value: B256::repeat_byte(0xda),
     });
-    live.cheat(Cheat::SetNextBlockBaseFee { base_fee: 77 });
+    upstream.cheat(Cheat::SetNextBlockBaseFee { base_fee: 77 });
     let write = |nonce: u64| {
         let words = [U256::from(nonce), U256::from(5)].map(|word| word.to_be_bytes::<32>());
         transaction(
@@ -123,9 +123,9 @@ fn a_fork_continues_with_a_part_of_a_live_block() {
         )
     };
     let sent = [write(0), write(1), write(2)];
-    live.mine(&sent);
-    let number = live.chain.head().header.number;
-    let block = live.archive.block_by_number(number).unwrap().unwrap();
+    upstream.mine(&sent);
+    let number = upstream.chain.head().header.number;
+    let block = upstream.archive.block_by_number(number).unwrap().unwrap();
     let mut node = TestNode::new(spec(Hardfork::LATEST));
     let base = ForkBase {
         replay: Some(Arc::new(ImportedBlock {
@@ -166,8 +166,8 @@ fn a_fork_continues_with_a_part_of_a_live_block() {
 
 #[test]
 fn the_root_of_a_local_block_proves_known_state() {
-    let mut live = live();
-    let account = live.chain.spec().accounts[0].clone();
+    let mut upstream = upstream();
+    let account = upstream.chain.spec().accounts[0].clone();
     let write = |nonce: u64, slot: u64| {
         let words = [U256::from(slot), U256::from(5)].map(|word| word.to_be_bytes::<32>());
         transaction(
@@ -178,8 +178,8 @@ fn the_root_of_a_local_block_proves_known_state() {
             words.concat().into(),
         )
     };
-    live.mine(&[write(0, 1)]);
-    let origin = live.chain.clone();
+    upstream.mine(&[write(0, 1)]);
+    let origin = upstream.chain.clone();
     let mut node = TestNode::new(spec(Hardfork::LATEST));
     fork(&mut node, &origin);
     mine(&mut node, &origin, &[write(1, 2)]);

@@ -68,16 +68,16 @@ fn each_wei_of_a_transaction_reaches_a_vault() {
     let before = balance(&node, sender.address);
     let sent = transaction(&sender, 0, TxKind::Call(OTHER), 7, Bytes::new());
     let block = mine(&mut node, &[sent]);
-    // The least size is 100 bytes: 100 * 16 * 1 gwei * 0.002.
+    // The minimum size is 100 bytes: 100 * 16 * 1 gwei * 0.002.
     let l1_fee = U256::from(3_200_000_000_u64);
     assert!(
-        matches!(block.receipts[0].l2.as_deref(), Some(L2Receipt::Optimism(it)) if it.fee == l1_fee)
+        matches!(block.receipts[0].l2.as_deref(), Some(L2Receipt::Optimism(paid)) if paid.fee == l1_fee)
     );
     let base_fee = U256::from(21_000 * block.header.base_fee_per_gas.unwrap());
     let operator_fee = U256::from(21_000 * 3 * 100 + 500);
     let vault = |last| Address::from_word(B256::from((U256::from(0x42) << 152) + U256::from(last)));
     assert_eq!(
-        [0x19, 0x1a, 0x1b].map(|it| balance(&node, vault(it))),
+        [0x19, 0x1a, 0x1b].map(|last| balance(&node, vault(last))),
         [base_fee, l1_fee, operator_fee]
     );
     let tip = balance(&node, block.header.beneficiary);
@@ -131,7 +131,7 @@ fn a_deposit_mints_also_if_it_fails() {
 #[test]
 fn the_base_fee_follows_the_parameters_in_the_header() {
     let next = |fields: Value| {
-        let block = live_block(&[&prague(), &jovian(), &fields]);
+        let block = upstream_block(&[&prague(), &jovian(), &fields]);
         let base = base_of(8_453, &block, &Value::Null, &ForkChoices::default());
         base.family().next_base_fee(&base.header).unwrap()
     };

@@ -1,4 +1,4 @@
-//! Which rules a live block gets.
+//! Which rules an upstream block gets.
 
 use super::*;
 use Hardfork::{Amsterdam, Bpo2, Cancun, London, Osaka, Prague, Shanghai};
@@ -63,7 +63,7 @@ fn each_network_gets_its_rules() {
     for (name, chain_id, fields, config, hardfork, source, family) in table {
         let base = base_of(
             *chain_id,
-            &live_block(fields),
+            &upstream_block(fields),
             config,
             &ForkChoices::default(),
         );
@@ -112,7 +112,7 @@ fn what_is_not_emulated_has_one_warning() {
     ] {
         let base = base_of(
             chain_id,
-            &live_block(&[fields]),
+            &upstream_block(&[fields]),
             &Value::Null,
             &ForkChoices::default(),
         );
@@ -125,7 +125,7 @@ fn what_is_not_emulated_has_one_warning() {
             base.warnings()
                 .iter()
                 .zip(words)
-                .all(|(it, words)| it.contains(words)),
+                .all(|(warning, words)| warning.contains(words)),
             "{chain_id}"
         );
     }
@@ -134,7 +134,12 @@ fn what_is_not_emulated_has_one_warning() {
 /// Earlier versions end a fork's entry with an `Option` of the replayed block.
 #[test]
 fn a_fork_without_a_network_has_the_bytes_of_earlier_versions() {
-    let mut base = base_of(1, &live_block(&[]), &Value::Null, &ForkChoices::default());
+    let mut base = base_of(
+        1,
+        &upstream_block(&[]),
+        &Value::Null,
+        &ForkChoices::default(),
+    );
     base.network = None;
     let header = Bytes::from(alloy_rlp::encode(&base.header));
     let ids = (

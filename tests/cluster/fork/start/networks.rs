@@ -19,7 +19,7 @@ async fn receipt(chain: &mut Chain, hash: &Value) -> Value {
 
 #[tokio::test]
 async fn a_block_of_the_op_stack_is_replayed_under_another_chain_id_and_is_kept() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let flags = [
         "--ephemeral",
         "--optimism",
@@ -27,7 +27,7 @@ async fn a_block_of_the_op_stack_is_replayed_under_another_chain_id_and_is_kept(
         "8453",
         "--no-mining",
     ];
-    let (network, network_port) = program(folder.path(), "1", &flags).await;
+    let (network, network_port) = program(dir.path(), "1", &flags).await;
     let mut origin = Chain::at(network_port).await;
     // The contract stores its input as L1's base fee.
     origin
@@ -88,7 +88,7 @@ async fn a_block_of_the_op_stack_is_replayed_under_another_chain_id_and_is_kept(
         node
     };
     let flags = [&fork[..], &["--data-dir", "data"]].concat();
-    let (forked, port) = program(folder.path(), "3", &flags).await;
+    let (forked, port) = program(dir.path(), "3", &flags).await;
     for index in 0..3 {
         same(port + index).await;
     }
@@ -100,7 +100,7 @@ async fn a_block_of_the_op_stack_is_replayed_under_another_chain_id_and_is_kept(
     );
     assert_eq!((printed.stdout + &printed.stderr).matches("B20").count(), 1);
     let flags = [&flags[..], &["--dump-state", "dump.json"]].concat();
-    let (forked, port) = program(folder.path(), "3", &flags).await;
+    let (forked, port) = program(dir.path(), "3", &flags).await;
     let mut node = same(port + 1).await;
     let trace = node
         .call(
@@ -115,7 +115,7 @@ async fn a_block_of_the_op_stack_is_replayed_under_another_chain_id_and_is_kept(
     );
     stop(forked).await;
     let flags = [&fork[..], &["--ephemeral", "--load-state", "dump.json"]].concat();
-    let (loaded, port) = program(folder.path(), "1", &flags).await;
+    let (loaded, port) = program(dir.path(), "1", &flags).await;
     same(port).await;
     stop(loaded).await;
     stop(network).await;
@@ -123,11 +123,11 @@ async fn a_block_of_the_op_stack_is_replayed_under_another_chain_id_and_is_kept(
 
 #[tokio::test]
 async fn a_fork_of_arbitrum_has_both_numbers() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let (network, network_port) =
-        program(folder.path(), "1", &["--ephemeral", "--chain-id", "42161"]).await;
+        program(dir.path(), "1", &["--ephemeral", "--chain-id", "42161"]).await;
     let url = format!("http://127.0.0.1:{network_port}");
-    let (forked, port) = program(folder.path(), "1", &["--ephemeral", "--fork-url", &url]).await;
+    let (forked, port) = program(dir.path(), "1", &["--ephemeral", "--fork-url", &url]).await;
     let mut node = Chain::at(port).await;
     let receipt = node.send(json!({"from": FIRST, "to": WRITER})).await;
     let block = node
@@ -153,13 +153,13 @@ async fn a_fork_of_arbitrum_has_both_numbers() {
 
 #[tokio::test]
 async fn settings_hold_at_the_start_and_after_a_reset() {
-    let folder = tempfile::tempdir().unwrap();
-    let (network, network_port) = live(folder.path()).await;
+    let dir = tempfile::tempdir().unwrap();
+    let (network, network_port) = live(dir.path()).await;
     let url = format!("http://127.0.0.1:{network_port}");
     let settings = "--ephemeral --chain-id 31337 --network-id 5 --gas-limit 50000000 --hardfork cancun --base-fee 1000 --number 9";
     let settings: Vec<&str> = settings.split(' ').collect();
     for start in [&["--fork-url", &url][..], &[]] {
-        let (forked, port) = program(folder.path(), "1", &[&settings, start].concat()).await;
+        let (forked, port) = program(dir.path(), "1", &[&settings, start].concat()).await;
         let mut node = Chain::at(port).await;
         for is_reset in [start.is_empty(), true] {
             if is_reset {
@@ -194,21 +194,21 @@ async fn settings_hold_at_the_start_and_after_a_reset() {
     stop(network).await;
 }
 
-/// The archive has two folders with forks of one block of the OP Stack: `before` is of the last build without its rules,
-/// and `with` of the first build with them. Each has a transfer, and the second one a deposit, too.
+/// The archive has two directories with forks of one block of the OP Stack: `before` is of the last build without its
+/// rules, and `with` of the first build with them. Each has a transfer, and the second one a deposit, too.
 #[tokio::test]
 async fn forks_of_earlier_builds_replay_and_continue_by_their_own_rules() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let golden = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cluster/golden");
-    unpack(&golden.join("op-forks.tar.gz"), folder.path());
-    let receipts = std::fs::read(folder.path().join("receipts.json")).unwrap();
+    unpack(&golden.join("op-forks.tar.gz"), dir.path());
+    let receipts = std::fs::read(dir.path().join("receipts.json")).unwrap();
     let receipts: Value = serde_json::from_slice(&receipts).unwrap();
     for name in ["before", "with"] {
         let receipts = receipts[name].as_array().unwrap();
-        let ended = run(folder.path(), ["replay", &format!("{name}/node1")]).await;
+        let ended = run(dir.path(), ["replay", &format!("{name}/node1")]).await;
         let head = receipts.last().unwrap()["blockHash"].as_str().unwrap();
         assert!(ended.stdout.contains(head), "{name}: {}", ended.stderr);
-        let (forked, port) = program(folder.path(), "1", &["--data-dir", name]).await;
+        let (forked, port) = program(dir.path(), "1", &["--data-dir", name]).await;
         let mut node = Chain::at(port).await;
         for wanted in receipts {
             let hash = json!([wanted["transactionHash"]]);

@@ -1,9 +1,9 @@
-//! Makes the start of a fork from the answers of a live network, and from what the user has chosen.
+//! Builds a [`ForkBase`] from the upstream node's responses and the user's settings.
 //!
-//! *Invariants.* A header is complete by the fork's rules before anything runs on it, whichever fields the network has.
-//! A transaction has gone through its encoding, so the member that read it holds the same value as all others.
+//! *Invariants.* A header has all fields of the fork's hardfork before anything runs on it, even if the network omits
+//! some. A transaction is encoded and decoded once, so the member that fetched it holds the same value as all others.
 
-use super::{RulesSource, facts::Facts, network::Live};
+use super::{RulesSource, facts::Facts, network::UpstreamBlock};
 use crate::{
     block::ImportedBlock,
     command::{ForkBase, LiveNetwork},
@@ -45,12 +45,12 @@ pub struct ForkChoices {
     pub base_fee: Option<u64>,
     /// Whether dev accounts keep the delegations that they have on the network.
     pub keeps_delegations: bool,
-    /// The sentence about settings that a fork does not apply.
+    /// The warning about settings that a fork does not apply.
     pub unapplied: Option<String>,
 }
 
 impl ForkChoices {
-    /// Returns a sentence about those that a fork lacks, because it is from a file or from an earlier start.
+    /// Returns a warning about the settings that `base` lacks, because it comes from a file or an earlier start.
     pub fn unmet_by(&self, base: &ForkBase) -> Option<String> {
         fn differs<T: Copy + PartialEq>(chosen: Option<T>, own: Option<T>) -> bool {
             chosen.is_some() && chosen != own
@@ -60,33 +60,37 @@ impl ForkChoices {
         #[rustfmt::skip]
         let flags = [
             (differs(self.chain_id, Some(base.chain_id)), "`--chain-id`"),
-            (differs(self.network_id, network.and_then(|it| it.network_id)), "`--network-id`"),
+            (differs(self.network_id, network.and_then(|network| network.network_id)), "`--network-id`"),
             (differs(self.hardfork, Some(base.hardfork)), "`--hardfork`"),
-            (differs(self.family.map(|it| kind(it.into())), Some(kind(base.family()))), "`--network`"),
+            (differs(self.family.map(|name| kind(name.into())), Some(kind(base.family()))), "`--network`"),
             (differs(self.gas_limit, Some(base.gas_limit)), "`--gas-limit`"),
-            (differs(self.base_fee, network.and_then(|it| it.base_fee)), "`--base-fee`"),
+            (differs(self.base_fee, network.and_then(|network| network.base_fee)), "`--base-fee`"),
         ];
-        let names: Vec<&str> = flags.iter().filter(|it| it.0).map(|it| it.1).collect();
+        let names: Vec<&str> = flags
+            .iter()
+            .filter(|flag| flag.0)
+            .map(|flag| flag.1)
+            .collect();
         (!names.is_empty()).then(|| {
             format!("the fork began without these settings, and `anvil_reset` with `forking` applies them: {}", names.join(", "))
         })
     }
 }
 
-/// What a live network has answered.
+/// The responses of an upstream node.
 #[derive(Clone, Copy, Debug)]
 pub struct LiveAnswers<'a> {
     /// Its chain id.
     pub chain_id: u64,
     /// The block of the fork with the hashes of its transactions, as JSON.
     pub block: &'a str,
-    /// The answer to `eth_config`, or `null`.
+    /// The response to `eth_config`, or `null`.
     pub config: &'a Value,
     /// The next block with its transactions, and the last one that the fork executes.
     pub next: Option<(&'a Value, B256)>,
 }
 
-/// An answer from which no fork can begin.
+/// A response from which no fork can begin.
 #[derive(Debug, thiserror::Error)]
 pub enum LiveError {
     /// A block is malformed.
@@ -106,25 +110,25 @@ pub enum LiveError {
 
 impl ForkBase {
     /// Returns the start of a fork, without facts.
-    pub fn of_live(answers: LiveAnswers<'_>, choices: &ForkChoices) -> Result<Self, LiveError> {
-        let json: Value = serde_json::from_str(answers.block)?;
+    pub fn of_live(responses: LiveAnswers<'_>, choices: &ForkChoices) -> Result<Self, LiveError> {
+        let json: Value = serde_json::from_str(responses.block)?;
         let (hash, header) = (B256::deserialize(&json["hash"])?, read_header(&json)?);
-        let live = Live {
-            chain_id: answers.chain_id,
+        let block = UpstreamBlock {
+            chain_id: responses.chain_id,
             header: &header,
             json: &json,
         };
-        let mut family = live.family(choices.family);
+        let mut family = block.family(choices.family);
         let (hardfork, source) = match choices.hardfork {
             Some(named) => (named, RulesSource::Flag),
-            None => live.hardfork(family, answers.config),
+            None => block.hardfork(family, responses.config),
         };
         if let (Family::Optimism(rules), Some(named)) = (&mut family, choices.base_fee) {
             rules.min_base_fee = rules.min_base_fee.min(named);
         }
-        let warnings = [live.warning(family), choices.unapplied.clone()];
+        let warnings = [block.warning(family), choices.unapplied.clone()];
         let mut network = LiveNetwork {
-            chain_id: answers.chain_id,
+            chain_id: responses.chain_id,
             family,
             source,
             warnings: warnings.into_iter().flatten().collect(),
@@ -132,22 +136,22 @@ impl ForkBase {
             base_fee: choices.base_fee,
             aliases: Vec::new(),
         };
-        let replay = answers.next.map(|next| network.replayed(next, hardfork));
+        let replay = responses.next.map(|next| network.replayed(next, hardfork));
         let mut header = completed(header, hardfork, family);
         header.base_fee_per_gas = header
             .base_fee_per_gas
-            .map(|it| choices.base_fee.unwrap_or(it));
+            .map(|fee| choices.base_fee.unwrap_or(fee));
         let own_limit = Some(header.gas_limit).filter(|limit| *limit > 0);
         Ok(Self {
             hash,
-            chain_id: choices.chain_id.unwrap_or(answers.chain_id),
+            chain_id: choices.chain_id.unwrap_or(responses.chain_id),
             hardfork,
             gas_limit: choices.gas_limit.or(own_limit).unwrap_or(GAS_LIMIT),
             facts: Arc::new(Facts {
                 block: hash,
                 ..Facts::default()
             }),
-            shown: answers.block.to_owned(),
+            shown: responses.block.to_owned(),
             keeps_delegations: choices.keeps_delegations,
             replay: replay.transpose()?.map(Arc::new),
             network: Some(Arc::new(network)),
@@ -155,10 +159,13 @@ impl ForkBase {
         })
     }
 
-    /// Adds first facts. A server that only imitates its network may lack the contract that the rules need.
+    /// Adds first facts. A mock of the network may lack the family's predeploy, which is then added.
     pub fn add_first_facts(&mut self, mut read: Facts) {
         if let Some((address, code)) = self.family().predeploy()
-            && let Some((_, info)) = read.accounts.iter_mut().find(|it| it.0 == address)
+            && let Some((_, info)) = read
+                .accounts
+                .iter_mut()
+                .find(|account| account.0 == address)
             && info.is_none_or(|info| info.code_hash == KECCAK256_EMPTY)
         {
             *info = Some(AccountInfo {
@@ -179,20 +186,20 @@ impl LiveNetwork {
         hardfork: Hardfork,
     ) -> Result<ImportedBlock, LiveError> {
         let header = read_header(json)?;
-        let live = Live {
+        let block = UpstreamBlock {
             chain_id: self.chain_id,
             header: &header,
             json,
         };
         if let (Family::Arbitrum(rules), Family::Arbitrum(next)) =
-            (&mut self.family, live.family(Some(FamilyName::Arbitrum)))
+            (&mut self.family, block.family(Some(FamilyName::Arbitrum)))
         {
             rules.next_l1_number = Some(next.l1_number);
         }
         let (mut transactions, mut skipped) = (Vec::new(), 0);
         for json in json["transactions"].as_array().into_iter().flatten() {
             let hash = B256::deserialize(&json["hash"])?;
-            let kind = U64::deserialize(&json["type"]).map_or(0, |it| it.saturating_to());
+            let kind = U64::deserialize(&json["type"]).map_or(0, |kind| kind.saturating_to());
             let refused = |reason| LiveError::Transaction { hash, kind, reason };
             if kind <= 4 || (kind == DEPOSIT_TYPE && self.family.has_deposits()) {
                 let transaction = read_transaction(json, kind).map_err(refused)?;
@@ -243,7 +250,7 @@ fn read_transaction(json: &Value, kind: u8) -> Result<SignedTransaction, String>
         let deposit = serde_json::from_value::<Deposit>(fields.into()).map_err(text)?;
         SignedTransaction::of_deposit(
             &deposit,
-            U64::deserialize(&json["nonce"]).map_or(0, |it| it.to()),
+            U64::deserialize(&json["nonce"]).map_or(0, |nonce| nonce.to()),
         )
     } else {
         SignedTransaction {
@@ -255,7 +262,8 @@ fn read_transaction(json: &Value, kind: u8) -> Result<SignedTransaction, String>
     SignedTransaction::from_bytes(&transaction.to_bytes()).map_err(|error| error.to_string())
 }
 
-/// Reads a header. Fields that a network lacks are empty: those of proof of work on a chain of authorities, for example.
+/// Reads a header. Fields that a network lacks are empty: those of proof of work on a chain of authorities, for
+/// example.
 fn read_header(json: &Value) -> Result<Header, serde_json::Error> {
     let mut fields = json!(Header::default());
     for name in ["number", "timestamp"] {
@@ -272,8 +280,8 @@ fn read_header(json: &Value) -> Result<Header, serde_json::Error> {
     serde_json::from_value(fields)
 }
 
-/// Gives a header the fields of its rules. Their order tells which ones an encoded header has, so none before the last
-/// one may be missing: Avalanche has fields of Cancun without those of Shanghai.
+/// Adds the fields that the hardfork requires. RLP identifies optional fields by position, so there must be no gap
+/// before the last one: Avalanche has fields of Cancun without those of Shanghai.
 fn completed(mut header: Header, hardfork: Hardfork, family: Family) -> Header {
     fn fill<T>(field: &mut Option<T>, empty: T, is_active: bool, is_followed: &mut bool) {
         if is_active || *is_followed {
@@ -320,7 +328,7 @@ fn completed(mut header: Header, hardfork: Hardfork, family: Family) -> Header {
     if from(Hardfork::Paris) && !header.difficulty.is_zero() {
         header.mix_hash = std::mem::replace(&mut header.difficulty, U256::ZERO).into();
     }
-    // From Jovian on this is the block's data for L1, and the larger of both moves the base fee.
+    // From Jovian on, `blobGasUsed` is the DA footprint, and the base fee follows the larger of it and `gasUsed`.
     if let (Family::Optimism(_), Some(data_gas)) = (family, &mut header.blob_gas_used) {
         header.gas_used = header.gas_used.max(std::mem::take(data_gas));
     }
