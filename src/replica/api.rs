@@ -12,7 +12,7 @@ use praline_chain::{
     Chain, Rejection,
     archive::Archive,
     block::BlockRecord,
-    command::{EntryInfo, Outcome, Write},
+    command::{Command, EntryInfo, Extension, Outcome, Write},
     facts::FactKey,
 };
 use praline_types::{LogIndex, MemberId, MemberStatus, Role, Term};
@@ -169,6 +169,19 @@ pub trait Backend: Send + Sync + fmt::Debug + 'static {
     /// Commits and applies a write. The answer means that a majority has committed it and this node has applied it. The
     /// call has a time limit.
     fn write(&self, write: Write) -> BoxFuture<'_, Result<Outcome, WriteError>>;
+    /// Commits and applies an extension, as [`Self::write`] does. While a member lacks its protocol, and in a backend
+    /// without this method, the writes of [`Command::downgrade`] replace it.
+    fn write_extension(&self, extension: Extension) -> BoxFuture<'_, Result<Outcome, WriteError>> {
+        Box::pin(async move {
+            let command = Command::Extension(extension);
+            let refused = || command.requirement().rejection(&[self.status().name]);
+            let mut outcome = Outcome::Done;
+            for write in command.downgrade().ok_or_else(refused)? {
+                outcome = self.write(write).await?;
+            }
+            Ok(outcome)
+        })
+    }
     /// Returns the chain, at least as new as everything acknowledged before the call. With `reads = "local"`, this is
     /// the local head. The call has a time limit.
     fn read(&self) -> BoxFuture<'_, Result<Arc<Chain>, ReadError>>;

@@ -9,8 +9,11 @@ use crate::{
 };
 use alloy::primitives::keccak256;
 use praline_chain::{
-    Applied, ApplyError, Chain, ChainPoint, Difference, Positions, archive::StoreError,
-    command::Entry, session::Sessions, spec::ChainSpec,
+    Applied, ApplyError, Chain, ChainPoint, Difference, Positions,
+    archive::StoreError,
+    command::{Entry, Envelope},
+    session::Sessions,
+    spec::ChainSpec,
 };
 use praline_consensus::{
     Application, ApplicationError, AppliedState, CheckpointWork, SnapshotSource,
@@ -70,19 +73,20 @@ impl Applier {
             }
         } else {
             let digest = keccak256(&payload.0);
-            let entry = Entry::decode(&payload.0).map_err(fatal)?;
-            self.check_history(&entry)?;
+            let envelope = Envelope::decode(&payload.0).map_err(fatal)?;
+            self.check_history(&envelope.entry)?;
             let history = &*self.shared.archive;
-            let is_long = entry.body.is_long();
-            block_in_place_if(is_long, || chain.apply_with(&entry, digest, at, history)).map_err(
-                |error| {
-                    if let ApplyError::Divergence(divergence) = &error {
-                        let divergence = Arc::new((**divergence).clone());
-                        (self.shared.events)(ChainEvent::Diverged(divergence));
-                    }
-                    fatal(error)
-                },
-            )?
+            let is_long = envelope.is_long();
+            block_in_place_if(is_long, || {
+                chain.apply_envelope(&envelope, digest, at, history)
+            })
+            .map_err(|error| {
+                if let ApplyError::Divergence(divergence) = &error {
+                    let divergence = Arc::new((**divergence).clone());
+                    (self.shared.events)(ChainEvent::Diverged(divergence));
+                }
+                fatal(error)
+            })?
         };
         if !applied.skipped {
             applied.chain.set_log_position(at);

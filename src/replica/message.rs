@@ -5,13 +5,12 @@ use crate::fork::source::UpstreamError;
 use alloy::primitives::{B256, B512, Bytes};
 use praline_chain::{
     ForkPoint, Rejection,
-    command::Write,
+    command::{Command, Extension, Write},
     facts::{FactKey, Facts},
 };
 use praline_consensus::{MemberChange, MembershipError, ProposeError};
 use praline_types::{LogIndex, MemberId, RequestId};
 use serde::{Deserialize, Serialize};
-use std::sync::Arc;
 
 /// The error for bytes that are not a valid message.
 #[derive(Debug, thiserror::Error)]
@@ -26,7 +25,7 @@ pub(super) enum Request {
         /// The request id, equal for all retries.
         request: RequestId,
         /// The write.
-        write: Arc<Write>,
+        write: Write,
         /// The time for which the sender waits for the answer.
         limit_ms: u64,
     },
@@ -55,6 +54,33 @@ pub(super) enum Request {
         /// The time for which the sender waits for the answer.
         limit_ms: u64,
     },
+    /// As [`Request::Write`], for an extension. Versions up to 0.2.0 refuse it.
+    Extension {
+        /// The request id, equal for all retries.
+        request: RequestId,
+        /// The extension.
+        extension: Extension,
+        /// The time for which the sender waits for the answer.
+        limit_ms: u64,
+    },
+}
+
+impl Request {
+    /// Returns the request that forwards a command to the leader.
+    pub(super) fn submit(request: RequestId, command: Command, limit_ms: u64) -> Self {
+        match command {
+            Command::Write(write) => Self::Write {
+                request,
+                write,
+                limit_ms,
+            },
+            Command::Extension(extension) => Self::Extension {
+                request,
+                extension,
+                limit_ms,
+            },
+        }
+    }
 }
 
 /// The answer of a member.
@@ -160,8 +186,8 @@ fn unreadable(error: impl std::fmt::Display) -> MessageError {
 pub fn fuzz_messages(data: &[u8]) {
     drop(decode_with::<Request, Option<praline_chain::session::Anchor>>(data));
     drop(decode::<Response>(data));
-    if let Ok(entry) = praline_chain::command::Entry::decode(data) {
-        let again = praline_chain::command::Entry::decode(&entry.encode().unwrap_or_default());
+    if let Ok(entry) = praline_chain::command::Envelope::decode(data) {
+        let again = praline_chain::command::Envelope::decode(&entry.encode().unwrap_or_default());
         assert!(again.is_ok(), "the encoded message is not readable");
     }
 }

@@ -27,7 +27,7 @@ use praline_chain::{
     Chain, Positions,
     archive::Archive,
     block::BlockRecord,
-    command::{Cheat, Outcome, Write},
+    command::{Cheat, Command, Extension, Outcome, Write},
     facts::FactKey,
     spec::ChainSpec,
 };
@@ -380,7 +380,11 @@ impl Replica {
 
 impl Backend for Replica {
     fn write(&self, write: Write) -> BoxFuture<'_, Result<Outcome, WriteError>> {
-        Box::pin(self.0.router.write(write))
+        Box::pin(self.0.router.write(write.into()))
+    }
+
+    fn write_extension(&self, extension: Extension) -> BoxFuture<'_, Result<Outcome, WriteError>> {
+        Box::pin(self.0.router.write(Command::Extension(extension)))
     }
 
     fn read(&self) -> BoxFuture<'_, Result<Arc<Chain>, ReadError>> {

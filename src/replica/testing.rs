@@ -14,7 +14,7 @@ use alloy::primitives::Bytes;
 use futures::future::{BoxFuture, FutureExt};
 use praline_chain::{
     archive::{Archive, MemoryStore},
-    command::{Answer, Body, Entry, Outcome},
+    command::{Answer, Body, Entry, Envelope, Outcome},
     session::SESSIONS_MAX,
     spec::ChainSpec,
     testing::{NOW_MS, entry},
@@ -186,7 +186,7 @@ impl ReplicatedLog for FakeLog {
         let (leader, term) = *hub.leader.borrow();
         let result = if leader == Some(self.id) {
             let completes = || {
-                let entry = Entry::decode(&payload.0).unwrap();
+                let entry = Envelope::decode(&payload.0).unwrap().entry;
                 entry.answers.iter().any(|answer| answer.complete)
             };
             let due = |fault: &mut Fault| {
@@ -479,7 +479,9 @@ impl TestCluster {
     /// Returns the last entry of the log.
     pub fn last_entry(&self) -> Entry {
         let entries = self.hub.entries.lock().unwrap();
-        Entry::decode(&entries.last().unwrap().1.0).unwrap()
+        Envelope::decode(&entries.last().unwrap().1.0)
+            .unwrap()
+            .entry
     }
 
     /// Counts the entries of the log.

@@ -2,6 +2,7 @@
 
 mod branches;
 mod divergence;
+mod extensions;
 mod forking;
 mod mining;
 mod older;
@@ -25,7 +26,7 @@ use ed25519_dalek::{Signer as _, SigningKey};
 use praline_chain::{
     Rejection,
     archive::{Archive, Checkpoint as _, MemoryStore},
-    command::{Body, Cheat, Outcome, Write},
+    command::{Body, Cheat, Extension, Outcome, Write},
     load::{LoadPart, LoadStep},
     spec::Hardfork,
     state::StateRead,
@@ -363,7 +364,7 @@ async fn a_request_that_comes_twice_at_once_happens_once() {
     {
         let question = message::encode(&Request::Write {
             request: RequestId([u8::try_from(number).unwrap(); 16]),
-            write: Arc::new(write),
+            write,
             limit_ms: TIMEOUT_MS,
         })
         .unwrap();

@@ -4,8 +4,10 @@
 //! function.
 
 mod codec;
+mod envelope;
 mod fork;
 pub mod load;
+mod protocol;
 mod start;
 
 use crate::{
@@ -28,7 +30,9 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
 pub use codec::CodecError;
+pub use envelope::{Command, Envelope, Extension};
 pub use fork::{ForkBase, ForkPoint, LiveNetwork};
+pub use protocol::Requirement;
 pub use start::{SettingsChange, StartStep};
 
 /// A change of the chain other than by transactions and mining, which clients request by its own method.

@@ -34,9 +34,9 @@ use std::{
     time::Duration,
 };
 
-/// The version of this protocol, raised with each feature that all members must understand. The first release
-/// announces none, which counts as 0. The last one that is named 0.1.0 announces 1, and 0.2.0 announces 2.
-pub(super) const PROTOCOL: u32 = 2;
+/// The version of this protocol, raised with each feature that all members must understand. Release 9bdc5ad
+/// announces none, which counts as 0. Release 5780f8d announces 1, version 0.2.0 announces 2, and 0.3.0 announces 3.
+pub(super) const PROTOCOL: u32 = 3;
 /// The time limit of a peer's answer to a [`Probe`].
 pub(crate) const ANSWER_TIMEOUT: Duration = Duration::from_millis(500);
 

@@ -19,7 +19,7 @@ use praline_chain::{
     Chain,
     archive::Archive,
     block::BlockRecord,
-    command::{Outcome, Write},
+    command::{Extension, Outcome, Write},
     facts::FactKey,
 };
 use praline_consensus::{MemberChange, MembershipError};
@@ -69,6 +69,10 @@ impl LaggingBackend {
 impl Backend for LaggingBackend {
     fn write(&self, write: Write) -> BoxFuture<'_, Result<Outcome, WriteError>> {
         self.inner.write(write)
+    }
+
+    fn write_extension(&self, extension: Extension) -> BoxFuture<'_, Result<Outcome, WriteError>> {
+        self.inner.write_extension(extension)
     }
 
     fn read(&self) -> BoxFuture<'_, Result<Arc<Chain>, ReadError>> {

@@ -5,6 +5,7 @@
 //! proposed in the order of their execution on the tip. The tip restarts from the applied chain with a new leadership,
 //! and whenever no entry is in flight.
 
+mod cheats;
 mod forking;
 mod import;
 mod kv;
@@ -18,20 +19,14 @@ mod submission;
 mod tip;
 mod transactions;
 
-use crate::{
-    environment::Environment,
-    log::{ReplicatedLog, versions::is_new_cheat},
-    message::Submitted,
-    shared::Shared,
-};
+use crate::{environment::Environment, log::ReplicatedLog, message::Submitted, shared::Shared};
 use futures::{FutureExt, StreamExt, future::BoxFuture, stream::FuturesUnordered};
 use panics::Panics;
 use praline_chain::{
     Chain, Rejection,
-    command::{Answer, Body, Cheat, Outcome, Write},
+    command::{Cheat, Command, Write},
     facts::FactKey,
     limits::NodeLimits,
-    state::StateRead as _,
 };
 use praline_consensus::{MAX_ENTRY_BYTES, ProposeError};
 use praline_types::{
@@ -273,14 +268,14 @@ impl Producer {
             let Some(submission) = self.skip_answered(submission) else {
                 continue;
             };
-            match &*submission.write {
-                Write::Transaction(_) | Write::Unsigned(_) | Write::Permitted { .. }
+            match submission.command.as_write() {
+                Some(Write::Transaction(_) | Write::Unsigned(_) | Write::Permitted { .. })
                     if !self.panics.is_suspect(&submission.request) =>
                 {
                     group.push(submission);
                 }
                 // Long requests take turns.
-                Write::Mine { count, .. }
+                Some(Write::Mine { count, .. })
                     if *count > mine::BLOCKS_PER_ENTRY_MAX && !self.postponed.is_empty() =>
                 {
                     self.postponed.push_back(submission);
@@ -296,11 +291,17 @@ impl Producer {
 
     /// Processes a write by itself.
     async fn process_single(&mut self, submission: Submission) {
-        let write = Arc::clone(&submission.write);
+        let command = Arc::clone(&submission.command);
         if let Err(rejection) = self.check_first_data(&submission) {
             return submission.reply.send(Submitted::Rejected(rejection));
         }
-        match &*write {
+        let write = match &*command {
+            Command::Write(write) => write,
+            Command::Extension(extension) => {
+                return self.propose_extension(submission, extension).await;
+            }
+        };
+        match write {
             Write::Transaction(_) | Write::Unsigned(_) | Write::Permitted { .. } => {
                 self.transactions(vec![submission]).await;
             }
@@ -361,8 +362,10 @@ impl Producer {
             return None;
         }
         let frees_room = matches!(
-            &*submission.write,
-            Write::Cheat(Cheat::Revert { .. } | Cheat::Rollback { .. } | Cheat::Reset)
+            submission.command.as_write(),
+            Some(Write::Cheat(
+                Cheat::Revert { .. } | Cheat::Rollback { .. } | Cheat::Reset
+            ))
         );
         if !has_begun
             && !frees_room
@@ -405,102 +408,6 @@ impl Producer {
                 None
             }
             _ => Some(submission),
-        }
-    }
-
-    async fn cheat(&mut self, submission: Submission, cheat: Cheat) {
-        let Some(submission) = self.ready_for(submission, &cheat).await else {
-            return;
-        };
-        let Some(tip) = &self.tip else { return };
-        let (chain, now_ms) = (tip.chain(), self.environment.now_ms());
-        let room = chain.check_room_for(&cheat, &self.limits);
-        let (cheat, outcome) = match room.and_then(|()| chain.resolve_cheat(cheat, now_ms)) {
-            Ok(settled) => settled,
-            Err(rejection) => {
-                submission.reply.send(Submitted::Rejected(rejection));
-                return;
-            }
-        };
-        let answer = Answer {
-            request: submission.request,
-            outcome,
-            complete: true,
-        };
-        self.propose(
-            vec![answer],
-            Body::Cheat(cheat),
-            Vec::new(),
-            vec![submission.reply],
-        )
-        .await;
-    }
-
-    /// Resets the chain. That entry must have the same effect on all members and in all versions, so it restores the
-    /// first settings. Further entries apply the settings of this node's config, and the clock of `--timestamp`.
-    async fn reset(&mut self, mut submission: Submission) {
-        let mut cheats = self.shared.after_reset.get().cloned().unwrap_or_default();
-        if cheats.iter().any(is_new_cheat) && !self.log.older_members().await.is_empty() {
-            cheats.retain(|cheat| !is_new_cheat(cheat));
-        }
-        let sets_finality = |cheat: &Cheat| matches!(cheat, Cheat::SetFinality { .. });
-        if cheats.iter().any(sets_finality) && !self.log.members_before(2).await.is_empty() {
-            cheats.retain(|cheat| !sets_finality(cheat));
-        }
-        let Some(chain) = self.tip_chain() else {
-            return;
-        };
-        let (spec, request) = (chain.configured_spec(), submission.request);
-        if spec.dev.clock_from_genesis {
-            let (timestamp, now_ms) = (spec.genesis.timestamp, self.environment.now_ms());
-            cheats.push(Cheat::SetTime { timestamp, now_ms });
-        }
-        // An earlier leader, with other cheats, may have committed the first entry.
-        let has_begun = chain.sessions().get(&request).is_some();
-        if !has_begun && cheats.is_empty() {
-            return self.cheat(submission, Cheat::Reset).await;
-        }
-        let answers = |complete| {
-            let outcome = Some(Outcome::Done);
-            vec![Answer {
-                request,
-                outcome,
-                complete,
-            }]
-        };
-        if !has_begun {
-            if !self.settle().await {
-                return refuse_unproposed(vec![submission.reply]);
-            }
-            let body = Body::Cheat(Cheat::Reset);
-            self.propose(answers(false), body, Vec::new(), Vec::new())
-                .await;
-        }
-        submission.reply.has_begun = true;
-        let last = cheats.pop();
-        for cheat in cheats {
-            let body = self.body_after_reset(cheat);
-            self.propose(answers(false), body, Vec::new(), Vec::new())
-                .await;
-        }
-        let body = last.map_or(Body::Admit(Vec::new()), |it| self.body_after_reset(it));
-        self.propose(answers(true), body, Vec::new(), vec![submission.reply])
-            .await;
-    }
-
-    /// Returns the body for a cheat that follows a reset, or an empty one if the chain refuses the cheat, or has the
-    /// account that it would fund. Other writes may have come between, if an earlier leader began the reset.
-    fn body_after_reset(&self, cheat: Cheat) -> Body {
-        let is_due = |chain: &Chain| match &cheat {
-            Cheat::SetBalance { address, .. } => {
-                matches!(chain.state().account(*address), Ok(None))
-            }
-            _ => chain.check_cheat(&cheat).is_ok(),
-        };
-        if self.tip_chain().is_some_and(is_due) {
-            Body::Cheat(cheat)
-        } else {
-            Body::Admit(Vec::new())
         }
     }
 

@@ -9,7 +9,7 @@ use alloy::{consensus::Transaction as _, primitives::U256};
 use futures::FutureExt as _;
 use praline_chain::{
     Rejection,
-    command::{Cheat, Write},
+    command::{Cheat, Command, Write},
 };
 use praline_types::{
     RequestId,
@@ -47,7 +47,7 @@ impl Producer {
         let requests: Vec<RequestId> = group.iter().map(|it| it.request).collect();
         let work = async {
             for submission in &group {
-                panic_at_failpoint(&submission.write);
+                panic_at_failpoint(&submission.command);
             }
             self.transactions(group).await;
         };
@@ -59,7 +59,7 @@ impl Producer {
     pub(super) async fn guarded_single(&mut self, submission: Submission) {
         let request = submission.request;
         let work = async {
-            panic_at_failpoint(&submission.write);
+            panic_at_failpoint(&submission.command);
             self.process_single(submission).await;
         };
         let result = AssertUnwindSafe(work).catch_unwind().await;
@@ -86,13 +86,13 @@ impl Producer {
     }
 }
 
-fn panic_at_failpoint(write: &Write) {
+fn panic_at_failpoint(command: &Command) {
     if !failpoint::is_enabled(Failpoint::WritePanics) {
         return;
     }
-    let wei = match write {
-        Write::Transaction(transaction) => transaction.envelope.value(),
-        Write::Cheat(Cheat::SetBalance { balance, .. }) => *balance,
+    let wei = match command.as_write() {
+        Some(Write::Transaction(transaction)) => transaction.envelope.value(),
+        Some(Write::Cheat(Cheat::SetBalance { balance, .. })) => *balance,
         _ => U256::ZERO,
     };
     assert!(wei != U256::from(13), "a failpoint");

@@ -2,19 +2,19 @@
 
 mod pace;
 
-use super::{PIPELINE_MAX, Producer, Reply, refuse_without_leader, too_large};
+use super::{PIPELINE_MAX, Producer, Reply, Submission, refuse_without_leader, too_large};
 use crate::{message::Submitted, shared::Built};
 use alloy::primitives::{Bytes, keccak256};
 use futures::future::BoxFuture;
 use praline_chain::{
     Chain, Rejection,
-    command::{Answer, Body, Entry, Outcome},
+    command::{Answer, Body, Entry, Envelope, Extension, Outcome},
 };
 use praline_consensus::{MAX_ENTRY_BYTES, ProposeError};
 use praline_types::{
     LogPosition, Payload, RequestId,
     failpoint::{self, Failpoint},
-    task::{block_in_place_if, yield_now},
+    task::{block_in_place, block_in_place_if, yield_now},
 };
 use std::sync::Arc;
 
@@ -43,6 +43,40 @@ impl Producer {
         built: Vec<praline_chain::BuiltBlock>,
         replies: Vec<Reply>,
     ) {
+        self.propose_envelope(answers, body, None, built, replies)
+            .await;
+    }
+
+    /// Checks an extension on the tip and proposes it.
+    pub(super) async fn propose_extension(
+        &mut self,
+        submission: Submission,
+        extension: &Extension,
+    ) {
+        let Some(chain) = self.tip_chain() else {
+            return refuse_without_leader(vec![submission.reply], false);
+        };
+        if let Err(rejection) = block_in_place(|| chain.check_extension(extension)) {
+            return submission.reply.send(Submitted::Rejected(rejection));
+        }
+        let answers = vec![Answer {
+            request: submission.request,
+            outcome: Some(Outcome::Done),
+            complete: true,
+        }];
+        let (body, extension) = (Body::Admit(Vec::new()), Some(extension.clone()));
+        self.propose_envelope(answers, body, extension, Vec::new(), vec![submission.reply])
+            .await;
+    }
+
+    async fn propose_envelope(
+        &mut self,
+        answers: Vec<Answer>,
+        body: Body,
+        extension: Option<Extension>,
+        built: Vec<praline_chain::BuiltBlock>,
+        replies: Vec<Reply>,
+    ) {
         if pace::is_long_run(&answers) {
             self.wait_for_followers().await;
         }
@@ -65,8 +99,9 @@ impl Producer {
             body,
             applied: self.shared.last_point(),
         };
-        let is_long = entry.body.is_long();
-        let Ok(bytes) = block_in_place_if(is_long, || entry.encode()) else {
+        let envelope = Envelope { entry, extension };
+        let is_long = envelope.is_long();
+        let Ok(bytes) = block_in_place_if(is_long, || envelope.encode()) else {
             return refuse_without_leader(replies, continues);
         };
         if bytes.len() > MAX_ENTRY_BYTES {
@@ -75,7 +110,7 @@ impl Producer {
         let history = &*self.shared.archive;
         let (digest, advanced) = block_in_place_if(is_long, || {
             let digest = keccak256(&bytes);
-            (digest, tip.advance(&entry, &built, digest, history))
+            (digest, tip.advance(&envelope, &built, digest, history))
         });
         let next = match advanced {
             Ok(next) => next,
@@ -90,7 +125,7 @@ impl Producer {
             self.shared.put_built(Built {
                 payload: payload.clone(),
                 digest,
-                entry,
+                entry: envelope.entry,
                 blocks: built,
                 next,
             });

@@ -23,9 +23,9 @@ impl Producer {
 
     /// Refuses the fork or the dump of a start if it could remove other writes.
     pub(super) fn check_first_data(&self, submission: &Submission) -> Result<(), Rejection> {
-        let newest = match &*submission.write {
-            Write::Fork { only_new: true, .. } => None,
-            Write::LoadFirst { newest, .. } => *newest,
+        let newest = match submission.command.as_write() {
+            Some(Write::Fork { only_new: true, .. }) => None,
+            Some(Write::LoadFirst { newest, .. }) => *newest,
             _ => return Ok(()),
         };
         let is_allowed = self.tip_chain().is_none_or(|chain| {

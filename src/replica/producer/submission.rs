@@ -5,7 +5,7 @@
 use super::refusals::Refusals;
 use crate::message::Submitted;
 use futures::channel::oneshot;
-use praline_chain::{Rejection, command::Write, session::Anchor};
+use praline_chain::{Rejection, command::Command, session::Anchor};
 use praline_types::RequestId;
 use std::sync::{Arc, Weak};
 use tokio::sync::mpsc;
@@ -18,7 +18,7 @@ pub(super) struct Submission {
     pub(super) request: RequestId,
     /// `None`: the sender runs version 0.1.0.
     pub(super) anchor: Option<Anchor>,
-    pub(super) write: Arc<Write>,
+    pub(super) command: Arc<Command>,
     pub(super) reply: Reply,
 }
 
@@ -55,7 +55,7 @@ impl Reply {
 struct Queued {
     request: RequestId,
     anchor: Option<Anchor>,
-    write: Weak<Write>,
+    command: Weak<Command>,
     reply: Reply,
 }
 
@@ -63,7 +63,7 @@ impl Queued {
     /// Returns the write, unless its client has hung up.
     fn submission(self) -> Option<Submission> {
         Some(Submission {
-            write: self.write.upgrade()?,
+            command: self.command.upgrade()?,
             request: self.request,
             anchor: self.anchor,
             reply: self.reply,
@@ -119,7 +119,7 @@ impl Submissions {
         &self,
         request: RequestId,
         anchor: Option<Anchor>,
-        write: Arc<Write>,
+        command: Arc<Command>,
     ) -> Submitted {
         let (sender, receiver) = oneshot::channel();
         let reply = Reply {
@@ -131,7 +131,7 @@ impl Submissions {
         let queued = Queued {
             request,
             anchor,
-            write: Arc::downgrade(&write),
+            command: Arc::downgrade(&command),
             reply,
         };
         if self.queue.try_send(queued).is_err() {
@@ -141,7 +141,7 @@ impl Submissions {
             };
         }
         let answer = receiver.await;
-        drop(write);
+        drop(command);
         answer.unwrap_or(Submitted::NotLeader {
             leader: None,
             may_happen: true,
@@ -155,9 +155,10 @@ mod tests {
 
     use super::*;
     use futures::FutureExt as _;
+    use praline_chain::command::Write;
 
-    fn write() -> Arc<Write> {
-        Arc::new(Write::Replay)
+    fn write() -> Arc<Command> {
+        Arc::new(Write::Replay.into())
     }
 
     #[test]

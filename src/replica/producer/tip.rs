@@ -4,7 +4,7 @@ use crate::shared::Next;
 use alloy::primitives::B256;
 use praline_chain::{
     ApplyError, BuiltBlock, Chain,
-    command::{Body, Entry},
+    command::{Body, Envelope},
     history::History,
 };
 use praline_types::{LogIndex, LogPosition, MemberId, Term};
@@ -48,14 +48,15 @@ impl Tip {
     /// result if the applier can use it.
     pub(super) fn advance(
         &mut self,
-        entry: &Entry,
+        envelope: &Envelope,
         built: &[BuiltBlock],
         digest: B256,
         history: &dyn History,
     ) -> Result<Option<Next>, ApplyError> {
+        let entry = &envelope.entry;
         if built.is_empty() {
             let at = LogPosition::default();
-            let applied = self.chain.apply_with(entry, digest, at, history)?;
+            let applied = self.chain.apply_envelope(envelope, digest, at, history)?;
             self.chain = applied.chain.clone();
             self.lacks_positions |= entry.body.keeps_position();
             let is_load = matches!(entry.body, Body::Load(_)) && !self.lacks_positions;

@@ -38,7 +38,13 @@ impl Producer {
         let mut order = Vec::new();
         let now_ms = self.environment.now_ms();
         for submission in group {
-            match admit(&chain, &mut pool, &submission.write, now_ms, &self.limits) {
+            match admit(
+                &chain,
+                &mut pool,
+                submission.command.as_write(),
+                now_ms,
+                &self.limits,
+            ) {
                 Ok((transaction, replaced)) => {
                     if let Some((_, loser)) = replaced.and_then(|hash| accepted.remove(&hash)) {
                         self.refused
@@ -267,7 +273,7 @@ fn answered(submission: Submission, transaction: &SignedTransaction) -> (Answer,
 fn admit(
     chain: &Chain,
     pool: &mut Pool,
-    write: &Write,
+    write: Option<&Write>,
     now_ms: u64,
     limits: &praline_chain::limits::NodeLimits,
 ) -> Result<(Arc<SignedTransaction>, Option<B256>), Rejection> {
@@ -277,12 +283,12 @@ fn admit(
         Ok((Arc::new(signed), permission))
     };
     let (transaction, permission) = match write {
-        Write::Transaction(transaction) => (transaction.clone(), None),
-        Write::Unsigned(request) => signed(request, None)?,
-        Write::Permitted {
+        Some(Write::Transaction(transaction)) => (transaction.clone(), None),
+        Some(Write::Unsigned(request)) => signed(request, None)?,
+        Some(Write::Permitted {
             request,
             permission,
-        } => signed(request, Some(*permission))?,
+        }) => signed(request, Some(*permission))?,
         _ => {
             return Err(Rejection::InvalidTransaction(
                 "not a transaction".to_owned(),

@@ -1,10 +1,9 @@
 //! Replaces the chain with a fork of a live network, in several writes.
 
 use super::{Attempts, Router};
-use crate::{api::WriteError, fork::source::ForkTarget, log::versions::NETWORKS};
+use crate::{api::WriteError, fork::source::ForkTarget};
 use futures::channel::oneshot;
 use praline_chain::{Rejection, command::Write};
-use std::sync::Arc;
 
 /// The end of the error of a replay.
 const FORKED: &str = "the chain has forked before the transaction's block, so fork again";
@@ -14,13 +13,10 @@ impl Router {
     pub(crate) async fn fork(&self, target: ForkTarget) -> Result<(), WriteError> {
         let target = self.allowed_target(target)?;
         let (only_new, has_url) = (target.only_new, target.url.is_some());
-        let mut base = self.upstreams.base(target).await?;
+        let base = self.upstreams.base(target).await?;
         // The start of a node prints them with its banner.
         for warning in base.warnings().iter().filter(|_| !only_new) {
             tracing::warn!("{warning}");
-        }
-        if !base.needs_network() && !self.log.members_before(NETWORKS).await.is_empty() {
-            Arc::make_mut(&mut base).network = None;
         }
         let has_replay = base.replay.is_some();
         let (router, (sender, forked)) = (self.clone(), oneshot::channel());
@@ -47,7 +43,11 @@ impl Router {
 
     /// Commits a fork. After an error, this node's chain tells whether it happened, unless there is no leader.
     async fn fork_with(&self, attempts: &Attempts, write: Write) -> Result<(), WriteError> {
-        let forked = self.attempt(attempts, &write).await;
+        let mut forked = Ok(());
+        // The older form of a fork is one fork, too.
+        for command in self.readable(write.into()).await? {
+            forked = self.attempt(attempts, &command).await.map(drop);
+        }
         if matches!(&forked, Err(WriteError::Unavailable(it)) if it.may_happen) {
             let _ = self.caught_up().await;
             let head = self.shared.head();
@@ -55,13 +55,13 @@ impl Router {
                 return Ok(());
             }
         }
-        forked.map(drop)
+        forked
     }
 
     /// Executes the beginning of the live network's next block. The fork has happened, so no error may say that nothing
     /// was changed.
     async fn replay(&self) -> Result<(), WriteError> {
-        match self.write_with_note(Write::Replay, FORKED).await {
+        match self.write_with_note(Write::Replay.into(), FORKED).await {
             Ok(_) => Ok(()),
             Err(noted @ WriteError::Rejected(Rejection::Upstream { .. })) => Err(noted),
             Err(WriteError::Rejected(reason)) => {
@@ -76,7 +76,7 @@ impl Router {
     async fn write_after_reset(&self) -> Result<(), WriteError> {
         for cheat in self.shared.after_reset.get().cloned().unwrap_or_default() {
             // The fork has happened, so no error may say that nothing was changed.
-            match self.write(Write::Cheat(cheat)).await {
+            match self.write(Write::Cheat(cheat).into()).await {
                 Ok(_) => {}
                 Err(WriteError::Rejected(reason)) => {
                     tracing::warn!(%reason, "cannot apply a setting of the config to the fork");

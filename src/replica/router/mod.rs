@@ -14,10 +14,7 @@ use crate::{
     certificate::collect::Certifier,
     environment::Environment,
     fork::fetcher::{self, Upstreams},
-    log::{
-        ReplicatedLog,
-        versions::{downgraded, fallback_of, is_new, protocol_of, unreadable},
-    },
+    log::{ReplicatedLog, versions},
     members::Members,
     message::{self, Request, Response, Submitted},
     producer::{Submissions, too_large},
@@ -32,10 +29,9 @@ use futures::{
     future::{Either, select},
 };
 use praline_chain::{
-    Chain, Rejection,
-    cancel::{CancelFlag, NEVER_CANCELLED},
-    command::{Outcome, Write},
-    facts::{FactKey, MissingFacts},
+    Rejection,
+    command::{Command, Outcome, Write},
+    facts::FactKey,
     limits::NodeLimits,
     load::LoadStep,
     session::Anchor,
@@ -45,7 +41,6 @@ use praline_types::{
     ByteBudget, MemberId, RequestId,
     failpoint::{self, Failpoint},
 };
-use prepare::{Estimator, prepare};
 use std::{sync::Arc, time::Duration};
 use tracing::Instrument as _;
 
@@ -92,15 +87,6 @@ struct Registered<'a> {
     request: RequestId,
 }
 
-/// Cancels an estimate when its client hangs up.
-struct CancelOnDrop(CancelFlag);
-
-impl Drop for CancelOnDrop {
-    fn drop(&mut self) {
-        self.0.cancel();
-    }
-}
-
 impl Drop for Registered<'_> {
     fn drop(&mut self) {
         self.shared.outcomes.remove(&self.request);
@@ -109,24 +95,33 @@ impl Drop for Registered<'_> {
 
 impl Router {
     /// Commits a write; see [`crate::api::Backend::write`]. If a fork lacks facts, this node fetches them first.
-    pub(super) async fn write(&self, write: Write) -> Result<Outcome, WriteError> {
-        self.write_with_note(write, "nothing was changed").await
+    pub(super) async fn write(&self, command: Command) -> Result<Outcome, WriteError> {
+        self.write_with_note(command, "nothing was changed").await
     }
 
     /// Commits a write. `note` ends an error of the live network, and says what the chain is without the write.
-    async fn write_with_note(&self, write: Write, note: &str) -> Result<Outcome, WriteError> {
+    async fn write_with_note(&self, command: Command, note: &str) -> Result<Outcome, WriteError> {
+        let mut outcome = Outcome::Done;
+        for command in self.readable(command).await? {
+            outcome = self.commit(&command, note).await?;
+        }
+        Ok(outcome)
+    }
+
+    /// Commits a command that all members understand.
+    async fn commit(&self, command: &Command, note: &str) -> Result<Outcome, WriteError> {
         // The prediction is needed once.
         let mut call = self
             .upstreams
             .fork_point()
-            .and_then(|_| fetcher::call_of(&write));
+            .and_then(|_| fetcher::call_of(command.as_write()?));
         // A delayed earlier attempt may find the facts, so all attempts are one request.
         let attempts = Attempts::new(self.environment.request_id());
         let may_happen = || attempts.may_happen() || self.has_begun(&attempts.request);
         // Each round brings new facts, so their number bounds the rounds.
         let mut facts = 0;
         loop {
-            let keys = match self.attempt(&attempts, &write).await {
+            let keys = match self.attempt(&attempts, command).await {
                 Err(WriteError::Rejected(Rejection::MissingFacts(keys))) => keys,
                 Ok(outcome @ Outcome::Transaction(_)) => {
                     self.fetch_for_pool(call);
@@ -205,22 +200,24 @@ impl Router {
             None => self.upstreams.fetch(keys, call).await?,
         };
         for write in fetcher::writes(lists) {
-            self.write_once(write).await?;
+            for command in self.readable(write.into()).await? {
+                let attempts = Attempts::new(self.environment.request_id());
+                self.attempt(&attempts, &command).await?;
+            }
         }
         Ok(())
     }
 
-    async fn write_once(&self, write: Write) -> Result<Outcome, WriteError> {
-        let attempts = Attempts::new(self.environment.request_id());
-        self.attempt(&attempts, &write).await
-    }
-
     /// Prepares a write and sends it to the leader.
-    async fn attempt(&self, attempts: &Attempts, write: &Write) -> Result<Outcome, WriteError> {
+    async fn attempt(&self, attempts: &Attempts, command: &Command) -> Result<Outcome, WriteError> {
         let request = attempts.request;
         let now_ms = self.environment.monotonic_ms();
-        let write = match self.prepared(write).await {
-            Ok(write) => Arc::new(write),
+        let prepared = match command {
+            Command::Write(write) => self.prepared(write).await.map(Command::Write),
+            Command::Extension(_) => Ok(command.clone()),
+        };
+        let command = match prepared {
+            Ok(command) => Arc::new(command),
             // An earlier attempt may have taken effect, and so caused this error.
             Err(error) if attempts.may_happen() && !lacks_facts(&error) => {
                 let outcome = self.shared.head().sessions().outcome(&request).cloned();
@@ -228,10 +225,12 @@ impl Router {
             }
             Err(error) => return Err(error),
         };
-        let timeout_ms = self.timeout_ms.saturating_add(mining_ms(&write));
+        let timeout_ms = self
+            .timeout_ms
+            .saturating_add(command.as_write().map_or(0, mining_ms));
         let deadline = now_ms.saturating_add(timeout_ms);
         let span = tracing::debug_span!("write", ?request);
-        self.write_prepared(attempts, write, (now_ms, deadline))
+        self.write_prepared(attempts, command, (now_ms, deadline))
             .instrument(span)
             .await
     }
@@ -239,7 +238,7 @@ impl Router {
     async fn write_prepared(
         &self,
         attempts: &Attempts,
-        write: Arc<Write>,
+        command: Arc<Command>,
         (began_ms, deadline): (u64, u64),
     ) -> Result<Outcome, WriteError> {
         tracing::debug!("received a write");
@@ -254,7 +253,7 @@ impl Router {
             return Ok(outcome.clone());
         }
         let time_is_over = Box::pin(self.time_is_over(began_ms, deadline, attempts));
-        let submission = Box::pin(self.submit(attempts, &write, deadline));
+        let submission = Box::pin(self.submit(attempts, &command, deadline));
         let answer = Box::pin(answer(applied, submission));
         let waiting = match select(answer, time_is_over).await {
             Either::Left((Some(answer), _)) => return answer,
@@ -298,30 +297,9 @@ impl Router {
         }
     }
 
-    /// Returns the write in a form that all members can decode.
-    async fn readable(&self, write: &Write) -> Result<Write, WriteError> {
-        let names = |ids: Vec<_>| -> Vec<String> {
-            ids.into_iter().map(|id| self.members.name(id)).collect()
-        };
-        if let Some((protocol, what)) = protocol_of(write) {
-            let outdated = self.log.members_before(protocol).await;
-            if !outdated.is_empty() {
-                return Err(unreadable(what, &names(outdated)).into());
-            }
-        }
-        if let Some((protocol, older)) = fallback_of(write)
-            && !self.log.members_before(protocol).await.is_empty()
-        {
-            return Ok(older);
-        }
-        if !is_new(write) {
-            return Ok(write.clone());
-        }
-        let outdated = self.log.older_members().await;
-        if outdated.is_empty() {
-            return Ok(write.clone());
-        }
-        Ok(downgraded(write.clone(), &names(outdated))?)
+    /// Returns the command in a form that all members understand.
+    async fn readable(&self, command: Command) -> Result<Vec<Command>, Rejection> {
+        versions::readable(&*self.log, command, |id| self.members.name(id)).await
     }
 
     /// Returns the leader that has the write, if a majority confirms it.
@@ -335,71 +313,11 @@ impl Router {
         Some(Unfinished::Write { leader, waited_ms })
     }
 
-    /// Prepares a write for the leader. This node may be behind. So estimates, and refusals by this node's state, need
-    /// a linearizable read first.
-    async fn prepared(&self, write: &Write) -> Result<Write, WriteError> {
-        let write = self.readable(write).await?;
-        let depends = match &write {
-            Write::Unsigned(request) | Write::Permitted { request, .. } => request.gas.is_none(),
-            _ => false,
-        };
-        if !depends
-            && let Ok(prepared) = prepare_on(
-                &self.shared.head(),
-                write.clone(),
-                self.environment.now_ms(),
-                Estimator {
-                    pending: self.shared.archive.pending_block(),
-                    cancel: &NEVER_CANCELLED,
-                },
-            )
-        {
-            return Ok(prepared);
-        }
-        self.caught_up().await?;
-        self.prepared_aside(write).await
-    }
-
-    /// Prepares a write without delaying other tasks, until the client hangs up.
-    async fn prepared_aside(&self, write: Write) -> Result<Write, WriteError> {
-        let (head, now_ms) = (self.shared.head(), self.environment.now_ms());
-        let cancel = CancelOnDrop(CancelFlag::within(&self.limits));
-        let flag = cancel.0.clone();
-        let (sender, prepared) = oneshot::channel();
-        let archive = Arc::clone(&self.shared.archive);
-        let work = move || {
-            let estimator = Estimator {
-                pending: archive.pending_block(),
-                cancel: &flag,
-            };
-            // The client may have hung up.
-            let _ = sender.send(prepare_on(&head, write, now_ms, estimator));
-        };
-        let computed = Box::pin(async {
-            self.environment.compute(Box::new(work)).await;
-            prepared.await
-        });
-        let timer = self
-            .environment
-            .sleep(Duration::from_millis(self.timeout_ms));
-        let Either::Left((prepared, _)) = select(computed, timer).await else {
-            let reason = format!(
-                "its gas could not be estimated within {} ms: name the gas",
-                self.timeout_ms
-            );
-            return Err(Rejection::InvalidTransaction(reason).into());
-        };
-        prepared.unwrap_or_else(|_| {
-            let reason = "its gas could not be estimated".to_owned();
-            Err(Rejection::InvalidTransaction(reason).into())
-        })
-    }
-
     /// Resolves when the leader has committed or refused the write. Other leaders are tried in turn.
     async fn submit(
         &self,
         attempts: &Attempts,
-        write: &Arc<Write>,
+        command: &Arc<Command>,
         deadline_ms: u64,
     ) -> Result<(), WriteError> {
         let mut hint = None;
@@ -415,7 +333,7 @@ impl Router {
             let was_uncertain = attempts.may_happen();
             // From here on, a cancelled request has an unknown outcome.
             attempts.set_may_happen(was_uncertain || view.leader.is_some());
-            match self.try_leader(request, write, view, left).await {
+            match self.try_leader(request, command, view, left).await {
                 Submitted::Done => return Ok(()),
                 Submitted::Rejected(rejection) => {
                     attempts.set_may_happen(was_uncertain);
@@ -441,14 +359,14 @@ impl Router {
     async fn try_leader(
         &self,
         (request, anchor): (RequestId, Anchor),
-        write: &Arc<Write>,
+        command: &Arc<Command>,
         view: LeaderView,
         left_ms: u64,
     ) -> Submitted {
         if view.leads() {
             let submitted = self
                 .submissions
-                .submit(request, Some(anchor), write.clone());
+                .submit(request, Some(anchor), Arc::clone(command));
             let lost = Box::pin(self.wait_leader_lost(self.log.id(), view.term));
             return match select(Box::pin(submitted), lost).await {
                 Either::Left((submitted, _)) => submitted,
@@ -466,15 +384,11 @@ impl Router {
             return nowhere;
         };
         // The leader does not learn of a client that leaves. The next attempt continues with the other blocks.
-        let left_ms = match &**write {
-            Write::Mine { .. } => left_ms.min(self.timeout_ms),
+        let left_ms = match command.as_write() {
+            Some(Write::Mine { .. }) => left_ms.min(self.timeout_ms),
             _ => left_ms,
         };
-        let question = Request::Write {
-            request,
-            write: Arc::clone(write),
-            limit_ms: left_ms,
-        };
+        let question = Request::submit(request, Command::clone(command), left_ms);
         let Ok(question) = message::encode(&(question, Some(anchor))) else {
             return nowhere;
         };
@@ -532,24 +446,6 @@ fn nothing_done(error: WriteError, note: &str) -> WriteError {
             ..unavailable
         }),
         error @ WriteError::Rejected(_) => error,
-    }
-}
-
-/// Prepares a write, or returns all facts that a fork lacks for it.
-fn prepare_on(
-    head: &Chain,
-    write: Write,
-    now_ms: u64,
-    estimator: Estimator<'_>,
-) -> Result<Write, WriteError> {
-    if head.fork().is_none() {
-        return prepare(head, write, now_ms, estimator);
-    }
-    let missing = MissingFacts::default();
-    let prepared = prepare(&head.collecting(&missing), write, now_ms, estimator);
-    match missing.take() {
-        keys if keys.is_empty() => prepared,
-        keys => Err(Rejection::MissingFacts(keys).into()),
     }
 }
 

@@ -7,7 +7,7 @@ use crate::{
 };
 use alloy::primitives::Bytes;
 use futures::future::{Either, select};
-use praline_chain::{command::Write, session::Anchor};
+use praline_chain::{command::Command, session::Anchor};
 use praline_types::{LogIndex, MemberId, RequestId};
 use std::{sync::Arc, time::Duration};
 
@@ -20,9 +20,17 @@ impl Router {
     async fn submit_within(
         &self,
         (request, anchor): (RequestId, Option<Anchor>),
-        write: Arc<Write>,
+        command: Command,
+        bytes: usize,
         limit_ms: u64,
     ) -> Submitted {
+        let Some(_room) = self.forwarded.reserve(bytes.saturating_sub(UNCOUNTED)) else {
+            // The peer tries again.
+            return Submitted::NotLeader {
+                leader: None,
+                may_happen: false,
+            };
+        };
         tracing::debug!(?request, "received a write from a peer");
         let view = self.log.view();
         if !view.leads() {
@@ -31,7 +39,7 @@ impl Router {
                 may_happen: false,
             };
         }
-        let submitted = self.submissions.submit(request, anchor, write);
+        let submitted = self.submissions.submit(request, anchor, Arc::new(command));
         let time_is_over = self.environment.sleep(Duration::from_millis(limit_ms));
         // The next leader may refuse the write.
         let lost = Box::pin(self.wait_leader_lost(self.log.id(), view.term));
@@ -64,16 +72,25 @@ impl Router {
                 },
                 anchor,
             )) => {
-                let large = question.len().saturating_sub(UNCOUNTED);
-                let submitted = match self.forwarded.reserve(large) {
-                    Some(_room) => self.submit_within((request, anchor), write, limit_ms).await,
-                    // The peer tries again.
-                    None => Submitted::NotLeader {
-                        leader: None,
-                        may_happen: false,
-                    },
-                };
-                Response::Write(submitted)
+                let (command, bytes) = (Command::Write(write), question.len());
+                Response::Write(
+                    self.submit_within((request, anchor), command, bytes, limit_ms)
+                        .await,
+                )
+            }
+            Ok((
+                Request::Extension {
+                    request,
+                    extension,
+                    limit_ms,
+                },
+                anchor,
+            )) => {
+                let (command, bytes) = (Command::Extension(extension), question.len());
+                Response::Write(
+                    self.submit_within((request, anchor), command, bytes, limit_ms)
+                        .await,
+                )
             }
             Ok((Request::ReadIndex, _)) => {
                 let applied = self.shared.last_point();

@@ -1,16 +1,22 @@
 //! Prepares writes on the node that received them. All work that needs no order happens here, before the leader gets
 //! the write.
 
+use super::Router;
 use crate::api::WriteError;
 use alloy::{
     primitives::{Address, KECCAK256_EMPTY},
     rpc::types::TransactionRequest,
 };
+use futures::{
+    channel::oneshot,
+    future::{Either, select},
+};
 use praline_chain::{
     Chain, Rejection,
-    cancel::CancelFlag,
+    cancel::{CancelFlag, NEVER_CANCELLED},
     command::{Permission, Write},
     evm::call::{CallContext, CallError, estimate_gas},
+    facts::MissingFacts,
     pending::PendingBlock,
     pool::validate::{self, Rules},
     spec::Hardfork,
@@ -18,6 +24,7 @@ use praline_chain::{
     transaction::BlobError,
 };
 use praline_types::task::block_in_place_if;
+use std::{sync::Arc, time::Duration};
 
 /// What an estimate of gas needs beside the chain.
 #[derive(Clone, Copy, Debug)]
@@ -26,6 +33,94 @@ pub(crate) struct Estimator<'a> {
     pub(crate) pending: &'a PendingBlock,
     /// Stops the estimate.
     pub(crate) cancel: &'a CancelFlag,
+}
+
+/// Cancels an estimate when its client hangs up.
+struct CancelOnDrop(CancelFlag);
+
+impl Drop for CancelOnDrop {
+    fn drop(&mut self) {
+        self.0.cancel();
+    }
+}
+
+impl Router {
+    /// Prepares a write for the leader. This node may be behind. So estimates, and refusals by this node's state, need
+    /// a linearizable read first.
+    pub(super) async fn prepared(&self, write: &Write) -> Result<Write, WriteError> {
+        let depends = match write {
+            Write::Unsigned(request) | Write::Permitted { request, .. } => request.gas.is_none(),
+            _ => false,
+        };
+        if !depends
+            && let Ok(prepared) = prepare_on(
+                &self.shared.head(),
+                write.clone(),
+                self.environment.now_ms(),
+                Estimator {
+                    pending: self.shared.archive.pending_block(),
+                    cancel: &NEVER_CANCELLED,
+                },
+            )
+        {
+            return Ok(prepared);
+        }
+        self.caught_up().await?;
+        self.prepared_aside(write.clone()).await
+    }
+
+    /// Prepares a write without delaying other tasks, until the client hangs up.
+    async fn prepared_aside(&self, write: Write) -> Result<Write, WriteError> {
+        let (head, now_ms) = (self.shared.head(), self.environment.now_ms());
+        let cancel = CancelOnDrop(CancelFlag::within(&self.limits));
+        let flag = cancel.0.clone();
+        let (sender, prepared) = oneshot::channel();
+        let archive = Arc::clone(&self.shared.archive);
+        let work = move || {
+            let estimator = Estimator {
+                pending: archive.pending_block(),
+                cancel: &flag,
+            };
+            // The client may have hung up.
+            let _ = sender.send(prepare_on(&head, write, now_ms, estimator));
+        };
+        let computed = Box::pin(async {
+            self.environment.compute(Box::new(work)).await;
+            prepared.await
+        });
+        let timer = self
+            .environment
+            .sleep(Duration::from_millis(self.timeout_ms));
+        let Either::Left((prepared, _)) = select(computed, timer).await else {
+            let reason = format!(
+                "its gas could not be estimated within {} ms: name the gas",
+                self.timeout_ms
+            );
+            return Err(Rejection::InvalidTransaction(reason).into());
+        };
+        prepared.unwrap_or_else(|_| {
+            let reason = "its gas could not be estimated".to_owned();
+            Err(Rejection::InvalidTransaction(reason).into())
+        })
+    }
+}
+
+/// Prepares a write, or returns all facts that a fork lacks for it.
+fn prepare_on(
+    head: &Chain,
+    write: Write,
+    now_ms: u64,
+    estimator: Estimator<'_>,
+) -> Result<Write, WriteError> {
+    if head.fork().is_none() {
+        return prepare(head, write, now_ms, estimator);
+    }
+    let missing = MissingFacts::default();
+    let prepared = prepare(&head.collecting(&missing), write, now_ms, estimator);
+    match missing.take() {
+        keys if keys.is_empty() => prepared,
+        keys => Err(Rejection::MissingFacts(keys).into()),
+    }
 }
 
 /// Checks and completes a write on this node's chain.

@@ -128,6 +128,25 @@ async fn a_fork_that_loses_its_majority_before_the_replay_may_happen() {
 }
 
 #[tokio::test]
+async fn an_extension_gets_the_facts_of_all_its_accounts_in_one_round() {
+    let cluster = cluster();
+    let node = cluster.node(1);
+    node.set_upstream(Arc::new(EmptyNetwork::default()));
+    node.fork(ForkTarget::default()).await.unwrap();
+    let before = cluster.entries();
+    let addresses = [1, 2, 3].map(|byte| Address::repeat_byte(0xa0 + byte));
+    let amount = U256::from(7);
+    let cheats = addresses.map(|address| Cheat::AddBalance { address, amount });
+    let extension = Extension::AccountCheats(cheats.to_vec());
+    node.write_extension(extension).await.unwrap();
+    assert_eq!(cluster.entries(), before + 2, "the facts and the extension");
+    for address in addresses {
+        let account = cluster.node(3).local().state().account(address).unwrap();
+        assert_eq!(account.unwrap().balance, amount);
+    }
+}
+
+#[tokio::test]
 async fn the_error_of_a_replay_says_that_the_chain_has_forked() {
     let network = EmptyNetwork {
         nonce: 5,

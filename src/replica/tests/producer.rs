@@ -10,11 +10,11 @@ async fn interrupted_mining(count: u64, fault: Fault) -> (bool, u64) {
     cluster.break_next(fault);
     let question = Request::Write {
         request: RequestId([1; 16]),
-        write: Arc::new(Write::Mine {
+        write: Write::Mine {
             count,
             interval_seconds: None,
             timestamp: None,
-        }),
+        },
         limit_ms: u64::from(u32::MAX),
     };
     let leader = cluster.node(1);

@@ -10,7 +10,7 @@ use parking_lot::{Mutex, MutexGuard};
 use praline_chain::{
     Chain,
     archive::Checkpoint as _,
-    command::{Body, Entry, Outcome},
+    command::{Body, Envelope, Outcome},
 };
 use praline_consensus::{Application, ApplicationError, AppliedState, LogId, SnapshotSource};
 use praline_replica::Applier;
@@ -117,7 +117,7 @@ impl Invariants {
         after: &Chain,
     ) {
         let (at, leader) = at;
-        let entry = payload.and_then(|payload| Entry::decode(&payload.0).ok());
+        let entry = payload.and_then(|payload| Some(Envelope::decode(&payload.0).ok()?.entry));
         let skipped = payload.is_some() && before.position() == after.position();
         let finished: Vec<(RequestId, Outcome)> = entry
             .iter()

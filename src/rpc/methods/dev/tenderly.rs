@@ -9,7 +9,7 @@ use crate::{
     },
 };
 use alloy::primitives::{Address, U256};
-use praline_chain::command::Cheat;
+use praline_chain::command::{Cheat, Extension};
 
 pub(super) const METHODS: &[Method] = methods![
     cheat "tenderly_setBalance" => set_balance;
@@ -26,7 +26,6 @@ impl Argument for Accounts {
             return Ok(Self(vec![Address::read(json)?]));
         }
         let accounts = Vec::<Address>::read(json)?;
-        // Each is a write of its own.
         crate::protocol::params::limit(crate::Limits::funded_accounts)
             .check(accounts.len(), "accounts")?;
         Ok(Self(accounts))
@@ -34,16 +33,27 @@ impl Argument for Accounts {
 }
 
 async fn set_balance(call: Call, accounts: Accounts, Number(balance): Number<U256>) -> Answer {
-    for address in accounts.0 {
-        call.cheat(Cheat::SetBalance { address, balance }).await?;
-    }
-    Ok(Json::null())
+    change_all(&call, accounts, |address| Cheat::SetBalance {
+        address,
+        balance,
+    })
+    .await
 }
 
 async fn add_balance(call: Call, accounts: Accounts, Number(amount): Number<U256>) -> Answer {
-    for address in accounts.0 {
-        call.cheat(Cheat::AddBalance { address, amount }).await?;
-    }
+    change_all(&call, accounts, |address| Cheat::AddBalance {
+        address,
+        amount,
+    })
+    .await
+}
+
+/// Changes the accounts in one entry, so that an error changes none of them.
+async fn change_all(call: &Call, accounts: Accounts, cheat: impl Fn(Address) -> Cheat) -> Answer {
+    let cheats = accounts.0.into_iter().map(cheat).collect();
+    call.backend
+        .write_extension(Extension::AccountCheats(cheats))
+        .await?;
     Ok(Json::null())
 }
 

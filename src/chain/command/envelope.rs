@@ -1,0 +1,181 @@
+//! Carries the kinds of entries that are newer than version 0.2.0.
+//!
+//! [`Write`], [`Body`](super::Body) and [`Cheat`] are released types and the log's format, so they never grow. A new kind
+//! is a variant of [`Extension`]. It travels to the leader as a [`Command`], and through the log in an [`Envelope`].
+
+use super::{Cheat, CodecError, Entry, Write};
+use crate::{
+    Applied, ApplyError, Chain, Rejection,
+    archive::StateChanges,
+    fork::facts::FactKey,
+    history::{History, NoHistory},
+};
+use alloy::primitives::{Address, B256};
+use praline_types::LogPosition;
+use serde::{Deserialize, Serialize};
+
+/// The first byte of an entry with an extension. Versions up to 0.2.0 stop at it, and name the format.
+const FORMAT: u8 = 3;
+/// The number of cheats that take some milliseconds.
+const LONG_CHEATS: usize = 64;
+
+/// A change of the chain that is newer than version 0.2.0. New variants go to the end.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Extension {
+    /// Cheats that set balances, nonces, code or storage. They take effect in order, and either all or none of them.
+    AccountCheats(Vec<Cheat>),
+}
+
+/// A change that a node sends to the leader.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Command {
+    /// A kind of version 0.2.0 or earlier.
+    Write(Write),
+    /// A newer kind.
+    Extension(Extension),
+}
+
+impl From<Write> for Command {
+    fn from(write: Write) -> Self {
+        Self::Write(write)
+    }
+}
+
+impl Command {
+    /// Returns the write, unless the command is an extension.
+    pub fn as_write(&self) -> Option<&Write> {
+        match self {
+            Self::Write(write) => Some(write),
+            Self::Extension(_) => None,
+        }
+    }
+}
+
+/// The payload of a log entry. Without an extension it has exactly the bytes of its [`Entry`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Envelope {
+    /// The entry. Beside an extension its body changes nothing.
+    pub entry: Entry,
+    /// The change that is applied after the entry's body.
+    pub extension: Option<Extension>,
+}
+
+impl Envelope {
+    /// Encodes the envelope: the format byte and the extension, if there is one, then the entry.
+    pub fn encode(&self) -> Result<Vec<u8>, CodecError> {
+        let entry = self.entry.encode()?;
+        let Some(extension) = &self.extension else {
+            return Ok(entry);
+        };
+        let mut bytes =
+            postcard::to_extend(extension, vec![FORMAT]).map_err(|error| malformed(&error))?;
+        bytes.extend(entry);
+        Ok(bytes)
+    }
+
+    /// Decodes the payload of any version.
+    pub fn decode(bytes: &[u8]) -> Result<Self, CodecError> {
+        let (extension, entry) = match bytes.strip_prefix(&[FORMAT]) {
+            Some(rest) => {
+                let (extension, entry) =
+                    postcard::take_from_bytes(rest).map_err(|error| malformed(&error))?;
+                (Some(extension), entry)
+            }
+            None => (None, bytes),
+        };
+        let entry = Entry::decode(entry)?;
+        Ok(Self { entry, extension })
+    }
+
+    /// Returns whether applying the envelope may take more than some milliseconds.
+    pub fn is_long(&self) -> bool {
+        match &self.extension {
+            None => self.entry.body.is_long(),
+            Some(Extension::AccountCheats(cheats)) => cheats.len() > LONG_CHEATS,
+        }
+    }
+}
+
+fn malformed(error: &postcard::Error) -> CodecError {
+    CodecError::Malformed(format!("{error}; a newer version may have written it"))
+}
+
+impl Chain {
+    /// Checks that an extension can be applied to this chain. The leader calls this before it proposes the extension.
+    pub fn check_extension(&self, extension: &Extension) -> Result<(), Rejection> {
+        match extension {
+            Extension::AccountCheats(cheats) => self.check_account_cheats(cheats),
+        }
+    }
+
+    /// Applies an envelope, as [`Chain::apply_with`] applies an entry.
+    pub fn apply_envelope(
+        &self,
+        envelope: &Envelope,
+        digest: B256,
+        at: LogPosition,
+        history: &dyn History,
+    ) -> Result<Applied, ApplyError> {
+        let mut applied = self.apply_with(&envelope.entry, digest, at, history)?;
+        let Some(extension) = envelope.extension.as_ref().filter(|_| !applied.skipped) else {
+            return Ok(applied);
+        };
+        let Applied { chain, changes, .. } = &mut applied;
+        match extension {
+            Extension::AccountCheats(cheats) => {
+                for cheat in cheats {
+                    chain.apply_account_cheat(cheat, changes)?;
+                }
+            }
+        }
+        changes.version = chain.version;
+        Ok(applied)
+    }
+
+    /// Checks each cheat on the chain that the earlier ones leave.
+    fn check_account_cheats(&self, cheats: &[Cheat]) -> Result<(), Rejection> {
+        // A fork fetches all accounts in one round.
+        let mut missing = Vec::new();
+        for cheat in cheats {
+            let key = FactKey::Account(changed_account(cheat)?);
+            if self.state.lacks(&key) {
+                missing.push(key);
+            }
+        }
+        if !missing.is_empty() {
+            return Err(Rejection::MissingFacts(missing));
+        }
+        let mut chain = self.clone();
+        for cheat in cheats {
+            chain.check_cheat(cheat)?;
+            chain
+                .apply_account_cheat(cheat, &mut StateChanges::default())
+                .map_err(|error| Rejection::InvalidValue(error.to_string()))?;
+        }
+        Ok(())
+    }
+
+    fn apply_account_cheat(
+        &mut self,
+        cheat: &Cheat,
+        changes: &mut StateChanges,
+    ) -> Result<(), ApplyError> {
+        self.version += 1;
+        self.apply_cheat(cheat, &NoHistory, changes).map(drop)
+    }
+}
+
+/// Returns the account that a cheat changes, and refuses a cheat of another sort.
+fn changed_account(cheat: &Cheat) -> Result<Address, Rejection> {
+    match cheat {
+        Cheat::SetBalance { address, .. }
+        | Cheat::AddBalance { address, .. }
+        | Cheat::SetNonce { address, .. }
+        | Cheat::SetCode { address, .. }
+        | Cheat::SetStorageAt { address, .. } => Ok(*address),
+        _ => Err(Rejection::InvalidValue(
+            "only balances, nonces, code and storage can be set together".to_owned(),
+        )),
+    }
+}

@@ -1,0 +1,106 @@
+//! Proposes cheats, and the entries of a reset.
+
+use super::{Producer, Submission, Submitted, refuse_unproposed};
+use crate::log::versions;
+use praline_chain::{
+    Chain,
+    command::{Answer, Body, Cheat, Outcome, Write},
+    state::StateRead as _,
+};
+
+impl Producer {
+    pub(super) async fn cheat(&mut self, submission: Submission, cheat: Cheat) {
+        let Some(submission) = self.ready_for(submission, &cheat).await else {
+            return;
+        };
+        let Some(tip) = &self.tip else { return };
+        let (chain, now_ms) = (tip.chain(), self.environment.now_ms());
+        let room = chain.check_room_for(&cheat, &self.limits);
+        let (cheat, outcome) = match room.and_then(|()| chain.resolve_cheat(cheat, now_ms)) {
+            Ok(settled) => settled,
+            Err(rejection) => {
+                submission.reply.send(Submitted::Rejected(rejection));
+                return;
+            }
+        };
+        let answer = Answer {
+            request: submission.request,
+            outcome,
+            complete: true,
+        };
+        self.propose(
+            vec![answer],
+            Body::Cheat(cheat),
+            Vec::new(),
+            vec![submission.reply],
+        )
+        .await;
+    }
+
+    /// Resets the chain. That entry must have the same effect on all members and in all versions, so it restores the
+    /// first settings. Further entries apply the settings of this node's config, and the clock of `--timestamp`.
+    pub(super) async fn reset(&mut self, mut submission: Submission) {
+        let mut cheats = Vec::new();
+        for cheat in self.shared.after_reset.get().cloned().unwrap_or_default() {
+            let command = Write::Cheat(cheat.clone()).into();
+            if versions::outdated(&*self.log, &command).await.is_empty() {
+                cheats.push(cheat);
+            }
+        }
+        let Some(chain) = self.tip_chain() else {
+            return;
+        };
+        let (spec, request) = (chain.configured_spec(), submission.request);
+        if spec.dev.clock_from_genesis {
+            let (timestamp, now_ms) = (spec.genesis.timestamp, self.environment.now_ms());
+            cheats.push(Cheat::SetTime { timestamp, now_ms });
+        }
+        // An earlier leader, with other cheats, may have committed the first entry.
+        let has_begun = chain.sessions().get(&request).is_some();
+        if !has_begun && cheats.is_empty() {
+            return self.cheat(submission, Cheat::Reset).await;
+        }
+        let answers = |complete| {
+            let outcome = Some(Outcome::Done);
+            vec![Answer {
+                request,
+                outcome,
+                complete,
+            }]
+        };
+        if !has_begun {
+            if !self.settle().await {
+                return refuse_unproposed(vec![submission.reply]);
+            }
+            let body = Body::Cheat(Cheat::Reset);
+            self.propose(answers(false), body, Vec::new(), Vec::new())
+                .await;
+        }
+        submission.reply.has_begun = true;
+        let last = cheats.pop();
+        for cheat in cheats {
+            let body = self.body_after_reset(cheat);
+            self.propose(answers(false), body, Vec::new(), Vec::new())
+                .await;
+        }
+        let body = last.map_or(Body::Admit(Vec::new()), |it| self.body_after_reset(it));
+        self.propose(answers(true), body, Vec::new(), vec![submission.reply])
+            .await;
+    }
+
+    /// Returns the body for a cheat that follows a reset, or an empty one if the chain refuses the cheat, or has the
+    /// account that it would fund. Other writes may have come between, if an earlier leader began the reset.
+    fn body_after_reset(&self, cheat: Cheat) -> Body {
+        let is_due = |chain: &Chain| match &cheat {
+            Cheat::SetBalance { address, .. } => {
+                matches!(chain.state().account(*address), Ok(None))
+            }
+            _ => chain.check_cheat(&cheat).is_ok(),
+        };
+        if self.tip_chain().is_some_and(is_due) {
+            Body::Cheat(cheat)
+        } else {
+            Body::Admit(Vec::new())
+        }
+    }
+}
