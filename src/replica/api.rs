@@ -20,7 +20,7 @@ use std::{fmt, sync::Arc};
 
 pub use praline_consensus::{MemberChange, MembershipError, is_member_name};
 
-/// The reason for which a write failed.
+/// The error of a write.
 #[derive(Clone, Debug, thiserror::Error, serde::Serialize, serde::Deserialize)]
 pub enum WriteError {
     /// The chain refused the write. Nothing changed, and a retry gives the same result.
@@ -50,28 +50,28 @@ pub enum Unfinished {
         /// The time that the client has waited.
         waited_ms: u64,
     },
-    /// The leader has named the read index, and this node has not applied it yet.
+    /// The leader has returned the read index, and this node has not applied it yet.
     Read {
         /// The leader's name.
         leader: String,
         /// The time that the client has waited.
         waited_ms: u64,
     },
-    /// A leader is known, and has not confirmed that it leads: it is slow, or cut off.
+    /// A leader is known, but has not confirmed its leadership: it is slow, or partitioned.
     Confirmation {
         /// The leader's name.
         leader: String,
-        /// For how long the client has waited.
+        /// The time that the client has waited.
         waited_ms: u64,
     },
 }
 
-/// The cluster cannot answer at the moment.
+/// The cluster cannot serve the request at the moment.
 #[derive(Clone, Debug, Default, serde::Serialize, serde::Deserialize)]
 pub struct Unavailable {
     /// The request that the known leader has not finished; `None`: this node has no leader.
     pub unfinished: Option<Unfinished>,
-    /// The term of the answering node.
+    /// The term of the responding node.
     pub term: Term,
     /// The last known leader.
     pub known_leader: Option<MemberId>,
@@ -79,7 +79,7 @@ pub struct Unavailable {
     pub retry_after_ms: u64,
     /// Whether a leader received the write, so that it may still take effect.
     pub may_happen: bool,
-    /// The reason for a longer outage. Retries do not help before an operator acts.
+    /// The cause of a longer outage. Retries fail until an operator acts.
     pub outage: Option<String>,
 }
 
@@ -112,7 +112,7 @@ impl fmt::Display for Unavailable {
     }
 }
 
-/// The reason for which a read failed.
+/// The error of a read.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum ReadError {
     /// The read was not confirmed as current within the time limit.
@@ -120,10 +120,10 @@ pub enum ReadError {
     Unavailable(#[from] Unavailable),
 }
 
-/// The state of the cluster, by one member's log and connections.
+/// The state of the cluster, according to one member's log and connections.
 #[derive(Clone, Debug)]
 pub struct ClusterStatus {
-    /// The id of the answering node.
+    /// The id of the responding node.
     pub node: MemberId,
     /// The name of the node.
     pub name: String,
@@ -139,7 +139,7 @@ pub struct ClusterStatus {
     pub commit_index: LogIndex,
     /// The last entry that the node has applied.
     pub applied_index: LogIndex,
-    /// The reason for which writes cannot succeed at the moment.
+    /// Why writes cannot succeed at the moment.
     pub blocked: Option<String>,
     /// The members in the log, by id, with the addresses that this node uses.
     pub members: Vec<MemberStatus>,
@@ -152,7 +152,7 @@ pub enum ChainEvent {
     Block(Arc<BlockRecord>),
     /// Blocks left the chain (`evm_revert`), highest first.
     Removed(Vec<Arc<BlockRecord>>),
-    /// A transaction entered the pool, or a block at once.
+    /// A transaction entered the pool, or was mined at once.
     Transaction(B256),
     /// An entry of the log has changed the chain.
     Entry(EntryInfo),
@@ -166,8 +166,8 @@ pub enum ChainEvent {
 
 /// A member of a cluster, as its RPC server uses it.
 pub trait Backend: Send + Sync + fmt::Debug + 'static {
-    /// Commits and applies a write. The answer means that a majority has committed it and this node has applied it. The
-    /// call has a time limit.
+    /// Commits and applies a write. `Ok` means that a majority has committed it and this node has applied it. The call
+    /// has a timeout.
     fn write(&self, write: Write) -> BoxFuture<'_, Result<Outcome, WriteError>>;
     /// Commits and applies an extension, as [`Self::write`] does. While a member lacks its protocol, and in a backend
     /// without this method, the writes of [`Command::downgrade`] replace it.
@@ -209,8 +209,8 @@ pub trait Backend: Send + Sync + fmt::Debug + 'static {
         &self,
         change: MemberChange,
     ) -> BoxFuture<'_, Result<MemberId, MembershipError>>;
-    /// Adds values of the forked network to the log. `call` is the call (a JSON object) that needs them; its other
-    /// probable reads are fetched, too.
+    /// Adds facts of the upstream network to the log. `call` is the call (a JSON object) that needs them; the other
+    /// values that it will probably read are prefetched.
     fn fetch_facts(
         &self,
         keys: Vec<FactKey>,
@@ -219,12 +219,12 @@ pub trait Backend: Send + Sync + fmt::Debug + 'static {
         drop((keys, call));
         Box::pin(async { Err(UpstreamError::NoUrl.into()) })
     }
-    /// Replaces the chain with a fork of a live network.
+    /// Replaces the chain with a fork of an upstream network.
     fn fork(&self, target: ForkTarget) -> BoxFuture<'_, Result<(), WriteError>> {
         drop(target);
         Box::pin(async { Err(UpstreamError::NoUrl.into()) })
     }
-    /// Forwards a call to the live network, and returns its result as JSON.
+    /// Forwards a call to the upstream network, and returns its result as JSON.
     fn call_upstream(
         &self,
         method: String,
@@ -233,12 +233,12 @@ pub trait Backend: Send + Sync + fmt::Debug + 'static {
         drop((method, params));
         Box::pin(async { Err(UpstreamError::NoUrl) })
     }
-    /// Changes the URL of the live network on all members.
+    /// Changes the URL of the upstream network on all members.
     fn set_upstream_url(&self, url: String) -> BoxFuture<'_, Result<(), UpstreamError>> {
         drop(url);
         Box::pin(async { Err(UpstreamError::NoUrl) })
     }
-    /// Returns this member's own connection to the live network.
+    /// Returns this member's own connection to the upstream network.
     fn upstream(&self) -> Option<Arc<dyn Upstream>> {
         None
     }

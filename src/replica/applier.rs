@@ -94,8 +94,8 @@ impl Applier {
         Ok(applied)
     }
 
-    /// Checks that the entry's leader had the chain of this node. An entry for another chain is skipped, which is right
-    /// only if all members skip it.
+    /// Checks that the entry's leader had the same chain as this node. An entry that was built on another chain is
+    /// skipped, which is safe only if all members skip it.
     fn check_history(&self, entry: &Entry) -> Result<(), ApplicationError> {
         let leader = entry.applied.as_ref();
         leader.map_or(Ok(()), |leader| {
@@ -145,7 +145,7 @@ impl Applier {
         let is_new = entry.index != self.shared.head().last_entry().index;
         self.shared.set_head(chain, positions);
         drop(publishing);
-        // The events precede the answers, so that a client with an answer finds them in its filters.
+        // Events are published first, so that a client that has its response finds them in its filters.
         match removed {
             Some(removed) if removed.is_empty() => {}
             Some(removed) => (self.shared.events)(ChainEvent::Removed(removed)),
@@ -193,8 +193,8 @@ impl Applier {
         }
     }
 
-    /// Returns the difference from a later chain. Its positions reveal old forks, and its sessions prove that it has
-    /// each request acknowledged here.
+    /// Returns where a later chain diverges from this one. Its positions reveal a divergence in the past, and its
+    /// sessions must contain each request that this node has acknowledged.
     fn difference_from(&self, later: &Positions, sessions: &Sessions) -> Option<Difference> {
         let positions = self.shared.positions();
         let last = positions.last()?;

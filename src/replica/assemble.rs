@@ -5,7 +5,7 @@
 //! ```text
 //! OpenedMember::open   reads the stored chain, the log, and the record of the member's cluster
 //! start_consensus      needs a transport, whose handshake may depend on what was read
-//! StartedMember::run   starts the replica and answers other members
+//! StartedMember::run   starts the replica and serves other members
 //! ```
 //!
 //! *Invariant.* The log is read before the consensus starts. Afterwards a lost log would look like a purged one.
@@ -31,7 +31,7 @@ use praline_consensus::{
 use praline_types::{Member, MemberId};
 use std::{collections::BTreeMap, error::Error, io, sync::Arc};
 
-/// The reason for which a member could not start.
+/// The error of a member's start.
 #[derive(Debug, thiserror::Error)]
 pub enum AssembleError {
     /// The stored chain cannot be opened.
@@ -46,13 +46,13 @@ pub enum AssembleError {
     /// The storage failed.
     #[error(transparent)]
     Io(#[from] io::Error),
-    /// The only member of a cluster has lost its chain, and the log does not have all of it.
+    /// The only member of a cluster has lost its chain, and the log is too short to rebuild it.
     #[error(
         "`{0}` is missing, and the log does not reach back to the first block: put the file back, or restore a backup into \
          another `--data-dir`"
     )]
     ChainMissing(String),
-    /// The member has a restored backup, and the cluster has continued without it.
+    /// The member was restored from a backup, but the cluster has continued without that backup.
     #[error("{BACKUP_SUPERSEDED}")]
     BackupSuperseded,
     /// The consensus could not be started.
@@ -99,7 +99,7 @@ pub struct OpenedMember<RT: AsyncRuntime> {
 pub struct ConsensusSetup {
     /// Timing and limits.
     pub config: ConsensusConfig,
-    /// The number of this member.
+    /// The id of this member.
     pub id: MemberId,
     /// All members of the config.
     pub members: BTreeMap<MemberId, Member>,
@@ -125,7 +125,7 @@ pub struct StartedMember<RT: AsyncRuntime> {
 /// A running member.
 #[derive(Debug)]
 pub struct RunningMember<RT: AsyncRuntime> {
-    /// The replica, which answers clients.
+    /// The replica, which serves clients.
     pub replica: Replica,
     /// The consensus.
     pub consensus: Consensus<RT>,
@@ -136,17 +136,17 @@ pub struct RunningMember<RT: AsyncRuntime> {
 }
 
 impl<RT: AsyncRuntime> OpenedMember<RT> {
-    /// Opens a member's storage. A new member begins with the chain of `rules`.
+    /// Opens a member's storage. A new member begins with the genesis of `spec`.
     pub async fn open(
         storage: Arc<dyn MemberStorage<RT>>,
-        rules: Arc<ChainSpec>,
+        spec: Arc<ChainSpec>,
         events: EventSink,
         is_alone: bool,
     ) -> Result<Self, AssembleError> {
         discard_backup(&*storage).await?;
         let archive = Arc::new(Archive::new(storage.open_chain()?));
-        let prepared = prepare(rules, Arc::clone(&archive), events)?;
-        // This check precedes any change of the log, which may belong to the right cluster.
+        let prepared = prepare(spec, Arc::clone(&archive), events)?;
+        // This check comes before any change of the log, which may be intact and belong to this cluster.
         if is_mixed(storage.cluster()?, prepared.applied_state()) {
             return Err(ConsensusError::Mixed.into());
         }
@@ -212,7 +212,7 @@ impl<RT: AsyncRuntime> StartedMember<RT> {
         &self.consensus
     }
 
-    /// Starts the replica, which answers clients and other members.
+    /// Starts the replica, which serves clients and other members.
     pub fn run(
         self,
         config: ReplicaConfig,
@@ -252,8 +252,8 @@ async fn discard_backup<RT: AsyncRuntime>(
     Ok(())
 }
 
-/// Opens a member's log and reads its prior state. A log that does not reach back to a lost chain is removed, and the
-/// member recovers from the others.
+/// Opens a member's log and reads its prior state. If the chain is lost and the log's start is purged, the log is
+/// removed, and the member recovers from the others.
 async fn open_log<RT: AsyncRuntime>(
     storage: &dyn MemberStorage<RT>,
     prepared: &Prepared,

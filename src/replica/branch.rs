@@ -1,7 +1,7 @@
 //! Branches: chains that begin as a copy of another one, and live in the memory of one node.
 //!
-//! A branch is a [`Replica`] whose log commits each entry at once. So it has the producer, the applier and the router
-//! of the main chain, and nothing of its own about chains.
+//! A branch is a [`Replica`] whose log commits each entry at once. It uses the same producer, applier and router code
+//! as the main chain, and has no chain logic of its own.
 //!
 //! *Invariant.* A branch changes the main chain in one way: it adds facts of a fork, which all chains share.
 
@@ -31,13 +31,13 @@ use std::sync::Arc;
 
 pub use memory::BranchMemory;
 
-/// The reason for which a branch cannot be made.
+/// The error of creating a branch.
 #[derive(Debug, thiserror::Error)]
 pub enum BranchError {
-    /// The backend has no chain that could continue.
+    /// The backend has no chain to branch from.
     #[error("this server has no branches")]
     Unsupported,
-    /// The newest chain is not known.
+    /// The node cannot confirm that its chain is current.
     #[error(transparent)]
     Read(#[from] ReadError),
     /// The branch cannot go back to the block.
@@ -55,9 +55,9 @@ pub struct BranchPoint {
     pub(super) chain: Arc<Chain>,
     pub(super) positions: Positions,
     pub(super) archive: Arc<Archive>,
-    /// The settings of a member that is alone.
+    /// The config of a cluster with this member only.
     pub(super) config: ReplicaConfig,
-    /// The router of the main chain, which reaches the live network.
+    /// The router of the main chain, which reaches the upstream network.
     pub(super) main: Arc<Router>,
 }
 
@@ -73,7 +73,7 @@ impl BranchPoint {
         View::new(Arc::clone(&self.chain), Arc::clone(&self.archive), now_ms)
     }
 
-    /// Starts a branch, whose history counts against `memory`. It ends with the last clone of the replica.
+    /// Starts a branch, whose history counts against `memory`. It stops when the last clone of the replica is dropped.
     pub fn start(&self, events: EventSink, memory: &BranchMemory) -> Result<Replica, BranchError> {
         let archive = Arc::new(self.archive.branch()?);
         let chain = Chain::clone(&self.chain);
@@ -81,7 +81,7 @@ impl BranchPoint {
         if let Some(cheats) = self.main.shared.after_reset.get() {
             shared.after_reset.get_or_init(|| cheats.clone());
         }
-        // The branch continues the numbers of the log, which its blocks show.
+        // The branch continues its parent's log indexes, because blocks record them.
         let last = LogPosition {
             term: self.chain.last_entry().term.max(1),
             index: self.positions.last().map_or(0, |point| point.index),

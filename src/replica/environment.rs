@@ -20,11 +20,11 @@ pub trait Environment: Send + Sync + fmt::Debug + 'static {
     fn spawn_producer(&self, task: BoxFuture<'static, ()>) {
         self.spawn(task);
     }
-    /// Returns whether the log makes no progress while the producer computes.
+    /// Returns whether the producer's computations block the log's tasks.
     fn producer_blocks_log(&self) -> bool {
         false
     }
-    /// Waits until this thread has read the requests that have arrived.
+    /// Yields until this thread has read the requests that have arrived.
     fn yield_to_requests(&self) -> BoxFuture<'static, ()> {
         Box::pin(std::future::ready(()))
     }

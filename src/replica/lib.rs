@@ -1,9 +1,9 @@
-//! Joins the chain and the consensus: proposes writes, applies entries in order, and answers requests and reads.
+//! Joins the chain and the consensus: proposes writes, applies entries in order, and serves requests and reads.
 //!
 //! ```text
-//! write ─► router ─► (leader's) producer ─► log ─► applier on every node ─► pending requests ─► answer
+//! write ─► router ─► (leader's) producer ─► log ─► applier on every node ─► pending requests ─► response
 //!             └── over the peer network, with a request id, until the time limit
-//! read  ─► read_index: the leader's commit index, one request for all waiting reads ─► applied here ─► the chain, a value
+//! read  ─► read_index: the leader's commit index, one request for all waiting reads ─► applied here ─► the chain
 //! ```
 //!
 //! *Invariants.* Only this crate depends on both `chain` and `consensus`. Clock, randomness and tasks come from

@@ -26,7 +26,7 @@ pub(super) enum Request {
         request: RequestId,
         /// The write.
         write: Write,
-        /// The time for which the sender waits for the answer.
+        /// The time for which the sender waits for the response.
         limit_ms: u64,
     },
     /// Requests the read index.
@@ -45,13 +45,13 @@ pub(super) enum Request {
         /// Whether the change was requested before and may have taken effect.
         again: bool,
     },
-    /// Requests a query of the live network from which the chain forks, from any member.
+    /// Proxies a query to the upstream network of the fork. Any member can serve it.
     Upstream(UpstreamQuery),
-    /// Waits until the member has applied an entry. Version 0.1.0 refuses it.
+    /// Waits until the member has applied an entry. Versions before 0.2.0 refuse it.
     Applied {
         /// The entry.
         index: LogIndex,
-        /// The time for which the sender waits for the answer.
+        /// The time for which the sender waits for the response.
         limit_ms: u64,
     },
     /// As [`Request::Write`], for an extension. Versions up to 0.2.0 refuse it.
@@ -60,7 +60,7 @@ pub(super) enum Request {
         request: RequestId,
         /// The extension.
         extension: Extension,
-        /// The time for which the sender waits for the answer.
+        /// The time for which the sender waits for the response.
         limit_ms: u64,
     },
 }
@@ -83,20 +83,20 @@ impl Request {
     }
 }
 
-/// The answer of a member.
+/// The response of a member.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum Response {
     /// To a write.
     Write(Submitted),
     /// The read index; `Err` has the leader, if it is known. An `Option<ChainPoint>` follows: the chain that the leader
-    /// had before its answer.
+    /// had before its response.
     ReadIndex(Result<LogIndex, Option<MemberId>>),
     /// The signature for a block; `None`: this member has not applied the block.
     Signed(Option<B512>),
     /// The id of the member that a change affected.
     ChangeMembers(Result<MemberId, MembershipError>),
-    /// The answer of the live network.
-    Upstream(Result<UpstreamAnswer, UpstreamError>),
+    /// The response of the upstream network.
+    Upstream(Result<UpstreamResponse, UpstreamError>),
     /// The last entry that the member has applied.
     Applied(Option<LogIndex>),
 }
@@ -114,9 +114,9 @@ pub(super) enum UpstreamQuery {
     SetUrl(String),
 }
 
-/// The answer to an [`UpstreamQuery`].
+/// The response to an [`UpstreamQuery`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) enum UpstreamAnswer {
+pub(super) enum UpstreamResponse {
     Facts(Facts),
     AccessList(Vec<FactKey>),
     Call(String),
@@ -161,7 +161,7 @@ pub(super) fn decode<T: for<'a> Deserialize<'a>>(bytes: &[u8]) -> Result<T, Mess
     postcard::from_bytes(bytes).map_err(unreadable)
 }
 
-/// Decodes a message and the value behind it. Version 0.1.0 sends none, and ignores it.
+/// Decodes a message and the value behind it. Release 9bdc5ad sends none, and ignores it.
 pub(super) fn decode_with<T, M>(bytes: &[u8]) -> Result<(T, M), MessageError>
 where
     T: for<'a> Deserialize<'a>,
@@ -180,7 +180,7 @@ fn unreadable(error: impl std::fmt::Display) -> MessageError {
     MessageError(error.to_string())
 }
 
-/// Decodes a peer's bytes as a request, as an answer, and as an entry's payload; see [`crate::fuzzing`].
+/// Decodes a peer's bytes as a request, as a response, and as an entry's payload; see [`crate::fuzzing`].
 #[cfg(any(test, feature = "fuzzing"))]
 #[allow(clippy::missing_panics_doc)]
 pub fn fuzz_messages(data: &[u8]) {

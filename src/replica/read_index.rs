@@ -1,7 +1,7 @@
 //! Serves linearizable reads with Raft's ReadIndex (Raft dissertation, 6.4). The node asks the leader for the commit
 //! index, and waits until this index is applied here. Reads that arrive during a request share the next one.
 //!
-//! *Invariant.* The leader's answer names its chain. A member with another chain stops and answers no read.
+//! *Invariant.* The leader's response identifies its chain. A member with another chain stops and serves no read.
 
 use super::{
     api::{ReadError, Unavailable, Unfinished},
@@ -102,7 +102,7 @@ impl Task {
             }
             let result = self.round().await;
             for sender in pending {
-                // The client may have hung up.
+                // The client may have disconnected.
                 let has_left = sender.send(result.clone()).is_err();
                 if has_left && failpoint::is_enabled(Failpoint::HangUpEndsReads) {
                     return;
@@ -157,8 +157,8 @@ impl Task {
 
 impl Task {
     /// Checks that the leader's read index covers the entries that this node had applied before the request. A leader
-    /// has every entry that any member has applied. If it lacks some, its chain is another one with positions too old
-    /// to compare.
+    /// has every entry that any member has applied. If it lacks some, the chains have diverged, too long ago for their
+    /// positions to show it.
     fn check_applied(&self, here: Option<ChainPoint>, index: LogIndex) -> Result<(), ReadError> {
         let Some(here) = here.filter(|here| here.index > index) else {
             return Ok(());
@@ -207,18 +207,18 @@ pub(super) async fn ask(
         .filter(|leader| *leader != log.id())
         .ok_or(not_leader.clone())?;
     let request = message::encode(&Request::ReadIndex).map_err(|_| not_leader.clone())?;
-    let answer = log
+    let response = log
         .call(leader, request, limit)
         .await
         .map_err(|_| not_leader.clone())?;
-    match message::decode_with(&answer) {
+    match message::decode_with(&response) {
         Ok((Response::ReadIndex(Ok(index)), applied)) => Ok((index, applied)),
         Ok((Response::ReadIndex(Err(leader)), _)) => Err(ProposeError::NotLeader { leader }),
         _ => Err(not_leader),
     }
 }
 
-/// Returns the error for clients of a cluster that cannot answer.
+/// Returns the error for clients of a cluster that is unavailable.
 pub(super) fn unavailable(
     log: &dyn ReplicatedLog,
     shared: &Shared,

@@ -30,11 +30,11 @@ const BUILT_MAX: usize = 1024;
 
 /// The leader's own result of an entry.
 #[derive(Debug)]
-#[allow(clippy::large_enum_variant)] // the large one is the usual one
+#[allow(clippy::large_enum_variant)] // the large variant is the common one
 pub(super) enum Next {
-    /// Of one with blocks.
+    /// The result of an entry with blocks.
     Mined(AdvancedChain),
-    /// Of a part of a dump.
+    /// The result of a part of a dump.
     Loaded(Box<praline_chain::Applied>),
 }
 
@@ -71,8 +71,8 @@ pub(super) struct Shared {
     pub(super) applied: Progress,
     pub(super) events: EventSink,
     outage: Mutex<Option<String>>,
-    /// Whether the chain gets its first blocks from elsewhere, so that none is mined at intervals.
-    is_filling: AtomicBool,
+    /// Whether a fork, an import or a dump initializes the chain, so that interval mining is paused.
+    is_initializing: AtomicBool,
     /// The cheats that follow a reset; see [`crate::Replica::set_after_reset`].
     pub(super) after_reset: OnceLock<Vec<Cheat>>,
 }
@@ -107,21 +107,22 @@ impl Shared {
             applied,
             events,
             outage: Mutex::default(),
-            is_filling: AtomicBool::new(false),
+            is_initializing: AtomicBool::new(false),
             after_reset: OnceLock::new(),
         }
     }
 
-    /// Returns whether the chain is being filled.
-    pub(super) fn is_filling(&self) -> bool {
-        self.is_filling.load(Ordering::Relaxed)
+    /// Returns whether the chain is being initialized.
+    pub(super) fn is_initializing(&self) -> bool {
+        self.is_initializing.load(Ordering::Relaxed)
     }
 
-    pub(super) fn set_filling(&self, is_filling: bool) {
-        self.is_filling.store(is_filling, Ordering::Relaxed);
+    pub(super) fn set_initializing(&self, is_initializing: bool) {
+        self.is_initializing
+            .store(is_initializing, Ordering::Relaxed);
     }
 
-    /// Returns why the cluster has had no majority for longer than a request waits.
+    /// Returns the cause of an outage: the cluster has had no majority for longer than a request's timeout.
     pub(super) fn outage(&self) -> Option<String> {
         let outage = self.outage.lock();
         outage.clone()
@@ -140,7 +141,7 @@ impl Shared {
         self.head.read()
     }
 
-    /// Returns the head, its positions, and a branch of the archive with just its history; `None` while the applier
+    /// Returns the head, its positions, and a branch of the archive that ends at that head; `None` while the applier
     /// changes them.
     pub(super) fn try_copy(&self) -> Result<Option<(Arc<Chain>, Positions, Archive)>, StoreError> {
         let Some(_unchanged) = self.publishing.try_lock() else {

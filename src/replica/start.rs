@@ -10,7 +10,7 @@ use crate::{
     },
     environment::Environment,
     fork::{
-        fetcher::{Fetches, Pooled, Upstreams},
+        fetcher::{Fetcher, Fetches, Pooled},
         source::{ForkTarget, Upstream, UpstreamError},
     },
     log::{LogStatus, ReplicatedLog},
@@ -55,7 +55,7 @@ pub enum Reads {
 pub struct ReplicaConfig {
     /// The id of this node.
     pub id: MemberId,
-    /// The members of the config, by id. They hold until the log names others, and give the addresses.
+    /// The members of the config, by id. They apply until the log has a membership, and give the addresses.
     pub members: BTreeMap<MemberId, Member>,
     /// The time limit of writes and reads.
     pub timeout_ms: u64,
@@ -161,18 +161,22 @@ impl Prepared {
             members.clone(),
             config.timeout_ms,
         );
-        // A branch reaches the live network as the main chain does, also through other members.
-        let network = main.as_ref().map(|main| &main.upstreams);
-        let upstreams = Upstreams {
-            own: network.map(|it| it.own.clone()).unwrap_or_default(),
-            log: network.map_or(&log, |it| &it.log).clone(),
+        // A branch reaches the upstream network as the main chain does, also through other members.
+        let network = main.as_ref().map(|main| &main.fetcher);
+        let fetcher = Fetcher {
+            own: network
+                .map(|fetcher| fetcher.own.clone())
+                .unwrap_or_default(),
+            log: network.map_or(&log, |fetcher| &fetcher.log).clone(),
             shared: shared.clone(),
-            answers: network.map(|it| it.answers.clone()).unwrap_or_default(),
+            responses: network
+                .map(|fetcher| fetcher.responses.clone())
+                .unwrap_or_default(),
             fetches: Fetches::default(),
             pooled: Pooled::default(),
         };
         let router = Router {
-            upstreams,
+            fetcher,
             log: log.clone(),
             environment: environment.clone(),
             shared: shared.clone(),
@@ -199,8 +203,8 @@ impl Prepared {
     }
 }
 
-/// Fetches facts that pooled transactions lack. A list that cannot be read is tried again after the others. The reference
-/// is weak, because a killed member must release its files.
+/// Fetches facts that pooled transactions lack. A list that cannot be read is tried again after the others. The
+/// reference is weak, because a killed member must release its files.
 async fn request_facts(weak: Weak<Inner>, mut missing: MissingLists) {
     let mut is_known = false;
     while let Some(keys) = missing.first().await {
@@ -248,10 +252,10 @@ struct Inner {
 }
 
 impl Replica {
-    /// Answers a peer's request.
-    pub fn serve_peer(&self, question: Bytes) -> BoxFuture<'static, Bytes> {
+    /// Serves a peer's request.
+    pub fn serve_peer(&self, request: Bytes) -> BoxFuture<'static, Bytes> {
         let inner = self.0.clone();
-        Box::pin(async move { inner.router.serve(&question).await })
+        Box::pin(async move { inner.router.serve(&request).await })
     }
 
     /// Returns whether clients of this node wait for the outcome of a write.
@@ -264,7 +268,7 @@ impl Replica {
         self.0.router.certifier.set_key(cluster_id, sign);
     }
 
-    /// Sets the key for signing certificates and the connection to the live network, once.
+    /// Sets the key for signing certificates and the connection to the upstream network, once.
     pub fn set_key_and_upstream(
         &self,
         (cluster_id, sign): (B256, Sign),
@@ -274,14 +278,14 @@ impl Replica {
         self.set_upstream(upstream);
     }
 
-    /// Sets the client of the live network from which the chain may fork, once.
+    /// Sets the client of the upstream network from which the chain may fork, once.
     pub fn set_upstream(&self, upstream: Arc<dyn Upstream>) {
         // A second call has no effect.
-        let _ = self.0.router.upstreams.own.set(upstream);
+        let _ = self.0.router.fetcher.own.set(upstream);
     }
 
-    /// Sets the cheats that change the chain's first settings to those of the config, once. They follow each reset
-    /// while this node leads, and each fork that a client asks of this node. They must be harmless when repeated.
+    /// Sets the cheats that change the chain's initial settings to those of the config, once. They follow each reset
+    /// while this node leads, and each fork that a client requests from this node. They must be idempotent.
     pub fn set_after_reset(&self, cheats: Vec<Cheat>) {
         // A second call has no effect.
         let _ = self.0.shared.after_reset.set(cheats);
@@ -292,18 +296,18 @@ impl Replica {
         self.0.shared.set_outage(outage);
     }
 
-    /// Stops mining at intervals while a fork, an import or a dump fills the chain: a block between two parts would make
-    /// the rest fail.
-    pub fn set_filling(&self, is_filling: bool) {
-        self.0.shared.set_filling(is_filling);
+    /// Pauses interval mining while a fork, an import or a dump initializes the chain: a block between two parts would
+    /// make the rest fail.
+    pub fn set_filling(&self, is_initializing: bool) {
+        self.0.shared.set_initializing(is_initializing);
     }
 
     /// Returns the members whose signatures count.
     fn voters(&self) -> BTreeMap<MemberId, Member> {
         let members = self.status().members.into_iter();
         members
-            .filter(|one| one.role != Some(Role::Learner))
-            .map(|one| (one.id, one.member))
+            .filter(|status| status.role != Some(Role::Learner))
+            .map(|status| (status.id, status.member))
             .collect()
     }
 
@@ -339,7 +343,7 @@ impl ReplicaConfig {
     /// Returns a member with the address in this node's config. The log has the address from the start of the cluster.
     pub fn located(&self, member: Member) -> Member {
         let own = self.members.values();
-        let mut own = own.filter(|it| it.public_key == member.public_key);
+        let mut own = own.filter(|configured| configured.public_key == member.public_key);
         match own.next() {
             Some(own) => Member {
                 name: member.name,
@@ -358,7 +362,7 @@ const COPY_PAUSE: Duration = Duration::from_millis(1);
 const CONFIRMED_WITHIN: Duration = Duration::from_secs(1);
 
 impl Replica {
-    /// Returns the reason for which writes cannot succeed at the moment.
+    /// Returns why writes cannot succeed at the moment.
     fn blocked(&self, status: &LogStatus, membership: &Membership) -> Option<String> {
         let log = &self.0.log;
         if let Some(waiting) = log.waiting() {
@@ -417,7 +421,7 @@ impl Backend for Replica {
         let own = own.or_else(|| inner.config.members.get(&inner.config.id));
         ClusterStatus {
             node: inner.config.id,
-            name: own.map(|it| it.name.clone()).unwrap_or_default(),
+            name: own.map(|member| member.name.clone()).unwrap_or_default(),
             role: status.view.role,
             votes: status.votes,
             leader: status.view.leader,
@@ -474,18 +478,18 @@ impl Backend for Replica {
         method: String,
         params: String,
     ) -> BoxFuture<'_, Result<String, UpstreamError>> {
-        Box::pin(self.0.router.upstreams.call(method, params))
+        Box::pin(self.0.router.fetcher.call(method, params))
     }
 
     fn set_upstream_url(&self, url: String) -> BoxFuture<'_, Result<(), UpstreamError>> {
         Box::pin(async move {
             self.0.router.check_url_change()?;
-            self.0.router.upstreams.set_url(url).await
+            self.0.router.fetcher.set_url(url).await
         })
     }
 
     fn upstream(&self) -> Option<Arc<dyn Upstream>> {
-        self.0.router.upstreams.own.get().cloned()
+        self.0.router.fetcher.own.get().cloned()
     }
 
     fn branch_point(&self) -> BoxFuture<'_, Result<BranchPoint, BranchError>> {

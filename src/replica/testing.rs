@@ -86,13 +86,13 @@ struct Hub {
     membership: Mutex<Membership>,
     /// The members that run an older version, and its protocol.
     old: Mutex<(Vec<MemberId>, u32)>,
-    /// The number of unanswered requests for the read index; `None`: all are answered.
+    /// The number of requests for the read index that are held; `None`: all are served.
     held: watch::Sender<Option<usize>>,
     /// The read indexes of the leader's next leases.
     leases: Mutex<VecDeque<LogIndex>>,
     /// Whether no majority confirms the leader.
     isolated: AtomicBool,
-    /// The reason for which a node has stopped.
+    /// Why a node has stopped.
     stopped: watch::Sender<Option<String>>,
 }
 
@@ -101,7 +101,7 @@ struct Hub {
 pub enum Fault {
     /// The entry is lost, and node `.0` becomes the leader.
     Lose(MemberId),
-    /// The entry is committed without an answer, and node `.0` becomes the leader.
+    /// The entry is committed without a response, and node `.0` becomes the leader.
     CommitAndMove(MemberId),
     /// Like `CommitAndMove`, and so many requests follow that the entry's outcome is dropped.
     CommitAndForget(MemberId),
@@ -144,7 +144,7 @@ impl Hub {
         position
     }
 
-    /// Appends an entry that the producer has not proposed, with the outcomes of so many requests.
+    /// Appends an entry that the producer has not proposed, with the outcomes of `requests` requests.
     fn overtake(&self, term: u64, requests: usize) {
         let chain = self.appliers.lock().unwrap()[&1].0.chain();
         let note = Body::KvPut {
@@ -303,8 +303,8 @@ impl ReplicatedLog for FakeLog {
             held.send_modify(|held| *held = held.map(|count| count + 1));
             return futures::future::pending().boxed();
         }
-        let answer = self.hub().replicas.get().unwrap()[&to].serve_peer(request);
-        async move { Ok(answer.await) }.boxed()
+        let response = self.hub().replicas.get().unwrap()[&to].serve_peer(request);
+        async move { Ok(response.await) }.boxed()
     }
 
     fn members_before(&self, protocol: u32) -> BoxFuture<'static, Vec<MemberId>> {
@@ -441,7 +441,7 @@ impl TestCluster {
         *self.hub.membership.lock().unwrap() = membership;
     }
 
-    /// Leaves requests for the read index unanswered.
+    /// Holds requests for the read index without a response.
     pub fn hold_read_index(&self) {
         self.hub.held.send_replace(Some(0));
     }
@@ -466,7 +466,7 @@ impl TestCluster {
         self.hub.leases.lock().unwrap().extend(indexes);
     }
 
-    /// Lets these members run the first release.
+    /// Lets these members run release 9bdc5ad.
     pub fn set_old(&self, members: &[MemberId]) {
         self.set_protocol(members, 0);
     }

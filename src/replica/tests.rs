@@ -89,7 +89,7 @@ fn assert_one_chain(cluster: &TestCluster) {
 }
 
 #[tokio::test]
-async fn a_write_on_a_follower_is_there_on_all_when_it_is_answered() {
+async fn a_write_on_a_follower_is_there_on_all_when_it_returns() {
     let cluster = cluster();
     let outcome = cluster.node(3).write(raw(&cluster, 0, 0)).await.unwrap();
     assert!(matches!(outcome, Outcome::Transaction(_)));
@@ -150,7 +150,7 @@ async fn a_write_lost_with_the_leader_is_done_by_the_next_one_once() {
 }
 
 #[tokio::test]
-async fn a_write_with_an_uncertain_answer_takes_effect_once() {
+async fn a_write_with_an_uncertain_outcome_takes_effect_once() {
     let cluster = cluster();
     cluster.break_next(Fault::CommitAndMove(2));
     cluster.node(3).write(send(&cluster, 0)).await.unwrap();
@@ -362,32 +362,32 @@ async fn a_request_that_comes_twice_at_once_happens_once() {
         .into_iter()
         .enumerate()
     {
-        let question = message::encode(&Request::Write {
+        let encoded = message::encode(&Request::Write {
             request: RequestId([u8::try_from(number).unwrap(); 16]),
             write,
             limit_ms: TIMEOUT_MS,
         })
         .unwrap();
         let leader = cluster.node(1);
-        let both = [question.clone(), question].map(|it| leader.serve_peer(it));
-        let answers = futures::future::join_all(both).await;
-        let answers: Vec<Response> = answers
+        let both = [encoded.clone(), encoded].map(|bytes| leader.serve_peer(bytes));
+        let responses = futures::future::join_all(both).await;
+        let responses: Vec<Response> = responses
             .iter()
-            .map(|answer| message::decode(answer).unwrap())
+            .map(|response| message::decode(response).unwrap())
             .collect();
         assert!(
-            matches!(answers[1], Response::Write(Submitted::Done)),
-            "{answers:?}"
+            matches!(responses[1], Response::Write(Submitted::Done)),
+            "{responses:?}"
         );
         assert!(
             matches!(
-                answers[0],
+                responses[0],
                 Response::Write(Submitted::NotLeader {
                     may_happen: true,
                     ..
                 })
             ),
-            "{answers:?}"
+            "{responses:?}"
         );
         assert_eq!(received(&cluster, 1), U256::from(number + 1));
     }
@@ -430,14 +430,14 @@ async fn the_error_of_an_unfinished_write_names_the_leader() {
         cluster.break_next(Fault::Stall);
         let cheat = Cheat::IncreaseTime { seconds: 1 };
         let error = cluster.node(node).write(Write::Cheat(cheat)).await;
-        let sentence = error.unwrap_err().to_string();
+        let message = error.unwrap_err().to_string();
         assert!(
-            sentence.starts_with("node1 leads, but has not finished this write within "),
-            "{sentence}"
+            message.starts_with("node1 leads, but has not finished this write within "),
+            "{message}"
         );
         assert!(
-            sentence.ends_with("; the write may still happen"),
-            "{sentence}"
+            message.ends_with("; the write may still happen"),
+            "{message}"
         );
     }
     // Without a leader, the error is this one.
@@ -458,10 +458,10 @@ async fn a_write_above_the_entry_limit_is_refused() {
     for node in [1, 3] {
         for bytes in [MAX_ENTRY_BYTES, 3 * MAX_ENTRY_BYTES] {
             let error = cluster.node(node).write(set_code(bytes)).await.unwrap_err();
-            let sentence = error.to_string();
+            let message = error.to_string();
             assert!(
-                sentence.contains("an entry of the cluster's log takes at most 12582912"),
-                "{sentence}"
+                message.contains("an entry of the cluster's log takes at most 12582912"),
+                "{message}"
             );
         }
     }
@@ -473,7 +473,7 @@ async fn a_write_above_the_entry_limit_is_refused() {
 
 /// A halted node lacks entries that are purged from the log. The clients' outcomes are in the snapshot.
 #[tokio::test]
-async fn a_write_whose_entry_arrives_in_a_snapshot_is_answered() {
+async fn a_write_whose_entry_arrives_in_a_snapshot_returns_its_outcome() {
     let cluster = Arc::new(cluster());
     cluster.halt(3);
     let waiting = {

@@ -1,7 +1,7 @@
 //! Carries the kinds of entries that are newer than version 0.2.0.
 //!
-//! [`Write`], [`Body`](super::Body) and [`Cheat`] are released types and the log's format, so they never grow. A new kind
-//! is a variant of [`Extension`]. It travels to the leader as a [`Command`], and through the log in an [`Envelope`].
+//! [`Write`], [`Body`](super::Body) and [`Cheat`] are released types and the log's format, so they never grow. A new
+//! kind is a variant of [`Extension`]. It reaches the leader as a [`Command`], and is logged in an [`Envelope`].
 
 use super::{Cheat, CodecError, Entry, Write};
 use crate::{

@@ -5,8 +5,8 @@ use futures::future::BoxFuture;
 use praline_types::RequestId;
 use std::{sync::Arc, time::Duration};
 
-/// A node's environment, except that the producer is a task like others. That of the main chain may run among the tasks
-/// of the consensus, where branches would wait for each other and delay it.
+/// A node's environment, except that the producer is an ordinary task. The main chain's producer may share a thread
+/// with the consensus, where branches would block each other and the consensus.
 #[derive(Debug)]
 pub(super) struct BranchEnvironment(pub(super) Arc<dyn Environment>);
 

@@ -29,7 +29,7 @@ pub(super) struct BranchLog {
     index: AtomicU64,
     applier: Mutex<Applier>,
     account: Account,
-    /// The reason for which the branch takes no more writes.
+    /// Why the branch accepts no more writes.
     failure: OnceLock<String>,
 }
 
@@ -123,7 +123,7 @@ impl ReplicatedLog for BranchLog {
         pending().boxed()
     }
 
-    /// Ends this branch alone: the node and its other chains go on.
+    /// Stops only this branch: the node and its other chains keep running.
     fn stop(&self, reason: String) {
         tracing::error!(reason, "a branch has failed");
         self.failure.get_or_init(|| reason);

@@ -6,7 +6,7 @@ use std::sync::{
     atomic::{AtomicUsize, Ordering::Relaxed},
 };
 
-/// The memory that the branches of a node have together. Clones share it.
+/// The memory budget of all branches of a node. Clones share it.
 #[derive(Clone, Debug)]
 pub struct BranchMemory {
     limit: usize,
@@ -27,7 +27,7 @@ impl BranchMemory {
         self.used.load(Relaxed)
     }
 
-    /// Begins to count the archive of a branch.
+    /// Starts accounting for the archive of a branch.
     pub(super) fn account(&self, archive: Arc<Archive>) -> Account {
         Account {
             memory: self.clone(),
@@ -37,7 +37,7 @@ impl BranchMemory {
     }
 }
 
-/// The part of one branch, which is released on drop.
+/// One branch's share of the budget, which is released on drop.
 #[derive(Debug)]
 pub(super) struct Account {
     memory: BranchMemory,
@@ -46,7 +46,7 @@ pub(super) struct Account {
 }
 
 impl Account {
-    /// Counts the archive after a change.
+    /// Updates the share after a change of the archive.
     pub(super) fn update(&self) {
         self.set(self.archive.branch_bytes());
     }

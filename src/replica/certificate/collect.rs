@@ -29,21 +29,21 @@ use std::{
 
 /// The number of cached certificates. The oldest is dropped.
 const CACHE_MAX: usize = 1024;
-/// The time limit for a peer's answer.
-const ANSWER_MS: u64 = 1000;
+/// The timeout of a request to a peer.
+const RESPONSE_MS: u64 = 1000;
 /// The pause between two rounds. A peer may be about to apply the block.
 const ROUND_PAUSE_MS: u64 = 20;
 
 /// Signs bytes with the identity key of this node.
 pub type Sign = Arc<dyn Fn(&[u8]) -> B512 + Send + Sync>;
 
-/// The reason for which there is no certificate.
+/// The error of collecting a certificate.
 #[derive(Debug, thiserror::Error)]
 pub enum CertificateError {
     /// The node was started without a key.
     #[error("this node has no identity key to sign with")]
     NoKey,
-    /// Some peers are away or behind.
+    /// Too many peers are unreachable or behind.
     #[error(
         "{signed} of the {quorum} signatures that a certificate of block {number} needs came within {limit_ms} ms: other \
          members are down, cut off or behind; ask again"
@@ -217,7 +217,7 @@ async fn gather(
                 limit_ms: around.limit_ms,
             });
         }
-        let limit = Duration::from_millis(left.min(ANSWER_MS));
+        let limit = Duration::from_millis(left.min(RESPONSE_MS));
         let mut calls: FuturesUnordered<_> = around
             .voters
             .iter()
@@ -234,7 +234,7 @@ async fn gather(
             let pause = Duration::from_millis(ROUND_PAUSE_MS.min(left));
             let changed = around.log.changed();
             match select(around.environment.sleep(pause), changed).await {
-                // A change of the leader may follow the return of a peer.
+                // A leader change may mean that a peer is back, so it ends the pause.
                 Either::Left(_) | Either::Right(_) => {}
             }
         }
@@ -262,10 +262,10 @@ async fn request_signature(
     let Ok(request) = request else {
         return (id, None);
     };
-    let Ok(answer) = log.call(id, request, limit).await else {
+    let Ok(response) = log.call(id, request, limit).await else {
         return (id, None);
     };
-    let Ok(Response::Signed(Some(signature))) = message::decode(&answer) else {
+    let Ok(Response::Signed(Some(signature))) = message::decode(&response) else {
         return (id, None);
     };
     if statement.is_signed(&member.public_key, &signature) {

@@ -15,9 +15,9 @@
 //! state." A quorum of these statements proves that no other block can have been committed there. A later revert
 //! (`evm_revert`) removes the block from the chain, but the commit stays proven.
 //!
-//! *Time of signing.* Certificates are created on demand. For each block they would cost a write a third of a
-//! millisecond, and most blocks of a dev chain need none. The result is the same, because the archive has each block's
-//! log index and ed25519 signatures are deterministic; see `certify`.
+//! *Time of signing.* Certificates are created on demand. Signing every block would add a third of a millisecond to
+//! each write, and most blocks of a dev chain need no certificate. The result is the same, because the archive has each
+//! block's log index and ed25519 signatures are deterministic; see `collect`.
 //!
 //! Secret keys, the network and the chain do not belong here.
 
@@ -34,7 +34,7 @@ const DOMAIN: &[u8] = b"praline commit certificate 1\n";
 /// The signed content.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Statement {
-    /// The cluster's id: a digest of the chain's rules and the members' names and keys.
+    /// The cluster's id: a digest of the chain spec and the members' names and keys.
     pub cluster_id: B256,
     /// The log entry that created the block; 0 for the genesis block.
     pub index: LogIndex,
@@ -113,7 +113,7 @@ pub struct Certificate {
     pub quorum: usize,
 }
 
-/// The reason for which a certificate is not valid.
+/// Why a certificate is not valid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CertificateFault {
     /// A signature does not match the statement.
@@ -155,15 +155,15 @@ impl Certificate {
         let statement = self.statement();
         let keys: BTreeSet<&PublicKey> = keys.iter().collect();
         let mut signed = BTreeSet::new();
-        for one in &self.signatures {
-            if !keys.contains(&one.public_key) {
-                return Err(CertificateFault::Stranger(one.public_key));
+        for entry in &self.signatures {
+            if !keys.contains(&entry.public_key) {
+                return Err(CertificateFault::Stranger(entry.public_key));
             }
-            if !statement.is_signed(&one.public_key, &one.signature) {
-                return Err(CertificateFault::Signature(one.public_key));
+            if !statement.is_signed(&entry.public_key, &entry.signature) {
+                return Err(CertificateFault::Signature(entry.public_key));
             }
-            if !signed.insert(one.public_key) {
-                return Err(CertificateFault::Twice(one.public_key));
+            if !signed.insert(entry.public_key) {
+                return Err(CertificateFault::Twice(entry.public_key));
             }
         }
         let quorum = majority(keys.len());
@@ -193,8 +193,8 @@ mod plain_key {
 mod plain_signature {
     use super::{B512, Deserializer, Serializer, bytes, hex};
 
-    pub(super) fn serialize<S: Serializer>(it: &B512, to: S) -> Result<S::Ok, S::Error> {
-        to.serialize_str(&hex::encode(it))
+    pub(super) fn serialize<S: Serializer>(signature: &B512, to: S) -> Result<S::Ok, S::Error> {
+        to.serialize_str(&hex::encode(signature))
     }
 
     pub(super) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<B512, D::Error> {

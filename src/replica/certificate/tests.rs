@@ -67,11 +67,11 @@ fn a_quorum_is_enough_and_one_less_is_not() {
 #[test]
 fn the_signatures_cover_every_field() {
     let changes: [fn(&mut Certificate); 5] = [
-        |it| it.cluster_id.0[0] ^= 1,
-        |it| it.index += 1,
-        |it| it.block_number += 1,
-        |it| it.block_hash.0[31] ^= 1,
-        |it| it.state_root.0[31] ^= 1,
+        |certificate| certificate.cluster_id.0[0] ^= 1,
+        |certificate| certificate.index += 1,
+        |certificate| certificate.block_number += 1,
+        |certificate| certificate.block_hash.0[31] ^= 1,
+        |certificate| certificate.state_root.0[31] ^= 1,
     ];
     for change in changes {
         let mut forged = certificate(&[1, 2]);

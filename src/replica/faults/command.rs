@@ -13,12 +13,12 @@ pub const MAX_LIMIT: Duration = Duration::from_hours(1);
 /// The longest delay of a message.
 pub const MAX_DELAY_MS: u64 = 60_000;
 
-/// A fault of the answers to clients.
+/// A fault of the responses to clients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum EdgeFault {
-    /// HTTP answers have this status and no JSON. WebSocket answers are errors.
+    /// HTTP responses have this status and no JSON. WebSocket responses are errors.
     Status(u16),
-    /// Answers wait for the end of the fault.
+    /// Responses wait for the end of the fault.
     Hang,
     /// Open `WebSocket`s are closed, and new ones refused.
     CloseWebSockets,
@@ -63,14 +63,14 @@ pub enum FaultCommand {
     Resume,
     /// Ends the process at once, like SIGKILL.
     Kill,
-    /// Changes the answers to clients.
+    /// Changes the responses to clients.
     Edge {
         /// The kind of the fault.
         fault: EdgeFault,
         /// The duration.
         limit_ms: u64,
     },
-    /// Shows clients an older chain.
+    /// Serves clients an older chain.
     Lag {
         /// The number of blocks that clients are behind.
         blocks: u64,
@@ -83,7 +83,7 @@ pub enum FaultCommand {
     List,
 }
 
-/// The reason for which a command is not possible.
+/// Why a command is rejected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FaultError {
     /// The member is not in the config.

@@ -11,15 +11,15 @@ use praline_consensus::{MessageKind, PeerService, Transport};
 use praline_types::{Member, MemberId};
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-/// The time limit for a member's answer.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
-/// The time in which the answer leaves before the member ends.
-const ANSWER_PAUSE: Duration = Duration::from_millis(50);
+/// The timeout of a command to a member.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
+/// The delay of a kill, so that the response is sent first.
+const RESPONSE_PAUSE: Duration = Duration::from_millis(50);
 
 /// Ends the process of the member at once.
 pub type OnKill = Arc<dyn Fn() + Send + Sync>;
 
-/// The members' answers to commands, by name.
+/// The members' responses to commands, by name.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Report {
     /// The members that executed the command.
@@ -87,13 +87,13 @@ impl Control {
     /// Returns the id of the member with a name.
     pub fn member(&self, name: &str) -> Result<MemberId, FaultError> {
         let members = self.members.read();
-        let found = members.iter().find(|(_, it)| it.name == name);
+        let found = members.iter().find(|(_, member)| member.name == name);
         found
             .map(|(id, _)| *id)
             .ok_or_else(|| FaultError::UnknownMember {
                 name: name.chars().take(80).collect(),
                 names: (members.values())
-                    .map(|it| format!("`{}`", it.name))
+                    .map(|member| format!("`{}`", member.name))
                     .collect::<Vec<_>>()
                     .join(", "),
             })
@@ -104,7 +104,7 @@ impl Control {
         self.members
             .read()
             .get(&id)
-            .map_or_else(|| id.to_string(), |it| it.name.clone())
+            .map_or_else(|| id.to_string(), |member| member.name.clone())
     }
 
     /// Returns the cuts that separate these groups. Members in no group form one more group.
@@ -129,9 +129,9 @@ impl Control {
         Ok(cuts.collect())
     }
 
-    /// Sends all commands concurrently and returns the answers.
+    /// Sends all commands concurrently and returns the responses.
     pub async fn send(&self, commands: Vec<(MemberId, FaultCommand)>) -> Report {
-        let answers = commands.into_iter().map(|(to, command)| async move {
+        let responses = commands.into_iter().map(|(to, command)| async move {
             let active = if to == self.id {
                 Some(self.apply(&command))
             } else {
@@ -140,7 +140,7 @@ impl Control {
             (to, active)
         });
         let mut report = Report::default();
-        for (to, active) in join_all(answers).await {
+        for (to, active) in join_all(responses).await {
             let name = self.name(to);
             match active {
                 Some(active) => {
@@ -159,10 +159,10 @@ impl Control {
 
     async fn send_one(&self, to: MemberId, command: &FaultCommand) -> Option<Vec<FaultCommand>> {
         let request = postcard::to_allocvec(command).ok()?;
-        let answer = self.transport.send(to, MessageKind::Fault, request.into());
-        let limit = self.faults.environment().sleep(ANSWER_TIMEOUT);
-        match select(answer, limit).await {
-            Either::Left((answer, _)) => postcard::from_bytes(&answer.ok()?).ok(),
+        let response = self.transport.send(to, MessageKind::Fault, request.into());
+        let limit = self.faults.environment().sleep(RESPONSE_TIMEOUT);
+        match select(response, limit).await {
+            Either::Left((response, _)) => postcard::from_bytes(&response.ok()?).ok(),
             Either::Right(_) => None,
         }
     }
@@ -173,7 +173,7 @@ fn apply(faults: &Faults, on_kill: &OnKill, command: &FaultCommand) -> Vec<Fault
     if *command == FaultCommand::Kill {
         let on_kill = Arc::clone(on_kill);
         let environment = faults.environment();
-        let pause = environment.sleep(ANSWER_PAUSE);
+        let pause = environment.sleep(RESPONSE_PAUSE);
         environment.spawn(Box::pin(async move {
             pause.await;
             on_kill();
@@ -192,12 +192,12 @@ struct CommandService {
 
 impl PeerService for CommandService {
     fn handle(&self, _from: MemberId, request: Bytes) -> BoxFuture<'static, Bytes> {
-        // An unreadable command gets an empty answer.
-        let answer = postcard::from_bytes(&request)
+        // An unreadable command gets an empty response.
+        let response = postcard::from_bytes(&request)
             .ok()
             .map(|command| apply(&self.faults, &self.on_kill, &command))
             .and_then(|active| postcard::to_allocvec(&active).ok())
             .unwrap_or_default();
-        futures::future::ready(answer.into()).boxed()
+        futures::future::ready(response.into()).boxed()
     }
 }

@@ -1,4 +1,4 @@
-//! Makes a whole node a backend that is behind, as those of a chaos URL are: by [`Chain::earlier`].
+//! Makes a whole node lag behind the chain, as the backends of a chaos URL do, with [`Chain::earlier`].
 //!
 //! *Invariant.* Clients see a complete chain of this node, which never goes back. First they see the head at the start
 //! of the fault, until the chain is ahead by more than the lag. At the end of the fault they see the current chain.
@@ -32,9 +32,9 @@ use std::{
 };
 use tokio::sync::broadcast::{self, error::RecvError};
 
-/// The blocks that reads may be behind, because each read undoes them.
+/// The largest lag in blocks. It is limited because each read undoes that many blocks.
 const BLOCKS_MAX: u64 = 1_024;
-/// The number of delayed events. Beyond it, the oldest are delivered.
+/// The most events that are delayed. Beyond that, the oldest are delivered.
 const EVENTS_MAX: usize = 65_536;
 
 /// A [`Backend`] that shows an older chain during the fault.
@@ -181,7 +181,7 @@ impl Held {
 }
 
 /// Publishes the chain's events when clients see their blocks. Without a lag this is at once, so that the events of a
-/// write precede its answer.
+/// write precede its response.
 #[derive(derive_more::Debug)]
 #[debug("LaggingEvents")]
 pub struct LaggingEvents {
@@ -211,8 +211,8 @@ impl LaggingEvents {
         }
     }
 
-    /// Publishes what is kept when a lag ends. `from`: the events of the chain. The task ends with the node and has a
-    /// weak reference to it, because the node owns `from`.
+    /// Publishes the delayed events when a lag ends. `from` has the events of the chain. The task holds only a weak
+    /// reference to the node, because the node owns `from`, and it ends with the node.
     pub async fn follow(
         self: Arc<Self>,
         backend: Weak<LaggingBackend>,
@@ -220,7 +220,7 @@ impl LaggingEvents {
     ) {
         loop {
             let (changed, event) = (pin!(self.faults.changes()), pin!(from.recv()));
-            // The fault may end by itself.
+            // The fault may expire.
             let tick = if self.held.lock().events.is_empty() {
                 pending().boxed()
             } else {
@@ -234,7 +234,7 @@ impl LaggingEvents {
             let Some(backend) = backend.upgrade() else {
                 return;
             };
-            // The lag begins at the head of its start, also if no client reads then.
+            // Record the head at which the lag begins, even if no client reads at that time.
             backend.behind(&backend.local());
             self.deliver(&mut self.held.lock());
         }

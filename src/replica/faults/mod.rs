@@ -2,15 +2,15 @@
 //!
 //! ```text
 //! rpc: cluster_partition … ──▶ Control ──▶ this node's Faults     ──▶ FaultyTransport  (messages between members)
-//!                                 └──────▶ those of other members └─▶ the RPC edge     (answers to clients)
+//!                                 └──────▶ those of other members └─▶ the RPC edge     (responses to clients)
 //!                                          (MessageKind::Fault,   └─▶ LaggingBackend   (an old view of the chain)
-//!                                           which no fault holds up)
+//!                                           which no fault delays)
 //! ```
 //!
 //! *Invariants.* A fault changes which messages arrive, and when. The log, the chain and the disk are not affected.
 //! Each fault has a time limit. Faults are not in the log, because a cluster without a majority must be able to end
-//! them. Without the flag, none of this runs. Time, randomness and
-//! tasks are those of the node's [`Environment`](crate::environment::Environment), so tabs have the same faults.
+//! them. Without the flag, none of this runs. Time, randomness and tasks come from the node's
+//! [`Environment`](crate::environment::Environment), so tabs have the same faults.
 //!
 //! Source: the request for a "chaos anvil" (foundry#3788); the kinds of faults are those of Jepsen's nemeses.
 

@@ -27,7 +27,7 @@ impl<T: Copy> Timed<T> {
         (now_ms < self.until_ms).then_some(self.what)
     }
 
-    /// Returns the end, if that is still to come.
+    /// Returns the expiry time, unless it has passed.
     fn end(&self, now_ms: u64) -> Option<u64> {
         (now_ms < self.until_ms).then_some(self.until_ms)
     }
@@ -46,7 +46,7 @@ struct Link {
 pub(super) enum Delivery {
     Sent,
     Cut,
-    /// The message is delayed by so many milliseconds, and up to so many more.
+    /// The message is delayed by the first value plus a jitter of up to the second, in milliseconds.
     Delayed(u64, u64),
     /// The message is lost with this probability, in thousandths.
     Lossy(u16),
@@ -88,7 +88,7 @@ impl Faults {
 
     /// Draws a number below `limit`.
     pub(super) fn random_below(&self, limit: u64) -> u64 {
-        // Request ids are unique, and may be consecutive.
+        // Request ids are unique but may be consecutive, so they are mixed first.
         let mut hasher = DefaultHasher::new();
         self.environment.request_id().hash(&mut hasher);
         hasher.finish() % limit.max(1)
@@ -118,13 +118,13 @@ impl Faults {
         self.tables.borrow().pause_end(self.now_ms()).is_some()
     }
 
-    /// Returns the fault of the answers to clients.
+    /// Returns the fault of the responses to clients.
     pub fn edge(&self) -> Option<EdgeFault> {
         let edge = self.tables.borrow().edge;
-        edge.and_then(|it| it.at(self.now_ms()))
+        edge.and_then(|edge| edge.at(self.now_ms()))
     }
 
-    /// Returns whether answers to clients are delayed.
+    /// Returns whether responses to clients are delayed.
     pub fn hold_clients(&self) -> bool {
         self.edge().is_some() || self.is_paused()
     }
@@ -132,14 +132,14 @@ impl Faults {
     /// Returns how many blocks clients are behind.
     pub fn lag(&self) -> Option<u64> {
         let lag = self.tables.borrow().lag;
-        lag.and_then(|it| it.at(self.now_ms()))
+        lag.and_then(|lag| lag.at(self.now_ms()))
     }
 
-    /// Waits until clients may get answers.
+    /// Waits until no fault holds back the responses to clients.
     pub async fn answering(&self) {
         self.until(|table, now_ms| {
-            let hang = table.edge.filter(|it| it.what == EdgeFault::Hang);
-            let hang_end = hang.and_then(|it| it.end(now_ms));
+            let hang = table.edge.filter(|edge| edge.what == EdgeFault::Hang);
+            let hang_end = hang.and_then(|hang| hang.end(now_ms));
             hang_end.max(table.pause_end(now_ms))
         })
         .await;
@@ -148,7 +148,7 @@ impl Faults {
     /// Waits until `WebSocket`s must be closed.
     pub async fn websockets_closed(&self) {
         self.wait_for(|table, now_ms| {
-            let edge = table.edge.and_then(|it| it.at(now_ms));
+            let edge = table.edge.and_then(|edge| edge.at(now_ms));
             edge == Some(EdgeFault::CloseWebSockets)
         })
         .await;
@@ -201,7 +201,7 @@ impl Faults {
         }
     }
 
-    /// Waits until `end` returns `None`, after a command or at the time that `end` returned.
+    /// Waits until `end` returns `None`. It is called again after each command, and at the time that it returned.
     async fn until(&self, end: impl Fn(&Table, u64) -> Option<u64>) {
         let mut tables = self.tables.subscribe();
         loop {
@@ -277,20 +277,20 @@ impl Table {
         let Some(link) = self.links.get(&to) else {
             return Delivery::Sent;
         };
-        if link.cut.and_then(|it| it.at(now_ms)).is_some() {
+        if link.cut.and_then(|cut| cut.at(now_ms)).is_some() {
             return Delivery::Cut;
         }
-        if let Some(per_mille) = link.drop.and_then(|it| it.at(now_ms)) {
+        if let Some(per_mille) = link.drop.and_then(|loss| loss.at(now_ms)) {
             return Delivery::Lossy(per_mille);
         }
-        match link.delay.and_then(|it| it.at(now_ms)) {
+        match link.delay.and_then(|delay| delay.at(now_ms)) {
             Some((delay_ms, jitter_ms)) => Delivery::Delayed(delay_ms, jitter_ms),
             None => Delivery::Sent,
         }
     }
 
     fn pause_end(&self, now_ms: u64) -> Option<u64> {
-        self.pause.and_then(|it| it.end(now_ms))
+        self.pause.and_then(|pause| pause.end(now_ms))
     }
 
     fn cut_end(&self, peer: MemberId, now_ms: u64) -> Option<u64> {
@@ -310,19 +310,19 @@ impl Table {
             });
         }
         for (peer, link) in &self.links {
-            if let Some(it) = link.delay.filter(|it| now_ms < it.until_ms) {
+            if let Some(delay) = link.delay.filter(|delay| now_ms < delay.until_ms) {
                 commands.push(FaultCommand::Delay {
                     peers: vec![*peer],
-                    delay_ms: it.what.0,
-                    jitter_ms: it.what.1,
-                    limit_ms: left(it.until_ms),
+                    delay_ms: delay.what.0,
+                    jitter_ms: delay.what.1,
+                    limit_ms: left(delay.until_ms),
                 });
             }
-            if let Some(it) = link.drop.filter(|it| now_ms < it.until_ms) {
+            if let Some(loss) = link.drop.filter(|loss| now_ms < loss.until_ms) {
                 commands.push(FaultCommand::Drop {
                     peers: vec![*peer],
-                    per_mille: it.what,
-                    limit_ms: left(it.until_ms),
+                    per_mille: loss.what,
+                    limit_ms: left(loss.until_ms),
                 });
             }
         }
@@ -331,16 +331,16 @@ impl Table {
                 limit_ms: left(end),
             });
         }
-        if let Some(it) = self.edge.filter(|it| now_ms < it.until_ms) {
+        if let Some(edge) = self.edge.filter(|edge| now_ms < edge.until_ms) {
             commands.push(FaultCommand::Edge {
-                fault: it.what,
-                limit_ms: left(it.until_ms),
+                fault: edge.what,
+                limit_ms: left(edge.until_ms),
             });
         }
-        if let Some(it) = self.lag.filter(|it| now_ms < it.until_ms) {
+        if let Some(lag) = self.lag.filter(|lag| now_ms < lag.until_ms) {
             commands.push(FaultCommand::Lag {
-                blocks: it.what,
-                limit_ms: left(it.until_ms),
+                blocks: lag.what,
+                limit_ms: left(lag.until_ms),
             });
         }
         commands

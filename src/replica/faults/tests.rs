@@ -15,7 +15,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// A transport whose peers return each request. The requests are recorded.
+/// A transport whose peers echo each request. The requests are recorded.
 #[derive(Default)]
 struct Echo {
     sent: Mutex<Vec<u8>>,
@@ -128,12 +128,12 @@ async fn delayed_messages_keep_their_order_also_past_the_end_of_the_delay() {
     let rest: Vec<_> = (50..100)
         .map(|i| transport.send(2, kind, vec![i].into()))
         .collect();
-    for (i, answer) in join_all(first.into_iter().chain(rest))
+    for (i, response) in join_all(first.into_iter().chain(rest))
         .await
         .into_iter()
         .enumerate()
     {
-        assert_eq!(answer.unwrap()[0], u8::try_from(i).unwrap());
+        assert_eq!(response.unwrap()[0], u8::try_from(i).unwrap());
     }
     let in_order: Vec<u8> = (0..100).collect();
     assert_eq!(*echo.sent.lock().unwrap(), in_order);

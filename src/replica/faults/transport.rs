@@ -20,12 +20,12 @@ use std::{
 };
 use tokio::sync::{mpsc, oneshot};
 
-/// The number of delayed messages to a member; further ones are refused.
+/// The most messages to one member that are delayed; the rest are refused.
 const HELD_MAX: usize = 4_096;
 /// The time after which the sender notices a lost message, like that of a broken connection.
 const LOSS_NOTICED_AFTER: Duration = Duration::from_millis(100);
 
-type Answer = Result<Bytes, PeerError>;
+type PeerResponse = Result<Bytes, PeerError>;
 
 /// Wraps a transport.
 #[derive(derive_more::Debug)]
@@ -48,24 +48,24 @@ struct Held {
     /// The time of the delivery, in milliseconds of the node's clock.
     due_ms: u64,
     request: Bytes,
-    answer: oneshot::Sender<Answer>,
+    response: oneshot::Sender<PeerResponse>,
 }
 
 impl DelayQueue {
     /// Delays a message until `due_ms`, behind the earlier ones.
-    fn hold(&self, to: MemberId, due_ms: u64, request: Bytes) -> BoxFuture<'static, Answer> {
-        let (answer, answered) = oneshot::channel();
+    fn hold(&self, to: MemberId, due_ms: u64, request: Bytes) -> BoxFuture<'static, PeerResponse> {
+        let (response, received) = oneshot::channel();
         let held = Held {
             due_ms,
             request,
-            answer,
+            response,
         };
         self.held.fetch_add(1, Ordering::AcqRel);
         if self.queue.try_send(held).is_err() {
             self.held.fetch_sub(1, Ordering::AcqRel);
             return ready(Err(PeerError::Overloaded(to))).boxed();
         }
-        async move { answered.await.unwrap_or(Err(PeerError::Lost(to))) }.boxed()
+        async move { received.await.unwrap_or(Err(PeerError::Lost(to))) }.boxed()
     }
 }
 
@@ -92,17 +92,17 @@ impl FaultyTransport {
         queue.clone()
     }
 
-    /// Returns the answer, unless the member is cut off meanwhile.
+    /// Returns the response, unless the member is cut off meanwhile.
     fn guarded(
         &self,
         to: MemberId,
-        answer: BoxFuture<'static, Answer>,
-    ) -> BoxFuture<'static, Answer> {
+        response: BoxFuture<'static, PeerResponse>,
+    ) -> BoxFuture<'static, PeerResponse> {
         let faults = self.faults.clone();
         async move {
-            match select(pin!(faults.cut(to)), answer).await {
+            match select(pin!(faults.cut(to)), response).await {
                 Either::Left(_) => Err(PeerError::Lost(to)),
-                Either::Right((answer, _)) => answer,
+                Either::Right((response, _)) => response,
             }
         }
         .boxed()
@@ -121,20 +121,25 @@ async fn deliver(
     while let Some(message) = waiting.recv().await {
         faults.delayed(to, message.due_ms).await;
         faults.resumed().await;
-        let answer = if faults.is_cut(to) {
+        let response = if faults.is_cut(to) {
             ready(Err(PeerError::Unreachable(to))).boxed()
         } else {
             inner.send(to, kind, message.request)
         };
         held.fetch_sub(1, Ordering::AcqRel);
-        // The caller may be gone.
-        let respond = async move { drop(message.answer.send(answer.await)) };
+        // The caller may have dropped the receiver.
+        let respond = async move { drop(message.response.send(response.await)) };
         faults.environment().spawn(Box::pin(respond));
     }
 }
 
 impl Transport for FaultyTransport {
-    fn send(&self, to: MemberId, kind: MessageKind, request: Bytes) -> BoxFuture<'static, Answer> {
+    fn send(
+        &self,
+        to: MemberId,
+        kind: MessageKind,
+        request: Bytes,
+    ) -> BoxFuture<'static, PeerResponse> {
         if kind == MessageKind::Fault {
             return self.inner.send(to, kind, request);
         }
@@ -156,14 +161,14 @@ impl Transport for FaultyTransport {
             && jitter_ms == 0
             && !self.faults.is_paused()
             && queue.held.load(Ordering::Acquire) == 0;
-        let answer = if is_free {
+        let response = if is_free {
             self.inner.send(to, kind, request)
         } else {
-            // The clock leaves out parts of a millisecond, and a message is late by the whole delay.
+            // The clock truncates to milliseconds, so one is added: a message must be late by at least the delay.
             let delay_ms = 1 + delay_ms + self.faults.random_below(jitter_ms + 1);
             queue.hold(to, self.faults.now_ms() + delay_ms, request)
         };
-        self.guarded(to, answer)
+        self.guarded(to, response)
     }
 
     fn reachable(&self, id: MemberId) -> bool {
@@ -198,7 +203,7 @@ impl PeerService for CutService {
         if self.faults.is_cut(from) {
             let faults = self.faults.clone();
             return async move {
-                // The request has no effect and no answer: an empty answer after the cut would not be readable.
+                // Drop the request and never respond: the sender could not decode an empty response after the cut.
                 faults.joined(from).await;
                 Bytes::new()
             }

@@ -1,21 +1,20 @@
-//! Reads the live network from which a chain forks.
+//! Fetches state from the upstream network of a fork.
 //!
-//! Fetched values go into the log, so that all members, restarts and replays share one request. A member without a
-//! connection to the network asks the others.
+//! Fetched values go into the log, so that all members, restarts and replays share one request. A member without an
+//! upstream connection proxies through its peers.
 
-mod answers;
 mod fetches;
 mod pooled;
+mod responses;
 
 use super::source::{ForkTarget, Upstream, UpstreamError};
 use crate::{
     api::WriteError,
     log::ReplicatedLog,
-    message::{self, UpstreamAnswer, UpstreamQuery},
+    message::{self, UpstreamQuery, UpstreamResponse},
     shared::Shared,
 };
 use alloy::primitives::Address;
-use answers::Answers;
 use futures::future::{join, join_all};
 use praline_chain::{
     Chain, ForkBase, ForkPoint, Rejection,
@@ -23,6 +22,7 @@ use praline_chain::{
     facts::{FACTS_BYTES_MAX, FactKey, Facts},
 };
 use praline_types::MemberId;
+use responses::ResponseCache;
 use std::{
     collections::BTreeSet,
     sync::{Arc, OnceLock},
@@ -32,16 +32,16 @@ use std::{
 pub(crate) use fetches::Fetches;
 pub(crate) use pooled::Pooled;
 
-/// The time limit for a request through another member.
+/// The timeout of a request that is proxied through a peer.
 const MEMBER_LIMIT: Duration = Duration::from_mins(1);
 
-/// The connections of the cluster to the live network.
+/// Reads the upstream network, through this member's connection or through its peers.
 #[derive(Clone, Debug)]
-pub(crate) struct Upstreams {
+pub(crate) struct Fetcher {
     pub(crate) own: Arc<OnceLock<Arc<dyn Upstream>>>,
     pub(crate) log: Arc<dyn ReplicatedLog>,
     pub(crate) shared: Arc<Shared>,
-    pub(crate) answers: Arc<Answers>,
+    pub(crate) responses: Arc<ResponseCache>,
     pub(crate) fetches: Fetches,
     pub(crate) pooled: Pooled,
 }
@@ -57,33 +57,33 @@ impl Drop for UndoOnDrop<'_> {
     }
 }
 
-impl Upstreams {
+impl Fetcher {
     /// Returns this member's own connection, if it has a URL.
     fn own(&self) -> Option<&Arc<dyn Upstream>> {
         self.own.get().filter(|own| own.host().is_some())
     }
 
-    /// Answers a query with this member's own connection. The call fails without a URL.
-    pub(crate) async fn answer(
+    /// Serves a query with this member's own connection. The call fails without a URL.
+    pub(crate) async fn serve(
         &self,
         query: UpstreamQuery,
-    ) -> Result<UpstreamAnswer, UpstreamError> {
+    ) -> Result<UpstreamResponse, UpstreamError> {
         let own = self.own().ok_or(UpstreamError::NoUrl)?;
         Ok(match query {
-            UpstreamQuery::Facts(at, keys) => UpstreamAnswer::Facts(own.facts(at, keys).await?),
+            UpstreamQuery::Facts(at, keys) => UpstreamResponse::Facts(own.facts(at, keys).await?),
             UpstreamQuery::AccessList(at, call) => {
-                UpstreamAnswer::AccessList(own.access_list(at, call).await)
+                UpstreamResponse::AccessList(own.access_list(at, call).await)
             }
             UpstreamQuery::Call(at, method, params) => {
-                UpstreamAnswer::Call(own.call(at, method, params).await?)
+                UpstreamResponse::Call(own.call(at, method, params).await?)
             }
-            // Whoever named the URL is not known here.
+            // The client that set the URL is not authenticated here, and the new host would receive this member's keys.
             UpstreamQuery::SetUrl(_) if own.sends_keys_anywhere() => {
                 return Err(UpstreamError::NoUrl);
             }
             UpstreamQuery::SetUrl(url) => {
                 own.set_url(url, self.fork_point()).await?;
-                UpstreamAnswer::SetUrl
+                UpstreamResponse::SetUrl
             }
         })
     }
@@ -101,9 +101,9 @@ impl Upstreams {
         let request = message::encode(&message::Request::Upstream(UpstreamQuery::SetUrl(url)));
         let request = request.map_err(|error| UpstreamError::Failed(error.to_string()))?;
         let others = self.others().into_iter();
-        let answer = others.map(|id| self.log.call(id, request.clone(), MEMBER_LIMIT));
-        // A member whose URL does not lead to the fork's network forwards its queries to the others.
-        let _ = join_all(answer).await;
+        let calls = others.map(|id| self.log.call(id, request.clone(), MEMBER_LIMIT));
+        // Ignore failures: a member without a working URL proxies through its peers.
+        let _ = join_all(calls).await;
         Ok(())
     }
 
@@ -116,28 +116,28 @@ impl Upstreams {
             .collect()
     }
 
-    /// Queries the live network, through another member if this one has no URL.
-    async fn query(&self, query: UpstreamQuery) -> Result<UpstreamAnswer, UpstreamError> {
+    /// Queries the upstream network, through another member if this one has no URL.
+    async fn query(&self, query: UpstreamQuery) -> Result<UpstreamResponse, UpstreamError> {
         let mut failure = UpstreamError::NoUrl;
         if self.own().is_some() {
-            match self.answer(query.clone()).await {
+            match self.serve(query.clone()).await {
                 Err(error @ UpstreamError::Failed(_)) => failure = error,
-                answer => return answer,
+                response => return response,
             }
         }
         let request = message::encode(&message::Request::Upstream(query));
         let request = request.map_err(|error| UpstreamError::Failed(error.to_string()))?;
         for id in self.others() {
-            let answer = self.log.call(id, request.clone(), MEMBER_LIMIT).await;
-            let Ok(Ok((message::Response::Upstream(answer), data))) =
-                answer.map(|answer| message::decode_with(&answer))
+            let response = self.log.call(id, request.clone(), MEMBER_LIMIT).await;
+            let Ok(Ok((message::Response::Upstream(response), data))) =
+                response.map(|response| message::decode_with(&response))
             else {
                 continue;
             };
-            match answer {
+            match response {
                 Err(UpstreamError::NoUrl) => {}
                 Err(error @ UpstreamError::Failed(_)) => failure = error,
-                answer => return answer.map_err(|error| error.with_data(data)),
+                response => return response.map_err(|error| error.with_data(data)),
             }
         }
         Err(failure)
@@ -148,14 +148,14 @@ impl Upstreams {
             return Ok(Facts::default());
         }
         match self.query(UpstreamQuery::Facts(at, keys)).await? {
-            UpstreamAnswer::Facts(facts) => Ok(facts),
+            UpstreamResponse::Facts(facts) => Ok(facts),
             _ => Err(UpstreamError::Failed(
                 "a member answered another request".to_owned(),
             )),
         }
     }
 
-    /// Forwards a call to the live network. It must concern blocks up to the fork, because its answer is cached.
+    /// Forwards a call to the upstream network. It must concern blocks up to the fork, because its response is cached.
     pub(crate) async fn call(
         &self,
         method: String,
@@ -163,15 +163,15 @@ impl Upstreams {
     ) -> Result<String, UpstreamError> {
         let at = self.fork_point().ok_or(UpstreamError::NoUrl)?;
         let query = (method, params);
-        if let Some(answer) = self.answers.get(at.hash, &query) {
-            return Ok(answer);
+        if let Some(response) = self.responses.get(at.hash, &query) {
+            return Ok(response);
         }
         let (method, params) = query.clone();
         match self.query(UpstreamQuery::Call(at, method, params)).await? {
-            UpstreamAnswer::Call(json) => {
-                // A server that lags behind says `null` about what exists.
+            UpstreamResponse::Call(json) => {
+                // A lagging server returns `null` for data that exists, so `null` is not cached.
                 if json != "null" {
-                    self.answers.insert(at.hash, query, &json);
+                    self.responses.insert(at.hash, query, &json);
                 }
                 Ok(json)
             }
@@ -205,7 +205,7 @@ impl Upstreams {
             })
         });
         let mut lists = vec![facts?];
-        if let Some(UpstreamAnswer::AccessList(listed)) = hint {
+        if let Some(UpstreamResponse::AccessList(listed)) = hint {
             let listed = with_accounts(&chain, listed);
             let more = listed.difference(&wanted).copied().collect();
             // Only the requested facts are required.
@@ -219,7 +219,7 @@ impl Upstreams {
         let own = self.own.get().ok_or(UpstreamError::NoUrl)?;
         let has_url = target.url.is_some();
         let base = own.base(target).await?;
-        // The client may also leave before the facts are read.
+        // The guard also restores the URL if the client disconnects before the facts are read.
         let mut undo = UndoOnDrop(has_url.then(|| (&**own, base.point())));
         let found = self.with_facts(&**own, base).await?;
         undo.0 = None;

@@ -1,4 +1,4 @@
-//! Defines the interface to the live network from which a chain forks.
+//! Defines the interface to the upstream network from which a chain forks.
 
 mod portion;
 
@@ -13,7 +13,7 @@ use std::{fmt, time::Duration};
 
 pub use portion::Portion;
 
-/// The error of a request to the live network. It names the host, and never a key in the URL.
+/// The error of a request to the upstream network. It names the host, and never a key in the URL.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum UpstreamError {
     /// No member has a URL.
@@ -21,10 +21,10 @@ pub enum UpstreamError {
         "no member of this cluster has a URL of the live network; set one with `--fork-url` or `anvil_setRpcUrl`"
     )]
     NoUrl,
-    /// The network did not answer, or its answer is not valid.
+    /// The upstream node did not respond, or its response is not valid.
     #[error("{0}")]
     Failed(String),
-    /// The network answered with an error.
+    /// The upstream node returned an error.
     #[error("{message}")]
     Refused {
         /// The code of the error.
@@ -32,7 +32,7 @@ pub enum UpstreamError {
         /// The message of the error.
         message: String,
     },
-    /// The network answered with an error that has `data`, such as the bytes of a revert.
+    /// The upstream node returned an error that has `data`, such as the bytes of a revert.
     #[error("{message}")]
     RefusedWithData {
         /// The code of the error.
@@ -45,7 +45,7 @@ pub enum UpstreamError {
 }
 
 impl UpstreamError {
-    /// Returns the message, if the network itself answered with this error.
+    /// Returns the message, if the upstream node itself returned this error.
     pub fn refusal(&self) -> Option<&str> {
         match self {
             Self::Refused { message, .. } | Self::RefusedWithData { message, .. } => Some(message),
@@ -66,7 +66,7 @@ impl UpstreamError {
         }
     }
 
-    /// Takes `data` off, because older members cannot decode an error with it.
+    /// Splits `data` off, because members before version 0.2.0 cannot decode an error with it.
     pub(crate) fn split_data(self) -> (Self, Option<String>) {
         match self {
             Self::RefusedWithData {
@@ -79,21 +79,21 @@ impl UpstreamError {
     }
 }
 
-/// The block and the rules of a fork.
+/// The block and the settings of a fork.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ForkTarget {
-    /// The URL of the live network; `None`: the current one.
+    /// The URL of the upstream network; `None`: the current one.
     pub url: Option<String>,
     /// A number, also a negative one from the newest block back, a hash or a tag; `None`: the newest block.
     pub block: Option<String>,
-    /// A transaction, in place of `block`: the fork begins with the block before its own, and executes this one up to
-    /// the transaction.
+    /// A transaction, in place of `block`: the fork begins at the parent of its block, and replays the transactions
+    /// that precede it.
     pub transaction: Option<B256>,
-    /// The network's chain id, which is not asked for then.
+    /// The network's chain id. If it is set, it is not requested.
     pub network: Option<u64>,
     /// The chain id of the fork; `None`: the network's.
     pub chain_id: Option<u64>,
-    /// The rules of the fork; `None`: those of the block.
+    /// The hardfork; `None`: that of the block.
     pub hardfork: Option<praline_chain::spec::Hardfork>,
     /// The gas limit of the fork's blocks; `None`: that of the block.
     pub gas_limit: Option<u64>,
@@ -104,7 +104,7 @@ pub struct ForkTarget {
 }
 
 impl ForkTarget {
-    /// Returns the settings of the fork: its own, and else those of the config.
+    /// Returns the target with the config's settings in place of those that it leaves open.
     pub fn choices(&self, configured: &ForkChoices) -> ForkChoices {
         ForkChoices {
             chain_id: self.chain_id.or(configured.chain_id),
@@ -116,7 +116,7 @@ impl ForkTarget {
     }
 }
 
-/// A connection to a live network.
+/// A connection to an upstream network.
 pub trait Upstream: Send + Sync + fmt::Debug + 'static {
     /// Returns the scheme and host of the URL, without secrets; `None` without a URL.
     fn host(&self) -> Option<String>;
@@ -126,7 +126,7 @@ pub trait Upstream: Send + Sync + fmt::Debug + 'static {
         false
     }
 
-    /// Returns whether headers with keys would go to whichever host a client names.
+    /// Returns whether headers with API keys would be sent to any host that a client names.
     fn sends_keys_anywhere(&self) -> bool {
         false
     }
@@ -136,7 +136,7 @@ pub trait Upstream: Send + Sync + fmt::Debug + 'static {
         Duration::ZERO
     }
 
-    /// Uses another URL from now on, if the block of a fork is there, too.
+    /// Switches to another URL, if its node has the block of the fork.
     fn set_url(
         &self,
         url: String,

@@ -10,7 +10,7 @@ use praline_consensus::{LeaderView, MemberChange, Membership, MembershipError, P
 use praline_types::{LogIndex, LogPosition, MemberId, Payload};
 use std::{collections::BTreeMap, fmt, time::Duration};
 
-/// The state of the cluster, by this node's log.
+/// The state of the cluster, according to this node's log.
 #[derive(Clone, Debug)]
 pub struct LogStatus {
     /// The role of this node, the leader and the term.
@@ -53,9 +53,9 @@ pub trait ReplicatedLog: Send + Sync + fmt::Debug + 'static {
     fn read_index(&self) -> BoxFuture<'static, Result<LogIndex, ProposeError>>;
     /// Returns the read index by lease, without a message to the peers.
     fn read_index_by_lease(&self) -> Option<LogIndex>;
-    /// Returns whether a majority has answered this leader within `age`.
+    /// Returns whether a majority has acknowledged this leader within `age`.
     fn quorum_is_fresh(&self, age: Duration) -> bool;
-    /// Returns the reason for which the cluster cannot accept writes, as one sentence.
+    /// Returns why the cluster cannot accept writes, as a message for clients.
     fn waiting(&self) -> Option<String> {
         None
     }
@@ -87,11 +87,11 @@ pub trait ReplicatedLog: Send + Sync + fmt::Debug + 'static {
     ) -> BoxFuture<'static, Result<MemberId, MembershipError>> {
         Box::pin(std::future::ready(Err(MembershipError::Alone)))
     }
-    /// Returns the members that are known to run the first release, which announces no protocol.
+    /// Returns the members that are known to run release 9bdc5ad, which announces no protocol.
     fn older_members(&self) -> BoxFuture<'static, Vec<MemberId>> {
         self.members_before(1)
     }
-    /// Returns the members that are known to run a version of the protocol before this one.
+    /// Returns the members that are known to announce a lower protocol than this one.
     fn members_before(&self, _protocol: u32) -> BoxFuture<'static, Vec<MemberId>> {
         Box::pin(std::future::ready(Vec::new()))
     }

@@ -1,9 +1,9 @@
 //! Passes changes of the membership on to the network.
 //!
-//! *Invariants.* The config names the members until the cluster has been bootstrapped, afterwards the log does. The
-//! config still gives the addresses of the members in it: they may have changed, and differ from machine to machine. A
-//! new member may connect at once; a removed one keeps its connections for [`REMOVAL_GRACE`], so that the answer to its
-//! request arrives.
+//! *Invariants.* The config names the members until the cluster has been bootstrapped; afterwards the log does. The
+//! config still gives the addresses of its members, because they may have changed, and differ from machine to machine.
+//! A new member may connect at once. A removed one keeps its connections for [`REMOVAL_GRACE`], so that it receives the
+//! response to its request.
 
 use crate::{ReplicaConfig, environment::Environment};
 use openraft::AsyncRuntime;
@@ -17,7 +17,7 @@ const REMOVAL_GRACE: Duration = Duration::from_millis(300);
 /// The members at one time.
 #[derive(Clone, Debug)]
 pub struct MembersChange {
-    /// The members, by number.
+    /// The members, by id.
     pub members: BTreeMap<MemberId, Member>,
     /// The members that may have connections: also those that were removed a moment ago.
     pub connected: BTreeMap<MemberId, Member>,
@@ -42,7 +42,7 @@ pub fn follow_members<RT: AsyncRuntime>(
                 continue;
             }
             let members = follower.located(&membership);
-            let old = follower.known.as_ref().map(|it| follower.located(it));
+            let old = follower.known.as_ref().map(|known| follower.located(known));
             follower.log(membership);
             let mut connected = members.clone();
             for (id, member) in old.into_iter().flatten() {
@@ -81,7 +81,7 @@ impl Follower {
     fn log(&mut self, membership: Membership) {
         let own = self.config.id;
         let names = |ids: &BTreeMap<MemberId, Member>| -> String {
-            let names: Vec<&str> = ids.values().map(|it| it.name.as_str()).collect();
+            let names: Vec<&str> = ids.values().map(|member| member.name.as_str()).collect();
             names.join(", ")
         };
         match &self.known {
@@ -114,7 +114,7 @@ impl Follower {
         let was_in = self
             .known
             .as_ref()
-            .is_none_or(|it| it.members.contains_key(&own));
+            .is_none_or(|known| known.members.contains_key(&own));
         if was_in && !membership.members.contains_key(&own) {
             tracing::warn!("this node was removed from the cluster; shut it down");
         }

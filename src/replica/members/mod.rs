@@ -1,6 +1,6 @@
 //! Forwards changes of the members to the leader.
 //!
-//! *Invariant.* After a lost answer, a change is requested again with `again`, so that the leader does not refuse it
+//! *Invariant.* After a lost response, a change is requested again with `again`, so that the leader does not refuse it
 //! for having taken effect.
 
 pub(crate) mod follow;
@@ -18,8 +18,8 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 /// The pause before the next attempt if nothing changes.
 const RETRY_MS: u64 = 20;
-/// The time limit for the leader. A learner may have to receive the whole log before its promotion.
-const ANSWER_LIMIT: Duration = Duration::from_secs(40);
+/// The timeout of a request to the leader. A learner may have to receive the whole log before its promotion.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(40);
 
 /// Sends changes of the members to the leader.
 #[derive(Clone, Debug)]
@@ -71,7 +71,7 @@ impl Members {
         if view.leads() {
             return self.log.change_members(change.clone(), again).await;
         }
-        let leader = view.leader.or(hint).filter(|it| *it != self.log.id());
+        let leader = view.leader.or(hint).filter(|id| *id != self.log.id());
         let no_leader = MembershipError::NotLeader { leader: None };
         let leader = leader.ok_or(no_leader.clone())?;
         let request = Request::ChangeMembers {
@@ -79,25 +79,25 @@ impl Members {
             again,
         };
         let request = message::encode(&request).map_err(|_| no_leader.clone())?;
-        let call = self.log.call(leader, request, ANSWER_LIMIT);
+        let call = self.log.call(leader, request, RESPONSE_TIMEOUT);
         let lost = Box::pin(self.wait_leader_lost(leader, view.term));
         match select(call, lost).await {
-            Either::Left((Ok(answer), _)) => match message::decode(&answer) {
+            Either::Left((Ok(response), _)) => match message::decode(&response) {
                 Ok(Response::ChangeMembers(result)) => result,
                 _ => Err(no_leader),
             },
             Either::Left((Err(failure), _)) if !failure.may_have_happened => Err(no_leader),
-            // A leader that transfers its leadership still answers. The outcome must be checked.
+            // A leader that transfers its leadership still responds, so the outcome must be checked.
             Either::Left((Err(_), _)) | Either::Right(_) => Err(MembershipError::Uncertain),
         }
     }
 
-    /// Waits until another leader has taken over and the old one has not answered for a while.
+    /// Waits until another leader has taken over and the old one has not responded for a while.
     async fn wait_leader_lost(&self, leader: MemberId, term: praline_types::Term) {
         loop {
             let changed = self.log.changed();
             let view = self.log.view();
-            if view.leader.is_some_and(|it| it != leader) || view.term > term + 1 {
+            if view.leader.is_some_and(|id| id != leader) || view.term > term + 1 {
                 break;
             }
             changed.await;
@@ -132,7 +132,7 @@ impl Members {
         self.membership().name(id)
     }
 
-    /// Names a leader that has not confirmed in time that it leads, if one is known.
+    /// Returns the error detail for a known leader that has not confirmed its leadership in time.
     pub(super) fn unconfirmed(
         &self,
         leader: Option<MemberId>,

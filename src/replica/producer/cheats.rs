@@ -83,13 +83,15 @@ impl Producer {
             self.propose(answers(false), body, Vec::new(), Vec::new())
                 .await;
         }
-        let body = last.map_or(Body::Admit(Vec::new()), |it| self.body_after_reset(it));
+        let body = last.map_or(Body::Admit(Vec::new()), |cheat| {
+            self.body_after_reset(cheat)
+        });
         self.propose(answers(true), body, Vec::new(), vec![submission.reply])
             .await;
     }
 
-    /// Returns the body for a cheat that follows a reset, or an empty one if the chain refuses the cheat, or has the
-    /// account that it would fund. Other writes may have come between, if an earlier leader began the reset.
+    /// Returns the body for a cheat that follows a reset. The body is empty if the chain refuses the cheat, or already
+    /// has the account to fund: if an earlier leader began the reset, other writes may have come between.
     fn body_after_reset(&self, cheat: Cheat) -> Body {
         let is_due = |chain: &Chain| match &cheat {
             Cheat::SetBalance { address, .. } => {

@@ -1,4 +1,4 @@
-//! Proposes forks of live networks, and their facts.
+//! Proposes forks of upstream networks, and their facts.
 //!
 //! *Invariant.* No code here waits for the network. A write that needs unknown facts is refused with their keys. The
 //! node that received the write fetches them and sends it again.
@@ -68,12 +68,12 @@ impl MissingLists {
 
     /// Removes a list, because its facts are known.
     pub(crate) fn remove(&self, keys: &[FactKey]) {
-        self.lists.lock().retain(|one| one != keys);
+        self.lists.lock().retain(|list| list != keys);
     }
 
     /// Moves a list behind the others, because its facts cannot be read.
     pub(crate) fn postpone(&self, keys: &[FactKey]) {
-        self.lists.lock().sort_by_key(|one| one == keys);
+        self.lists.lock().sort_by_key(|list| list == keys);
     }
 
     /// Removes all lists, because no transaction needs them.
@@ -82,7 +82,7 @@ impl MissingLists {
     }
 }
 
-/// Adds a list, unless it is there. The oldest one makes room.
+/// Adds a list, unless it is queued already. A full queue drops its oldest list.
 fn add_list(lists: &mut Vec<Vec<FactKey>>, keys: Vec<FactKey>) {
     if lists.contains(&keys) {
         return;
@@ -133,7 +133,7 @@ impl Producer {
         let still: Vec<_> = self
             .awaited
             .iter()
-            .filter(|it| lacks(it))
+            .filter(|keys| lacks(keys))
             .cloned()
             .collect();
         if still.len() == self.awaited.len() {
@@ -147,7 +147,7 @@ impl Producer {
         }
     }
 
-    /// Executes the beginning of the live network's next block.
+    /// Executes the beginning of the upstream network's next block.
     pub(super) async fn replay(&mut self, submission: Submission) {
         let Some(chain) = self.tip_chain() else {
             return refuse_unproposed(vec![submission.reply]);

@@ -26,12 +26,12 @@ impl Producer {
             let is_over = self.time_to_build();
             let limit = Some(TimeLimit::new(&is_over).within(&self.limits));
             match block_in_place(|| chain.import_new_block(block, limit)) {
-                Ok(one) => {
-                    if let Err(error) = chain.append_block(&one, now_ms) {
+                Ok(imported) => {
+                    if let Err(error) = chain.append_block(&imported, now_ms) {
                         submission.reply.send(Submitted::Rejected(error.into()));
                         return;
                     }
-                    built.push(one);
+                    built.push(imported);
                     if enough() {
                         break;
                     }

@@ -19,7 +19,7 @@ pub(super) const BLOCKS_PER_ENTRY_MAX: u64 = 64;
 const ENTRIES_MAX: usize = 3;
 /// The time after which an entry gets no more blocks. All nodes execute them while their reads wait.
 const CHUNK_MS: u64 = 8;
-/// The time after which a long request lets other writes go first.
+/// The time after which a long request yields to other writes.
 const SLICE_MS: u64 = 500;
 /// The number of blocks that one request builds one by one.
 pub const MINE_COUNT_MAX: u64 = if cfg!(fuzzing) {
@@ -31,7 +31,7 @@ pub const MINE_COUNT_MAX: u64 = if cfg!(fuzzing) {
 
 /// The blocks to mine.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Plan {
+pub(super) struct MiningPlan {
     count: u64,
     interval_seconds: Option<u64>,
     timestamp: Option<u64>,
@@ -39,7 +39,7 @@ pub(super) struct Plan {
     pub(super) has_ranges: bool,
 }
 
-impl Plan {
+impl MiningPlan {
     pub(super) fn new(count: u64, interval_seconds: Option<u64>, timestamp: Option<u64>) -> Self {
         Self {
             count,
@@ -58,14 +58,14 @@ impl Plan {
         }
     }
 
-    /// Returns the least number of seconds between two blocks.
+    /// Returns the minimum number of seconds between two blocks.
     fn step(&self, chain: &Chain) -> u64 {
         let fixed = chain.settings().block_timestamp_interval;
         self.interval_seconds.or(fixed).unwrap_or(0).max(1)
     }
 
-    /// Returns the next block's timestamp, and whether a client chose it. With an interval, each clock is that much
-    /// later than the previous block's, also for the first block, as in anvil.
+    /// Returns the next block's timestamp, and whether a client chose it. With an interval, each timestamp is that much
+    /// later than its parent's, also for the first block, as in anvil.
     fn timestamp(&self, chain: &Chain, now_ms: u64, first: bool) -> Result<(u64, bool), Rejection> {
         if first && let Some(timestamp) = self.timestamp {
             chain.check_room(1)?;
@@ -79,7 +79,7 @@ impl Plan {
         }
     }
 
-    /// Checks that all blocks can be mined before the end of time.
+    /// Checks that no block's number or timestamp overflows.
     fn check(&self, chain: &Chain, now_ms: u64) -> Result<(), Rejection> {
         if self.count > MINE_COUNT_MAX && !self.has_ranges {
             return Err(Rejection::InvalidValue(format!(
@@ -109,7 +109,7 @@ fn already_mined(chain: &Chain, submission: &mut Submission) -> Option<(u64, u64
     }
 }
 
-/// Returns the answer of an entry after which a request has these blocks, and lacks `left`.
+/// Returns the entry's record for a request that has mined `first..=last`, and has `left` blocks to go.
 fn answers(submission: Option<&Submission>, first: u64, last: u64, left: u64) -> Vec<Answer> {
     let answer = submission.map(|submission| Answer {
         request: submission.request,
@@ -126,7 +126,7 @@ fn stays_empty(chain: &Chain) -> bool {
     head.gas_used == 0 && (chain.pool().is_empty() || is_fee_settled)
 }
 
-/// Refuses a request, or the rest of it. Interval mining has no client, so the log gets the reason.
+/// Refuses a request, or the rest of it. Interval mining has no client, so the reason is logged.
 fn refuse(submission: Option<Submission>, rejection: Rejection) {
     let Some(submission) = submission else {
         return tracing::warn!(%rejection, "no block is mined at this interval");
@@ -134,7 +134,7 @@ fn refuse(submission: Option<Submission>, rejection: Rejection) {
     submission.reply.send(Submitted::Rejected(rejection));
 }
 
-/// Returns the refusal of a write whose block fails apart from its transactions, as in a system call.
+/// Returns the rejection of a write whose block fails outside its transactions, as in a system call.
 pub(super) fn unbuildable(chain: &Chain, error: &ExecutionError) -> Rejection {
     let number = chain.head().header.number.saturating_add(1);
     Rejection::InvalidValue(format!("block {number} cannot be built: {error}"))
@@ -148,18 +148,20 @@ impl Producer {
         };
         if !self.leads_a_majority().await {
             refuse_without_leader(vec![submission.reply], true);
-        } else if let Some(submission) = self.skip_answered(submission) {
+        } else if let Some(submission) = self.skip_decided(submission) {
             self.guarded_single(submission).await;
         }
     }
 
     /// Mines a plan for a request, or without one for interval mining.
-    pub(super) async fn mine(&mut self, mut submission: Option<Submission>, plan: Plan) {
+    pub(super) async fn mine(&mut self, mut submission: Option<Submission>, plan: MiningPlan) {
         let Some(chain) = self.tip_chain() else {
             return;
         };
         let first_number = chain.head().header.number + 1;
-        let done = submission.as_mut().and_then(|it| already_mined(chain, it));
+        let done = submission
+            .as_mut()
+            .and_then(|submission| already_mined(chain, submission));
         // The check before the first attempt also covers the rest.
         if done.is_none()
             && let Err(rejection) = plan.check(chain, self.environment.now_ms())
@@ -171,7 +173,7 @@ impl Producer {
             return refuse(submission, Rejection::InvalidValue(reason));
         }
         let already = done.map_or(0, |(count, _)| count);
-        // Others may have mined since.
+        // Other requests may have mined since.
         let first_number = first_number - already;
         let end_ms = self.environment.monotonic_ms().saturating_add(SLICE_MS);
         let mut left = plan.count.saturating_sub(already);
@@ -181,7 +183,7 @@ impl Producer {
             self.wait_for_slot(ENTRIES_MAX).await;
             let is_over = self.environment.monotonic_ms() >= end_ms;
             if has_mined && is_over && submission.is_some() {
-                // The other writes are next.
+                // Yield to the other writes.
                 self.postponed.extend(submission);
                 return;
             }
@@ -199,7 +201,7 @@ impl Producer {
                 Ok(chunk) => chunk,
                 Err(rejection) => return refuse(submission, rejection),
             };
-            // Nothing is mined before the facts are there. In the middle of a request, mining continues without them.
+            // Missing facts refuse a request that has not begun. One that has begun continues without them.
             let asker = submission.take_if(|_| !missing.is_empty() && (first || chunk.is_none()));
             let Some(built) = chunk.filter(|_| asker.is_none()) else {
                 // The client's node must see what was mined so far.
@@ -214,10 +216,13 @@ impl Producer {
             left -= built.len() as u64;
             let last = built
                 .last()
-                .map_or(first_number, |it| it.block.header.number);
+                .map_or(first_number, |built| built.block.header.number);
             let answers = answers(submission.as_ref(), first_number, last, left);
             let finished = submission.take_if(|_| left == 0);
-            let replies = finished.into_iter().map(|it| it.reply).collect();
+            let replies = finished
+                .into_iter()
+                .map(|submission| submission.reply)
+                .collect();
             let body = Body::Blocks(built.iter().map(BuiltBlock::proposal).collect());
             self.propose(answers, body, built, replies).await;
             if plan.has_ranges {
@@ -231,7 +236,7 @@ impl Producer {
     async fn add_range(
         &mut self,
         submission: Option<&Submission>,
-        plan: &Plan,
+        plan: &MiningPlan,
         first_number: u64,
         left: u64,
     ) -> u64 {
@@ -259,7 +264,7 @@ impl Producer {
     /// Builds up to `count` blocks; `None` if facts are missing, or the leadership is lost.
     fn build_chunk(
         &mut self,
-        plan: &Plan,
+        plan: &MiningPlan,
         count: u64,
         first: bool,
         missing: &mut Vec<FactKey>,
@@ -282,7 +287,7 @@ impl Producer {
             let limit = Some(TimeLimit::new(&is_over).within(&self.limits));
             let built = chain.build_block_within(chain.pool(), timestamp, limit);
             let built = built.and_then(|mut built| {
-                // A named timestamp moves the clock for the next block.
+                // An explicit timestamp moves the clock for the next block.
                 built.timestamp_named = named;
                 chain.append_block(&built, now_ms)?;
                 Ok(built)
@@ -292,7 +297,9 @@ impl Producer {
                     self.warn_of_stopped(&built);
                     missing.extend(built.missing_facts.iter().flat_map(|(_, keys)| keys));
                     let transactions = built.block.transactions.iter();
-                    bytes += transactions.map(|it| it.size()).sum::<usize>();
+                    bytes += transactions
+                        .map(|transaction| transaction.size())
+                        .sum::<usize>();
                     chunk.push(built);
                 }
                 Err(ExecutionError::MissingFacts(keys)) => {
@@ -341,9 +348,9 @@ impl Producer {
             .tip_chain()
             .map_or(0, |chain| chain.settings().interval_mining_ms);
         let claim = self.tip_chain().and_then(|chain| chain.startup().claim());
-        let is_filling = self.shared.is_filling()
+        let is_initializing = self.shared.is_initializing()
             || claim.is_some_and(|claim| !claim.is_stalled(self.environment.now_ms()));
-        if interval_ms == 0 || is_filling || !self.leads_a_majority().await {
+        if interval_ms == 0 || is_initializing || !self.leads_a_majority().await {
             self.next_interval_ms = None;
             return;
         }
@@ -351,6 +358,6 @@ impl Producer {
         self.next_interval_ms = self
             .next_interval_ms
             .map(|due| due.saturating_add(interval_ms).max(now));
-        self.mine(None, Plan::new(1, None, None)).await;
+        self.mine(None, MiningPlan::new(1, None, None)).await;
     }
 }

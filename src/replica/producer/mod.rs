@@ -51,12 +51,12 @@ pub(super) use submission::Submissions;
 const PIPELINE_MAX: usize = 4;
 /// The number of writes that are processed together.
 const BATCH_MAX: usize = 4096;
-/// The largest age of a majority's confirmation. Without it, an isolated leader could accept writes that take effect
+/// The maximum age of a majority's acknowledgement. Without it, an isolated leader could accept writes that take effect
 /// long after they were refused.
 const QUORUM_AGE: Duration = Duration::from_millis(20);
-/// The divisor of a write's time limit for building a block. Followers need as much time to execute it.
+/// A write's timeout divided by this is the time for building a block. Followers need as long to execute it.
 const BUILD_SHARE: u64 = 2;
-/// The time limit for this confirmation.
+/// The timeout of a majority's acknowledgement.
 const QUORUM_TIMEOUT: Duration = Duration::from_secs(1);
 /// The size of the transactions in a full entry. With the largest block on top, the entry is still below
 /// [`MAX_ENTRY_BYTES`].
@@ -66,7 +66,8 @@ const IDLE: Duration = Duration::from_hours(1);
 /// The pause before a new leader reads its chain again, if that took too long.
 const TIP_PAUSE: Duration = Duration::from_millis(100);
 
-/// Starts the producer's task. A panic outside the work on a write (see `panics`) stops the node, which would otherwise keep the leadership and answer no write.
+/// Starts the producer's task. A panic outside the processing of a write (see `panics`) stops the node, which would
+/// otherwise keep the leadership and serve no write.
 pub(super) fn start(
     log: Arc<dyn ReplicatedLog>,
     environment: &Arc<dyn Environment>,
@@ -124,7 +125,7 @@ struct Producer {
     /// The time of the next interval block, on the monotonic clock.
     next_interval_ms: Option<u64>,
     refusals: Refusals,
-    /// Transactions of the present group that are refused.
+    /// The refused transactions of the current group.
     refused: Vec<(Reply, Rejection)>,
     /// Requests for many blocks that have mined some. They continue between the other writes.
     postponed: VecDeque<Submission>,
@@ -155,7 +156,7 @@ impl Producer {
                     done = self.in_flight.select_next_some() => self.finished(&done),
                     submission = next => match submission {
                         Some(submission) => batch.push(submission),
-                        // All senders are gone, because the node stops.
+                        // All senders are dropped, because the node stops.
                         None if idle => return,
                         None => {}
                     },
@@ -212,7 +213,7 @@ impl Producer {
         } else if self.in_flight.is_empty()
             && let Some(tip) = &mut self.tip
         {
-            // The applied chain counts, also if an entry was skipped.
+            // The applied chain is authoritative, and differs from the tip if an entry was skipped.
             tip.settle(&self.shared.head());
         }
     }
@@ -265,7 +266,7 @@ impl Producer {
         }
         let mut group = Vec::new();
         for submission in deduplicated(batch) {
-            let Some(submission) = self.skip_answered(submission) else {
+            let Some(submission) = self.skip_decided(submission) else {
                 continue;
             };
             match submission.command.as_write() {
@@ -318,7 +319,7 @@ impl Producer {
                 interval_seconds,
                 timestamp,
             } => {
-                let mut plan = mine::Plan::new(*count, *interval_seconds, *timestamp);
+                let mut plan = mine::MiningPlan::new(*count, *interval_seconds, *timestamp);
                 plan.has_ranges = matches!(*write, Write::MineRange { .. });
                 self.mine(Some(submission), plan).await;
             }
@@ -342,9 +343,9 @@ impl Producer {
         }
     }
 
-    /// Returns a write that is still to be done. A duplicate may have an answer already.
-    fn skip_answered(&mut self, submission: Submission) -> Option<Submission> {
-        // The client has an error that excludes the write, so it must not take effect.
+    /// Returns the write if it is still to be done. A retry may be completed or refused already.
+    fn skip_decided(&mut self, submission: Submission) -> Option<Submission> {
+        // The client's error says that the write did not happen, so it must not take effect.
         if submission.reply.is_canceled() {
             return None;
         }
@@ -377,7 +378,8 @@ impl Producer {
         Some(submission)
     }
 
-    /// Answers the retry of a request that is completed, or too old to tell, and returns any other request.
+    /// Responds to the retry of a request that is completed, or whose session may be evicted. Returns any other
+    /// request.
     fn skip_completed(&mut self, submission: Submission) -> Option<Submission> {
         let tip = self.tip.as_ref()?;
         if failpoint::is_enabled(Failpoint::RetryNotDeduplicated) {
@@ -388,7 +390,7 @@ impl Producer {
             Some(session) if session.complete => {
                 let applied = self.shared.head();
                 let settled = applied.sessions().outcome(&submission.request).is_some();
-                let answer = if settled {
+                let response = if settled {
                     Submitted::Done
                 } else {
                     Submitted::NotLeader {
@@ -396,14 +398,15 @@ impl Producer {
                         may_happen: true,
                     }
                 };
-                submission.reply.send(answer);
+                submission.reply.send(response);
                 None
             }
             None if submission
                 .anchor
-                .is_some_and(|it| !sessions.has_all_since(it)) =>
+                .is_some_and(|anchor| !sessions.has_all_since(anchor)) =>
             {
-                // An earlier attempt may have taken effect. A sender without such an attempt retries with a newer anchor.
+                // An earlier attempt may have taken effect. A sender without such an attempt retries with a newer
+                // anchor.
                 refuse_unproposed(vec![submission.reply]);
                 None
             }
@@ -411,7 +414,7 @@ impl Producer {
         }
     }
 
-    /// Waits until less than `most` entries are in flight.
+    /// Waits until fewer than `most` entries are in flight.
     async fn wait_for_slot(&mut self, most: usize) {
         while self.in_flight.len() >= most
             && let Some(done) = self.in_flight.next().await
@@ -427,7 +430,7 @@ impl Producer {
         move || environment.monotonic_ms() >= end_ms
     }
 
-    /// Takes the results of decided entries before an execution, which would delay their answers.
+    /// Collects the results of decided entries before an execution, which would delay their responses.
     async fn take_finished(&mut self) {
         if self.environment.producer_blocks_log() {
             self.wait_for_slot(1).await;
@@ -451,8 +454,8 @@ impl Producer {
     }
 }
 
-/// Removes repeated requests, which follow a lost connection. The last duplicate counts; the others are answered with a
-/// request to retry.
+/// Removes repeated requests, which follow a lost connection. The last duplicate is kept; the senders of the others
+/// retry.
 fn deduplicated(batch: Vec<Submission>) -> Vec<Submission> {
     let last: HashMap<RequestId, usize> = batch
         .iter()

@@ -1,8 +1,8 @@
-//! Refuses a write that panics. Its node sends a write again until it is answered, so a panic that stopped the leader
+//! Refuses a write that panics. A node retries a write until it gets a response, so a panic that stopped the leader
 //! would stop one leader after the other.
 //!
-//! The chain is a value that only whole entries replace, so a panic leaves nothing half done. It drops the write's reply,
-//! and the next attempt gets the refusal. Transactions that were processed together are each tried alone first.
+//! The chain is a value that only whole entries replace, so a panic leaves nothing half done. It drops the write's
+//! reply, and the next attempt is refused. Transactions that were processed together are each retried alone first.
 
 use super::{Producer, Submission};
 use alloy::{consensus::Transaction as _, primitives::U256};
@@ -18,7 +18,7 @@ use praline_types::{
 };
 use std::{any::Any, collections::HashMap, panic::AssertUnwindSafe};
 
-/// The number of requests that are remembered. A request that was dropped from the list panics once more.
+/// The most requests that are recorded. A request that was dropped from the list panics once more.
 const REQUESTS_MAX: usize = 65_536;
 
 /// The requests whose processing has panicked, each with the panic's message if it was processed alone.
@@ -44,7 +44,7 @@ impl Panics {
 impl Producer {
     /// Processes transactions together.
     pub(super) async fn guarded_group(&mut self, group: Vec<Submission>) {
-        let requests: Vec<RequestId> = group.iter().map(|it| it.request).collect();
+        let requests: Vec<RequestId> = group.iter().map(|submission| submission.request).collect();
         let work = async {
             for submission in &group {
                 panic_at_failpoint(&submission.command);

@@ -1,4 +1,4 @@
-//! Proposes entries, and answers their requests when they are decided.
+//! Proposes entries, and responds to their requests when they are decided.
 
 mod pace;
 
@@ -24,8 +24,8 @@ const KV_WRITES_MAX: usize = 256;
 const KV_WRITE_BYTES_MAX: usize = 4096;
 
 impl Producer {
-    /// Answers before a majority has the entry (a failpoint).
-    fn answer_early(&self, request: Option<RequestId>) {
+    /// Responds before a majority has the entry (a failpoint).
+    fn respond_early(&self, request: Option<RequestId>) {
         let sessions = self.tip.as_ref().map(|tip| tip.chain().sessions());
         if let (Some(request), Some(sessions)) = (request, sessions)
             && let Some(session) = sessions.get(&request)
@@ -81,7 +81,8 @@ impl Producer {
             self.wait_for_followers().await;
         }
         self.wait_for_slot(in_flight_max(&body)).await;
-        let continues = continues(&answers, built.len()) || replies.iter().any(|it| it.has_begun);
+        let continues =
+            continues(&answers, built.len()) || replies.iter().any(|reply| reply.has_begun);
         let Some(tip) = &mut self.tip else {
             return refuse_without_leader(replies, continues);
         };
@@ -132,14 +133,15 @@ impl Producer {
         }
         let committed = self.log.propose(payload);
         if failpoint::is_enabled(Failpoint::AnsweredBeforeCommit) {
-            self.answer_early(first.map(|(request, _)| request));
+            self.respond_early(first.map(|(request, _)| request));
         }
         self.wait_for(committed, first, replies, continues);
         // openraft accepts the entry before the next write is processed.
         yield_now().await;
     }
 
-    /// Answers the requests of an entry when it is decided. `first` is the first of them, and whether it is complete.
+    /// Responds to the requests of an entry when it is decided. `first` is the first of them, and whether it is
+    /// complete.
     fn wait_for(
         &mut self,
         committed: BoxFuture<'static, Result<LogPosition, ProposeError>>,
@@ -163,7 +165,7 @@ impl Producer {
             if let (true, Err(ProposeError::NotLeader { leader })) = (continues, &result) {
                 result = Err(ProposeError::Unknown { leader: *leader });
             }
-            answer_all(replies, &result);
+            respond_to_all(replies, &result);
             refusals.decided(number, result.is_ok());
             result
         }));
@@ -190,11 +192,11 @@ fn refuse(replies: Vec<Reply>, rejection: &Rejection) {
     }
 }
 
-/// Returns whether the chain has an entry that answers `request`. A request of several entries has a session from the
+/// Returns whether the chain has applied the entry for `request`. A request of several entries has a session from the
 /// first one on, so the last entry requires a complete session.
 fn is_applied(chain: &Chain, request: &RequestId, complete: bool) -> bool {
     let session = chain.sessions().get(request);
-    session.is_some_and(|it| it.complete || !complete)
+    session.is_some_and(|session| session.complete || !complete)
 }
 
 /// Returns whether an entry continues a request whose earlier entries have mined a part of its blocks.
@@ -205,13 +207,13 @@ fn continues(answers: &[Answer], blocks: usize) -> bool {
     })
 }
 
-fn answer_all(replies: Vec<Reply>, result: &Result<(), ProposeError>) {
+fn respond_to_all(replies: Vec<Reply>, result: &Result<(), ProposeError>) {
     for reply in replies {
-        let answer = match result {
+        let response = match result {
             Ok(()) => Submitted::Done,
             Err(error) => error.clone().into(),
         };
         // The forwarding node may have disconnected. It sends the same request id again.
-        reply.send(answer);
+        reply.send(response);
     }
 }

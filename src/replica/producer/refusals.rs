@@ -1,12 +1,11 @@
-//! Refused writes: their answers, and a list of the last ones.
+//! Responds to refused writes, and records the most recent ones.
 //!
-//! *Invariants.* A refused write never takes effect. A client's node repeats a write when it loses the connection to the
-//! leader, so the leader may read the retry first, refuse it, and then find the first attempt. Therefore the leader keeps
-//! a list of refused writes. A write that lacks facts of a live network is not among them: its node repeats it with the
-//! facts.
+//! *Invariants.* A refused write never takes effect. A client's node retries a write when it loses the connection to
+//! the leader, so the leader may read the retry first, refuse it, and then receive the first attempt. Therefore the
+//! leader records refused writes. A write that lacks facts is not recorded: its node retries it with the facts.
 //!
-//! A refusal depends on all entries before it. So its answer waits until those in flight are decided: if they are lost,
-//! the next leader decides about the write again.
+//! A refusal depends on all entries before it. So its response waits until those in flight are decided: if they are
+//! lost, the next leader decides about the write again.
 
 use crate::message::Submitted;
 use futures::channel::oneshot;
@@ -37,7 +36,7 @@ struct Inner {
     waiting: Vec<Waiting>,
 }
 
-/// An answer that waits for the entries before it.
+/// A response that waits for the entries before it.
 #[derive(Debug)]
 struct Waiting {
     /// The number of the last entry before it.
@@ -47,7 +46,7 @@ struct Waiting {
     sender: oneshot::Sender<Submitted>,
     /// Whether earlier entries have done a part of the write.
     has_begun: bool,
-    /// Whether no client has an answer yet.
+    /// Whether this is the first refusal of the request, so that no client has seen one.
     is_new: bool,
 }
 
@@ -74,7 +73,7 @@ impl Inner {
 }
 
 impl Refusals {
-    /// Answers a refused write when the entries before it are decided.
+    /// Responds to a refused write when the entries before it are decided.
     pub(super) fn refuse(
         &self,
         request: RequestId,
@@ -86,8 +85,10 @@ impl Refusals {
         if inner.decided < inner.proposed {
             let after = inner.proposed;
             if inner.waiting.len() >= REFUSALS_MAX {
-                // Their clients have hung up.
-                inner.waiting.retain(|it| !it.sender.is_canceled());
+                // Their clients have disconnected.
+                inner
+                    .waiting
+                    .retain(|waiting| !waiting.sender.is_canceled());
             }
             inner.waiting.push(Waiting {
                 after,
@@ -100,7 +101,7 @@ impl Refusals {
             return;
         }
         drop(inner);
-        // The client may have hung up.
+        // The client may have disconnected.
         let _ = sender.send(Submitted::Rejected(rejection));
     }
 
@@ -116,7 +117,7 @@ impl Refusals {
         inner.proposed
     }
 
-    /// Sends the answers that have waited for an entry. If the entry is lost, so are those after it.
+    /// Sends the responses that have waited for an entry. If the entry is lost, so are those after it.
     pub(super) fn decided(&self, entry: u64, is_applied: bool) {
         let mut inner = self.0.lock();
         inner.decided = inner.decided.max(entry);
@@ -141,7 +142,7 @@ impl Refusals {
             ..
         } in ready
         {
-            let answer = if is_applied {
+            let response = if is_applied {
                 Submitted::Rejected(rejection)
             } else {
                 Submitted::NotLeader {
@@ -149,7 +150,7 @@ impl Refusals {
                     may_happen: has_begun,
                 }
             };
-            let _ = sender.send(answer);
+            let _ = sender.send(response);
         }
     }
 }
@@ -161,10 +162,10 @@ mod tests {
     use super::*;
 
     fn refuse(refusals: &Refusals, number: u8) -> oneshot::Receiver<Submitted> {
-        let (sender, answer) = oneshot::channel();
+        let (sender, response) = oneshot::channel();
         let request = RequestId([number; 16]);
         refusals.refuse(request, Rejection::ReplacementUnderpriced, (sender, false));
-        answer
+        response
     }
 
     #[test]

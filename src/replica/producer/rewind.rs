@@ -36,7 +36,7 @@ impl Producer {
             .is_some_and(|chain| chain.position() == applied)
     }
 
-    /// Checks whether a cheat that needs the history is possible, and answers the client if not.
+    /// Waits until the history is complete, if the cheat needs it. If the tip is lost meanwhile, the write is refused.
     pub(super) async fn ready_for(
         &mut self,
         submission: Submission,
@@ -49,7 +49,7 @@ impl Producer {
         None
     }
 
-    /// Returns what a rollback does with cheats: version 0.1.0 cannot read an entry that keeps them.
+    /// Returns what a rollback does with cheats: release 9bdc5ad cannot decode an entry that keeps them.
     fn later_cheats(&self) -> impl Future<Output = LaterCheats> + Send + use<> {
         let older = self.log.older_members();
         async move {
@@ -104,7 +104,7 @@ impl Producer {
         }
     }
 
-    /// Replaces the newest blocks, and answers with `outcome`.
+    /// Replaces the newest blocks, and responds with `outcome`.
     pub(super) async fn reorg(
         &mut self,
         submission: Submission,
@@ -123,7 +123,7 @@ impl Producer {
         let is_over = self.time_to_build();
         let limit = TimeLimit::new(&is_over).within(&self.limits);
         let history = &*self.shared.archive;
-        // An estimate has no clock, so a timer ends it.
+        // An estimate does not read the clock, so a timer cancels it.
         let cancel = CancelFlag::within(&self.limits);
         let (flag, timer) = (
             cancel.clone(),
@@ -181,7 +181,7 @@ impl Producer {
     }
 }
 
-/// Answers a request that is not possible. If the store failed, another attempt may succeed, here or at the next leader.
+/// Refuses a request. If the store failed, another attempt may succeed, here or at the next leader.
 fn refuse(reply: Reply, error: RewindError) {
     match error {
         RewindError::Rejected(rejection) => {
@@ -217,14 +217,15 @@ fn moved(
             last_index.min(index + 1)
         };
         let signed = block.transactions.iter().cloned();
-        transactions.extend(signed.map(|it| (ReorgTransaction::Signed(it), target)));
+        transactions
+            .extend(signed.map(|transaction| (ReorgTransaction::Signed(transaction), target)));
     }
     Ok(transactions)
 }
 
 /// The branch that replaces the newest blocks in a reorg.
 struct Branch<'a> {
-    /// Ends estimates.
+    /// Cancels estimates.
     cancel: CancelFlag,
     depth: u64,
     cheats: LaterCheats,
@@ -296,15 +297,20 @@ impl Branch<'_> {
 
 /// Checks the blobs of a block, as the pool and the builder do for other blocks.
 fn check_blobs(block: &[Arc<SignedTransaction>], rules: &ForkRules) -> Result<(), Rejection> {
-    let have: u64 = block.iter().filter_map(|it| it.envelope.blob_count()).sum();
+    let have: u64 = block
+        .iter()
+        .filter_map(|transaction| transaction.envelope.blob_count())
+        .sum();
     let permitted = rules.blobs.map_or(0, |params| params.max_blob_count);
     if have > permitted {
         return Err(Rejection::InvalidTransaction(format!(
             "too many blobs in block: have {have}, permitted {permitted}"
         )));
     }
-    let mut carriers = block.iter().filter(|it| it.sidecar.is_some());
-    let verified = carriers.try_for_each(|it| it.verify_blobs());
+    let mut carriers = block
+        .iter()
+        .filter(|transaction| transaction.sidecar.is_some());
+    let verified = carriers.try_for_each(|transaction| transaction.verify_blobs());
     verified.map_err(|error| Rejection::InvalidTransaction(error.to_string()))
 }
 

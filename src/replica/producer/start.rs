@@ -30,7 +30,7 @@ impl Producer {
         };
         let is_allowed = self.tip_chain().is_none_or(|chain| {
             if chain.startup().filling == Filling::Unclaimed {
-                // Members of version 0.1.0 make no claim.
+                // Members before version 0.2.0 make no claim.
                 chain.sessions().newest() == newest
             } else {
                 chain.is_claimed_by(&submission.request)

@@ -1,6 +1,6 @@
-//! Passes writes to the producer, and its answers back.
+//! Passes writes to the producer, and its responses back.
 //!
-//! *Invariant.* A write in the queue belongs to its client: if the client hangs up, its memory is free.
+//! *Invariant.* The queue holds a write only weakly: if the client disconnects, its memory is freed.
 
 use super::refusals::Refusals;
 use crate::message::Submitted;
@@ -16,13 +16,13 @@ const QUEUE_MAX: usize = 65_536;
 /// A write for the producer.
 pub(super) struct Submission {
     pub(super) request: RequestId,
-    /// `None`: the sender runs version 0.1.0.
+    /// `None`: the sender runs release 9bdc5ad.
     pub(super) anchor: Option<Anchor>,
     pub(super) command: Arc<Command>,
     pub(super) reply: Reply,
 }
 
-/// The channel for the answer to a write.
+/// The channel for the response to a write.
 pub(super) struct Reply {
     request: RequestId,
     sender: oneshot::Sender<Submitted>,
@@ -32,20 +32,20 @@ pub(super) struct Reply {
 }
 
 impl Reply {
-    /// Answers the client, which may have hung up.
-    pub(super) fn send(self, answer: Submitted) {
-        match answer {
+    /// Responds to the client, which may have disconnected.
+    pub(super) fn send(self, response: Submitted) {
+        match response {
             Submitted::Rejected(rejection) if !matches!(rejection, Rejection::MissingFacts(_)) => {
-                let answer = (self.sender, self.has_begun);
-                self.refusals.refuse(self.request, rejection, answer);
+                let response = (self.sender, self.has_begun);
+                self.refusals.refuse(self.request, rejection, response);
             }
-            answer => {
-                let _ = self.sender.send(answer);
+            response => {
+                let _ = self.sender.send(response);
             }
         }
     }
 
-    /// Returns whether the client has hung up.
+    /// Returns whether the client has disconnected.
     pub(super) fn is_canceled(&self) -> bool {
         self.sender.is_canceled()
     }
@@ -60,7 +60,7 @@ struct Queued {
 }
 
 impl Queued {
-    /// Returns the write, unless its client has hung up.
+    /// Returns the write, unless its client has disconnected.
     fn submission(self) -> Option<Submission> {
         Some(Submission {
             command: self.command.upgrade()?,
@@ -140,9 +140,9 @@ impl Submissions {
                 may_happen: false,
             };
         }
-        let answer = receiver.await;
+        let response = receiver.await;
         drop(command);
-        answer.unwrap_or(Submitted::NotLeader {
+        response.unwrap_or(Submitted::NotLeader {
             leader: None,
             may_happen: true,
         })

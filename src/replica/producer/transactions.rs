@@ -32,7 +32,7 @@ impl Producer {
         let Some(chain) = self.tip_chain().cloned() else {
             return;
         };
-        // The future pool. The chain itself changes by entries only.
+        // The pool as it will be. The chain itself changes by entries only.
         let mut pool = chain.pool().clone();
         let mut accepted = Accepted::new();
         let mut order = Vec::new();
@@ -61,7 +61,7 @@ impl Producer {
             }
         }
         self.process_accepted(&chain, pool, &order, accepted).await;
-        self.answer_refused();
+        self.send_refusals();
     }
 
     /// Mines accepted transactions, or adds them to the pool.
@@ -74,7 +74,7 @@ impl Producer {
     ) {
         let mines = chain.settings().automine && !accepted.is_empty();
         if mines && chain.settings().instamine == Instamine::Strict {
-            // The clients are answered with the pool's entry; the block follows.
+            // The clients get their responses when the pool's entry is committed; the block follows.
             self.admit_rest(order, accepted).await;
             return self.mine_ready(&mut pool, &mut Accepted::new()).await;
         }
@@ -84,8 +84,8 @@ impl Producer {
         self.admit_rest(order, accepted).await;
     }
 
-    /// Answers transactions that depend on others of their group, whose entries are proposed now.
-    fn answer_refused(&mut self) {
+    /// Sends the refusals that depend on other transactions of their group, whose entries are proposed by now.
+    fn send_refusals(&mut self) {
         for (reply, rejection) in std::mem::take(&mut self.refused) {
             reply.send(match self.tip {
                 Some(_) => Submitted::Rejected(rejection),
@@ -97,15 +97,15 @@ impl Producer {
         }
     }
 
-    /// Mines pooled transactions that automine has answered but not mined, because facts were unknown or the leader
+    /// Mines pooled transactions that automine has acknowledged but not mined, because facts were unknown or the leader
     /// was lost.
     pub(super) async fn mine_waiting(&mut self) {
         let Some(chain) = self.tip_chain() else {
             return;
         };
         let settings = chain.settings();
-        let answers_first = settings.instamine == Instamine::Strict || chain.fork().is_some();
-        if settings.automine && answers_first {
+        let responds_first = settings.instamine == Instamine::Strict || chain.fork().is_some();
+        if settings.automine && responds_first {
             let mut pool = chain.pool().clone();
             self.mine_ready(&mut pool, &mut Accepted::new()).await;
         }
@@ -113,12 +113,14 @@ impl Producer {
 
     /// Mines all transactions that are ready, in as many blocks as necessary.
     async fn mine_ready(&mut self, pool: &mut Pool, accepted: &mut Accepted) {
-        let taken_gas = accepted.values().map(|(it, _)| it.envelope.gas_limit());
+        let taken_gas = accepted
+            .values()
+            .map(|(transaction, _)| transaction.envelope.gas_limit());
         let most_gas = taken_gas.fold(0, u64::saturating_add);
         let may_be_long = accepted.is_empty() || most_gas > SHORT_GAS;
         loop {
             self.take_finished().await;
-            // Their clients have errors that exclude them.
+            // The errors of their clients say that these transactions did not happen.
             accepted.retain(|hash, (_, submission)| {
                 let is_awaited = !submission.reply.is_canceled();
                 if !is_awaited {
@@ -130,7 +132,7 @@ impl Producer {
             let Some(chain) = self.tip_chain() else {
                 return;
             };
-            // Timestamps may have run out since the transactions were accepted.
+            // The timestamp may have reached its maximum since the transactions were accepted.
             let Ok(timestamp) = chain.mining_timestamp(now_ms) else {
                 return;
             };
@@ -141,17 +143,25 @@ impl Producer {
                 Ok(Some(built)) => built,
                 Ok(None) => return,
                 Err(ExecutionError::MissingFacts(keys)) => {
-                    return self.request_facts(keys, accepted.drain().map(|(_, (_, it))| it));
+                    return self.request_facts(
+                        keys,
+                        accepted.drain().map(|(_, (_, submission))| submission),
+                    );
                 }
                 Err(error) => {
                     let rejection = unbuildable(chain, &error);
                     if accepted.is_empty() {
                         tracing::warn!(%rejection, "pooled transactions are not mined");
                     }
-                    // In the order of their requests, because that of a map differs from run to run.
-                    let mut refused: Vec<_> = accepted.drain().map(|(_, (_, it))| it).collect();
+                    // Sort by request, because a hash map's order differs from run to run.
+                    let mut refused: Vec<_> = accepted
+                        .drain()
+                        .map(|(_, (_, submission))| submission)
+                        .collect();
                     refused.sort_by_key(|submission| submission.request);
-                    let refused = refused.into_iter().map(|it| (it.reply, rejection.clone()));
+                    let refused = refused
+                        .into_iter()
+                        .map(|submission| (submission.reply, rejection.clone()));
                     self.refused.extend(refused);
                     return;
                 }
@@ -174,7 +184,7 @@ impl Producer {
             for transaction in &built.block.transactions {
                 pool.remove_stale(transaction.sender, transaction.nonce() + 1);
                 if let Some((_, submission)) = accepted.remove(transaction.hash()) {
-                    let (answer, reply) = answered(submission, transaction);
+                    let (answer, reply) = acknowledged(submission, transaction);
                     answers.push(answer);
                     replies.push(reply);
                 }
@@ -222,11 +232,14 @@ impl Producer {
                 self.build_ms
             ));
         }
-        let (_, reason) = built.exceeding.iter().find(|it| it.0 == *hash)?;
+        let (_, reason) = built
+            .exceeding
+            .iter()
+            .find(|(left_out, _)| left_out == hash)?;
         Some(reason.clone())
     }
 
-    /// Logs the transactions that a limit drops. The sender of a pooled one has its answer already.
+    /// Logs the transactions that a limit drops, because the sender of a pooled one has its response already.
     pub(super) fn warn_of_stopped(&self, built: &BuiltBlock) {
         for hash in &built.evicted {
             if let Some(reason) = self.limit_of(built, hash) {
@@ -249,7 +262,7 @@ impl Producer {
                 rest.next_if(|(next, _)| bytes == 0 || bytes + next.size() <= BATCH_BYTES)
             {
                 bytes += transaction.size();
-                let (answer, reply) = answered(submission, &transaction);
+                let (answer, reply) = acknowledged(submission, &transaction);
                 answers.push(answer);
                 replies.push(reply);
                 transactions.push(transaction);
@@ -260,7 +273,7 @@ impl Producer {
     }
 }
 
-fn answered(submission: Submission, transaction: &SignedTransaction) -> (Answer, Reply) {
+fn acknowledged(submission: Submission, transaction: &SignedTransaction) -> (Answer, Reply) {
     let answer = Answer {
         request: submission.request,
         outcome: Some(Outcome::Transaction(*transaction.hash())),

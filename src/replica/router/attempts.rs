@@ -26,7 +26,7 @@ impl Attempts {
         }
     }
 
-    /// Returns whether an attempt without an answer may have reached a leader, or may still reach one.
+    /// Returns whether an attempt without a response may have reached a leader, or may still reach one.
     pub(super) fn may_happen(&self) -> bool {
         self.state.lock().may_happen
     }

@@ -1,4 +1,4 @@
-//! Gives a branch the live network of the main chain. A value is fetched into the main chain, and copied from there:
+//! Gives a branch the upstream network of the main chain. A value is fetched into the main chain and copied from there,
 //! so it is fetched once for all branches, and stored.
 
 use super::Router;
@@ -25,7 +25,7 @@ impl Router {
             let branch = self.shared.head();
             let keys = lacked(&branch, keys);
             let (mut facts, mut unknown) = shared_facts(main, &branch, &keys);
-            let has_one_fork = main.upstreams.fork_point() == self.upstreams.fork_point();
+            let has_one_fork = main.fetcher.fork_point() == self.fetcher.fork_point();
             if has_one_fork && !unknown.is_empty() {
                 match main.fetch_facts(unknown, call.clone()).await {
                     // A branch needs no majority.
@@ -37,14 +37,14 @@ impl Router {
             let mut lists = vec![facts];
             // The main chain has left the fork, or needs no facts about a storage that it has replaced.
             if !unknown.is_empty() {
-                lists.extend(self.upstreams.fetch(unknown, call).await?);
+                lists.extend(self.fetcher.fetch(unknown, call).await?);
             }
             Ok(lists)
         }
         .boxed()
     }
 
-    /// Refuses to change the URL of the live network from a branch, because all chains of the node use it.
+    /// Refuses to change the URL of the upstream network from a branch, because all chains of the node use it.
     pub(crate) fn check_url_change(&self) -> Result<(), UpstreamError> {
         if self.main.is_none() {
             return Ok(());
@@ -59,7 +59,7 @@ impl Router {
         let (Some(url), Some(_)) = (&target.url, &self.main) else {
             return Ok(target);
         };
-        if !self.upstreams.own.get().is_some_and(|own| own.uses(url)) {
+        if !self.fetcher.own.get().is_some_and(|own| own.uses(url)) {
             self.check_url_change()?;
         }
         Ok(ForkTarget {

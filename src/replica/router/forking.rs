@@ -1,11 +1,11 @@
-//! Replaces the chain with a fork of a live network, in several writes.
+//! Replaces the chain with a fork of an upstream network, in several writes.
 
 use super::{Attempts, Router};
 use crate::{api::WriteError, fork::source::ForkTarget};
 use futures::channel::oneshot;
 use praline_chain::{Rejection, command::Write};
 
-/// The end of the error of a replay.
+/// The suffix of a replay's error message.
 const FORKED: &str = "the chain has forked before the transaction's block, so fork again";
 
 impl Router {
@@ -13,7 +13,7 @@ impl Router {
     pub(crate) async fn fork(&self, target: ForkTarget) -> Result<(), WriteError> {
         let target = self.allowed_target(target)?;
         let (only_new, has_url) = (target.only_new, target.url.is_some());
-        let base = self.upstreams.base(target).await?;
+        let base = self.fetcher.base(target).await?;
         // The start of a node prints them with its banner.
         for warning in base.warnings().iter().filter(|_| !only_new) {
             tracing::warn!("{warning}");
@@ -22,11 +22,11 @@ impl Router {
         let (router, (sender, forked)) = (self.clone(), oneshot::channel());
         let (attempts, point) = (Attempts::new(self.environment.request_id()), base.point());
         let write = Write::Fork { base, only_new };
-        // The URL must belong to the chain, and the fork must be completed, also if the client leaves.
+        // A task of its own completes the fork even if the client disconnects, so that URL and chain stay consistent.
         self.environment.spawn(Box::pin(async move {
             let mut forked = router.fork_with(&attempts, write).await;
-            if forked.is_err() && has_url && router.upstreams.fork_point() != Some(point) {
-                router.upstreams.undo_base(point);
+            if forked.is_err() && has_url && router.fetcher.fork_point() != Some(point) {
+                router.fetcher.undo_base(point);
             }
             if forked.is_ok() && has_replay {
                 forked = router.replay().await;
@@ -41,14 +41,14 @@ impl Router {
         forked.await.unwrap_or_else(stopped)
     }
 
-    /// Commits a fork. After an error, this node's chain tells whether it happened, unless there is no leader.
+    /// Commits a fork. After an error, this node's chain shows whether it happened, unless there is no leader.
     async fn fork_with(&self, attempts: &Attempts, write: Write) -> Result<(), WriteError> {
         let mut forked = Ok(());
         // The older form of a fork is one fork, too.
         for command in self.readable(write.into()).await? {
             forked = self.attempt(attempts, &command).await.map(drop);
         }
-        if matches!(&forked, Err(WriteError::Unavailable(it)) if it.may_happen) {
+        if matches!(&forked, Err(WriteError::Unavailable(unavailable)) if unavailable.may_happen) {
             let _ = self.caught_up().await;
             let head = self.shared.head();
             if head.sessions().outcome(&attempts.request).is_some() {
@@ -58,8 +58,8 @@ impl Router {
         forked
     }
 
-    /// Executes the beginning of the live network's next block. The fork has happened, so no error may say that nothing
-    /// was changed.
+    /// Executes the beginning of the upstream network's next block. The fork has happened, so no error may say that
+    /// nothing was changed.
     async fn replay(&self) -> Result<(), WriteError> {
         match self.write_with_note(Write::Replay.into(), FORKED).await {
             Ok(_) => Ok(()),

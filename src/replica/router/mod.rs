@@ -1,5 +1,5 @@
-//! Sends writes to the leader. A write is sent again after a change of the leader, until it is applied here or its time
-//! is over. The request id makes all attempts one write.
+//! Sends writes to the leader. A write is retried after a leader change, until it is applied here or times out. The
+//! request id makes the attempts idempotent.
 
 mod attempts;
 mod branch;
@@ -13,7 +13,7 @@ use crate::{
     api::{ReadError, Unavailable, Unfinished, WriteError},
     certificate::collect::Certifier,
     environment::Environment,
-    fork::fetcher::{self, Upstreams},
+    fork::fetcher::{self, Fetcher},
     log::{ReplicatedLog, versions},
     members::Members,
     message::{self, Request, Response, Submitted},
@@ -47,7 +47,7 @@ use tracing::Instrument as _;
 /// The pause before the next attempt without a leader.
 const RETRY_MS: u64 = 10;
 
-/// The size of a forwarded write, bytes. JSON uses two digits for each byte.
+/// The maximum size of a forwarded write, bytes. JSON uses two digits for each byte.
 const FORWARDED_BYTES_MAX: usize = 2 * MAX_ENTRY_BYTES + (64 << 10);
 /// The memory for large writes of other nodes, bytes.
 pub(super) const FORWARDED_TOTAL_MAX: usize = 256 << 20;
@@ -74,14 +74,14 @@ pub(super) struct Router {
     pub(super) timeout_ms: u64,
     pub(super) limits: Arc<NodeLimits>,
     pub(super) certifier: Arc<Certifier>,
-    pub(super) upstreams: Upstreams,
-    /// The memory for large writes of other nodes, whose clients may have hung up.
+    pub(super) fetcher: Fetcher,
+    /// The memory for large writes of other nodes, whose clients may have disconnected.
     pub(super) forwarded: ByteBudget,
     /// The router of the main chain, if this is that of a branch.
     pub(super) main: Option<Arc<Self>>,
 }
 
-/// Removes a request from the waiters when the client hangs up.
+/// Removes a request from the waiters when the client disconnects.
 struct Registered<'a> {
     shared: &'a Shared,
     request: RequestId,
@@ -99,7 +99,7 @@ impl Router {
         self.write_with_note(command, "nothing was changed").await
     }
 
-    /// Commits a write. `note` ends an error of the live network, and says what the chain is without the write.
+    /// Commits a write. `note` is appended to an upstream error, and says in which state the failure leaves the chain.
     async fn write_with_note(&self, command: Command, note: &str) -> Result<Outcome, WriteError> {
         let mut outcome = Outcome::Done;
         for command in self.readable(command).await? {
@@ -110,12 +110,12 @@ impl Router {
 
     /// Commits a command that all members understand.
     async fn commit(&self, command: &Command, note: &str) -> Result<Outcome, WriteError> {
-        // The prediction is needed once.
+        // Only the first round prefetches the call's predicted reads.
         let mut call = self
-            .upstreams
+            .fetcher
             .fork_point()
             .and_then(|_| fetcher::call_of(command.as_write()?));
-        // A delayed earlier attempt may find the facts, so all attempts are one request.
+        // A delayed earlier attempt may succeed once the facts are there, so all attempts share one request id.
         let attempts = Attempts::new(self.environment.request_id());
         let may_happen = || attempts.may_happen() || self.has_begun(&attempts.request);
         // Each round brings new facts, so their number bounds the rounds.
@@ -157,7 +157,7 @@ impl Router {
         WriteError::Unavailable(unavailable(&*self.log, &self.shared, true))
     }
 
-    /// Fetches facts of the live network and adds them to the log.
+    /// Fetches facts of the upstream network and adds them to the log.
     pub(super) async fn fetch_facts(
         &self,
         keys: Vec<FactKey>,
@@ -166,19 +166,19 @@ impl Router {
         // The leader may refuse a write for a fork that this node has not applied yet.
         self.caught_up().await?;
         // A chain that is no longer a fork needs no facts.
-        let fork @ Some(_) = self.upstreams.fork_point() else {
+        let fork @ Some(_) = self.fetcher.fork_point() else {
             return Ok(());
         };
         let router = self.clone();
         let known = keys.clone();
         let begin = || async move { router.fetch(keys, call).await }.boxed();
         let asked = (fork, &known[..]);
-        let fetches = &self.upstreams.fetches;
+        let fetches = &self.fetcher.fetches;
         let fetched = fetches.join(&*self.environment, asked, begin).await;
         if let Err(WriteError::Rejected(_)) = fetched {
             self.caught_up().await?;
             // The chain was replaced, so the next attempt needs other facts.
-            if self.upstreams.fork_point() != fork {
+            if self.fetcher.fork_point() != fork {
                 return Ok(());
             }
         }
@@ -197,7 +197,7 @@ impl Router {
     async fn fetch(&self, keys: Vec<FactKey>, call: Option<String>) -> Result<(), WriteError> {
         let lists = match &self.main {
             Some(main) => self.facts_through(main, keys, call).await?,
-            None => self.upstreams.fetch(keys, call).await?,
+            None => self.fetcher.fetch(keys, call).await?,
         };
         for write in fetcher::writes(lists) {
             for command in self.readable(write.into()).await? {
@@ -254,11 +254,11 @@ impl Router {
         }
         let time_is_over = Box::pin(self.time_is_over(began_ms, deadline, attempts));
         let submission = Box::pin(self.submit(attempts, &command, deadline));
-        let answer = Box::pin(answer(applied, submission));
-        let waiting = match select(answer, time_is_over).await {
-            Either::Left((Some(answer), _)) => return answer,
+        let response = Box::pin(outcome_of(applied, submission));
+        let waiting = match select(response, time_is_over).await {
+            Either::Left((Some(response), _)) => return response,
             Either::Left((None, _)) => None,
-            Either::Right(((), answer)) => Some(answer),
+            Either::Right(((), response)) => Some(response),
         };
         let may_happen =
             attempts.may_happen() && !failpoint::is_enabled(Failpoint::UnknownOutcomeDenied);
@@ -269,9 +269,9 @@ impl Router {
             let asked = Box::pin(self.unfinished(waited_ms));
             unfinished = match waiting {
                 None => asked.await,
-                // The write may be applied before the leader answers.
-                Some(answer) => match select(answer, asked).await {
-                    Either::Left((Some(answer), _)) => return answer,
+                // The write may be applied before the leader responds.
+                Some(response) => match select(response, asked).await {
+                    Either::Left((Some(response), _)) => return response,
                     Either::Left((None, asked)) => asked.await,
                     Either::Right((unfinished, _)) => unfinished,
                 },
@@ -285,8 +285,8 @@ impl Router {
         }))
     }
 
-    /// Waits until the deadline. Without a leader that has the write, the wait ends earlier by the time for the
-    /// execution.
+    /// Waits until the deadline. If no leader has received the write, the allowance for its execution is not waited
+    /// for.
     async fn time_is_over(&self, began_ms: u64, deadline_ms: u64, attempts: &Attempts) {
         for end_ms in [began_ms.saturating_add(self.timeout_ms), deadline_ms] {
             let left_ms = end_ms.saturating_sub(self.environment.monotonic_ms());
@@ -383,25 +383,26 @@ impl Router {
         let Some(leader) = view.leader.filter(|leader| *leader != self.log.id()) else {
             return nowhere;
         };
-        // The leader does not learn of a client that leaves. The next attempt continues with the other blocks.
+        // The leader does not notice a client that disconnects, so each attempt is short. The next one continues with
+        // the remaining blocks.
         let left_ms = match command.as_write() {
             Some(Write::Mine { .. }) => left_ms.min(self.timeout_ms),
             _ => left_ms,
         };
-        let question = Request::submit(request, Command::clone(command), left_ms);
-        let Ok(question) = message::encode(&(question, Some(anchor))) else {
+        let forwarded = Request::submit(request, Command::clone(command), left_ms);
+        let Ok(encoded) = message::encode(&(forwarded, Some(anchor))) else {
             return nowhere;
         };
-        if question.len() > FORWARDED_BYTES_MAX {
-            return Submitted::Rejected(too_large(question.len()));
+        if encoded.len() > FORWARDED_BYTES_MAX {
+            return Submitted::Rejected(too_large(encoded.len()));
         }
         // A lost leader is detected by its term. This limit only ends a hanging connection.
         let changed = self.wait_leader_lost(leader, view.term);
         let call = self
             .log
-            .call(leader, question, Duration::from_millis(left_ms.max(1)));
+            .call(leader, encoded, Duration::from_millis(left_ms.max(1)));
         match select(call, Box::pin(changed)).await {
-            Either::Left((Ok(answer), _)) => match message::decode(&answer) {
+            Either::Left((Ok(response), _)) => match message::decode(&response) {
                 Ok(Response::Write(submitted)) => submitted,
                 _ => nowhere,
             },
@@ -430,7 +431,7 @@ fn lacks_facts(error: &WriteError) -> bool {
     matches!(error, WriteError::Rejected(Rejection::MissingFacts(_)))
 }
 
-/// Adds to an error of the live network that the write it was needed for did not happen.
+/// Appends `note` to an upstream error, to say that the write did not happen.
 fn nothing_done(error: WriteError, note: &str) -> WriteError {
     match error {
         WriteError::Rejected(Rejection::Upstream { reason, keys }) => {
@@ -450,7 +451,7 @@ fn nothing_done(error: WriteError, note: &str) -> WriteError {
 }
 
 /// Waits until a write is applied here or refused. Returns `None` if the node stops.
-async fn answer(
+async fn outcome_of(
     applied: oneshot::Receiver<Outcome>,
     submission: impl Future<Output = Result<(), WriteError>> + Unpin,
 ) -> Option<Result<Outcome, WriteError>> {

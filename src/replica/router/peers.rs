@@ -1,4 +1,4 @@
-//! Answers the requests of other members: forwarded writes, read indexes, signatures and changes of the members.
+//! Serves the requests of other members: forwarded writes, read indexes, signatures and changes of the members.
 
 use super::Router;
 use crate::{
@@ -11,12 +11,12 @@ use praline_chain::{command::Command, session::Anchor};
 use praline_types::{LogIndex, MemberId, RequestId};
 use std::{sync::Arc, time::Duration};
 
-/// The size up to which a write of another node is not counted.
+/// The bytes of a forwarded write that do not count against the memory budget.
 const UNCOUNTED: usize = 64 << 10;
 
 impl Router {
     /// Passes a peer's write to the producer for as long as the peer waits. Afterwards the write must not be proposed,
-    /// because the client's error excludes it.
+    /// because the client's error says that it did not happen.
     async fn submit_within(
         &self,
         (request, anchor): (RequestId, Option<Anchor>),
@@ -61,9 +61,9 @@ impl Router {
         asked.map_err(|_| self.log.view().leader)
     }
 
-    /// Answers a peer's request.
-    pub(crate) async fn serve(&self, question: &[u8]) -> Bytes {
-        let response = match message::decode_with(question) {
+    /// Serves a peer's request.
+    pub(crate) async fn serve(&self, encoded: &[u8]) -> Bytes {
+        let response = match message::decode_with(encoded) {
             Ok((
                 Request::Write {
                     request,
@@ -72,7 +72,7 @@ impl Router {
                 },
                 anchor,
             )) => {
-                let (command, bytes) = (Command::Write(write), question.len());
+                let (command, bytes) = (Command::Write(write), encoded.len());
                 Response::Write(
                     self.submit_within((request, anchor), command, bytes, limit_ms)
                         .await,
@@ -86,7 +86,7 @@ impl Router {
                 },
                 anchor,
             )) => {
-                let (command, bytes) = (Command::Extension(extension), question.len());
+                let (command, bytes) = (Command::Extension(extension), encoded.len());
                 Response::Write(
                     self.submit_within((request, anchor), command, bytes, limit_ms)
                         .await,
@@ -104,15 +104,15 @@ impl Router {
             Ok((Request::ChangeMembers { change, again }, _)) => {
                 Response::ChangeMembers(self.log.change_members(change, again).await)
             }
-            Ok((Request::Upstream(question), _)) => {
-                let (answer, data) = match self.upstreams.answer(question).await {
-                    Ok(answer) => (Ok(answer), None),
+            Ok((Request::Upstream(query), _)) => {
+                let (response, data) = match self.fetcher.serve(query).await {
+                    Ok(response) => (Ok(response), None),
                     Err(error) => {
                         let (error, data) = error.split_data();
                         (Err(error), data)
                     }
                 };
-                return message::encode(&(Response::Upstream(answer), data)).unwrap_or_default();
+                return message::encode(&(Response::Upstream(response), data)).unwrap_or_default();
             }
             Ok((Request::Applied { index, limit_ms }, _)) => {
                 let time_is_over = self.environment.sleep(Duration::from_millis(limit_ms));

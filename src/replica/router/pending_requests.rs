@@ -24,12 +24,12 @@ impl PendingRequests {
         self.0.lock().is_empty()
     }
 
-    /// Removes a request whose client has hung up.
+    /// Removes a request whose client has disconnected.
     pub(super) fn remove(&self, request: &RequestId) {
         self.0.lock().remove(request);
     }
 
-    /// Answers all requests that have an outcome.
+    /// Resolves all requests that have an outcome.
     pub(crate) fn resolve_done(&self, outcome: impl Fn(&RequestId) -> Option<Outcome>) {
         let mut waiters = self.0.lock();
         let done: Vec<(RequestId, Outcome)> = waiters
@@ -38,21 +38,21 @@ impl PendingRequests {
             .collect();
         for (request, outcome) in done {
             if let Some(waiter) = waiters.remove(&request) {
-                // The client may have hung up.
+                // The client may have disconnected.
                 let _ = waiter.send(outcome);
             }
         }
     }
 
-    /// Answers these requests.
-    pub(crate) fn resolve(&self, answers: Vec<(RequestId, Outcome)>) {
-        if answers.is_empty() {
+    /// Resolves these requests.
+    pub(crate) fn resolve(&self, outcomes: Vec<(RequestId, Outcome)>) {
+        if outcomes.is_empty() {
             return;
         }
         let mut waiters = self.0.lock();
-        for (request, outcome) in answers {
+        for (request, outcome) in outcomes {
             if let Some(waiter) = waiters.remove(&request) {
-                // The client may have hung up.
+                // The client may have disconnected.
                 let _ = waiter.send(outcome);
             }
         }

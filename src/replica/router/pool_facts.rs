@@ -1,5 +1,5 @@
-//! Fetches the facts of pooled transactions while they wait for a block at an interval. The leader alone would learn one
-//! dependent read with each block.
+//! Prefetches the facts of pooled transactions while they wait for an interval block. Without that, the leader would
+//! discover only one dependent read with each block.
 
 use super::Router;
 use futures::channel::oneshot;
@@ -14,12 +14,12 @@ impl Router {
     pub(crate) fn fetch_for_pool(&self, call: Option<String>) {
         let head = self.shared.head();
         let waits = head.settings().interval_mining_ms > 0 && !head.pool().is_empty();
-        if head.fork().is_none() || !waits || !self.upstreams.pooled.add(call) {
+        if head.fork().is_none() || !waits || !self.fetcher.pooled.add(call) {
             return;
         }
         let router = self.clone();
         self.environment.spawn(Box::pin(async move {
-            while let Some(calls) = router.upstreams.pooled.next() {
+            while let Some(calls) = router.fetcher.pooled.next() {
                 router.complete_pool(calls).await;
             }
         }));
@@ -37,7 +37,7 @@ impl Router {
         }
     }
 
-    /// Builds the next block aside, and returns the facts that its transactions lack.
+    /// Builds the next block without delaying other tasks, and returns the facts that its transactions lack.
     async fn lacked_by_pool(&self) -> Vec<FactKey> {
         let (head, environment) = (self.shared.head(), Arc::clone(&self.environment));
         let end_ms = environment.monotonic_ms().saturating_add(self.timeout_ms);
@@ -52,7 +52,7 @@ impl Router {
                     Ok(Some(built)) => built
                         .missing_facts
                         .into_iter()
-                        .flat_map(|it| it.1)
+                        .flat_map(|(_, keys)| keys)
                         .collect(),
                     Err(ExecutionError::MissingFacts(keys)) => keys,
                     _ => Vec::new(),

@@ -29,13 +29,13 @@ use std::{sync::Arc, time::Duration};
 /// What an estimate of gas needs beside the chain.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Estimator<'a> {
-    /// The transactions that come before.
+    /// The pending block, whose transactions come first.
     pub(crate) pending: &'a PendingBlock,
     /// Stops the estimate.
     pub(crate) cancel: &'a CancelFlag,
 }
 
-/// Cancels an estimate when its client hangs up.
+/// Cancels an estimate when its client disconnects.
 struct CancelOnDrop(CancelFlag);
 
 impl Drop for CancelOnDrop {
@@ -69,7 +69,7 @@ impl Router {
         self.prepared_aside(write.clone()).await
     }
 
-    /// Prepares a write without delaying other tasks, until the client hangs up.
+    /// Prepares a write without delaying other tasks, until the client disconnects.
     async fn prepared_aside(&self, write: Write) -> Result<Write, WriteError> {
         let (head, now_ms) = (self.shared.head(), self.environment.now_ms());
         let cancel = CancelOnDrop(CancelFlag::within(&self.limits));
@@ -81,7 +81,7 @@ impl Router {
                 pending: archive.pending_block(),
                 cancel: &flag,
             };
-            // The client may have hung up.
+            // The client may have disconnected.
             let _ = sender.send(prepare_on(&head, write, now_ms, estimator));
         };
         let computed = Box::pin(async {
@@ -238,7 +238,7 @@ pub(crate) fn estimate(
         block_hash: &block_hash,
         signatures: &chain.settings().signatures,
         min_gas_price: chain.settings().min_gas_price,
-        // What fits into a block can be sent, however large that is.
+        // The cap is the block's gas, however large: any transaction that fits can be sent.
         gas_cap: chain.spec().whole_block_gas(gas_limit),
         cancel,
     };

@@ -1,4 +1,4 @@
-//! Tests branches: what they inherit, and that they and their parents do not reach each other.
+//! Tests branches: what they inherit, and that they and their parents are isolated from each other.
 
 use super::*;
 use crate::{
@@ -47,7 +47,10 @@ fn history(chain: &Replica) -> Vec<(B256, U256)> {
         assert_eq!(root, block.header.state_root);
         let state = view.block_and_state(BlockId::number(number)).unwrap().state;
         let account = state.account(to()).unwrap();
-        (block.hash, account.map_or(U256::ZERO, |it| it.balance))
+        (
+            block.hash,
+            account.map_or(U256::ZERO, |account| account.balance),
+        )
     };
     (0..=chain.local().head().header.number).map(read).collect()
 }
@@ -148,13 +151,17 @@ async fn branches_share_a_limit_of_memory_which_reverts_and_their_ends_release()
     }
 }
 
-/// A live network in which [`to`] has 7 wei. It records the keys of all requests.
+/// An upstream network in which [`to`] has 7 wei. It records the keys of all requests.
 #[derive(Debug, Default)]
 struct Network(Mutex<Vec<FactKey>>);
 
 impl Network {
     fn requests_of(&self, key: FactKey) -> usize {
-        self.0.lock().iter().filter(|one| **one == key).count()
+        self.0
+            .lock()
+            .iter()
+            .filter(|requested| **requested == key)
+            .count()
     }
 }
 
@@ -205,7 +212,9 @@ impl Upstream for Network {
         };
         for key in keys {
             match key {
-                FactKey::Account(it) => facts.accounts.push((it, (it == to()).then_some(rich))),
+                FactKey::Account(address) => facts
+                    .accounts
+                    .push((address, (address == to()).then_some(rich))),
                 FactKey::Slot(address, slot) => facts.slots.push((address, slot, U256::ZERO)),
                 FactKey::BlockHash(number) => facts.block_hashes.push((number, B256::ZERO)),
             }
@@ -245,11 +254,13 @@ fn balance(chain: &Replica) -> U256 {
 }
 
 #[tokio::test]
-async fn a_value_of_the_live_network_is_fetched_once_and_reaches_the_main_chain() {
+async fn a_value_of_the_upstream_network_is_fetched_once_and_reaches_the_main_chain() {
     let (cluster, network) = forked_cluster().await;
     let point = cluster.node(1).branch_point().await.unwrap();
     let branches = [(); 4].map(|()| start(&point));
-    let at_once = branches[..3].iter().map(|it| it.write(raw(&cluster, 0, 0)));
+    let at_once = branches[..3]
+        .iter()
+        .map(|branch| branch.write(raw(&cluster, 0, 0)));
     assert!(join_all(at_once).await.iter().all(Result::is_ok));
     branches[3].write(raw(&cluster, 0, 0)).await.unwrap();
     assert_eq!(branches.each_ref().map(balance), [U256::from(8); 4]);

@@ -48,7 +48,7 @@ impl Standalone {
         self.applier.apply(at, Arc::default(), Some(&payload))
     }
 
-    /// Proposes a change of the chain as a leader would, after so many entries.
+    /// Proposes a change of the chain as a leader would that has applied the given number of entries.
     fn propose(&self, applied: u64, amount: u64) -> Entry {
         let cheat = Cheat::AddBalance {
             address: to(),
@@ -159,7 +159,7 @@ fn a_snapshot_does_not_replace_a_chain_with_a_diverged_history() {
 }
 
 #[tokio::test]
-async fn a_member_with_another_chain_answers_no_read() {
+async fn a_member_with_another_chain_serves_no_read() {
     let cluster = cluster();
     cluster.halt(3);
     cluster.node(1).write(raw(&cluster, 0, 0)).await.unwrap();
@@ -174,7 +174,7 @@ async fn a_member_with_another_chain_answers_no_read() {
     assert_eq!(diverged, [3]);
 }
 
-/// The chain has an entry shortly before it counts as applied, so the lease of a busy leader may be behind its chain.
+/// The chain has an entry shortly before the log reports it as applied, so a busy leader's lease may lag its chain.
 #[tokio::test]
 async fn a_leader_whose_lease_is_behind_its_chain_does_not_stop() {
     let cluster = cluster();
@@ -183,7 +183,7 @@ async fn a_leader_whose_lease_is_behind_its_chain_does_not_stop() {
         cluster.node(1).write(write).await.unwrap();
     }
     let last = cluster.entries() as u64;
-    // The first lease is too old, so the read waits for the leader's answer.
+    // The first lease is too old, so the read waits for the leader's response.
     cluster.lease(&[last + 1, last - 1]);
     cluster.node(1).read().await.unwrap();
     let events = cluster.events.lock().unwrap();
@@ -192,7 +192,7 @@ async fn a_leader_whose_lease_is_behind_its_chain_does_not_stop() {
 }
 
 #[tokio::test]
-async fn a_follower_does_not_read_behind_what_the_leader_has_answered() {
+async fn a_follower_does_not_read_behind_what_the_leader_has_returned() {
     let cluster = TestCluster::new(&spec(Hardfork::LATEST), 200);
     cluster.halt(2);
     cluster.node(1).write(raw(&cluster, 0, 0)).await.unwrap();
@@ -209,6 +209,6 @@ fn a_checkpoint_names_the_entries_that_were_applied_while_it_was_taken() {
     let (stored, copy) = work().unwrap();
     assert_eq!(stored.position.unwrap().index, 2);
     late.applier.install(stored, copy).unwrap();
-    let [one, other] = [leader, late].map(|it| it.applier.chain().position());
+    let [one, other] = [leader, late].map(|member| member.applier.chain().position());
     assert_eq!(one, other);
 }

@@ -1,4 +1,4 @@
-//! Tests the way of a new kind of entry: from a follower through the leader and the log to every applier.
+//! Tests the path of a new kind of entry: from a follower through the leader and the log to every applier.
 
 use super::*;
 use praline_chain::command::{CodecError, Entry, Envelope};

@@ -14,7 +14,7 @@ const FORK_NUMBER: u64 = 1_000;
 /// The beneficiary of the next block.
 const MINER: Address = Address::repeat_byte(0x77);
 
-/// A live network without accounts. The next block has one transfer of a dev account.
+/// An upstream network without accounts. The next block has one transfer of a dev account.
 #[derive(Debug, Default)]
 struct EmptyNetwork {
     /// The nonce of the transfer.
@@ -33,14 +33,20 @@ impl Upstream for EmptyNetwork {
     }
 
     fn base(&self, _: ForkTarget) -> BoxFuture<'_, Result<ForkBase, UpstreamError>> {
-        let rules = spec(Hardfork::London);
+        let chain_spec = spec(Hardfork::London);
         let header = Header {
             number: FORK_NUMBER,
             gas_limit: 30_000_000,
             base_fee_per_gas: Some(1),
             ..Header::default()
         };
-        let transfer = transaction(&rules.accounts[0], self.nonce, to().into(), 1, Bytes::new());
+        let transfer = transaction(
+            &chain_spec.accounts[0],
+            self.nonce,
+            to().into(),
+            1,
+            Bytes::new(),
+        );
         let next = ImportedBlock {
             header: Header {
                 parent_hash: header.hash_slow(),
@@ -55,7 +61,7 @@ impl Upstream for EmptyNetwork {
         };
         let base = ForkBase {
             hash: header.hash_slow(),
-            chain_id: rules.chain_id,
+            chain_id: chain_spec.chain_id,
             hardfork: Hardfork::London,
             gas_limit: header.gas_limit,
             facts: Arc::default(),
@@ -107,7 +113,7 @@ impl Upstream for EmptyNetwork {
     }
 }
 
-/// Returns the error of a fork that has replaced the chain all the same.
+/// Returns the error of a fork that has replaced the chain despite that error.
 async fn error_after_fork(cluster: &TestCluster, network: EmptyNetwork) -> WriteError {
     let node = cluster.node(1);
     node.set_upstream(Arc::new(network));
@@ -122,7 +128,7 @@ async fn a_fork_that_loses_its_majority_before_the_replay_may_happen() {
     cluster.break_next(Fault::CommitAndIsolate);
     let error = error_after_fork(&cluster, EmptyNetwork::default()).await;
     assert!(
-        matches!(&error, WriteError::Unavailable(it) if it.may_happen),
+        matches!(&error, WriteError::Unavailable(unavailable) if unavailable.may_happen),
         "{error}"
     );
 }

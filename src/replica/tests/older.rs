@@ -1,4 +1,4 @@
-//! Tests clusters with members of version 0.1.0.
+//! Tests clusters with members of the releases 9bdc5ad and 5780f8d.
 
 use super::*;
 use praline_chain::{

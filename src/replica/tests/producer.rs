@@ -8,7 +8,7 @@ use praline_types::failpoint::{self, Failpoint};
 async fn interrupted_mining(count: u64, fault: Fault) -> (bool, u64) {
     let cluster = cluster();
     cluster.break_next(fault);
-    let question = Request::Write {
+    let request = Request::Write {
         request: RequestId([1; 16]),
         write: Write::Mine {
             count,
@@ -18,8 +18,8 @@ async fn interrupted_mining(count: u64, fault: Fault) -> (bool, u64) {
         limit_ms: u64::from(u32::MAX),
     };
     let leader = cluster.node(1);
-    let answer = leader.serve_peer(message::encode(&question).unwrap()).await;
-    match message::decode(&answer).unwrap() {
+    let response = leader.serve_peer(message::encode(&request).unwrap()).await;
+    match message::decode(&response).unwrap() {
         Response::Write(Submitted::NotLeader { may_happen, .. }) => {
             (may_happen, leader.local().head().header.number)
         }
@@ -79,8 +79,10 @@ fn a_write_that_panics_is_refused_by_each_leader_and_the_others_succeed() {
                 tokio::join!(pay(0, nonce, 1), pay(1, 0, 13), pay(2, nonce, 1), cheat);
             assert!(before.is_ok() && after.is_ok(), "{before:?} {after:?}");
             for refused in [bad, cheat] {
-                let is_named = |it: &Rejection| it.to_string().contains("panicked");
-                assert!(matches!(&refused, Err(WriteError::Rejected(it)) if is_named(it)));
+                let is_named = |rejection: &Rejection| rejection.to_string().contains("panicked");
+                assert!(
+                    matches!(&refused, Err(WriteError::Rejected(rejection)) if is_named(rejection))
+                );
             }
         }
         assert_eq!(received(&cluster, 1), U256::from(6));

@@ -92,7 +92,7 @@ async fn a_slow_transaction_takes_no_other_one_out_of_the_pool() {
     assert_one_chain(&cluster);
 }
 
-/// All members keep the logs of a block, and their receipts are answers.
+/// All members keep the logs of a block, and responses with receipts contain them.
 #[tokio::test]
 async fn a_block_with_many_logs_takes_no_further_transaction() {
     /// Emits a log of 40 MiB.
@@ -137,12 +137,12 @@ async fn a_transaction_with_millions_of_changes_is_refused() {
 }
 
 /// The first input is that of the case `Z16-gas-cap-test` in execution-spec-tests: much gas, and little work. The
-/// others cost more than their transaction has, so they fail as on any node.
+/// others cost more gas than their transaction has, so they fail as on any node.
 #[tokio::test]
 async fn a_precompile_is_not_refused_for_its_price() {
     let lengths = |lengths: [u64; 3]| {
         lengths
-            .map(|it| U256::from(it).to_be_bytes::<32>())
+            .map(|length| U256::from(length).to_be_bytes::<32>())
             .concat()
     };
     let cheap = [

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 /// Regression (simulator): a write was applied while the leader was asked for it.
 #[tokio::test]
-async fn a_write_that_is_applied_during_the_request_is_answered() {
+async fn a_write_that_is_applied_during_the_request_returns_its_outcome() {
     let cluster = Arc::new(TestCluster::new(&spec(Hardfork::LATEST), 200));
     cluster.halt(3);
     cluster.hold_read_index();
@@ -35,19 +35,19 @@ async fn the_error_of_an_unconfirmed_leadership_names_the_leader() {
     let cheat = Cheat::IncreaseTime { seconds: 1 };
     let written = node.write(Write::Cheat(cheat)).await.unwrap_err();
     let read = node.read().await.unwrap_err();
-    for (sentence, end) in [
+    for (message, end) in [
         (written.to_string(), "; the write may still happen"),
         (read.to_string(), " that it leads a majority"),
     ] {
         assert!(
-            sentence.starts_with("node1 is the last known leader, but has not confirmed within "),
-            "{sentence}"
+            message.starts_with("node1 is the last known leader, but has not confirmed within "),
+            "{message}"
         );
-        assert!(sentence.ends_with(end), "{sentence}");
+        assert!(message.ends_with(end), "{message}");
     }
 }
 
-/// The sender is paused after its first attempt, while the others serve more requests than they keep outcomes.
+/// The sender is paused after its first attempt, while the others serve so many requests that its session is evicted.
 #[tokio::test(start_paused = true)]
 async fn a_retry_whose_outcome_was_dropped_does_not_happen_again() {
     let cluster = Arc::new(cluster());
@@ -60,7 +60,7 @@ async fn a_retry_whose_outcome_was_dropped_does_not_happen_again() {
     cluster.break_next(Fault::CommitAndForget(2));
     let error = cluster.node(3).write(add()).await.unwrap_err();
     assert!(
-        matches!(&error, WriteError::Unavailable(it) if it.may_happen),
+        matches!(&error, WriteError::Unavailable(unavailable) if unavailable.may_happen),
         "{error}"
     );
     assert_eq!(received(&cluster, 2), U256::from(2));

@@ -1,4 +1,4 @@
-//! How much work a write takes: counts, which a busy machine does not change.
+//! Measures the work of a write by counters, which do not depend on the machine's load.
 
 use super::{cluster, raw, received, send};
 use crate::api::Backend as _;

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! "PRALINE BACKUP 1\n"
-//! frame: the manifest, JSON on one line: the chain's rules, its head, the log index
+//! frame: the manifest, JSON on one line: the chain spec, its head, the log index
 //! frames: the archive's canonical snapshot (see `chain::archive`), pieces of at most 1 MiB, each with its own checksum
 //! frame of length 0
 //! Keccak-256 of everything before it, 32 bytes: the backup's hash
@@ -58,11 +58,11 @@ pub struct Manifest {
     pub head_hash: B256,
     /// The number of blocks, with the genesis block.
     pub blocks: u64,
-    /// The chain's rules, without the dev accounts and their keys.
+    /// The chain spec, without the dev accounts and their keys.
     pub rules: ChainSpec,
 }
 
-/// The reason for which a backup cannot be created or used.
+/// The error of creating or using a backup.
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
     /// The node has not stored anything yet.
@@ -99,7 +99,7 @@ pub enum BackupError {
     Io(#[from] io::Error),
 }
 
-/// Returns a chain's rules without the accounts' keys. The rules are equal on all nodes, and public.
+/// Returns a chain spec without the accounts' keys. The result is equal on all nodes, and public.
 pub fn public_rules(spec: &ChainSpec) -> ChainSpec {
     ChainSpec {
         accounts: Vec::new(),
@@ -107,7 +107,8 @@ pub fn public_rules(spec: &ChainSpec) -> ChainSpec {
     }
 }
 
-/// Returns a backup in chunks. It has all entries applied before this call. `spec`: the configured rules, also on a fork.
+/// Returns a backup in chunks. It has all entries applied before this call. `spec` is the configured chain spec, also
+/// on a fork.
 pub fn backup(
     archive: &Archive,
     spec: &ChainSpec,

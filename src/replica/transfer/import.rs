@@ -12,7 +12,7 @@ use praline_chain::{
 };
 use std::sync::Arc;
 
-/// The number of times that blocks are looked up again during concurrent imports.
+/// How often blocks are looked up again during concurrent imports.
 const ATTEMPTS_MAX: usize = 1000;
 
 /// The size of the blocks in one write, bytes. A larger block is written alone.
@@ -29,7 +29,7 @@ pub struct Imported {
     pub existing: u64,
 }
 
-/// The reason for which an import failed. The blocks before the first failed one stay.
+/// The error of an import. The blocks before the first failed one stay.
 #[derive(Debug, thiserror::Error)]
 pub enum ImportError {
     /// A block is not valid.
@@ -91,7 +91,12 @@ pub async fn import_blocks(
 fn batch_length(blocks: &[Arc<ImportedBlock>]) -> usize {
     let mut bytes = 0;
     let fits = |block: &&Arc<ImportedBlock>| {
-        bytes += HEADER_BYTES + block.transactions.iter().map(|it| it.size()).sum::<usize>();
+        bytes += HEADER_BYTES
+            + block
+                .transactions
+                .iter()
+                .map(|transaction| transaction.size())
+                .sum::<usize>();
         bytes <= BATCH_BYTES
     };
     blocks.iter().take_while(fits).count().max(1)

@@ -15,10 +15,10 @@ use std::sync::Arc;
 // A part with one step must fit into an entry.
 const _: () = assert!(STEP_BYTES_MAX + (64 << 10) <= MAX_ENTRY_BYTES);
 
-/// The number of a start's attempts to write a part without a leader. Each one waits for the time limit of a write.
+/// How often a start tries to write a part without a leader. Each attempt waits for a write's timeout.
 const START_TRIES: usize = 60;
 
-/// The reason for which a dump was not loaded. Earlier parts stay, and the dump can be loaded again.
+/// The error of loading a dump. Earlier parts stay, and the dump can be loaded again.
 #[derive(Debug, thiserror::Error)]
 pub enum LoadError {
     /// The dump cannot be read.
@@ -43,7 +43,7 @@ pub fn prepare(dump: &Dump) -> Result<Vec<Arc<LoadPart>>, LoadError> {
     divided(dump.steps()?)
 }
 
-/// Does the same for this chain.
+/// Reads a dump and divides it into parts for this chain, which may be a fork.
 pub fn prepare_for(dump: &Dump, chain: &Chain) -> Result<Vec<Arc<LoadPart>>, LoadError> {
     divided(dump.steps_for(chain)?)
 }
@@ -112,7 +112,7 @@ pub async fn add_facts(backend: &dyn Backend, record: &ForkRecord) -> Result<(),
         let chain = backend.read().await?;
         if chain
             .fork()
-            .is_none_or(|it| it.base.hash != record.base.hash)
+            .is_none_or(|fork| fork.base.hash != record.base.hash)
         {
             break;
         }
@@ -134,14 +134,14 @@ async fn write_parts(
     parts: &[Arc<LoadPart>],
     write: fn(Arc<LoadPart>) -> Write,
 ) -> Result<(), WriteError> {
-    // All that can fail for the dump's own sake comes before the first change.
+    // Validate the whole dump before the first change.
     let chain = backend.read().await?;
     block_in_place(|| check(&chain, parts))?;
     // The first round brings the accounts, and the second one their slots.
     for _ in 0..2 {
         let missing = backend
             .local()
-            .missing_for_load(parts.iter().map(|it| &**it));
+            .missing_for_load(parts.iter().map(|part| &**part));
         if !missing.is_empty() {
             backend.fetch_facts(missing, None).await?;
         }
@@ -159,7 +159,7 @@ async fn write_parts(
     Ok(())
 }
 
-/// Writes a part. A start has no client to repeat it, and a part that has taken effect can be loaded again.
+/// Writes a part. A start retries it, because it has no client that would; loading a part twice is harmless.
 async fn write_part(backend: &dyn Backend, write: Write) -> Result<Outcome, WriteError> {
     if matches!(write, Write::LoadFirst { .. }) {
         for _ in 1..START_TRIES {
@@ -172,15 +172,14 @@ async fn write_part(backend: &dyn Backend, write: Write) -> Result<Outcome, Writ
     backend.write(write).await
 }
 
-/// Returns the error of a load after the chain has got what `done` names.
+/// Returns the error of a load that has already changed the chain; `done` names the change.
 fn interrupted(error: WriteError, done: &str) -> WriteError {
     match error {
         WriteError::Rejected(rejection) => {
             let reason = rejection.to_string();
             let reason = reason.trim_end_matches("; nothing was changed");
-            let sentence =
-                format!("{reason}; the chain has {done} already, so load the dump again");
-            Rejection::InvalidValue(sentence).into()
+            let message = format!("{reason}; the chain has {done} already, so load the dump again");
+            Rejection::InvalidValue(message).into()
         }
         WriteError::Unavailable(unavailable) => WriteError::Unavailable(Unavailable {
             may_happen: true,

@@ -14,7 +14,7 @@ use praline_types::{
 use serde::{Deserialize, Serialize};
 use std::{io, sync::Arc};
 
-/// The reason for which a chain cannot start.
+/// The error of loading a stored chain.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
     /// The stored chain is not valid.
@@ -25,8 +25,8 @@ pub enum StartError {
     Store(#[from] StoreError),
     /// The data beside the stored chain is not valid.
     #[error(
-        "the stored chain cannot be read ({0}). If a majority of the other members runs, remove this node's data folder \
-         and start the node again: the chain is recovered from them. Otherwise keep the folder and restore a backup"
+        "the stored chain cannot be read ({0}). If a majority of the other members runs, remove this node's data directory \
+         and start the node again: the chain is recovered from them. Otherwise keep the directory and restore a backup"
     )]
     Malformed(String),
 }
@@ -39,7 +39,7 @@ pub(crate) struct StoredChain {
     pub(crate) positions: Positions,
 }
 
-/// The wire form of a checkpoint. New fields belong at the end of [`Trailer`]: version 0.1.0 writes none, and ignores
+/// The wire form of a checkpoint. New fields belong at the end of [`Trailer`]: release 9bdc5ad writes none, and ignores
 /// them.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct WireStored {
@@ -123,7 +123,7 @@ pub(crate) fn load(
     let chain = Chain::restore(spec.clone(), &wire.chain, state, archive)?;
     let stored = wire.applied_state();
     if let Some(at) = stored.position {
-        // Version 0.1.0 and backups store no earlier positions.
+        // Release 9bdc5ad and backups store no earlier positions.
         positions.put(ChainPoint {
             index: at.index,
             position: chain.position(),

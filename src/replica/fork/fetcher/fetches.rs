@@ -1,4 +1,4 @@
-//! Fetches under way. Clients that need the same values of the live network share one request.
+//! Tracks the fetches in flight. Clients that need the same upstream values share one request.
 
 use crate::{api::WriteError, environment::Environment};
 use futures::future::{BoxFuture, Either, select};
@@ -19,15 +19,15 @@ pub(crate) struct Fetches(Arc<Mutex<Vec<Fetch>>>);
 
 #[derive(Debug)]
 struct Fetch {
-    /// The fork that lacks the values; another one has others.
+    /// The fork that lacks the values. Fetches of different forks are not shared.
     fork: Option<ForkPoint>,
     keys: BTreeSet<FactKey>,
     result: Weak<watch::Sender<Option<Fetched>>>,
 }
 
 impl Fetches {
-    /// Waits for the fetch under way that has all these keys, or for the new one that `begin` returns. A task of its own
-    /// drives it, so a client that stops reading delays no other. It ends when the last client hangs up.
+    /// Waits for a fetch in flight that covers all these keys, or for the new one that `begin` returns. A task of its
+    /// own drives it, so a client that stops polling delays no other. It is cancelled when the last client disconnects.
     pub(crate) async fn join(
         &self,
         environment: &dyn Environment,
@@ -52,11 +52,11 @@ impl Fetches {
             result
         });
         let fetched = result.wait_for(Option::is_some).await;
-        // If the last client had just hung up, this one finds the values missing again.
+        // If the fetch was just cancelled, this client's next attempt misses the values and fetches again.
         fetched.map_or(Ok(()), |fetched| fetched.clone().unwrap_or(Ok(())))
     }
 
-    /// Returns the result of a fetch under way.
+    /// Returns the result of a fetch in flight.
     fn find(
         &self,
         fork: Option<ForkPoint>,

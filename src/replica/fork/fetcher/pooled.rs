@@ -1,9 +1,9 @@
-//! Transactions that have entered the pool, and whose facts are fetched before their block is due.
+//! Queues pooled transactions, whose facts are prefetched before their block is due.
 
 use parking_lot::Mutex;
 use std::{collections::VecDeque, sync::Arc};
 
-/// The number of predictions that may wait. The reads of other transactions are found by executing them.
+/// The most calls that wait for a prediction. The reads of the rest are found by executing them.
 const CALLS_MAX: usize = 64;
 
 /// The work of the one task that fetches for the pool.
@@ -20,7 +20,7 @@ struct Work {
 }
 
 impl Pooled {
-    /// Notes a change of the pool. Returns whether the task has to be started.
+    /// Records a change of the pool. Returns whether the task has to be started.
     pub(crate) fn add(&self, call: Option<String>) -> bool {
         let mut work = self.0.lock();
         if work.calls.len() < CALLS_MAX {

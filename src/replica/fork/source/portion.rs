@@ -1,18 +1,18 @@
-//! Finds out how much a provider takes at once: calls in a batch, or blocks in a search.
+//! Adapts the size of requests to a provider's limit: calls in a batch, or blocks in a log query.
 
-/// The number of answers after which a size that keeps being refused is tried again.
+/// The most successes after which a size that keeps being refused is tried again.
 const PATIENCE_MAX: u32 = 64;
 
-/// A size that is halved after a refusal, and doubled after answers. The more refusals, the more answers it takes.
+/// A size that is halved after a refusal, and doubled after successes. Each refusal raises the successes required.
 #[derive(Clone, Debug)]
 pub struct Portion {
     size: u64,
     most: u64,
     /// The last size that was refused.
     refused: u64,
-    /// The answers since the size has changed.
-    answers: u32,
-    /// The answers after which it grows.
+    /// The successes since the size has changed.
+    successes: u32,
+    /// The number of successes after which the size grows.
     patience: u32,
 }
 
@@ -23,7 +23,7 @@ impl Portion {
             size: most,
             most,
             refused: u64::MAX,
-            answers: 0,
+            successes: 0,
             patience: 1,
         }
     }
@@ -33,23 +33,23 @@ impl Portion {
         self.size
     }
 
-    /// Notes that a request of this size has brought nothing.
+    /// Records that a request of this size was refused.
     pub fn refused(&mut self, size: u64) {
         let half = (size / 2).max(1);
         if half < self.size {
-            (self.size, self.refused, self.answers) = (half, size, 0);
+            (self.size, self.refused, self.successes) = (half, size, 0);
             self.patience = (self.patience * 2).min(PATIENCE_MAX);
         }
     }
 
-    /// Notes that a request of this size was answered.
+    /// Records that a request of this size succeeded.
     pub fn answered(&mut self, size: u64) {
         if size >= self.refused {
             self.patience = 1;
         }
-        self.answers += 1;
-        if self.answers >= self.patience {
-            (self.size, self.answers) = (self.size.saturating_mul(2).min(self.most), 0);
+        self.successes += 1;
+        if self.successes >= self.patience {
+            (self.size, self.successes) = (self.size.saturating_mul(2).min(self.most), 0);
         }
     }
 }

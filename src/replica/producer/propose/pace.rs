@@ -1,4 +1,4 @@
-//! Keeps a long run of blocks from leaving the followers behind.
+//! Paces long runs of blocks, so that the followers keep up.
 //!
 //! Raft commits an entry when a majority has stored it, whether or not they have executed it. A follower with less
 //! processor time than the leader would fall behind without bound, and its reads wait for all that is committed.
@@ -19,10 +19,10 @@ const LONG_RUN_BLOCKS: u64 = 512;
 const BEHIND_MAX: u64 = 4;
 /// The longest wait for a follower.
 const WAIT_MS: u64 = 500;
-/// The number of entries for which the leader goes on without a follower that was too late.
+/// The number of entries for which the leader does not wait for a follower that has timed out.
 const SKIPPED_ENTRIES: u64 = 256;
 
-/// Returns whether an entry with these answers is a part of a long run, and not its last.
+/// Returns whether an entry for these requests is a part of a long run, and not its last.
 pub(super) fn is_long_run(answers: &[Answer]) -> bool {
     answers.iter().any(|answer| match answer.outcome {
         Some(Outcome::Mined { first, last }) => !answer.complete && last - first >= LONG_RUN_BLOCKS,
@@ -48,15 +48,15 @@ impl Producer {
         for id in &behind {
             asked.push(applied_by(&**log, *id, index, limit_ms));
         }
-        let answers = join_all(asked).await;
-        for (id, applied) in behind.into_iter().zip(answers) {
+        let responses = join_all(asked).await;
+        for (id, applied) in behind.into_iter().zip(responses) {
             let applied = applied.map_or(own + SKIPPED_ENTRIES, |applied| applied.min(own));
             tip.followers.insert(id, applied);
         }
     }
 }
 
-/// Waits until a member has applied an entry, and returns its last one; `None` if it is too late.
+/// Waits until a member has applied an entry, and returns its last one; `None` after a timeout.
 async fn applied_by(
     log: &dyn ReplicatedLog,
     id: MemberId,
@@ -64,8 +64,8 @@ async fn applied_by(
     limit_ms: u64,
 ) -> Option<LogIndex> {
     let request = message::encode(&Request::Applied { index, limit_ms }).ok()?;
-    let answer = log.call(id, request, Duration::from_millis(limit_ms)).await;
-    match message::decode(&answer.ok()?) {
+    let response = log.call(id, request, Duration::from_millis(limit_ms)).await;
+    match message::decode(&response.ok()?) {
         Ok(Response::Applied(applied)) => applied.filter(|applied| *applied >= index),
         _ => None,
     }

@@ -93,8 +93,8 @@ async fn a_retry_finds_its_block_in_the_chain() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_long_import_is_split_into_several_writes() {
     const BLOCKS: usize = 500;
-    let rules = spec(Hardfork::LATEST);
-    let mut outside = TestNode::new(rules.clone());
+    let chain_spec = spec(Hardfork::LATEST);
+    let mut outside = TestNode::new(chain_spec.clone());
     let mined = (0..BLOCKS).map(|_| {
         let hash = outside.mine(&[]);
         let block = outside.archive.block_by_hash(hash).unwrap().unwrap();
@@ -106,7 +106,7 @@ async fn a_long_import_is_split_into_several_writes() {
         })
     });
     let blocks: Vec<_> = mined.collect();
-    let cluster = TestCluster::new(&rules, 20);
+    let cluster = TestCluster::new(&chain_spec, 20);
     let node = cluster.node(1);
     let Outcome::Imported { count, refused } =
         node.write(Write::Import(blocks.clone())).await.unwrap()

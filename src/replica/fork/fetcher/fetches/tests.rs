@@ -15,15 +15,15 @@ fn fork(number: u64) -> ForkPoint {
     ForkPoint { number, hash }
 }
 
-/// Begins a fetch that ends when the sender does.
-fn begin(answer: oneshot::Receiver<()>) -> BoxFuture<'static, Fetched> {
-    answer.map(|_| Ok(())).boxed()
+/// Begins a fetch that ends when the channel's sender sends or is dropped.
+fn begin(response: oneshot::Receiver<()>) -> BoxFuture<'static, Fetched> {
+    response.map(|_| Ok(())).boxed()
 }
 
 #[tokio::test]
 async fn equal_keys_are_fetched_once() {
     let (fetches, environment) = (Fetches::default(), TestEnvironment::new(1));
-    let (answer, received) = oneshot::channel();
+    let (response, received) = oneshot::channel();
     let mut first =
         Box::pin(fetches.join(&environment, (Some(fork(1)), &KEYS[..]), || begin(received)));
     assert!((&mut first).now_or_never().is_none());
@@ -36,7 +36,7 @@ async fn equal_keys_are_fetched_once() {
         let other = || ready(Ok(())).boxed();
         fetches.join(&environment, asked, other).await.unwrap();
     }
-    answer.send(()).unwrap();
+    response.send(()).unwrap();
     // The first client stops reading.
     second.await.unwrap();
     drop(first);
@@ -45,7 +45,7 @@ async fn equal_keys_are_fetched_once() {
 #[tokio::test]
 async fn a_fetch_ends_with_its_last_client() {
     let (fetches, environment) = (Fetches::default(), TestEnvironment::new(1));
-    let (mut answer, received) = oneshot::channel();
+    let (mut response, received) = oneshot::channel();
     let asked = (Some(fork(1)), &KEYS[..]);
     let mut first = Box::pin(fetches.join(&environment, asked, || begin(received)));
     assert!((&mut first).now_or_never().is_none());
@@ -53,7 +53,7 @@ async fn a_fetch_ends_with_its_last_client() {
     assert!((&mut second).now_or_never().is_none());
     drop(first);
     tokio::task::yield_now().await;
-    assert!(!answer.is_canceled());
+    assert!(!response.is_canceled());
     drop(second);
-    answer.cancellation().await;
+    response.cancellation().await;
 }
