@@ -42,7 +42,7 @@ const TOKEN_BYTES: usize = 16;
 /// The domain of the token's digest.
 const TOKEN_DOMAIN: &[u8] = b"praline browser token\n";
 
-/// The work of `praline browser`.
+/// The arguments of `praline browser`.
 #[derive(Debug)]
 pub struct RunBrowser {
     /// The cluster.
@@ -53,7 +53,7 @@ pub struct RunBrowser {
     pub port: u16,
     /// Whether the secret keys of the config are published.
     pub keys_are_public: bool,
-    /// The folder for the data of native members.
+    /// The directory for the data of native members.
     pub data_root: PathBuf,
 }
 
@@ -114,7 +114,7 @@ async fn bind(
 /// Returns the members that this process runs. A member whose address is in use runs already, or on another machine.
 async fn native_members<'a>(config: &'a ClusterConfig, printer: &Printer) -> Vec<&'a MemberConfig> {
     let mut own = Vec::new();
-    for member in config.members.iter().filter(|it| !it.is_tab()) {
+    for member in config.members.iter().filter(|member| !member.is_tab()) {
         let address = config.rpc_bind(member);
         match TcpListener::bind(address).await {
             Ok(_) => own.push(member),
@@ -129,10 +129,10 @@ async fn native_members<'a>(config: &'a ClusterConfig, printer: &Printer) -> Vec
 
 /// Returns the relay's address, which all tabs of a config share.
 fn relay_address(config: &ClusterConfig) -> Result<SocketAddr, BrowserError> {
-    let mut tabs = config.members.iter().filter(|it| it.is_tab());
+    let mut tabs = config.members.iter().filter(|member| member.is_tab());
     let address = tabs.next().map(|tab| &tab.member.peer_address);
     address
-        .and_then(|it| it.strip_prefix(RELAY_PREFIX)?.parse().ok())
+        .and_then(|address| address.strip_prefix(RELAY_PREFIX)?.parse().ok())
         .ok_or_else(|| BrowserError::NoTabs(config.name()))
 }
 
@@ -144,7 +144,7 @@ fn cluster_configs(run: &RunBrowser, relay: SocketAddr) -> Result<ClusterConfigs
     // The token is derived from the keys, so that open tabs can use it after a restart.
     let mut hasher = Keccak256::new();
     hasher.update(TOKEN_DOMAIN);
-    for member in config.members.iter().filter(|it| it.is_tab()) {
+    for member in config.members.iter().filter(|member| member.is_tab()) {
         let key = config.secret_key(member)?.to_bytes();
         hasher.update(key);
         let tab = json!({ "member": member.id, "name": member.member.name });
@@ -153,14 +153,14 @@ fn cluster_configs(run: &RunBrowser, relay: SocketAddr) -> Result<ClusterConfigs
         public_tabs.push(tab);
         tabs.push(with_secrets);
     }
-    let mut public_rules = (*config.rules()).clone();
-    for account in &mut public_rules.accounts {
+    let mut public_spec = (*config.rules()).clone();
+    for account in &mut public_spec.accounts {
         account.key = B256::ZERO;
     }
     let mut cluster = json!({
         "name": config.name(),
         "configId": config.cluster_id(),
-        "rules": public_rules,
+        "rules": public_spec,
         "members": config.membership(),
         "heartbeatIntervalMs": config.timing.heartbeat_interval_ms,
         "electionTimeoutMinMs": config.timing.election_timeout_min_ms,
@@ -192,8 +192,8 @@ pub async fn run_browser(run: RunBrowser, printer: &Printer) -> Result<(), Brows
     let query = query.map_or_else(String::new, |token| format!("?token={token}"));
     let relay = Relay::default();
     let registered = relay.clone();
-    let tabs = run.config.members.iter().filter(|it| it.is_tab());
-    let ids: BTreeMap<_, _> = tabs.map(|it| (it.member.public_key, it.id)).collect();
+    let tabs = run.config.members.iter().filter(|member| member.is_tab());
+    let ids: BTreeMap<_, _> = tabs.map(|tab| (tab.member.public_key, tab.id)).collect();
     let running = move || {
         let keys = registered.keys().into_iter();
         keys.filter_map(|key| ids.get(&key).copied()).collect()
@@ -205,19 +205,19 @@ pub async fn run_browser(run: RunBrowser, printer: &Printer) -> Result<(), Brows
         data_root,
         ..
     } = run;
-    let members = config.members.iter().map(|it| {
-        let native = (!it.is_tab()).then(|| it.member.peer_address.clone());
-        (it.member.public_key, native)
+    let members = config.members.iter().map(|member| {
+        let native = (!member.is_tab()).then(|| member.member.peer_address.clone());
+        (member.member.public_key, native)
     });
-    let port_of_relay = RelayPort {
+    let relay_port = RelayPort {
         relay,
         cluster: config.cluster_id().0,
         members: members.collect(),
         printer: printer.clone(),
     };
-    tokio::spawn(sockets::serve(relay_listener, Arc::new(port_of_relay)));
+    tokio::spawn(sockets::serve(relay_listener, Arc::new(relay_port)));
     tokio::spawn(pages::serve(page_listener, Arc::new(pages)));
-    let tabs = config.members.iter().filter(|it| it.is_tab());
+    let tabs = config.members.iter().filter(|member| member.is_tab());
     let links: Vec<String> = tabs
         .enumerate()
         .map(|(slot, tab)| {
@@ -232,11 +232,11 @@ pub async fn run_browser(run: RunBrowser, printer: &Printer) -> Result<(), Brows
         links.join("\n")
     ));
     let native = native_members(&config, printer).await;
-    let native = native.into_iter().map(|it| {
+    let native = native.into_iter().map(|member| {
         let run = RunMember {
             config: config.clone(),
             data_root: data_root.clone(),
-            node: Some(it.member.name.clone()),
+            node: Some(member.member.name.clone()),
             exit_with_stdin: false,
         };
         Box::pin(node::run_member(run, printer))

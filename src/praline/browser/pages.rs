@@ -1,8 +1,8 @@
 //! Serves the files of a tab, and the cluster's config for it.
 //!
-//! *Invariants.* Files lie below a digest of all of them, so browsers may keep them for good. Only programs and pages
-//! on this machine get the config. It has the keys of the tabs if they are published, or for a request with the token
-//! of the printed addresses.
+//! *Invariants.* Each file's path contains a digest of all files, so browsers may cache them forever. Only programs and
+//! pages on this machine get the config. It has the keys of the tabs if they are published, or for a request with the
+//! token of the printed addresses.
 
 use flate2::{Compression, write::GzEncoder};
 use http_body_util::Full;
@@ -29,7 +29,7 @@ use tokio::net::TcpListener;
 const INDEX: &str = "index.html";
 const LOCAL_HOST: &str = "localhost";
 const NUMERIC_HOST: &str = "127.0.0.1";
-/// The ends of names of compressed files, with their encodings, the best first.
+/// The extensions of compressed files, with their encodings, in order of preference.
 const ENCODINGS: [(&str, &str); 2] = [("br", "br"), ("gz", "gzip")];
 
 /// Allows the same as the page of a node, and WebAssembly, workers and the relay.
@@ -43,7 +43,7 @@ const HEADER_LIMIT: Duration = Duration::from_secs(10);
 #[derive(Debug)]
 struct Asset {
     kind: &'static str,
-    /// The bodies by encoding, the best first. The plain body has no encoding.
+    /// The bodies by encoding, in order of preference. The plain body has no encoding.
     bodies: Vec<(Option<&'static str>, Bytes)>,
 }
 
@@ -60,8 +60,10 @@ pub(super) struct ClusterConfigs {
 
 impl ClusterConfigs {
     /// Returns the config for a request with this query.
-    fn answer(&self, query: &str) -> &str {
-        let given = query.split('&').find_map(|it| it.strip_prefix("token="));
+    fn for_query(&self, query: &str) -> &str {
+        let given = query
+            .split('&')
+            .find_map(|pair| pair.strip_prefix("token="));
         match &self.token {
             Some(token) if given != Some(token) => &self.public,
             _ => &self.with_secrets,
@@ -72,7 +74,7 @@ impl ClusterConfigs {
 /// The files of the page.
 #[derive(derive_more::Debug)]
 pub(super) struct Pages {
-    /// The files by their names behind the digest.
+    /// The files by their paths after the digest.
     assets: HashMap<String, Asset>,
     digest: String,
     cluster: ClusterConfigs,
@@ -122,11 +124,13 @@ impl Asset {
 
     fn body(&self, headers: &HeaderMap) -> (Option<&'static str>, Bytes) {
         let accepted = headers.get(header::ACCEPT_ENCODING);
-        let accepted = accepted.and_then(|it| it.to_str().ok()).unwrap_or_default();
+        let accepted = accepted
+            .and_then(|value| value.to_str().ok())
+            .unwrap_or_default();
         let takes = |encoding: &str| {
             accepted
                 .split(',')
-                .any(|it| it.trim().starts_with(encoding))
+                .any(|name| name.trim().starts_with(encoding))
         };
         let mut bodies = self.bodies.iter();
         let best = bodies.find(|(encoding, _)| encoding.is_none_or(takes));
@@ -187,14 +191,14 @@ impl Pages {
         self.assets.get(name.strip_prefix('/')?)
     }
 
-    fn answer(&self, request: &Request<Incoming>) -> Response<Full<Bytes>> {
+    fn respond(&self, request: &Request<Incoming>) -> Response<Full<Bytes>> {
         let mut response = Response::new(Full::default());
         let is_read = matches!(*request.method(), Method::GET | Method::HEAD);
         // After DNS rebinding, a page of another site must not read the keys.
         let host = request.headers().get(header::HOST);
-        let host = String::from_utf8_lossy(host.map_or(&[], |it| it.as_bytes()));
+        let host = String::from_utf8_lossy(host.map_or(&[], |value| value.as_bytes()));
         let origin = request.headers().get(header::ORIGIN);
-        let is_foreign = origin.is_some_and(|it| !is_local_origin(it.as_bytes()));
+        let is_foreign = origin.is_some_and(|value| !is_local_origin(value.as_bytes()));
         if !is_read || !is_this_machine(&host) || is_foreign {
             *response.status_mut() = StatusCode::FORBIDDEN;
             return response;
@@ -210,14 +214,14 @@ impl Pages {
         );
         let uri = request.uri();
         match (uri.path(), host.strip_prefix(NUMERIC_HOST)) {
-            // A browser keeps data by the name of the host, and a member's data must be in one place.
+            // Browser storage is per host name, so a member must always be opened under the same one.
             ("/", Some(port)) => redirect(response, &format!("http://{LOCAL_HOST}{port}{uri}")),
             ("/provider.js", _) => {
-                let place = format!("/page/{}/tab/provider.js", self.digest);
-                redirect(response, &place)
+                let location = format!("/page/{}/tab/provider.js", self.digest);
+                redirect(response, &location)
             }
             ("/cluster.json", _) => {
-                let config = self.cluster.answer(uri.query().unwrap_or_default());
+                let config = self.cluster.for_query(uri.query().unwrap_or_default());
                 json(response, config.to_owned())
             }
             ("/running.json", _) => json(response, format!("{:?}", (self.running)())),
@@ -240,7 +244,7 @@ impl Pages {
         if let Some(encoding) = encoding {
             headers.insert(header::CONTENT_ENCODING, HeaderValue::from_static(encoding));
         }
-        let kept = if path == "/" {
+        let cache_control = if path == "/" {
             "no-cache"
         } else {
             "public, max-age=31536000, immutable"
@@ -251,7 +255,7 @@ impl Pages {
             (header::CONTENT_SECURITY_POLICY, POLICY),
             (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
             (cross_origin, "cross-origin"),
-            (header::CACHE_CONTROL, kept),
+            (header::CACHE_CONTROL, cache_control),
         ] {
             headers.insert(name, HeaderValue::from_static(value));
         }
@@ -270,8 +274,8 @@ fn json(mut response: Response<Full<Bytes>>, text: String) -> Response<Full<Byte
 }
 
 fn redirect(mut response: Response<Full<Bytes>>, to: &str) -> Response<Full<Bytes>> {
-    if let Ok(place) = HeaderValue::try_from(to) {
-        response.headers_mut().insert(header::LOCATION, place);
+    if let Ok(location) = HeaderValue::try_from(to) {
+        response.headers_mut().insert(header::LOCATION, location);
     }
     *response.status_mut() = StatusCode::TEMPORARY_REDIRECT;
     response
@@ -280,7 +284,7 @@ fn redirect(mut response: Response<Full<Bytes>>, to: &str) -> Response<Full<Byte
 /// Returns whether a host, with or without a port, is a local name of this machine.
 fn is_this_machine(host: &str) -> bool {
     let name = match host.rsplit_once(':') {
-        Some((name, port)) if port.bytes().all(|it| it.is_ascii_digit()) => name,
+        Some((name, port)) if port.bytes().all(|byte| byte.is_ascii_digit()) => name,
         _ => host,
     };
     matches!(name, LOCAL_HOST | NUMERIC_HOST | "[::1]")
@@ -303,7 +307,7 @@ pub(super) async fn serve(listener: TcpListener, pages: Arc<Pages>) {
         };
         let pages = Arc::clone(&pages);
         let service = service_fn(move |request| {
-            let response = pages.answer(&request);
+            let response = pages.respond(&request);
             async move { Ok::<_, Infallible>(response) }
         });
         tokio::spawn(async move {

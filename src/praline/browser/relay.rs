@@ -1,10 +1,11 @@
 //! Manages the relay's members and circuits.
 //!
-//! *Invariants.* A key belongs to one connection, which has proved it. The two ends of a circuit close together. At
-//! most [`CREDIT_BYTES`] wait in each direction of a circuit; a member that sends more is disconnected.
+//! *Invariants.* A key belongs to one connection, which has proved that it owns the key. The two ends of a circuit
+//! close together. At most [`CREDIT_BYTES`] are in flight in each direction of a circuit; a member that sends more is
+//! disconnected.
 //!
-//! *Limits:* [`CIRCUITS_MAX`] circuits in each direction for each member, and [`QUEUE_MAX`] messages for each connection. A connection
-//! that reads too slowly is closed.
+//! *Limits:* [`CIRCUITS_MAX`] circuits in each direction for each member, and [`QUEUE_MAX`] messages for each
+//! connection. A connection that reads too slowly is closed.
 
 use parking_lot::Mutex;
 use praline_net::relay::{CREDIT_BYTES, RelayMessage};
@@ -12,10 +13,10 @@ use praline_types::PublicKey;
 use std::{collections::HashMap, sync::Arc};
 use tokio::sync::mpsc;
 
-/// The number of circuits of a member.
+/// The maximum number of circuits of a member.
 pub(super) const CIRCUITS_MAX: usize = 64;
 
-/// The number of messages that wait for a connection.
+/// The maximum number of messages queued for a connection.
 pub(super) const QUEUE_MAX: usize = 16_384;
 
 /// The queue of messages to one end: a member's socket, or a tunnel to a native member.
@@ -32,7 +33,7 @@ struct End {
 struct Circuit {
     other: End,
     /// The bytes that were sent to this end and not read yet.
-    waiting: usize,
+    unread: usize,
 }
 
 #[derive(Debug)]
@@ -46,7 +47,7 @@ struct Connection {
 }
 
 impl Connection {
-    /// Counts the circuits that others have opened, or those that it has opened itself.
+    /// Counts the incoming or the outgoing circuits.
     fn count(&self, is_incoming: bool) -> usize {
         let ids = self.circuits.keys();
         ids.filter(|id| (*id % 2 == 1) == is_incoming).count()
@@ -75,9 +76,9 @@ pub(super) enum Violation {
     Message,
 }
 
-/// The work that a message requires of the caller.
+/// The action that the caller must take after a message.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Todo {
+pub(super) enum Action {
     Nothing,
     /// No registered member has the key. The circuit may lead to a native one, with [`Relay::join`].
     Dial {
@@ -88,36 +89,36 @@ pub(super) enum Todo {
 
 impl Table {
     fn send(&mut self, connection: u64, message: RelayMessage) {
-        if let Some(it) = self.connections.get_mut(&connection)
-            && let Some(sender) = &it.sender
+        if let Some(target) = self.connections.get_mut(&connection)
+            && let Some(sender) = &target.sender
             && sender.try_send(message).is_err()
         {
-            // A stream must not have a gap.
-            it.sender = None;
+            // Dropping one message would corrupt the stream, so close the connection.
+            target.sender = None;
         }
     }
 
     /// Adds a circuit at its accepting end; `None`: the member has too many.
     fn add_incoming(&mut self, connection: u64, other: End) -> Option<u32> {
-        let it = self.connections.get_mut(&connection)?;
-        if it.count(true) >= CIRCUITS_MAX {
+        let target = self.connections.get_mut(&connection)?;
+        if target.count(true) >= CIRCUITS_MAX {
             return None;
         }
-        it.next_circuit = it.next_circuit.wrapping_add(2);
-        let number = it.next_circuit;
-        it.circuits.insert(number, Circuit { other, waiting: 0 });
+        target.next_circuit = target.next_circuit.wrapping_add(2);
+        let number = target.next_circuit;
+        target.circuits.insert(number, Circuit { other, unread: 0 });
         Some(number)
     }
 
     /// Closes a circuit and notifies its other end.
     fn close(&mut self, end: End) {
         let connection = self.connections.get_mut(&end.connection);
-        let Some(circuit) = connection.and_then(|it| it.circuits.remove(&end.circuit)) else {
+        let Some(circuit) = connection.and_then(|own| own.circuits.remove(&end.circuit)) else {
             return;
         };
         let other = circuit.other;
-        if let Some(it) = self.connections.get_mut(&other.connection) {
-            it.circuits.remove(&other.circuit);
+        if let Some(peer) = self.connections.get_mut(&other.connection) {
+            peer.circuits.remove(&other.circuit);
         }
         self.send(
             other.connection,
@@ -144,7 +145,7 @@ impl Relay {
     pub(super) fn remove(&self, connection: u64) {
         let mut table = self.0.lock();
         let circuits: Vec<u32> = match table.connections.get(&connection) {
-            Some(it) => it.circuits.keys().copied().collect(),
+            Some(own) => own.circuits.keys().copied().collect(),
             None => return,
         };
         for circuit in circuits {
@@ -154,16 +155,16 @@ impl Relay {
             });
         }
         let removed = table.connections.remove(&connection);
-        if let Some(key) = removed.and_then(|it| it.key) {
+        if let Some(key) = removed.and_then(|removed| removed.key) {
             table.keys.remove(&key);
         }
     }
 
     /// Processes a message of a registered member or a tunnel.
-    pub(super) fn received(&self, from: u64, message: RelayMessage) -> Result<Todo, Violation> {
+    pub(super) fn received(&self, from: u64, message: RelayMessage) -> Result<Action, Violation> {
         let mut table = self.0.lock();
         let Some(own) = table.connections.get_mut(&from) else {
-            return Ok(Todo::Nothing);
+            return Ok(Action::Nothing);
         };
         match message {
             RelayMessage::Open { circuit, key } => {
@@ -177,21 +178,21 @@ impl Relay {
                 let sender = own.key;
                 match table.keys.get(&key).copied() {
                     Some(to) => table.connect(from, circuit, to, sender.unwrap_or_default()),
-                    None => return Ok(Todo::Dial { circuit, key }),
+                    None => return Ok(Action::Dial { circuit, key }),
                 }
             }
-            // Empty messages would not be limited by their size.
+            // Empty messages cost no credit, so their number would be unlimited.
             RelayMessage::Data { bytes, .. } if bytes.is_empty() => return Err(Violation::Message),
             RelayMessage::Credit { bytes: 0, .. } => return Err(Violation::Message),
             RelayMessage::Data { circuit, bytes } => {
-                let Some(other) = own.circuits.get(&circuit).map(|it| it.other) else {
+                let Some(other) = own.circuits.get(&circuit).map(|own_end| own_end.other) else {
                     // The other end has just closed the circuit.
-                    return Ok(Todo::Nothing);
+                    return Ok(Action::Nothing);
                 };
                 let to = table.connections.get_mut(&other.connection);
-                if let Some(it) = to.and_then(|it| it.circuits.get_mut(&other.circuit)) {
-                    it.waiting += bytes.len();
-                    if it.waiting > CREDIT_BYTES {
+                if let Some(other_end) = to.and_then(|peer| peer.circuits.get_mut(&other.circuit)) {
+                    other_end.unread += bytes.len();
+                    if other_end.unread > CREDIT_BYTES {
                         return Err(Violation::Credit);
                     }
                 }
@@ -199,14 +200,14 @@ impl Relay {
                 table.send(other.connection, RelayMessage::Data { circuit, bytes });
             }
             RelayMessage::Credit { circuit, bytes } => {
-                let Some(it) = own.circuits.get_mut(&circuit) else {
-                    return Ok(Todo::Nothing);
+                let Some(own_end) = own.circuits.get_mut(&circuit) else {
+                    return Ok(Action::Nothing);
                 };
-                it.waiting = it
-                    .waiting
+                own_end.unread = own_end
+                    .unread
                     .checked_sub(bytes as usize)
                     .ok_or(Violation::Credit)?;
-                let other = it.other;
+                let other = own_end.other;
                 let circuit = other.circuit;
                 table.send(other.connection, RelayMessage::Credit { circuit, bytes });
             }
@@ -216,7 +217,7 @@ impl Relay {
             }),
             _ => return Err(Violation::Message),
         }
-        Ok(Todo::Nothing)
+        Ok(Action::Nothing)
     }
 
     /// Adds a tunnel to a native member at the other end of a circuit.
@@ -273,8 +274,10 @@ impl Table {
             connection: to,
             circuit: number,
         };
-        if let Some(it) = self.connections.get_mut(&from) {
-            it.circuits.insert(circuit, Circuit { other, waiting: 0 });
+        if let Some(opener) = self.connections.get_mut(&from) {
+            opener
+                .circuits
+                .insert(circuit, Circuit { other, unread: 0 });
         }
         self.send(
             to,

@@ -1,12 +1,12 @@
 //! Serves the relay's port: `WebSocket`s of tabs, and connections of native members.
 //!
 //! *Limits.* A connection has [`PROOF_LIMIT`] to prove its key. At most [`UNPROVEN_MAX`] do so concurrently, and a new
-//! one replaces the oldest. A socket without messages for [`IDLE_LIMIT`] is closed; browsers also answer pings for
+//! one replaces the oldest. A socket without messages for [`IDLE_LIMIT`] is closed; browsers also respond to pings for
 //! hidden tabs.
 
 use super::{
     pages::is_local_origin,
-    relay::{QUEUE_MAX, Relay, Todo},
+    relay::{Action, QUEUE_MAX, Relay},
 };
 use crate::telemetry::Printer;
 use ed25519_dalek::{Signature, VerifyingKey};
@@ -122,9 +122,9 @@ fn refuse_foreign_pages(request: &Request, response: Response) -> Result<Respons
     if origin.is_none_or(|origin| is_local_origin(origin.as_bytes())) {
         return Ok(response);
     }
-    let mut refusal = ErrorResponse::new(None);
-    *refusal.status_mut() = StatusCode::FORBIDDEN;
-    Err(refusal)
+    let mut forbidden = ErrorResponse::new(None);
+    *forbidden.status_mut() = StatusCode::FORBIDDEN;
+    Err(forbidden)
 }
 
 /// Verifies the key of a tab.
@@ -223,8 +223,8 @@ async fn serve_tab(mut socket: Socket, key: PublicKey, port: &Arc<RelayPort>) {
                             break "the tab sent an unreadable message".to_owned();
                         };
                         match port.relay.received(connection, message) {
-                            Ok(Todo::Nothing) => {}
-                            Ok(Todo::Dial { circuit, key }) => {
+                            Ok(Action::Nothing) => {}
+                            Ok(Action::Dial { circuit, key }) => {
                                 // The tunnel must exist before the tab's next message.
                                 let (sender, receiver) = mpsc::channel(QUEUE_MAX);
                                 let tunnel = port.relay.join(connection, circuit, sender);
@@ -240,9 +240,9 @@ async fn serve_tab(mut socket: Socket, key: PublicKey, port: &Arc<RelayPort>) {
             }
             _ = ping.tick() => {
                 if last_message.elapsed() > IDLE_LIMIT {
-                    break "the tab does not answer".to_owned();
+                    break "the tab does not respond".to_owned();
                 }
-                // A broken socket is detected by its silence.
+                // The idle timeout detects a broken socket.
                 let _ = socket.send(Message::Ping(Vec::new().into())).await;
             }
         }

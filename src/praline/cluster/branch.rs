@@ -34,12 +34,12 @@ impl Node {
 impl Branch {
     async fn create(node: &HttpClient, from: Option<&str>) -> Result<Self, Error> {
         #[derive(Deserialize)]
-        struct Made {
+        struct Created {
             name: String,
             url: String,
         }
         let options = json!({ "from": from });
-        let Made { name, url } = node.request("branch_create", rpc_params![options]).await?;
+        let Created { name, url } = node.request("branch_create", rpc_params![options]).await?;
         let client = HttpClient::builder().max_response_size(u32::MAX);
         Ok(Self {
             client: client.build(&url)?,
@@ -74,7 +74,7 @@ impl Branch {
         Self::create(&self.node, Some(&self.name)).await
     }
 
-    /// Makes it what it was at its beginning. Its filters end, and its WebSockets are closed.
+    /// Resets it to its state at creation. Its filters end, and its WebSockets are closed.
     pub async fn reset(&self) -> Result<(), Error> {
         let _: Value = self
             .node
@@ -90,7 +90,7 @@ impl Drop for Branch {
         let (node, name) = (self.node.clone(), std::mem::take(&mut self.name));
         if let Ok(runtime) = Handle::try_current() {
             runtime.spawn(async move {
-                // The node may be gone, and the branch with it.
+                // The node may have stopped, which also deletes the branch.
                 let _ = node
                     .request::<Value, _>("branch_delete", rpc_params![name])
                     .await;

@@ -8,7 +8,7 @@ use crate::{
 use jsonrpsee::http_client::HttpClient;
 use std::{fmt::Display, path::Path, sync::Arc};
 
-/// The number of nodes that survives the loss of one.
+/// The smallest cluster that tolerates the loss of one node.
 const DEFAULT_NODES: usize = 3;
 
 /// The settings of a [`Cluster`]. It reads neither `PRALINE_…` variables nor a default config file.
@@ -34,7 +34,7 @@ impl Default for Builder {
 }
 
 impl Builder {
-    /// Sets the number of nodes. The default is that of the chain in the data folder, or else 3.
+    /// Sets the number of nodes. The default is that of the chain in the data directory, or else 3.
     pub fn nodes(mut self, count: usize) -> Self {
         self.nodes = Some(count);
         self
@@ -46,17 +46,17 @@ impl Builder {
         self
     }
 
-    /// Keeps the chain in a folder, or continues the one that is there.
-    pub fn data_dir(self, folder: impl AsRef<Path>) -> Self {
-        self.set("storage.data_dir", folder.as_ref().display())
+    /// Keeps the chain in a directory, or continues the one that is there.
+    pub fn data_dir(self, dir: impl AsRef<Path>) -> Self {
+        self.set("storage.data_dir", dir.as_ref().display())
     }
 
-    /// Forks a live network; `URL@BLOCK` pins the block.
+    /// Forks an upstream network; `URL@BLOCK` pins the block.
     pub fn fork(self, url: impl Display) -> Self {
         self.set("fork.url", url)
     }
 
-    /// Sets a key of the config, such as `chain.chain_id`. It counts more than [`Builder::config`].
+    /// Sets a key of the config, such as `chain.chain_id`. It takes precedence over [`Builder::config`].
     pub fn set(mut self, key: &'static str, value: impl Display) -> Self {
         self.settings.set_text(key, &value.to_string(), key);
         self

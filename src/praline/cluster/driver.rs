@@ -39,7 +39,7 @@ pub(super) struct Driver {
     thread: Thread,
 }
 
-/// A thread that is told to stop, and awaited, on drop.
+/// A thread that is stopped and joined on drop.
 #[derive(Debug)]
 struct Thread {
     /// Dropping it stops the nodes.
@@ -58,13 +58,13 @@ impl Driver {
         let (end, ended) = oneshot::channel();
         let work = move || {
             let runtime = runtime.enable_all().thread_name("praline").build();
-            let outcome = runtime.map_err(NodeError::Threads).and_then(|runtime| {
-                let outcome = runtime.block_on(run(config, ready, stopped));
+            let result = runtime.map_err(NodeError::Threads).and_then(|runtime| {
+                let result = runtime.block_on(run(config, ready, stopped));
                 runtime.shutdown_timeout(END_LIMIT);
-                outcome
+                result
             });
             // The cluster may have been dropped.
-            let _ = end.send(outcome);
+            let _ = end.send(result);
         };
         let handle = thread::Builder::new().name("praline".to_owned());
         let mut thread = Thread {
@@ -95,7 +95,7 @@ impl Thread {
 }
 
 impl Drop for Thread {
-    /// Waits, so that the ports and the data folder are free afterwards.
+    /// Waits, so that the ports and the data directory are free afterwards.
     fn drop(&mut self) {
         self.stop = None;
         // The thread has reported its own panic.
@@ -114,9 +114,9 @@ async fn run(
     mut stopped: oneshot::Receiver<()>,
 ) -> Result<(), NodeError> {
     let printer = Printer::with_outputs(Format::Quiet, Style::default(), io::sink(), io::sink());
-    let folder = config.storage.data_dir.clone();
+    let dir = config.storage.data_dir.clone();
     let members = Members::All {
-        root: folder.map_or(DataRoot::Memory, DataRoot::Kept),
+        root: dir.map_or(DataRoot::Memory, DataRoot::Kept),
         restore: None,
     };
     let mut nodes = tokio::select! {
@@ -130,9 +130,9 @@ async fn run(
         rows: nodes.rows.clone(),
         running,
     };
-    // Without a receiver, `stopped` resolves, too.
+    // If the receiver was dropped, `stopped` resolves, too.
     let _ = ready.send((nodes.requests(), started));
-    let mut outcome = Ok(());
+    let mut result = Ok(());
     loop {
         let event = tokio::select! {
             _ = &mut stopped => break,
@@ -140,18 +140,19 @@ async fn run(
         };
         changes.send_replace(methods_of(&nodes));
         if let Event::Failed(error) = event {
-            outcome = outcome.and(Err(error));
+            result = result.and(Err(error));
         }
     }
     changes.send_replace(Running::new());
     let _ = tokio::time::timeout(END_LIMIT, nodes.finish_calls()).await;
     let dumped = nodes.dump(std::future::pending()).await;
     nodes.stop().await;
-    outcome.and(dumped)
+    result.and(dumped)
 }
 
 fn methods_of(nodes: &Nodes) -> Running {
     let members = nodes.members().iter();
-    let methods = members.filter_map(|it| Some((it.name().to_owned(), it.embedded_rpc()?)));
+    let methods =
+        members.filter_map(|member| Some((member.name().to_owned(), member.embedded_rpc()?)));
     methods.collect()
 }

@@ -26,13 +26,13 @@ use praline_replica::faults::MAX_LIMIT;
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 use tokio::{sync::watch, time::Instant};
 
-/// The time limit for an election, and the pause between two looks at it.
+/// The time limit for an election, and the polling interval.
 const LEADER_LIMIT: Duration = Duration::from_secs(30);
 const LEADER_PAUSE: Duration = Duration::from_millis(10);
-/// The time in which a node tells its status, unless it is paused.
+/// The timeout of a status request, to which a paused node does not respond.
 const STATUS_LIMIT: Duration = Duration::from_secs(1);
 
-/// The reason for which a cluster did not start, or did not do what was asked.
+/// The reason for which a cluster did not start, or a request to it failed.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
@@ -45,7 +45,7 @@ pub enum Error {
     /// A call of a node failed.
     #[error(transparent)]
     Call(#[from] ClientError),
-    /// The index is that of no node.
+    /// The node index is out of range.
     #[error("the cluster has {count} nodes, so it has none at index {index}")]
     NoSuchNode {
         /// The index.
@@ -56,7 +56,7 @@ pub enum Error {
     /// A majority has not agreed on a leader.
     #[error("no leader was elected within {} s; a majority of the nodes must run and reach each other", LEADER_LIMIT.as_secs())]
     NoLeader,
-    /// The request does not suit the state of the nodes.
+    /// The request is invalid in the current state of the nodes.
     #[error("{0}")]
     Refused(String),
 }
@@ -117,8 +117,8 @@ impl Cluster {
         killing.await.map_err(Error::Refused)
     }
 
-    /// Starts a killed node, and returns when it serves clients. A node without a data folder gets the chain from the
-    /// others.
+    /// Starts a killed node, and returns when it serves clients. A node without a data directory gets the chain from
+    /// the others.
     pub async fn restart(&self, index: usize) -> Result<(), Error> {
         let starting = self.driver.requests().restart(self.name(index)?);
         starting.await.map_err(Error::Refused)?;
@@ -160,12 +160,13 @@ impl Cluster {
     }
 }
 
-/// Returns the node that leads by its own account, and by that of a majority.
+/// Returns the node that reports itself as leader, if a majority reports it, too.
 fn agreed_leader(states: &[Option<Status>]) -> Option<usize> {
     states.iter().position(|own| {
         own.as_ref().is_some_and(|own| {
-            let follows =
-                |it: &&Status| it.term == own.term && it.leader.as_ref() == Some(&own.node);
+            let follows = |status: &&Status| {
+                status.term == own.term && status.leader.as_ref() == Some(&own.node)
+            };
             follows(&own) && states.iter().flatten().filter(follows).count() > states.len() / 2
         })
     })
@@ -200,7 +201,7 @@ impl Node {
     /// Returns all its methods and subscriptions, for a jsonrpsee server of your own.
     ///
     /// The module cannot see where a request comes from, so its callers have the rights of another machine. It follows
-    /// restarts, and answers with an error while the node is killed.
+    /// restarts, and responds with an error while the node is killed.
     pub fn rpc_module(&self) -> RpcModule<Self> {
         rpc_module::of(self.clone())
     }
@@ -217,7 +218,7 @@ impl Node {
     }
 
     async fn status(&self) -> Option<Status> {
-        let asking = tokio::time::timeout(STATUS_LIMIT, self.client.status());
-        asking.await.ok()?.ok()
+        let request = tokio::time::timeout(STATUS_LIMIT, self.client.status());
+        request.await.ok()?.ok()
     }
 }

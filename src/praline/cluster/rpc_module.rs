@@ -27,7 +27,7 @@ struct Delivery {
 
 pub(super) fn of(node: Node) -> RpcModule<Node> {
     let mut module = RpcModule::new(node);
-    // A registration fails only for a name that is there already, and a test of the method table excludes that.
+    // A registration fails only for a duplicate name, and a test of the method table excludes that.
     for name in method_names().filter(|name| ![SUBSCRIBE, UNSUBSCRIBE].contains(name)) {
         let _ = module.register_async_method(name, move |params, node, _| async move {
             call(&connect(&node)?, name, &params).await
@@ -45,8 +45,8 @@ pub(super) fn of(node: Node) -> RpcModule<Node> {
 fn connect(node: &Node) -> Result<EmbeddedRpc, ErrorObjectOwned> {
     let running = node.running.borrow();
     let methods = running.get(&node.name).map(EmbeddedRpc::connection);
-    let sentence = || format!("{} does not run", node.name);
-    methods.ok_or_else(|| ErrorObjectOwned::owned(UNAVAILABLE, sentence(), None::<()>))
+    let message = || format!("{} does not run", node.name);
+    methods.ok_or_else(|| ErrorObjectOwned::owned(UNAVAILABLE, message(), None::<()>))
 }
 
 async fn call(
@@ -56,9 +56,9 @@ async fn call(
 ) -> Result<Box<RawValue>, ErrorObjectOwned> {
     let params = params.as_str().unwrap_or("[]");
     let request = format!(r#"{{"jsonrpc":"2.0","id":1,"method":"{method}","params":{params}}}"#);
-    let answer = rpc.answer(request.as_bytes()).await.unwrap_or_default();
-    let answer = serde_json::from_slice::<Response<'_, Box<RawValue>>>(&answer);
-    match answer.map_err(|_| ErrorCode::InternalError)?.payload {
+    let response = rpc.answer(request.as_bytes()).await.unwrap_or_default();
+    let response = serde_json::from_slice::<Response<'_, Box<RawValue>>>(&response);
+    match response.map_err(|_| ErrorCode::InternalError)?.payload {
         ResponsePayload::Success(result) => Ok(result.into_owned()),
         ResponsePayload::Error(error) => Err(error.into_owned()),
     }

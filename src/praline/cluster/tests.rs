@@ -16,7 +16,7 @@ async fn mine(node: &Node) {
 
 async fn height(node: &Node) -> u64 {
     let number = node.client().request("eth_blockNumber", rpc_params![]);
-    number.await.map(|it: U64| it.to()).unwrap()
+    number.await.map(|number: U64| number.to()).unwrap()
 }
 
 #[tokio::test]
@@ -62,14 +62,14 @@ async fn twenty_clusters_run_side_by_side() {
             .node(1)
             .client()
             .request("eth_chainId", rpc_params![]);
-        assert_eq!(asked.await.map(|it: U64| it.to::<u64>()).unwrap(), id);
+        assert_eq!(asked.await.map(|id: U64| id.to::<u64>()).unwrap(), id);
     }
 }
 
 #[tokio::test]
-async fn a_drop_frees_the_ports_and_the_folder() {
-    let folder = tempfile::tempdir().unwrap();
-    let builder = Cluster::builder().data_dir(&folder);
+async fn a_drop_frees_the_ports_and_the_directory() {
+    let dir = tempfile::tempdir().unwrap();
+    let builder = Cluster::builder().data_dir(&dir);
     let cluster = builder.clone().nodes(2).spawn().await.unwrap();
     let node = cluster.node(1).clone();
     let _module = node.rpc_module();
@@ -83,8 +83,8 @@ async fn a_drop_frees_the_ports_and_the_folder() {
 
 #[tokio::test]
 async fn the_process_outlives_its_last_node() {
-    let folder = tempfile::tempdir().unwrap();
-    let builder = Cluster::builder().nodes(1).data_dir(&folder);
+    let dir = tempfile::tempdir().unwrap();
+    let builder = Cluster::builder().nodes(1).data_dir(&dir);
     let cluster = builder.spawn().await.unwrap();
     mine(cluster.node(0)).await;
     cluster.node(0).client().kill("node1").await.unwrap();
@@ -108,7 +108,7 @@ async fn wrong_settings_are_errors() {
 }
 
 #[tokio::test]
-async fn the_typed_client_reads_every_answer() {
+async fn the_typed_client_reads_every_response() {
     let cluster = Cluster::builder().spawn().await.unwrap();
     let leader = cluster.leader().await.unwrap();
     let (client, other) = (

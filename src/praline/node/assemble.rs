@@ -5,7 +5,7 @@ use super::{
     clock::SystemEnvironment,
     dir::{
         data_dir::{add_key, write_divergence},
-        identity::FolderRecord,
+        identity::DirRecord,
     },
     engine::within,
     flusher::Flusher,
@@ -52,9 +52,9 @@ use tokio::{
     sync::{broadcast, oneshot},
 };
 
-/// The number of events that a subscriber may be behind.
+/// The number of events by which a subscriber may lag.
 const EVENTS_MAX: usize = 16_384;
-/// The number of log entries behind a checkpoint on a node without peers, for `praline replay`.
+/// The number of log entries that a node without peers keeps before a checkpoint, for `praline replay`.
 const KEPT_ENTRIES_ALONE: u64 = 1000;
 /// The time limit for a transfer of the leadership, which usually takes some milliseconds.
 const TRANSFER_LIMIT: Duration = Duration::from_millis(300);
@@ -91,11 +91,11 @@ pub struct Process<'a> {
     pub printer: &'a Printer,
     /// The selected output.
     pub output: Output,
-    /// The connection to the live network from which the chain may fork.
+    /// The connection to the upstream network from which the chain may fork.
     pub upstream: &'a Arc<dyn Upstream>,
 }
 
-/// Starts a member: storage, peers, consensus and replica, in this order. [`Member::serve`] starts to answer clients.
+/// Starts a member: storage, peers, consensus and replica, in this order. [`Member::serve`] starts to serve clients.
 /// `cluster` is the id of a cluster with all members in this process. The listeners must be bound and `data` must be
 /// locked.
 pub async fn start_member(
@@ -121,7 +121,7 @@ pub async fn start_member(
     );
     let opened = opened.await.map_err(|error| refused(&name, error))?;
     check_key(config, me, &data, opened.prepared())?;
-    let record = Arc::new(FolderRecord::new(config, &data, cluster)?);
+    let record = Arc::new(DirRecord::new(config, &data, cluster)?);
     let known = record.cluster().filter(|_| opened.is_member());
     let net = start_net(config, me, listeners.peer, process, known).map_err(failed)?;
     record.connect(net.as_ref());
@@ -224,7 +224,12 @@ fn start_transport(
 }
 
 fn find(config: &ClusterConfig, member: MemberId) -> Result<&MemberConfig, NodeError> {
-    let names = || config.members.iter().map(|one| one.member.name.as_str());
+    let names = || {
+        config
+            .members
+            .iter()
+            .map(|config| config.member.name.as_str())
+    };
     config
         .member(member)
         .ok_or_else(|| NodeError::UnknownMember {
@@ -239,17 +244,17 @@ type StartFailure = Box<dyn std::error::Error + Send + Sync>;
 /// The events for clients of a cluster with fault injection.
 type ShownEvents = Arc<OnceLock<Arc<LaggingEvents>>>;
 
-/// Returns the function that publishes changes of the chain. A divergence is stored in `folder`.
+/// Returns the function that publishes changes of the chain. A divergence is stored in `directory`.
 fn event_sink(
     events: &broadcast::Sender<ChainEvent>,
     shown: &ShownEvents,
-    folder: Option<&Path>,
+    dir: Option<&Path>,
 ) -> EventSink {
     let (sender, shown) = (events.clone(), Arc::clone(shown));
-    let folder = folder.map(Path::to_owned);
+    let dir = dir.map(Path::to_owned);
     Box::new(move |event| {
-        if let (ChainEvent::Diverged(divergence), Some(folder)) = (&event, &folder) {
-            write_divergence(divergence, folder);
+        if let (ChainEvent::Diverged(divergence), Some(dir)) = (&event, &dir) {
+            write_divergence(divergence, dir);
         }
         if let Some(shown) = shown.get() {
             shown.publish(event.clone());
@@ -287,7 +292,7 @@ fn start_faults(
     (killed, control)
 }
 
-/// Returns a function that signs with the member's identity key, so that the key itself stays here.
+/// Returns a function that signs with the member's identity key, so that the replica never holds the key.
 fn signer(config: &ClusterConfig, me: &MemberConfig) -> Result<Sign, StartFailure> {
     let key = config.secret_key(me)?;
     Ok(Arc::new(move |bytes| B512::new(key.sign(bytes).to_bytes())))
@@ -388,7 +393,7 @@ fn consensus_config(config: &ClusterConfig) -> ConsensusConfig {
         election_timeout_min_ms: config.timing.election_timeout_min_ms,
         election_timeout_max_ms: config.timing.election_timeout_max_ms,
         checkpoint_every_entries: interval,
-        // The time of a snapshot grows with the whole chain, that of entries only with what a peer has missed.
+        // Catching up by snapshot costs the whole chain; catching up by entries costs only what a peer has missed.
         keep_entries: match config.members.len() {
             1 => interval.min(KEPT_ENTRIES_ALONE),
             _ => interval,
@@ -400,7 +405,7 @@ fn consensus_config(config: &ClusterConfig) -> ConsensusConfig {
 }
 
 impl Member {
-    /// Starts to answer clients; requests that need a leader wait for one.
+    /// Starts to serve clients; requests that need a leader wait for one.
     pub async fn serve(&mut self) -> Result<(), NodeError> {
         let Some(rpc_parts) = self.rpc_parts.take() else {
             return Ok(());
@@ -413,7 +418,7 @@ impl Member {
             let shown = LaggingEvents::new(control.faults().clone(), events.clone());
             let following = Arc::clone(&shown);
             tokio::spawn(following.follow(Arc::downgrade(&lagging), self.events.subscribe()));
-            // A member serves once.
+            // This runs once for each member, so the cell is empty.
             let _ = self.shown_events.set(shown);
             backend = lagging;
         }
@@ -432,7 +437,7 @@ impl Member {
         }
     }
 
-    /// Returns the replica that answers clients.
+    /// Returns the replica that serves clients.
     pub fn backend(&self) -> &Replica {
         &self.replica
     }
@@ -472,13 +477,13 @@ impl Member {
         })
     }
 
-    /// Stops mining at intervals while the chain is being filled; see [`Replica::set_filling`].
+    /// Pauses interval mining while the chain is being initialized; see [`Replica::set_filling`].
     pub fn set_filling(&self, is_filling: bool) {
         self.replica.set_filling(is_filling);
     }
 
-    /// Watches the cluster, and reports missing members to clients. A member that is alone in its process has a `printer`,
-    /// and reports them to the user, too.
+    /// Watches the cluster, and reports missing members to clients. A member that is alone in its process has a
+    /// `printer`, and reports them to the user, too.
     pub fn watch_cluster(
         &self,
         config: &ClusterConfig,
@@ -496,7 +501,7 @@ impl Member {
         printer: &Printer,
         is_alone: bool,
     ) -> impl Future<Output = NodeError> + Send + use<> {
-        // The start itself repeats its requests as long as it can, so they must not fail at once.
+        // Start-up retries its own requests, so they must not fail fast.
         let printer = Some(printer.clone());
         let watch = self.cluster_watch(config, printer, is_alone, Duration::MAX);
         let (consensus, member) = (self.consensus.clone(), self.name().to_owned());
@@ -560,15 +565,16 @@ impl Member {
     /// Transfers the leadership, if this member has it, which saves the others an election timeout. The call must
     /// precede [`Member::stop`].
     pub async fn transfer_leadership(&self) {
-        let handing = self.consensus.transfer_leadership(None);
-        match tokio::time::timeout(TRANSFER_LIMIT, handing).await {
+        let transfer = self.consensus.transfer_leadership(None);
+        match tokio::time::timeout(TRANSFER_LIMIT, transfer).await {
             Ok(Ok(_) | Err(MembershipError::NotLeader { .. } | MembershipError::LastVoter(_)))
             | Err(_) => {}
             Ok(Err(error)) => tracing::info!("cannot transfer the leadership: {error}"),
         }
     }
 
-    /// Answers the running calls and accepts no others. Accepted writes get more time, unless a majority is missing.
+    /// Finishes the calls in flight and accepts no new ones. Accepted writes get more time, unless a majority is
+    /// missing.
     pub async fn finish_calls(&mut self) {
         if let Some(rpc) = self.rpc.take() {
             let (replica, consensus) = (&self.replica, &self.consensus);

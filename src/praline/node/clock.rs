@@ -108,7 +108,7 @@ impl Environment for SystemEnvironment {
 
     fn compute(&self, work: Box<dyn FnOnce() + Send>) -> BoxFuture<'static, ()> {
         let permits = Arc::clone(&self.computing);
-        // A separate task waits for the permit. In a future that is no longer polled, it would be lost.
+        // A separate task waits for the permit: a future that is not polled again would hold it forever.
         let task = tokio::spawn(async move {
             let permit = permits.acquire_owned().await;
             let working = tokio::task::spawn_blocking(move || {

@@ -1,16 +1,16 @@
 //! Runs the consensus and the peers' connections on a thread of their own.
 //!
-//! A leader without messages for some hundred milliseconds is replaced. Clients' requests, the EVM, the chain and the
-//! archive may occupy a thread for longer, so they run elsewhere, as do the log's writes. The rest is
-//! short steps that wake each other, and a second thread would cost more in wakeups than it saves.
+//! A leader that sends no heartbeat for some hundred milliseconds is replaced. Clients' requests, the EVM, the chain
+//! and the archive may occupy a thread for longer, so they run elsewhere, as do the log's writes. The rest is short
+//! steps that wake each other, and a second thread would cost more in wakeups than it saves.
 
 use futures::future::Either;
 use praline_net::TaskGroup;
 use std::{future::poll_fn, io};
 use tokio::runtime::{Builder, Handle, Runtime, RuntimeFlavor};
 
-/// The number of polls after which a busy thread fires its timers and reads its sockets. A large message is encrypted in
-/// turns of about a millisecond, so tokio's default of 61 would delay a heartbeat by more than its interval.
+/// The number of polls after which a busy thread fires its timers and reads its sockets. A large message is encrypted
+/// in slices of about a millisecond, so tokio's default of 61 would delay a heartbeat by more than its interval.
 const POLLS_BETWEEN_EVENTS: u32 = 4;
 
 /// The thread, which ends on drop.

@@ -1,4 +1,4 @@
-//! Defines the errors that end a node, each as one sentence.
+//! Defines the errors that end a node, each with a one-line message.
 
 use crate::config::ConfigError;
 use praline_types::PublicKey;
@@ -7,7 +7,7 @@ use std::{io, net::SocketAddr, path::PathBuf};
 /// The reason for which a node cannot run.
 #[derive(Debug, thiserror::Error)]
 pub enum NodeError {
-    /// The config's record of the chain's first rules cannot be read.
+    /// The initial chain spec in the config cannot be parsed.
     #[error(
         "`first_rules` in {config} is damaged ({source}); print the config again with `praline member config`"
     )]
@@ -26,7 +26,7 @@ pub enum NodeError {
     /// The blocks to start with.
     #[error(transparent)]
     ChainFile(#[from] Box<super::offline::chain_file::ChainFileError>),
-    /// The live network to fork.
+    /// The upstream network to fork.
     #[error("the chain cannot fork {host}: {reason}")]
     Fork {
         /// Its scheme and host.
@@ -48,16 +48,16 @@ pub enum NodeError {
     /// The backup to start with.
     #[error(transparent)]
     Restore(#[from] Box<super::offline::restore::RestoreError>),
-    /// A backup can only be restored to folders.
+    /// A backup can only be restored to directories.
     #[error("a cluster in memory cannot start from a backup: leave `--ephemeral` out")]
     RestoreNeedsFolders,
     /// The program ended while it restored a backup.
     #[error(
-        "the backup in `{}` was not restored completely: restore it again, or remove the folder to begin a new chain",
+        "the backup in `{}` was not restored completely: restore it again, or remove the directory to begin a new chain",
         .0.display()
     )]
     HalfRestored(PathBuf),
-    /// A socket cannot be bound. The text begins with the system's words, which harnesses expect.
+    /// A socket cannot be bound. The message begins with the OS error, which test harnesses match.
     #[error(
         "{source}: {member} cannot listen for {purpose} on {address}; stop the program that uses it, or {advice}"
     )]
@@ -83,7 +83,7 @@ pub enum NodeError {
         /// Each member with the reason.
         reasons: String,
     },
-    /// The local member is not clear.
+    /// The local member is ambiguous.
     #[error(
         "the members of {config} are on several machines; choose the local one with `--node NAME` ({names})"
     )]
@@ -93,7 +93,7 @@ pub enum NodeError {
         /// The members.
         names: String,
     },
-    /// One process cannot be several machines.
+    /// One process cannot run members of several machines.
     #[error(
         "the members of {config} are on several machines; start each there with `praline node --node NAME`"
     )]
@@ -111,60 +111,60 @@ pub enum NodeError {
         /// The members.
         names: String,
     },
-    /// Another process works on this folder.
+    /// Another process has locked this directory.
     #[error(
-        "the data folder `{}` is in use by another praline; stop that one or choose another folder with `--data-dir`",
+        "the data directory `{}` is in use by another praline; stop that one or choose another directory with `--data-dir`",
         .0.display()
     )]
     DataInUse(PathBuf),
-    /// The folder was filled by a cluster with other rules, members or keys.
+    /// The directory belongs to a cluster with another chain spec, other members or other keys.
     #[error(
         "the data in `{}` belongs to another cluster (its id is {found}, that of {config} is {expected}); use the config \
-         it was made with, another `--data-dir`, or remove the folder",
+         it was made with, another `--data-dir`, or remove the directory",
         path.display()
     )]
     OtherCluster {
-        /// The folder.
+        /// The directory.
         path: PathBuf,
         /// The config's name.
         config: String,
         /// The id that the config gives, shortened.
         expected: String,
-        /// The id that the folder names, shortened.
+        /// The id that the directory names, shortened.
         found: String,
     },
-    /// A restored folder does not fit those of the cluster.
+    /// A restored directory does not fit those of the cluster.
     #[error(
         "`{0}` was restored with other rules, accounts or members than the chain in `{1}` began with: remove `{0}` and \
          start again, and its member gets everything from the others",
         restored.display(), joined.display()
     )]
     OtherBackup {
-        /// The restored folder.
+        /// The restored directory.
         restored: PathBuf,
-        /// A folder of the cluster.
+        /// A directory of the cluster.
         joined: PathBuf,
     },
-    /// The folder is a copy of another member's.
+    /// The directory is a copy of another member's.
     #[error(
-        "`{}` is a copy of the folder of {member}, with votes that this node never gave: remove it and start the node \
+        "`{}` is a copy of the directory of {member}, with votes that this node never gave: remove it and start the node \
          again, and it gets everything from the other members",
         path.display()
     )]
     CopiedFolder {
-        /// The folder.
+        /// The directory.
         path: PathBuf,
         /// The name of the other member.
         member: String,
     },
-    /// The chain in the folder differs from the config.
+    /// The chain in the directory differs from the config.
     #[error(
         "the chain in `{}` was made with {what} {made}, and {config} asks for {asked}: ask for the same, or choose another \
          `--data-dir`",
         path.display()
     )]
     OtherChain {
-        /// The folder.
+        /// The directory.
         path: PathBuf,
         /// The config's name.
         config: String,
@@ -175,48 +175,48 @@ pub enum NodeError {
         /// The value of the config.
         asked: String,
     },
-    /// The chain in the folder has another number of members.
+    /// The chain in the directory has another number of members.
     #[error(
         "the chain in `{}` keeps the nodes that it was made with: {remedy}, or choose another `--data-dir`",
         path.display()
     )]
     OtherCount {
-        /// The folder.
+        /// The directory.
         path: PathBuf,
-        /// The flag for the chain in the folder.
+        /// The flag for the chain in the directory.
         remedy: String,
     },
-    /// The folder belongs to a member with another key.
+    /// The directory belongs to a member with another key.
     #[error(
         "the data in `{}` belongs to a member with the key {known}, and {config} gives this node the key {given}: use the \
-         config that the folder was made with, or another `--data-dir`",
+         config that the directory was made with, or another `--data-dir`",
         path.display()
     )]
     OtherKey {
-        /// The folder.
+        /// The directory.
         path: PathBuf,
         /// The config's name.
         config: String,
-        /// The key in the folder.
+        /// The key in the directory.
         known: PublicKey,
         /// The key in the config.
         given: PublicKey,
     },
-    /// Folders of two clusters under one root.
+    /// Directories of two clusters under one root.
     #[error(
         "`{}` and `{}` hold members of two clusters, which were started separately: remove the one whose chain is not \
          needed, or give each cluster its own `--data-dir`",
         .0.display(), .1.display()
     )]
     TwoClusters(PathBuf, PathBuf),
-    /// A newer program created the folder. Nothing was changed.
+    /// A newer program created the directory. Nothing was changed.
     #[error(
         "the data in `{}` is from a newer version of praline: its format is {found}, and this version reads up to {known}. Start \
          the newer version, or choose another `--data-dir`",
         folder.display()
     )]
     Newer {
-        /// The folder.
+        /// The directory.
         folder: PathBuf,
         /// Its format.
         found: u32,
@@ -231,20 +231,20 @@ pub enum NodeError {
         /// The reason.
         reason: String,
     },
-    /// A file or folder.
+    /// A file or directory.
     #[error("cannot {action} `{}`: {source}", path.display())]
     Io {
         /// "create", "write", …
         action: &'static str,
-        /// The file or folder.
+        /// The file or directory.
         path: PathBuf,
         /// The reason.
         source: io::Error,
     },
-    /// The system gives no random bytes.
+    /// The OS random number generator failed.
     #[error("the system gives no random bytes: {0}")]
     Randomness(getrandom::Error),
-    /// The system gives no threads.
+    /// A thread cannot be spawned.
     #[error("cannot start threads for the consensus: {0}")]
     Threads(io::Error),
     /// Signals cannot be caught.

@@ -42,7 +42,7 @@ impl Flusher {
         Ok((Self { stop, thread }, failure))
     }
 
-    /// Writes the rest and ends the thread.
+    /// Flushes the remaining data and ends the thread.
     pub(super) fn stop(self) {
         drop(self.stop);
         // The thread itself has reported a panic.

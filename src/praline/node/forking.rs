@@ -1,7 +1,8 @@
-//! Starts a fork (`--fork-url`), before the members of a new chain answer clients.
+//! Starts a fork (`--fork-url`), before the members of a new chain serve clients.
 //!
-//! *Invariants.* An existing chain needs no network, because its facts are in its log. A dump is loaded on the block from
-//! which its chain forks, unless the flags name another one. A file with facts that the fork lacks does not disappear.
+//! *Invariants.* An existing chain needs no upstream node, because its facts are in its log. A dump is loaded on the
+//! block from which its chain forks, unless the flags name another one. A file with facts that the fork lacks is never
+//! deleted.
 
 mod facts_file;
 
@@ -36,7 +37,7 @@ use std::{collections::BTreeSet, io, iter, path::Path, sync::Arc};
 enum Source<'a> {
     /// Nothing.
     None,
-    /// The live network.
+    /// The upstream network.
     Network,
     /// The fork of a dump, whose blocks follow.
     Dumped(&'a ForkRecord),
@@ -46,7 +47,7 @@ enum Source<'a> {
     Anvil(&'a AnvilCache),
 }
 
-/// Makes the client for the live network, which may have no URL yet.
+/// Makes the client for the upstream network, which may have no URL yet.
 pub(super) fn upstream(config: &ForkConfig) -> Arc<dyn Upstream> {
     Arc::new(praline_upstream::Client::new(
         config.urls.clone(),
@@ -60,8 +61,8 @@ pub(super) fn digest_of_flags(config: &ClusterConfig) -> B256 {
     keccak256(format!("{:?}", has_source.then_some(&config.fork.target)))
 }
 
-/// Decides what a new chain forks. With the flags of the run that wrote the dump, the dumped chain continues, whatever
-/// `anvil_reset` has made of it. Otherwise the flags count.
+/// Decides what a new chain forks. With the flags of the run that wrote the dump, the dumped chain continues, even if
+/// `anvil_reset` has changed its fork. Otherwise the flags decide.
 fn choose<'a>(
     config: &ClusterConfig,
     file: Option<&'a FactsFile>,
@@ -112,7 +113,7 @@ pub(super) async fn begin(
         };
         match begun {
             Ok(()) => break,
-            // The start has the claim, so it may fork again.
+            // Retrying is safe, because this start holds the claim.
             Err(WriteError::Unavailable(_)) => tokio::time::sleep(RETRY_PAUSE).await,
             Err(error) => return Err(failed(config, &error)),
         }
@@ -142,8 +143,8 @@ async fn target(config: &ClusterConfig, dump: Option<&Dump>, backend: &dyn Backe
     let (Some(first), Some(network)) = (dump.first_header(), backend.upstream()) else {
         return target.clone();
     };
-    let live = network.base(at(first.number)).await;
-    if live.is_ok_and(|live| live.header == *first) {
+    let remote = network.base(at(first.number)).await;
+    if remote.is_ok_and(|remote| remote.header == *first) {
         return at(first.number);
     }
     first.number.checked_sub(1).map_or(target.clone(), at)
@@ -159,7 +160,7 @@ pub(super) async fn resume(
     let chain = backend.local();
     let Some(base) = chain.fork().map(|fork| &fork.base) else {
         printer.warning(
-            "the data folder has a chain that is no fork, and which continues; use another folder, or `anvil_reset` with `forking`",
+            "the data directory has a chain that is no fork, and which continues; use another directory, or `anvil_reset` with `forking`",
         );
         return Ok(());
     };
@@ -177,7 +178,7 @@ pub(super) async fn resume(
         Some(_) => {
             printer.warning(
                 "the file of `--fork-facts` was not used: the chain is a fork of another block, and continues; use \
-                 another folder to start from the file",
+                 another directory to start from the file",
             );
             return Ok(());
         }
@@ -197,7 +198,7 @@ pub(super) async fn resume(
 
 fn host(config: &ClusterConfig) -> String {
     let url = config.fork.urls.first();
-    url.map_or_else(|| "a live network".to_owned(), ToString::to_string)
+    url.map_or_else(|| "a remote network".to_owned(), ToString::to_string)
 }
 
 fn failed(config: &ClusterConfig, error: &WriteError) -> NodeError {
@@ -254,18 +255,18 @@ fn lists(record: &ForkRecord) -> impl Iterator<Item = &Facts> {
 fn keys(record: &ForkRecord) -> BTreeSet<FactKey> {
     let mut keys = BTreeSet::new();
     for facts in lists(record) {
-        keys.extend(facts.accounts.iter().map(|it| FactKey::Account(it.0)));
-        keys.extend(facts.slots.iter().map(|it| FactKey::Slot(it.0, it.1)));
+        keys.extend(facts.accounts.iter().map(|fact| FactKey::Account(fact.0)));
+        keys.extend(facts.slots.iter().map(|fact| FactKey::Slot(fact.0, fact.1)));
         let hashes = facts.block_hashes.iter();
-        keys.extend(hashes.map(|it| FactKey::BlockHash(it.0)));
+        keys.extend(hashes.map(|fact| FactKey::BlockHash(fact.0)));
     }
     keys
 }
 
 /// Returns whether data would be lost if a record replaced the existing file, which may be anvil's.
-fn has_more(place: &Path, record: &ForkRecord) -> bool {
-    let Ok(FactsFile::Record(old)) = FactsFile::read(place) else {
-        return place.exists();
+fn has_more(target: &Path, record: &ForkRecord) -> bool {
+    let Ok(FactsFile::Record(old)) = FactsFile::read(target) else {
+        return target.exists();
     };
     old.base.hash != record.base.hash || !keys(&old).is_subset(&keys(record))
 }
@@ -277,28 +278,29 @@ pub(super) fn put_record(
     record: &ForkRecord,
     printer: Option<&Printer>,
 ) -> io::Result<()> {
-    let is_needed = has_more(&new.place, record);
+    let is_needed = has_more(&new.target, record);
     if is_needed && printer.is_none() {
         // Keeping the old file at each interval could fill the disk.
         return Ok(());
     }
-    let place = new.place.clone();
+    let target = new.target.clone();
     let kept = new.finish(|new| {
-        let kept = is_needed.then(|| keep(&new.place)).transpose()?;
+        let kept = is_needed.then(|| keep(&new.target)).transpose()?;
         new.put()?;
         Ok(kept)
     })?;
     if let (Some(kept), Some(printer)) = (kept, printer) {
         printer.warning(&format!(
             "the file that was at `{}` is `{}` now, because it has values that this fork lacks",
-            place.display(),
+            target.display(),
             kept.display()
         ));
     }
     Ok(())
 }
 
-/// Starts a fork with the facts of an earlier one. With `replays`, it executes the live block of the record, if any.
+/// Starts a fork with the facts of an earlier one. With `replays`, it executes the upstream block of the record, if
+/// any.
 async fn begin_with(
     record: &ForkRecord,
     backend: &dyn Backend,

@@ -11,7 +11,7 @@ use std::{
 
 const PEER_ADVICE: &str = "give this member another `peer` address in the config";
 
-/// The place where a user sets other ports for clients.
+/// The setting with which a user chooses other ports for clients.
 #[derive(Clone, Copy, Debug)]
 pub enum PortChoice {
     /// By a flag: one process runs all members.

@@ -49,7 +49,11 @@ impl NodeCollector {
 impl Collector for NodeCollector {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
         let status = self.consensus.status();
-        let index = |index: Option<u64>| index.and_then(|it| i64::try_from(it).ok()).unwrap_or(0);
+        let index = |index: Option<u64>| {
+            index
+                .and_then(|index| i64::try_from(index).ok())
+                .unwrap_or(0)
+        };
         for (name, help, value) in [
             (
                 "consensus_snapshot_index",

@@ -1,10 +1,10 @@
-//! Runs nodes on this machine: folders, sockets, clocks, and the wiring of all parts.
+//! Runs nodes on this machine: directories, sockets, clocks, and the wiring of all parts.
 //!
 //! ```text
-//! start: slot, folder, plan ─► assemble: storage, net, consensus, replica, rpc ─► nodes: kill, restart, dump, stop
+//! start: slot, survey, plan ─► assemble: storage, net, consensus, replica, rpc ─► nodes: kill, restart, dump, stop
 //! ```
 //!
-//! *Invariants.* Problems of the machine (a port in use, a locked folder) are reported in one sentence before the
+//! *Invariants.* Problems of the machine (a port in use, a locked directory) are reported in one line before the
 //! start. This module does not read blocks or log entries.
 
 pub mod assemble;

@@ -1,7 +1,7 @@
 //! Keeps the members of this process running: prints their events, kills and restarts them, and stops them at the end.
 //!
-//! *Invariants.* A member starts only after its previous instance has released its folder and ports. The last dump is
-//! that of the member that has applied most, also if it was killed.
+//! *Invariants.* A member starts only after its previous instance has released its directory and ports. The last dump
+//! is that of the member that has applied most, also if it was killed.
 
 use super::{
     NodeError, Output,
@@ -39,9 +39,9 @@ use tokio::{
 /// The time limit for a killed member to release its files, and the interval between attempts.
 const RELEASE_LIMIT: Duration = Duration::from_secs(5);
 const RELEASE_CHECK_INTERVAL: Duration = Duration::from_millis(20);
-/// The time limit for a kill to act after it was answered.
+/// The time limit for a kill to take effect after its response.
 const KILL_LIMIT: Duration = Duration::from_secs(1);
-/// The number of waiting requests. Each client waits, too.
+/// The capacity of the request queue. Further senders wait.
 const WAITING_MAX: usize = 16;
 
 /// The parts that the members of this process share.
@@ -55,7 +55,7 @@ pub(super) struct Shared {
     pub(super) upstream: Arc<dyn Upstream>,
     pub(super) printer: Printer,
     pub(super) output: Output,
-    /// The place of the data, if this process runs all members.
+    /// The location of the data, if this process runs all members.
     pub(super) root: Option<DataRoot>,
 }
 
@@ -79,7 +79,7 @@ impl Shared {
         .await
     }
 
-    /// Lets a member answer clients.
+    /// Starts a member's RPC server.
     async fn serve(&self, member: &mut Member, requests: &Requests) -> Result<(), NodeError> {
         if self.root.is_some() {
             let requests = requests.clone();
@@ -117,10 +117,10 @@ impl Shared {
     }
 }
 
-/// The sender of a request's outcome, or of the reason for its refusal.
+/// The sender of a request's result.
 type Done = oneshot::Sender<Result<(), String>>;
 
-/// The end of a restart: the member's name, the request, and the member or the reason for its absence.
+/// A finished restart: the member's name, the requester, and the member or the error.
 type Restarted = (String, Done, Result<Member, String>);
 
 /// A request about a member, by its name.
@@ -146,10 +146,10 @@ impl Requests {
     }
 
     async fn send(self, request: impl FnOnce(Done) -> Request) -> Result<(), String> {
-        let (done, outcome) = oneshot::channel();
+        let (done, result) = oneshot::channel();
         let stopping = || "the node is stopping".to_owned();
         self.0.send(request(done)).await.map_err(|_| stopping())?;
-        outcome.await.map_err(|_| stopping())?
+        result.await.map_err(|_| stopping())?
     }
 }
 
@@ -176,24 +176,24 @@ pub(crate) struct Nodes {
     kills: FuturesUnordered<BoxFuture<'static, String>>,
     failures: FuturesUnordered<BoxFuture<'static, (String, String)>>,
     starting: FuturesUnordered<BoxFuture<'static, Restarted>>,
-    /// Requests to restart members whose kill has not acted yet.
+    /// Requests to restart members whose kill has not taken effect yet.
     early: HashMap<String, Done>,
-    /// Resolve with the names of those members when their time is over.
+    /// Resolve with the names of those members after [`KILL_LIMIT`].
     early_limits: FuturesUnordered<BoxFuture<'static, String>>,
-    /// Print and dump the chain of the first member.
-    followers: Vec<AbortHandle>,
+    /// The tasks that print and dump the chain of the first member.
+    observers: Vec<AbortHandle>,
     requests: (Requests, mpsc::Receiver<Request>),
     dumps: DumpFiles,
     /// The addresses of the members.
     pub(crate) rows: Vec<NodeRow>,
     /// Whether the data is from an earlier start.
     pub(crate) continues: bool,
-    // Dropped last, because it may remove the folders.
+    // Dropped last, because it may remove the directories.
     shared: Arc<Shared>,
 }
 
 impl Nodes {
-    /// Lets started members answer clients.
+    /// Starts the RPC servers of started members.
     pub(super) async fn serve(
         shared: Arc<Shared>,
         members: Vec<Member>,
@@ -211,7 +211,7 @@ impl Nodes {
             starting: FuturesUnordered::new(),
             early: HashMap::new(),
             early_limits: FuturesUnordered::new(),
-            followers: Vec::new(),
+            observers: Vec::new(),
             requests: (Requests(sender), receiver),
             dumps,
             rows,
@@ -240,7 +240,7 @@ impl Nodes {
         self.members.first().map(|member| member.backend().local())
     }
 
-    /// Returns the scheme and host of the live network, if there is a URL.
+    /// Returns the scheme and host of the upstream network, if there is a URL.
     pub(crate) fn upstream_host(&self) -> Option<String> {
         self.shared.upstream.host()
     }
@@ -257,11 +257,11 @@ impl Nodes {
             let printer = shared.root.is_none().then(|| shared.printer.clone());
             tokio::spawn(member.watch_cluster(&shared.config, printer));
         }
-        self.follow_first();
+        self.observe_first();
     }
 
-    fn follow_first(&mut self) {
-        self.followers.drain(..).for_each(|task| task.abort());
+    fn observe_first(&mut self) {
+        self.observers.drain(..).for_each(|task| task.abort());
         let Some(member) = self.members.first() else {
             return;
         };
@@ -269,11 +269,11 @@ impl Nodes {
         if printer.format() != Format::Quiet {
             let narrating =
                 telemetry::narrate(printer.clone(), member.events(), member.failure_reasons());
-            self.followers.push(tokio::spawn(narrating).abort_handle());
+            self.observers.push(tokio::spawn(narrating).abort_handle());
         }
         let (dumps, backend) = (self.dumps.clone(), member.backend().clone());
         let dumping = async move { dumps.dump_regularly(&backend, &printer).await };
-        self.followers.push(tokio::spawn(dumping).abort_handle());
+        self.observers.push(tokio::spawn(dumping).abort_handle());
     }
 
     fn add(&mut self, mut member: Member) {
@@ -287,15 +287,18 @@ impl Nodes {
 
     /// Takes a member out of the running ones.
     fn take(&mut self, name: &str) -> Option<Member> {
-        let index = self.members.iter().position(|it| it.name() == name)?;
+        let index = self
+            .members
+            .iter()
+            .position(|member| member.name() == name)?;
         let member = self.members.remove(index);
         if index == 0 {
-            self.follow_first();
+            self.observe_first();
         }
         Some(member)
     }
 
-    /// Serves requests until the set of running members changes. Dropping the future loses nothing.
+    /// Serves requests until the set of running members changes. The future is cancel-safe.
     pub(crate) async fn run(&mut self) -> Event {
         loop {
             tokio::select! {
@@ -314,22 +317,22 @@ impl Nodes {
                 },
                 Some(name) = self.early_limits.next() => {
                     if let Some(done) = self.early.remove(&name) {
-                        // The client may be gone.
+                        // The client may have disconnected.
                         let _ = done.send(Err(format!("{name} was not killed, so it cannot be restarted")));
                     }
                 }
                 Some((name, done, started)) = self.starting.next() => {
-                    let outcome = started.map(|member| self.add(member));
-                    let is_running = outcome.is_ok();
+                    let result = started.map(|member| self.add(member));
+                    let is_running = result.is_ok();
                     if is_running {
                         self.shared.printer.text(format!("{name} runs again"));
                         if self.members.len() == 1 {
-                            self.follow_first();
+                            self.observe_first();
                         }
                     } else {
                         self.killed.insert(name, tokio::spawn(async { None }));
                     }
-                    let _ = done.send(outcome);
+                    let _ = done.send(result);
                     if is_running {
                         return Event::Restarted;
                     }
@@ -348,7 +351,7 @@ impl Nodes {
     fn kill(&mut self, name: &str, done: Option<Done>) -> bool {
         let running = self.take(name);
         let has_run = running.is_some();
-        let index = self.stopped.iter().position(|it| it.name() == name);
+        let index = self.stopped.iter().position(|member| member.name() == name);
         let Some(member) = running.or_else(|| Some(self.stopped.remove(index?))) else {
             let _ = done.map(|done| done.send(Err(format!("{name} does not run"))));
             return false;
@@ -368,7 +371,7 @@ impl Nodes {
 
     fn restart(&mut self, name: String, done: Done) {
         let Some(ended) = self.killed.remove(&name) else {
-            // `cluster_kill` answers before it acts.
+            // `cluster_kill` responds before it takes effect.
             self.early.insert(name.clone(), done);
             let limit = tokio::time::sleep(KILL_LIMIT).map(|()| name);
             return self.early_limits.push(limit.boxed());
@@ -382,9 +385,9 @@ impl Nodes {
         }));
     }
 
-    /// Answers the running calls and accepts no others. This is the first step of the end.
+    /// Finishes the calls in flight and accepts no new ones. This is the first step of a shutdown.
     pub(crate) async fn finish_calls(&mut self) {
-        self.followers.drain(..).for_each(|task| task.abort());
+        self.observers.drain(..).for_each(|task| task.abort());
         if let [member] = self.members.as_slice() {
             member.transfer_leadership().await;
         }
@@ -400,7 +403,7 @@ impl Nodes {
         let present = self.members.iter().chain(&self.stopped);
         let present = present.map(|member| Dumped::of(member.backend()));
         let all = killed.into_iter().flatten().flatten().chain(present);
-        let Some(newest) = all.max_by_key(|it| it.chain.version()) else {
+        let Some(newest) = all.max_by_key(|dumped| dumped.chain.version()) else {
             return Ok(());
         };
         Ok(self

@@ -1,6 +1,6 @@
 //! Selects and labels the output of nodes: requests, `console.log` and traces.
 //!
-//! The node that answers a request prints it, its console output and its traces. In a process with several nodes,
+//! The node that handles a request prints it, its console output and its traces. In a process with several nodes,
 //! the node's name precedes the request. The first node of a process prints blocks.
 
 use crate::{
@@ -81,7 +81,7 @@ impl NodeOutput {
         Some(Print(Arc::new(print)))
     }
 
-    /// Returns the printer of failures in Solidity's words.
+    /// Returns the printer of Solidity stack traces.
     pub(super) fn stack_traces(&self) -> Option<Print> {
         let node = self.clone();
         let print = move |text: &str| node.printer.trace(node.node.as_deref(), text);
@@ -114,13 +114,13 @@ impl RequestLog for NodeOutput {
         self.output.bodies && self.printer.format() != Format::Quiet
     }
 
-    fn answered(&self, method: &str, params: &str, answer: &str) {
+    fn answered(&self, method: &str, params: &str, response: &str) {
         self.printer
-            .bodies(self.node.as_deref(), method, params, answer);
+            .bodies(self.node.as_deref(), method, params, response);
     }
 
-    fn failed(&self, method: &str, params: &str, sentence: &str) {
+    fn failed(&self, method: &str, params: &str, message: &str) {
         self.printer
-            .failed_request(self.node.as_deref(), method, params, sentence);
+            .failed_request(self.node.as_deref(), method, params, message);
     }
 }

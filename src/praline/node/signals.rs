@@ -10,7 +10,7 @@ use super::NodeError;
 use std::{future::Future, io, io::Read as _, time::Duration};
 use tokio::{sync::oneshot, time::Instant};
 
-/// The time limit for answering running calls. Docker kills a program after ten seconds.
+/// The time limit for finishing the calls in flight. Docker kills a program after ten seconds.
 pub const ANSWER_LIMIT: Duration = Duration::from_secs(6);
 /// The time limit for the rest of a shutdown. Acknowledged writes are on disk already, so a shorter one loses nothing.
 pub const STOP_LIMIT: Duration = Duration::from_millis(900);
@@ -24,7 +24,7 @@ pub struct Signals {
     system: System,
     /// `None`: standard input has no effect, or has ended.
     input: Option<oneshot::Receiver<()>>,
-    /// Whether the end of standard input counts. Some programs have none, and expect a complete start all the same.
+    /// Whether the end of standard input counts. Some parents provide no input, and still expect the start to complete.
     has_started: bool,
     /// The time of the last signal that was no repetition.
     last: Option<Instant>,
@@ -88,7 +88,7 @@ fn is_new(last: &mut Option<Instant>) -> bool {
 
 /// Reads standard input to its end on a thread of its own, which may never return and does not delay the exit.
 fn end_of_input() -> io::Result<oneshot::Receiver<()>> {
-    let (tell, end) = oneshot::channel();
+    let (sender, end) = oneshot::channel();
     std::thread::Builder::new()
         .name("praline-stdin".to_owned())
         .spawn(move || {
@@ -102,7 +102,7 @@ fn end_of_input() -> io::Result<oneshot::Receiver<()>> {
                 }
             }
             // The node may have stopped by itself.
-            let _ = tell.send(());
+            let _ = sender.send(());
         })?;
     Ok(end)
 }

@@ -1,7 +1,7 @@
 //! Chooses the member that `praline node` runs: the given one, or the first free one of the config.
 //!
-//! A process holds the lock of the data folder and the RPC port. So processes that start at the same time get different
-//! members: a second one at a lock tries the next member.
+//! A process holds the lock of the data directory and the RPC port. So processes that start at the same time get
+//! different members: a process that finds a directory locked tries the next member.
 
 use super::{
     NodeError,
@@ -17,7 +17,7 @@ use std::path::Path;
 pub struct Slot {
     /// Its number.
     pub member: MemberId,
-    /// The locked folder.
+    /// The locked directory.
     pub data: DataLocation,
     /// The bound sockets.
     pub listeners: Listeners,
@@ -30,12 +30,15 @@ pub fn take(config: &ClusterConfig, root: &Path, name: Option<&str>) -> Result<S
         config
             .members
             .iter()
-            .map(|m| m.member.name.as_str())
+            .map(|member| member.member.name.as_str())
             .collect()
     };
     match name {
         Some(name) => {
-            let index = config.members.iter().position(|m| m.member.name == name);
+            let index = config
+                .members
+                .iter()
+                .position(|member| member.member.name == name);
             let index = index.ok_or_else(|| NodeError::UnknownMember {
                 config: config.name(),
                 name: name.to_owned(),

@@ -30,7 +30,7 @@ fn remove_unused(path: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// The storage of a native member: a folder, or `None` for memory.
+/// The storage of a native member: a directory, or `None` for memory.
 #[derive(Debug)]
 pub(super) struct NodeStorage(Option<PathBuf>);
 
@@ -41,21 +41,21 @@ impl NodeStorage {
     }
 
     fn log(&self) -> Option<PathBuf> {
-        self.0.as_ref().map(|folder| folder.join("log"))
+        self.0.as_ref().map(|dir| dir.join("log"))
     }
 }
 
 impl MemberStorage<Tokio> for NodeStorage {
     fn chain_name(&self) -> String {
-        let folder = self.0.clone().unwrap_or_default();
-        folder.join(FILE_NAME).display().to_string()
+        let dir = self.0.clone().unwrap_or_default();
+        dir.join(FILE_NAME).display().to_string()
     }
 
     fn open_chain(&self) -> Result<Arc<dyn Store>, AssembleError> {
         Ok(match &self.0 {
             None => Arc::new(MemoryStore::default()),
-            Some(folder) => Arc::new(
-                ChainStore::open(folder).map_err(|error| AssembleError::Store(Box::new(error)))?,
+            Some(dir) => Arc::new(
+                ChainStore::open(dir).map_err(|error| AssembleError::Store(Box::new(error)))?,
             ),
         })
     }
@@ -67,7 +67,7 @@ impl MemberStorage<Tokio> for NodeStorage {
     fn cluster(&self) -> io::Result<Option<ClusterId>> {
         let identity = self.0.as_deref().map(Identity::read).transpose();
         let identity = identity.map_err(io::Error::other)?.flatten();
-        Ok(identity.and_then(|it| it.cluster_id))
+        Ok(identity.and_then(|identity| identity.cluster_id))
     }
 
     fn open_log(&self) -> Result<Option<DiskLog<Tokio>>, AssembleError> {
@@ -89,10 +89,10 @@ impl MemberStorage<Tokio> for NodeStorage {
     }
 
     fn remove_all(&self) -> io::Result<()> {
-        if let Some(folder) = &self.0 {
+        if let Some(dir) = &self.0 {
             // An interrupted call may have removed the file. A log without a chain is recovered, and a chain without a
             // log is not.
-            let chain = folder.join(FILE_NAME);
+            let chain = dir.join(FILE_NAME);
             if chain.exists() {
                 fs::remove_file(&chain)?;
             }
@@ -104,14 +104,14 @@ impl MemberStorage<Tokio> for NodeStorage {
     fn mark(&self) -> Arc<dyn RecoveryMarker> {
         match &self.0 {
             None => Arc::new(NoMarker),
-            Some(folder) => Arc::new(FileMarker::new(folder)),
+            Some(dir) => Arc::new(FileMarker::new(dir)),
         }
     }
 
     fn spool(&self) -> io::Result<Arc<dyn SnapshotSpool>> {
         Ok(match &self.0 {
             None => Arc::new(MemorySpool),
-            Some(folder) => Arc::new(FileSpool::new(&folder.join("incoming"))?),
+            Some(dir) => Arc::new(FileSpool::new(&dir.join("incoming"))?),
         })
     }
 }

@@ -55,7 +55,10 @@ fn three_that_start_at_once_get_three_slots() {
                 })
             })
             .collect();
-        let slots: Vec<Slot> = threads.into_iter().map(|t| t.join().unwrap()).collect();
+        let slots: Vec<Slot> = threads
+            .into_iter()
+            .map(|thread| thread.join().unwrap())
+            .collect();
         let members: BTreeSet<_> = slots.iter().map(|slot| slot.member).collect();
         assert_eq!(members, BTreeSet::from([1, 2, 3]));
 
@@ -104,7 +107,7 @@ fn a_member_of_another_machine_is_never_guessed() {
 }
 
 #[test]
-fn a_folder_is_worked_on_by_one_and_belongs_to_one_cluster() {
+fn a_directory_is_locked_by_one_process_and_belongs_to_one_cluster() {
     let root = tempfile::tempdir().unwrap();
     let config = generate(1);
     let dir = NodeDir::open(root.path(), "node1").unwrap();
@@ -124,11 +127,8 @@ fn a_folder_is_worked_on_by_one_and_belongs_to_one_cluster() {
     let dir = NodeDir::open(root.path(), "node1").unwrap();
     let mut other = generate(1);
     other.chain.chain_id += 1;
-    let sentence = dir.claim(&other, None).unwrap_err().to_string();
-    assert!(
-        sentence.contains("belongs to another cluster"),
-        "{sentence}"
-    );
+    let message = dir.claim(&other, None).unwrap_err().to_string();
+    assert!(message.contains("belongs to another cluster"), "{message}");
     std::fs::write(dir.path().join("cluster.json"), "{}").unwrap();
     assert!(matches!(
         dir.claim(&config, None),
@@ -136,14 +136,14 @@ fn a_folder_is_worked_on_by_one_and_belongs_to_one_cluster() {
     ));
 }
 
-/// Returns a config for a folder with `count` generated members.
+/// Returns a config for a directory with `count` generated members.
 fn generated_in(root: &Path, count: usize) -> ClusterConfig {
     let mut config = ClusterConfig::parse("", None, &Settings::default()).unwrap();
     config.storage.data_dir = Some(root.to_owned());
     generated(config, count).unwrap()
 }
 
-/// Begins a chain in the folders of all members.
+/// Begins a chain in the directories of all members.
 fn begin(root: &Path, config: &ClusterConfig) {
     for member in &config.members {
         let dir = NodeDir::open(root, &member.member.name).unwrap();
@@ -153,7 +153,7 @@ fn begin(root: &Path, config: &ClusterConfig) {
 }
 
 #[test]
-fn a_generated_cluster_keeps_its_keys_although_folders_are_lost() {
+fn a_generated_cluster_keeps_its_keys_although_directories_are_lost() {
     let root = tempfile::tempdir().unwrap();
     let root = root.path();
     let key = |config: ClusterConfig| config.members[0].member.public_key;
@@ -202,9 +202,9 @@ fn keys_of_a_start_that_failed_belong_to_no_chain() {
     assert!(refused.to_string().contains("leave out `--nodes`"));
 }
 
-/// A wrong config is refused only when the chain is open. Until then nothing may change whose folder it is.
+/// A wrong config is refused only when the chain is open. Until then the directory's owner must not change.
 #[test]
-fn a_folder_without_its_members_key_gets_none_from_a_config() {
+fn a_directory_without_its_members_key_gets_none_from_a_config() {
     let root = tempfile::tempdir().unwrap();
     let dir = NodeDir::open(root.path(), "node1").unwrap();
     dir.claim(&generate(1), None).unwrap();
@@ -218,7 +218,7 @@ fn a_folder_without_its_members_key_gets_none_from_a_config() {
 }
 
 #[test]
-fn a_temporary_folder_goes_with_its_run_and_leftovers_with_the_next() {
+fn a_temporary_directory_is_removed_after_its_run_and_leftovers_by_the_next() {
     let parent = tempfile::tempdir().unwrap();
     let root = TemporaryRoot::create_in(parent.path()).unwrap();
     let path = root.path().to_owned();
@@ -229,7 +229,7 @@ fn a_temporary_folder_goes_with_its_run_and_leftovers_with_the_next() {
     drop(data);
     assert!(!path.exists());
 
-    // A killed process leaves its folder; an old one without a holder of its lock is removed.
+    // A killed process leaves its directory; an old one without a holder of its lock is removed.
     let old = std::time::SystemTime::now() - std::time::Duration::from_hours(1);
     let leave = |name: &str| {
         let left = parent.path().join(name);
@@ -244,7 +244,7 @@ fn a_temporary_folder_goes_with_its_run_and_leftovers_with_the_next() {
     let (dead, _) = leave("praline-data-dead");
     let (alive, lock) = leave("praline-data-alive");
     lock.lock().unwrap();
-    let (foreign, _) = leave("somebody-elses");
+    let (foreign, _) = leave("another-program");
     let _root = TemporaryRoot::create_in(parent.path()).unwrap();
     assert!(!dead.exists());
     assert!(alive.exists() && foreign.exists());
@@ -255,19 +255,19 @@ fn a_temporary_folder_goes_with_its_run_and_leftovers_with_the_next() {
 }
 
 #[test]
-fn a_leftover_stays_while_it_is_the_data_folder_of_a_run() {
+fn a_leftover_stays_while_it_is_the_data_directory_of_a_run() {
     let parent = tempfile::tempdir().unwrap();
     let rescued = parent.path().join("praline-data-rescued");
     let _member = NodeDir::open(&rescued, "node1").unwrap();
     std::fs::File::create(rescued.join("lock")).unwrap();
     let old = std::time::SystemTime::now() - std::time::Duration::from_hours(1);
-    let folder = std::fs::File::open(&rescued).unwrap();
-    folder.set_modified(old).unwrap();
+    let dir = std::fs::File::open(&rescued).unwrap();
+    dir.set_modified(old).unwrap();
     let _root = TemporaryRoot::create_in(parent.path()).unwrap();
     assert!(rescued.exists());
 }
 
-/// All users can write to the folder for temporary files.
+/// All users can write to the directory for temporary files.
 #[cfg(unix)]
 #[test]
 fn a_pipe_instead_of_a_lock_file_does_not_block_the_start() {
@@ -279,8 +279,8 @@ fn a_pipe_instead_of_a_lock_file_does_not_block_the_start() {
         .status();
     assert!(made.unwrap().success());
     let old = std::time::SystemTime::now() - std::time::Duration::from_hours(1);
-    let folder = std::fs::File::open(&trap).unwrap();
-    folder.set_modified(old).unwrap();
+    let dir = std::fs::File::open(&trap).unwrap();
+    dir.set_modified(old).unwrap();
     let (done, started) = std::sync::mpsc::channel();
     let path = parent.path().to_owned();
     // The start runs on a thread, so that the test ends even if the start hangs.
@@ -327,28 +327,28 @@ fn members_on_several_machines_are_not_one_process() {
     assert!(matches!(error, NodeError::NotOneMachine { .. }));
 }
 
-/// `--state` and `--dump-state` into a folder that is not there fail before anything runs.
+/// `--state` and `--dump-state` into a missing directory fail before anything runs.
 #[test]
 fn a_dump_that_could_not_be_written_ends_the_start() {
-    let folder = std::env::temp_dir().join(format!("praline-dump-{}", std::process::id()));
+    let dir = std::env::temp_dir().join(format!("praline-dump-{}", std::process::id()));
     let dumps = |path: std::path::PathBuf| {
         let mut files = super::DumpFiles::default();
         files.dump = Some(path);
         files
     };
-    let error = dumps(folder.join("none/state.json")).check().unwrap_err();
-    assert!(error.to_string().contains("make the folder"), "{error}");
-    let error = dumps(std::env::temp_dir().join("no-such-folder/"))
+    let error = dumps(dir.join("none/state.json")).check().unwrap_err();
+    assert!(error.to_string().contains("make the directory"), "{error}");
+    let error = dumps(std::env::temp_dir().join("no-such-directory/"))
         .check()
         .unwrap_err();
-    assert!(error.to_string().contains("make the folder"), "{error}");
-    std::fs::create_dir_all(&folder).unwrap();
-    for path in [folder.join("state.json"), folder.clone()] {
+    assert!(error.to_string().contains("make the directory"), "{error}");
+    std::fs::create_dir_all(&dir).unwrap();
+    for path in [dir.join("state.json"), dir.clone()] {
         dumps(path).check().unwrap();
     }
     // Nothing is left behind.
-    assert_eq!(std::fs::read_dir(&folder).unwrap().count(), 0);
-    std::fs::remove_dir(&folder).unwrap();
+    assert_eq!(std::fs::read_dir(&dir).unwrap().count(), 0);
+    std::fs::remove_dir(&dir).unwrap();
 }
 
 /// A removal that a power failure interrupted must not keep the node from starting.
@@ -356,20 +356,20 @@ fn a_dump_that_could_not_be_written_ends_the_start() {
 fn an_interrupted_removal_of_a_backup_is_completed() {
     let root = tempfile::tempdir().unwrap();
     let data = DataLocation::Disk(NodeDir::open(root.path(), "node1").unwrap());
-    let (folder, storage) = (data.path().unwrap(), storage::NodeStorage::new(&data));
-    let chain = folder.join(praline_chain::disk::FILE_NAME);
+    let (dir, storage) = (data.path().unwrap(), storage::NodeStorage::new(&data));
+    let chain = dir.join(praline_chain::disk::FILE_NAME);
     for has_chain in [true, false] {
         for has_rest in [true, false] {
-            std::fs::create_dir(folder.join("log")).unwrap();
+            std::fs::create_dir(dir.join("log")).unwrap();
             if has_chain {
                 std::fs::write(&chain, "a chain").unwrap();
             }
             if has_rest {
-                std::fs::create_dir(folder.join("log.unused")).unwrap();
+                std::fs::create_dir(dir.join("log.unused")).unwrap();
             }
             storage.remove_all().unwrap();
             assert!(!chain.exists() && !storage.has_log());
-            assert!(!folder.join("log.unused").exists());
+            assert!(!dir.join("log.unused").exists());
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Monitors the conditions of a member: a majority of the members, a healthy log and archive, and its data folder.
+//! Monitors the conditions of a member: a majority of the members, a healthy log and archive, and its data directory.
 //!
 //! The output names missing members and the leader. Clients get an error at once if the majority has been unreachable
 //! for the time limit of a request.
@@ -19,8 +19,8 @@ use tokio::sync::oneshot;
 
 /// The interval between checks of the cluster. A change that has ended by the next check is not printed.
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
-/// The interval between checks of the data folder.
-const FOLDER_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// The interval between checks of the data directory.
+const DIR_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Watches the cluster around one member.
 #[derive(Debug)]
@@ -45,7 +45,7 @@ impl ClusterWatch {
     }
 
     async fn watch(&self) {
-        let (mut since, mut news) = (None, News::default());
+        let (mut since, mut reporter) = (None, Reporter::default());
         loop {
             let waiting = self.consensus.waiting();
             let waiting = waiting.map(|waiting| format!("{waiting}{}", self.remedy));
@@ -61,7 +61,7 @@ impl ClusterWatch {
                     None => self.lost_votes().await,
                     waiting => waiting,
                 };
-                for line in news.after(self.check(waiting)) {
+                for line in reporter.after(self.check(waiting)) {
                     printer.text(&line);
                     printer.json(&json!({ "event": "cluster", "message": line }));
                 }
@@ -84,22 +84,22 @@ impl ClusterWatch {
         })
     }
 
-    fn check(&self, waiting: Option<String>) -> Reported {
+    fn check(&self, waiting: Option<String>) -> Observation {
         let status = self.replica.status();
         let leader = status
             .members
             .iter()
-            .find(|it| Some(it.id) == status.leader);
+            .find(|peer| Some(peer.id) == status.leader);
         let names = |reachable: bool| {
             let members = status.members.iter();
             members
-                .filter(|it| it.reachable == reachable)
-                .map(|it| it.member.name.clone())
+                .filter(|peer| peer.reachable == reachable)
+                .map(|peer| peer.member.name.clone())
                 .collect()
         };
-        Reported {
+        Observation {
             waiting,
-            leader: leader.map(|it| it.member.name.clone()),
+            leader: leader.map(|peer| peer.member.name.clone()),
             here: names(true),
             away: names(false),
         }
@@ -108,26 +108,26 @@ impl ClusterWatch {
 
 /// The state of the cluster at one check.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-struct Reported {
+struct Observation {
     waiting: Option<String>,
     leader: Option<String>,
     here: BTreeSet<String>,
     away: BTreeSet<String>,
 }
 
-/// The state that was printed. A member that has not connected yet is not lost.
+/// Tracks the state that was printed. A member that has never connected is not reported as lost.
 #[derive(Debug, Default)]
-struct News {
-    last: Reported,
+struct Reporter {
+    last: Observation,
     waiting: Option<String>,
     leader: Option<String>,
     here: BTreeSet<String>,
     gone: BTreeSet<String>,
 }
 
-impl News {
+impl Reporter {
     /// Returns lines about the changes since the last check.
-    fn after(&mut self, seen: Reported) -> Vec<String> {
+    fn after(&mut self, seen: Observation) -> Vec<String> {
         if self.last != seen {
             self.last = seen;
             return Vec::new();
@@ -163,18 +163,18 @@ impl News {
     }
 }
 
-fn first_upper(sentence: &str) -> String {
-    let (first, rest) = sentence.split_at(sentence.len().min(1));
+fn first_upper(message: &str) -> String {
+    let (first, rest) = message.split_at(message.len().min(1));
     first.to_uppercase() + rest
 }
 
-/// Resolves with the reason when the log, the chain, the archive or the data folder cannot be used any more.
+/// Resolves with the reason when the log, the chain, the archive or the data directory cannot be used any more.
 pub(super) fn watch_failures(
     consensus: Consensus<Tokio>,
     flush: oneshot::Receiver<StoreError>,
-    folder: Option<&Path>,
+    dir: Option<&Path>,
 ) -> oneshot::Receiver<String> {
-    let lock = folder.map(|folder| folder.join(LOCK_FILE));
+    let lock = dir.map(|dir| dir.join(LOCK_FILE));
     let (sender, receiver) = oneshot::channel();
     tokio::spawn(async move {
         let flush_failed = async {
@@ -194,12 +194,12 @@ pub(super) fn watch_failures(
             reason = engine_failed => reason,
             () = removed(lock.clone()) => String::new(),
         };
-        // A missing folder is the cause of all other errors.
-        let folder = lock.filter(|lock| !lock.exists());
-        let folder = folder.as_deref().and_then(Path::parent);
-        let reason = folder.map_or(reason, |folder| {
-            let folder = folder.display();
-            format!("its data folder `{folder}` was removed; the next start creates a new chain")
+        // A missing directory is the cause of all other errors.
+        let dir = lock.filter(|lock| !lock.exists());
+        let dir = dir.as_deref().and_then(Path::parent);
+        let reason = dir.map_or(reason, |dir| {
+            let dir = dir.display();
+            format!("its data directory `{dir}` was removed; the next start creates a new chain")
         });
         // The node may be stopping already.
         let _ = sender.send(reason);
@@ -207,13 +207,13 @@ pub(super) fn watch_failures(
     receiver
 }
 
-/// Resolves when the file is gone.
+/// Resolves when the file has been removed.
 async fn removed(file: Option<PathBuf>) {
     let Some(file) = file else {
         return std::future::pending().await;
     };
     while file.exists() {
-        tokio::time::sleep(FOLDER_CHECK_INTERVAL).await;
+        tokio::time::sleep(DIR_CHECK_INTERVAL).await;
     }
 }
 

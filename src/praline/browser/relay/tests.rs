@@ -29,7 +29,7 @@ fn pair() -> (Relay, (u64, Receiver), (u64, Receiver)) {
         circuit: 2,
         key: key(2),
     };
-    assert_eq!(relay.received(first.0, open), Ok(Todo::Nothing));
+    assert_eq!(relay.received(first.0, open), Ok(Action::Nothing));
     let opened = second.1.try_recv().unwrap();
     assert_eq!(
         opened,
@@ -93,7 +93,7 @@ fn a_member_has_a_limited_number_of_circuits() {
         key: key(2),
     };
     assert_eq!(relay.received(first.0, open), Err(Violation::Circuits));
-    // The second member has as many, and gets no more from others.
+    // The second member is at its limit of incoming circuits.
     let (third, mut receiver) = member(&relay, 3);
     let open = RelayMessage::Open {
         circuit: 2,
@@ -104,12 +104,12 @@ fn a_member_has_a_limited_number_of_circuits() {
         receiver.try_recv().unwrap(),
         RelayMessage::Close { circuit: 2 }
     );
-    // Its own circuits do not suffer from those of others.
+    // Incoming circuits do not count against its outgoing ones.
     let open = RelayMessage::Open {
         circuit: 2,
         key: key(3),
     };
-    assert_eq!(relay.received(second.0, open), Ok(Todo::Nothing));
+    assert_eq!(relay.received(second.0, open), Ok(Action::Nothing));
     assert!(matches!(
         receiver.try_recv().unwrap(),
         RelayMessage::Open { .. }
@@ -123,10 +123,10 @@ fn an_unknown_key_is_left_to_the_native_members() {
         circuit: 4,
         key: key(9),
     };
-    let todo = relay.received(first.0, open);
+    let action = relay.received(first.0, open);
     assert_eq!(
-        todo,
-        Ok(Todo::Dial {
+        action,
+        Ok(Action::Dial {
             circuit: 4,
             key: key(9)
         })

@@ -1,23 +1,23 @@
-//! Manages the folders of nodes.
+//! Manages the directories of nodes.
 //!
 //! ```text
-//! ROOT/                 --data-dir, `.praline` beside the config, or a temporary folder
-//!   node1/              one folder a member, mode 0700
-//!     lock              held as long as a process uses the folder; the system releases it when the process ends
-//!     cluster.json      the cluster's id, the digest of the config that it began with, its genesis time, and the key of
-//!                       the folder's member: a copy of another member's folder has that member's votes
-//!     rules.json        the rules that the chain began with, without keys
-//!     settings.json     the settings of the last start beside them (see `start::settings`)
-//!     .gitignore        excludes the folder from repositories
+//! ROOT/                 --data-dir, `.praline` beside the config, or a temporary directory
+//!   node1/              one directory a member, mode 0700
+//!     lock              held as long as a process uses the directory; the system releases it when the process ends
+//!     cluster.json      the cluster's id, the digest of the config that it began with, its genesis time, and the key
+//!                       of the directory's member: a copy of another member's directory has that member's votes
+//!     rules.json        the initial chain spec, without keys
+//!     settings.json     the settings of the last start (see `start::settings`)
+//!     .gitignore        excludes the directory from repositories
 //!     restoring         exists until a backup is restored completely (see `restore`)
 //!     node.keys         the secret keys of all members, if `praline --nodes N` generated them (mode 0600)
 //!     last-dump.json    the files that the member has loaded or dumped last
 //!     …                 the files of `storage`
 //! ```
 //!
-//! *Invariant.* A folder is written only while its lock is held.
+//! *Invariant.* A directory is written only while its lock is held.
 
-use super::survey::{Content, Folder};
+use super::survey::{Content, DirSurvey};
 use crate::{
     config::{ClusterConfig, sync_name},
     node::{NodeError, clock},
@@ -39,7 +39,7 @@ use std::{
 const TEMPORARY_PREFIX: &str = "praline-data-";
 /// The age from which the root of a killed process is removed.
 const LEFTOVER_AGE: Duration = Duration::from_mins(1);
-/// The format of a whole folder. Any change that an older program must not touch raises it, and is written afterwards.
+/// The format of a whole directory. It is raised before anything is written that an older version must not open.
 /// Format 3 has the log entries of version 0.2.0.
 const IDENTITY_FORMAT: u32 = 3;
 pub(super) const IDENTITY_FILE: &str = "cluster.json";
@@ -47,23 +47,23 @@ pub(super) const IDENTITY_FILE: &str = "cluster.json";
 pub(crate) const SETTINGS_FILE: &str = "settings.json";
 /// The file whose lock a working process holds.
 pub(crate) const LOCK_FILE: &str = "lock";
-/// The chain's rules as JSON.
+/// The initial chain spec as JSON.
 pub const RULES_FILE: &str = "rules.json";
-/// The file that exists while a backup is being restored. It is empty until the folder is complete.
+/// The file that exists while a backup is being restored. It is empty until the directory is complete.
 pub(super) const RESTORING_FILE: &str = "restoring";
 pub(super) const RESTORED: &[u8] = b"complete";
 
-/// The place of a member's data.
+/// The location of a member's data.
 #[derive(Debug)]
 pub enum DataLocation {
     /// In memory, until the process ends.
     Memory,
-    /// In a folder.
+    /// In a directory.
     Disk(NodeDir),
 }
 
 impl DataLocation {
-    /// Returns the folder, if there is one.
+    /// Returns the directory, if there is one.
     pub fn path(&self) -> Option<&Path> {
         match self {
             Self::Memory => None,
@@ -71,7 +71,7 @@ impl DataLocation {
         }
     }
 
-    /// Returns the locked folder, if there is one.
+    /// Returns the locked directory, if there is one.
     pub(crate) fn dir(&self) -> Option<&NodeDir> {
         match self {
             Self::Memory => None,
@@ -80,7 +80,7 @@ impl DataLocation {
     }
 }
 
-/// Identifies the cluster of a member's folder.
+/// Identifies the cluster of a member's directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Identity {
@@ -91,13 +91,13 @@ pub struct Identity {
     /// See [`ClusterConfig::cluster_id`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub config_id: Option<B256>,
-    /// The public key of the folder's member. Version 0.1.0 does not store it.
+    /// The public key of the directory's member. Version 0.1.0 does not store it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub member_key: Option<B256>,
     /// See [`ClusterConfig::initial_members_digest`]. Version 0.1.0 does not store it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub founders: Option<B256>,
-    /// Whether the folder began with a backup.
+    /// Whether the directory began with a backup.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_restored: bool,
     /// Unix seconds.
@@ -115,20 +115,20 @@ impl Identity {
         self.config_id.or(self.cluster_id)
     }
 
-    /// Returns whether the folder's rules are those of a chain, and not just of a start that met no other member.
+    /// Returns whether the member has joined a cluster or was restored. Otherwise its chain spec is not binding yet.
     pub(crate) fn has_chain(&self) -> bool {
         self.cluster_id.is_some() || self.is_restored
     }
 
-    /// Stores it in a folder.
-    fn write(&self, folder: &Path) -> Result<(), NodeError> {
+    /// Stores it in a directory.
+    fn write(&self, dir: &Path) -> Result<(), NodeError> {
         let text = serde_json::to_string_pretty(self).unwrap_or_default();
-        write_durably(&folder.join(IDENTITY_FILE), text.as_bytes())
+        write_durably(&dir.join(IDENTITY_FILE), text.as_bytes())
     }
 
-    /// Reads the identity of a folder, if it has one.
-    pub(crate) fn read(folder: &Path) -> Result<Option<Self>, NodeError> {
-        let path = folder.join(IDENTITY_FILE);
+    /// Reads the identity of a directory, if it has one.
+    pub(crate) fn read(dir: &Path) -> Result<Option<Self>, NodeError> {
+        let path = dir.join(IDENTITY_FILE);
         let text = match fs::read_to_string(&path) {
             Ok(text) => text,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
@@ -143,7 +143,7 @@ impl Identity {
             serde_json::from_str(&text).map_err(|error| refuse(error.to_string()))?;
         if format.format > IDENTITY_FORMAT {
             return Err(NodeError::Newer {
-                folder: folder.to_owned(),
+                folder: dir.to_owned(),
                 found: format.format,
                 known: IDENTITY_FORMAT,
             });
@@ -158,41 +158,41 @@ impl Identity {
 }
 
 /// Stores the key of a member that has started, if version 0.1.0 has left it out.
-pub(crate) fn add_key(folder: &Path, key: PublicKey) -> Result<(), NodeError> {
-    match Identity::read(folder)? {
+pub(crate) fn add_key(dir: &Path, key: PublicKey) -> Result<(), NodeError> {
+    match Identity::read(dir)? {
         Some(found) if found.member_key.is_none() => Identity {
             member_key: Some(B256::new(key.0)),
             ..found
         }
-        .write(folder),
+        .write(dir),
         _ => Ok(()),
     }
 }
 
-/// Stores the id of a member's cluster in its folder.
-pub(crate) fn join(folder: &Path, cluster: ClusterId) -> Result<(), NodeError> {
-    match Identity::read(folder)? {
+/// Stores the id of a member's cluster in its directory.
+pub(crate) fn join(dir: &Path, cluster: ClusterId) -> Result<(), NodeError> {
+    match Identity::read(dir)? {
         Some(found) if found.cluster_id != Some(cluster) => Identity {
             format: IDENTITY_FORMAT,
             cluster_id: Some(cluster),
             config_id: found.config_id(),
             ..found
         }
-        .write(folder),
+        .write(dir),
         _ => Ok(()),
     }
 }
 
 /// Stores both blocks of a divergence for a bug report.
-pub(crate) fn write_divergence(divergence: &Divergence, folder: &Path) {
-    let path = folder.join(format!("divergence-{}.json", divergence.number));
+pub(crate) fn write_divergence(divergence: &Divergence, dir: &Path) {
+    let path = dir.join(format!("divergence-{}.json", divergence.number));
     match fs::write(&path, &divergence.report) {
         Ok(()) => tracing::error!("stored both blocks in {}", path.display()),
         Err(error) => tracing::error!("cannot store both blocks in {}: {error}", path.display()),
     }
 }
 
-/// The folder of one member, locked.
+/// The directory of one member, locked.
 #[derive(Debug)]
 pub struct NodeDir {
     path: PathBuf,
@@ -200,7 +200,7 @@ pub struct NodeDir {
 }
 
 impl NodeDir {
-    /// Makes the folder if it is not there and locks it.
+    /// Creates the directory if necessary, and locks it.
     pub fn open(root: &Path, name: &str) -> Result<Self, NodeError> {
         let path = root.join(name);
         create_private_dir(&path)?;
@@ -218,56 +218,56 @@ impl NodeDir {
         }
     }
 
-    /// Returns the folder.
+    /// Returns the directory.
     pub fn path(&self) -> &Path {
         &self.path
     }
 
-    /// Reads the folder's identity; `None` for a new folder.
+    /// Reads the directory's identity; `None` for a new directory.
     pub fn identity(&self) -> Result<Option<Identity>, NodeError> {
         Identity::read(&self.path)
     }
 
-    /// Returns the time of the genesis block of the chain in the folder.
+    /// Returns the time of the genesis block of the chain in the directory.
     pub fn genesis_time(&self) -> Result<Option<u64>, NodeError> {
-        Ok(Folder::read(&self.path)?.genesis_time())
+        Ok(DirSurvey::read(&self.path)?.genesis_time())
     }
 
-    /// Returns the rules that the chain in the folder began with, as JSON.
+    /// Returns the initial chain spec, as JSON.
     pub fn rules(&self) -> Option<String> {
         fs::read_to_string(self.path.join(RULES_FILE)).ok()
     }
 
-    /// Checks that the folder belongs to this config, and marks a new folder. `cluster` is the cluster's id where this
-    /// process runs all members; otherwise they agree on one when they connect.
+    /// Checks that the directory belongs to this config, and marks a new directory. `cluster` is the cluster's id where
+    /// this process runs all members; otherwise they agree on one when they connect.
     pub fn claim(
         &self,
         config: &ClusterConfig,
         cluster: Option<ClusterId>,
     ) -> Result<(), NodeError> {
-        let folder = Folder::read(&self.path)?;
-        check_owner(config, &folder)?;
-        self.mark(config, cluster, &folder)
+        let survey = DirSurvey::read(&self.path)?;
+        check_owner(config, &survey)?;
+        self.mark(config, cluster, &survey)
     }
 
-    /// Writes what the surveyed `folder` lacks to be that of this config's member, in the present format.
+    /// Writes the identity and the chain spec where `survey` shows them missing, and upgrades the format.
     pub(crate) fn mark(
         &self,
         config: &ClusterConfig,
         cluster: Option<ClusterId>,
-        folder: &Folder,
+        survey: &DirSurvey,
     ) -> Result<(), NodeError> {
         // The file may exist. A node also works without it.
         let _ = File::create_new(self.path.join(".gitignore"))
             .and_then(|mut file| file.write_all(b"*\n"));
-        // A key stays as it is: a start with a wrong config must change nothing (see `check_key`).
-        let found = folder.identity.unwrap_or_else(|| Identity {
+        // Keep a stored key: a start with a wrong config must change nothing (see `check_key`).
+        let found = survey.identity.unwrap_or_else(|| Identity {
             format: IDENTITY_FORMAT,
             cluster_id: None,
             config_id: Some(config.cluster_id()),
             member_key: own_key(config, &self.path),
             founders: Some(config.initial_members_digest()),
-            is_restored: folder.content == Content::HalfRestored,
+            is_restored: survey.content == Content::HalfRestored,
             genesis_timestamp: config.chain.genesis.timestamp,
         });
         let identity = Identity {
@@ -276,30 +276,30 @@ impl NodeDir {
             config_id: found.config_id(),
             ..found
         };
-        if folder.identity != Some(identity) {
+        if survey.identity != Some(identity) {
             identity.write(&self.path)?;
         }
-        if folder.rules.is_some() {
+        if survey.spec.is_some() {
             return Ok(());
         }
         let text = serde_json::to_string(&public_rules(&config.rules())).unwrap_or_default();
         write_durably(&self.path.join(RULES_FILE), text.as_bytes())
     }
 
-    /// Returns whether it holds a chain, or the beginning of one. A chain that was restored, and has never been started,
-    /// does not count.
+    /// Returns whether it holds a chain, or the beginning of one. A chain that was restored, and has never been
+    /// started, does not count.
     pub fn is_used(&self) -> bool {
         Content::of(&self.path) == Content::Used
     }
 
-    /// Marks the folder as complete. The folders of a cluster are complete when all have this mark.
+    /// Marks the directory as complete. The directories of a cluster are complete when all have this mark.
     pub(crate) fn complete_restoration(&self) -> Result<(), NodeError> {
         let path = self.path.join(RESTORING_FILE);
         sync_name(&path).map_err(NodeError::io("write", &path))?;
         write_durably(&path, RESTORED)
     }
 
-    /// Marks the folder until [`NodeDir::end_restoration`], and removes the files of an interrupted restoration.
+    /// Marks the directory until [`NodeDir::end_restoration`], and removes the files of an interrupted restoration.
     pub(crate) fn begin_restoration(&self) -> Result<(), NodeError> {
         write_durably(&self.path.join(RESTORING_FILE), b"")?;
         self.remove_restored()
@@ -314,7 +314,8 @@ impl NodeDir {
         self.remove_chain()
     }
 
-    /// Removes the chain and its rules. The identity goes last, so that the next start repeats an interrupted removal.
+    /// Removes the chain and its spec. The identity is removed last, so that the next start repeats an interrupted
+    /// removal.
     pub(super) fn remove_chain(&self) -> Result<(), NodeError> {
         let chain = praline_chain::disk::FILE_NAME;
         for name in [chain, SETTINGS_FILE, RULES_FILE, IDENTITY_FILE] {
@@ -342,12 +343,12 @@ impl NodeDir {
     }
 }
 
-/// Refuses a folder of another cluster, and the copy of another member's folder.
-pub(crate) fn check_owner(config: &ClusterConfig, folder: &Folder) -> Result<(), NodeError> {
-    let Some(found) = folder.identity else {
+/// Refuses a directory of another cluster, and the copy of another member's directory.
+pub(crate) fn check_owner(config: &ClusterConfig, survey: &DirSurvey) -> Result<(), NodeError> {
+    let Some(found) = survey.identity else {
         return Ok(());
     };
-    let (path, wanted) = (folder.path.clone(), config.cluster_id());
+    let (path, wanted) = (survey.path.clone(), config.cluster_id());
     if found.config_id() != Some(wanted) {
         return Err(NodeError::OtherCluster {
             path,
@@ -356,8 +357,8 @@ pub(crate) fn check_owner(config: &ClusterConfig, folder: &Folder) -> Result<(),
             found: found.config_id().map(short).unwrap_or_default(),
         });
     }
-    let mut members = config.members.iter().map(|it| &it.member);
-    let owner = members.find(|it| Some(B256::new(it.public_key.0)) == found.member_key);
+    let mut members = config.members.iter().map(|config| &config.member);
+    let owner = members.find(|member| Some(B256::new(member.public_key.0)) == found.member_key);
     // Without an owner, the member has a new key (see `check_key`).
     match owner.filter(|_| found.member_key != own_key(config, &path)) {
         Some(other) => Err(NodeError::CopiedFolder {
@@ -368,9 +369,9 @@ pub(crate) fn check_owner(config: &ClusterConfig, folder: &Folder) -> Result<(),
     }
 }
 
-/// Returns the key of the member after which a folder is named.
-fn own_key(config: &ClusterConfig, folder: &Path) -> Option<B256> {
-    let own = config.member_named(folder.file_name()?.to_str()?)?;
+/// Returns the key of the member after which a directory is named.
+fn own_key(config: &ClusterConfig, dir: &Path) -> Option<B256> {
+    let own = config.member_named(dir.file_name()?.to_str()?)?;
     Some(B256::new(own.member.public_key.0))
 }
 
@@ -378,19 +379,19 @@ fn short(id: B256) -> String {
     hex::encode(&id[..4])
 }
 
-/// The folder with the members' folders.
+/// The parent of the members' directories.
 #[derive(Debug)]
 pub enum DataRoot {
-    /// No folder.
+    /// No directory.
     Memory,
-    /// A permanent folder.
+    /// A permanent directory.
     Kept(PathBuf),
-    /// A folder that is removed when this is dropped.
+    /// A directory that is removed when this is dropped.
     Temporary(TemporaryRoot),
 }
 
 impl DataRoot {
-    /// Returns the folder, if there is one.
+    /// Returns the directory, if there is one.
     pub fn path(&self) -> Option<&Path> {
         match self {
             Self::Memory => None,
@@ -399,7 +400,7 @@ impl DataRoot {
         }
     }
 
-    /// Returns the place of one member.
+    /// Opens the data location of one member.
     pub fn member(&self, name: &str) -> Result<DataLocation, NodeError> {
         match self.path() {
             None => Ok(DataLocation::Memory),
@@ -408,7 +409,7 @@ impl DataRoot {
     }
 }
 
-/// A temporary folder with a lock of its own.
+/// A temporary directory with a lock of its own.
 #[derive(Debug)]
 pub struct TemporaryRoot {
     path: PathBuf,
@@ -416,12 +417,12 @@ pub struct TemporaryRoot {
 }
 
 impl TemporaryRoot {
-    /// Creates a root in the system's temporary folder, after removing those of killed processes.
+    /// Creates a root in the system's temporary directory, after removing those of killed processes.
     pub fn create() -> Result<Self, NodeError> {
         Self::create_in(&std::env::temp_dir())
     }
 
-    /// Does the same in another folder.
+    /// Does the same in another directory.
     pub fn create_in(parent: &Path) -> Result<Self, NodeError> {
         let random = hex::encode(clock::random_bytes::<8>()?);
         let path = parent.join(format!("{TEMPORARY_PREFIX}{random}"));
@@ -433,7 +434,7 @@ impl TemporaryRoot {
         Ok(Self { path, _lock: lock })
     }
 
-    /// Returns the folder.
+    /// Returns the directory.
     pub fn path(&self) -> &Path {
         &self.path
     }
@@ -441,13 +442,14 @@ impl TemporaryRoot {
 
 impl Drop for TemporaryRoot {
     fn drop(&mut self) {
-        // The next start removes the rest.
+        // The next start removes any leftovers.
         let _ = fs::remove_dir_all(&self.path);
     }
 }
 
-/// Removes temporary roots whose process has ended, which their lock shows. The age covers the moment between creating
-/// the folder and locking it. Roots of other users than that of `own` are left alone: they may contain anything.
+/// Removes temporary roots whose lock is free, because their process has ended. The minimum age covers the gap between
+/// creating the directory and locking it. Roots of other users than that of `own` are left alone: they may contain
+/// anything.
 fn remove_leftovers(parent: &Path, own: &Path) {
     let Ok(entries) = fs::read_dir(parent) else {
         return;
@@ -467,32 +469,32 @@ fn remove_leftovers(parent: &Path, own: &Path) {
     }
 }
 
-/// Returns whether a member works in a root. A start with `--data-dir` locks only the members' folders.
+/// Returns whether a running member uses a root. A start with `--data-dir` locks only the members' directories.
 fn has_running_member(root: &Path) -> bool {
-    let mut folders = fs::read_dir(root).into_iter().flatten().flatten();
-    folders.any(|folder| {
-        let lock = open_leftover(&folder.path().join(LOCK_FILE));
+    let mut dirs = fs::read_dir(root).into_iter().flatten().flatten();
+    dirs.any(|dir| {
+        let lock = open_leftover(&dir.path().join(LOCK_FILE));
         lock.is_ok_and(|lock| lock.try_lock().is_err())
     })
 }
 
 #[cfg(unix)]
-fn has_same_owner(one: &Path, other: &Path) -> bool {
+fn has_same_owner(path: &Path, other: &Path) -> bool {
     use std::os::unix::fs::MetadataExt as _;
     let owner = |path| {
         fs::symlink_metadata(path)
             .map(|metadata| metadata.uid())
             .ok()
     };
-    owner(one).is_some_and(|one| owner(other) == Some(one))
+    owner(path).is_some_and(|uid| owner(other) == Some(uid))
 }
 
 #[cfg(not(unix))]
-fn has_same_owner(_one: &Path, _other: &Path) -> bool {
+fn has_same_owner(_path: &Path, _other: &Path) -> bool {
     true
 }
 
-/// Opens a lock in the folder for temporary files, where every user may write. A pipe would block the caller, and a
+/// Opens a lock in the directory for temporary files, where every user may write. A pipe would block the caller, and a
 /// link could lead anywhere.
 fn open_leftover(path: &Path) -> io::Result<File> {
     let mut options = File::options();
@@ -523,13 +525,13 @@ fn create_private_dir(path: &Path) -> Result<(), NodeError> {
     builder.recursive(true);
     #[cfg(unix)]
     std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
-    let new: Vec<&Path> = path.ancestors().take_while(|it| !it.exists()).collect();
+    let new: Vec<&Path> = path.ancestors().take_while(|dir| !dir.exists()).collect();
     let create = || -> io::Result<()> {
         builder.create(path)?;
-        // Without its name a folder is lost with all that was synced in it.
+        // Unless its parent is synced, a power loss can remove a new directory with all its synced files.
         new.into_iter().try_for_each(sync_name)
     };
-    create().map_err(NodeError::io("create the folder", path))
+    create().map_err(NodeError::io("create the directory", path))
 }
 
 /// Writes a file. After a crash it is there as a whole, or not at all.

@@ -1,8 +1,8 @@
 //! Creates a cluster whose keys are generated at the first start and stored with its data.
 //!
-//! *Invariants.* Keys are stored when a chain is made, under the lock of its folder, so a start that fails leaves none.
-//! Each member's folder has the keys of all, so a folder may be lost. Keys that are not those of the folder's member are
-//! ignored.
+//! *Invariants.* Keys are stored when a chain is made, under the lock of its directory, so a start that fails leaves
+//! none. Each member's directory has the keys of all, so a directory may be lost. Keys that are not those of the
+//! directory's member are ignored.
 
 use super::{
     data_dir::{Identity, NodeDir},
@@ -26,12 +26,12 @@ use std::{
 
 /// The file with the secret keys of all members, a line each.
 const KEYS_FILE: &str = "node.keys";
-/// The file in which version 0.1.0 stored the key of the folder's member.
+/// The file in which version 0.1.0 stored the key of the directory's member.
 const OLD_KEY_FILE: &str = "node.key";
 
 type Secret = [u8; 32];
 
-/// The chain in a folder.
+/// The chain in a directory.
 #[derive(Debug, Default)]
 struct StoredChain {
     /// Whether there is one.
@@ -40,8 +40,8 @@ struct StoredChain {
     secrets: Vec<Secret>,
 }
 
-/// Returns the number of nodes to generate, if any: `asked`, or that of the chain in the folder. A chain keeps its members,
-/// so another number is refused, before anything is written.
+/// Returns the number of nodes to generate, if any: `asked`, or that of the chain in the directory. A chain keeps its
+/// members, so another number is refused, before anything is written.
 pub fn generated_count(
     root: Option<&Path>,
     asked: Option<usize>,
@@ -70,7 +70,7 @@ fn member(number: usize) -> String {
     format!("node{number}")
 }
 
-/// Replaces a config's members with `count` new ones, or with those of the chain in its folder.
+/// Replaces a config's members with `count` new ones, or with those of the chain in its directory.
 pub fn generated(mut config: ClusterConfig, count: usize) -> Result<ClusterConfig, NodeError> {
     let root = config.storage.data_dir.as_deref();
     let stored = root.map(StoredChain::read).transpose()?.unwrap_or_default();
@@ -83,19 +83,22 @@ pub fn generated(mut config: ClusterConfig, count: usize) -> Result<ClusterConfi
     Ok(config)
 }
 
-/// Stores the generated keys of a config in a member's folder, before a chain is made there.
+/// Stores the generated keys of a config in a member's directory, before a chain is made there.
 pub(crate) fn store_keys(config: &ClusterConfig, dir: &NodeDir) -> Result<(), NodeError> {
-    let secrets = config.members.iter().filter_map(|it| match &it.secret {
-        SecretSource::Generated(key) => Some(key.to_bytes()),
-        _ => None,
-    });
+    let secrets = config
+        .members
+        .iter()
+        .filter_map(|member| match &member.secret {
+            SecretSource::Generated(key) => Some(key.to_bytes()),
+            _ => None,
+        });
     let secrets: Vec<Secret> = secrets.collect();
     let stored = read_keys(dir.path())?;
     if secrets.is_empty() || config.storage.data_dir.is_none() || stored == secrets {
         return Ok(());
     }
     if dir.is_used() && !stored.is_empty() {
-        // Another process has made a chain here since this one drew its keys.
+        // Another process has made a chain here since this one generated its keys.
         return Err(NodeError::DataInUse(dir.path().to_owned()));
     }
     let path = dir.path().join(KEYS_FILE);
@@ -112,9 +115,9 @@ pub(crate) fn store_keys(config: &ClusterConfig, dir: &NodeDir) -> Result<(), No
     write().map_err(NodeError::io("write", &path))
 }
 
-/// Reads the keys in a member's folder; none if there is no file.
-fn read_keys(folder: &Path) -> Result<Vec<Secret>, NodeError> {
-    let path = folder.join(KEYS_FILE);
+/// Reads the keys in a member's directory; none if there is no file.
+fn read_keys(dir: &Path) -> Result<Vec<Secret>, NodeError> {
+    let path = dir.join(KEYS_FILE);
     let text = match fs::read_to_string(&path) {
         Ok(text) => text,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
@@ -127,9 +130,9 @@ fn read_keys(folder: &Path) -> Result<Vec<Secret>, NodeError> {
     })
 }
 
-/// Reads the key that version 0.1.0 stored in a member's folder.
-fn read_old_key(folder: &Path, member: &str) -> Result<Option<Secret>, NodeError> {
-    let path = folder.join(OLD_KEY_FILE);
+/// Reads the key that version 0.1.0 stored in a member's directory.
+fn read_old_key(dir: &Path, member: &str) -> Result<Option<Secret>, NodeError> {
+    let path = dir.join(OLD_KEY_FILE);
     if !path.exists() {
         return Ok(None);
     }
@@ -145,9 +148,9 @@ impl StoredChain {
     fn read(root: &Path) -> Result<Self, NodeError> {
         let (mut chain, mut old) = (Self::default(), BTreeMap::new());
         for number in 1..=usize::from(u8::MAX) {
-            let folder = root.join(member(number));
-            let identity = Identity::read(&folder)?;
-            if Content::of(&folder) != Content::Used {
+            let dir = root.join(member(number));
+            let identity = Identity::read(&dir)?;
+            if Content::of(&dir) != Content::Used {
                 continue;
             }
             chain.exists = true;
@@ -157,17 +160,17 @@ impl StoredChain {
                 known.is_none_or(|known| known == B256::new(key.0))
             };
             if chain.secrets.is_empty() {
-                let secrets = read_keys(&folder)?;
+                let secrets = read_keys(&dir)?;
                 if secrets.get(number - 1).is_some_and(is_own) {
                     chain.secrets = secrets;
                 }
             }
-            let key = read_old_key(&folder, &member(number))?;
+            let key = read_old_key(&dir, &member(number))?;
             old.extend(key.filter(is_own).map(|key| (number, key)));
         }
         if chain.secrets.is_empty() {
             let last = old.last_key_value().map_or(0, |(last, _)| *last);
-            // A member whose folder was removed has lost its key. The others continue without it.
+            // A member whose directory was removed has lost its key. The others continue without it.
             let secret = |number: usize| match old.get(&number) {
                 Some(secret) => Ok(*secret),
                 None => match read_old_key(&root.join(member(number)), &member(number))? {

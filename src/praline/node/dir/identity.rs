@@ -1,4 +1,4 @@
-//! Stores the cluster's id in the data folder and passes it to the network.
+//! Stores the cluster's id in the data directory and passes it to the network.
 
 use super::data_dir;
 use crate::{
@@ -12,31 +12,31 @@ use std::{io, path::PathBuf, sync::OnceLock};
 
 /// Stores the id in `cluster.json`. The network then refuses members of other clusters.
 #[derive(Debug)]
-pub(crate) struct FolderRecord {
+pub(crate) struct DirRecord {
     /// `None`: the data is in memory.
-    folder: Option<PathBuf>,
+    dir: Option<PathBuf>,
     cluster: Mutex<Option<ClusterId>>,
     config: ClusterId,
-    drawn: ClusterId,
+    random: ClusterId,
     net: OnceLock<Net>,
 }
 
-impl FolderRecord {
-    /// Reads the id from a member's folder; `given` is the id where this process runs all members.
+impl DirRecord {
+    /// Reads the id from a member's directory; `given` is the id where this process runs all members.
     pub(crate) fn new(
         config: &ClusterConfig,
         data: &DataLocation,
         given: Option<ClusterId>,
     ) -> Result<Self, NodeError> {
         let cluster = match data {
-            DataLocation::Disk(folder) => folder.identity()?.and_then(|it| it.cluster_id),
+            DataLocation::Disk(dir) => dir.identity()?.and_then(|identity| identity.cluster_id),
             DataLocation::Memory => given,
         };
         Ok(Self {
-            folder: data.path().map(PathBuf::from),
+            dir: data.path().map(PathBuf::from),
             cluster: Mutex::new(cluster),
             config: config.cluster_id(),
-            drawn: draw()?,
+            random: draw()?,
             net: OnceLock::new(),
         })
     }
@@ -44,7 +44,7 @@ impl FolderRecord {
     /// Sets the network that uses the id.
     pub(crate) fn connect(&self, net: Option<&Net>) {
         if let Some(net) = net {
-            // The call happens once.
+            // This is called once, so the cell is empty.
             let _ = self.net.set(net.clone());
         }
     }
@@ -55,16 +55,16 @@ pub(crate) fn draw() -> Result<ClusterId, NodeError> {
     clock::random_bytes().map(ClusterId::new)
 }
 
-impl ClusterRecord for FolderRecord {
+impl ClusterRecord for DirRecord {
     fn cluster(&self) -> Option<ClusterId> {
         *self.cluster.lock()
     }
 
     fn join(&self, cluster: ClusterId) -> io::Result<()> {
         if self.cluster() != Some(cluster)
-            && let Some(folder) = &self.folder
+            && let Some(dir) = &self.dir
         {
-            data_dir::join(folder, cluster).map_err(io::Error::other)?;
+            data_dir::join(dir, cluster).map_err(io::Error::other)?;
         }
         *self.cluster.lock() = Some(cluster);
         if let Some(net) = self.net.get() {
@@ -81,7 +81,7 @@ impl ClusterRecord for FolderRecord {
     }
 
     fn draw(&self) -> ClusterId {
-        self.drawn
+        self.random
     }
 
     fn of_config(&self) -> ClusterId {

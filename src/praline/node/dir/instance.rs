@@ -77,7 +77,7 @@ impl Instance {
 
     /// Removes the files of a program that has ended: its description and its output.
     pub fn remove_left_over(path: &Path) {
-        // The files may be gone already.
+        // The files may have been removed already.
         let _ = fs::remove_file(path);
         let _ = fs::remove_file(path.with_extension("log"));
         let _ = fs::remove_file(Self::stop_request(path));
@@ -95,7 +95,7 @@ impl HeldInstance {
 impl Drop for HeldInstance {
     fn drop(&mut self) {
         if self.file.take().is_some() {
-            // The file may be gone already.
+            // The file may have been removed already.
             let _ = fs::remove_file(&self.path);
         }
     }

@@ -13,8 +13,8 @@ use std::{
     sync::LazyLock,
 };
 
-/// Makes the temporary names of this process. Other processes may write the same file, and those in containers have
-/// equal ids.
+/// Makes the temporary names of this process. Other processes may write the same file, and process ids are not unique
+/// across containers.
 static NAMES: LazyLock<RandomState> = LazyLock::new(RandomState::new);
 
 /// A complete file that has not replaced the old one yet. It is removed on drop.
@@ -23,25 +23,25 @@ pub(crate) struct NewFile {
     /// The temporary name.
     pub(crate) path: PathBuf,
     /// The file to replace.
-    pub(crate) place: PathBuf,
+    pub(crate) target: PathBuf,
 }
 
 impl NewFile {
     /// Writes a file beside the one that it will replace, and makes its content durable.
     pub(crate) fn write(
-        place: &Path,
+        target: &Path,
         write: impl FnOnce(&mut BufWriter<File>) -> Result<(), DumpError>,
     ) -> Result<Self, DumpError> {
-        let complete = temporary_path(place);
+        let complete = temporary_path(target);
         let mut new = Self {
             path: complete.with_added_extension("unfinished"),
-            place: place.to_owned(),
+            target: target.to_owned(),
         };
         let mut out = BufWriter::new(File::create(&new.path)?);
         write(&mut out)?;
         let file = out.into_inner().map_err(io::IntoInnerError::into_error)?;
         file.sync_all()?;
-        // An earlier complete file that could not be moved was kept until now.
+        // Only a complete file may replace an earlier one that was kept after a failed move.
         fs::rename(&new.path, &complete)?;
         new.path = complete;
         Ok(new)
@@ -49,21 +49,21 @@ impl NewFile {
 
     /// Moves the file to its final path.
     pub(crate) fn put(&self) -> io::Result<()> {
-        self.put_after(fs::rename(&self.path, &self.place))
+        self.put_after(fs::rename(&self.path, &self.target))
     }
 
-    /// Does the rest after an attempt to rename the file.
+    /// Handles the result of the rename, and syncs the directory.
     fn put_after(&self, renamed: io::Result<()>) -> io::Result<()> {
         renamed.or_else(|error| match error.kind() {
             // A file that is a mount point (`docker run -v FILE:FILE`) can only be overwritten.
-            io::ErrorKind::ResourceBusy => copy(&self.path, &self.place),
-            // The old file may have a second name, under which it is kept.
+            io::ErrorKind::ResourceBusy => copy(&self.path, &self.target),
+            // Never overwrite otherwise: the old file may be a hard link to a kept copy.
             _ => Err(error),
         })?;
-        sync_name(&self.place)
+        sync_name(&self.target)
     }
 
-    /// Does the last steps with the file. If one of them fails, the file stays, and the error has its name.
+    /// Runs `steps`, which move the file. If they fail, the file is kept, and the error names it.
     pub(crate) fn finish<T>(self, steps: impl FnOnce(&Self) -> io::Result<T>) -> io::Result<T> {
         steps(&self).map_err(|error| {
             let (kind, path) = (error.kind(), self.path.display());
@@ -83,33 +83,33 @@ impl Drop for NewFile {
 }
 
 /// Checks that a new file can be written at this path.
-pub(crate) fn check_place(place: &Path) -> io::Result<()> {
-    // A folder that is there has a file name behind it.
-    if place.as_os_str().as_encoded_bytes().ends_with(b"/") {
+pub(crate) fn check_target(target: &Path) -> io::Result<()> {
+    // The path of an existing directory has had a file name appended, so this directory does not exist.
+    if target.as_os_str().as_encoded_bytes().ends_with(b"/") {
         return Err(io::ErrorKind::NotADirectory.into());
     }
-    let temporary = temporary_path(place);
+    let temporary = temporary_path(target);
     File::create(&temporary)?;
     fs::remove_file(&temporary)?;
-    let linked = fs::hard_link(place, &temporary);
-    check_after(place, linked.and_then(|()| fs::remove_file(&temporary)))
+    let linked = fs::hard_link(target, &temporary);
+    check_after(target, linked.and_then(|()| fs::remove_file(&temporary)))
 }
 
-/// Does the rest after an attempt to link the old file.
-fn check_after(place: &Path, linked: io::Result<()>) -> io::Result<()> {
+/// Handles the result of hard-linking the old file, which detects a mount point.
+fn check_after(target: &Path, linked: io::Result<()>) -> io::Result<()> {
     linked.or_else(|error| match error.kind() {
         // The file is a mount point, so it will be overwritten.
-        io::ErrorKind::CrossesDevices => File::options().write(true).open(place).map(drop),
+        io::ErrorKind::CrossesDevices => File::options().write(true).open(target).map(drop),
         // There is no file, or the system allows no link to it.
         _ => Ok(()),
     })
 }
 
 /// Returns the temporary name for a complete file. It is always the same, so that repeated failures leave one file.
-fn temporary_path(place: &Path) -> PathBuf {
-    let mut name = place.file_name().unwrap_or_default().to_owned();
-    name.push(format!(".part-{:016x}", NAMES.hash_one(place)));
-    place.with_file_name(name)
+fn temporary_path(target: &Path) -> PathBuf {
+    let mut name = target.file_name().unwrap_or_default().to_owned();
+    name.push(format!(".part-{:016x}", NAMES.hash_one(target)));
+    target.with_file_name(name)
 }
 
 /// Writes the content of a file to another one, and makes it durable.
@@ -122,10 +122,10 @@ pub(crate) fn copy(from: &Path, to: &Path) -> io::Result<()> {
 
 /// Writes a file and replaces another one with it.
 pub(crate) fn replace(
-    place: &Path,
+    target: &Path,
     write: impl FnOnce(&mut BufWriter<File>) -> Result<(), DumpError>,
 ) -> Result<(), DumpError> {
-    Ok(NewFile::write(place, write)?.finish(NewFile::put)?)
+    Ok(NewFile::write(target, write)?.finish(NewFile::put)?)
 }
 
 #[cfg(test)]
@@ -134,62 +134,62 @@ mod tests {
     use super::*;
     use std::io::Write as _;
 
-    fn new(place: &Path) -> NewFile {
-        NewFile::write(place, |out| Ok(out.write_all(b"new")?)).unwrap()
+    fn new(target: &Path) -> NewFile {
+        NewFile::write(target, |out| Ok(out.write_all(b"new")?)).unwrap()
     }
 
     #[test]
     fn a_file_that_is_a_mount_point_is_overwritten() {
-        let folder = tempfile::tempdir().unwrap();
-        let place = folder.path().join("chain.json");
-        fs::write(&place, "a longer old one").unwrap();
+        let dir = tempfile::tempdir().unwrap();
+        let target = dir.path().join("chain.json");
+        fs::write(&target, "a longer old one").unwrap();
         let busy = Err(io::ErrorKind::ResourceBusy.into());
-        new(&place).finish(|new| new.put_after(busy)).unwrap();
-        assert_eq!(fs::read(&place).unwrap(), b"new");
-        assert_eq!(fs::read_dir(&folder).unwrap().count(), 1);
+        new(&target).finish(|new| new.put_after(busy)).unwrap();
+        assert_eq!(fs::read(&target).unwrap(), b"new");
+        assert_eq!(fs::read_dir(&dir).unwrap().count(), 1);
     }
 
-    /// In a container, the user often has no right to write it.
+    /// In a container, the user often has no write permission.
     #[test]
     fn a_file_that_is_a_mount_point_must_be_writable() {
-        let folder = tempfile::tempdir().unwrap();
-        let file = folder.path().join("chain.json");
+        let dir = tempfile::tempdir().unwrap();
+        let file = dir.path().join("chain.json");
         fs::write(&file, "old").unwrap();
-        let check = |place: &Path, kind: io::ErrorKind| check_after(place, Err(kind.into()));
+        let check = |target: &Path, kind: io::ErrorKind| check_after(target, Err(kind.into()));
         check(&file, io::ErrorKind::CrossesDevices).unwrap();
         assert_eq!(fs::read(&file).unwrap(), b"old");
-        // Not even root can write to a folder.
-        assert!(check(folder.path(), io::ErrorKind::CrossesDevices).is_err());
-        check(folder.path(), io::ErrorKind::PermissionDenied).unwrap();
+        // Not even root can write to a directory.
+        assert!(check(dir.path(), io::ErrorKind::CrossesDevices).is_err());
+        check(dir.path(), io::ErrorKind::PermissionDenied).unwrap();
     }
 
     #[test]
     fn a_kept_file_is_not_overwritten_after_another_error() {
-        let folder = tempfile::tempdir().unwrap();
-        let [place, kept] = ["chain.json", "kept"].map(|name| folder.path().join(name));
-        fs::write(&place, "old").unwrap();
-        fs::hard_link(&place, &kept).unwrap();
+        let dir = tempfile::tempdir().unwrap();
+        let [target, kept] = ["chain.json", "kept"].map(|name| dir.path().join(name));
+        fs::write(&target, "old").unwrap();
+        fs::hard_link(&target, &kept).unwrap();
         let denied = Err(io::ErrorKind::PermissionDenied.into());
-        let put = new(&place).finish(|new| new.put_after(denied));
+        let put = new(&target).finish(|new| new.put_after(denied));
         assert!(put.is_err());
         assert_eq!(fs::read(&kept).unwrap(), b"old");
-        assert_eq!(fs::read(temporary_path(&place)).unwrap(), b"new");
+        assert_eq!(fs::read(temporary_path(&target)).unwrap(), b"new");
     }
 
     #[test]
     fn a_complete_file_that_cannot_be_moved_stays_under_the_name_in_the_error() {
-        let folder = tempfile::tempdir().unwrap();
-        let place = folder.path().join("chain.json");
-        // A folder can be neither replaced by a file nor overwritten.
-        fs::create_dir(&place).unwrap();
+        let dir = tempfile::tempdir().unwrap();
+        let target = dir.path().join("chain.json");
+        // A directory can be neither replaced by a file nor overwritten.
+        fs::create_dir(&target).unwrap();
         for _ in 0..2 {
-            let error = new(&place).finish(NewFile::put).unwrap_err().to_string();
-            let left = temporary_path(&place);
+            let error = new(&target).finish(NewFile::put).unwrap_err().to_string();
+            let left = temporary_path(&target);
             assert!(error.contains(left.to_str().unwrap()), "{error}");
             // A later one that remains incomplete does not take this name.
-            assert!(NewFile::write(&place, |_| Err(DumpError::Changed)).is_err());
+            assert!(NewFile::write(&target, |_| Err(DumpError::Changed)).is_err());
             assert_eq!(fs::read(left).unwrap(), b"new");
         }
-        assert_eq!(fs::read_dir(&folder).unwrap().count(), 2);
+        assert_eq!(fs::read_dir(&dir).unwrap().count(), 2);
     }
 }

@@ -1,4 +1,4 @@
-//! Reads what a member's folder says about its chain, once for each start. [`super::data_dir`] lists the files.
+//! Reads the metadata in a member's directory, once for each start. [`super::data_dir`] lists the files.
 
 use super::data_dir::{Identity, NodeDir, RESTORED, RESTORING_FILE, RULES_FILE, SETTINGS_FILE};
 use crate::{config::ClusterConfig, node::NodeError};
@@ -17,20 +17,20 @@ use std::{
     sync::Arc,
 };
 
-/// What a folder held when it was read. Any of its files may be lost alone.
+/// The metadata of a directory at one time. Each file may be missing, independently of the others.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Folder {
+pub(crate) struct DirSurvey {
     pub(crate) path: PathBuf,
     pub(crate) content: Content,
     /// `cluster.json`.
     pub(crate) identity: Option<Identity>,
-    /// `rules.json`: the rules that the chain began with.
-    pub(crate) rules: Option<String>,
+    /// `rules.json`: the initial chain spec.
+    pub(crate) spec: Option<String>,
     /// `settings.json`.
-    pub(crate) settings: Option<Kept>,
+    pub(crate) settings: Option<StoredSettings>,
 }
 
-/// The kind of data in a folder.
+/// The kind of data in a directory.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Content {
     /// No chain and no log.
@@ -47,57 +47,62 @@ pub(crate) enum Content {
 /// The configs of earlier starts, without keys.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Kept {
+pub(crate) struct StoredSettings {
     /// The accounts of the first start.
     pub(crate) first_accounts: Vec<Address>,
     /// Those of the last start.
     pub(crate) accounts: Vec<Address>,
-    /// The rest of the last start's rules, without the first state.
+    /// The chain spec of the last start, without accounts and genesis state.
     pub(crate) rules: Value,
 }
 
 impl Content {
-    pub(crate) fn of(folder: &Path) -> Self {
+    pub(crate) fn of(dir: &Path) -> Self {
         let names = [super::data_dir::IDENTITY_FILE, FILE_NAME, "log"];
-        match fs::read(folder.join(RESTORING_FILE)) {
+        match fs::read(dir.join(RESTORING_FILE)) {
             Ok(mark) if mark == RESTORED => Self::Restored,
             Ok(_) => Self::HalfRestored,
-            Err(_) if names.iter().any(|name| folder.join(name).exists()) => Self::Used,
+            Err(_) if names.iter().any(|name| dir.join(name).exists()) => Self::Used,
             Err(_) => Self::Empty,
         }
     }
 }
 
-impl Folder {
-    /// Reads a folder. It may be in use, because its files are replaced as a whole.
+impl DirSurvey {
+    /// Reads a directory. It may be in use, because its files are replaced as a whole.
     pub(crate) fn read(path: &Path) -> Result<Self, NodeError> {
         let settings = fs::read(path.join(SETTINGS_FILE)).ok();
         Ok(Self {
             path: path.to_owned(),
             content: Content::of(path),
             identity: Identity::read(path)?,
-            rules: fs::read_to_string(path.join(RULES_FILE)).ok(),
+            spec: fs::read_to_string(path.join(RULES_FILE)).ok(),
             settings: settings.and_then(|bytes| serde_json::from_slice(&bytes).ok()),
         })
     }
 
-    /// Reads the folders of a config's members in `root`, as far as they can be read.
+    /// Reads the directories of a config's members in `root`, as far as they can be read.
     pub(crate) fn of_members(config: &ClusterConfig, root: &Path) -> Vec<Self> {
-        let paths = config.members.iter().map(|it| root.join(&it.member.name));
+        let paths = config
+            .members
+            .iter()
+            .map(|member| root.join(&member.member.name));
         paths.filter_map(|path| Self::read(&path).ok()).collect()
     }
 
-    /// Reads a locked folder, after removing the rules and the genesis block of a start that joined no cluster. So the
-    /// config of such a start may be corrected.
+    /// Reads a locked directory, after removing the chain spec and the genesis block of a start that joined no cluster.
+    /// So the config of such a start may be corrected.
     ///
-    /// A member stores its cluster's id before it votes or accepts an entry. That file may have been lost and made again,
-    /// so the log and the chain must prove to be empty, too. The log stays in any case, with its vote and the recovery
-    /// marker.
-    pub(crate) fn survey(dir: &NodeDir) -> Result<Self, NodeError> {
-        let folder = Self::read(dir.path())?;
-        let is_unjoined = folder.identity.is_some_and(|it| !it.has_chain());
-        if !(is_unjoined && folder.has_empty_log() && folder.has_empty_chain()) {
-            return Ok(folder);
+    /// A member stores its cluster's id before it votes or accepts an entry. That file may have been lost and made
+    /// again, so the log and the chain must prove to be empty, too. The log stays in any case, with its vote and the
+    /// recovery marker.
+    pub(crate) fn of_locked(dir: &NodeDir) -> Result<Self, NodeError> {
+        let survey = Self::read(dir.path())?;
+        let is_unjoined = survey
+            .identity
+            .is_some_and(|identity| !identity.has_chain());
+        if !(is_unjoined && survey.has_empty_log() && survey.has_empty_chain()) {
+            return Ok(survey);
         }
         dir.remove_chain()?;
         Self::read(dir.path())
@@ -109,13 +114,13 @@ impl Folder {
 
     /// Returns the time of the chain's genesis block.
     pub(crate) fn genesis_time(&self) -> Option<u64> {
-        let of_rules = || {
-            let rules: Value = serde_json::from_str(self.rules.as_ref()?).ok()?;
-            rules["genesis"]["timestamp"].as_u64()
+        let of_spec = || {
+            let spec: Value = serde_json::from_str(self.spec.as_ref()?).ok()?;
+            spec["genesis"]["timestamp"].as_u64()
         };
         self.identity
-            .map(|it| it.genesis_timestamp)
-            .or_else(of_rules)
+            .map(|identity| identity.genesis_timestamp)
+            .or_else(of_spec)
     }
 
     /// Returns whether the log has never had an entry; `false` if it cannot be read.
@@ -128,9 +133,9 @@ impl Folder {
     /// Returns whether the stored chain has applied no entry; `false` if it cannot be read.
     fn has_empty_chain(&self) -> bool {
         let is_empty = || {
-            let rules = Arc::new(serde_json::from_str(self.rules.as_ref()?).ok()?);
+            let spec = Arc::new(serde_json::from_str(self.spec.as_ref()?).ok()?);
             let archive = Archive::new(Arc::new(ChainStore::open_read_only(&self.path).ok()?));
-            let stored = stored_chain(&rules, &archive).ok()?;
+            let stored = stored_chain(&spec, &archive).ok()?;
             Some(stored.is_none_or(|(_, applied)| applied.position.is_none()))
         };
         matches!(self.path.join(FILE_NAME).try_exists(), Ok(false)) || is_empty() == Some(true)

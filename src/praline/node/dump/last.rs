@@ -1,7 +1,7 @@
 //! Recognizes the dumps that a node has loaded or written. Any other file at a dump's path is kept under another name.
 //!
-//! Members in processes of their own may share a file. Each one records its dumps in its folder, and reads the records
-//! in the folders beside it. So a member that is behind does not overwrite the newer dump of another one.
+//! Members in processes of their own may share a file. Each one records its dumps in its directory, and reads the
+//! records in the sibling directories. So a member that is behind does not overwrite the newer dump of another one.
 
 use crate::{
     config::sync_name,
@@ -18,12 +18,12 @@ use std::{
     time::UNIX_EPOCH,
 };
 
-/// The file of the data folder with the last dumps, for later starts and other members.
+/// The file of the data directory with the last dumps, for later starts and other members.
 const RECORD_FILE: &str = "last-dump.json";
 /// The number of recorded files. During a replacement, the old and the new file both belong to this node.
 const FILES_MAX: usize = 2;
 
-/// A file at one time.
+/// The path, size and modification time that identify a version of a file.
 #[derive(Clone, Debug, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Stamp {
@@ -31,7 +31,7 @@ pub(super) struct Stamp {
     bytes: u64,
     /// Unix time.
     modified_ns: u128,
-    /// The last entry of the log in a dump that a member has written; 0 for a loaded one. It does not tell files apart.
+    /// The last entry of the log in a dump that a member has written; 0 for a loaded one. Comparisons ignore it.
     #[serde(default)]
     log_index: LogIndex,
 }
@@ -53,7 +53,7 @@ impl Stamp {
         Ok(Some(Self {
             path: std::path::absolute(path)?,
             bytes: found.len(),
-            modified_ns: modified.map_or(0, |it| it.as_nanos()),
+            modified_ns: modified.map_or(0, |elapsed| elapsed.as_nanos()),
             log_index: 0,
         }))
     }
@@ -61,36 +61,36 @@ impl Stamp {
 
 /// The kind of file that exists at a dump's path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Found {
-    /// Nothing, or a dump that it replaces.
+pub(super) enum ExistingFile {
+    /// No file, or a dump that may be replaced.
     Replaceable,
-    /// The dump of a member beside this one, with later entries of the log.
+    /// The dump of a sibling member, with later entries of the log.
     Newer,
-    /// A file that neither this node nor a member beside it has loaded or written.
+    /// A file that neither this node nor a sibling member has loaded or written.
     Foreign,
 }
 
 /// The last dumps of a node.
 #[derive(Debug, Default)]
 pub(super) struct LastDumps {
-    /// The folder for the record, if there is one.
-    folder: Option<PathBuf>,
+    /// The directory for the record, if there is one.
+    dir: Option<PathBuf>,
     /// The newest first.
     files: Vec<Stamp>,
 }
 
 impl LastDumps {
-    /// Reads the record of the data folder, if there is one.
-    pub(crate) fn read(folder: Option<&Path>) -> Self {
+    /// Reads the record of the data directory, if there is one.
+    pub(crate) fn read(dir: Option<&Path>) -> Self {
         Self {
-            folder: folder.map(Path::to_owned),
-            files: folder.map(recorded).unwrap_or_default(),
+            dir: dir.map(Path::to_owned),
+            files: dir.map(recorded).unwrap_or_default(),
         }
     }
 
     /// Moves a dump to its path, and records it as this node's.
     pub(crate) fn put(&mut self, new: &NewFile, log_index: LogIndex) -> io::Result<()> {
-        let path = std::path::absolute(&new.place)?;
+        let path = std::path::absolute(&new.target)?;
         let mut record = |file: &Path| -> io::Result<()> {
             if let Some(stamp) = Stamp::of(file)? {
                 self.add(Stamp {
@@ -104,8 +104,8 @@ impl LastDumps {
         // The record precedes the move, so that no other member finds an unknown file there.
         record(&new.path)?;
         new.put()?;
-        // A file that was overwritten has a time of its own.
-        record(&new.place)
+        // A mount point is overwritten instead of renamed, so it has another modification time.
+        record(&new.target)
     }
 
     /// Records a file as this node's.
@@ -115,46 +115,46 @@ impl LastDumps {
         }
         self.files.insert(0, file);
         self.files.truncate(FILES_MAX);
-        let Some(folder) = &self.folder else { return };
+        let Some(dir) = &self.dir else { return };
         let text = serde_json::to_vec(&self.files).unwrap_or_default();
-        // This start knows the file all the same.
-        if let Err(error) = write_durably(&folder.join(RECORD_FILE), &text) {
+        // On failure, the record in memory still covers this run.
+        if let Err(error) = write_durably(&dir.join(RECORD_FILE), &text) {
             tracing::warn!(%error, "cannot record the dump; the next start will keep a copy of it");
         }
     }
 
-    /// Returns what a dump up to `log_index` finds at a path.
-    pub(super) fn find(&self, path: &Path, log_index: LogIndex) -> Found {
+    /// Classifies the file at the path to which a dump up to `log_index` is to be written.
+    pub(super) fn find(&self, path: &Path, log_index: LogIndex) -> ExistingFile {
         let found = match Stamp::of(path) {
             Ok(Some(found)) if !self.files.contains(&found) => found,
-            Ok(_) => return Found::Replaceable,
-            Err(_) => return Found::Foreign,
+            Ok(_) => return ExistingFile::Replaceable,
+            Err(_) => return ExistingFile::Foreign,
         };
-        let beside = self.beside().flatten().filter(|file| *file == found);
-        // A member that has loaded the file has the index 0 for it, whatever the folder of an earlier cluster says.
-        match beside.map(|file| file.log_index).min() {
-            None => Found::Foreign,
-            Some(index) if index > log_index => Found::Newer,
-            Some(_) => Found::Replaceable,
+        let siblings = self.siblings().flatten().filter(|file| *file == found);
+        // A member that has loaded the file records index 0, which overrides stale records of an earlier cluster.
+        match siblings.map(|file| file.log_index).min() {
+            None => ExistingFile::Foreign,
+            Some(index) if index > log_index => ExistingFile::Newer,
+            Some(_) => ExistingFile::Replaceable,
         }
     }
 
-    /// Returns the records in the folders beside this node's.
-    fn beside(&self) -> impl Iterator<Item = Vec<Stamp>> {
-        let root = self.folder.as_deref().and_then(Path::parent);
-        let folders = root.and_then(|root| fs::read_dir(root).ok());
-        let folders = folders.into_iter().flatten().flatten();
-        folders.map(|folder| recorded(&folder.path()))
+    /// Returns the records in the sibling directories.
+    fn siblings(&self) -> impl Iterator<Item = Vec<Stamp>> {
+        let root = self.dir.as_deref().and_then(Path::parent);
+        let dirs = root.and_then(|root| fs::read_dir(root).ok());
+        let dirs = dirs.into_iter().flatten().flatten();
+        dirs.map(|dir| recorded(&dir.path()))
     }
 }
 
-fn recorded(folder: &Path) -> Vec<Stamp> {
-    let text = fs::read(folder.join(RECORD_FILE)).ok();
+fn recorded(dir: &Path) -> Vec<Stamp> {
+    let text = fs::read(dir.join(RECORD_FILE)).ok();
     let files = text.and_then(|text| serde_json::from_slice(&text).ok());
     files.unwrap_or_default()
 }
 
-/// Gives a file a second name, before another file replaces it. Returns that name.
+/// Keeps a file under a second name, before it is replaced. Returns that name.
 pub(crate) fn keep(path: &Path) -> io::Result<PathBuf> {
     let mut number = 1_u32;
     loop {
@@ -165,7 +165,7 @@ pub(crate) fn keep(path: &Path) -> io::Result<PathBuf> {
             Err(_) if kept.exists() => number += 1,
             linked => {
                 if linked.is_err() {
-                    // Some file systems have no links, and a file that is a mount point gets no other name.
+                    // Some file systems have no links, and a file that is a mount point cannot be linked.
                     copy(path, &kept)?;
                 }
                 sync_name(&kept)?;
@@ -189,21 +189,25 @@ mod tests {
     fn files_of_a_cluster_are_recognized() {
         let root = tempfile::tempdir().unwrap();
         let dump = root.path().join("chain.json");
-        let folders = ["node1", "node2"].map(|name| root.path().join(name));
-        for folder in &folders {
-            fs::create_dir(folder).unwrap();
+        let dirs = ["node1", "node2"].map(|name| root.path().join(name));
+        for dir in &dirs {
+            fs::create_dir(dir).unwrap();
         }
-        let mut last = LastDumps::read(Some(&folders[0]));
-        assert_eq!(last.find(&dump, 0), Found::Replaceable, "there is none");
+        let mut last = LastDumps::read(Some(&dirs[0]));
+        assert_eq!(
+            last.find(&dump, 0),
+            ExistingFile::Replaceable,
+            "there is none"
+        );
         last.add(write(&dump, "own"));
-        assert_eq!(last.find(&dump, 0), Found::Replaceable);
-        // Also after a restart, and for the member beside it.
-        for folder in &folders {
-            let last = LastDumps::read(Some(folder));
-            assert_eq!(last.find(&dump, 0), Found::Replaceable);
+        assert_eq!(last.find(&dump, 0), ExistingFile::Replaceable);
+        // Also after a restart, and for a sibling member.
+        for dir in &dirs {
+            let last = LastDumps::read(Some(dir));
+            assert_eq!(last.find(&dump, 0), ExistingFile::Replaceable);
         }
         write(&dump, "of another one");
-        assert_eq!(last.find(&dump, 0), Found::Foreign);
+        assert_eq!(last.find(&dump, 0), ExistingFile::Foreign);
     }
 
     /// The disk may be full.
@@ -213,7 +217,7 @@ mod tests {
         let dump = root.path().join("chain.json");
         let mut last = LastDumps::read(Some(&root.path().join("gone")));
         last.add(write(&dump, "own"));
-        assert_eq!(last.find(&dump, 0), Found::Replaceable);
+        assert_eq!(last.find(&dump, 0), ExistingFile::Replaceable);
     }
 
     #[test]
@@ -221,17 +225,17 @@ mod tests {
         let root = tempfile::tempdir().unwrap();
         let dump = root.path().join("chain.json");
         let [one, other] = ["node1", "node2"].map(|name| {
-            let folder = root.path().join(name);
-            fs::create_dir(&folder).unwrap();
-            folder
+            let dir = root.path().join(name);
+            fs::create_dir(&dir).unwrap();
+            dir
         });
         let new = NewFile::write(&dump, |_| Ok(())).unwrap();
         let mut last = LastDumps::read(Some(&one));
         last.put(&new, 5).unwrap();
-        assert_eq!(last.find(&dump, 4), Found::Replaceable, "its own");
-        let beside = LastDumps::read(Some(&other));
-        assert_eq!(beside.find(&dump, 4), Found::Newer);
-        assert_eq!(beside.find(&dump, 5), Found::Replaceable);
+        assert_eq!(last.find(&dump, 4), ExistingFile::Replaceable, "its own");
+        let siblings = LastDumps::read(Some(&other));
+        assert_eq!(siblings.find(&dump, 4), ExistingFile::Newer);
+        assert_eq!(siblings.find(&dump, 5), ExistingFile::Replaceable);
     }
 
     /// The program may end before the new file replaces the old one.

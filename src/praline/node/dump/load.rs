@@ -82,16 +82,16 @@ impl ReadDump {
     ) -> Result<Self, DumpFileError> {
         let _notice = Notice::start(printer, format!("Reading `{}`", path.display()));
         let of = path.clone();
-        let read = tokio::task::spawn_blocking(move || Self::read_here(of)).await;
+        let read = tokio::task::spawn_blocking(move || Self::read_blocking(of)).await;
         read.unwrap_or(Err(DumpFileError::Panicked(path)))
     }
 
-    fn read_here(path: PathBuf) -> Result<Self, DumpFileError> {
+    fn read_blocking(path: PathBuf) -> Result<Self, DumpFileError> {
         let unreadable = |source: io::Error| DumpFileError::Read {
             path: path.clone(),
             source,
         };
-        // A file that changes from now on is another one.
+        // Take the stamp first, so that a change during the read makes the file foreign.
         let stamp = Stamp::of(&path).map_err(unreadable)?;
         let file = BufReader::new(File::open(&path).map_err(unreadable)?);
         let parsed = Dump::read(saved::json(Box::new(file)).map_err(unreadable)?);

@@ -30,8 +30,8 @@ use tokio::sync::Mutex;
 pub(super) const RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// The number of attempts without a leader. A cluster may be starting.
 pub(super) const TRIES_MAX: usize = 600;
-/// The name of a dump in a given folder, as in anvil.
-const FILE_IN_FOLDER: &str = "state.json";
+/// The name of a dump in a given directory, as in anvil.
+const FILE_IN_DIR: &str = "state.json";
 
 /// Names the dumps to load and to write.
 #[derive(Clone, Debug, Default)]
@@ -76,7 +76,7 @@ pub enum DumpFileError {
     /// A client wrote to the chain through another member before the dump was complete.
     #[error(
         "the dump `{}` was loaded only in part, because a client has used the chain through another member meanwhile, and \
-         its writes stay; to load the whole dump, stop all members, remove their data folders, start them again, and let \
+         its writes stay; to load the whole dump, stop all members, remove their data directories, start them again, and let \
          clients wait until all members listen",
         .0.display()
     )]
@@ -106,7 +106,7 @@ pub enum DumpFileError {
     Foreign(PathBuf),
     /// The file could not be written at the end.
     #[error(
-        "the chain cannot be dumped to `{}`: {source}; make the folder, let this user write there, or name another file",
+        "the chain cannot be dumped to `{}`: {source}; make the directory, let this user write there, or name another file",
         path.display()
     )]
     Place {
@@ -115,7 +115,7 @@ pub enum DumpFileError {
         /// The reason.
         source: io::Error,
     },
-    /// The thread that worked on it failed.
+    /// The thread that read or wrote it panicked.
     #[error("the work on the dump `{}` failed inside the node", .0.display())]
     Panicked(PathBuf),
 }
@@ -128,7 +128,7 @@ impl From<&FilesConfig> for DumpFiles {
             load: files.load_state.as_ref().or(both.as_ref()).cloned(),
             must_exist: files.load_state.is_some(),
             dump: files.dump_state.as_ref().or(both.as_ref()).cloned(),
-            interval: seconds.map(|it| Duration::from_secs(it.get())),
+            interval: seconds.map(|seconds| Duration::from_secs(seconds.get())),
             historical_states: files.preserve_historical_states,
             fork_facts: files.fork_facts.clone(),
             fork_flags: None,
@@ -138,18 +138,18 @@ impl From<&FilesConfig> for DumpFiles {
 }
 
 impl DumpFiles {
-    /// Returns the files of a config. `folder` is that of the first member, which has the records of dumps; they
-    /// disappear with its chain.
-    pub(super) fn of(config: &ClusterConfig, folder: Option<&Path>) -> Self {
+    /// Returns the files of a config. `directory` is that of the first member, which has the records of dumps; they are
+    /// removed with its chain.
+    pub(super) fn of(config: &ClusterConfig, dir: Option<&Path>) -> Self {
         Self {
             fork_flags: Some(forking::digest_of_flags(config)),
-            ..Self::from(&config.files).recorded_in(folder)
+            ..Self::from(&config.files).recorded_in(dir)
         }
     }
 
-    fn recorded_in(self, folder: Option<&Path>) -> Self {
+    fn recorded_in(self, dir: Option<&Path>) -> Self {
         Self {
-            last: Arc::new(Mutex::new(LastDumps::read(folder))),
+            last: Arc::new(Mutex::new(LastDumps::read(dir))),
             ..self
         }
     }
@@ -163,7 +163,7 @@ impl From<DumpFileError> for NodeError {
 
 fn file_at(path: &Path) -> PathBuf {
     if path.is_dir() {
-        path.join(FILE_IN_FOLDER)
+        path.join(FILE_IN_DIR)
     } else {
         path.to_owned()
     }

@@ -1,4 +1,4 @@
-//! Opens a dump in each form in which people save one: JSON, gzip, or the hex that `anvil_dumpState` returns, each text in
+//! Opens a dump in any supported encoding: JSON, gzip, or the hex that `anvil_dumpState` returns, each text in
 //! UTF-8 or UTF-16.
 
 use crate::config::text;

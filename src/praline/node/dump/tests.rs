@@ -3,7 +3,7 @@ use super::last::Stamp;
 use super::*;
 use crate::{
     config::Settings,
-    node::start::FirstData,
+    node::start::InitialData,
     telemetry::{Format, Printer, Style},
 };
 use alloy::primitives::{Address, U256};
@@ -24,13 +24,13 @@ use tempfile::TempDir;
 const DUMP: &str =
     r#"{"accounts":{"0xaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa":{"nonce":0,"balance":"0x7"}}}"#;
 
-/// Members whose folders are beside each other.
-struct Place {
+/// Members with sibling directories.
+struct Fixture {
     cluster: TestCluster,
     root: TempDir,
 }
 
-impl Place {
+impl Fixture {
     fn new() -> Self {
         let root = tempfile::tempdir().unwrap();
         for name in ["node1", "node2"] {
@@ -57,9 +57,9 @@ impl Place {
     /// Starts a member, up to the moment when it serves clients.
     async fn start(&self, node: u64, dumps: &DumpFiles) -> Result<(), NodeError> {
         let config = ClusterConfig::generate(&[[1; 32]], 0, &Settings::default()).unwrap();
-        let first = FirstData::read(&config, dumps, &[], false, &quiet()).await?;
+        let first = InitialData::read(&config, dumps, &[], false, &quiet()).await?;
         first
-            .fill(&config, self.cluster.node(node), dumps, &quiet())
+            .initialize(&config, self.cluster.node(node), dumps, &quiet())
             .await
     }
 
@@ -98,141 +98,153 @@ fn quiet() -> Printer {
 
 #[tokio::test(start_paused = true)]
 async fn a_dump_that_cannot_be_read_leaves_the_chain_to_the_next_start() {
-    let place = Place::new();
-    let dumps = place.dumps(1, "chain.json");
-    fs::write(place.path("chain.json"), "{").unwrap();
-    let error = place.start(1, &dumps).await.unwrap_err().to_string();
+    let fixture = Fixture::new();
+    let dumps = fixture.dumps(1, "chain.json");
+    fs::write(fixture.path("chain.json"), "{").unwrap();
+    let error = fixture.start(1, &dumps).await.unwrap_err().to_string();
     assert!(error.contains("chain.json` was not loaded"), "{error}");
-    fs::write(place.path("chain.json"), DUMP).unwrap();
-    place.start(2, &place.dumps(2, "chain.json")).await.unwrap();
-    assert_eq!(place.balance(), U256::from(7));
+    fs::write(fixture.path("chain.json"), DUMP).unwrap();
+    fixture
+        .start(2, &fixture.dumps(2, "chain.json"))
+        .await
+        .unwrap();
+    assert_eq!(fixture.balance(), U256::from(7));
     // Now the dump is not needed, so it does not stop the start.
-    fs::write(place.path("chain.json"), "{").unwrap();
-    place.start(1, &dumps).await.unwrap();
-    assert_eq!(place.balance(), U256::from(7));
+    fs::write(fixture.path("chain.json"), "{").unwrap();
+    fixture.start(1, &dumps).await.unwrap();
+    assert_eq!(fixture.balance(), U256::from(7));
 }
 
 #[tokio::test]
 async fn an_interrupted_load_is_repeated_by_its_member() {
-    let place = Place::new();
-    fs::write(place.path("chain.json"), DUMP).unwrap();
-    place.claim(1).await;
-    place.start(1, &place.dumps(1, "chain.json")).await.unwrap();
-    assert_eq!(place.balance(), U256::from(7));
-    let filling = place.cluster.node(1).local().startup().filling;
+    let fixture = Fixture::new();
+    fs::write(fixture.path("chain.json"), DUMP).unwrap();
+    fixture.claim(1).await;
+    fixture
+        .start(1, &fixture.dumps(1, "chain.json"))
+        .await
+        .unwrap();
+    assert_eq!(fixture.balance(), U256::from(7));
+    let filling = fixture.cluster.node(1).local().startup().filling;
     assert_eq!(filling, Filling::Finished);
 }
 
 #[tokio::test]
 async fn an_interrupted_load_is_not_repeated_when_a_client_has_written() {
-    let place = Place::new();
-    fs::write(place.path("chain.json"), DUMP).unwrap();
-    place.claim(1).await;
-    place.cluster.node(2).write(note()).await.unwrap();
-    place.start(1, &place.dumps(1, "chain.json")).await.unwrap();
-    assert_eq!(place.balance(), U256::ZERO);
-    assert!(place.cluster.node(1).local().kv_entry("key").is_some());
+    let fixture = Fixture::new();
+    fs::write(fixture.path("chain.json"), DUMP).unwrap();
+    fixture.claim(1).await;
+    fixture.cluster.node(2).write(note()).await.unwrap();
+    fixture
+        .start(1, &fixture.dumps(1, "chain.json"))
+        .await
+        .unwrap();
+    assert_eq!(fixture.balance(), U256::ZERO);
+    assert!(fixture.cluster.node(1).local().kv_entry("key").is_some());
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_member_waits_while_another_one_fills_the_chain() {
-    let place = Place::new();
-    fs::write(place.path("chain.json"), DUMP).unwrap();
-    place.claim(1).await;
-    let dumps = place.dumps(2, "chain.json");
-    let mut starting = Box::pin(place.start(2, &dumps));
+async fn a_member_waits_while_another_one_initializes_the_chain() {
+    let fixture = Fixture::new();
+    fs::write(fixture.path("chain.json"), DUMP).unwrap();
+    fixture.claim(1).await;
+    let dumps = fixture.dumps(2, "chain.json");
+    let mut starting = Box::pin(fixture.start(2, &dumps));
     let early = tokio::time::timeout(Duration::from_secs(2), &mut starting).await;
     assert!(early.is_err(), "it has not waited");
     let finish = Write::Start(Arc::new(StartStep::Finish));
-    place.cluster.node(1).write(finish).await.unwrap();
+    fixture.cluster.node(1).write(finish).await.unwrap();
     starting.await.unwrap();
-    assert_eq!(place.balance(), U256::ZERO, "it has loaded its own dump");
+    assert_eq!(fixture.balance(), U256::ZERO, "it has loaded its own dump");
 }
 
 #[tokio::test]
 async fn a_file_that_was_not_loaded_is_left_alone_until_the_end_and_then_kept() {
-    let place = Place::new();
+    let fixture = Fixture::new();
     for name in ["chain.json", "copy.json"] {
-        fs::write(place.path(name), DUMP).unwrap();
+        fs::write(fixture.path(name), DUMP).unwrap();
     }
-    let own = place.dumps(1, "chain.json");
-    place.start(1, &own).await.unwrap();
-    let copy = place.dumps(2, "copy.json");
-    place.start(2, &copy).await.unwrap();
-    let node = &place.dumped(2);
+    let own = fixture.dumps(1, "chain.json");
+    fixture.start(1, &own).await.unwrap();
+    let copy = fixture.dumps(2, "copy.json");
+    fixture.start(2, &copy).await.unwrap();
+    let node = &fixture.dumped(2);
     let error = copy.dump_from(node, None).await.unwrap_err();
     assert!(matches!(error, DumpFileError::Foreign(_)), "{error}");
-    assert_eq!(fs::read_to_string(place.path("copy.json")).unwrap(), DUMP);
+    assert_eq!(fs::read_to_string(fixture.path("copy.json")).unwrap(), DUMP);
     copy.dump_from(node, Some(&quiet())).await.unwrap();
-    let kept = fs::read_to_string(place.path("copy.json.kept-1"));
+    let kept = fs::read_to_string(fixture.path("copy.json.kept-1"));
     assert_eq!(kept.unwrap(), DUMP);
     // Now it is this member's.
     copy.dump_from(node, None).await.unwrap();
     // Members may share a file.
-    let shared = place.dumps(2, "chain.json");
+    let shared = fixture.dumps(2, "chain.json");
     shared.dump_from(node, Some(&quiet())).await.unwrap();
-    own.dump_from(&place.dumped(1), None).await.unwrap();
-    assert!(!place.path("chain.json.kept-1").exists());
+    own.dump_from(&fixture.dumped(1), None).await.unwrap();
+    assert!(!fixture.path("chain.json.kept-1").exists());
 }
 
 /// The member may have been suspended, or be isolated.
 #[tokio::test]
 async fn a_member_that_is_behind_leaves_the_newer_dump_of_another_one() {
-    let (place, printer) = (Place::new(), quiet());
-    fs::write(place.path("chain.json"), DUMP).unwrap();
-    let (ahead, behind) = (place.dumps(1, "chain.json"), place.dumps(2, "chain.json"));
-    place.start(1, &ahead).await.unwrap();
-    place.cluster.halt(2);
-    place.cluster.node(1).write(note()).await.unwrap();
-    ahead.dump_from(&place.dumped(1), None).await.unwrap();
-    let newer = Stamp::of(&place.path("chain.json")).unwrap();
+    let (fixture, printer) = (Fixture::new(), quiet());
+    fs::write(fixture.path("chain.json"), DUMP).unwrap();
+    let (ahead, behind) = (
+        fixture.dumps(1, "chain.json"),
+        fixture.dumps(2, "chain.json"),
+    );
+    fixture.start(1, &ahead).await.unwrap();
+    fixture.cluster.halt(2);
+    fixture.cluster.node(1).write(note()).await.unwrap();
+    ahead.dump_from(&fixture.dumped(1), None).await.unwrap();
+    let newer = Stamp::of(&fixture.path("chain.json")).unwrap();
     for printer in [None, Some(&printer)] {
-        behind.dump_from(&place.dumped(2), printer).await.unwrap();
-        assert_eq!(Stamp::of(&place.path("chain.json")).unwrap(), newer);
+        behind.dump_from(&fixture.dumped(2), printer).await.unwrap();
+        assert_eq!(Stamp::of(&fixture.path("chain.json")).unwrap(), newer);
     }
-    // Neither a kept nor a temporary file is there.
-    assert_eq!(fs::read_dir(place.root.path()).unwrap().count(), 3);
+    // There is no kept file and no temporary one.
+    assert_eq!(fs::read_dir(fixture.root.path()).unwrap().count(), 3);
 }
 
 #[tokio::test]
 async fn a_signal_that_cancels_the_last_dump_is_an_error() {
-    let (place, printer) = (Place::new(), quiet());
-    let dumps = place.dumps(1, "chain.json");
-    // The dump waits for its turn, as behind an earlier one.
-    let _turn = dumps.last.lock().await;
-    let dumped = place.dumped(1);
+    let (fixture, printer) = (Fixture::new(), quiet());
+    let dumps = fixture.dumps(1, "chain.json");
+    // The dump waits for the lock, as if an earlier one were being written.
+    let _lock = dumps.last.lock().await;
+    let dumped = fixture.dumped(1);
     let dumping = dumps.dump_last(&dumped, &printer, std::future::ready(()));
     let ended = dumping.await;
     assert!(matches!(ended, Err(DumpFileError::Cancelled)), "{ended:?}");
-    assert!(!place.path("chain.json").exists());
+    assert!(!fixture.path("chain.json").exists());
 }
 
 #[tokio::test]
 async fn a_file_is_recognized_by_each_of_its_names() {
-    let place = Place::new();
-    fs::write(place.path("chain.json"), DUMP).unwrap();
+    let fixture = Fixture::new();
+    fs::write(fixture.path("chain.json"), DUMP).unwrap();
     let dumps = DumpFiles {
-        load: Some(place.path("node1/../chain.json")),
-        ..place.dumps(1, "chain.json")
+        load: Some(fixture.path("node1/../chain.json")),
+        ..fixture.dumps(1, "chain.json")
     };
-    let error = dumps.dump_from(&place.dumped(1), None).await;
+    let error = dumps.dump_from(&fixture.dumped(1), None).await;
     assert!(matches!(error, Err(DumpFileError::Foreign(_))));
 }
 
 #[tokio::test]
 async fn a_stop_during_a_dump_leaves_a_complete_file() {
-    let place = Place::new();
-    let dumps = place.dumps(1, "chain.json");
-    let node = &place.dumped(1);
+    let fixture = Fixture::new();
+    let dumps = fixture.dumps(1, "chain.json");
+    let node = &fixture.dumped(1);
     for _ in 0..50 {
         // The signal drops the future, and the thread continues.
         let _ = dumps.dump_from(node, None).now_or_never();
         dumps.dump_from(node, Some(&quiet())).await.unwrap();
-        let text = fs::read(place.path("chain.json")).unwrap();
+        let text = fs::read(fixture.path("chain.json")).unwrap();
         let dump: Value = serde_json::from_slice(&text).unwrap();
         assert!(dump["blocks"].is_array());
     }
     // No other file was left.
-    let files = fs::read_dir(place.root.path()).unwrap();
-    assert_eq!(files.count(), 3, "two folders and the dump");
+    let files = fs::read_dir(fixture.root.path()).unwrap();
+    assert_eq!(files.count(), 3, "two directories and the dump");
 }

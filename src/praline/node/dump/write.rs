@@ -4,11 +4,11 @@
 
 use super::{
     DumpFileError, DumpFiles, file_at,
-    last::{Found, LastDumps, keep},
+    last::{ExistingFile, LastDumps, keep},
 };
 use crate::{
     node::{
-        dir::new_file::{NewFile, check_place},
+        dir::new_file::{NewFile, check_target},
         forking,
     },
     telemetry::Printer,
@@ -29,7 +29,7 @@ use std::{
 };
 use tokio::sync::OwnedMutexGuard;
 
-/// A member's chain at one time, with its blocks. It outlives the member.
+/// A snapshot of a member's chain, with its blocks. It outlives the member.
 #[derive(Clone, Debug)]
 pub(in crate::node) struct Dumped {
     pub(in crate::node) chain: Arc<Chain>,
@@ -45,8 +45,8 @@ impl Dumped {
     }
 }
 
-/// A complete new file, and the lock for writing. The fields are dropped in this order, so the temporary file is removed
-/// before the next dump is written.
+/// A complete new file, and the lock for writing. The fields are dropped in this order, so the temporary file is
+/// removed before the next dump is written.
 struct Written {
     new: NewFile,
     last: OwnedMutexGuard<LastDumps>,
@@ -58,7 +58,7 @@ impl DumpFiles {
         let Some(path) = self.dump.as_deref().map(file_at) else {
             return Ok(());
         };
-        check_place(&path).map_err(|source| DumpFileError::Place { path, source })
+        check_target(&path).map_err(|source| DumpFileError::Place { path, source })
     }
 
     /// Returns whether the end of the run writes a file.
@@ -80,14 +80,14 @@ impl DumpFiles {
         }
     }
 
-    /// Writes the chain of a member to the file, if there is one. The last dump has a `printer`, which reports it. It also
-    /// replaces a file that this node has neither loaded nor written, and keeps that under another name.
+    /// Writes the chain of a member to the file, if there is one. The last dump has a `printer`, which reports it. It
+    /// also replaces a file that this node has neither loaded nor written, and keeps that under another name.
     pub(super) async fn dump_from(
         &self,
         source: &Dumped,
         printer: Option<&Printer>,
     ) -> Result<(), DumpFileError> {
-        // Each file may have a place of its own, and one of them may be read-only.
+        // Try both files: they may be on different file systems, and one may be read-only.
         let dumped = self.dump_chain(source, printer).await;
         let facts = self.write_fork_facts(source, printer).await;
         dumped.and(facts)
@@ -113,7 +113,7 @@ impl DumpFiles {
         let mut written = writing.await?;
         // There is no `await` from here on, so a signal cannot interrupt the replacement of the file.
         let found = written.last.find(&path, log_index);
-        if found == Found::Newer {
+        if found == ExistingFile::Newer {
             // At intervals, this is usual: the members write one after the other.
             if let Some(printer) = printer {
                 printer.warning(&format!(
@@ -123,10 +123,10 @@ impl DumpFiles {
             }
             return Ok(());
         }
-        // A file that is only written may be replaced.
+        // With `--dump-state` alone, any file may be replaced.
         let loaded = self.load.as_deref().map(file_at);
         let is_read_too = loaded.is_some_and(|loaded| is_one_file(&loaded, &path));
-        let is_foreign = found == Found::Foreign && is_read_too;
+        let is_foreign = found == ExistingFile::Foreign && is_read_too;
         if is_foreign && printer.is_none() {
             return Err(DumpFileError::Foreign(path));
         }
@@ -174,8 +174,8 @@ impl DumpFiles {
         write: impl FnOnce(&mut BufWriter<File>) -> Result<(), DumpError> + Send + 'static,
     ) -> Result<Written, DumpFileError> {
         let last = Arc::clone(&self.last).lock_owned().await;
-        let place = path.to_owned();
-        let work = move || NewFile::write(&place, write).map(|new| Written { new, last });
+        let target = path.to_owned();
+        let work = move || NewFile::write(&target, write).map(|new| Written { new, last });
         let written = tokio::task::spawn_blocking(work).await;
         written
             .map_err(|_| DumpFileError::Panicked(path.to_owned()))?
@@ -205,7 +205,7 @@ fn is_one_file(one: &Path, other: &Path) -> bool {
     one.is_some() && one == other
 }
 
-/// Names the file that was not written.
+/// Returns the error for a file that was not written.
 fn unwritten(path: &Path, error: impl Into<DumpError>) -> DumpFileError {
     DumpFileError::Dump {
         path: path.to_owned(),
@@ -213,7 +213,7 @@ fn unwritten(path: &Path, error: impl Into<DumpError>) -> DumpFileError {
     }
 }
 
-/// Says where the dump is, and where the file that was there.
+/// Prints the path of the dump, and that of the kept old file.
 fn report(printer: &Printer, path: &Path, kept: Option<&Path>) {
     let path = path.display();
     printer.text(format!("Dumped the chain to `{path}`"));

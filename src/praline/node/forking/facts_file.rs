@@ -175,9 +175,9 @@ impl AnvilCache {
             block,
             ..Facts::default()
         }];
-        let mut add = |one: Facts| match lists.last_mut() {
-            Some(last) if last.size() + one.size() < FACTS_BYTES_MAX / 2 => last.extend(one),
-            _ => lists.push(Facts { block, ..one }),
+        let mut add = |next: Facts| match lists.last_mut() {
+            Some(last) if last.size() + next.size() < FACTS_BYTES_MAX / 2 => last.extend(next),
+            _ => lists.push(Facts { block, ..next }),
         };
         for (address, account) in &self.accounts {
             let Some((info, code)) = account.fact() else {
@@ -214,13 +214,13 @@ impl AnvilCache {
         let chain_id = target.network.or(target.chain_id);
         let chain_id =
             chain_id.ok_or("anvil's file does not name the chain id; add `--fork-chain-id`")?;
-        let live = LiveAnswers {
+        let responses = LiveAnswers {
             chain_id,
-            block: &shown(&self.header())?,
+            block: &block_json(&self.header())?,
             config: &Value::Null,
             next: None,
         };
-        let base = ForkBase::of_live(live, &target.choices(&config.options.choices));
+        let base = ForkBase::of_live(responses, &target.choices(&config.options.choices));
         let mut base = base.map_err(|error| error.to_string())?;
         let hash = base.hash;
         let mut keys: BTreeSet<FactKey> = chain.first_facts().into_iter().collect();
@@ -309,8 +309,8 @@ impl AnvilCache {
     }
 }
 
-/// Returns the block as JSON-RPC shows it.
-fn shown(header: &Header) -> Result<String, String> {
+/// Returns the block in the JSON-RPC format.
+fn block_json(header: &Header) -> Result<String, String> {
     let block: types::Block<B256> = types::Block {
         header: types::Header::new(header.clone()),
         ..types::Block::default()

@@ -12,7 +12,7 @@ use std::{fs, future::pending};
 
 /// Returns the record of a fork, with a list for each account that it has read.
 fn record(block: u8, accounts: &[u8]) -> ForkRecord {
-    let (live, _) = Chain::genesis(spec(Hardfork::LATEST));
+    let (upstream, _) = Chain::genesis(spec(Hardfork::LATEST));
     let hash = B256::repeat_byte(block);
     let read = |account: &u8| Facts {
         block: hash,
@@ -21,7 +21,7 @@ fn record(block: u8, accounts: &[u8]) -> ForkRecord {
     };
     ForkRecord {
         base: ForkBase {
-            header: live.head().header.clone(),
+            header: upstream.head().header.clone(),
             hash,
             chain_id: 31337,
             hardfork: Hardfork::LATEST,
@@ -49,8 +49,8 @@ fn quiet() -> Printer {
 
 #[tokio::test]
 async fn facts_that_an_interrupted_start_has_left_out_are_added_by_the_next_one() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("facts.json");
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("facts.json");
     let whole = record(1, &[1, 2, 3]);
     fs::write(&path, serde_json::to_vec(&whole).unwrap()).unwrap();
     let cluster = forked(&record(1, &[1])).await;
@@ -62,16 +62,16 @@ async fn facts_that_an_interrupted_start_has_left_out_are_added_by_the_next_one(
             .await
             .unwrap();
         let chain = node.local();
-        // None is there twice.
+        // No list is added twice.
         assert_eq!(chain.fork_record().unwrap().added, whole.added);
     }
 }
 
-/// A fork of another block has them, or this one had them before a reset.
+/// The facts are of another block, or from before a reset.
 #[tokio::test]
 async fn facts_that_a_fork_lacks_are_left_alone_until_the_end_and_then_kept() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("facts.json");
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("facts.json");
     let own = record(1, &[1]);
     let cluster = forked(&own).await;
     let (mut files, printer) = (DumpFiles::default(), quiet());
@@ -88,16 +88,16 @@ async fn facts_that_a_fork_lacks_are_left_alone_until_the_end_and_then_kept() {
             let ending = files.dump_last(&dumped, &printer, pending());
             ending.await.unwrap();
         }
-        let kept = folder.path().join(format!("facts.json.kept-{number}"));
+        let kept = dir.path().join(format!("facts.json.kept-{number}"));
         assert_eq!(fs::read(kept).unwrap(), old);
     }
-    assert_eq!(fs::read_dir(&folder).unwrap().count(), 3);
+    assert_eq!(fs::read_dir(&dir).unwrap().count(), 3);
 }
 
 #[test]
 fn a_facts_file_of_a_later_format_is_refused_by_its_number() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("facts.json");
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("facts.json");
     let record = record(1, &[1]);
     let mut file = serde_json::to_value(praline_chain::dump::FactsFile::from(&record)).unwrap();
     assert_eq!(file["format"], 2);
@@ -105,6 +105,6 @@ fn a_facts_file_of_a_later_format_is_refused_by_its_number() {
     assert!(matches!(FactsFile::read(&path), Ok(FactsFile::Record(_))));
     file["format"] = 3.into();
     fs::write(&path, file.to_string()).unwrap();
-    let refusal = FactsFile::read(&path).unwrap_err();
-    assert!(refusal.contains("it has format 3"), "{refusal}");
+    let error = FactsFile::read(&path).unwrap_err();
+    assert!(error.contains("it has format 3"), "{error}");
 }

@@ -101,7 +101,7 @@ impl<R: Read> BlockReader<R> {
     }
 }
 
-/// Some blocks of a file.
+/// Consecutive blocks of a file.
 struct Batch {
     blocks: Vec<Arc<ImportedBlock>>,
     bytes: u64,
@@ -236,7 +236,11 @@ pub async fn import_file(
                 path: path.to_owned(),
                 source,
             })?;
-        let gas = blocks.blocks.iter().map(|one| one.header.gas_used).sum();
+        let gas = blocks
+            .blocks
+            .iter()
+            .map(|block| block.header.gas_used)
+            .sum();
         progress.advance(blocks.bytes, blocks.blocks.len() as u64, gas);
         (source, batch) = match ahead.await {
             Ok(result) => result?,

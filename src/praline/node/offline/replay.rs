@@ -4,8 +4,8 @@
 //! the log. Where the log was purged, the replay starts at the checkpoint. A backup has no log: its state is taken as
 //! it is, and the state's root is recomputed.
 //!
-//! *Invariants.* Nothing is written to the folder or the file. Only entries that are known to be committed are applied.
-//! The same entries give the same chain, on any machine. *Limit.* The chain is in memory.
+//! *Invariants.* Nothing is written to the directory or the file. Only entries that are known to be committed are
+//! applied. The same entries give the same chain, on any machine. *Limit.* The chain is in memory.
 
 pub mod rehearsal;
 
@@ -14,8 +14,8 @@ use crate::{
     config::ClusterConfig,
     node::{
         NodeError,
-        dir::{data_dir::RULES_FILE, survey::Folder},
-        start::settings::{FirstRules, resume},
+        dir::{data_dir::RULES_FILE, survey::DirSurvey},
+        start::settings::{InitialSpec, resume},
     },
     telemetry::{Printer, Progress},
 };
@@ -49,29 +49,29 @@ use std::{
 /// The reason for which a chain was not rebuilt.
 #[derive(Debug, thiserror::Error)]
 pub enum ReplayError {
-    /// The folder is not that of a node.
+    /// The directory is not that of a node.
     #[error(
-        "`{}` is no data folder of a node: it has no {missing}; name the folder of one member, such as .praline/node1",
+        "`{}` is no data directory of a node: it has no {missing}; name the directory of one member, such as .praline/node1",
         path.display()
     )]
     NotAFolder {
-        /// The folder.
+        /// The directory.
         path: PathBuf,
         /// The missing file.
         missing: &'static str,
     },
-    /// The rules of the chain are not known.
+    /// The chain spec is unknown.
     #[error(
-        "the rules of the chain in `{}` are not in the folder ({reason}): pass the `--config` that it was made with",
+        "the spec of the chain in `{}` is not in the directory ({reason}): pass the `--config` that it was made with",
         path.display()
     )]
     Rules {
-        /// The folder.
+        /// The directory.
         path: PathBuf,
         /// The reason.
         reason: String,
     },
-    /// A node uses the folder.
+    /// A node uses the directory.
     #[error("a node works on `{}`: stop it first", .0.display())]
     InUse(PathBuf),
     /// The replay cannot stop at this index.
@@ -109,10 +109,10 @@ pub enum ReplayError {
         /// The hardfork.
         hardfork: Hardfork,
     },
-    /// The file or folder.
+    /// The file or directory.
     #[error("cannot read `{}`: {source}", path.display())]
     Io {
-        /// The file or folder.
+        /// The file or directory.
         path: PathBuf,
         /// The reason.
         source: io::Error,
@@ -137,7 +137,7 @@ pub enum ReplayError {
     Node(#[from] NodeError),
 }
 
-/// Looks at a chain while it is rebuilt.
+/// Observes a chain while it is rebuilt.
 type Watch<'a> = dyn FnMut(Arc<Chain>, &Arc<Archive>) -> Result<(), ReplayError> + 'a;
 
 /// The start of a replay.
@@ -145,7 +145,7 @@ type Watch<'a> = dyn FnMut(Arc<Chain>, &Arc<Archive>) -> Result<(), ReplayError>
 pub enum ReplayStart {
     /// At its genesis block: everything was executed.
     Genesis,
-    /// At a checkpoint behind this entry; the log before it is gone.
+    /// At the checkpoint of this entry; the log before it was purged.
     Checkpoint(LogIndex),
     /// At the state of a backup, which ends with this entry.
     Backup(LogIndex),
@@ -166,11 +166,11 @@ pub struct Replayed {
     archive: Arc<Archive>,
 }
 
-/// Reads the data folder of one node without changing it, and keeps nodes from starting on it.
+/// Reads the data directory of one node without changing it, and keeps nodes from starting on it.
 #[derive(Debug)]
 pub struct StoppedNode {
     path: PathBuf,
-    /// The chain's rules.
+    /// The chain spec.
     pub spec: Arc<ChainSpec>,
     /// Its log.
     pub log: LogReader,
@@ -178,20 +178,20 @@ pub struct StoppedNode {
 }
 
 impl StoppedNode {
-    /// Opens a folder. The rules are those in the folder; the config stands in if it has lost them.
+    /// Opens a directory. The chain spec comes from the directory, or from the config if that file is missing.
     pub fn open(path: &Path, config: Option<ClusterConfig>) -> Result<Self, ReplayError> {
-        let not_a_folder = |missing| ReplayError::NotAFolder {
+        let not_a_dir = |missing| ReplayError::NotAFolder {
             path: path.to_owned(),
             missing,
         };
         if !path.join("log").is_dir() {
-            return Err(not_a_folder("log"));
+            return Err(not_a_dir("log"));
         }
         if !path.join(FILE_NAME).is_file() {
-            return Err(not_a_folder(FILE_NAME));
+            return Err(not_a_dir(FILE_NAME));
         }
         let lock = lock(path)?;
-        let spec = rules(&Folder::read(path)?, config)?;
+        let spec = initial_spec(&DirSurvey::read(path)?, config)?;
         Ok(Self {
             path: path.to_owned(),
             spec: Arc::new(spec),
@@ -333,7 +333,7 @@ pub fn of_backup(
     })
 }
 
-/// Locks the folder; `None`: no node ever used it.
+/// Locks the directory; `None`: no node ever used it.
 fn lock(path: &Path) -> Result<Option<File>, ReplayError> {
     let unreadable = |source| ReplayError::Io {
         path: path.to_owned(),
@@ -350,16 +350,18 @@ fn lock(path: &Path) -> Result<Option<File>, ReplayError> {
     }
 }
 
-/// Returns the rules that the folder's chain began with. A config may have changed since, so it counts only if the folder
-/// has lost them.
-fn rules(folder: &Folder, config: Option<ClusterConfig>) -> Result<ChainSpec, ReplayError> {
+/// Returns the initial chain spec. A config may have changed since, so it is used only if the directory has no spec.
+fn initial_spec(
+    survey: &DirSurvey,
+    config: Option<ClusterConfig>,
+) -> Result<ChainSpec, ReplayError> {
     let refuse = |reason| ReplayError::Rules {
-        path: folder.path.clone(),
+        path: survey.path.clone(),
         reason: format!("{RULES_FILE}: {reason}"),
     };
-    let first = FirstRules::of(folder);
+    let first = InitialSpec::of(survey);
     let Some(mut config) = config else {
-        let text = folder.rules.as_ref();
+        let text = survey.spec.as_ref();
         let text = text.ok_or_else(|| refuse("the file cannot be read".to_owned()))?;
         let bare = serde_json::from_str(text).map_err(|error| refuse(error.to_string()))?;
         return Ok(match first {
@@ -367,10 +369,10 @@ fn rules(folder: &Folder, config: Option<ClusterConfig>) -> Result<ChainSpec, Re
             None => bare,
         });
     };
-    if let Some(seconds) = folder.genesis_time() {
+    if let Some(seconds) = survey.genesis_time() {
         config.settle_genesis_time(seconds);
     }
-    if let Some(first) = first.filter(|it| it.spec(&config.chain).is_ok()) {
+    if let Some(first) = first.filter(|first| first.spec(&config.chain).is_ok()) {
         resume(&mut config, &first)?;
     }
     Ok((*config.rules()).clone())
@@ -385,8 +387,8 @@ impl Replayed {
 
 impl Backend for Replayed {
     fn write(&self, _write: Write) -> BoxFuture<'_, Result<Outcome, WriteError>> {
-        let sentence = "this chain is a replay, which is only read".to_owned();
-        Box::pin(async { Err(Rejection::InvalidValue(sentence).into()) })
+        let message = "this chain is a replay, which is only read".to_owned();
+        Box::pin(async { Err(Rejection::InvalidValue(message).into()) })
     }
 
     fn read(&self) -> BoxFuture<'_, Result<Arc<Chain>, ReadError>> {

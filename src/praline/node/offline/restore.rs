@@ -1,21 +1,21 @@
-//! Creates the data folders of a cluster from a backup.
+//! Creates the data directories of a cluster from a backup.
 //!
 //! The chain is written once and copied to the others; each member gets an empty log that ends where the backup does
-//! (`consensus::init_log_at`) and its `cluster.json`. The folders are marked until all of them are complete. No node
-//! starts in a marked folder, and the next restoration begins again.
+//! (`consensus::init_log_at`) and its `cluster.json`. The directories are marked until all of them are complete. No
+//! node starts in a marked directory, and the next restoration begins again.
 //!
 //! A restored member belongs to no cluster yet, and contacts the others at its first start. If none of them has had a
 //! leader, they start a new cluster from the backup. If a cluster runs, the member gets everything from it: the backup
 //! may be old, and the member may have voted before.
 //!
-//! *Invariants.* An incomplete file is refused before anything is created. A folder with a chain is never changed.
+//! *Invariants.* An incomplete file is refused before anything is created. A directory with a chain is never changed.
 //! After an error, all created files are removed.
 
 use crate::{
     config::{ClusterConfig, Resumed},
     node::{
         NodeError,
-        dir::{data_dir::NodeDir, generated::store_keys, survey::Folder},
+        dir::{data_dir::NodeDir, generated::store_keys, survey::DirSurvey},
         start::settings::{self, Difference, difference, follow_config},
     },
     telemetry::{Printer, Progress},
@@ -54,10 +54,10 @@ pub enum RestoreError {
         /// The problem of the file.
         source: BackupError,
     },
-    /// A file or folder.
+    /// A file or directory.
     #[error("cannot use `{}`: {source}", path.display())]
     Io {
-        /// The file or folder.
+        /// The file or directory.
         path: PathBuf,
         /// The reason.
         source: io::Error,
@@ -79,20 +79,20 @@ pub enum RestoreError {
         /// Its value in the config.
         asked: String,
     },
-    /// A folder that is in use.
+    /// A directory that is in use.
     #[error(
-        "`{}` holds a chain already: choose another `--data-dir`, or remove that folder first",
+        "`{}` holds a chain already: choose another `--data-dir`, or remove that directory first",
         .0.display()
     )]
     Used(PathBuf),
-    /// The folder of another member, which would refuse the restored one.
+    /// The directory of another member, which would refuse the restored one.
     #[error(
         "the chain in `{}` began with other rules, accounts or members than the restored one would have: start the member \
          without a backup, and it gets everything from the others; or choose another `--data-dir`",
         .0.display()
     )]
     OtherSibling(PathBuf),
-    /// The folder or the config.
+    /// The directory or the config.
     #[error(transparent)]
     Node(#[from] NodeError),
     /// The chain's store.
@@ -113,7 +113,7 @@ pub struct Restore {
     pub file: PathBuf,
     /// The cluster to start from the backup.
     pub config: ClusterConfig,
-    /// The folder for the members' folders.
+    /// The parent of the members' directories.
     pub data_root: PathBuf,
     /// One member; `None`: all.
     pub node: Option<String>,
@@ -171,23 +171,27 @@ pub async fn restore(mut restore: Restore, printer: &Printer) -> Result<Restored
     let (hash, manifest) = check(&restore.file, printer)?;
     let config = &mut restore.config;
     if config.file.is_none() {
-        // Nothing asks for another chain.
+        // Without a config file, the backup's chain spec applies.
         config.chain = ChainSpec {
             accounts: first_accounts(&config.chain, &manifest),
             ..manifest.rules.clone()
         };
     }
-    adopt_rules(&restore.file, config, &manifest)?;
+    adopt_spec(&restore.file, config, &manifest)?;
     let config = &restore.config;
     let names: Vec<String> = match &restore.node {
         None => config
             .members
             .iter()
-            .map(|one| one.member.name.clone())
+            .map(|member| member.member.name.clone())
             .collect(),
         Some(name) if config.member_named(name).is_some() => vec![name.clone()],
         Some(name) => {
-            let names: Vec<_> = config.members.iter().map(|m| &*m.member.name).collect();
+            let names: Vec<_> = config
+                .members
+                .iter()
+                .map(|member| &*member.member.name)
+                .collect();
             return Err(RestoreError::Node(NodeError::UnknownMember {
                 config: config.name(),
                 name: name.clone(),
@@ -195,19 +199,19 @@ pub async fn restore(mut restore: Restore, printer: &Printer) -> Result<Restored
             }));
         }
     };
-    let mut folders = Vec::new();
+    let mut dirs = Vec::new();
     for name in &names {
-        let folder = NodeDir::open(&restore.data_root, name)?;
-        if folder.is_used() {
-            return Err(RestoreError::Used(folder.path().to_owned()));
+        let dir = NodeDir::open(&restore.data_root, name)?;
+        if dir.is_used() {
+            return Err(RestoreError::Used(dir.path().to_owned()));
         }
-        folders.push(folder);
+        dirs.push(dir);
     }
     if let Some(sibling) = sibling_with_other_digest(config, &restore.data_root) {
         return Err(RestoreError::OtherSibling(sibling));
     }
-    let folders: Vec<&NodeDir> = folders.iter().collect();
-    fill_or_clear(&restore.file, config, &folders, &manifest, printer).await?;
+    let dirs: Vec<&NodeDir> = dirs.iter().collect();
+    write_or_clean_up(&restore.file, config, &dirs, &manifest, printer).await?;
     Ok(Restored {
         manifest,
         hash,
@@ -215,30 +219,30 @@ pub async fn restore(mut restore: Restore, printer: &Printer) -> Result<Restored
     })
 }
 
-/// Returns the folder in `root` of a member that has a chain and would refuse one with the digest of this config.
+/// Returns the directory in `root` of a member that has a chain and would refuse one with the digest of this config.
 fn sibling_with_other_digest(config: &ClusterConfig, root: &Path) -> Option<PathBuf> {
-    let mut others = Folder::of_members(config, root)
+    let mut others = DirSurvey::of_members(config, root)
         .into_iter()
-        .filter(|folder| {
-            let identity = folder
+        .filter(|survey| {
+            let identity = survey
                 .identity
-                .filter(|it| folder.is_used() && it.has_chain());
-            identity.is_some_and(|it| it.config_id() != Some(config.cluster_id()))
+                .filter(|identity| survey.is_used() && identity.has_chain());
+            identity.is_some_and(|identity| identity.config_id() != Some(config.cluster_id()))
         });
-    others.next().map(|folder| folder.path)
+    others.next().map(|survey| survey.path)
 }
 
-/// Restores a backup for a cluster that is about to start, and sets its genesis time. If a folder has a chain, the
+/// Restores a backup for a cluster that is about to start, and sets its genesis time. If a directory has a chain, the
 /// backup was restored earlier, and nothing happens.
 pub async fn restore_new(
     file: &Path,
     config: &mut ClusterConfig,
-    folders: &[&NodeDir],
+    dirs: &[&NodeDir],
     printer: &Printer,
 ) -> Result<(), RestoreError> {
-    if let Some(used) = folders.iter().find(|folder| folder.is_used()) {
-        let has_chain = |folder: &&NodeDir| folder.path().join(FILE_NAME).exists();
-        if folders.iter().all(|it| it.rules().is_none()) && !folders.iter().any(has_chain) {
+    if let Some(used) = dirs.iter().find(|dir| dir.is_used()) {
+        let has_chain = |dir: &&NodeDir| dir.path().join(FILE_NAME).exists();
+        if dirs.iter().all(|dir| dir.rules().is_none()) && !dirs.iter().any(has_chain) {
             // A start that joined no cluster has left its log. There is no chain that could continue.
             return Err(RestoreError::Used(used.path().to_owned()));
         }
@@ -250,41 +254,41 @@ pub async fn restore_new(
         return Ok(());
     }
     let (_, manifest) = check(file, printer)?;
-    adopt_rules(file, config, &manifest)?;
-    fill_or_clear(file, config, folders, &manifest, printer).await
+    adopt_spec(file, config, &manifest)?;
+    write_or_clean_up(file, config, dirs, &manifest, printer).await
 }
 
-async fn fill_or_clear(
+async fn write_or_clean_up(
     file: &Path,
     config: &ClusterConfig,
-    folders: &[&NodeDir],
+    dirs: &[&NodeDir],
     manifest: &Manifest,
     printer: &Printer,
 ) -> Result<(), RestoreError> {
-    for folder in folders {
-        folder.begin_restoration()?;
+    for dir in dirs {
+        dir.begin_restoration()?;
     }
-    if let Err(error) = fill(file, config, folders, manifest, printer).await {
+    if let Err(error) = write_dirs(file, config, dirs, manifest, printer).await {
         // The next restoration removes remaining files.
-        let _ = folders.iter().try_for_each(|folder| {
-            folder.remove_restored()?;
-            folder.end_restoration()
+        let _ = dirs.iter().try_for_each(|dir| {
+            dir.remove_restored()?;
+            dir.end_restoration()
         });
         return Err(error);
     }
-    // After an interruption either all folders can be started, or all can be restored again.
-    for folder in folders {
-        folder.complete_restoration()?;
+    // After an interruption either all directories can be started, or all can be restored again.
+    for dir in dirs {
+        dir.complete_restoration()?;
     }
-    for folder in folders {
-        folder.end_restoration()?;
+    for dir in dirs {
+        dir.end_restoration()?;
     }
     Ok(())
 }
 
-/// Gives the config the rules of the backup, or refuses a config for another chain. Settings that may change from start
-/// to start follow the config from the first start on; see `start::settings`.
-fn adopt_rules(
+/// Gives the config the chain spec of the backup, or refuses a config for another chain. Settings that may change from
+/// start to start follow the config from the first start on; see `start::settings`.
+fn adopt_spec(
     path: &Path,
     config: &mut ClusterConfig,
     manifest: &Manifest,
@@ -299,32 +303,32 @@ fn adopt_rules(
             asked,
         });
     }
-    let mut rules = ChainSpec {
+    let mut spec = ChainSpec {
         accounts: first_accounts(&config.chain, manifest),
         ..manifest.rules.clone()
     };
-    follow_config(&mut rules, &config.chain);
+    follow_config(&mut spec, &config.chain);
     config.resumed = Some(Resumed {
-        // Members with equal digests must execute the log by equal rules.
-        config_id: config.digest_with(&rules),
-        rules: Arc::new(rules),
+        // Members with equal digests must execute the log with the same chain spec.
+        config_id: config.digest_with(&spec),
+        rules: Arc::new(spec),
     });
     Ok(())
 }
 
 /// Returns the accounts of a config without those that only the config funds: the first start adds and funds these.
 fn first_accounts(asked: &ChainSpec, manifest: &Manifest) -> Vec<DevAccount> {
-    let is_first = |it: &&DevAccount| {
-        let is_funded = |spec: &ChainSpec| spec.genesis.alloc.contains_key(&it.address);
+    let is_first = |account: &&DevAccount| {
+        let is_funded = |spec: &ChainSpec| spec.genesis.alloc.contains_key(&account.address);
         is_funded(&manifest.rules) || !is_funded(asked)
     };
     asked.accounts.iter().filter(is_first).cloned().collect()
 }
 
-async fn fill(
+async fn write_dirs(
     file: &Path,
     config: &ClusterConfig,
-    folders: &[&NodeDir],
+    dirs: &[&NodeDir],
     manifest: &Manifest,
     printer: &Printer,
 ) -> Result<(), RestoreError> {
@@ -332,15 +336,15 @@ async fn fill(
         term: manifest.log_term,
         index: manifest.log_index,
     };
-    let mut progress = Progress::new(printer.clone(), "Restoring", folders.len() as u64);
-    let Some((first, others)) = folders.split_first() else {
+    let mut progress = Progress::new(printer.clone(), "Restoring", dirs.len() as u64);
+    let Some((first, others)) = dirs.split_first() else {
         return Ok(());
     };
     write_chain(file, config, first.path(), position)?;
     progress.advance(1, manifest.blocks, 0);
     let written = first.path().join(FILE_NAME);
-    for folder in others {
-        let path = folder.path().join(FILE_NAME);
+    for dir in others {
+        let path = dir.path().join(FILE_NAME);
         let copy = || -> io::Result<()> {
             fs::copy(&written, &path)?;
             File::options().write(true).open(&path)?.sync_all()
@@ -351,8 +355,8 @@ async fn fill(
         })?;
         progress.advance(1, 0, 0);
     }
-    for folder in folders {
-        let path = folder.path().join("log");
+    for dir in dirs {
+        let path = dir.path().join("log");
         let mut log = DiskLog::<Tokio>::open(&path)?;
         let seeded = init_log_at(&mut log, position).await;
         seeded.map_err(|source| RestoreError::Io { path, source })?;
@@ -362,34 +366,34 @@ async fn fill(
         });
         if let Ok(Some(failure)) = closed.await {
             return Err(RestoreError::Io {
-                path: folder.path().to_owned(),
+                path: dir.path().to_owned(),
                 source: io::Error::other(failure),
             });
         }
-        store_keys(config, folder)?;
-        let rules = config.rules();
-        settings::begin(&rules, &rules, folder.path());
-        folder.claim(config, None)?;
+        store_keys(config, dir)?;
+        let spec = config.rules();
+        settings::begin(&spec, &spec, dir.path());
+        dir.claim(config, None)?;
     }
     progress.finish();
     Ok(())
 }
 
-/// Writes the chain's store in a folder, and closes it.
+/// Writes the chain's store in a directory, and closes it.
 fn write_chain(
     file: &Path,
     config: &ClusterConfig,
-    folder: &Path,
+    dir: &Path,
     position: LogPosition,
 ) -> Result<(), RestoreError> {
     let of_file = |source| RestoreError::File {
         path: file.to_owned(),
         source,
     };
-    let archive = Archive::new(Arc::new(ChainStore::open(folder)?));
+    let archive = Archive::new(Arc::new(ChainStore::open(dir)?));
     let record = restored_record(position, &config.membership());
     let record = record.map_err(|source| RestoreError::Io {
-        path: folder.to_owned(),
+        path: dir.to_owned(),
         source,
     })?;
     open(file)?.install(&archive, &record).map_err(of_file)?;

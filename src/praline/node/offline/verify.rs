@@ -1,16 +1,17 @@
-//! Checks a whole data folder or a backup: first the stored data by itself, then against the log, which is executed
+//! Checks a whole data directory or a backup: first the stored data by itself, then against the log, which is executed
 //! again.
 //!
 //! 1. The log's frames and entries have the checksums that were written with them, and none is missing.
 //! 2. The accounts and slots at the head have the state root that was stored with them.
-//! 3. Each block: hash, parent link, roots of transactions, ommers, withdrawals and receipts, bloom, gas, signatures, indexes.
+//! 3. Each block: hash, parent link, roots of transactions, ommers, withdrawals and receipts, bloom, gas, signatures,
+//!    indexes.
 //! 4. Each block's state root is recomputed from the history of the state, from the head back to the genesis block.
-//! 5. The log is executed again, from the genesis block or, where it was purged, from the checkpoint; each block must be
-//!    what the leader put into the log, and what the archive holds.
+//! 5. The log is executed again, from the genesis block or, where it was purged, from the checkpoint; each block must
+//!    be what the leader put into the log, and what the archive holds.
 //!
 //! A backup has no log: its hash is checked, then steps 2 to 4. *Limit.* A history whose log and archive were forged
 //! alike passes; certificates expose it (`praline_replica::certificate`). *Invariant.* Nothing is written to the
-//! folder.
+//! directory.
 
 use super::replay::{ReplayError, ReplayStart, Replayed, StoppedNode, of_backup};
 use crate::telemetry::{Printer, Progress};
@@ -65,11 +66,11 @@ pub struct Verified {
     pub beginning: ReplayStart,
     /// The last of them.
     pub last_index: LogIndex,
-    /// Blocks of the archive that came out of the log again.
+    /// Blocks of the archive that the replay has reproduced.
     pub executed_blocks: u64,
 }
 
-/// Checks the folder of a stopped node.
+/// Checks the directory of a stopped node.
 pub fn folder(node: &StoppedNode, printer: &Printer) -> Result<Verified, VerifyError> {
     let archive = node.archive()?;
     let stored = stored_chain(&node.spec, &archive).map_err(ReplayError::Start)?;
@@ -102,7 +103,7 @@ pub fn folder(node: &StoppedNode, printer: &Printer) -> Result<Verified, VerifyE
         same_chain(&chain, index, at_checkpoint.chain())?;
         same_blocks(&chain, &archive, at_checkpoint)?
     } else {
-        // Blocks behind the checkpoint are not in the archive yet.
+        // Blocks after the checkpoint are not in the archive yet.
         let new = replayed.chain().head().header.number;
         new.saturating_sub(chain.head().header.number)
     };

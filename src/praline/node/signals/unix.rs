@@ -41,11 +41,13 @@ impl System {
 fn kernel_ignores_hangup() -> Option<bool> {
     const SIGHUP_BIT: u64 = 1;
     let status = std::fs::read_to_string("/proc/self/status").ok()?;
-    let mask = status.lines().find_map(|it| it.strip_prefix("SigIgn:"))?;
+    let mask = status
+        .lines()
+        .find_map(|line| line.strip_prefix("SigIgn:"))?;
     Some(u64::from_str_radix(mask.trim(), 16).ok()? & SIGHUP_BIT != 0)
 }
 
-/// Finds out the same without `/proc`, as on macOS: a child inherits an ignored signal, and so survives it. Without a
+/// Detects the same without `/proc`, as on macOS: a child inherits an ignored signal, and so survives it. Without a
 /// shell the signal is left alone.
 fn child_ignores_hangup() -> bool {
     let mut shell = Command::new("/bin/sh");

@@ -1,13 +1,13 @@
 //! Starts the members of this process, one or all, by one path.
 //!
 //! ```text
-//! lock folders, bind sockets ─► survey ─► plan (pure) ─► mark folders ─► members ─► fill ─► settings ─► serve
+//! lock dirs, bind sockets ─► survey ─► plan (pure) ─► mark ─► members ─► initialize ─► settings ─► serve
 //! ```
 //!
-//! *Invariants.* A refusal of the plan comes before a folder is marked. No client is served before the chain is filled.
+//! *Invariants.* A start that the plan rejects marks no directory. No client is served before the chain is initialized.
 //! Signals, the banner and the end of the process are the caller's.
 
-mod fill;
+mod initialize;
 mod plan;
 pub(super) mod settings;
 
@@ -15,7 +15,7 @@ use super::{
     DumpFiles, NodeError, Output,
     assemble::Member,
     clock,
-    dir::{data_dir::DataRoot, generated::store_keys, identity, survey::Folder},
+    dir::{data_dir::DataRoot, generated::store_keys, identity, survey::DirSurvey},
     engine::{EngineThread, run_long},
     forking,
     listeners::{Listeners, PortChoice},
@@ -27,13 +27,13 @@ use crate::{
     config::ClusterConfig,
     telemetry::{NodeRow, Notice, Printer},
 };
-pub(super) use fill::FirstData;
-use plan::{Plan, Scope, plan};
+pub(super) use initialize::InitialData;
+use plan::{Scope, StartPlan, plan};
 use praline_net::LocalPeers;
 use praline_types::task::set_blocking_runner;
 use std::{path::PathBuf, sync::Arc, time::Duration};
 
-/// The time after which a start watches the cluster, and says which members it waits for.
+/// The time after which a start watches the cluster, and prints which members it waits for.
 const SILENT_START: Duration = Duration::from_secs(1);
 
 /// The members that a process runs.
@@ -41,21 +41,21 @@ const SILENT_START: Duration = Duration::from_secs(1);
 pub(crate) enum Members {
     /// All of them.
     All {
-        /// The place of their data.
+        /// The location of their data.
         root: DataRoot,
         /// A backup to start with.
         restore: Option<PathBuf>,
     },
     /// One, while the others have processes of their own.
     One {
-        /// The folder of folders.
+        /// The parent of the members' directories.
         root: PathBuf,
         /// Its name; `None`: the first free one.
         name: Option<String>,
     },
 }
 
-/// Starts members, and returns when they serve clients. Dropping the future abandons the start: what it has is on its
+/// Starts members, and returns when they serve clients. Dropping the future abandons the start: its progress is on
 /// disk, and the next start repeats an unfinished fork or load.
 pub(crate) async fn start(
     mut config: ClusterConfig,
@@ -64,30 +64,33 @@ pub(crate) async fn start(
 ) -> Result<Nodes, NodeError> {
     let slots = open(&mut config, &members, printer).await?;
     let dirs = slots.iter().filter_map(|slot| slot.data.dir());
-    let folders = dirs.map(Folder::survey).collect::<Result<Vec<_>, _>>()?;
+    let surveys = dirs
+        .map(DirSurvey::of_locked)
+        .collect::<Result<Vec<_>, _>>()?;
     let (plan, root) = match members {
         Members::All { root, .. } => {
-            let (now, drawn) = (clock::now_seconds(), identity::draw()?);
+            let (now, random_id) = (clock::now_seconds(), identity::draw()?);
             (
-                plan(config, &folders, Scope::All { now, drawn })?,
+                plan(config, &surveys, Scope::All { now, random_id })?,
                 Some(root),
             )
         }
         Members::One { root, .. } => {
-            let siblings = &Folder::of_members(&config, &root);
-            (plan(config, &folders, Scope::One { siblings })?, None)
+            let siblings = &DirSurvey::of_members(&config, &root);
+            (plan(config, &surveys, Scope::One { siblings })?, None)
         }
     };
-    let Plan {
+    let StartPlan {
         config,
         cluster,
         changes,
     } = plan;
-    for sentence in config.warnings() {
-        printer.warning(&sentence);
+    for message in config.warnings() {
+        printer.warning(&message);
     }
-    let dumps = DumpFiles::of(&config, folders.first().map(|folder| &*folder.path));
-    let first_data = FirstData::read(&config, &dumps, &folders, root.is_some(), printer).await?;
+    let dumps = DumpFiles::of(&config, surveys.first().map(|survey| &*survey.path));
+    let initial_data =
+        InitialData::read(&config, &dumps, &surveys, root.is_some(), printer).await?;
     for member in slots.iter().filter_map(|slot| config.member(slot.member)) {
         config.secret_key(member)?;
     }
@@ -103,15 +106,15 @@ pub(crate) async fn start(
         cluster,
         root,
     });
-    let (rows, members) = start_members(&shared, slots, &folders).await?;
+    let (rows, members) = start_members(&shared, slots, &surveys).await?;
     let continues = changes.is_some();
     if let Some(member) = members.first() {
-        let filling = async {
-            first_data
-                .fill(&shared.config, member.backend(), &dumps, printer)
+        let initialization = async {
+            initial_data
+                .initialize(&shared.config, member.backend(), &dumps, printer)
                 .await?;
             if let Some(changes) = changes {
-                let paths = folders.into_iter().map(|folder| folder.path).collect();
+                let paths = surveys.into_iter().map(|survey| survey.path).collect();
                 let applying = changes.apply(member.backend().clone(), paths, printer.clone());
                 if shared.root.is_some() {
                     Box::pin(applying).await;
@@ -122,12 +125,12 @@ pub(crate) async fn start(
             }
             Ok(())
         };
-        while_filling(&shared, &members, Box::pin(filling)).await?;
+        while_initializing(&shared, &members, Box::pin(initialization)).await?;
     }
     Nodes::serve(shared, members, rows, dumps, continues).await
 }
 
-/// Locks the members' folders and binds their sockets. A backup is restored into the folders.
+/// Locks the members' directories and binds their sockets. A backup is restored into the directories.
 async fn open(
     config: &mut ClusterConfig,
     members: &Members,
@@ -158,8 +161,8 @@ async fn open(
         let dirs: Option<Vec<_>> = dirs.collect();
         let dirs = dirs.ok_or(NodeError::RestoreNeedsFolders)?;
         for dir in &dirs {
-            // What a start without a cluster has left is no chain that could continue.
-            Folder::survey(dir)?;
+            // Remove the leftovers of a start that joined no cluster, which would prevent the restore.
+            DirSurvey::of_locked(dir)?;
         }
         let _notice = Notice::start(printer, format!("Restoring `{}`", file.display()));
         let restored = restore_new(file, config, &dirs, printer).await;
@@ -168,24 +171,24 @@ async fn open(
     Ok(slots)
 }
 
-/// Marks the folders and starts their members, one after the other.
+/// Marks the directories and starts their members, one after the other.
 async fn start_members(
     shared: &Shared,
     slots: Vec<Slot>,
-    folders: &[Folder],
+    surveys: &[DirSurvey],
 ) -> Result<(Vec<NodeRow>, Vec<Member>), NodeError> {
     let config = &shared.config;
     let _notice = Notice::start(&shared.printer, "Opening the chain and its log".to_owned());
     let (mut rows, mut members) = (Vec::new(), Vec::new());
     for (index, slot) in slots.into_iter().enumerate() {
-        if let (Some(dir), Some(folder)) = (slot.data.dir(), folders.get(index)) {
+        if let (Some(dir), Some(survey)) = (slot.data.dir(), surveys.get(index)) {
             dir.end_restoration()?;
             store_keys(config, dir)?;
-            if folder.identity.is_none() && folder.rules.is_none() {
-                // A member that lost its folder begins with the chain of the others.
+            if survey.identity.is_none() && survey.spec.is_none() {
+                // A member that lost its directory begins with the chain of the others.
                 settings::begin(&config.rules(), &config.chain, dir.path());
             }
-            dir.mark(config, shared.cluster, folder)?;
+            dir.mark(config, shared.cluster, survey)?;
         }
         let (rpc, peer) = (slot.listeners.rpc_address, slot.listeners.peer_address);
         let member = shared.start_member(slot).await?;
@@ -196,11 +199,11 @@ async fn start_members(
     Ok((rows, members))
 }
 
-/// Awaits `filling`, without blocks at intervals meanwhile. Fails if the first member stops.
-async fn while_filling(
+/// Awaits `initialization` with interval mining paused. Fails if the first member stops.
+async fn while_initializing(
     shared: &Shared,
     members: &[Member],
-    filling: impl Future<Output = Result<(), NodeError>>,
+    initialization: impl Future<Output = Result<(), NodeError>>,
 ) -> Result<(), NodeError> {
     let watch = async {
         tokio::time::sleep(SILENT_START).await;
@@ -212,16 +215,16 @@ async fn while_filling(
                 .await,
         )
     };
-    let set_filling = |is_filling| {
+    let set_initializing = |is_initializing| {
         for member in members {
-            member.set_filling(is_filling);
+            member.set_filling(is_initializing);
         }
     };
-    set_filling(true);
+    set_initializing(true);
     tokio::select! {
-        filled = filling => filled?,
+        result = initialization => result?,
         Some(error) = watch => return Err(error),
     }
-    set_filling(false);
+    set_initializing(false);
     Ok(())
 }

@@ -1,11 +1,11 @@
 //! Continues a chain with another config than it began with.
 //!
-//! Entries of the log must have the same effect on all members and at each replay. So a chain keeps the rules that it
-//! began with (`rules.json`), also with another config. A config for another chain is refused with the difference.
-//! Mining, prices, accounts and unlocking may change from start to start: the differences from the last start
-//! (`settings.json`) become one entry of the log, which has an effect once, however many members restart with that
-//! config. A restart with the same config changes nothing, so settings that clients have made stay. A reset restores the
-//! first settings, and is followed by the differences from those.
+//! Entries of the log must have the same effect on all members and at each replay. So a chain keeps its initial chain
+//! spec (`rules.json`), also with another config. A config for another chain is refused with the difference. Mining,
+//! prices, accounts and unlocking may change from start to start: the differences from the last start (`settings.json`)
+//! become one entry of the log, which has an effect once, however many members restart with that config. A restart with
+//! the same config changes nothing, so settings that clients have made stay. A reset restores the initial settings, and
+//! is followed by the differences from those.
 //!
 //! Settings that only matter while a block is built or a transaction is filled follow the config of each node.
 
@@ -15,7 +15,7 @@ use crate::{
         NodeError,
         dir::{
             data_dir::{RULES_FILE, SETTINGS_FILE, write_durably},
-            survey::{Folder, Kept},
+            survey::{DirSurvey, StoredSettings},
         },
         dump::RETRY_PAUSE,
     },
@@ -40,29 +40,29 @@ use std::{
     sync::Arc,
 };
 
-/// What a chain began with.
+/// The initial chain spec, as a directory or a config stores it.
 #[derive(Debug)]
-pub(in crate::node) struct FirstRules<'a> {
-    /// The folder or the config that has them.
-    place: &'a Path,
-    /// The rules as JSON, without accounts.
+pub(in crate::node) struct InitialSpec<'a> {
+    /// The directory or the config that stores it.
+    source: &'a Path,
+    /// The chain spec as JSON, without accounts.
     text: String,
     /// The config's digest; `None` if it is lost.
     digest: Option<B256>,
-    /// The accounts; `None` if version 0.1.0 made the folder.
+    /// The accounts; `None` if version 0.1.0 made the directory.
     accounts: Option<Vec<Address>>,
     /// The settings of the last start; `None`: the first ones.
-    last: Option<&'a Kept>,
+    last: Option<&'a StoredSettings>,
 }
 
-impl<'a> FirstRules<'a> {
-    pub(in crate::node) fn of(folder: &'a Folder) -> Option<Self> {
-        let last = folder.settings.as_ref();
+impl<'a> InitialSpec<'a> {
+    pub(in crate::node) fn of(survey: &'a DirSurvey) -> Option<Self> {
+        let last = survey.settings.as_ref();
         Some(Self {
-            place: &folder.path,
-            text: folder.rules.clone()?,
-            digest: folder.identity.and_then(|it| it.config_id()),
-            accounts: last.map(|kept| kept.first_accounts.clone()),
+            source: &survey.path,
+            text: survey.spec.clone()?,
+            digest: survey.identity.and_then(|identity| identity.config_id()),
+            accounts: last.map(|stored| stored.first_accounts.clone()),
             last,
         })
     }
@@ -83,7 +83,7 @@ impl<'a> FirstRules<'a> {
             source,
         })?;
         Ok(Some(Self {
-            place: Path::new("cluster.first_rules"),
+            source: Path::new("cluster.first_rules"),
             text: given.rules.to_string(),
             digest: Some(given.digest),
             accounts: Some(given.accounts),
@@ -91,18 +91,22 @@ impl<'a> FirstRules<'a> {
         }))
     }
 
-    /// Returns the rules with their accounts. `asked` provides the keys, and values that older versions did not have.
+    /// Returns the chain spec with its accounts. `asked` provides the keys, and values that older versions did not
+    /// have.
     pub(in crate::node) fn spec(&self, asked: &ChainSpec) -> Result<ChainSpec, NodeError> {
-        let mut rules = with_defaults(&self.text, asked).map_err(|error| NodeError::Identity {
-            path: self.place.join(RULES_FILE),
+        let mut spec = with_defaults(&self.text, asked).map_err(|error| NodeError::Identity {
+            path: self.source.join(RULES_FILE),
             reason: error.to_string(),
         })?;
         let accounts = self.accounts.clone().unwrap_or_else(|| {
-            let is_funded = |address: &Address| rules.genesis.alloc.contains_key(address);
+            let is_funded = |address: &Address| spec.genesis.alloc.contains_key(address);
             addresses(asked).into_iter().filter(is_funded).collect()
         });
-        rules.accounts = accounts.iter().map(|it| account(it, asked)).collect();
-        Ok(rules)
+        spec.accounts = accounts
+            .iter()
+            .map(|address| account(address, asked))
+            .collect();
+        Ok(spec)
     }
 }
 
@@ -110,19 +114,19 @@ impl<'a> FirstRules<'a> {
 #[derive(Debug)]
 pub(in crate::node) struct Changes {
     pub(super) change: SettingsChange,
-    kept: Kept,
+    stored: StoredSettings,
 }
 
-/// Gives the config the rules of an existing chain, and returns the other changes.
+/// Gives the config the spec of an existing chain, and returns the other changes.
 pub(in crate::node) fn resume(
     config: &mut ClusterConfig,
-    first: &FirstRules<'_>,
+    first: &InitialSpec<'_>,
 ) -> Result<Changes, NodeError> {
     let asked = config.chain.clone();
-    let mut rules = first.spec(&asked)?;
-    if let Some(Difference { what, made, asked }) = difference(&rules, &asked) {
+    let mut spec = first.spec(&asked)?;
+    if let Some(Difference { what, made, asked }) = difference(&spec, &asked) {
         return Err(NodeError::OtherChain {
-            path: first.place.to_owned(),
+            path: first.source.to_owned(),
             config: config.name(),
             what,
             made,
@@ -130,32 +134,32 @@ pub(in crate::node) fn resume(
         });
     }
     let (last, accounts) = match first.last {
-        Some(kept) => (
-            with_defaults(&kept.rules.to_string(), &asked).unwrap_or_else(|_| asked.clone()),
-            kept.accounts.clone(),
+        Some(stored) => (
+            with_defaults(&stored.rules.to_string(), &asked).unwrap_or_else(|_| asked.clone()),
+            stored.accounts.clone(),
         ),
-        None => (rules.clone(), addresses(&rules)),
+        None => (spec.clone(), addresses(&spec)),
     };
     let mut cheats = settings(&last, &asked);
     let funded = account_changes(&accounts, &asked, &mut cheats);
-    let kept = kept(&rules, &asked);
-    let config_id = first.digest.unwrap_or_else(|| config.digest_with(&rules));
-    follow_config(&mut rules, &asked);
+    let stored = stored_settings(&spec, &asked);
+    let config_id = first.digest.unwrap_or_else(|| config.digest_with(&spec));
+    follow_config(&mut spec, &asked);
     config.resumed = Some(Resumed {
         config_id,
-        rules: Arc::new(rules),
+        rules: Arc::new(spec),
     });
     let change = SettingsChange {
-        digest: keccak256(format!("{:?} {}", kept.accounts, kept.rules)),
+        digest: keccak256(format!("{:?} {}", stored.accounts, stored.rules)),
         cheats,
         funded,
     };
-    Ok(Changes { change, kept })
+    Ok(Changes { change, stored })
 }
 
 /// Returns whether a config can continue the chain of its `cluster.first_rules`.
 pub(crate) fn continues_first_rules(config: &ClusterConfig) -> bool {
-    let first = FirstRules::of_config(config).ok().flatten();
+    let first = InitialSpec::of_config(config).ok().flatten();
     first.is_some_and(|first| resume(&mut config.clone(), &first).is_ok())
 }
 
@@ -172,17 +176,20 @@ pub(in crate::node) fn after_reset(config: &ClusterConfig) -> Vec<Cheat> {
 }
 
 fn addresses(spec: &ChainSpec) -> Vec<Address> {
-    spec.accounts.iter().map(|one| one.address).collect()
+    spec.accounts
+        .iter()
+        .map(|account| account.address)
+        .collect()
 }
 
-/// Reads rules that another version may have written. The config provides missing values.
+/// Reads a chain spec that another version may have written. The config provides missing values.
 fn with_defaults(text: &str, config: &ChainSpec) -> Result<ChainSpec, serde_json::Error> {
-    if let Ok(rules) = serde_json::from_str(text) {
-        return Ok(rules);
+    if let Ok(spec) = serde_json::from_str(text) {
+        return Ok(spec);
     }
     let known: Map<String, Value> = serde_json::from_str(text)?;
     let mut config = config.clone();
-    // No version that wrote such rules let finality lag.
+    // Versions that wrote such a spec had no finality lag.
     config.dev.slots_in_an_epoch = 0;
     let mut all = serde_json::to_value(config)?;
     for (section, value) in &known {
@@ -203,7 +210,9 @@ fn without_state(spec: &ChainSpec) -> Value {
 /// Returns an account of the first start, with its key if the config still has that, and otherwise with zero.
 fn account(address: &Address, config: &ChainSpec) -> DevAccount {
     let mut configured = config.accounts.iter();
-    let found = configured.find(|one| one.address == *address).cloned();
+    let found = configured
+        .find(|account| account.address == *address)
+        .cloned();
     found.unwrap_or(DevAccount {
         address: *address,
         key: B256::ZERO,
@@ -220,22 +229,22 @@ pub(in crate::node) struct Difference {
 
 /// Returns the first property that makes a config one for another chain.
 pub(in crate::node) fn difference(made: &ChainSpec, asked: &ChainSpec) -> Option<Difference> {
-    let mut pairs = facts(made).into_iter().zip(facts(asked));
+    let mut pairs = properties(made).into_iter().zip(properties(asked));
     let ((what, made), (_, asked)) = pairs.find(|(made, asked)| made != asked)?;
     Some(Difference { what, made, asked })
 }
 
 /// Lists the properties that define a chain, as error messages name them.
-fn facts(spec: &ChainSpec) -> Vec<(&'static str, String)> {
+fn properties(spec: &ChainSpec) -> Vec<(&'static str, String)> {
     let ChainSpec {
         genesis,
         limits,
         dev,
         ..
     } = spec;
-    let is_contract = |it: &&GenesisAccount| it.nonce > 0 || !it.code.is_empty();
+    let is_contract = |account: &&GenesisAccount| account.nonce > 0 || !account.code.is_empty();
     let contracts = genesis.alloc.values().filter(is_contract);
-    let contracts: Vec<&Bytes> = contracts.map(|it| &it.code).collect();
+    let contracts: Vec<&Bytes> = contracts.map(|account| &account.code).collect();
     let limit = |limit: Option<usize>| match limit {
         None => "the hardfork's".to_owned(),
         Some(usize::MAX) => "none".to_owned(),
@@ -276,15 +285,15 @@ fn facts(spec: &ChainSpec) -> Vec<(&'static str, String)> {
 }
 
 /// Takes settings from the config that do not affect log entries.
-pub(in crate::node) fn follow_config(rules: &mut ChainSpec, config: &ChainSpec) {
-    rules.network_id = config.network_id;
-    rules.order = config.order;
-    rules.limits.transactions_per_block = config.limits.transactions_per_block;
-    let (rules, config) = (&mut rules.dev, &config.dev);
-    rules.default_gas_price = config.default_gas_price;
-    rules.default_transaction_gas = config.default_transaction_gas;
-    rules.suggested_tip = config.suggested_tip;
-    rules.pool_balance_checks = config.pool_balance_checks;
+pub(in crate::node) fn follow_config(spec: &mut ChainSpec, config: &ChainSpec) {
+    spec.network_id = config.network_id;
+    spec.order = config.order;
+    spec.limits.transactions_per_block = config.limits.transactions_per_block;
+    let (dev, config) = (&mut spec.dev, &config.dev);
+    dev.default_gas_price = config.default_gas_price;
+    dev.default_transaction_gas = config.default_transaction_gas;
+    dev.suggested_tip = config.suggested_tip;
+    dev.pool_balance_checks = config.pool_balance_checks;
 }
 
 /// Returns the changes that lead from the settings of one start to those of another.
@@ -370,8 +379,16 @@ fn account_changes(
 ) -> Vec<(Address, U256)> {
     let passphrase = passphrase_hash("");
     let before: BTreeSet<&Address> = last.iter().collect();
-    let now: BTreeSet<&Address> = asked.accounts.iter().map(|one| &one.address).collect();
-    for address in last.iter().filter(|it| !now.contains(it)).copied() {
+    let now: BTreeSet<&Address> = asked
+        .accounts
+        .iter()
+        .map(|account| &account.address)
+        .collect();
+    for address in last
+        .iter()
+        .filter(|address| !now.contains(address))
+        .copied()
+    {
         cheats.push(Cheat::RemoveAccount {
             address,
             passphrase,
@@ -379,7 +396,7 @@ fn account_changes(
     }
     let mut funded = Vec::new();
     let new = asked.accounts.iter();
-    for DevAccount { address, key } in new.filter(|it| !before.contains(&it.address)) {
+    for DevAccount { address, key } in new.filter(|account| !before.contains(&account.address)) {
         let address = *address;
         cheats.push(Cheat::AddAccount {
             address,
@@ -398,15 +415,15 @@ fn account_changes(
 }
 
 impl Changes {
-    /// Sends the changes when there is a leader, and stores the config in `folders` for the next start.
-    pub(super) async fn apply(self, replica: Replica, folders: Vec<PathBuf>, printer: Printer) {
-        let Self { change, kept } = self;
+    /// Sends the changes when there is a leader, and stores the config in `directories` for the next start.
+    pub(super) async fn apply(self, replica: Replica, dirs: Vec<PathBuf>, printer: Printer) {
+        let Self { change, stored } = self;
         let is_due = replica.local().startup().settings != Some(change.digest);
         if is_due && !change.cheats.is_empty() {
             send(&replica, change, &printer).await;
         }
-        for folder in &folders {
-            store(&kept, folder);
+        for dir in &dirs {
+            store(&stored, dir);
         }
     }
 }
@@ -416,17 +433,21 @@ async fn send(backend: &dyn Backend, change: SettingsChange, printer: &Printer) 
         printer.warning(&format!("cannot apply a setting of the config: {reason}"));
     };
     let step = Write::Start(Arc::new(StartStep::Configure(change.clone())));
-    if decided(backend, step).await.is_ok() {
-        // The entry has skipped these. Accounts are added and unlocked in turn, so they cannot be checked alone.
+    if write_with_retry(backend, step).await.is_ok() {
+        // Report the cheats that the entry has skipped. Account cheats depend on each other, so they cannot be checked
+        // one by one.
         let chain = backend.local();
-        let settings = change.cheats.iter().filter(|it| !is_about_account(it));
+        let settings = change
+            .cheats
+            .iter()
+            .filter(|cheat| !is_about_account(cheat));
         let refused = settings.filter_map(|cheat| chain.check_cheat(cheat).err());
         return refused.for_each(|reason| warn(&reason));
     }
     // Members of an earlier version know single cheats only.
     let funding = backend.local().funding(&change);
     for cheat in change.cheats.into_iter().chain(funding) {
-        if let Err(reason) = decided(backend, Write::Cheat(cheat)).await {
+        if let Err(reason) = write_with_retry(backend, Write::Cheat(cheat)).await {
             warn(&reason);
         }
     }
@@ -440,33 +461,33 @@ fn is_about_account(cheat: &Cheat) -> bool {
 }
 
 /// Writes as soon as there is a leader.
-async fn decided(backend: &dyn Backend, write: Write) -> Result<(), WriteError> {
+async fn write_with_retry(backend: &dyn Backend, write: Write) -> Result<(), WriteError> {
     loop {
         match backend.write(write.clone()).await {
             Err(WriteError::Unavailable(_)) => tokio::time::sleep(RETRY_PAUSE).await,
-            decided => return decided.map(drop),
+            result => return result.map(drop),
         }
     }
 }
 
-/// `first`: the rules that a chain began with; `last`: the settings that hold now.
-pub(super) fn kept(first: &ChainSpec, last: &ChainSpec) -> Kept {
-    Kept {
+/// Returns the content of `settings.json` for the initial chain spec `first` and the current one, `last`.
+pub(super) fn stored_settings(first: &ChainSpec, last: &ChainSpec) -> StoredSettings {
+    StoredSettings {
         first_accounts: addresses(first),
         accounts: addresses(last),
         rules: without_state(last),
     }
 }
 
-/// Stores the settings of a new folder.
-pub(in crate::node) fn begin(first: &ChainSpec, last: &ChainSpec, folder: &Path) {
-    store(&kept(first, last), folder);
+/// Stores the settings of a new directory.
+pub(in crate::node) fn begin(first: &ChainSpec, last: &ChainSpec, dir: &Path) {
+    store(&stored_settings(first, last), dir);
 }
 
-/// Without this file, the next start compares with the rules that the chain began with.
-fn store(kept: &Kept, folder: &Path) {
-    let text = serde_json::to_vec(kept).unwrap_or_default();
-    if let Err(error) = write_durably(&folder.join(SETTINGS_FILE), &text) {
+/// Without this file, the next start compares with the initial chain spec.
+fn store(stored: &StoredSettings, dir: &Path) {
+    let text = serde_json::to_vec(stored).unwrap_or_default();
+    if let Err(error) = write_durably(&dir.join(SETTINGS_FILE), &text) {
         tracing::warn!(%error, "cannot store the settings of this start");
     }
 }

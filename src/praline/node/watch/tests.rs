@@ -1,8 +1,8 @@
 use super::*;
 
-fn seen(waiting: Option<&str>, leader: Option<&str>, here: &[&str], away: &[&str]) -> Reported {
-    let names = |names: &[&str]| names.iter().map(|it| (*it).to_owned()).collect();
-    Reported {
+fn seen(waiting: Option<&str>, leader: Option<&str>, here: &[&str], away: &[&str]) -> Observation {
+    let names = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect();
+    Observation {
         waiting: waiting.map(str::to_owned),
         leader: leader.map(str::to_owned),
         here: names(here),
@@ -10,36 +10,42 @@ fn seen(waiting: Option<&str>, leader: Option<&str>, here: &[&str], away: &[&str
     }
 }
 
-/// Lines after two equal looks.
-fn told(news: &mut News, seen: &Reported) -> Vec<String> {
-    assert!(news.after(seen.clone()).is_empty(), "one look is no news");
-    news.after(seen.clone())
+/// Returns the lines after two equal observations.
+fn reported(reporter: &mut Reporter, seen: &Observation) -> Vec<String> {
+    assert!(
+        reporter.after(seen.clone()).is_empty(),
+        "one observation is not reported"
+    );
+    reporter.after(seen.clone())
 }
 
 #[test]
 fn the_terminal_shows_lost_members_and_the_new_leader() {
-    let mut news = News::default();
+    let mut reporter = Reporter::default();
     let alone = seen(
         Some("waiting for node2"),
         None,
         &["node1"],
         &["node2", "node3"],
     );
-    assert_eq!(told(&mut news, &alone), ["Waiting for node2"]);
+    assert_eq!(reported(&mut reporter, &alone), ["Waiting for node2"]);
     let started = seen(None, Some("node1"), &["node1", "node2"], &["node3"]);
     assert_eq!(
-        told(&mut news, &started),
+        reported(&mut reporter, &started),
         ["All needed members run", "node1 leads"]
     );
-    // The third one comes late: it was not gone.
+    // The third one comes late: it was never lost.
     let all = ["node1", "node2", "node3"];
-    assert!(told(&mut news, &seen(None, Some("node1"), &all, &[])).is_empty());
+    assert!(reported(&mut reporter, &seen(None, Some("node1"), &all, &[])).is_empty());
     let without_leader = seen(None, Some("node2"), &["node2", "node3"], &["node1"]);
     assert_eq!(
-        told(&mut news, &without_leader),
+        reported(&mut reporter, &without_leader),
         ["node1 is gone; node2 leads"]
     );
-    assert!(news.after(without_leader).is_empty(), "it is said once");
+    assert!(
+        reporter.after(without_leader).is_empty(),
+        "it is printed once"
+    );
     let back = seen(None, Some("node2"), &all, &[]);
-    assert_eq!(told(&mut news, &back), ["node1 is back"]);
+    assert_eq!(reported(&mut reporter, &back), ["node1 is back"]);
 }

@@ -1,7 +1,7 @@
-//! Rehearses a hardfork with all transactions of a folder or a backup.
+//! Rehearses a hardfork with all transactions of a directory or a backup.
 //!
-//! A suite of tests reverts most of what it sends. So blocks are rehearsed while the log is replayed, before a later
-//! entry takes them back. A checkpoint and a backup have only the blocks that were left.
+//! A test suite reverts most of what it sends. So blocks are rehearsed while the log is replayed, before a later
+//! entry reverts them. A checkpoint and a backup have only the blocks that were not reverted.
 
 use super::{ReplayError, ReplayStart, Replayed, StoppedNode, of_backup};
 use crate::telemetry::{Printer, Progress};
@@ -43,7 +43,7 @@ pub struct Rehearsal {
     pub findings: Vec<Finding>,
 }
 
-/// Rehearses the transactions in the folder of a stopped node.
+/// Rehearses the transactions in the directory of a stopped node.
 pub fn of_node(
     node: &StoppedNode,
     to: Option<LogIndex>,
@@ -67,7 +67,7 @@ pub fn of_file(
     Rehearser::new(comparison, printer).finish(of_backup(path, to, printer)?)
 }
 
-/// The number of new blocks from which they get a bar of their own.
+/// The minimum number of new blocks for a progress bar.
 const BAR_FROM_BLOCKS: usize = 100;
 
 struct Rehearser<'a> {
@@ -78,7 +78,7 @@ struct Rehearser<'a> {
     /// The hashes of the transactions so far.
     transactions: HashSet<B256>,
     findings: Vec<Finding>,
-    /// The places in `findings`, by the transactions' hashes.
+    /// The indices into `findings`, by the transactions' hashes.
     found: HashMap<B256, usize>,
 }
 
@@ -135,8 +135,12 @@ impl<'a> Rehearser<'a> {
                     change,
                 });
             }
-            self.transactions
-                .extend(block.transactions.iter().map(|it| *it.hash()));
+            self.transactions.extend(
+                block
+                    .transactions
+                    .iter()
+                    .map(|transaction| *transaction.hash()),
+            );
             if let Some(progress) = &mut progress {
                 progress.advance(1, 1, block.header.gas_used);
             }
@@ -149,12 +153,12 @@ impl<'a> Rehearser<'a> {
 
     /// Adds a finding. After a revert a transaction may be mined again: the first run that breaks counts.
     fn add(&mut self, finding: Finding) {
-        let breaks = |it: &Finding| matches!(it.change, Change::Breaks { .. });
-        let place = *self
+        let breaks = |finding: &Finding| matches!(finding.change, Change::Breaks { .. });
+        let index = *self
             .found
             .entry(*finding.transaction.hash())
             .or_insert(self.findings.len());
-        match self.findings.get_mut(place) {
+        match self.findings.get_mut(index) {
             None => self.findings.push(finding),
             Some(earlier) if breaks(&finding) && !breaks(earlier) => *earlier = finding,
             Some(_) => {}

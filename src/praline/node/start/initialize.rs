@@ -1,14 +1,14 @@
-//! Fills a new chain with what the flags name: a fork, the blocks of a file, a dump.
+//! Initializes a new chain with what the flags name: a fork, the blocks of a file, a dump.
 //!
-//! One member of the cluster claims the chain in the log, fills it and ends the claim (see [`praline_chain::startup`]).
-//! Members with such flags wait for it. On a chain that is not new, the flags only add the facts of `--fork-facts`, and a
-//! file of blocks that no start has imported yet.
+//! One member of the cluster claims the chain in the log, initializes it and releases the claim (see
+//! [`praline_chain::startup`]). Members with such flags wait for it. On a chain that is not new, the flags only add the
+//! facts of `--fork-facts`, and a file of blocks that no start has imported yet.
 
 use crate::{
     config::ClusterConfig,
     node::{
         DumpFileError, DumpFiles, NodeError,
-        dir::survey::Folder,
+        dir::survey::DirSurvey,
         dump::{RETRY_PAUSE, ReadDump, wait_for_chain},
         forking::{self, FactsFile},
         offline::chain_file::{digest_of, import_file},
@@ -32,38 +32,38 @@ const JOIN_LIMIT: Duration = Duration::from_secs(10);
 
 /// The data that the flags name for a new chain.
 #[derive(Debug)]
-pub(in crate::node) struct FirstData {
+pub(in crate::node) struct InitialData {
     /// The dump's file.
     path: Option<PathBuf>,
     /// Its content, if it was read.
     dump: Option<Result<ReadDump, DumpFileError>>,
     facts: Option<FactsFile>,
-    /// Whether the folders of this process had no chain.
+    /// Whether the directories of this process had no chain.
     is_first_start: bool,
     /// Whether this process runs all members.
     has_all_members: bool,
 }
 
-/// The member through which a chain is filled.
+/// The member through which a chain is initialized.
 #[derive(Clone, Copy)]
-struct Filler<'a> {
+struct Initializer<'a> {
     config: &'a ClusterConfig,
     backend: &'a dyn Backend,
     dumps: &'a DumpFiles,
     printer: &'a Printer,
 }
 
-impl FirstData {
+impl InitialData {
     /// Reads the files before any member runs, so that a wrong one leaves no chain behind.
     pub(in crate::node) async fn read(
         config: &ClusterConfig,
         dumps: &DumpFiles,
-        folders: &[Folder],
+        surveys: &[DirSurvey],
         has_all_members: bool,
         printer: &Printer,
     ) -> Result<Self, NodeError> {
         dumps.check()?;
-        let is_first_start = !folders.iter().any(Folder::is_used);
+        let is_first_start = !surveys.iter().any(DirSurvey::is_used);
         let path = dumps.to_load();
         let mut dump = None;
         if let Some(path) = path.clone().filter(|_| is_first_start) {
@@ -81,8 +81,9 @@ impl FirstData {
         })
     }
 
-    /// Returns when the chain has what the flags ask for, or has begun without it.
-    pub(in crate::node) async fn fill(
+    /// Applies `--fork-url`, `--import-chain` and `--load-state` to a new chain. A chain that already has writes is
+    /// kept.
+    pub(in crate::node) async fn initialize(
         mut self,
         config: &ClusterConfig,
         backend: &dyn Backend,
@@ -93,7 +94,7 @@ impl FirstData {
         if !is_asked && config.files.import_chain.is_none() {
             return Ok(());
         }
-        let filler = Filler {
+        let initializer = Initializer {
             config,
             backend,
             dumps,
@@ -101,22 +102,22 @@ impl FirstData {
         };
         loop {
             if let Some(Err(_)) = self.dump {
-                return self.join_without_dump(filler).await;
+                return self.join_without_dump(initializer).await;
             }
-            let Some(chain) = self.wait_for_turn(filler).await? else {
-                return self.continue_chain(filler).await;
+            let Some(chain) = self.wait_for_turn(initializer).await? else {
+                return self.continue_chain(initializer).await;
             };
             if let (None, Some(path)) = (&self.dump, &self.path) {
                 self.dump = Some(ReadDump::read(path.clone(), printer).await);
                 continue;
             }
-            // An interrupted import continues behind its blocks.
+            // An interrupted import continues after its last block.
             let resumes = !is_asked && chain.startup().filling != Filling::Unclaimed;
-            if !filler.claim(&chain, !resumes).await? {
+            if !initializer.claim(&chain, !resumes).await? {
                 continue;
             }
-            match self.fill_claimed(filler).await {
-                Ok(()) => return filler.record(StartStep::Finish).await.map(drop),
+            match self.initialize_claimed(initializer).await {
+                Ok(()) => return initializer.record(StartStep::Finish).await.map(drop),
                 Err(NodeError::Taken) => {}
                 Err(error) => {
                     // Without this, other members would wait until the claim is stalled.
@@ -131,13 +132,16 @@ impl FirstData {
         self.facts.is_some() || !config.fork.urls.is_empty()
     }
 
-    /// Waits while another member fills the chain. Returns the chain if this member may claim it.
-    async fn wait_for_turn(&self, filler: Filler<'_>) -> Result<Option<Arc<Chain>>, NodeError> {
-        let backend = filler.backend;
+    /// Waits while another member initializes the chain. Returns the chain if this member may claim it.
+    async fn wait_for_turn(
+        &self,
+        initializer: Initializer<'_>,
+    ) -> Result<Option<Arc<Chain>>, NodeError> {
+        let backend = initializer.backend;
         let mut notice = None;
         loop {
             let chain = wait_for_chain(backend).await.map_err(DumpFileError::from)?;
-            // A folder with blocks of an interval has a chain, too.
+            // On a restart, blocks from interval mining also count as an existing chain.
             let has_blocks = chain.startup().filling == Filling::Unclaimed && chain.version() > 0;
             if !chain.is_new() || (has_blocks && !self.is_first_start) {
                 return Ok(None);
@@ -151,70 +155,79 @@ impl FirstData {
                 return Ok(Some(chain));
             };
             notice.get_or_insert_with(|| {
-                let member = status.members.iter().find(|it| it.id == claim.member);
-                let name = member.map_or("another member", |it| &it.member.name);
+                let member = status
+                    .members
+                    .iter()
+                    .find(|member| member.id == claim.member);
+                let name = member.map_or("another member", |member| &member.member.name);
                 Notice::start(
-                    filler.printer,
-                    format!("Waiting until {name} has filled the chain"),
+                    initializer.printer,
+                    format!("Waiting until {name} has initialized the chain"),
                 )
             });
             tokio::time::sleep(RETRY_PAUSE).await;
         }
     }
 
-    async fn fill_claimed(&self, filler: Filler<'_>) -> Result<(), NodeError> {
-        let Filler {
+    async fn initialize_claimed(&self, initializer: Initializer<'_>) -> Result<(), NodeError> {
+        let Initializer {
             config,
             backend,
             printer,
             ..
-        } = filler;
+        } = initializer;
         let dump = self.dump.as_ref().and_then(|read| read.as_ref().ok());
         let (facts, dumped) = (self.facts.as_ref(), dump.map(|read| &read.dump));
         forking::begin(config, facts, dumped, backend, printer).await?;
-        filler.import().await?;
+        initializer.import().await?;
         if let Some(dump) = dump {
-            filler.dumps.load_into(backend, dump, printer).await?;
+            initializer.dumps.load_into(backend, dump, printer).await?;
         }
         Ok(())
     }
 
-    /// Says which flags have no effect on a chain that is not new, and applies the others.
-    async fn continue_chain(&self, filler: Filler<'_>) -> Result<(), NodeError> {
-        let printer = filler.printer;
+    /// Warns about the flags that have no effect on a chain that is not new, and applies the others.
+    async fn continue_chain(&self, initializer: Initializer<'_>) -> Result<(), NodeError> {
+        let printer = initializer.printer;
         if let Some(path) = &self.path {
             let reason = if self.is_first_start {
                 "the chain has begun, by another member's dump, a fork or a client"
             } else {
-                "the data folder has a chain, which continues; use another folder to start from the dump"
+                "the data directory has a chain, which continues; use another directory to start from the dump"
             };
             printer.warning(&format!("`{}` was not loaded: {reason}", path.display()));
         }
-        if self.asks_for_fork(filler.config) {
-            forking::resume(filler.config, self.facts.as_ref(), filler.backend, printer).await?;
+        if self.asks_for_fork(initializer.config) {
+            forking::resume(
+                initializer.config,
+                self.facts.as_ref(),
+                initializer.backend,
+                printer,
+            )
+            .await?;
         }
-        filler.import().await
+        initializer.import().await
     }
 
-    /// Waits for the other members to fill the chain, because a running cluster needs no dump.
-    async fn join_without_dump(mut self, filler: Filler<'_>) -> Result<(), NodeError> {
+    /// Waits for the other members to initialize the chain, because a running cluster needs no dump.
+    async fn join_without_dump(mut self, initializer: Initializer<'_>) -> Result<(), NodeError> {
         let Some(Err(error)) = self.dump.take() else {
             return Ok(());
         };
         if self.has_all_members {
             return Err(error.into());
         }
-        let printer = filler.printer;
+        let printer = initializer.printer;
         printer.warning(&format!(
             "{error}; looking for a running cluster, which needs no dump"
         ));
         let joining = async {
-            while let Some(chain) = self.wait_for_turn(filler).await? {
-                // With this record, blocks of an interval do not keep the next start from loading the repaired file.
-                if chain.version() == 0 && filler.claim(&chain, false).await? {
-                    filler.record(StartStep::Abandon).await?;
+            while let Some(chain) = self.wait_for_turn(initializer).await? {
+                // Mark the chain as abandoned, so that the next start loads the repaired file despite interval mining.
+                if chain.version() == 0 && initializer.claim(&chain, false).await? {
+                    initializer.record(StartStep::Abandon).await?;
                 }
-                // A cluster with blocks and no record ran before this start.
+                // A chain with blocks and no claim existed before this start.
                 if chain.version() > 0 && chain.startup().filling == Filling::Unclaimed {
                     break;
                 }
@@ -230,11 +243,11 @@ impl FirstData {
             "{error}; the chain has begun, and does not need it"
         ));
         self.path = None;
-        self.continue_chain(filler).await
+        self.continue_chain(initializer).await
     }
 }
 
-impl Filler<'_> {
+impl Initializer<'_> {
     /// Claims the chain as it was read. Returns `false` if another write was faster.
     async fn claim(self, chain: &Chain, resets: bool) -> Result<bool, NodeError> {
         self.record(StartStep::Begin {
