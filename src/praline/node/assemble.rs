@@ -1,5 +1,7 @@
 //! Assembles a native member.
 
+pub use super::member::Member;
+
 use super::{
     DataLocation, NodeError, Output,
     clock::SystemEnvironment,
@@ -10,74 +12,45 @@ use super::{
     engine::within,
     flusher::Flusher,
     listeners::Listeners,
+    member::{EVENTS_MAX, ShownEvents},
     metrics::NodeCollector,
     no_peers::NoPeers,
     output::NodeOutput,
-    rpc_setup::{RpcSetup, rpc_setup},
+    rpc_setup::rpc_setup,
     start::settings::after_reset,
     storage::NodeStorage,
-    watch::{ClusterWatch, watch_failures},
+    watch::watch_failures,
 };
 use crate::{
     config::{ClusterConfig, MemberConfig},
-    telemetry::{FailureReasons, Printer},
+    telemetry::Printer,
 };
 use alloy::primitives::B512;
 use ed25519_dalek::Signer as _;
-use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use praline_consensus::{
-    BACKUP_SUPERSEDED, ClusterId, ClusterRecord as _, Consensus, ConsensusConfig, MembershipError,
-    Transport, Workers, disk::DiskLog, member_in,
+    BACKUP_SUPERSEDED, ClusterId, ClusterRecord as _, ConsensusConfig, Transport, Workers,
+    member_in,
 };
 use praline_net::{Executor, LocalPeers, Net, NetConfig, TaskGroup, Tokio};
 use praline_replica::{
-    EventSink, MembersChange, Prepared, Replica, ReplicaConfig, Sign,
-    api::{Backend, ChainEvent},
+    EventSink, MembersChange, Prepared, ReplicaConfig, Sign,
+    api::ChainEvent,
     assemble::{AssembleError, ConsensusSetup, OpenedMember},
     environment::Environment,
-    faults::{Control, Faults, FaultyTransport, LaggingBackend, LaggingEvents},
+    faults::{Control, Faults, FaultyTransport},
     follow_members,
     upstream::Upstream,
 };
-use praline_rpc::{EmbeddedRpc, Restart, RpcServer};
-use praline_types::{MemberId, RequestId};
-use std::{
-    path::Path,
-    sync::{Arc, OnceLock},
-    time::Duration,
-};
+use praline_types::MemberId;
+use std::{path::Path, sync::Arc};
 use tokio::{
     runtime::Handle,
     sync::{broadcast, oneshot},
 };
 
-/// The number of events by which a subscriber may lag.
-const EVENTS_MAX: usize = 16_384;
 /// The number of log entries that a node without peers keeps before a checkpoint, for `praline replay`.
 const KEPT_ENTRIES_ALONE: u64 = 1000;
-/// The time limit for a transfer of the leadership, which usually takes some milliseconds.
-const TRANSFER_LIMIT: Duration = Duration::from_millis(300);
-
-/// A running member.
-#[derive(Debug)]
-pub struct Member {
-    name: String,
-    replica: Replica,
-    rpc_parts: Option<RpcSetup>,
-    rpc: Option<RpcServer>,
-    consensus: Consensus<Tokio>,
-    net: Option<Net>,
-    log: Option<DiskLog<Tokio>>,
-    flusher: Flusher,
-    events: broadcast::Sender<ChainEvent>,
-    shown_events: ShownEvents,
-    failure: Option<oneshot::Receiver<String>>,
-    killed: Option<oneshot::Receiver<()>>,
-    request: RequestId,
-    // Dropped last, because its lock must outlive all other parts.
-    _data: DataLocation,
-}
 
 /// The parts that the members of one process share.
 #[derive(Clone, Copy, derive_more::Debug)]
@@ -241,9 +214,6 @@ fn find(config: &ClusterConfig, member: MemberId) -> Result<&MemberConfig, NodeE
 
 type StartFailure = Box<dyn std::error::Error + Send + Sync>;
 
-/// The events for clients of a cluster with fault injection.
-type ShownEvents = Arc<OnceLock<Arc<LaggingEvents>>>;
-
 /// Returns the function that publishes changes of the chain. A divergence is stored in `directory`.
 fn event_sink(
     events: &broadcast::Sender<ChainEvent>,
@@ -401,206 +371,5 @@ fn consensus_config(config: &ClusterConfig) -> ConsensusConfig {
         shared_clock: config.is_on_one_machine(),
         bootstrap_majority: config.bootstrap_majority,
         ..ConsensusConfig::default()
-    }
-}
-
-impl Member {
-    /// Starts to serve clients; requests that need a leader wait for one.
-    pub async fn serve(&mut self) -> Result<(), NodeError> {
-        let Some(rpc_parts) = self.rpc_parts.take() else {
-            return Ok(());
-        };
-        let mut backend: Arc<dyn Backend> = Arc::new(self.replica.clone());
-        let mut events = self.events.clone();
-        if let Some(control) = &rpc_parts.config.faults {
-            let lagging = LaggingBackend::new(backend, control.faults().clone());
-            (events, _) = broadcast::channel(EVENTS_MAX);
-            let shown = LaggingEvents::new(control.faults().clone(), events.clone());
-            let following = Arc::clone(&shown);
-            tokio::spawn(following.follow(Arc::downgrade(&lagging), self.events.subscribe()));
-            // This runs once for each member, so the cell is empty.
-            let _ = self.shown_events.set(shown);
-            backend = lagging;
-        }
-        let server = praline_rpc::serve(rpc_parts.config, backend, events, rpc_parts.on_request);
-        self.rpc = Some(server.await.map_err(|error| NodeError::Start {
-            member: self.name.clone(),
-            source: Box::new(error),
-        })?);
-        Ok(())
-    }
-
-    /// Lets clients restart killed members. The call must precede [`Member::serve`].
-    pub fn set_restart(&mut self, restart: Restart) {
-        if let Some(rpc_parts) = &mut self.rpc_parts {
-            rpc_parts.config.restart = Some(restart);
-        }
-    }
-
-    /// Returns the replica that serves clients.
-    pub fn backend(&self) -> &Replica {
-        &self.replica
-    }
-
-    /// Returns its methods without a socket, while it serves clients.
-    pub fn embedded_rpc(&self) -> Option<EmbeddedRpc> {
-        self.rpc.as_ref().map(RpcServer::embedded)
-    }
-
-    /// Returns its name.
-    pub fn name(&self) -> &str {
-        &self.name
-    }
-
-    /// Returns a request id of this start of the member. All its requests have the same prefix.
-    pub fn request(&self) -> RequestId {
-        self.request
-    }
-
-    /// Returns the events of this member's chain from now on.
-    pub fn events(&self) -> broadcast::Receiver<ChainEvent> {
-        self.events.subscribe()
-    }
-
-    /// Returns a function that determines why a transaction failed, by executing it again.
-    pub fn failure_reasons(&self) -> FailureReasons {
-        let replica = self.replica.clone();
-        Arc::new(move |block, index| {
-            let replica = replica.clone();
-            let failure_reason = move || praline_rpc::failure_reason(&replica, &block, index);
-            Box::pin(async move {
-                tokio::task::spawn_blocking(failure_reason)
-                    .await
-                    .ok()
-                    .flatten()
-            })
-        })
-    }
-
-    /// Pauses interval mining while the chain is being initialized; see [`Replica::set_filling`].
-    pub fn set_filling(&self, is_filling: bool) {
-        self.replica.set_filling(is_filling);
-    }
-
-    /// Watches the cluster, and reports missing members to clients. A member that is alone in its process has a
-    /// `printer`, and reports them to the user, too.
-    pub fn watch_cluster(
-        &self,
-        config: &ClusterConfig,
-        printer: Option<Printer>,
-    ) -> impl Future<Output = ()> + Send + use<> {
-        let timeout = Duration::from_millis(config.timing.write_timeout_ms);
-        let is_alone = printer.is_some();
-        self.cluster_watch(config, printer, is_alone, timeout).run()
-    }
-
-    /// Prints what a start waits for. Resolves with the reason if the member stops.
-    pub fn watch_start(
-        &self,
-        config: &ClusterConfig,
-        printer: &Printer,
-        is_alone: bool,
-    ) -> impl Future<Output = NodeError> + Send + use<> {
-        // Start-up retries its own requests, so they must not fail fast.
-        let printer = Some(printer.clone());
-        let watch = self.cluster_watch(config, printer, is_alone, Duration::MAX);
-        let (consensus, member) = (self.consensus.clone(), self.name().to_owned());
-        async move {
-            watch.run().await;
-            let reason = consensus.stopped().await.unwrap_or_default();
-            NodeError::Stopped { member, reason }
-        }
-    }
-
-    fn cluster_watch(
-        &self,
-        config: &ClusterConfig,
-        printer: Option<Printer>,
-        is_alone: bool,
-        timeout: Duration,
-    ) -> ClusterWatch {
-        // A killed member of this process cannot be started alone.
-        let remedy = if is_alone && config.is_on_one_machine() {
-            format!(". Run `{}` in another terminal", config.node_command())
-        } else {
-            String::new()
-        };
-        ClusterWatch {
-            consensus: self.consensus.clone(),
-            replica: self.replica.clone(),
-            timeout,
-            remedy,
-            printer,
-        }
-    }
-
-    /// Resolves when the member cannot continue (a divergence, a full disk), with the reason. May be called once.
-    pub fn stopped(&mut self) -> BoxFuture<'static, String> {
-        let failure = self.failure.take();
-        Box::pin(async move {
-            match failure {
-                Some(failure) => match failure.await {
-                    Ok(reason) => reason,
-                    Err(_) => std::future::pending().await,
-                },
-                None => std::future::pending().await,
-            }
-        })
-    }
-
-    /// Resolves when a client has killed this member. May be called once.
-    pub fn killed(&mut self) -> BoxFuture<'static, ()> {
-        let killed = self.killed.take();
-        Box::pin(async move {
-            let is_killed = match killed {
-                Some(killed) => killed.await.is_ok(),
-                None => false,
-            };
-            if !is_killed {
-                std::future::pending::<()>().await;
-            }
-        })
-    }
-
-    /// Transfers the leadership, if this member has it, which saves the others an election timeout. The call must
-    /// precede [`Member::stop`].
-    pub async fn transfer_leadership(&self) {
-        let transfer = self.consensus.transfer_leadership(None);
-        match tokio::time::timeout(TRANSFER_LIMIT, transfer).await {
-            Ok(Ok(_) | Err(MembershipError::NotLeader { .. } | MembershipError::LastVoter(_)))
-            | Err(_) => {}
-            Ok(Err(error)) => tracing::info!("cannot transfer the leadership: {error}"),
-        }
-    }
-
-    /// Finishes the calls in flight and accepts no new ones. Accepted writes get more time, unless a majority is
-    /// missing.
-    pub async fn finish_calls(&mut self) {
-        if let Some(rpc) = self.rpc.take() {
-            let (replica, consensus) = (&self.replica, &self.consensus);
-            let has_writes = || replica.has_pending_writes() && consensus.waiting().is_none();
-            rpc.stop_after_writes(has_writes).await;
-        }
-    }
-
-    /// Stops the member: first its server, then the consensus, the network and the storage.
-    pub async fn stop(self) {
-        if let Some(rpc) = self.rpc {
-            rpc.stop().await;
-        }
-        self.consensus.shutdown().await;
-        if let Some(net) = &self.net {
-            net.shutdown().await;
-        }
-        let (flusher, log) = (self.flusher, self.log);
-        let written = tokio::task::spawn_blocking(move || {
-            flusher.stop();
-            if let Some(log) = log {
-                log.close();
-            }
-        });
-        if written.await.is_err() {
-            tracing::error!("cannot close the storage");
-        }
     }
 }

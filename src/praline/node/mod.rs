@@ -16,6 +16,7 @@ mod error;
 mod flusher;
 mod forking;
 pub mod listeners;
+mod member;
 mod metrics;
 mod no_peers;
 mod nodes;

@@ -1,4 +1,4 @@
-//! Manages the directories of nodes.
+//! Manages a member's data directory.
 //!
 //! ```text
 //! ROOT/                 --data-dir, `.praline` beside the config, or a temporary directory
@@ -17,10 +17,15 @@
 //!
 //! *Invariant.* A directory is written only while its lock is held.
 
-use super::survey::{Content, DirSurvey};
+pub use super::root::{DataRoot, TemporaryRoot};
+
+use super::{
+    atomic::{self, Access},
+    survey::{Content, DirSurvey},
+};
 use crate::{
     config::{ClusterConfig, sync_name},
-    node::{NodeError, clock},
+    node::NodeError,
 };
 use alloy::primitives::{B256, hex};
 use praline_chain::Divergence;
@@ -32,13 +37,8 @@ use std::{
     fs::{self, DirBuilder, File, TryLockError},
     io::{self, Write as _},
     path::{Path, PathBuf},
-    time::{Duration, SystemTime},
 };
 
-/// The prefix of temporary roots, which identifies those of killed processes.
-const TEMPORARY_PREFIX: &str = "praline-data-";
-/// The age from which the root of a killed process is removed.
-const LEFTOVER_AGE: Duration = Duration::from_mins(1);
 /// The format of a whole directory. It is raised before anything is written that an older version must not open.
 /// Format 3 has the log entries of version 0.2.0.
 const IDENTITY_FORMAT: u32 = 3;
@@ -379,148 +379,8 @@ fn short(id: B256) -> String {
     hex::encode(&id[..4])
 }
 
-/// The parent of the members' directories.
-#[derive(Debug)]
-pub enum DataRoot {
-    /// No directory.
-    Memory,
-    /// A permanent directory.
-    Kept(PathBuf),
-    /// A directory that is removed when this is dropped.
-    Temporary(TemporaryRoot),
-}
-
-impl DataRoot {
-    /// Returns the directory, if there is one.
-    pub fn path(&self) -> Option<&Path> {
-        match self {
-            Self::Memory => None,
-            Self::Kept(path) => Some(path),
-            Self::Temporary(root) => Some(&root.path),
-        }
-    }
-
-    /// Opens the data location of one member.
-    pub fn member(&self, name: &str) -> Result<DataLocation, NodeError> {
-        match self.path() {
-            None => Ok(DataLocation::Memory),
-            Some(root) => NodeDir::open(root, name).map(DataLocation::Disk),
-        }
-    }
-}
-
-/// A temporary directory with a lock of its own.
-#[derive(Debug)]
-pub struct TemporaryRoot {
-    path: PathBuf,
-    _lock: File,
-}
-
-impl TemporaryRoot {
-    /// Creates a root in the system's temporary directory, after removing those of killed processes.
-    pub fn create() -> Result<Self, NodeError> {
-        Self::create_in(&std::env::temp_dir())
-    }
-
-    /// Does the same in another directory.
-    pub fn create_in(parent: &Path) -> Result<Self, NodeError> {
-        let random = hex::encode(clock::random_bytes::<8>()?);
-        let path = parent.join(format!("{TEMPORARY_PREFIX}{random}"));
-        create_private_dir(&path)?;
-        remove_leftovers(parent, &path);
-        let lock_path = path.join(LOCK_FILE);
-        let lock = File::create_new(&lock_path).map_err(NodeError::io("create", &lock_path))?;
-        lock.lock().map_err(NodeError::io("lock", lock_path))?;
-        Ok(Self { path, _lock: lock })
-    }
-
-    /// Returns the directory.
-    pub fn path(&self) -> &Path {
-        &self.path
-    }
-}
-
-impl Drop for TemporaryRoot {
-    fn drop(&mut self) {
-        // The next start removes any leftovers.
-        let _ = fs::remove_dir_all(&self.path);
-    }
-}
-
-/// Removes temporary roots whose lock is free, because their process has ended. The minimum age covers the gap between
-/// creating the directory and locking it. Roots of other users than that of `own` are left alone: they may contain
-/// anything.
-fn remove_leftovers(parent: &Path, own: &Path) {
-    let Ok(entries) = fs::read_dir(parent) else {
-        return;
-    };
-    for entry in entries.flatten() {
-        let is_ours = entry
-            .file_name()
-            .to_string_lossy()
-            .starts_with(TEMPORARY_PREFIX);
-        if is_ours && has_same_owner(&entry.path(), own) && is_old(&entry.path()) {
-            let lock = open_leftover(&entry.path().join(LOCK_FILE));
-            if lock.is_ok_and(|lock| lock.try_lock().is_ok()) && !has_running_member(&entry.path())
-            {
-                let _ = fs::remove_dir_all(entry.path());
-            }
-        }
-    }
-}
-
-/// Returns whether a running member uses a root. A start with `--data-dir` locks only the members' directories.
-fn has_running_member(root: &Path) -> bool {
-    let mut dirs = fs::read_dir(root).into_iter().flatten().flatten();
-    dirs.any(|dir| {
-        let lock = open_leftover(&dir.path().join(LOCK_FILE));
-        lock.is_ok_and(|lock| lock.try_lock().is_err())
-    })
-}
-
-#[cfg(unix)]
-fn has_same_owner(path: &Path, other: &Path) -> bool {
-    use std::os::unix::fs::MetadataExt as _;
-    let owner = |path| {
-        fs::symlink_metadata(path)
-            .map(|metadata| metadata.uid())
-            .ok()
-    };
-    owner(path).is_some_and(|uid| owner(other) == Some(uid))
-}
-
-#[cfg(not(unix))]
-fn has_same_owner(_path: &Path, _other: &Path) -> bool {
-    true
-}
-
-/// Opens a lock in the directory for temporary files, where every user may write. A pipe would block the caller, and a
-/// link could lead anywhere.
-fn open_leftover(path: &Path) -> io::Result<File> {
-    let mut options = File::options();
-    options.write(true);
-    #[cfg(target_os = "linux")]
-    std::os::unix::fs::OpenOptionsExt::custom_flags(
-        &mut options,
-        libc::O_NONBLOCK | libc::O_NOFOLLOW,
-    );
-    if !fs::symlink_metadata(path)?.is_file() {
-        return Err(io::ErrorKind::InvalidInput.into());
-    }
-    options.open(path)
-}
-
-fn is_old(path: &Path) -> bool {
-    // The metadata must not be those of a link's target.
-    let modified = fs::symlink_metadata(path).and_then(|metadata| metadata.modified());
-    modified.is_ok_and(|time| {
-        SystemTime::now()
-            .duration_since(time)
-            .is_ok_and(|age| age > LEFTOVER_AGE)
-    })
-}
-
-fn create_private_dir(path: &Path) -> Result<(), NodeError> {
+/// Creates a directory with mode 0700, and its missing parents.
+pub(super) fn create_private_dir(path: &Path) -> Result<(), NodeError> {
     let mut builder = DirBuilder::new();
     builder.recursive(true);
     #[cfg(unix)]
@@ -534,15 +394,7 @@ fn create_private_dir(path: &Path) -> Result<(), NodeError> {
     create().map_err(NodeError::io("create the directory", path))
 }
 
-/// Writes a file. After a crash it is there as a whole, or not at all.
+/// Replaces a file of a member's directory atomically and durably.
 pub(crate) fn write_durably(path: &Path, bytes: &[u8]) -> Result<(), NodeError> {
-    let temporary = path.with_extension("new");
-    let write = || -> io::Result<()> {
-        let mut file = File::create(&temporary)?;
-        file.write_all(bytes)?;
-        file.sync_all()?;
-        fs::rename(&temporary, path)?;
-        sync_name(path)
-    };
-    write().map_err(NodeError::io("write", path))
+    atomic::write(path, bytes, Access::Default).map_err(NodeError::io("write", path))
 }

@@ -5,24 +5,17 @@
 //! directory's member are ignored.
 
 use super::{
+    atomic::{self, Access},
     data_dir::{Identity, NodeDir},
     survey::Content,
 };
 use crate::{
-    config::{
-        ClusterConfig, ConfigError, SecretSource, create_private, public_key_of, read_key_file,
-        sync_name,
-    },
+    config::{ClusterConfig, ConfigError, SecretSource, public_key_of, read_key_file},
     node::{NodeError, clock},
 };
 use alloy::primitives::{B256, hex};
 use ed25519_dalek::SigningKey;
-use std::{
-    collections::BTreeMap,
-    fs,
-    io::{self, Write as _},
-    path::Path,
-};
+use std::{collections::BTreeMap, fs, io, path::Path};
 
 /// The file with the secret keys of all members, a line each.
 const KEYS_FILE: &str = "node.keys";
@@ -102,17 +95,9 @@ pub(crate) fn store_keys(config: &ClusterConfig, dir: &NodeDir) -> Result<(), No
         return Err(NodeError::DataInUse(dir.path().to_owned()));
     }
     let path = dir.path().join(KEYS_FILE);
-    let new = path.with_extension("keys-new");
-    let write = || -> io::Result<()> {
-        let mut file = create_private(&new)?;
-        for secret in &secrets {
-            writeln!(file, "{}", hex::encode(secret))?;
-        }
-        file.sync_all()?;
-        fs::rename(&new, &path)?;
-        sync_name(&path)
-    };
-    write().map_err(NodeError::io("write", &path))
+    let lines = secrets.iter().map(|secret| hex::encode(secret) + "\n");
+    let text: String = lines.collect();
+    atomic::write(&path, text.as_bytes(), Access::Private).map_err(NodeError::io("write", &path))
 }
 
 /// Reads the keys in a member's directory; none if there is no file.

@@ -1,10 +1,11 @@
 //! Describes a detached program in a JSON file, which is locked while the program runs.
 
+use super::atomic::{Access, TempFile};
 use crate::node::clock;
 use serde::{Deserialize, Serialize};
 use std::{
-    fs::{self, File, OpenOptions},
-    io::{self, Write as _},
+    fs::{self, File},
+    io,
     path::{Path, PathBuf},
 };
 
@@ -43,17 +44,11 @@ impl Instance {
             rpc,
         };
         // The file gets its name after the lock, so that no other process removes it.
-        let hidden = path.with_extension("starting");
-        let mut file = OpenOptions::new()
-            .create(true)
-            .truncate(true)
-            .write(true)
-            .open(&hidden)?;
-        serde_json::to_writer(&mut file, &instance)?;
-        file.flush()?;
+        let temp = TempFile::create(path.with_extension("starting"), Access::Default)?;
+        serde_json::to_writer(temp.file(), &instance)?;
         // Locks are mandatory on Windows: others could not read a file with an exclusive one.
-        file.lock_shared()?;
-        fs::rename(&hidden, path)?;
+        temp.file().lock_shared()?;
+        let file = temp.rename(path)?;
         Ok(HeldInstance {
             path: path.to_owned(),
             file: Some(file),

@@ -1,8 +1,10 @@
 //! The files of a member's data directory.
 
+pub(crate) mod atomic;
 pub mod data_dir;
 pub(crate) mod generated;
 pub(crate) mod identity;
 pub(crate) mod instance;
 pub(crate) mod new_file;
+mod root;
 pub(crate) mod survey;

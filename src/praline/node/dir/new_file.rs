@@ -1,8 +1,9 @@
-//! Replaces a file by a complete new one.
+//! Replaces a user's file, such as a dump, in two steps: the caller decides about the old file in between.
 //!
 //! *Invariants.* The new file is written beside the old one, and synced, and then renamed atomically. Only a file that
 //! is a mount point is overwritten instead. A complete new file is kept if it cannot replace the old one.
 
+use super::atomic::{Access, TempFile};
 use crate::config::sync_name;
 use praline_chain::dump::DumpError;
 use std::{
@@ -32,19 +33,16 @@ impl NewFile {
         target: &Path,
         write: impl FnOnce(&mut BufWriter<File>) -> Result<(), DumpError>,
     ) -> Result<Self, DumpError> {
-        let complete = temporary_path(target);
-        let mut new = Self {
-            path: complete.with_added_extension("unfinished"),
-            target: target.to_owned(),
-        };
-        let mut out = BufWriter::new(File::create(&new.path)?);
+        let path = temporary_path(target);
+        let temp = TempFile::create(path.with_added_extension("unfinished"), Access::Default)?;
+        let mut out = BufWriter::new(temp.file().try_clone()?);
         write(&mut out)?;
         let file = out.into_inner().map_err(io::IntoInnerError::into_error)?;
         file.sync_all()?;
         // Only a complete file may replace an earlier one that was kept after a failed move.
-        fs::rename(&new.path, &complete)?;
-        new.path = complete;
-        Ok(new)
+        temp.rename(&path)?;
+        let target = target.to_owned();
+        Ok(Self { path, target })
     }
 
     /// Moves the file to its final path.
