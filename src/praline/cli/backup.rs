@@ -9,9 +9,10 @@ use super::{
     start,
 };
 use crate::{
-    config::{ClusterConfig, Settings, create_private, sync_name},
+    config::{ClusterConfig, Settings},
     node::{
         self,
+        dir::atomic::{Access, TempFile},
         offline::restore::{self, Restore},
     },
     telemetry::{Format, Printer, Progress, Target},
@@ -21,7 +22,7 @@ use http_body_util::BodyExt as _;
 use praline_replica::backup::{BackupError, BackupHasher, FILE_BEGINNING, Manifest};
 use serde_json::json;
 use std::{
-    fs::{self, File},
+    fs::File,
     io::{self, Read as _, Write as _},
     path::{Path, PathBuf},
     time::Duration,
@@ -119,21 +120,6 @@ pub(super) fn print_summary(
     printer.print(Target::Stdout, text);
 }
 
-/// A file that is removed on drop, unless it is kept.
-struct PartialFile {
-    path: PathBuf,
-    is_complete: bool,
-}
-
-impl Drop for PartialFile {
-    fn drop(&mut self) {
-        if !self.is_complete {
-            // The name ends in `.part`, so a leftover file is not mistaken for a backup.
-            let _ = fs::remove_file(&self.path);
-        }
-    }
-}
-
 /// Fetches the backup, and returns its file and its hash.
 async fn fetch(flags: &BackupFlags, printer: &Printer) -> Result<(PathBuf, B256), TransferError> {
     let is_dir = flags.path.is_dir();
@@ -147,27 +133,26 @@ async fn fetch(flags: &BackupFlags, printer: &Printer) -> Result<(PathBuf, B256)
     } else {
         flags.path.with_added_extension("part")
     };
-    let mut part = PartialFile {
-        path,
-        is_complete: false,
-    };
-    let hash = stream(&flags.node.url, &part.path, printer).await?;
+    let (part, hash) = stream(&flags.node.url, &path, printer).await?;
     let path = if is_dir {
         let name = format!("praline-{}.backup", hex::encode(&hash[..8]));
         flags.path.join(name)
     } else {
         flags.path.clone()
     };
-    let renamed = fs::rename(&part.path, &path).and_then(|()| sync_name(&path));
-    renamed.map_err(|source| TransferError::File {
+    part.persist(&path).map_err(|source| TransferError::File {
         path: path.clone(),
         source,
     })?;
-    part.is_complete = true;
     Ok((path, hash))
 }
 
-async fn stream(url: &str, path: &Path, printer: &Printer) -> Result<B256, TransferError> {
+/// Downloads the backup to a temporary file at `path`, and returns it with its hash.
+async fn stream(
+    url: &str,
+    path: &Path,
+    printer: &Printer,
+) -> Result<(TempFile, B256), TransferError> {
     let of_node = |source| TransferError::Node {
         url: url.to_owned(),
         source,
@@ -177,7 +162,7 @@ async fn stream(url: &str, path: &Path, printer: &Printer) -> Result<B256, Trans
         source,
     };
     let mut body = client::download(url, "/backup").await.map_err(of_node)?;
-    let mut file = create_private(path).map_err(unwritable)?;
+    let part = TempFile::create(path.to_owned(), Access::Private).map_err(unwritable)?;
     let mut progress = Progress::new(printer.clone(), "Saving", 0);
     let mut hasher = BackupHasher::default();
     loop {
@@ -188,7 +173,7 @@ async fn stream(url: &str, path: &Path, printer: &Printer) -> Result<B256, Trans
         let Ok(bytes) = frame.into_data() else {
             continue;
         };
-        file.write_all(&bytes).map_err(unwritable)?;
+        part.file().write_all(&bytes).map_err(unwritable)?;
         hasher.update(&bytes);
         progress.advance(bytes.len() as u64, 0, 0);
     }
@@ -197,7 +182,6 @@ async fn stream(url: &str, path: &Path, printer: &Printer) -> Result<B256, Trans
         url: url.to_owned(),
         source,
     })?;
-    file.sync_all().map_err(unwritable)?;
     progress.finish();
-    Ok(hash)
+    Ok((part, hash))
 }
