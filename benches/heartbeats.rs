@@ -8,11 +8,8 @@
 #[path = "../tests/harness/mod.rs"]
 #[allow(dead_code, unused_imports)] // tests need more
 mod harness;
-#[path = "../tests/cluster/replication/heavy_work.rs"]
-mod heavy_work;
 
-use harness::{Cluster, Node, Options, PATIENCE};
-use heavy_work::Work;
+use harness::{Cluster, Node, Options, PATIENCE, heavy_work::Work};
 use serde_json::json;
 use std::time::{Duration, Instant};
 use tokio::{

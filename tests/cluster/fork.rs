@@ -14,7 +14,9 @@ mod purity;
 mod secrets;
 mod start;
 
-use crate::harness::{Cluster, Connection, Options, PATIENCE, Program, free_ports, quantity};
+use crate::harness::{
+    Cluster, Connection, Options, PATIENCE, Program, eventually, free_ports, listening, quantity,
+};
 use proxy::{CANARY, Proxy};
 use serde_json::{Value, json};
 use std::{
@@ -44,8 +46,7 @@ impl Chain {
     }
 
     async fn call(&mut self, method: &str, params: Value) -> Value {
-        let answer = self.0.call(method, params.clone()).await;
-        answer.unwrap_or_else(|error| panic!("{method} {params}: {error}"))
+        self.0.ask(method, params).await
     }
 
     async fn error(&mut self, method: &str, params: Value) -> String {
@@ -66,6 +67,11 @@ impl Chain {
         self.call("eth_getStorageAt", params).await
     }
 
+    async fn is_mined(&mut self, hash: &Value) -> bool {
+        let receipt = self.call("eth_getTransactionReceipt", json!([hash])).await;
+        !receipt.is_null()
+    }
+
     /// Sends a transaction that must succeed, and returns its receipt.
     async fn send(&mut self, transaction: Value) -> Value {
         let hash = self.call("eth_sendTransaction", json!([transaction])).await;
@@ -76,15 +82,7 @@ impl Chain {
 }
 
 async fn program(folder: &Path, nodes: &str, flags: &[&str]) -> (Program, u16) {
-    let port = free_ports(nodes.parse().unwrap());
-    let text = port.to_string();
-    let args = ["--nodes", nodes, "--port", &text];
-    let args = args.iter().chain(flags);
-    let mut program = Program::start(folder, args);
-    program
-        .until_printed("Listening on", nodes.parse().unwrap())
-        .await;
-    (program, port)
+    listening(&[], folder, nodes.parse().unwrap(), flags, &[]).await
 }
 
 /// Starts the live network: three contracts of 65 slots, one that writes, and some blocks.
@@ -255,15 +253,7 @@ async fn a_transaction_behind_another_one_is_mined_when_its_facts_are_known() {
     let behind = node.call("eth_sendTransaction", behind).await;
     let first = json!([{"from": FIRST, "to": FIRST, "gas": "0x5208"}]);
     node.call("eth_sendTransaction", first).await;
-    let start = Instant::now();
-    while node
-        .call("eth_getTransactionReceipt", json!([behind]))
-        .await
-        .is_null()
-    {
-        assert!(start.elapsed() < PATIENCE);
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
+    assert!(eventually(async || node.is_mined(&behind).await).await);
     stop(forked).await;
     stop(network).await;
 }

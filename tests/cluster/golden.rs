@@ -25,12 +25,9 @@ mod fork;
 mod make;
 mod tokens;
 
-use crate::{
-    harness::{
-        CallError, Cluster, Connection, Ended, Node, Options, Program, free_ports, quantity, run,
-    },
-    replication::damage::assert_refused,
-    storage::backup::settle,
+use crate::harness::{
+    CallError, Cluster, Connection, Ended, Node, Program, alone, assert_refused, chains::settle,
+    free_ports, quantity, run,
 };
 use serde_json::{Value, json};
 use std::{
@@ -426,33 +423,6 @@ fn unpack(archive: &Path) -> tempfile::TempDir {
     let folder = tempfile::tempdir().unwrap();
     crate::harness::unpack(archive, folder.path());
     folder
-}
-
-/// Starts a single node without a config, with its data in `data`.
-pub(crate) async fn alone(through: &[String], folder: &Path) -> (Program, Node) {
-    alone_with(through, folder, &[]).await
-}
-
-/// Starts a single node without a config, with additional flags.
-pub(crate) async fn alone_with(
-    through: &[String],
-    folder: &Path,
-    flags: &[&str],
-) -> (Program, Node) {
-    let port = free_ports(1);
-    let text = port.to_string();
-    let args = ["--nodes", "1", "--data-dir", "data", "--port", &text];
-    let args = args.iter().chain(flags);
-    let mut program = Program::start_through(through, folder, args, &[]);
-    program.until_printed("Listening on", 1).await;
-    let mut node = Cluster::planned(&Options {
-        nodes: 1,
-        ..Options::default()
-    })
-    .nodes
-    .remove(0);
-    node.reach(([127, 0, 0, 1], port).into());
-    (program, node)
 }
 
 async fn ended(through: &[String], folder: &Path, args: &[&str]) -> Ended {

@@ -12,13 +12,11 @@
 //! ```
 
 mod branches;
-pub(crate) mod network;
 mod reads;
 mod steps;
 
-use crate::harness::{Connection, Program, free_ports};
+use crate::harness::{CallError, Program, Running, free_ports, network::Network};
 use futures::FutureExt as _;
-use network::Network;
 use reads::{Reads, assert_same, assert_unwritten};
 use serde_json::{Value, json};
 use std::{fs, ops::Range, panic::AssertUnwindSafe, path::Path};
@@ -26,64 +24,6 @@ use steps::{Dice, Step};
 
 const STEPS: usize = 40;
 const DEFAULT_SEEDS: Range<u64> = 0..12;
-
-/// A process, with a connection to each of its nodes.
-pub(crate) struct Running {
-    program: Program,
-    pub(crate) nodes: Vec<Connection>,
-    pub(crate) port: u16,
-}
-
-impl Running {
-    pub(crate) async fn start(folder: &Path, nodes: u16, flags: &[&str]) -> Self {
-        Self::start_through(&[], folder, nodes, flags).await
-    }
-
-    pub(crate) async fn start_through(
-        through: &[String],
-        folder: &Path,
-        nodes: u16,
-        flags: &[&str],
-    ) -> Self {
-        let port = free_ports(nodes);
-        let (count, first) = (nodes.to_string(), port.to_string());
-        let args = ["--nodes", &count, "--port", &first];
-        let program = Program::start_through(through, folder, args.iter().chain(flags), &[]);
-        Self::connect(program, port, nodes).await
-    }
-
-    async fn connect(mut program: Program, port: u16, count: u16) -> Self {
-        program.until_printed("Listening on", count.into()).await;
-        let mut nodes = Vec::new();
-        for port in port..port + count {
-            let connection = Connection::open(([127, 0, 0, 1], port).into());
-            nodes.push(connection.await.unwrap());
-        }
-        Self {
-            program,
-            nodes,
-            port,
-        }
-    }
-
-    /// Calls a method that must succeed, at the first node.
-    pub(crate) async fn ask(&mut self, method: &str, params: Value) -> Value {
-        let answer = self.nodes[0].call(method, params.clone()).await;
-        answer.unwrap_or_else(|error| panic!("{method} {params}: {error}"))
-    }
-
-    /// Stops the process with SIGTERM, and returns its output.
-    pub(crate) async fn stop(self) -> String {
-        self.program.signal("TERM");
-        let ended = self.program.ended().await;
-        assert!(ended.status.success(), "{}", ended.stderr);
-        ended.stdout + &ended.stderr
-    }
-
-    pub(crate) async fn kill(self) {
-        self.program.kill().await;
-    }
-}
 
 /// The two chains of a seed.
 struct World<'a> {
@@ -143,8 +83,7 @@ impl<'a> World<'a> {
             self.steady.nodes[node].call(method, one),
             self.crashing.nodes[0].call(method, other)
         );
-        let shown =
-            |answer: Result<Value, _>| answer.map_err(|it: crate::harness::CallError| it.code());
+        let shown = |answer: Result<Value, CallError>| answer.map_err(|error| error.code());
         assert_eq!(shown(steady), shown(crashing), "law 1: {method}");
     }
 

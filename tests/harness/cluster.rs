@@ -9,7 +9,7 @@ use ed25519_dalek::SigningKey;
 use serde_json::{Value, json};
 use std::{
     collections::BTreeMap,
-    fmt::Write as _,
+    fmt::{Display, Write as _},
     fs,
     net::{Ipv4Addr, SocketAddr},
     path::{Path, PathBuf},
@@ -111,14 +111,9 @@ impl Cluster {
         fs::write(folder.path().join("cluster.toml"), config(options, first))
             .expect("the config is written");
         let nodes = (0..options.nodes)
-            .map(|number| Node {
-                name: format!("node{}", number + 1),
-                rpc: SocketAddr::from(([127, 0, 0, 1], first + u16::from(number))),
-                folder: folder.path().to_owned(),
-                config: "cluster.toml".to_owned(),
-                program: None,
-                through: Default::default(),
-                idle: Mutex::default(),
+            .map(|number| {
+                let rpc = SocketAddr::from(([127, 0, 0, 1], first + u16::from(number)));
+                Node::new(format!("node{}", number + 1), rpc, folder.path())
             })
             .collect();
         Self { nodes, folder }
@@ -143,14 +138,9 @@ impl Cluster {
         let config: toml::Table = text.parse().expect("the config is TOML");
         let members = config["member"].as_array().expect("members").iter();
         let text = |member: &toml::Value, key: &str| member[key].as_str().expect("text").to_owned();
-        let nodes = members.map(|member| Node {
-            name: text(member, "name"),
-            rpc: text(member, "rpc").parse().expect("an address"),
-            folder: folder.path().to_owned(),
-            config: "cluster.toml".to_owned(),
-            program: None,
-            through: Default::default(),
-            idle: Mutex::default(),
+        let nodes = members.map(|member| {
+            let rpc = text(member, "rpc").parse().expect("an address");
+            Node::new(text(member, "name"), rpc, folder.path())
         });
         Self {
             nodes: nodes.collect(),
@@ -216,15 +206,8 @@ impl Cluster {
         let args = args.iter().chain(&more).chain(&place);
         let added = run(self.folder(), args).await;
         assert!(added.status.success(), "{}", added.stderr);
-        self.nodes.push(Node {
-            name: name.to_owned(),
-            rpc,
-            folder: self.folder().to_owned(),
-            config,
-            program: None,
-            through: Default::default(),
-            idle: Mutex::default(),
-        });
+        let node = Node::new(name.to_owned(), rpc, self.folder());
+        self.nodes.push(Node { config, ..node });
         self.nodes.len() - 1
     }
 
@@ -305,7 +288,25 @@ impl Cluster {
     }
 }
 
+/// Returns a client of a node that the test has started by other means.
+pub(crate) fn node_at(port: impl Display) -> Node {
+    let rpc = format!("127.0.0.1:{port}").parse().expect("a port");
+    Node::new("node1".to_owned(), rpc, Path::new(""))
+}
+
 impl Node {
+    fn new(name: String, rpc: SocketAddr, folder: &Path) -> Self {
+        Self {
+            name,
+            rpc,
+            folder: folder.to_owned(),
+            config: "cluster.toml".to_owned(),
+            program: None,
+            through: Default::default(),
+            idle: Mutex::default(),
+        }
+    }
+
     /// Sets a program that starts the node's program from now on.
     pub(crate) fn start_through(&mut self, program: &[&str]) {
         self.through.0 = program.iter().copied().map(str::to_owned).collect();

@@ -115,6 +115,12 @@ impl Connection {
         Ok(reply["result"].take())
     }
 
+    /// Calls a method that must succeed.
+    pub(crate) async fn ask(&mut self, method: &str, params: Value) -> Value {
+        let answer = self.call(method, params.clone()).await;
+        answer.unwrap_or_else(|error| panic!("{method} {params}: {error}"))
+    }
+
     /// Posts a body unchanged, and returns the body of the response, whatever its status.
     pub(crate) async fn post(&mut self, body: &str) -> io::Result<Vec<u8>> {
         let request = format!(

@@ -1,15 +1,26 @@
-//! The harness for tests of whole clusters: processes, configs, ports, a JSON-RPC client.
+//! The harness for tests of whole clusters: processes, configs, ports, a JSON-RPC client, and the chains and loads that
+//! several tests share.
 //!
-//! No function sleeps: all wait for output, for responses or for the end of a process, each with a time limit.
+//! Every wait is for an event, and has a time limit. [`eventually`] polls for what no event signals.
 
+mod anvil;
+pub(crate) mod chains;
 mod cluster;
+pub(crate) mod heavy_work;
 mod http;
+pub(crate) mod load;
+pub(crate) mod network;
 mod ports;
 mod process;
+mod running;
 mod skip;
+mod wait;
 
-pub(crate) use cluster::{Cluster, Node, Options, config, identity, quantity, unpack};
+pub(crate) use anvil::Anvil;
+pub(crate) use cluster::{Cluster, Node, Options, config, identity, node_at, quantity, unpack};
 pub(crate) use http::{CallError, Connection};
 pub(crate) use ports::free_ports;
-pub(crate) use process::{Ended, PATIENCE, Program, program_under_test, run};
+pub(crate) use process::{Ended, PATIENCE, Program, assert_refused, program_under_test, run};
+pub(crate) use running::{Running, alone, alone_with, listening, single};
 pub(crate) use skip::skip;
+pub(crate) use wait::{eventually, eventually_before};

@@ -251,3 +251,27 @@ pub(crate) async fn run<A: AsRef<OsStr>>(
 ) -> Ended {
     Program::start(folder, args).ended().await
 }
+
+/// Asserts that a program failed with a short message on stderr, without a backtrace.
+pub(crate) fn assert_refused(ended: &Ended, code: i32, words: &[&str]) {
+    assert_eq!(
+        ended.status.code(),
+        Some(code),
+        "exit code\n{}\n{}",
+        ended.stdout,
+        ended.stderr
+    );
+    let said = ended.stderr.trim();
+    assert!(
+        !said.contains("panicked") && !said.contains("RUST_BACKTRACE"),
+        "a panic: {said}"
+    );
+    assert!(said.to_lowercase().contains("error"), "{said}");
+    assert!(
+        said.lines().count() <= 12,
+        "a sentence, not a report: {said}"
+    );
+    for word in words {
+        assert!(said.contains(word), "`{word}` is not in: {said}");
+    }
+}

@@ -1,9 +1,8 @@
 //! Tests the parts of the command line that scripts and tools parse: banner, ready lines, exit codes, streams, slots,
 //! `status` and `keys`.
 
-use crate::{
-    harness::{Cluster, Connection, Options, Program, free_ports, run},
-    replication::damage::assert_refused,
+use crate::harness::{
+    Cluster, Connection, Options, Program, assert_refused, free_ports, run, single,
 };
 use serde_json::{Value, json};
 use std::fs;
@@ -13,18 +12,6 @@ fn address_of(line: &str) -> &str {
         .split_whitespace()
         .next()
         .unwrap()
-}
-
-pub(crate) async fn single(
-    extra: &[&str],
-    environment: &[(&str, &str)],
-) -> (Program, tempfile::TempDir, String) {
-    let folder = tempfile::tempdir().unwrap();
-    let port = free_ports(1).to_string();
-    let args = ["--nodes", "1", "--port", &port, "--ephemeral"];
-    let mut program = Program::start_with(folder.path(), args.iter().chain(extra), environment);
-    program.until_printed("Listening on", 1).await;
-    (program, folder, port)
 }
 
 #[tokio::test]

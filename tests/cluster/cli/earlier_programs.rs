@@ -1,7 +1,6 @@
 //! Tests what scripts for earlier versions rely on. `tests/surface.txt` lists the public names.
 
-use super::{command_line::single, flags::node_at};
-use crate::harness::{Program, program_under_test, run};
+use crate::harness::{Program, alone, node_at, program_under_test, run, single};
 use serde_json::json;
 use std::{fs, os::unix::fs::PermissionsExt as _};
 use tokio::{
@@ -160,7 +159,7 @@ async fn an_instance_is_stopped_without_a_program_named_kill() {
 async fn an_impersonated_account_stays_listed_over_a_restart() {
     let (folder, stranger) = (tempfile::tempdir().unwrap(), format!("{:#042x}", 0xaa));
     for is_first in [true, false] {
-        let (program, node) = crate::golden::alone(&[], folder.path()).await;
+        let (program, node) = alone(&[], folder.path()).await;
         if is_first {
             node.ask("anvil_impersonateAccount", json!([stranger]))
                 .await;

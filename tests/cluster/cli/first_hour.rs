@@ -1,9 +1,6 @@
 //! Tests the first steps of a new user: the output of a start, errors that name the remedy, and the end.
 
-use crate::{
-    harness::{Cluster, Options, PATIENCE, Program, free_ports, run},
-    replication::damage::assert_refused,
-};
+use crate::harness::{Cluster, Options, Program, assert_refused, eventually, free_ports, run};
 use serde_json::json;
 use std::{
     fs,
@@ -104,15 +101,12 @@ async fn the_other_terminals_show_the_lost_member_and_the_leader() {
     cluster.nodes[leader].kill().await;
     let program = cluster.nodes[other].program();
     program.until_printed(&format!("{gone} is gone"), 1).await;
-    let start = Instant::now();
     let leads = |text: String| {
         let after = text.rsplit_once(" is gone").map(|(_, after)| after);
         after.is_some_and(|after| after.contains(" leads"))
     };
-    while !leads(program.stdout()) {
-        assert!(start.elapsed() < PATIENCE, "{}", program.printed());
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
+    let is_replaced = eventually(async || leads(program.stdout()));
+    assert!(is_replaced.await, "{}", program.printed());
     cluster.nodes[leader].restart().await;
     let program = cluster.nodes[other].program();
     program.until_printed(&format!("{gone} is back"), 1).await;

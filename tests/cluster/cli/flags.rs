@@ -1,9 +1,7 @@
 //! Tests the effects of flags, also of those of anvil and ganache, on a running node, and nodes in the background.
 
-use super::command_line::single;
-use crate::{
-    harness::{self, Cluster, Node, Options, Program, free_ports, run},
-    replication::damage::assert_refused,
+use crate::harness::{
+    self, Node, Options, Program, assert_refused, eventually, free_ports, node_at, run, single,
 };
 use serde_json::{Value, json};
 use std::{fs, os::unix::fs::PermissionsExt as _, path::Path, process::Command};
@@ -11,17 +9,6 @@ use std::{fs, os::unix::fs::PermissionsExt as _, path::Path, process::Command};
 const REVERTER: &str = "0x60006000fd";
 const CONTRACT: &str = "0x00000000000000000000000000000000000c0de0";
 const KEYLESS: &str = "0x00000000000000000000000000000000000000ee";
-
-/// Returns a node that the test has started by other means.
-pub(crate) fn node_at(port: &str) -> Node {
-    let mut cluster = Cluster::planned(&Options {
-        nodes: 1,
-        ..Options::default()
-    });
-    let mut node = cluster.nodes.remove(0);
-    node.reach(format!("127.0.0.1:{port}").parse().unwrap());
-    node
-}
 
 async fn timestamp(node: &Node) -> u64 {
     let head = node.head().await;
@@ -35,18 +22,17 @@ async fn timestamp(node: &Node) -> u64 {
 
 /// Waits until the file holds the text.
 async fn until_written(path: &Path, text: &str) -> String {
-    for _ in 0..3_000 {
-        let written = fs::read_to_string(path).unwrap_or_default();
-        if written.contains(text) {
-            return written;
-        }
-        tokio::time::sleep(std::time::Duration::from_millis(20)).await;
-    }
-    panic!(
-        "{} has no {text}: {:?}",
-        path.display(),
-        fs::read_to_string(path)
+    let mut written = String::new();
+    let is_written = eventually(async || {
+        written = fs::read_to_string(path).unwrap_or_default();
+        written.contains(text)
+    });
+    assert!(
+        is_written.await,
+        "{} has no {text}: {written:?}",
+        path.display()
     );
+    written
 }
 
 #[tokio::test]

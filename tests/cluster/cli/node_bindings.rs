@@ -3,11 +3,14 @@
 //! The bindings parse keys, address and chain id from the banner, so these tests also fix the banner's format.
 //! `clients/suites/tools.test.mjs` tests JavaScript's prool.
 
-use crate::harness::Connection;
+use crate::harness::{Connection, eventually_before};
 use alloy::primitives::{Address, B256, address};
 use alloy_node_bindings::{Anvil, AnvilInstance};
 use serde_json::{Value, json};
-use std::net::SocketAddr;
+use std::{
+    net::SocketAddr,
+    time::{Duration, Instant},
+};
 
 const TO: Address = address!("0x00000000000000000000000000000000000a110c");
 
@@ -59,15 +62,11 @@ async fn alloy_node_bindings_start_it_unchanged() {
 async fn alloy_node_bindings_choose_the_block_time() {
     let instance = anvil().block_time_f64(0.05).arg("--nodes").arg("1").spawn();
     let mut connection = connect(&instance).await;
-    let mut height = json!("0x0");
-    for _ in 0..400 {
-        height = connection.call("eth_blockNumber", json!([])).await.unwrap();
-        if height != json!("0x0") {
-            break;
-        }
-        tokio::time::sleep(std::time::Duration::from_millis(20)).await;
-    }
-    assert_ne!(height, json!("0x0"), "blocks come by the clock");
+    let deadline = Instant::now() + Duration::from_secs(8);
+    let grows = eventually_before(deadline, async || {
+        connection.ask("eth_blockNumber", json!([])).await != "0x0"
+    });
+    assert!(grows.await, "blocks come by the clock");
 }
 
 /// The bindings end the node with SIGKILL, so anvil writes no dump (alloy-rs/alloy#2625). Praline needs none.

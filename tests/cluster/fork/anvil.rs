@@ -1,49 +1,13 @@
 //! Compares forks with those of anvil, and reads its cache.
 
 use super::*;
-use std::process::Stdio;
-use tokio::process::{Child, Command};
-
-/// Starts the anvil that the client suites install.
-async fn anvil(folder: &Path, flags: &[&str]) -> Option<(Child, u16)> {
-    let modules = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/clients/node_modules");
-    let binary = modules.join("@foundry-rs/anvil-linux-amd64/bin/anvil");
-    if !binary.exists() {
-        crate::harness::skip("no anvil; `npm ci --prefix tests/clients` installs it");
-        return None;
-    }
-    let port = free_ports(1);
-    let mut command = Command::new(binary);
-    command
-        .args(["--silent", "--port", &port.to_string()])
-        .args(flags)
-        .env("HOME", folder)
-        .stdin(Stdio::null())
-        .stdout(Stdio::null())
-        .kill_on_drop(true);
-    let child = command.spawn().unwrap();
-    let start = Instant::now();
-    while Connection::open(SocketAddr::from(([127, 0, 0, 1], port)))
-        .await
-        .is_err()
-    {
-        assert!(start.elapsed() < PATIENCE, "anvil does not listen");
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
-    Some((child, port))
-}
+use crate::harness::Anvil;
 
 /// Waits for a receipt, which anvil has some time after the hash.
 async fn receipt(chain: &mut Chain, hash: &Value) -> Value {
-    let start = Instant::now();
-    loop {
-        let receipt = chain.call("eth_getTransactionReceipt", json!([hash])).await;
-        if !receipt.is_null() {
-            return receipt;
-        }
-        assert!(start.elapsed() < PATIENCE, "no receipt of {hash}");
-        tokio::time::sleep(Duration::from_millis(10)).await;
-    }
+    let is_mined = eventually(async || chain.is_mined(hash).await);
+    assert!(is_mined.await, "no receipt of {hash}");
+    chain.call("eth_getTransactionReceipt", json!([hash])).await
 }
 
 /// The same calls and transactions on forks of the same block.
@@ -53,7 +17,7 @@ async fn anvil_has_the_same_results_on_the_same_fork() {
     let (network, network_port) = live(folder.path()).await;
     let url = format!("http://127.0.0.1:{network_port}");
     let flags = ["--fork-url", &url, "--fork-block-number", "3"];
-    let Some((mut anvil, anvil_port)) = anvil(folder.path(), &flags).await else {
+    let Some(anvil) = Anvil::start(folder.path(), &flags).await else {
         return;
     };
     let own = [
@@ -64,7 +28,7 @@ async fn anvil_has_the_same_results_on_the_same_fork() {
         "3",
     ];
     let (forked, port) = program(folder.path(), "3", &own).await;
-    let mut chains = [Chain::at(anvil_port).await, Chain::at(port + 1).await];
+    let mut chains = [Chain::at(anvil.port()).await, Chain::at(port + 1).await];
     let mut seen = Vec::new();
     for chain in &mut chains {
         let mut answers = vec![chain.sum().await];
@@ -93,7 +57,7 @@ async fn anvil_has_the_same_results_on_the_same_fork() {
     }
     assert_eq!(seen[0], seen[1]);
     drop(chains);
-    anvil.kill().await.unwrap();
+    drop(anvil);
     stop(forked).await;
     stop(network).await;
 }
@@ -104,20 +68,12 @@ async fn what_anvil_has_read_is_enough_without_the_network() {
     let (network, network_port) = live(folder.path()).await;
     let url = format!("http://127.0.0.1:{network_port}");
     let flags = ["--fork-url", &url, "--fork-block-number", "4"];
-    let Some((mut anvil, port)) = anvil(folder.path(), &flags).await else {
+    let Some(anvil) = Anvil::start(folder.path(), &flags).await else {
         return;
     };
-    let sum = Chain::at(port).await.sum().await;
+    let sum = Chain::at(anvil.port()).await.sum().await;
     // anvil writes its cache when it exits.
-    let pid = anvil.id().unwrap().to_string();
-    assert!(
-        std::process::Command::new("kill")
-            .args(["-INT", &pid])
-            .status()
-            .unwrap()
-            .success()
-    );
-    anvil.wait().await.unwrap();
+    anvil.stop().await;
     let file = ".foundry/cache/rpc/777/4/storage.json";
     let online = ["--ephemeral", "--fork-url", &url, "--fork-facts", file];
     let proxy_free = [
@@ -161,17 +117,17 @@ async fn what_anvil_has_read_is_enough_without_the_network() {
 #[tokio::test]
 async fn all_members_know_a_replayed_transaction_by_the_network_s_hash() {
     let folder = tempfile::tempdir().unwrap();
-    let Some((_anvil, anvil_port)) = anvil(folder.path(), &["--auto-impersonate"]).await else {
+    let Some(anvil) = Anvil::start(folder.path(), &["--auto-impersonate"]).await else {
         return;
     };
-    let mut network = Chain::at(anvil_port).await;
+    let mut network = Chain::at(anvil.port()).await;
     network
         .call("anvil_setBalance", json!([FUNDED, "0xffffffffffffffff"]))
         .await;
     let sent = json!([{"from": FUNDED, "to": WRITER, "value": "0x5"}]);
     let hash = network.call("eth_sendTransaction", sent).await;
     receipt(&mut network, &hash).await;
-    let url = format!("http://127.0.0.1:{anvil_port}");
+    let url = format!("http://127.0.0.1:{}", anvil.port());
     let flags = [
         "--ephemeral",
         "--fork-url",

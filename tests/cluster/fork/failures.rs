@@ -1,6 +1,7 @@
 //! Tests a slow, failing or unreachable network: nothing is half done, no missing value is zero, and others continue.
 
 use super::{proxy::Delivery, *};
+use crate::harness::eventually_before;
 
 const UNREAD: &str = "0x00000000000000000000000000000000000000bb";
 
@@ -94,37 +95,14 @@ async fn mining_waits_only_for_the_transactions_that_lack_values() {
     let second =
         json!({"from": "0x70997970c51812dc3a010c7d01b50e0d17dc79c8", "to": FIRST, "gas": "0x5208"});
     let sent = nodes[0].call("eth_sendTransaction", json!([second])).await;
-    let receipt = |hash: &Value| json!([hash]);
-    let start = Instant::now();
-    while nodes[0]
-        .call("eth_getTransactionReceipt", receipt(&sent))
-        .await
-        .is_null()
-    {
-        assert!(start.elapsed() < PATIENCE);
-        tokio::time::sleep(Duration::from_millis(50)).await;
-    }
-    assert!(
-        nodes[0]
-            .call("eth_getTransactionReceipt", receipt(&waiting))
-            .await
-            .is_null()
-    );
+    let deadline = Instant::now() + PATIENCE;
+    assert!(eventually_before(deadline, async || nodes[0].is_mined(&sent).await).await);
+    assert!(!nodes[0].is_mined(&waiting).await);
     let warning = "cannot fetch values of the live network";
-    while !program.stdout().contains(warning) {
-        assert!(start.elapsed() < PATIENCE);
-        tokio::time::sleep(Duration::from_millis(50)).await;
-    }
+    assert!(eventually_before(deadline, async || program.stdout().contains(warning)).await);
     // The network is back, and the next blocks have it.
     proxy.rule(|_| Delivery::Passed(Duration::ZERO));
-    while nodes[0]
-        .call("eth_getTransactionReceipt", receipt(&waiting))
-        .await
-        .is_null()
-    {
-        assert!(start.elapsed() < PATIENCE);
-        tokio::time::sleep(Duration::from_millis(50)).await;
-    }
+    assert!(eventually_before(deadline, async || nodes[0].is_mined(&waiting).await).await);
     drop(nodes);
     let printed = stop(program).await;
     assert_eq!(printed.matches(warning).count(), 1, "{printed}");

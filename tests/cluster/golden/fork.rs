@@ -1,12 +1,10 @@
 //! Tests the data that earlier versions wrote for a fork. The live network is gone.
 
 use super::{VERSIONS, archive, ended, kept_facts, make::pack_folder, unpack};
-use crate::{
-    harness::run,
-    model::{
-        Running,
-        network::{DEV, FUNDED, HEIGHT, Network, RINGS, STORE, stored, word},
-    },
+use crate::harness::{
+    Running,
+    network::{DEV, FUNDED, HEIGHT, Network, RINGS, STORE, stored, word},
+    run,
 };
 use serde_json::{Value, json};
 use std::fs;

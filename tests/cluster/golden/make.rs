@@ -1,10 +1,12 @@
 //! Makes the archives of a version.
 
-use super::{alone, archive, common_facts, ended, facts, fork, imported_account, old_programs};
+use super::{archive, common_facts, ended, facts, fork, imported_account, old_programs};
 use crate::{
-    harness::{Cluster, Options},
+    harness::{
+        Cluster, Options, alone,
+        chains::{populate, settle},
+    },
     rpc::methods,
-    storage::backup::{live, settle},
 };
 use serde_json::json;
 use std::{fs, path::Path, process::Command};
@@ -58,7 +60,7 @@ async fn make_three(old: &[String]) -> Cluster {
     let from = imported_account(&cluster.nodes[0]).await;
     let rich = json!([from, "0x56bc75e2d63100000"]);
     cluster.nodes[0].ask("anvil_setBalance", rich).await;
-    live(&cluster).await;
+    populate(&cluster).await;
     let url = format!("http://{}", cluster.nodes[0].rpc);
     let backup = ["backup", "chain.backup", "--url", &url];
     ended(old, cluster.folder(), &backup).await;

@@ -1,7 +1,7 @@
 //! The archive `tokens`: a single node with a token of each role, and a revoked one.
 
-use super::{alone, archive, kept_facts, make::pack_folder, old_programs, unpack};
-use crate::harness::run;
+use super::{archive, kept_facts, make::pack_folder, old_programs, unpack};
+use crate::harness::{alone, run};
 use serde_json::{Map, json};
 use std::fs;
 

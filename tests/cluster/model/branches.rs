@@ -1,13 +1,12 @@
 //! The fifth law: a branch answers as its parent would have, whatever happens to the parent.
 
 use super::{
-    Running,
     reads::{Reads, assert_same, assert_unwritten},
     seeds,
     steps::{self, Dice, Step},
     with,
 };
-use crate::harness::{CallError, Connection};
+use crate::harness::{CallError, Connection, Running};
 use serde_json::{Value, json};
 
 const ROUNDS: usize = 3;

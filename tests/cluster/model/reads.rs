@@ -1,10 +1,11 @@
 //! Reads all that the steps can change.
 
-use super::{
+use super::steps::{FRESH, RANGE, USED_SLOTS};
+use crate::harness::{
+    Connection,
     network::{DEV, FUNDED, RING_SLOTS, RINGS, SLOTS, STORE, stored, word},
-    steps::{FRESH, RANGE, USED_SLOTS},
+    quantity,
 };
-use crate::harness::{Connection, quantity};
 use serde_json::{Map, Value, json};
 
 /// More blocks than the steps of a seed mine one by one.

@@ -1,6 +1,6 @@
 //! Draws the flags and the steps of a seed.
 
-use super::network::{
+use crate::harness::network::{
     DEV, FUNDED, HEIGHT, Network, RING_SLOTS, RINGS, SLOTS, STORE, STORE_CODE, word,
 };
 use alloy::primitives::{U256, keccak256};

@@ -1,7 +1,6 @@
 //! Tests commit certificates: `cluster_getCertificate` and `praline verify`.
 
-use super::damage::assert_refused;
-use crate::harness::{Cluster, identity, run};
+use crate::harness::{Cluster, assert_refused, identity, run};
 use serde_json::{Value, json};
 use std::{fs, path::Path};
 

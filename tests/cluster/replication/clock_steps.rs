@@ -2,8 +2,7 @@
 //!
 //! A preloaded library (`clock_steps.c`) shifts the clock of each process by the offset in a file.
 
-use super::load::Load;
-use crate::harness::{Cluster, Options, quantity};
+use crate::harness::{Cluster, Options, load::Load, quantity};
 use serde_json::json;
 use std::{
     fs,

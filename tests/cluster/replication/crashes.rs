@@ -1,7 +1,10 @@
 //! Tests killed nodes, under load and all at once, and their restart.
 
-use super::load::{Load, pause_after};
-use crate::harness::{Cluster, Options, PATIENCE, quantity};
+use crate::harness::{
+    Cluster, Options, PATIENCE,
+    load::{Load, pause_after},
+    quantity,
+};
 use serde_json::json;
 use std::time::{Duration, Instant};
 

@@ -1,7 +1,6 @@
 //! Tests damaged and full disks, and wrong keys: the affected node reports the error, and the others lose nothing.
 
-use super::load::Load;
-use crate::harness::{Cluster, Ended, Options, config, free_ports, identity};
+use crate::harness::{Cluster, Options, assert_refused, config, free_ports, identity, load::Load};
 use serde_json::json;
 use std::{
     fs,
@@ -9,30 +8,6 @@ use std::{
     path::{Path, PathBuf},
     process::Command,
 };
-
-/// Asserts that a program failed with a short message on stderr, without a backtrace.
-pub(crate) fn assert_refused(ended: &Ended, code: i32, words: &[&str]) {
-    assert_eq!(
-        ended.status.code(),
-        Some(code),
-        "exit code\n{}\n{}",
-        ended.stdout,
-        ended.stderr
-    );
-    let said = ended.stderr.trim();
-    assert!(
-        !said.contains("panicked") && !said.contains("RUST_BACKTRACE"),
-        "a panic: {said}"
-    );
-    assert!(said.to_lowercase().contains("error"), "{said}");
-    assert!(
-        said.lines().count() <= 12,
-        "a sentence, not a report: {said}"
-    );
-    for word in words {
-        assert!(said.contains(word), "`{word}` is not in: {said}");
-    }
-}
 
 fn files_below(folder: &Path) -> Vec<PathBuf> {
     let mut files = Vec::new();

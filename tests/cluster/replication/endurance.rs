@@ -12,8 +12,7 @@ mod audit;
 mod clients;
 mod strikes;
 
-use super::load::pause_after;
-use crate::harness::{Cluster, Options, PATIENCE};
+use crate::harness::{Cluster, Options, PATIENCE, eventually_before, load::pause_after};
 use audit::Audit;
 use clients::{Clients, Tally};
 use futures::FutureExt as _;
@@ -142,27 +141,27 @@ async fn run(
 
 /// Waits until every node votes and answers reads.
 async fn until_whole(cluster: &Cluster) -> Result<(), String> {
-    let start = Instant::now();
+    let deadline = Instant::now() + RECOVERY_LIMIT;
     for node in &cluster.nodes {
         let mut seen = String::new();
-        loop {
+        let is_back = eventually_before(deadline, async || {
             let asked = async {
                 let votes = node.call("cluster_votes", json!([])).await;
                 let head = node.call("eth_blockNumber", json!([])).await;
                 (votes, head)
             };
             match tokio::time::timeout(RECOVERY_LIMIT, asked).await {
-                Ok((Ok(Value::Bool(true)), Ok(_))) => break,
+                Ok((Ok(Value::Bool(true)), Ok(_))) => return true,
                 Ok(answers) => seen = format!("{answers:?}"),
-                Err(_) => "it does not answer at all".clone_into(&mut seen),
+                Err(_) => "it does not respond at all".clone_into(&mut seen),
             }
-            if start.elapsed() > RECOVERY_LIMIT {
-                return Err(format!(
-                    "{} is not back after {RECOVERY_LIMIT:?}: {seen}",
-                    node.name
-                ));
-            }
-            tokio::time::sleep(Duration::from_millis(10)).await;
+            false
+        });
+        if !is_back.await {
+            let name = &node.name;
+            return Err(format!(
+                "{name} is not back after {RECOVERY_LIMIT:?}: {seen}"
+            ));
         }
     }
     Ok(())

@@ -1,6 +1,8 @@
 //! Tests fault injection as test authors use it: through any node, against any node, each fault with a time limit.
 
-use crate::harness::{CallError, Cluster, Connection, Options, Program, free_ports, quantity};
+use crate::harness::{
+    CallError, Cluster, Connection, Options, Program, eventually, free_ports, quantity, single,
+};
 use serde_json::{Value, json};
 use std::{
     net::SocketAddr,
@@ -324,9 +326,8 @@ async fn restarts(storage: &[&str]) {
         let never = first.call("cluster_restart", json!(["node3"])).await;
         assert!(never.unwrap_err().to_string().contains("was not killed"));
         first.call("cluster_kill", json!(["node2"])).await.unwrap();
-        while Connection::open(urls[1]).await.is_ok() {
-            tokio::time::sleep(Duration::from_millis(20)).await;
-        }
+        let is_closed = eventually(async || Connection::open(urls[1]).await.is_err());
+        assert!(is_closed.await, "node2 still listens");
         first.call("eth_sendTransaction", pay()).await.unwrap();
         let report = first.call("cluster_restart", json!(["node2"])).await;
         assert_eq!(report.unwrap()["applied"], json!(["node2"]));
@@ -353,7 +354,7 @@ async fn a_killed_member_comes_back_without_its_memory() {
 async fn an_injected_fault_reaches_the_socket_file() {
     use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
     let flags = ["--allow-faults", "--ipc", "one.ipc"];
-    let (_program, folder, _) = crate::cli::command_line::single(&flags, &[]).await;
+    let (_program, folder, _) = single(&flags, &[]).await;
     let stream = tokio::net::UnixStream::connect(folder.path().join("one.ipc")).await;
     let mut stream = BufReader::new(stream.unwrap());
     for (call, expected) in [

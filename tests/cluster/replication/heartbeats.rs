@@ -1,7 +1,6 @@
 //! Tests that heavy work costs no leader its leadership: the consensus has its own threads.
 
-use super::heavy_work::Work;
-use crate::harness::{Cluster, Options};
+use crate::harness::{Cluster, Options, heavy_work::Work};
 use serde_json::{Value, json};
 use std::time::Duration;
 

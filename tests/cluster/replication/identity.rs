@@ -1,19 +1,13 @@
 //! Tests members whose data folder lost a part or was restored, clusters that were started separately, and members that
 //! return after the membership has changed.
 
-use super::damage::assert_refused;
-use crate::{
-    cli::flags::node_at,
-    golden::alone_with,
-    harness::{Cluster, Options, PATIENCE, Program, free_ports, quantity, run, unpack},
-    storage::backup::{backup, settle},
+use crate::harness::{
+    Cluster, Options, Program, alone, alone_with, assert_refused,
+    chains::{backup, settle},
+    eventually, free_ports, node_at, quantity, run, unpack,
 };
 use serde_json::{Value, json};
-use std::{
-    fs,
-    path::Path,
-    time::{Duration, Instant},
-};
+use std::{fs, path::Path, time::Duration};
 
 const SINK: &str = "0x0000000000000000000000000000000000051d4e";
 
@@ -40,27 +34,23 @@ async fn pay(cluster: &Cluster, node: usize, count: u128) {
 /// Asserts that two nodes, one without its data, commit nothing before the third returns, and that no acknowledged
 /// write is lost then.
 async fn nothing_is_lost_when_the_others_return(cluster: &mut Cluster, alive: [usize; 2]) {
-    loop {
+    // No server listens while the node restarts without its backup.
+    let responds = eventually(async || {
         let call = cluster.nodes[alive[0]].call("eth_blockNumber", json!([]));
         let error = call.await.expect_err("one of the two has no vote");
-        match error.code() {
-            Some(_) => break assert!(error.finds_no_leader(), "{error}"),
-            // The node starts without its backup.
-            None => tokio::time::sleep(Duration::from_millis(50)).await,
-        }
-    }
+        assert!(error.code().is_none() || error.finds_no_leader(), "{error}");
+        error.code().is_some()
+    });
+    assert!(responds.await, "{}", cluster.printed());
     let third = 3 - alive[0] - alive[1];
     cluster.nodes[third].restart().await;
     for node in &cluster.nodes {
         // A node that leaves its backup starts again.
-        let start = Instant::now();
-        while !matches!(
-            node.call("cluster_votes", json!([])).await,
-            Ok(Value::Bool(true))
-        ) {
-            assert!(start.elapsed() < PATIENCE, "{} does not vote", node.name);
-            tokio::time::sleep(Duration::from_millis(50)).await;
-        }
+        let votes = eventually(async || {
+            let votes = node.call("cluster_votes", json!([])).await;
+            matches!(votes, Ok(Value::Bool(true)))
+        });
+        assert!(votes.await, "{} does not vote", node.name);
         assert_eq!(node.balance(SINK).await, 50, "{}", node.name);
     }
     cluster.agree().await;
@@ -341,7 +331,7 @@ async fn each_part_of_a_single_nodes_folder_may_be_lost_alone() {
     for part in all.iter().filter(|part| *part != "node.key") {
         let folder = folder();
         remove(&folder.path().join("data/node1").join(part));
-        let (program, node) = crate::golden::alone(&[], folder.path()).await;
+        let (program, node) = alone(&[], folder.path()).await;
         let head = node.head().await;
         assert_eq!(head["number"], "0x5", "without {part}");
         assert_eq!(head["hash"], kept["blocks"][5][0], "without {part}");

@@ -1,7 +1,10 @@
 //! Tests changes of the membership and transfers of leadership while clients write.
 
-use super::load::{Account, SINK};
-use crate::harness::{CallError, Cluster, Connection, Options, PATIENCE, identity, quantity, run};
+use crate::harness::{
+    CallError, Cluster, Connection, Options, eventually, identity,
+    load::{Account, SINK},
+    quantity, run,
+};
 use serde_json::{Value, json};
 use std::{
     collections::HashMap,
@@ -51,15 +54,12 @@ async fn refused(cluster: &Cluster, node: usize, method: &str, params: Value) ->
 
 /// Waits until a node reports that a member is down.
 async fn until_noticed(cluster: &Cluster, node: usize, down: &str) {
-    let start = Instant::now();
-    loop {
+    let is_noticed = eventually(async || {
         let members = cluster.nodes[node].ask("cluster_members", json!([])).await;
-        let members = members.as_array().expect("a list");
-        if (members.iter()).any(|it| it["name"] == down && it["reachable"] == json!(false)) {
-            return;
-        }
-        assert!(start.elapsed() < PATIENCE, "{down} is not missed");
-    }
+        let mut members = members.as_array().expect("a list").iter();
+        members.any(|member| member["name"] == down && member["reachable"] == json!(false))
+    });
+    assert!(is_noticed.await, "{down} is not missed");
 }
 
 async fn praline(cluster: &Cluster, args: &[&str]) -> String {
@@ -140,16 +140,14 @@ async fn a_removed_member_gets_nothing_more() {
     assert_eq!(role(&cluster, other, &name).await, None);
     cluster.nodes[other].ask("eth_sendTransaction", pay()).await;
     // Its connections close a moment after its removal.
-    let start = Instant::now();
-    let error = loop {
-        match cluster.nodes[removed]
-            .call("eth_blockNumber", json!([]))
-            .await
-        {
-            Ok(_) => assert!(start.elapsed() < PATIENCE, "it still reads"),
-            Err(error) => break error,
-        }
-    };
+    let mut error = None;
+    let fails = eventually(async || {
+        let read = cluster.nodes[removed].call("eth_blockNumber", json!([]));
+        error = read.await.err();
+        error.is_some()
+    });
+    assert!(fails.await, "it still reads");
+    let error = error.unwrap();
     assert!(error.finds_no_leader(), "{error}");
     let error = cluster.nodes[removed].call("evm_mine", json!([])).await;
     assert!(error.expect_err("no member").finds_no_leader());
@@ -451,12 +449,10 @@ impl Writers {
     }
 
     async fn more(&self, count: usize) {
-        let start = Instant::now();
-        let goal = self.account.lock().await.acknowledged.len() + count;
-        while self.account.lock().await.acknowledged.len() < goal {
-            assert!(start.elapsed() < PATIENCE, "the writers are stuck");
-            tokio::time::sleep(Duration::from_millis(5)).await;
-        }
+        let acknowledged = async || self.account.lock().await.acknowledged.len();
+        let goal = acknowledged().await + count;
+        let is_reached = eventually(async || acknowledged().await >= goal);
+        assert!(is_reached.await, "the writers are stuck");
     }
 
     async fn finish(mut self) -> Account {

@@ -3,13 +3,11 @@
 mod certificates;
 mod clock_steps;
 mod crashes;
-pub(crate) mod damage;
+mod damage;
 mod endurance;
 mod faults;
 mod heartbeats;
-mod heavy_work;
 mod identity;
-mod load;
 mod majority;
 mod membership;
 mod namespaces;

@@ -1,8 +1,7 @@
 //! Tests a healthy cluster: a write can be read on all nodes at once, and senders on all nodes do not disturb each
 //! other.
 
-use super::{heavy_work::LARGEST_WRITE_BYTES, load::Load};
-use crate::harness::{Cluster, Options, quantity};
+use crate::harness::{Cluster, Options, heavy_work::LARGEST_WRITE_BYTES, load::Load, quantity};
 use serde_json::json;
 
 #[tokio::test]

@@ -1,10 +1,6 @@
 //! Tests whole chains under Amsterdam, and its rehearsal: `praline replay --compare`.
 
-use crate::{
-    golden::alone_with,
-    harness::{Cluster, Node, Options, quantity, run, unpack},
-    storage::backup::backup,
-};
+use crate::harness::{Cluster, Node, Options, alone_with, chains::backup, quantity, run, unpack};
 use alloy::{hex, primitives::keccak256};
 use serde_json::{Value, json};
 use std::{fs, path::Path};

@@ -1,8 +1,8 @@
 //! Runs the public RPC suite of ethereum/execution-apis on one node and on each node of three.
 //!
-//! `EXECUTION_APIS` is the path of the folder `tests` of a clone, by default `../shared/execution-apis`. Without it the
-//! tests count as skipped. The result of a `speconly` case must match its method's schema (`schemas.json`,
-//! if the folder has it). Every other response must be equal to the expected JSON, except for error messages.
+//! `EXECUTION_APIS` is the path of the folder `tests` of a clone. Without it the tests count as skipped. The result
+//! of a `speconly` case must match its method's schema (`schemas.json`, if the folder has it). Every other
+//! response must be equal to the expected JSON, except for error messages.
 
 mod case;
 mod schema;
@@ -24,18 +24,14 @@ struct Suite {
 }
 
 impl Suite {
-    /// Returns the suite, if it is on this machine.
+    /// Returns the suite, if `EXECUTION_APIS` is set.
     fn find() -> Option<Self> {
-        let named = std::env::var_os("EXECUTION_APIS").map(PathBuf::from);
-        let beside = Path::new(env!("CARGO_MANIFEST_DIR")).join("../shared/execution-apis");
-        let folder = named.unwrap_or(beside);
-        if !folder.is_dir() {
-            crate::harness::skip(&format!(
-                "{} is missing; EXECUTION_APIS may name the directory `tests` of a clone of ethereum/execution-apis",
-                folder.display()
-            ));
+        let Some(folder) = std::env::var_os("EXECUTION_APIS").map(PathBuf::from) else {
+            crate::harness::skip(
+                "set EXECUTION_APIS to the directory `tests` of a clone of ethereum/execution-apis",
+            );
             return None;
-        }
+        };
         let has_chain = |folder: &Path| folder.join("genesis.json").is_file();
         let chain = if has_chain(&folder) {
             folder.clone()

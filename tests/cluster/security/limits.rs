@@ -1,6 +1,6 @@
 //! Tests that the config's keys reach the readers of parameters, the EVM and the leader.
 
-use crate::harness::{Cluster, Node, Options};
+use crate::harness::{Cluster, Node, Options, alone_with};
 use serde_json::{Value, json};
 
 const ACCOUNT: &str = "0xf39fd6e51aad88f6f4ce6ab8827279cfffb92266";
@@ -148,7 +148,7 @@ async fn raised_limits_admit_what_the_defaults_refuse() {
 async fn without_a_block_gas_limit_each_way_to_run_code_gets_billions_of_gas() {
     let folder = tempfile::tempdir().unwrap();
     let flags = ["--disable-block-gas-limit"];
-    let (_program, node) = crate::golden::alone_with(&[], folder.path(), &flags).await;
+    let (_program, node) = alone_with(&[], folder.path(), &flags).await;
     // MLOAD(2^25) costs two billion.
     let call = json!({"from": ACCOUNT, "data": "0x6302000000515000"});
     assert_eq!(node.ask("eth_call", json!([call])).await, "0x");

@@ -1,9 +1,6 @@
 //! Tests that keys and passphrases are readable only for the user who runs the node.
 
-use crate::{
-    cli::command_line::single,
-    harness::{Connection, run},
-};
+use crate::harness::{Connection, run, single};
 use serde_json::{Value, json};
 use std::{fs, os::unix::fs::PermissionsExt as _};
 

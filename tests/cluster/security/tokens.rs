@@ -1,10 +1,7 @@
 //! Tests tokens with the program: its commands, its output, a restart, and the manual's proxy.
 
-use crate::{
-    cli::command_line::single,
-    harness::{Program, free_ports, run, skip},
-};
-use std::{fs, path::Path, process::Stdio, time::Duration};
+use crate::harness::{Program, eventually, free_ports, run, single, skip};
+use std::{fs, path::Path, process::Stdio};
 use tokio::{net::TcpStream, process::Command};
 
 /// Runs `praline token` with these words, and returns what it printed.
@@ -144,10 +141,11 @@ async fn start_proxy(folder: &Path, front: u16, port: &str) -> tokio::process::C
         .kill_on_drop(true)
         .spawn()
         .unwrap();
-    while TcpStream::connect(("127.0.0.1", front)).await.is_err() {
+    let listens = eventually(async || {
         assert!(proxy.try_wait().unwrap().is_none());
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
+        TcpStream::connect(("127.0.0.1", front)).await.is_ok()
+    });
+    assert!(listens.await, "nginx does not listen");
     proxy
 }
 

@@ -1,44 +1,16 @@
 //! Tests `praline backup` and `praline restore`: all nodes write the same file, and new clusters start from it.
 
-use crate::{
-    harness::{Cluster, Ended, Options, Program, free_ports, quantity, run},
-    replication::damage::assert_refused,
+use crate::harness::{
+    Cluster, Program, assert_refused,
+    chains::{backup, populate, read_all, settle, twin},
+    free_ports, run,
 };
-use serde_json::{Value, json};
+use serde_json::json;
 use std::{
     fs,
     path::{Path, PathBuf},
     time::{Duration, Instant},
 };
-
-/// Makes blocks with transfers, a contract, a cheat, a revert, two snapshots, a key-value entry and a pending
-/// transaction.
-pub(crate) async fn live(cluster: &Cluster) {
-    let node = |number: usize| &cluster.nodes[number % cluster.nodes.len()];
-    let accounts = node(0).ask("eth_accounts", json!([])).await;
-    let send = async |number: usize, value: u64| {
-        let to = format!("0x{:040x}", 0xbac0_0000 + value);
-        let transaction = json!([{"from": accounts[0], "to": to, "value": format!("{value:#x}")}]);
-        node(number).ask("eth_sendTransaction", transaction).await
-    };
-    for value in 1..=5 {
-        send(value as usize, value).await;
-    }
-    // PUSH1 42 PUSH1 0 SSTORE, and one byte of code.
-    let deploy = json!([{"from": accounts[1], "data": "0x602a60005560016000f3"}]);
-    node(1).ask("eth_sendTransaction", deploy).await;
-    let cheated = json!(["0x00000000000000000000000000000000000000aa", "0x1234"]);
-    node(2).ask("anvil_setBalance", cheated).await;
-    node(0).ask("evm_snapshot", json!([])).await;
-    let gone = node(1).ask("evm_snapshot", json!([])).await;
-    send(2, 6).await;
-    node(0).ask("evm_revert", json!([gone])).await;
-    send(0, 7).await;
-    node(1).ask("evm_snapshot", json!([])).await;
-    node(2).ask("cluster_push", json!(["key", {"a": 1}])).await;
-    node(0).ask("evm_setAutomine", json!([false])).await;
-    send(1, 8).await;
-}
 
 /// Creates two contracts, reverts both and creates one again, while one node restarts and keeps their codes.
 async fn half_forgotten(cluster: &mut Cluster) {
@@ -60,61 +32,6 @@ async fn half_forgotten(cluster: &mut Cluster) {
     cluster.nodes[0].ask("eth_sendTransaction", deploy).await;
 }
 
-/// Waits until all nodes have applied the same entry.
-pub(crate) async fn settle(cluster: &Cluster) {
-    loop {
-        let mut applied = Vec::new();
-        for node in cluster.running() {
-            let status = node.ask("cluster_status", json!([])).await;
-            applied.push((
-                status["appliedIndex"].clone(),
-                status["commitIndex"].clone(),
-            ));
-        }
-        if applied.iter().all(|one| one == &applied[0]) {
-            return;
-        }
-    }
-}
-
-pub(crate) async fn backup(cluster: &Cluster, node: usize, folder: &Path, name: &str) -> Ended {
-    let url = format!("http://{}", cluster.nodes[node].rpc);
-    run(folder, ["backup", name, "--url", &url]).await
-}
-
-/// Returns everything that a client can read of a chain.
-pub(crate) async fn answers(cluster: &Cluster, node: usize) -> Value {
-    let node = &cluster.nodes[node];
-    let mut all = Vec::new();
-    let head = quantity(&node.call_until_leader("eth_blockNumber", json!([])).await);
-    for number in 0..=head {
-        let tag = format!("{number:#x}");
-        let block = node.ask("eth_getBlockByNumber", json!([tag, true])).await;
-        let raw = node.ask("debug_getRawBlock", json!([tag])).await;
-        let receipts = node.ask("eth_getBlockReceipts", json!([tag])).await;
-        let by_hash = node
-            .ask("eth_getBlockByHash", json!([block["hash"], true]))
-            .await;
-        assert_eq!(by_hash, block);
-        for transaction in block["transactions"].as_array().unwrap() {
-            let hash = json!([transaction["hash"]]);
-            all.push(node.ask("eth_getTransactionReceipt", hash.clone()).await);
-            all.push(node.ask("debug_traceTransaction", hash).await);
-        }
-        for address in [
-            "0x00000000000000000000000000000000000000aa",
-            "0x00000000000000000000000000000000bac00003",
-        ] {
-            all.push(node.ask("eth_getBalance", json!([address, tag])).await);
-        }
-        all.extend([block, raw, receipts]);
-    }
-    all.push(node.ask("txpool_content", json!([])).await);
-    all.push(node.ask("cluster_get", json!(["key"])).await["value"].clone());
-    all.push(node.ask("eth_getLogs", json!([{"fromBlock": "0x0"}])).await);
-    Value::Array(all)
-}
-
 fn backups(folder: &Path) -> Vec<PathBuf> {
     let files = fs::read_dir(folder).unwrap().map(|it| it.unwrap().path());
     let mut files: Vec<_> = files
@@ -124,16 +41,11 @@ fn backups(folder: &Path) -> Vec<PathBuf> {
     files
 }
 
-/// Returns a cluster with the keys of another one on other ports, without starting it.
-pub(crate) fn twin() -> Cluster {
-    Cluster::planned(&Options::default())
-}
-
 #[tokio::test]
 async fn all_nodes_give_the_same_file_and_a_cluster_restored_from_it_answers_the_same() {
     let mut cluster = Cluster::three().await;
     half_forgotten(&mut cluster).await;
-    live(&cluster).await;
+    populate(&cluster).await;
     settle(&cluster).await;
     let folder = tempfile::tempdir().unwrap();
     for node in 0..3 {
@@ -148,7 +60,7 @@ async fn all_nodes_give_the_same_file_and_a_cluster_restored_from_it_answers_the
     let name = files[0].file_stem().unwrap().to_str().unwrap();
     let hash = alloy::hex::encode(&fs::read(&files[0]).unwrap()[..]);
     assert_eq!(name, format!("praline-{}", &hash[hash.len() - 64..][..16]));
-    let expected = answers(&cluster, 0).await;
+    let expected = read_all(&cluster, 0).await;
     let certificate = cluster.nodes[0]
         .ask("cluster_getCertificate", json!(["0x3"]))
         .await;
@@ -169,12 +81,12 @@ async fn all_nodes_give_the_same_file_and_a_cluster_restored_from_it_answers_the
     for node in 0..2 {
         restored.nodes[node].until_listening().await;
     }
-    assert_eq!(answers(&restored, 0).await, expected);
-    assert_eq!(answers(&restored, 1).await, expected);
+    assert_eq!(read_all(&restored, 0).await, expected);
+    assert_eq!(read_all(&restored, 1).await, expected);
     restored.nodes[2].launch();
     restored.nodes[2].until_listening().await;
     restored.nodes[2].until_it_votes().await;
-    assert_eq!(answers(&restored, 2).await, expected);
+    assert_eq!(read_all(&restored, 2).await, expected);
     // The entries of the log keep their numbers.
     let again = restored.nodes[2]
         .call_until_leader("cluster_getCertificate", json!(["0x3"]))
@@ -207,7 +119,7 @@ async fn all_nodes_give_the_same_file_and_a_cluster_restored_from_it_answers_the
 #[tokio::test]
 async fn a_cut_or_changed_file_and_a_wrong_config_are_refused_and_nothing_is_made() {
     let cluster = Cluster::three().await;
-    live(&cluster).await;
+    populate(&cluster).await;
     let folder = tempfile::tempdir().unwrap();
     let ended = backup(&cluster, 1, folder.path(), "seed.backup").await;
     assert_eq!(ended.status.code(), Some(0), "{}", ended.stderr);
@@ -245,7 +157,7 @@ async fn a_cut_or_changed_file_and_a_wrong_config_are_refused_and_nothing_is_mad
 #[tokio::test]
 async fn no_node_starts_from_half_a_backup_and_the_same_command_restores_all_of_it() {
     let cluster = Cluster::three().await;
-    live(&cluster).await;
+    populate(&cluster).await;
     let mut target = twin();
     let ended = backup(&cluster, 0, target.folder(), "seed.backup").await;
     assert_eq!(ended.status.code(), Some(0), "{}", ended.stderr);
@@ -276,7 +188,7 @@ async fn no_node_starts_from_half_a_backup_and_the_same_command_restores_all_of_
 async fn twenty_clusters_start_from_one_file() {
     const CLUSTERS: usize = 20;
     let cluster = Cluster::three().await;
-    live(&cluster).await;
+    populate(&cluster).await;
     let folder = tempfile::tempdir().unwrap();
     let ended = backup(&cluster, 0, folder.path(), "seed.backup").await;
     assert_eq!(ended.status.code(), Some(0), "{}", ended.stderr);

@@ -1,212 +1,125 @@
 //! Tests dumps: `--state`, `--load-state`, `--dump-state`, `--state-interval`, `--preserve-historical-states`, and the
 //! exchange with anvil.
 
-use crate::harness::{Cluster, Connection, Options, Program, free_ports};
-use serde_json::{Value, json};
-use std::{
-    fs,
-    os::unix::fs::OpenOptionsExt as _,
-    path::{Path, PathBuf},
-    process::Stdio,
-    time::{Duration, Instant},
+use crate::harness::{
+    Anvil, Cluster, Node, Options, PATIENCE, Program, eventually, free_ports, listening, node_at,
+    quantity,
 };
+use serde_json::{Value, json};
+use std::{fs, os::unix::fs::OpenOptionsExt as _, time::Instant};
 use tempfile::TempDir;
-use tokio::process::{Child, Command};
 
 const RECIPIENT: &str = "0x00000000000000000000000000000000000000aa";
 const CONTRACT: &str = "0x00000000000000000000000000000000000c0de0";
 const FIRST: &str = "0xf39fd6e51aad88f6f4ce6ab8827279cfffb92266";
 /// Stores the first word of its input at slot 0 and logs it.
 const CODE: &str = "0x5f35805f555f5fa100";
-const PATIENCE: Duration = Duration::from_mins(1);
 /// The fields of a block, and of a receipt, that a load keeps.
 const OF_BLOCK: &str =
     "hash parentHash stateRoot transactionsRoot receiptsRoot timestamp gasUsed baseFeePerGas";
 const OF_RECEIPT: &str = "blockHash from to status gasUsed contractAddress logs cumulativeGasUsed";
 
-/// Returns the path of the anvil that the client suites install.
-fn anvil_binary() -> Option<PathBuf> {
-    let modules = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/clients/node_modules");
-    let binary = modules.join("@foundry-rs/anvil-linux-amd64/bin/anvil");
-    if !binary.exists() {
-        crate::harness::skip("no anvil; `npm ci --prefix tests/clients` installs it");
-        return None;
-    }
-    Some(binary)
-}
-
-/// A connection to a chain of Praline or anvil.
-struct Chain {
-    connection: Connection,
-}
-
-impl Chain {
-    async fn at(port: u16) -> Self {
-        let address = format!("127.0.0.1:{port}").parse().unwrap();
-        let start = Instant::now();
-        loop {
-            if let Ok(mut connection) = Connection::open(address).await
-                && connection.call("eth_chainId", json!([])).await.is_ok()
-            {
-                return Self { connection };
-            }
-            assert!(start.elapsed() < PATIENCE, "nothing listens at {port}");
-            tokio::time::sleep(Duration::from_millis(50)).await;
-        }
-    }
-
-    async fn call(&mut self, method: &str, params: Value) -> Value {
-        let answer = self.connection.call(method, params.clone()).await;
-        answer.unwrap_or_else(|error| panic!("{method} {params}: {error}"))
-    }
-
-    /// Makes blocks with transfers and logs, and cheats between them.
-    async fn live(&mut self) {
-        self.call("anvil_setCode", json!([CONTRACT, CODE])).await;
-        for value in 1..=3 {
-            let input = format!("{value:#066x}");
-            for request in [
-                json!([{"from": FIRST, "to": RECIPIENT, "value": format!("{value:#x}")}]),
-                json!([{"from": FIRST, "to": CONTRACT, "input": input, "gas": "0x186a0"}]),
-            ] {
-                self.send(request).await;
-            }
-        }
-        self.call("anvil_impersonateAccount", json!([RECIPIENT]))
-            .await;
-        let rich = json!([RECIPIENT, "0xde0b6b3a7640000"]);
-        self.call("anvil_setBalance", rich).await;
-        let create = json!([{"from": RECIPIENT, "input": "0x5f5f5500", "gas": "0x186a0"}]);
-        self.send(create).await;
-        self.call("evm_mine", json!([])).await;
-    }
-
-    /// Sends a transaction and waits for its block, which anvil may make after the answer.
-    async fn send(&mut self, request: Value) {
-        let hash = self.call("eth_sendTransaction", request).await;
-        let receipt = json!([hash]);
-        while self
-            .call("eth_getTransactionReceipt", receipt.clone())
-            .await
-            .is_null()
-        {
-            tokio::task::yield_now().await;
-        }
-    }
-
-    /// Returns the data that must be equal after a load. `historical`: with old states.
-    async fn seen(&mut self, historical: bool) -> Vec<Value> {
-        let mut seen = Vec::new();
-        let latest = self.call("eth_blockNumber", json!([])).await;
-        for (method, params) in [
-            ("eth_getBalance", json!([RECIPIENT, "latest"])),
-            ("eth_getTransactionCount", json!([FIRST, "latest"])),
-            ("eth_getCode", json!([CONTRACT, "latest"])),
-            ("eth_getStorageAt", json!([CONTRACT, "0x0", "latest"])),
-            (
-                "eth_getLogs",
-                json!([{"fromBlock": "0x0", "toBlock": latest}]),
-            ),
+/// Makes blocks with transfers and logs, and cheats between them.
+async fn populate(node: &Node) {
+    node.ask("anvil_setCode", json!([CONTRACT, CODE])).await;
+    for value in 1..=3 {
+        let input = format!("{value:#066x}");
+        for request in [
+            json!([{"from": FIRST, "to": RECIPIENT, "value": format!("{value:#x}")}]),
+            json!([{"from": FIRST, "to": CONTRACT, "input": input, "gas": "0x186a0"}]),
         ] {
-            seen.push(self.call(method, params).await);
+            send(node, request).await;
         }
-        for number in 0..=8 {
-            let id = format!("{number:#x}");
-            let block = self.call("eth_getBlockByNumber", json!([id, false])).await;
-            for field in OF_BLOCK.split(' ') {
-                seen.push(block[field].clone());
-            }
-            let receipts = self.call("eth_getBlockReceipts", json!([id])).await;
-            // anvil has no receipts for its first block.
-            for receipt in receipts.as_array().into_iter().flatten() {
-                for field in OF_RECEIPT.split(' ') {
-                    seen.push(receipt[field].clone());
-                }
-            }
-            if historical {
-                seen.push(self.call("eth_getBalance", json!([RECIPIENT, id])).await);
-                seen.push(
-                    self.call("eth_getStorageAt", json!([CONTRACT, "0x0", id]))
-                        .await,
-                );
-                let call = json!([{"to": CONTRACT, "input": "0x"}, id]);
-                seen.push(self.call("eth_call", call).await);
-            }
-        }
-        seen
     }
-
-    async fn head(&mut self) -> Value {
-        let block = self
-            .call("eth_getBlockByNumber", json!(["latest", false]))
-            .await;
-        block["hash"].clone()
-    }
-
-    /// Asserts that the chain accepts new blocks.
-    async fn assert_mines(&mut self) {
-        let before = self
-            .call("eth_getBlockByNumber", json!(["latest", false]))
-            .await;
-        let send = json!([{"from": FIRST, "to": RECIPIENT, "value": "0x1"}]);
-        // anvil may return from `eth_sendTransaction` before the receipt exists.
-        let receipt = self.call("eth_sendTransactionSync", send).await;
-        assert_eq!(receipt["status"], "0x1");
-        let after = self
-            .call("eth_getBlockByNumber", json!(["latest", false]))
-            .await;
-        assert_eq!(after["parentHash"], before["hash"]);
-    }
+    node.ask("anvil_impersonateAccount", json!([RECIPIENT]))
+        .await;
+    let rich = json!([RECIPIENT, "0xde0b6b3a7640000"]);
+    node.ask("anvil_setBalance", rich).await;
+    let create = json!([{"from": RECIPIENT, "input": "0x5f5f5500", "gas": "0x186a0"}]);
+    send(node, create).await;
+    node.ask("evm_mine", json!([])).await;
 }
 
-struct Anvil {
-    child: Child,
-    chain: Chain,
+/// Sends a transaction and waits for its block, which anvil may make after the answer.
+async fn send(node: &Node, request: Value) {
+    let hash = node.ask("eth_sendTransaction", request).await;
+    let is_mined = eventually(async || {
+        let receipt = node.ask("eth_getTransactionReceipt", json!([hash])).await;
+        !receipt.is_null()
+    });
+    assert!(is_mined.await, "no receipt of {hash}");
 }
 
-impl Anvil {
-    async fn start(binary: &Path, folder: &TempDir, flags: &[&str]) -> Self {
-        let port = free_ports(1);
-        let child = Command::new(binary)
-            .args(["--port", &port.to_string(), "--quiet"])
-            .args(flags)
-            .current_dir(folder)
-            .stdin(Stdio::null())
-            .kill_on_drop(true)
-            .spawn()
-            .unwrap();
-        Self {
-            child,
-            chain: Chain::at(port).await,
+/// Returns the data that must be equal after a load. `historical`: with old states.
+async fn read_all(node: &Node, historical: bool) -> Vec<Value> {
+    let mut seen = Vec::new();
+    let latest = node.ask("eth_blockNumber", json!([])).await;
+    for (method, params) in [
+        ("eth_getBalance", json!([RECIPIENT, "latest"])),
+        ("eth_getTransactionCount", json!([FIRST, "latest"])),
+        ("eth_getCode", json!([CONTRACT, "latest"])),
+        ("eth_getStorageAt", json!([CONTRACT, "0x0", "latest"])),
+        (
+            "eth_getLogs",
+            json!([{"fromBlock": "0x0", "toBlock": latest}]),
+        ),
+    ] {
+        seen.push(node.ask(method, params).await);
+    }
+    for number in 0..=8 {
+        let id = format!("{number:#x}");
+        let block = node.ask("eth_getBlockByNumber", json!([id, false])).await;
+        for field in OF_BLOCK.split(' ') {
+            seen.push(block[field].clone());
+        }
+        let receipts = node.ask("eth_getBlockReceipts", json!([id])).await;
+        // anvil has no receipts for its first block.
+        for receipt in receipts.as_array().into_iter().flatten() {
+            for field in OF_RECEIPT.split(' ') {
+                seen.push(receipt[field].clone());
+            }
+        }
+        if historical {
+            seen.push(node.ask("eth_getBalance", json!([RECIPIENT, id])).await);
+            seen.push(
+                node.ask("eth_getStorageAt", json!([CONTRACT, "0x0", id]))
+                    .await,
+            );
+            let call = json!([{"to": CONTRACT, "input": "0x"}, id]);
+            seen.push(node.ask("eth_call", call).await);
         }
     }
+    seen
+}
 
-    async fn stop(mut self) {
-        let pid = self.child.id().unwrap().to_string();
-        std::process::Command::new("kill")
-            .args(["-INT", &pid])
-            .status()
-            .unwrap();
-        tokio::time::timeout(PATIENCE, self.child.wait())
-            .await
-            .unwrap()
-            .unwrap();
-    }
+async fn head_hash(node: &Node) -> Value {
+    let block = node
+        .ask("eth_getBlockByNumber", json!(["latest", false]))
+        .await;
+    block["hash"].clone()
+}
+
+/// Asserts that the chain accepts new blocks.
+async fn assert_mines(node: &Node) {
+    let before = node
+        .ask("eth_getBlockByNumber", json!(["latest", false]))
+        .await;
+    let transfer = json!([{"from": FIRST, "to": RECIPIENT, "value": "0x1"}]);
+    // anvil may return from `eth_sendTransaction` before the receipt exists.
+    let receipt = node.ask("eth_sendTransactionSync", transfer).await;
+    assert_eq!(receipt["status"], "0x1");
+    let after = node
+        .ask("eth_getBlockByNumber", json!(["latest", false]))
+        .await;
+    assert_eq!(after["parentHash"], before["hash"]);
 }
 
 /// Starts three nodes in one process, with flags.
-async fn praline(folder: &TempDir, flags: &[&str]) -> (Program, Chain) {
-    let port = free_ports(3);
-    let (text, nodes) = (port.to_string(), ["--nodes", "3", "--ephemeral", "--port"]);
-    let args = nodes
-        .iter()
-        .copied()
-        .chain([&*text])
-        .chain(flags.iter().copied());
-    let mut program = Program::start(folder.path(), args);
-    program.until_printed("Listening on", 1).await;
+async fn praline(folder: &TempDir, flags: &[&str]) -> (Program, Node) {
+    let flags = [&["--ephemeral"], flags].concat();
+    let (program, port) = listening(&[], folder.path(), 3, &flags, &[]).await;
     // The last node did not load the dump itself.
-    (program, Chain::at(port + 2).await)
+    (program, node_at(port + 2))
 }
 
 async fn stop(program: Program) -> String {
@@ -222,30 +135,30 @@ async fn stop(program: Program) -> String {
 async fn the_state_file_carries_the_chain_over_a_restart() {
     let folder = tempfile::tempdir().unwrap();
     let flags = ["--state", "chain.json", "--preserve-historical-states"];
-    let (program, mut chain) = praline(&folder, &flags).await;
-    chain.live().await;
-    let seen = chain.seen(true).await;
+    let (program, chain) = praline(&folder, &flags).await;
+    populate(&chain).await;
+    let seen = read_all(&chain, true).await;
     let stdout = stop(program).await;
     assert!(
         stdout.contains("Dumped the chain to `chain.json`"),
         "{stdout}"
     );
     let first = fs::read(folder.path().join("chain.json")).unwrap();
-    let (program, mut chain) = praline(&folder, &flags).await;
+    let (program, chain) = praline(&folder, &flags).await;
     assert!(
         program.stdout().contains("Loaded 9 blocks and"),
         "{}",
         program.stdout()
     );
-    assert_eq!(chain.seen(true).await, seen);
+    assert_eq!(read_all(&chain, true).await, seen);
     stop(program).await;
     let second = fs::read(folder.path().join("chain.json")).unwrap();
     assert!(
         first == second,
         "a dump of the same chain has the same bytes"
     );
-    let (program, mut chain) = praline(&folder, &flags).await;
-    chain.assert_mines().await;
+    let (program, chain) = praline(&folder, &flags).await;
+    assert_mines(&chain).await;
     program.kill().await;
     // A killed node writes no dump, and damages none.
     assert!(fs::read(folder.path().join("chain.json")).unwrap() == first);
@@ -256,31 +169,23 @@ async fn the_state_file_carries_the_chain_over_a_restart() {
 async fn the_state_file_has_every_write_that_was_answered_before_the_end() {
     let folder = tempfile::tempdir().unwrap();
     let flags = ["--state", "chain.json"];
-    let (program, mut chain) = praline(&folder, &flags).await;
+    let (program, chain) = praline(&folder, &flags).await;
     // Writing this takes longer than some transfers.
     let code = format!("0x{}", "00".repeat(4 << 20));
-    chain.call("anvil_setCode", json!([CONTRACT, code])).await;
+    chain.ask("anvil_setCode", json!([CONTRACT, code])).await;
     let pay = json!([{"from": FIRST, "to": RECIPIENT, "value": "0x1"}]);
-    chain.call("eth_sendTransaction", pay.clone()).await;
+    chain.ask("eth_sendTransaction", pay.clone()).await;
     let writing = async {
         let mut answered = 1;
-        while (chain
-            .connection
-            .call("eth_sendTransaction", pay.clone())
-            .await)
-            .is_ok()
-        {
+        while chain.call("eth_sendTransaction", pay.clone()).await.is_ok() {
             answered += 1;
         }
         answered
     };
     let (answered, _) = tokio::join!(writing, stop(program));
-    let (program, mut chain) = praline(&folder, &flags).await;
-    let balance = chain.call("eth_getBalance", json!([RECIPIENT])).await;
-    assert!(
-        crate::harness::quantity(&balance) >= answered,
-        "{balance}, {answered}"
-    );
+    let (program, chain) = praline(&folder, &flags).await;
+    let balance = chain.ask("eth_getBalance", json!([RECIPIENT])).await;
+    assert!(quantity(&balance) >= answered, "{balance}, {answered}");
     stop(program).await;
 }
 
@@ -289,25 +194,21 @@ async fn a_dump_is_written_every_so_often_and_loaded_where_there_is_no_chain_yet
     let folder = tempfile::tempdir().unwrap();
     let flags = ["--dump-state", "dumps", "--state-interval", "1"];
     fs::create_dir(folder.path().join("dumps")).unwrap();
-    let (program, mut chain) = praline(&folder, &flags).await;
-    chain.live().await;
-    let head = chain.head().await;
+    let (program, chain) = praline(&folder, &flags).await;
+    populate(&chain).await;
+    let head = head_hash(&chain).await;
     let path = folder.path().join("dumps/state.json");
-    let start = Instant::now();
-    let is_there = |head: &Value| {
+    let is_there = eventually(async || {
         let json = fs::read(&path).unwrap_or_default();
         let dump: Value = serde_json::from_slice(&json).unwrap_or_default();
         let blocks = dump["blocks"].as_array().map_or(0, Vec::len);
         head.is_string() && blocks == 9
-    };
-    while !is_there(&head) {
-        assert!(start.elapsed() < PATIENCE, "no dump of the whole chain");
-        tokio::time::sleep(Duration::from_millis(100)).await;
-    }
+    });
+    assert!(is_there.await, "no dump of the whole chain");
     program.kill().await;
-    let (program, mut chain) = praline(&folder, &["--load-state", "dumps"]).await;
-    assert_eq!(chain.head().await, head);
-    chain.assert_mines().await;
+    let (program, chain) = praline(&folder, &["--load-state", "dumps"]).await;
+    assert_eq!(head_hash(&chain).await, head);
+    assert_mines(&chain).await;
     stop(program).await;
     for (flags, sentence) in [
         (
@@ -333,19 +234,19 @@ async fn a_dump_is_written_every_so_often_and_loaded_where_there_is_no_chain_yet
 #[tokio::test]
 async fn an_existing_chain_is_not_overwritten_by_a_dump() {
     let folder = tempfile::tempdir().unwrap();
-    let (program, mut chain) = praline(&folder, &["--dump-state", "dump.json"]).await;
-    chain.live().await;
+    let (program, chain) = praline(&folder, &["--dump-state", "dump.json"]).await;
+    populate(&chain).await;
     stop(program).await;
     let port = free_ports(3);
     let args = format!("--nodes 3 --port {port} --db data --load-state dump.json");
     let mut heads = Vec::new();
     for _ in 0..2 {
         let mut program = Program::start(folder.path(), args.split(' '));
-        program.until_printed("Listening on", 1).await;
-        let mut chain = Chain::at(port).await;
-        heads.push(chain.head().await);
-        chain.assert_mines().await;
-        heads.push(chain.head().await);
+        program.until_printed("Listening on", 3).await;
+        let chain = node_at(port);
+        heads.push(head_hash(&chain).await);
+        assert_mines(&chain).await;
+        heads.push(head_hash(&chain).await);
         let ended = {
             program.signal("INT");
             program.ended().await
@@ -374,12 +275,9 @@ async fn a_state_file_that_is_a_mount_point_is_overwritten() {
     }
     let args = "--nodes 1 --ephemeral --port 0 --state chain.json --state-interval 1";
     let program = Program::start_through(&through, folder.path(), args.split(' '), &[]);
-    let start = Instant::now();
     // The dump at the end replaces one that was written at an interval.
-    while !fs::read_to_string(&file).unwrap().contains("historical") {
-        assert!(start.elapsed() < PATIENCE, "{}", program.printed());
-        tokio::time::sleep(Duration::from_millis(50)).await;
-    }
+    let is_dumped = eventually(async || fs::read_to_string(&file).unwrap().contains("historical"));
+    assert!(is_dumped.await, "{}", program.printed());
     let stdout = stop(program).await;
     let sentence = "Dumped the chain to `chain.json`";
     assert!(stdout.contains(sentence), "{stdout}");
@@ -389,13 +287,14 @@ async fn a_state_file_that_is_a_mount_point_is_overwritten() {
 /// The format is anvil's, so each program loads the dumps of the other.
 #[tokio::test]
 async fn dumps_go_to_anvil_and_back() {
-    let Some(binary) = anvil_binary() else { return };
     let folder = tempfile::tempdir().unwrap();
     let dump = ["--dump-state", "anvil.json", "--preserve-historical-states"];
-    let mut anvil = Anvil::start(&binary, &folder, &dump).await;
-    anvil.chain.live().await;
-    let seen = anvil.chain.seen(true).await;
-    let by_call = anvil.chain.call("anvil_dumpState", json!([true])).await;
+    let Some(anvil) = Anvil::start(folder.path(), &dump).await else {
+        return;
+    };
+    populate(&anvil.node).await;
+    let seen = read_all(&anvil.node, true).await;
+    let by_call = anvil.node.ask("anvil_dumpState", json!([true])).await;
     anvil.stop().await;
 
     // Into a cluster, from the file and by a call.
@@ -406,38 +305,42 @@ async fn dumps_go_to_anvil_and_back() {
         "praline.json",
         "--preserve-historical-states",
     ];
-    let (program, mut chain) = praline(&folder, &flags).await;
-    assert_eq!(chain.seen(true).await, seen);
-    let (other, mut chain) = praline(&folder, &[]).await;
-    chain.call("anvil_loadState", json!([by_call])).await;
-    assert_eq!(chain.seen(true).await, seen);
-    let by_call = chain.call("anvil_dumpState", json!([true])).await;
-    chain.assert_mines().await;
+    let (program, chain) = praline(&folder, &flags).await;
+    assert_eq!(read_all(&chain, true).await, seen);
+    let (other, chain) = praline(&folder, &[]).await;
+    chain.ask("anvil_loadState", json!([by_call])).await;
+    assert_eq!(read_all(&chain, true).await, seen);
+    let by_call = chain.ask("anvil_dumpState", json!([true])).await;
+    assert_mines(&chain).await;
     stop(other).await;
     stop(program).await;
 
     // The way back, into anvil.
-    let mut anvil = Anvil::start(&binary, &folder, &["--load-state", "praline.json"]).await;
-    assert_eq!(anvil.chain.seen(true).await, seen);
-    anvil.chain.assert_mines().await;
+    let anvil = Anvil::start(folder.path(), &["--load-state", "praline.json"])
+        .await
+        .unwrap();
+    assert_eq!(read_all(&anvil.node, true).await, seen);
+    assert_mines(&anvil.node).await;
     anvil.stop().await;
-    let mut anvil = Anvil::start(&binary, &folder, &[]).await;
-    anvil.chain.call("anvil_loadState", json!([by_call])).await;
-    assert_eq!(anvil.chain.seen(true).await, seen);
+    let anvil = Anvil::start(folder.path(), &[]).await.unwrap();
+    anvil.node.ask("anvil_loadState", json!([by_call])).await;
+    assert_eq!(read_all(&anvil.node, true).await, seen);
     anvil.stop().await;
 
     // A dump of Praline's own chain.
-    let (program, mut chain) = praline(
+    let (program, chain) = praline(
         &folder,
         &["--dump-state", "own.json", "--preserve-historical-states"],
     )
     .await;
-    chain.live().await;
-    let seen = chain.seen(true).await;
+    populate(&chain).await;
+    let seen = read_all(&chain, true).await;
     stop(program).await;
-    let mut anvil = Anvil::start(&binary, &folder, &["--load-state", "own.json"]).await;
-    assert_eq!(anvil.chain.seen(true).await, seen);
-    anvil.chain.assert_mines().await;
+    let anvil = Anvil::start(folder.path(), &["--load-state", "own.json"])
+        .await
+        .unwrap();
+    assert_eq!(read_all(&anvil.node, true).await, seen);
+    assert_mines(&anvil.node).await;
     anvil.stop().await;
 }
 
@@ -582,14 +485,12 @@ async fn a_signal_stops_a_node_that_reads_its_dump() {
     let program = Program::start(folder.path(), args.split(' '));
     let mut options = fs::File::options();
     options.write(true).custom_flags(libc::O_NONBLOCK);
-    let start = Instant::now();
-    // Opening a pipe without a reader fails with this flag.
-    let _writer = loop {
-        if let Ok(writer) = options.open(&pipe) {
-            break writer;
-        }
-        assert!(start.elapsed() < PATIENCE, "{}", program.printed());
-        tokio::time::sleep(Duration::from_millis(50)).await;
-    };
+    // Opening a pipe without a reader fails with this flag. The writer stays open, or the node would read the end.
+    let mut writer = None;
+    let is_read = eventually(async || {
+        writer = options.open(&pipe).ok();
+        writer.is_some()
+    });
+    assert!(is_read.await, "{}", program.printed());
     stop(program).await;
 }

@@ -1,6 +1,6 @@
 //! Tests a chain's data: directories, backups, dumps and files of blocks.
 
-pub(crate) mod backup;
+mod backup;
 mod dumps;
 mod ranges;
 mod replay;

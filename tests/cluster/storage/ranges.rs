@@ -1,9 +1,6 @@
 //! Tests ranges of empty blocks: `hardhat_mine` of more blocks than are built one by one.
 
-use crate::{
-    golden::alone_with,
-    harness::{Cluster, Node, quantity, run, unpack},
-};
+use crate::harness::{Cluster, Node, alone_with, quantity, run, unpack};
 use serde_json::{Value, json};
 use std::{fs, path::Path};
 

@@ -1,10 +1,10 @@
 //! Tests `praline replay` and `praline verify DIR`, which read a stopped node's folder on another machine without
 //! changing it.
 
-use super::backup::{answers, backup, live, settle, twin};
-use crate::{
-    harness::{Cluster, Options, Program, run},
-    replication::damage::assert_refused,
+use crate::harness::{
+    Cluster, Options, Program, assert_refused,
+    chains::{backup, populate, read_all, settle, twin},
+    run,
 };
 use serde_json::json;
 use std::{
@@ -45,7 +45,7 @@ async fn replayed_answers(folder: &Path, path: &str) -> serde_json::Value {
     let address = line.unwrap().rsplit(' ').next().unwrap();
     let mut reader = twin();
     reader.nodes[0].reach(address.parse().unwrap());
-    let answers = answers(&reader, 0).await;
+    let answers = read_all(&reader, 0).await;
     let refused = reader.nodes[0].call("evm_mine", json!([])).await;
     let refused = refused.unwrap_err().to_string();
     assert!(refused.contains("only read"), "{refused}");
@@ -79,9 +79,9 @@ async fn printed_blocks(folder: &Path, path: &str) -> Vec<String> {
 #[tokio::test]
 async fn a_log_replayed_elsewhere_answers_byte_for_byte_and_is_never_changed() {
     let mut cluster = Cluster::three().await;
-    live(&cluster).await;
+    populate(&cluster).await;
     settle(&cluster).await;
-    let expected = answers(&cluster, 1).await;
+    let expected = read_all(&cluster, 1).await;
     let elsewhere = tempfile::tempdir().unwrap();
     let ended = backup(&cluster, 0, elsewhere.path(), "seed.backup").await;
     assert_eq!(ended.status.code(), Some(0), "{}", ended.stderr);
@@ -146,9 +146,9 @@ async fn a_purged_log_begins_at_its_checkpoint() {
         let cheated = json!(["0x00000000000000000000000000000000000000bb", "0x1"]);
         cluster.nodes[0].ask("anvil_setBalance", cheated).await;
     }
-    live(&cluster).await;
+    populate(&cluster).await;
     settle(&cluster).await;
-    let expected = answers(&cluster, 2).await;
+    let expected = read_all(&cluster, 2).await;
     for node in 0..3 {
         cluster.nodes[node].stop().await;
     }
@@ -172,7 +172,7 @@ async fn a_purged_log_begins_at_its_checkpoint() {
 #[tokio::test]
 async fn a_chain_from_a_dump_with_cheats_between_its_blocks_is_whole() {
     let mut cluster = Cluster::three().await;
-    live(&cluster).await;
+    populate(&cluster).await;
     for balance in ["0x1", "0x2"] {
         let cheated = json!(["0x00000000000000000000000000000000000000bb", balance]);
         cluster.nodes[0].ask("anvil_setBalance", cheated).await;
@@ -194,7 +194,7 @@ async fn a_chain_from_a_dump_with_cheats_between_its_blocks_is_whole() {
 #[tokio::test]
 async fn verify_names_the_first_bad_block_and_its_field() {
     let mut cluster = Cluster::three().await;
-    live(&cluster).await;
+    populate(&cluster).await;
     settle(&cluster).await;
     let block = cluster.nodes[1]
         .ask("eth_getBlockByNumber", json!(["0x4", false]))

@@ -1,11 +1,9 @@
 //! Tests that members execute the log by the rules that their chain began with, while the config changes.
 
-use super::backup::{backup, twin};
-use crate::{
-    cli::flags::node_at,
-    golden::alone_with,
-    harness::{Cluster, Options, PATIENCE, Program, free_ports, quantity, run},
-    replication::damage::assert_refused,
+use crate::harness::{
+    Cluster, Options, PATIENCE, Program, alone_with, assert_refused,
+    chains::{backup, twin},
+    free_ports, node_at, quantity, run,
 };
 use serde_json::{Value, json};
 use std::{fs, time::Instant};

@@ -1,11 +1,9 @@
 //! Tests what a start does once, and dumps that meet forks, seams and killed members. `model` draws such cases at random.
 
-use crate::{
-    harness::{Cluster, Options, PATIENCE, Program, quantity, run},
-    model::{
-        Running,
-        network::{DEV, FUNDED, HEIGHT, Network, STORE, stored, word},
-    },
+use crate::harness::{
+    Cluster, Options, PATIENCE, Program, Running, eventually,
+    network::{DEV, FUNDED, HEIGHT, Network, STORE, stored, word},
+    quantity, run,
 };
 use serde_json::{Value, json};
 use std::{fs, path::Path};
@@ -255,12 +253,9 @@ async fn a_start_says_what_it_waits_for() {
     let mute = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}", mute.local_addr().unwrap());
     let program = Program::start(folder.path(), ["--nodes=1", "--port=0", "--fork-url", &url]);
-    let said = async {
-        while !program.printed().contains(&format!("Forking {url}")) {
-            tokio::time::sleep(std::time::Duration::from_millis(20)).await;
-        }
-    };
-    tokio::time::timeout(PATIENCE, said).await.unwrap();
+    let line = format!("Forking {url}");
+    let is_printed = eventually(async || program.printed().contains(&line));
+    assert!(is_printed.await, "{}", program.printed());
     program.signal("TERM");
     assert!(program.ended().await.status.success());
 }

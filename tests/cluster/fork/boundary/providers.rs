@@ -1,13 +1,15 @@
 //! Deep reads, and providers that answer less than a node of one's own.
 
-use crate::fork::{
-    CONTRACTS, Chain, FIRST, FUNDED, live, program,
-    proxy::{Delivery, Proxy},
-    stop,
+use crate::{
+    fork::{
+        CONTRACTS, Chain, FIRST, FUNDED, live, program,
+        proxy::{Delivery, Proxy},
+        stop,
+    },
+    harness::{eventually, quantity},
 };
-use crate::harness::{PATIENCE, quantity};
 use serde_json::{Value, json};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 const LIST: &str = "0x000000000000000000000000000000000000c0d1";
 /// Follows the slots from the one in its input until one is zero, and logs and returns the last one.
@@ -75,16 +77,13 @@ async fn dependent_reads_have_no_limit_of_depth() {
     node.call("evm_setIntervalMining", json!([3_600])).await;
     proxy.seen();
     node.call("eth_sendTransaction", json!([walk(4_000)])).await;
-    let (last, start) = (json!(format!("{:#x}", 4_000 + DEPTH)), Instant::now());
-    while !proxy
-        .seen()
-        .iter()
-        .flat_map(|it| &it.calls)
-        .any(|call| call["params"][1] == last)
-    {
-        assert!(start.elapsed() < PATIENCE, "the list is not read");
-        tokio::time::sleep(Duration::from_millis(10)).await;
-    }
+    let last = json!(format!("{:#x}", 4_000 + DEPTH));
+    let is_read = eventually(async || {
+        let requests = proxy.seen();
+        let mut calls = requests.iter().flat_map(|request| &request.calls);
+        calls.any(|call| call["params"][1] == last)
+    });
+    assert!(is_read.await, "the list is not read");
     stop(forked).await;
     stop(network).await;
 }

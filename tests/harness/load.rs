@@ -1,7 +1,7 @@
 //! Sends transactions through all nodes at once. Each acknowledged write must be in the chain exactly once, and each
 //! write with an unknown outcome at most once.
 
-use crate::harness::{Cluster, Node, quantity};
+use super::{Cluster, Node, quantity};
 use serde_json::{Value, json};
 use std::{
     collections::{HashMap, HashSet},
@@ -129,7 +129,7 @@ async fn send(
     sender: usize,
     shared: Arc<Shared>,
 ) {
-    use crate::harness::{CallError, Connection};
+    use super::{CallError, Connection};
     let mut connections: Vec<Option<Connection>> = nodes.iter().map(|_| None).collect();
     let mut turn = sender;
     while !shared.stop.load(Ordering::Relaxed) {

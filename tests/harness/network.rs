@@ -1,8 +1,7 @@
 //! A live network with what real ones have: filled system contracts, a delegated dev account, and perhaps hashes that
 //! are not those of Ethereum's encoding of a header.
 
-use super::Running;
-use crate::harness::Connection;
+use super::{Connection, Running};
 use http_body_util::{BodyExt as _, Full};
 use hyper::{Request, Response, body::Incoming, server::conn::http1, service::service_fn};
 use hyper_util::rt::TokioIo;

@@ -1,9 +1,9 @@
 //! Causes each kind of work that keeps a cluster's processors busy for seconds.
 //!
-//! `heartbeats.rs` asserts that the leader keeps the leadership, and `benches/heartbeats.rs` measures its
-//! messages.
+//! `cluster/replication/heartbeats.rs` asserts that the leader keeps the leadership, and `benches/heartbeats.rs`
+//! measures its messages.
 
-use crate::harness::{Cluster, Connection, Node};
+use super::{Cluster, Connection, Node};
 use serde_json::{Value, json};
 use std::{
     fmt::Write as _,
