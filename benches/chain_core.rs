@@ -233,8 +233,8 @@ fn size(path: &std::path::Path) -> u64 {
 
 /// Returns the size on disk of each of `count` more blocks.
 fn growth(count: u64, body: impl Fn(&Chain, u64) -> Body) -> u64 {
-    let folder = tempfile::tempdir().unwrap();
-    let store: Arc<dyn Store> = Arc::new(ChainStore::open(folder.path()).unwrap());
+    let dir = tempfile::tempdir().unwrap();
+    let store: Arc<dyn Store> = Arc::new(ChainStore::open(dir.path()).unwrap());
     let archive = Archive::new(store);
     let (mut chain, changes) = Chain::genesis(spec());
     archive
@@ -250,7 +250,7 @@ fn growth(count: u64, body: impl Fn(&Chain, u64) -> Body) -> u64 {
                 .unwrap();
         }
         archive.flush().unwrap();
-        sizes.push(size(folder.path()));
+        sizes.push(size(dir.path()));
     }
     (sizes[1] - sizes[0]) / count
 }
@@ -273,8 +273,8 @@ fn changed_slots() -> u64 {
 }
 
 fn history(bytes: &[Vec<u8>]) {
-    let folder = tempfile::tempdir().unwrap();
-    let store: Arc<dyn Store> = Arc::new(ChainStore::open(folder.path()).unwrap());
+    let dir = tempfile::tempdir().unwrap();
+    let store: Arc<dyn Store> = Arc::new(ChainStore::open(dir.path()).unwrap());
     let archive = Arc::new(Archive::new(store));
     let (mut chain, changes) = Chain::genesis(spec());
     archive
@@ -293,7 +293,7 @@ fn history(bytes: &[Vec<u8>]) {
     let transactions = BLOCKS * TRANSACTIONS;
     println!(
         "| disk, a transaction with block, receipt, indexes and history | {} bytes |",
-        size(folder.path()) / transactions
+        size(dir.path()) / transactions
     );
     println!("| disk, an empty block | {} bytes |", empty_blocks());
     println!(

@@ -32,9 +32,9 @@ async fn silence(node: &Node) -> Option<f64> {
     let mut stream = TcpStream::connect(node.rpc).await.ok()?;
     let request = "GET /metrics HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
     stream.write_all(request.as_bytes()).await.ok()?;
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).await.ok()?;
-    let mut lines = answer.lines();
+    let mut response = String::new();
+    stream.read_to_string(&mut response).await.ok()?;
+    let mut lines = response.lines();
     let line = lines.find(|line| line.starts_with("praline_consensus_leader_silence_seconds"))?;
     let seconds: f64 = line.split(' ').nth(1)?.parse().ok()?;
     Some(seconds * 1000.0)
@@ -45,8 +45,8 @@ async fn read(address: std::net::SocketAddr, times: &std::sync::Mutex<Vec<Durati
     let mut client = harness::Connection::open(address).await.unwrap();
     loop {
         let start = Instant::now();
-        let answer = client.call("eth_blockNumber", json!([])).await;
-        let time = if answer.is_ok() {
+        let response = client.call("eth_blockNumber", json!([])).await;
+        let time = if response.is_ok() {
             start.elapsed()
         } else {
             PATIENCE
@@ -77,7 +77,7 @@ async fn measure(work: Work, wanted: Duration) -> (f64, f64) {
     let mut longest: f64 = 0.0;
     for (place, node) in cluster.nodes.iter().enumerate() {
         if place != leader {
-            // A node that does not answer must not count as one without delays.
+            // A node that does not respond must not count as one without delays.
             longest = longest.max(silence(node).await.unwrap_or(f64::INFINITY));
         }
     }

@@ -1,8 +1,8 @@
-//! Measures forks of a live network that is 50 ms away, and prints a Markdown table: what a program asks for until it
-//! listens, for a first call that reads 65 slots, and for the first swap over proxies.
+//! Measures forks of an upstream network that is 50 ms away, and prints a Markdown table: the requests of a program
+//! until it listens, for a first call that reads 65 slots, and for the first swap over proxies.
 //!
 //! The network is a Praline of this machine behind a proxy that delays each request. A *wave* is a group of requests
-//! that are under way together. `scripts/bench.sh --fork` finds anvil and starts this; other programs are named by
+//! that are in flight together. `scripts/bench.sh --fork` finds anvil and starts this; other programs are named by
 //! `--target`. `PRALINE_TEST_PROGRAM` names another program than the one that cargo has built.
 
 #![allow(clippy::print_stdout, clippy::print_stderr, clippy::unwrap_used)]
@@ -46,7 +46,7 @@ fn address(number: u64) -> String {
     format!("0x{number:040x}")
 }
 
-/// Returns code that adds `slots` slots to what the contract in slot 100 gives.
+/// Returns code that adds `slots` slots to the result of the contract in slot 100.
 fn adder(slots: u64) -> String {
     let mut code = String::from("0x5f");
     for slot in 0..slots {
@@ -58,7 +58,7 @@ fn adder(slots: u64) -> String {
 /// Runs the contract in slot 255 with its own storage.
 const PROXY: &str = "0x60205f5f5f60ff545af45060205ff3";
 
-async fn until_it_answers(port: u16) -> Connection {
+async fn until_it_responds(port: u16) -> Connection {
     let start = Instant::now();
     loop {
         let address = SocketAddr::from(([127, 0, 0, 1], port));
@@ -108,7 +108,7 @@ async fn network(home: &std::path::Path) -> (Child, u16) {
     let program = program();
     let command = format!("{program} --nodes 1 --ephemeral --chain-id 777 --port {{port}}");
     let child = spawn(&command, port, "", home);
-    let mut chain = until_it_answers(port).await;
+    let mut chain = until_it_responds(port).await;
     let set = |number: u64, code: &str, slots: u64, next: Option<u64>| {
         let mut calls = vec![("anvil_setCode", json!([address(number), code]))];
         for slot in 0..slots {
@@ -166,10 +166,10 @@ async fn measure(command: &str, proxy: &Proxy) -> Vec<(&'static str, Cost)> {
     let mut child = None;
     let start = cost(proxy, async {
         child = Some(spawn(command, port, &proxy.url(), home.path()));
-        until_it_answers(port).await;
+        until_it_responds(port).await;
     });
     rows.push(("start", start.await));
-    let mut chain = until_it_answers(port).await;
+    let mut chain = until_it_responds(port).await;
     // Hardhat executes calls after blocks of its own only.
     chain.call("evm_mine", json!([])).await.unwrap();
     let call = |to: u64| json!([{"to": address(to)}, "latest"]);
@@ -178,12 +178,12 @@ async fn measure(command: &str, proxy: &Proxy) -> Vec<(&'static str, Cost)> {
         ("first swap: 60 slots, 12 contracts, depth 6", ROUTER),
         ("the same again", ROUTER),
     ] {
-        let mut answer = Value::Null;
+        let mut response = Value::Null;
         let asked = cost(proxy, async {
-            answer = chain.call("eth_call", call(to)).await.unwrap();
+            response = chain.call("eth_call", call(to)).await.unwrap();
         });
         rows.push((name, asked.await));
-        assert!(answer.as_str().unwrap().len() == 66, "{answer}");
+        assert!(response.as_str().unwrap().len() == 66, "{response}");
     }
     child.unwrap().kill().await.unwrap();
     rows
@@ -255,7 +255,11 @@ async fn main() {
                 values.sort_by(f64::total_cmp);
                 values[ROUNDS / 2]
             };
-            let (requests, waves, ms) = (median(|it| it.0), median(|it| it.1), median(|it| it.2));
+            let (requests, waves, ms) = (
+                median(|cost| cost.0),
+                median(|cost| cost.1),
+                median(|cost| cost.2),
+            );
             write!(table, " {requests:.0} / {waves:.0} / {ms:.0} |").unwrap();
         }
     }

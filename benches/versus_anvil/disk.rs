@@ -3,8 +3,8 @@
 use std::{fs::File, io::Write as _, path::Path, time::Instant};
 
 /// Returns the time of an appended block of 4 KiB with fdatasync, in microseconds (p50, p99).
-pub(crate) fn fsync_microseconds(folder: &Path) -> (f64, f64) {
-    let mut file = tempfile::Builder::new().tempfile_in(folder).unwrap();
+pub(crate) fn fsync_microseconds(dir: &Path) -> (f64, f64) {
+    let mut file = tempfile::Builder::new().tempfile_in(dir).unwrap();
     let block = [0x5a_u8; 4096];
     let write = |file: &mut File| {
         let start = Instant::now();

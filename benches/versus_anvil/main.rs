@@ -76,7 +76,7 @@ struct Arguments {
 }
 
 const USAGE: &str = "\
-usage: versus_anvil [--quick] [--rounds N] [--targets A,B,…] [--data FOLDER] [--praline PROGRAM] [--anvil PROGRAM]
+usage: versus_anvil [--quick] [--rounds N] [--targets A,B,…] [--data DIR] [--praline PROGRAM] [--anvil PROGRAM]
 targets: anvil, hardhat, ephemeral, single, three, processes; and plain, which is anvil without options";
 
 /// A project with Hardhat 2.
@@ -122,7 +122,7 @@ fn arguments() -> Result<Arguments, String> {
         }
     }
     effort.rounds = rounds.unwrap_or(effort.rounds);
-    // Each runs in a folder of its own, where a relative path leads nowhere.
+    // Each runs in a directory of its own, so paths must be absolute.
     let absolute = |program: PathBuf| {
         program
             .canonicalize()
@@ -146,8 +146,8 @@ async fn round(kind: Kind, programs: &Programs, data: &Path, effort: Effort, rep
     let server = Server::start(kind, programs, data).await;
     for (name, value) in [
         (
-            "start to first answer, ms",
-            milliseconds(server.first_answer),
+            "start to first response, ms",
+            milliseconds(server.first_response),
         ),
         ("start to a leader, ms", milliseconds(server.leader)),
         ("memory at rest, MiB", server.resident_mib()),

@@ -80,7 +80,7 @@ async fn prepare(server: &Server) -> Value {
     hash
 }
 
-/// Sends the same call `count` times. Answers are not parsed, so that the client costs little.
+/// Sends the same call `count` times. Responses are not parsed, so that the client costs little.
 pub(crate) async fn read(server: &Server, method: &str, params: &Value, count: usize) {
     let body = json!({"jsonrpc": "2.0", "id": 1, "method": method, "params": params}).to_string();
     let mut tasks = JoinSet::new();
@@ -89,8 +89,8 @@ pub(crate) async fn read(server: &Server, method: &str, params: &Value, count: u
         let body = body.clone();
         tasks.spawn(async move {
             for _ in 0..count / CONNECTIONS {
-                let answer = connection.post(&body).await.unwrap();
-                let start = String::from_utf8_lossy(&answer[..answer.len().min(200)]);
+                let response = connection.post(&body).await.unwrap();
+                let start = String::from_utf8_lossy(&response[..response.len().min(200)]);
                 assert!(start.contains(r#""result":"#), "{start}");
             }
         });

@@ -154,7 +154,9 @@ impl Row {
     fn spread(&self, kinds: &[Kind]) -> Option<f64> {
         let of = |kind: &Kind| {
             let (samples, median) = (self.samples(*kind), self.median(*kind)?);
-            let distances = samples.iter().map(|it| (it - median).abs() / median);
+            let distances = samples
+                .iter()
+                .map(|sample| (sample - median).abs() / median);
             (samples.len() > 1).then(|| distances.fold(0.0, f64::max))
         };
         kinds.iter().filter_map(of).reduce(f64::max)

@@ -22,7 +22,7 @@ const TICKS_PER_SECOND: f64 = 100.0;
 
 /// Lets Praline finish a block of a billion gas on a slow machine, too.
 const PATIENCE: [&str; 2] = ["--write-timeout", "60000"];
-/// A time in which Praline begins to write what it has not stored.
+/// The time within which Praline starts to flush unwritten data.
 const REST: Duration = Duration::from_millis(1300);
 
 /// The paths of the compared programs.
@@ -30,7 +30,7 @@ const REST: Duration = Duration::from_millis(1300);
 pub(crate) struct Programs {
     pub(crate) anvil: PathBuf,
     pub(crate) praline: PathBuf,
-    /// The folder of a project with Hardhat 2.
+    /// The directory of a project with Hardhat 2.
     pub(crate) hardhat: PathBuf,
 }
 
@@ -60,7 +60,7 @@ impl Kind {
         Self::Processes,
     ];
 
-    /// Those that are compared unless others are named.
+    /// The targets that are compared by default.
     pub(crate) const USUAL: [Self; 6] = [
         Self::Anvil,
         Self::Hardhat,
@@ -130,31 +130,31 @@ pub(crate) struct Server {
     pub(crate) kind: Kind,
     pub(crate) nodes: Vec<SocketAddr>,
     /// The time from the start of the process to the first response.
-    pub(crate) first_answer: Duration,
+    pub(crate) first_response: Duration,
     /// The time from the start of the process to the first response that needs a leader.
     pub(crate) leader: Duration,
     processes: Vec<Child>,
-    _folder: TempDir,
+    _dir: TempDir,
 }
 
 impl Server {
-    /// Starts a target in a new folder, on free ports, and waits until every node responds.
+    /// Starts a target in a new directory, on free ports, and waits until every node responds.
     pub(crate) async fn start(kind: Kind, programs: &Programs, data: &Path) -> Self {
-        let folder = tempfile::Builder::new()
+        let dir = tempfile::Builder::new()
             .prefix("praline-bench-")
             .tempdir_in(data)
             .unwrap();
         let port = free_ports(2 * kind.nodes());
-        let commands = commands(kind, programs, folder.path(), port);
+        let commands = commands(kind, programs, dir.path(), port);
         let start = Instant::now();
         let processes: Vec<_> = commands.into_iter().map(spawn).collect();
         let nodes: Vec<_> = (port..port + kind.nodes())
             .map(|port| SocketAddr::from(([127, 0, 0, 1], port)))
             .collect();
-        first_answer(nodes[0], start, "eth_chainId").await;
+        first_response(nodes[0], start, "eth_chainId").await;
         let first = start.elapsed();
         for node in &nodes {
-            first_answer(*node, start, "eth_blockNumber").await;
+            first_response(*node, start, "eth_blockNumber").await;
         }
         let leader = start.elapsed();
         if kind == Kind::Hardhat {
@@ -165,10 +165,10 @@ impl Server {
         Self {
             kind,
             nodes,
-            first_answer: first,
+            first_response: first,
             leader,
             processes,
-            _folder: folder,
+            _dir: dir,
         }
     }
 
@@ -179,7 +179,7 @@ impl Server {
             .unwrap()
     }
 
-    /// Returns the numbers of the target's processes.
+    /// Returns the ids of the target's processes.
     pub(crate) fn process_ids(&self) -> impl Iterator<Item = u32> + '_ {
         self.processes.iter().filter_map(Child::id)
     }
@@ -201,13 +201,17 @@ impl Server {
             // The name, in parentheses, may have blanks. `utime` and `stime` are the fields 14 and 15.
             let (_, fields) = stat.rsplit_once(')')?;
             let ticks = fields.split_whitespace().skip(11).take(2);
-            Some(ticks.filter_map(|it| it.parse::<f64>().ok()).sum::<f64>())
+            Some(
+                ticks
+                    .filter_map(|field| field.parse::<f64>().ok())
+                    .sum::<f64>(),
+            )
         };
         let ticks: f64 = self.process_ids().filter_map(of).sum();
         Duration::from_secs_f64(ticks / TICKS_PER_SECOND)
     }
 
-    /// Waits until the target has done what it does after its answers, such as the write of its archive.
+    /// Waits until the target has finished its background work, such as the write of its archive.
     pub(crate) async fn rest(&self) {
         let mut before = self.processor_time();
         loop {
@@ -227,23 +231,23 @@ impl Server {
     }
 }
 
-fn commands(kind: Kind, programs: &Programs, folder: &Path, port: u16) -> Vec<Command> {
+fn commands(kind: Kind, programs: &Programs, dir: &Path, port: u16) -> Vec<Command> {
     let (port_text, gas_limit) = (port.to_string(), GAS_LIMIT.to_string());
-    let one = |program: &PathBuf, args: &[&str]| {
+    let single = |program: &PathBuf, args: &[&str]| {
         let mut command = Command::new(program);
         command
-            .current_dir(folder)
+            .current_dir(dir)
             .args(["--port", &port_text, "--gas-limit", &gas_limit])
             .args(args);
         vec![command]
     };
     let praline = |nodes: &str, storage: &[&str]| {
         let args = [&["--silent", "--nodes", nodes][..], &PATIENCE[..], storage].concat();
-        one(&programs.praline, &args)
+        single(&programs.praline, &args)
     };
     match kind {
-        Kind::Plain => one(&programs.anvil, &["--silent", "--no-request-size-limit"]),
-        Kind::Anvil => one(
+        Kind::Plain => single(&programs.anvil, &["--silent", "--no-request-size-limit"]),
+        Kind::Anvil => single(
             &programs.anvil,
             &[
                 "--silent",
@@ -266,11 +270,11 @@ fn commands(kind: Kind, programs: &Programs, folder: &Path, port: u16) -> Vec<Co
         Kind::Single => praline("1", &["--data-dir", "data"]),
         Kind::Three => praline("3", &["--data-dir", "data"]),
         Kind::Processes => {
-            fs::write(folder.join("cluster.toml"), cluster_config(port)).unwrap();
+            fs::write(dir.join("cluster.toml"), cluster_config(port)).unwrap();
             let node = |number: u16| {
                 let mut command = Command::new(&programs.praline);
                 command
-                    .current_dir(folder)
+                    .current_dir(dir)
                     .args(["node", "--config", "cluster.toml", "--silent", "--node"])
                     .arg(format!("node{number}"))
                     .args(PATIENCE);
@@ -306,16 +310,16 @@ fn spawn(mut command: Command) -> Child {
         .unwrap_or_else(|error| panic!("{command:?}: {error}"))
 }
 
-async fn first_answer(node: SocketAddr, start: Instant, method: &str) -> Value {
+async fn first_response(node: SocketAddr, start: Instant, method: &str) -> Value {
     loop {
         if let Ok(mut connection) = Connection::open(node).await
-            && let Ok(answer) = connection.call(method, json!([])).await
+            && let Ok(response) = connection.call(method, json!([])).await
         {
-            return answer;
+            return response;
         }
         assert!(
             start.elapsed() < Duration::from_secs(30),
-            "no answer from {node}"
+            "no response from {node}"
         );
         // This pause is needed, because nothing signals when the port will be open.
         tokio::time::sleep(Duration::from_micros(500)).await;

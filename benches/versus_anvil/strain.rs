@@ -25,12 +25,12 @@ use tokio::{
 /// `JUMPDEST PUSH0 JUMP`: a loop that runs until it is out of gas.
 const LOOP_CODE: &str = "0x5b5f56";
 const LOOP: &str = "0x0000000000000000000000000000000000001009";
-/// How long the slow disk takes to keep what is written.
+/// The duration of a sync on the slow disk.
 const SYNC_MS: u64 = 20;
 /// Reads in the burst.
 const BURST: usize = 64_000;
 
-/// Measures all of it on a new target.
+/// Runs these measurements on a new target.
 pub(crate) async fn measure(server: &Server, report: &mut Report) {
     let balance = json!([LOOP, "latest"]);
     reads::read(server, "eth_getBalance", &balance, BURST).await;
@@ -55,8 +55,8 @@ async fn beside_heavy_block(server: &Server, report: &mut Report) {
         let mut read = Box::pin(connection.call("eth_getBalance", json!([LOOP, "latest"])));
         let is_mined = tokio::select! {
             biased;
-            answer = &mut read => {
-                answer.unwrap();
+            response = &mut read => {
+                response.unwrap();
                 false
             }
             _ = &mut heavy => {
@@ -97,9 +97,9 @@ async fn metrics(node: SocketAddr) -> String {
     let mut stream = TcpStream::connect(node).await.unwrap();
     let request = "GET /metrics HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
     stream.write_all(request.as_bytes()).await.unwrap();
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).await.unwrap();
-    answer
+    let mut response = String::new();
+    stream.read_to_string(&mut response).await.unwrap();
+    response
 }
 
 /// Measures a client that waits for each receipt, while the log's disk takes [`SYNC_MS`] for each write.
@@ -154,7 +154,7 @@ fn open_logs(id: u32) -> Vec<PathBuf> {
     let open = fs::read_dir(format!("/proc/{id}/fd")).into_iter().flatten();
     let mut files: Vec<PathBuf> = open
         .filter_map(|entry| fs::read_link(entry.ok()?.path()).ok())
-        .filter(|file| file.parent().is_some_and(|folder| folder.ends_with("log")))
+        .filter(|file| file.parent().is_some_and(|dir| dir.ends_with("log")))
         .collect();
     files.sort();
     files.dedup();

@@ -10,7 +10,7 @@ const SCRIPT: &str = concat!(
     env!("CARGO_MANIFEST_DIR"),
     "/benches/versus_anvil/suite.mjs"
 );
-/// Each one deploys, calls, takes a snapshot and reverts: 500 of these together.
+/// Each test deploys, calls, takes a snapshot and reverts; all tests make 500 such operations.
 const TESTS: usize = 125;
 
 /// Runs the suite, and adds the time that it measured.

@@ -74,7 +74,7 @@ pub(crate) async fn concurrent(server: &Server, effort: Effort, report: &mut Rep
         tasks.join_all().await;
     })
     .await;
-    // Only now: anvil without old states may fail a read of `latest` while it mines.
+    // This read comes last: anvil without old states may fail a read of `latest` while it mines.
     let mut connection = server.connect(0).await;
     for address in addresses {
         let nonce = connection.call("eth_getTransactionCount", json!([address, "latest"]));

@@ -1,8 +1,8 @@
-//! Tests forks of live networks: `--fork-url`, `anvil_reset` with `forking`, and what a fork needs the network for.
+//! Tests forks of upstream networks: `--fork-url`, `anvil_reset` with `forking`, and what a fork needs the network for.
 //!
-//! The live network is another Praline on this machine, behind a proxy that counts requests and can be cut.
+//! The upstream network is another Praline on this machine, behind a proxy that counts requests and can be cut.
 
-// Each test is one story.
+// Each test is one long scenario.
 #![allow(clippy::too_many_lines)]
 
 mod anvil;
@@ -28,7 +28,7 @@ use std::{
 
 const FIRST: &str = "0xf39fd6e51aad88f6f4ce6ab8827279cfffb92266";
 const FUNDED: &str = "0x00000000000000000000000000000000000000aa";
-/// Three contracts; each adds its slots 0 to 19 to what the next one gives, whose address is in slot 100.
+/// Three contracts; each adds its slots 0 to 19 to the result of the next one, whose address is in slot 100.
 const CONTRACTS: [&str; 3] = [
     "0x000000000000000000000000000000000000c0a1",
     "0x000000000000000000000000000000000000c0a2",
@@ -36,7 +36,7 @@ const CONTRACTS: [&str; 3] = [
 ];
 /// Stores the first word of its input at slot 0 and logs it.
 const WRITER: &str = "0x000000000000000000000000000000000000c0b1";
-/// A chain, asked at one of its nodes.
+/// A connection to one node of a chain.
 struct Chain(Connection);
 
 impl Chain {
@@ -50,9 +50,9 @@ impl Chain {
     }
 
     async fn error(&mut self, method: &str, params: Value) -> String {
-        let answer = self.0.call(method, params.clone()).await;
-        let Err(error) = answer else {
-            panic!("{method} {params}: {answer:?}")
+        let response = self.0.call(method, params.clone()).await;
+        let Err(error) = response else {
+            panic!("{method} {params}: {response:?}")
         };
         error.to_string()
     }
@@ -81,13 +81,13 @@ impl Chain {
     }
 }
 
-async fn program(folder: &Path, nodes: &str, flags: &[&str]) -> (Program, u16) {
-    listening(&[], folder, nodes.parse().unwrap(), flags, &[]).await
+async fn program(dir: &Path, nodes: &str, flags: &[&str]) -> (Program, u16) {
+    listening(&[], dir, nodes.parse().unwrap(), flags, &[]).await
 }
 
-/// Starts the live network: three contracts of 65 slots, one that writes, and some blocks.
-async fn live(folder: &Path) -> (Program, u16) {
-    let (program, port) = program(folder, "1", &["--ephemeral", "--chain-id", "777"]).await;
+/// Starts the upstream network: three contracts of 65 slots, one that writes, and some blocks.
+async fn start_upstream(dir: &Path) -> (Program, u16) {
+    let (program, port) = program(dir, "1", &["--ephemeral", "--chain-id", "777"]).await;
     let mut chain = Chain::at(port).await;
     for (index, address) in CONTRACTS.iter().enumerate() {
         let mut code = String::from("0x5f");
@@ -135,13 +135,13 @@ async fn stop(program: Program) -> String {
 
 #[tokio::test]
 async fn a_fork_reads_each_value_once_for_all_nodes_and_restarts() {
-    let folder = tempfile::tempdir().unwrap();
-    let (network, network_port) = live(folder.path()).await;
+    let dir = tempfile::tempdir().unwrap();
+    let (network, network_port) = start_upstream(dir.path()).await;
     let mut origin = Chain::at(network_port).await;
     let proxy = Proxy::start(network_port, Duration::from_millis(50)).await;
     let url = proxy.url();
     let flags = ["--data-dir", "data", "--fork-url", &url, "--retries", "0"];
-    let (forked, port) = program(folder.path(), "3", &flags).await;
+    let (forked, port) = program(dir.path(), "3", &flags).await;
     assert!(
         proxy.requests() <= 4,
         "{} requests to start",
@@ -175,7 +175,7 @@ async fn a_fork_reads_each_value_once_for_all_nodes_and_restarts() {
     }
     assert_eq!(proxy.requests(), known);
 
-    // A transaction changes what the network has, for the fork alone.
+    // A transaction changes upstream state in the fork only.
     let input = format!("{:#066x}", 99);
     let receipt = nodes[1]
         .send(json!({"from": FIRST, "to": WRITER, "data": input}))
@@ -206,7 +206,7 @@ async fn a_fork_reads_each_value_once_for_all_nodes_and_restarts() {
     assert!(!printed.contains(CANARY), "{printed}");
 
     // The chain needs neither flag nor network to continue.
-    let (again, port) = program(folder.path(), "3", &["--data-dir", "data"]).await;
+    let (again, port) = program(dir.path(), "3", &["--data-dir", "data"]).await;
     for index in 0..3 {
         let mut node = Chain::at(port + index).await;
         assert_eq!(
@@ -221,13 +221,13 @@ async fn a_fork_reads_each_value_once_for_all_nodes_and_restarts() {
     stop(network).await;
 }
 
-/// The leader refuses it for the missing facts. Its node fetches them, and sends the same request again.
+/// The leader rejects the write for missing facts. The receiving node fetches them and retries the request.
 #[tokio::test]
 async fn a_transaction_with_named_gas_waits_for_the_facts_that_it_needs() {
-    let folder = tempfile::tempdir().unwrap();
-    let (network, network_port) = live(folder.path()).await;
+    let dir = tempfile::tempdir().unwrap();
+    let (network, network_port) = start_upstream(dir.path()).await;
     let url = format!("http://127.0.0.1:{network_port}");
-    let (forked, port) = program(folder.path(), "3", &["--ephemeral", "--fork-url", &url]).await;
+    let (forked, port) = program(dir.path(), "3", &["--ephemeral", "--fork-url", &url]).await;
     for (index, contract) in (0..3).zip(CONTRACTS) {
         let mut node = Chain::at(port + index).await;
         // Without `gas`, the node would read all facts for the estimate.
@@ -238,13 +238,13 @@ async fn a_transaction_with_named_gas_waits_for_the_facts_that_it_needs() {
     stop(network).await;
 }
 
-/// The transaction was accepted before the one with the nonce in front of it, so no client waits for its facts.
+/// The transaction was queued behind a nonce gap, so no client request is waiting for its facts.
 #[tokio::test]
 async fn a_transaction_behind_another_one_is_mined_when_its_facts_are_known() {
-    let folder = tempfile::tempdir().unwrap();
-    let (network, network_port) = live(folder.path()).await;
+    let dir = tempfile::tempdir().unwrap();
+    let (network, network_port) = start_upstream(dir.path()).await;
     let url = format!("http://127.0.0.1:{network_port}");
-    let (forked, port) = program(folder.path(), "3", &["--ephemeral", "--fork-url", &url]).await;
+    let (forked, port) = program(dir.path(), "3", &["--ephemeral", "--fork-url", &url]).await;
     let mut node = Chain::at(port + 1).await;
     let count = json!([FIRST, "latest"]);
     let nonce = quantity(&node.call("eth_getTransactionCount", count).await);
@@ -260,8 +260,8 @@ async fn a_transaction_behind_another_one_is_mined_when_its_facts_are_known() {
 
 #[tokio::test]
 async fn a_member_without_a_url_reads_the_network_through_the_others() {
-    let folder = tempfile::tempdir().unwrap();
-    let (network, network_port) = live(folder.path()).await;
+    let dir = tempfile::tempdir().unwrap();
+    let (network, network_port) = start_upstream(dir.path()).await;
     let mut origin = Chain::at(network_port).await;
     let mut cluster = Cluster::planned(&Options::default());
     let url = format!("http://127.0.0.1:{network_port}");
@@ -292,9 +292,9 @@ async fn a_member_without_a_url_reads_the_network_through_the_others() {
 /// Each member has been started with the first network's URL.
 #[tokio::test]
 async fn all_members_read_the_network_of_the_last_fork() {
-    let folder = tempfile::tempdir().unwrap();
-    let (network, network_port) = live(folder.path()).await;
-    let (other, other_port) = program(folder.path(), "1", &["--ephemeral"]).await;
+    let dir = tempfile::tempdir().unwrap();
+    let (network, network_port) = start_upstream(dir.path()).await;
+    let (other, other_port) = program(dir.path(), "1", &["--ephemeral"]).await;
     let mut elsewhere = Chain::at(other_port).await;
     elsewhere.call("anvil_mine", json!(["0x3"])).await;
     let mut cluster = Cluster::planned(&Options::default());
@@ -320,11 +320,11 @@ async fn all_members_read_the_network_of_the_last_fork() {
 }
 
 #[tokio::test]
-async fn data_before_the_fork_comes_from_the_live_network() {
-    let folder = tempfile::tempdir().unwrap();
-    let (network, network_port) = live(folder.path()).await;
+async fn data_before_the_fork_comes_from_upstream() {
+    let dir = tempfile::tempdir().unwrap();
+    let (network, network_port) = start_upstream(dir.path()).await;
     let mut origin = Chain::at(network_port).await;
-    let (forked, port) = program(folder.path(), "1", &["--ephemeral"]).await;
+    let (forked, port) = program(dir.path(), "1", &["--ephemeral"]).await;
     let mut fork = Chain::at(port).await;
     let url = format!("http://127.0.0.1:{network_port}");
     let forking = json!([{"forking": {"jsonRpcUrl": url, "blockNumber": 2}}]);
@@ -379,7 +379,7 @@ async fn data_before_the_fork_comes_from_the_live_network() {
         .as_array()
         .unwrap()
         .iter()
-        .map(|it| &it["topics"][0])
+        .map(|log| &log["topics"][0])
         .collect();
     let wanted: Vec<_> = [1, 2, 99]
         .map(|value| json!(format!("{value:#066x}")))
@@ -396,7 +396,7 @@ async fn data_before_the_fork_comes_from_the_live_network() {
     assert_eq!(fees["oldestBlock"], "0x2");
     assert_eq!(fees["gasUsedRatio"].as_array().unwrap().len(), 3);
 
-    // A snapshot goes back over what was learned later, and a reset leaves the fork.
+    // A revert works across facts that were fetched after the snapshot, and a reset leaves the fork.
     let snapshot = fork.call("evm_snapshot", json!([])).await;
     let sum = origin.sum().await;
     assert_eq!(fork.sum().await, sum);
@@ -414,8 +414,8 @@ async fn data_before_the_fork_comes_from_the_live_network() {
 /// A suite that ran once runs again without the network, from the file that the first run wrote.
 #[tokio::test]
 async fn the_facts_of_a_run_are_enough_for_the_next_one() {
-    let folder = tempfile::tempdir().unwrap();
-    let (network, network_port) = live(folder.path()).await;
+    let dir = tempfile::tempdir().unwrap();
+    let (network, network_port) = start_upstream(dir.path()).await;
     let sum = Chain::at(network_port).await.sum().await;
     let url = format!("http://127.0.0.1:{network_port}");
     let flags = [
@@ -425,7 +425,7 @@ async fn the_facts_of_a_run_are_enough_for_the_next_one() {
         "--fork-url",
         &url,
     ];
-    let (first, port) = program(folder.path(), "1", &flags).await;
+    let (first, port) = program(dir.path(), "1", &flags).await;
     let mut chain = Chain::at(port).await;
     assert_eq!(chain.sum().await, sum);
     let input = format!("{:#066x}", 99);
@@ -452,7 +452,7 @@ async fn the_facts_of_a_run_are_enough_for_the_next_one() {
         "facts.json",
         "--fork-offline",
     ];
-    let (second, port) = program(folder.path(), "1", &flags).await;
+    let (second, port) = program(dir.path(), "1", &flags).await;
     let mut chain = Chain::at(port).await;
     assert_eq!(chain.call("eth_chainId", json!([])).await, "0x309");
     assert_eq!(chain.sum().await, sum);
@@ -465,7 +465,7 @@ async fn the_facts_of_a_run_are_enough_for_the_next_one() {
 
 #[tokio::test]
 async fn a_network_that_is_not_there_is_named_without_its_key() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let url = format!("http://127.0.0.1:{}/{CANARY}", free_ports(1));
     let args = [
         "--nodes",
@@ -478,7 +478,7 @@ async fn a_network_that_is_not_there_is_named_without_its_key() {
         "--fork-url",
         &url,
     ];
-    let ended = tokio::time::timeout(PATIENCE, Program::start(folder.path(), args).ended());
+    let ended = tokio::time::timeout(PATIENCE, Program::start(dir.path(), args).ended());
     let ended = ended.await.unwrap();
     assert_eq!(ended.status.code(), Some(1));
     assert!(

@@ -148,7 +148,7 @@ async fn a_cluster_of_an_earlier_version_opens_and_continues() {
         let mut cluster = Cluster::unpacked(&archive(version, "three"))
             .started()
             .await;
-        let kept = kept_facts(cluster.folder());
+        let kept = kept_facts(cluster.dir());
         assert_eq!(common_facts(&cluster).await, kept, "{version}");
         let from = imported_account(&cluster.nodes[0]).await;
         cluster.nodes[1].ask("evm_setAutomine", json!([true])).await;
@@ -174,7 +174,7 @@ async fn a_cluster_of_an_earlier_version_opens_and_continues() {
 async fn every_entry_of_an_earlier_version_is_executed_to_the_same_chain() {
     for version in VERSIONS {
         let cluster = Cluster::unpacked(&archive(version, "methods"));
-        let kept = kept_facts(cluster.folder());
+        let kept = kept_facts(cluster.dir());
         let cluster = cluster.started().await;
         assert_eq!(common_facts(&cluster).await, kept, "{version}");
     }
@@ -184,7 +184,7 @@ async fn every_entry_of_an_earlier_version_is_executed_to_the_same_chain() {
 async fn changed_members_of_an_earlier_version_continue() {
     for version in VERSIONS {
         let cluster = Cluster::unpacked(&archive(version, "changed"));
-        let kept = kept_facts(cluster.folder());
+        let kept = kept_facts(cluster.dir());
         let names: Vec<_> = cluster.nodes.iter().map(|it| it.name.as_str()).collect();
         assert_eq!(names, ["node1", "node2", "node4"]);
         let cluster = cluster.started().await;
@@ -210,12 +210,12 @@ async fn a_single_node_of_an_earlier_version_continues() {
 async fn a_backup_and_a_dump_of_an_earlier_version_are_taken() {
     for version in VERSIONS {
         let cluster = Cluster::unpacked(&archive(version, "three"));
-        let kept = kept_facts(cluster.folder());
+        let kept = kept_facts(cluster.dir());
         for node in 0..3 {
             fs::remove_dir_all(cluster.data(node)).unwrap();
         }
         let restore = ["restore", "chain.backup", "--config", "cluster.toml"];
-        let ended = run(cluster.folder(), restore).await;
+        let ended = run(cluster.dir(), restore).await;
         assert_eq!(ended.status.code(), Some(0), "{}", ended.stderr);
         let cluster = cluster.started().await;
         assert_eq!(common_facts(&cluster).await, kept, "{version}");
@@ -229,7 +229,7 @@ async fn a_backup_and_a_dump_of_an_earlier_version_are_taken() {
             "--load-state",
             "chain.json",
         ];
-        let mut program = Program::start(cluster.folder(), load);
+        let mut program = Program::start(cluster.dir(), load);
         program.until_printed("Listening on", 1).await;
         let address = format!("127.0.0.1:{port}").parse().unwrap();
         let mut connection = Connection::open(address).await.unwrap();
@@ -263,7 +263,7 @@ async fn a_cluster_is_upgraded_node_by_node() {
 async fn upgrade_node_by_node(old: &[String]) {
     let (mut cluster, from) = old_cluster(old).await;
     // The builds that cannot fork cannot read permitted transactions either.
-    let help = ended(old, cluster.folder(), &["--help"]).await.stdout;
+    let help = ended(old, cluster.dir(), &["--help"]).await.stdout;
     let is_first = !help.contains("--fork-facts");
     for node in 0..3 {
         cluster.nodes[node].stop().await;

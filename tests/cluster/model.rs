@@ -1,9 +1,10 @@
-//! A seeded model test of forks, dumps and restarts together. It sends random steps to two chains, and holds four laws:
+//! A seeded model test of forks, dumps and restarts together. It sends random steps to two chains, and checks four
+//! laws:
 //!
-//! 1. with restarts at any point, and without any, every answer is the same;
-//! 2. every member, and `replay`, gives the same answers as the leader;
-//! 3. a new node with the same flags and the dump gives the same answers, and writes the same dump;
-//! 4. a value that nobody wrote is the network's.
+//! 1. with restarts at any point, and without any, every response is the same;
+//! 2. every member, and `replay`, gives the same responses as the leader;
+//! 3. a new node with the same flags and the dump gives the same responses, and writes the same dump;
+//! 4. a value that was never written equals the upstream value.
 //!
 //! `model/branches.rs` adds a law for branches.
 //!
@@ -27,7 +28,7 @@ const DEFAULT_SEEDS: Range<u64> = 0..12;
 
 /// The two chains of a seed.
 struct World<'a> {
-    folder: &'a Path,
+    dir: &'a Path,
     network: Network,
     /// The flags of both.
     flags: Vec<String>,
@@ -46,27 +47,27 @@ fn with<'a>(flags: &'a [String], more: &[&'a str]) -> Vec<&'a str> {
     flags.chain(more.iter().copied()).collect()
 }
 
-async fn start_crashing(folder: &Path, flags: &[String], gas_limit: Option<u64>) -> Running {
+async fn start_crashing(dir: &Path, flags: &[String], gas_limit: Option<u64>) -> Running {
     let own = ["--config", "often.toml", "--data-dir", "crashing"];
     let mut flags = with(flags, &own);
     flags.extend(["--dump-state", "first.json"]);
-    let gas_limit = gas_limit.map(|it| format!("--gas-limit={it}"));
+    let gas_limit = gas_limit.map(|limit| format!("--gas-limit={limit}"));
     flags.extend(gas_limit.as_deref());
-    Running::start(folder, 1, &flags).await
+    Running::start(dir, 1, &flags).await
 }
 
 impl<'a> World<'a> {
-    async fn start(folder: &'a Path, dice: &mut Dice) -> Self {
-        let (network, flags) = steps::setting(folder, dice).await;
+    async fn start(dir: &'a Path, dice: &mut Dice) -> Self {
+        let (network, flags) = steps::setting(dir, dice).await;
         let often = "[storage]\nsnapshot_interval_entries = 10\n";
-        fs::write(folder.join("often.toml"), often).unwrap();
+        fs::write(dir.join("often.toml"), often).unwrap();
         let steady = with(&flags, &["--data-dir", "steady"]);
         let (steady, crashing) = tokio::join!(
-            Running::start(folder, 3, &steady),
-            start_crashing(folder, &flags, None)
+            Running::start(dir, 3, &steady),
+            start_crashing(dir, &flags, None)
         );
         Self {
-            folder,
+            dir,
             network,
             flags,
             steady,
@@ -83,11 +84,11 @@ impl<'a> World<'a> {
             self.steady.nodes[node].call(method, one),
             self.crashing.nodes[0].call(method, other)
         );
-        let shown = |answer: Result<Value, CallError>| answer.map_err(|error| error.code());
+        let shown = |response: Result<Value, CallError>| response.map_err(|error| error.code());
         assert_eq!(shown(steady), shown(crashing), "law 1: {method}");
     }
 
-    /// A node stores no URL, so one that a client has named ends with the process. A chain that is no fork refuses it.
+    /// Sets the upstream URL again, because a node does not store one set by RPC. A chain that is no fork rejects it.
     async fn set_url(&mut self) {
         let url = json!([self.network.url]);
         let _ = self.crashing.nodes[0].call("anvil_setRpcUrl", url).await;
@@ -112,7 +113,7 @@ impl<'a> World<'a> {
             }
             Step::Kill => {
                 self.crashing.kill().await;
-                self.crashing = start_crashing(self.folder, &self.flags, self.gas_limit).await;
+                self.crashing = start_crashing(self.dir, &self.flags, self.gas_limit).await;
                 self.set_url().await;
             }
             Step::RestartWithGasLimit(limit) => {
@@ -122,7 +123,7 @@ impl<'a> World<'a> {
                         .ask("evm_setBlockGasLimit", json!([limit]))
                         .await;
                 }
-                self.crashing = start_crashing(self.folder, &self.flags, self.gas_limit).await;
+                self.crashing = start_crashing(self.dir, &self.flags, self.gas_limit).await;
                 self.set_url().await;
             }
         }
@@ -149,14 +150,14 @@ impl<'a> World<'a> {
             "second.json",
         ];
         let mut flags = with(&self.flags, &own);
-        let gas_limit = self.gas_limit.map(|it| format!("--gas-limit={it}"));
+        let gas_limit = self.gas_limit.map(|limit| format!("--gas-limit={limit}"));
         flags.extend(gas_limit.as_deref());
-        Running::start(self.folder, 1, &flags).await.stop().await;
+        Running::start(self.dir, 1, &flags).await.stop().await;
         let [first, second] = ["first.json", "second.json"].map(|name| {
-            let text = fs::read(self.folder.join(name)).unwrap();
+            let text = fs::read(self.dir.join(name)).unwrap();
             serde_json::from_slice::<Value>(&text).unwrap()
         });
-        let mut loaded = Running::start(self.folder, 1, &flags).await;
+        let mut loaded = Running::start(self.dir, 1, &flags).await;
         assert_same("law 3", &crashing, &reads.ask(&mut loaded.nodes[0]).await);
         assert_unwritten(&mut loaded.nodes[0], reads.is_fork()).await;
         assert_same("law 3, second dump", &first, &second);
@@ -165,7 +166,7 @@ impl<'a> World<'a> {
 
         let port = free_ports(1);
         let replay = ["replay", "steady/node2", "--serve", &port.to_string()];
-        let mut replay = Running::connect(Program::start(self.folder, replay), port, 1).await;
+        let mut replay = Running::connect(Program::start(self.dir, replay), port, 1).await;
         assert_same(
             "law 2, replay",
             &steady,
@@ -176,8 +177,8 @@ impl<'a> World<'a> {
 }
 
 async fn run(seed: u64, log: &mut Vec<String>) {
-    let (folder, mut dice) = (tempfile::tempdir().unwrap(), Dice::new(seed));
-    let mut world = World::start(folder.path(), &mut dice).await;
+    let (dir, mut dice) = (tempfile::tempdir().unwrap(), Dice::new(seed));
+    let mut world = World::start(dir.path(), &mut dice).await;
     log.push(format!("{:?}, {:?}", world.flags, world.network));
     for _ in 0..STEPS {
         let step = Step::draw(&mut dice, &world.network, world.gas_limit.is_some());

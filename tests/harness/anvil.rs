@@ -13,9 +13,9 @@ pub(crate) struct Anvil {
 }
 
 impl Anvil {
-    /// Starts anvil with `folder` as its working and home directory, and waits until it responds. If anvil is not
+    /// Starts anvil with `dir` as its working and home directory, and waits until it responds. If anvil is not
     /// installed, marks the test as skipped and returns `None`.
-    pub(crate) async fn start(folder: &Path, flags: &[&str]) -> Option<Self> {
+    pub(crate) async fn start(dir: &Path, flags: &[&str]) -> Option<Self> {
         let modules = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/clients/node_modules");
         let binary = modules.join("@foundry-rs/anvil-linux-amd64/bin/anvil");
         if !binary.exists() {
@@ -26,8 +26,8 @@ impl Anvil {
         let child = Command::new(binary)
             .args(["--silent", "--port", &port])
             .args(flags)
-            .current_dir(folder)
-            .env("HOME", folder)
+            .current_dir(dir)
+            .env("HOME", dir)
             .stdin(Stdio::null())
             .stdout(Stdio::null())
             .kill_on_drop(true)

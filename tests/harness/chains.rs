@@ -44,16 +44,16 @@ pub(crate) async fn settle(cluster: &Cluster) {
                 status["commitIndex"].clone(),
             ));
         }
-        if applied.iter().all(|one| one == &applied[0]) {
+        if applied.iter().all(|indexes| indexes == &applied[0]) {
             return;
         }
     }
 }
 
-/// Runs `praline backup` against a node, to write the file `name` in `folder`.
-pub(crate) async fn backup(cluster: &Cluster, node: usize, folder: &Path, name: &str) -> Ended {
+/// Runs `praline backup` against a node, to write the file `name` in `dir`.
+pub(crate) async fn backup(cluster: &Cluster, node: usize, dir: &Path, name: &str) -> Ended {
     let url = format!("http://{}", cluster.nodes[node].rpc);
-    run(folder, ["backup", name, "--url", &url]).await
+    run(dir, ["backup", name, "--url", &url]).await
 }
 
 /// Returns everything that a client can read of a chain.

@@ -1,4 +1,4 @@
-//! Runs a cluster of separate processes from a config in a temporary folder.
+//! Runs a cluster of separate processes from a config in a temporary directory.
 
 use super::{
     http::{CallError, Connection},
@@ -46,8 +46,8 @@ pub(crate) struct Node {
     pub(crate) name: String,
     /// The address of its RPC server.
     pub(crate) rpc: SocketAddr,
-    folder: PathBuf,
-    /// The name of its config file in the folder.
+    dir: PathBuf,
+    /// The name of its config file in the directory.
     config: String,
     program: Option<Program>,
     /// A program that starts the node's program, and additional flags for the node.
@@ -60,7 +60,7 @@ pub(crate) struct Node {
 pub(crate) struct Cluster {
     /// The nodes, as in the config.
     pub(crate) nodes: Vec<Node>,
-    folder: TempDir,
+    dir: TempDir,
 }
 
 /// Returns the secret and the public key of a test's member, in the format of the config.
@@ -103,48 +103,51 @@ pub(crate) fn config(options: &Options, first_port: u16) -> String {
 impl Cluster {
     /// Writes the config of a cluster, without starting a process.
     pub(crate) fn planned(options: &Options) -> Self {
-        let folder = tempfile::Builder::new()
+        let dir = tempfile::Builder::new()
             .prefix("praline-test-")
             .tempdir()
-            .expect("a temporary folder");
+            .expect("a temporary directory");
         let first = free_ports(2 * u16::from(options.nodes));
-        fs::write(folder.path().join("cluster.toml"), config(options, first))
+        fs::write(dir.path().join("cluster.toml"), config(options, first))
             .expect("the config is written");
         let nodes = (0..options.nodes)
             .map(|number| {
                 let rpc = SocketAddr::from(([127, 0, 0, 1], first + u16::from(number)));
-                Node::new(format!("node{}", number + 1), rpc, folder.path())
+                Node::new(format!("node{}", number + 1), rpc, dir.path())
             })
             .collect();
-        Self { nodes, folder }
+        Self { nodes, dir }
     }
 
-    /// Unpacks a cluster's folder with its data, and moves it to free ports, without starting a process.
+    /// Unpacks a cluster's directory with its data, and moves it to free ports, without starting a process.
     pub(crate) fn unpacked(archive: &Path) -> Self {
-        let folder = tempfile::Builder::new()
+        let dir = tempfile::Builder::new()
             .prefix("praline-test-")
             .tempdir()
-            .expect("a temporary folder");
-        unpack(archive, folder.path());
+            .expect("a temporary directory");
+        unpack(archive, dir.path());
         let mut ports = BTreeMap::new();
-        for entry in fs::read_dir(folder.path()).expect("the folder is there") {
-            let path = entry.expect("the folder can be read").path();
-            if path.extension().is_some_and(|it| it == "toml") {
+        for entry in fs::read_dir(dir.path()).expect("the directory is there") {
+            let path = entry.expect("the directory can be read").path();
+            if path
+                .extension()
+                .is_some_and(|extension| extension == "toml")
+            {
                 let text = fs::read_to_string(&path).expect("a config");
                 fs::write(&path, moved(&text, &mut ports)).expect("the config is written");
             }
         }
-        let text = fs::read_to_string(folder.path().join("cluster.toml")).expect("a config");
+        let text = fs::read_to_string(dir.path().join("cluster.toml")).expect("a config");
         let config: toml::Table = text.parse().expect("the config is TOML");
         let members = config["member"].as_array().expect("members").iter();
         let text = |member: &toml::Value, key: &str| member[key].as_str().expect("text").to_owned();
         let nodes = members.map(|member| {
             let rpc = text(member, "rpc").parse().expect("an address");
-            Node::new(text(member, "name"), rpc, folder.path())
+            Node::new(text(member, "name"), rpc, dir.path())
         });
         Self {
             nodes: nodes.collect(),
-            folder,
+            dir,
         }
     }
 
@@ -156,7 +159,7 @@ impl Cluster {
     /// Starts a cluster with an address and a starting program for each node.
     pub(crate) async fn start_at(options: &Options, places: Vec<(Ipv4Addr, Vec<String>)>) -> Self {
         let mut cluster = Self::planned(options);
-        let file = cluster.folder().join("cluster.toml");
+        let file = cluster.dir().join("cluster.toml");
         let mut text = fs::read_to_string(&file).expect("the config is there");
         let count = u16::from(options.nodes);
         for (node, (address, program)) in cluster.nodes.iter_mut().zip(places) {
@@ -197,16 +200,16 @@ impl Cluster {
             format!("127.0.0.1:{}", first + 1),
         );
         let (key, config) = (format!("{name}.key"), format!("{name}.toml"));
-        let made = run(self.folder(), ["keys", "--out", &key]).await;
+        let made = run(self.dir(), ["keys", "--out", &key]).await;
         assert!(made.status.success(), "{}", made.stderr);
         let url = format!("http://{}", self.nodes[asked].rpc);
         let (rpc_text, args) = (rpc.to_string(), ["member", "add", "--name", name]);
         let more = ["--peer", &peer, "--rpc", &rpc_text, "--out", &config];
         let place = ["--config", "cluster.toml", "--url", &url];
         let args = args.iter().chain(&more).chain(&place);
-        let added = run(self.folder(), args).await;
+        let added = run(self.dir(), args).await;
         assert!(added.status.success(), "{}", added.stderr);
-        let node = Node::new(name.to_owned(), rpc, self.folder());
+        let node = Node::new(name.to_owned(), rpc, self.dir());
         self.nodes.push(Node { config, ..node });
         self.nodes.len() - 1
     }
@@ -216,14 +219,14 @@ impl Cluster {
         Self::start(&Options::default()).await
     }
 
-    /// Returns the folder of the config.
-    pub(crate) fn folder(&self) -> &Path {
-        self.folder.path()
+    /// Returns the directory of the config.
+    pub(crate) fn dir(&self) -> &Path {
+        self.dir.path()
     }
 
-    /// Returns the data folder of a node.
+    /// Returns the data directory of a node.
     pub(crate) fn data(&self, node: usize) -> PathBuf {
-        self.folder().join(".praline").join(&self.nodes[node].name)
+        self.dir().join(".praline").join(&self.nodes[node].name)
     }
 
     /// Returns the nodes with a running process.
@@ -295,11 +298,11 @@ pub(crate) fn node_at(port: impl Display) -> Node {
 }
 
 impl Node {
-    fn new(name: String, rpc: SocketAddr, folder: &Path) -> Self {
+    fn new(name: String, rpc: SocketAddr, dir: &Path) -> Self {
         Self {
             name,
             rpc,
-            folder: folder.to_owned(),
+            dir: dir.to_owned(),
             config: "cluster.toml".to_owned(),
             program: None,
             through: Default::default(),
@@ -312,7 +315,7 @@ impl Node {
         self.through.0 = program.iter().copied().map(str::to_owned).collect();
     }
 
-    /// Sets another config file of the folder for later starts.
+    /// Sets another config file of the directory for later starts.
     pub(crate) fn configure(&mut self, file: &str) {
         file.clone_into(&mut self.config);
     }
@@ -328,7 +331,7 @@ impl Node {
         let (through, more) = &self.through;
         let more = more.iter().map(String::as_str);
         let args = args.into_iter().chain(flags.iter().copied()).chain(more);
-        let program = Program::start_through(through, &self.folder, args, &[]);
+        let program = Program::start_through(through, &self.dir, args, &[]);
         self.program = Some(program);
         self.idle = Mutex::default();
     }
@@ -398,14 +401,14 @@ impl Node {
             Some(connection) => connection,
             None => Connection::open(self.rpc).await?,
         };
-        let answer = connection.call(method, params).await;
-        if !matches!(answer, Err(CallError::Connection(_))) {
+        let response = connection.call(method, params).await;
+        if !matches!(response, Err(CallError::Connection(_))) {
             self.idle
                 .lock()
                 .expect("no panic while locked")
                 .push(connection);
         }
-        answer
+        response
     }
 
     /// Calls a method that must succeed.
@@ -458,11 +461,11 @@ impl Node {
     }
 }
 
-/// Unpacks an archive into a folder.
-pub(crate) fn unpack(archive: &Path, folder: &Path) {
+/// Unpacks an archive into a directory.
+pub(crate) fn unpack(archive: &Path, dir: &Path) {
     let unpacked = std::process::Command::new("tar")
         .arg("-C")
-        .arg(folder)
+        .arg(dir)
         .arg("-xzf")
         .arg(archive)
         .status();

@@ -126,7 +126,7 @@ impl Work {
             Self::Snapshot => {
                 let lost = (leader + 1) % cluster.nodes.len();
                 cluster.nodes[lost].kill().await;
-                fs::remove_dir_all(cluster.data(lost)).expect("the folder was there");
+                fs::remove_dir_all(cluster.data(lost)).expect("the directory was there");
                 cluster.nodes[lost].restart().await;
                 cluster.nodes[lost].until_it_votes().await;
             }
@@ -174,7 +174,7 @@ async fn long_block(node: &Node, wanted: Duration) -> Value {
     }
 }
 
-/// Mines a block of so many transactions, each within the gas limit of the rules. Returns how long it took.
+/// Mines a block of this many transactions, each within the hardfork's gas cap. Returns how long it took.
 async fn full_block(node: &Node, transactions: usize) -> Duration {
     node.ask("evm_setAutomine", json!([false])).await;
     for _ in 0..transactions {
@@ -185,7 +185,7 @@ async fn full_block(node: &Node, transactions: usize) -> Duration {
     start.elapsed()
 }
 
-/// Mines a long block, takes it back, and imports it.
+/// Mines a long block, reverts it, and imports it.
 async fn import(node: &Node, wanted: Duration) {
     prepare_loop(node).await;
     node.ask("evm_mine", json!([])).await;

@@ -34,7 +34,7 @@ impl CallError {
         }
     }
 
-    /// Returns whether the error means that there is no leader, for the moment or for long.
+    /// Returns whether the error means that there is no leader, during an election or for lack of a majority.
     pub(crate) fn finds_no_leader(&self) -> bool {
         matches!(self.code(), Some(-32005 | -32002))
     }
@@ -117,8 +117,8 @@ impl Connection {
 
     /// Calls a method that must succeed.
     pub(crate) async fn ask(&mut self, method: &str, params: Value) -> Value {
-        let answer = self.call(method, params.clone()).await;
-        answer.unwrap_or_else(|error| panic!("{method} {params}: {error}"))
+        let response = self.call(method, params.clone()).await;
+        response.unwrap_or_else(|error| panic!("{method} {params}: {error}"))
     }
 
     /// Posts a body unchanged, and returns the body of the response, whatever its status.
@@ -132,7 +132,9 @@ impl Connection {
         self.stream.get_mut().write_all(request.as_bytes()).await?;
         self.read_line().await?;
         let status = self.line.split_ascii_whitespace().nth(1);
-        self.status = status.and_then(|it| it.parse().ok()).unwrap_or_default();
+        self.status = status
+            .and_then(|code| code.parse().ok())
+            .unwrap_or_default();
         let (mut length, mut is_chunked) = (0, false);
         loop {
             self.read_line().await?;

@@ -1,5 +1,5 @@
-//! A live network with what real ones have: filled system contracts, a delegated dev account, and perhaps hashes that
-//! are not those of Ethereum's encoding of a header.
+//! An upstream node with the traits of real networks: system contracts with storage, a delegated dev account, and
+//! perhaps hashes that are not those of Ethereum's encoding of a header.
 
 use super::{Connection, Running};
 use http_body_util::{BodyExt as _, Full};
@@ -49,10 +49,10 @@ pub(crate) struct Network {
 }
 
 impl Network {
-    pub(crate) async fn start(folder: &Path, flags: &[&str]) -> Self {
+    pub(crate) async fn start(dir: &Path, flags: &[&str]) -> Self {
         let own = ["--ephemeral", "--chain-id=777", "--timestamp=1700000000"];
         let flags = [&own[..], &["--timestamp-increment=12"], flags].concat();
-        let mut node = Running::start(folder, 1, &flags).await;
+        let mut node = Running::start(dir, 1, &flags).await;
         let delegation = format!("0xef0100{}", &STORE[2..]);
         node.ask("anvil_setCode", json!([DEV[1], delegation])).await;
         node.ask("anvil_setCode", json!([STORE, STORE_CODE])).await;
@@ -72,7 +72,7 @@ impl Network {
         }
     }
 
-    /// Changes all headers on their way, but not their hashes.
+    /// Adds a proxy that alters all headers, but not their hashes.
     pub(crate) async fn with_odd_hashes(mut self) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         self.url = format!("http://{}", listener.local_addr().unwrap());
@@ -109,8 +109,8 @@ async fn rewritten(
         .map_err(io::Error::other)?
         .to_bytes();
     let mut connection = Connection::open(node).await?;
-    let answer = connection.post(&String::from_utf8_lossy(&body)).await?;
-    let answer =
-        String::from_utf8_lossy(&answer).replace(r#""extraData":"0x"#, r#""extraData":"0xab"#);
-    Ok(Response::new(answer.into()))
+    let response = connection.post(&String::from_utf8_lossy(&body)).await?;
+    let response =
+        String::from_utf8_lossy(&response).replace(r#""extraData":"0x"#, r#""extraData":"0xab"#);
+    Ok(Response::new(response.into()))
 }

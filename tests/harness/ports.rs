@@ -1,7 +1,7 @@
 //! Finds free ports for tests that run concurrently, also in several processes.
 //!
-//! The ports are divided into blocks. A process keeps the first port of its blocks bound, so that no other process takes
-//! the port of a node while the node is being restarted.
+//! The ports are divided into blocks. A process keeps the first port of its blocks bound, so that no other process
+//! takes the port of a node while the node is being restarted.
 
 use std::{
     net::TcpListener,
@@ -32,7 +32,7 @@ fn bind(port: u16) -> Option<TcpListener> {
 }
 
 impl Ports {
-    /// Continues with a block that no process has.
+    /// Claims the first block that no process holds.
     fn claim_block(&mut self) {
         let mut starts = (0..BLOCKS).map(|block| FIRST + block * BLOCK_PORTS);
         let claimed = starts.find_map(|start| Some((start, bind(start)?)));

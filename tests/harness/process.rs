@@ -45,25 +45,25 @@ pub(crate) struct Ended {
 }
 
 impl Program {
-    /// Starts the program under test in a folder, without the `PRALINE_…` variables of this process.
-    pub(crate) fn start<A: AsRef<OsStr>>(folder: &Path, args: impl IntoIterator<Item = A>) -> Self {
-        Self::start_with(folder, args, &[])
+    /// Starts the program under test in a directory, without the `PRALINE_…` variables of this process.
+    pub(crate) fn start<A: AsRef<OsStr>>(dir: &Path, args: impl IntoIterator<Item = A>) -> Self {
+        Self::start_with(dir, args, &[])
     }
 
-    /// Does what [`Program::start`] does, with environment variables.
+    /// Starts the program like [`Program::start`], with environment variables.
     pub(crate) fn start_with<A: AsRef<OsStr>>(
-        folder: &Path,
+        dir: &Path,
         args: impl IntoIterator<Item = A>,
         environment: &[(&str, &str)],
     ) -> Self {
-        Self::start_through(&[], folder, args, environment)
+        Self::start_through(&[], dir, args, environment)
     }
 
     /// Starts the program under test through another one, which replaces itself by it. `through`: its name and
     /// arguments.
     pub(crate) fn start_through<A: AsRef<OsStr>>(
         through: &[String],
-        folder: &Path,
+        dir: &Path,
         args: impl IntoIterator<Item = A>,
         environment: &[(&str, &str)],
     ) -> Self {
@@ -84,7 +84,7 @@ impl Program {
         let mut child = command
             .args(args)
             .envs(environment.iter().copied())
-            .current_dir(folder)
+            .current_dir(dir)
             .stdin(Stdio::null())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
@@ -183,7 +183,7 @@ impl Program {
     pub(crate) fn peak_memory(&self) -> u64 {
         let pid = self.child.id().expect("it runs");
         let status = std::fs::read_to_string(format!("/proc/{pid}/status"));
-        let status = status.expect("the system tells of its processes");
+        let status = status.expect("/proc is readable");
         let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));
         let kib = peak.and_then(|peak| peak.trim().strip_suffix(" kB"));
         1024 * kib.and_then(|kib| kib.parse::<u64>().ok()).expect("VmHWM")
@@ -245,11 +245,8 @@ async fn keep_lines(
 }
 
 /// Runs the program until it ends.
-pub(crate) async fn run<A: AsRef<OsStr>>(
-    folder: &Path,
-    args: impl IntoIterator<Item = A>,
-) -> Ended {
-    Program::start(folder, args).ended().await
+pub(crate) async fn run<A: AsRef<OsStr>>(dir: &Path, args: impl IntoIterator<Item = A>) -> Ended {
+    Program::start(dir, args).ended().await
 }
 
 /// Asserts that a program failed with a short message on stderr, without a backtrace.
@@ -269,7 +266,7 @@ pub(crate) fn assert_refused(ended: &Ended, code: i32, words: &[&str]) {
     assert!(said.to_lowercase().contains("error"), "{said}");
     assert!(
         said.lines().count() <= 12,
-        "a sentence, not a report: {said}"
+        "a short message, not a report: {said}"
     );
     for word in words {
         assert!(said.contains(word), "`{word}` is not in: {said}");

@@ -9,7 +9,7 @@ use tempfile::TempDir;
 /// [`Program::start_through`].
 pub(crate) async fn listening(
     through: &[String],
-    folder: &Path,
+    dir: &Path,
     nodes: u16,
     flags: &[&str],
     environment: &[(&str, &str)],
@@ -17,8 +17,7 @@ pub(crate) async fn listening(
     let port = free_ports(nodes);
     let (count, first) = (nodes.to_string(), port.to_string());
     let args = ["--nodes", &count, "--port", &first];
-    let mut program =
-        Program::start_through(through, folder, args.iter().chain(flags), environment);
+    let mut program = Program::start_through(through, dir, args.iter().chain(flags), environment);
     program.until_printed("Listening on", nodes.into()).await;
     (program, port)
 }
@@ -28,25 +27,21 @@ pub(crate) async fn single(
     flags: &[&str],
     environment: &[(&str, &str)],
 ) -> (Program, TempDir, String) {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let flags = [&["--ephemeral"], flags].concat();
-    let (program, port) = listening(&[], folder.path(), 1, &flags, environment).await;
-    (program, folder, port.to_string())
+    let (program, port) = listening(&[], dir.path(), 1, &flags, environment).await;
+    (program, dir, port.to_string())
 }
 
 /// Starts a single node with its data in `data`.
-pub(crate) async fn alone(through: &[String], folder: &Path) -> (Program, Node) {
-    alone_with(through, folder, &[]).await
+pub(crate) async fn alone(through: &[String], dir: &Path) -> (Program, Node) {
+    alone_with(through, dir, &[]).await
 }
 
 /// Starts a single node with its data in `data`, and with additional flags.
-pub(crate) async fn alone_with(
-    through: &[String],
-    folder: &Path,
-    flags: &[&str],
-) -> (Program, Node) {
+pub(crate) async fn alone_with(through: &[String], dir: &Path, flags: &[&str]) -> (Program, Node) {
     let flags = [&["--data-dir", "data"], flags].concat();
-    let (program, port) = listening(through, folder, 1, &flags, &[]).await;
+    let (program, port) = listening(through, dir, 1, &flags, &[]).await;
     (program, node_at(port))
 }
 
@@ -59,17 +54,17 @@ pub(crate) struct Running {
 }
 
 impl Running {
-    pub(crate) async fn start(folder: &Path, nodes: u16, flags: &[&str]) -> Self {
-        Self::start_through(&[], folder, nodes, flags).await
+    pub(crate) async fn start(dir: &Path, nodes: u16, flags: &[&str]) -> Self {
+        Self::start_through(&[], dir, nodes, flags).await
     }
 
     pub(crate) async fn start_through(
         through: &[String],
-        folder: &Path,
+        dir: &Path,
         nodes: u16,
         flags: &[&str],
     ) -> Self {
-        let (program, port) = listening(through, folder, nodes, flags, &[]).await;
+        let (program, port) = listening(through, dir, nodes, flags, &[]).await;
         Self::connect(program, port, nodes).await
     }
 

@@ -16,7 +16,7 @@ fn address_of(line: &str) -> &str {
 
 #[tokio::test]
 async fn the_banner_can_be_parsed_by_tools_and_stderr_is_empty() {
-    let (program, _folder, port) = single(&[], &[("NO_COLOR", "1")]).await;
+    let (program, _dir, port) = single(&[], &[("NO_COLOR", "1")]).await;
     let stdout = program.stdout();
     assert!(
         !stdout.contains('\u{1b}'),
@@ -60,24 +60,24 @@ async fn the_banner_can_be_parsed_by_tools_and_stderr_is_empty() {
 /// The node ends with the program that started it, also after SIGKILL.
 #[tokio::test]
 async fn the_end_of_standard_input_can_stop_the_program() {
-    let (program, _folder, _) = single(&["--exit-with-stdin"], &[]).await;
+    let (program, _dir, _) = single(&["--exit-with-stdin"], &[]).await;
     let ended = program.ended().await;
     assert_eq!(ended.status.code(), Some(0), "{}", ended.stderr);
-    let (program, _folder, _) = single(&[], &[("PRALINE_EXIT_WITH_STDIN", "true")]).await;
+    let (program, _dir, _) = single(&[], &[("PRALINE_EXIT_WITH_STDIN", "true")]).await;
     assert_eq!(program.ended().await.status.code(), Some(0));
 }
 
 #[tokio::test]
 async fn signals_end_it_with_0_and_quiet_prints_nothing() {
     for signal in ["INT", "TERM"] {
-        let (program, _folder, _) = single(&[], &[]).await;
+        let (program, _dir, _) = single(&[], &[]).await;
         program.signal(signal);
         assert_eq!(program.ended().await.status.code(), Some(0), "SIG{signal}");
     }
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let port = free_ports(1);
     let program = Program::start(
-        folder.path(),
+        dir.path(),
         [
             "--nodes",
             "1",
@@ -113,30 +113,26 @@ async fn signals_end_it_with_0_and_quiet_prints_nothing() {
 
 #[tokio::test]
 async fn a_port_in_use_is_said_with_exit_code_1_and_a_wrong_flag_with_2() {
-    let (_program, folder, port) = single(&[], &[]).await;
-    let ended = run(
-        folder.path(),
-        ["--nodes", "1", "--port", &port, "--ephemeral"],
-    )
-    .await;
+    let (_program, dir, port) = single(&[], &[]).await;
+    let ended = run(dir.path(), ["--nodes", "1", "--port", &port, "--ephemeral"]).await;
     assert_refused(&ended, 1, &[&port]);
-    let ended = run(folder.path(), ["--no-such-flag"]).await;
+    let ended = run(dir.path(), ["--no-such-flag"]).await;
     assert_eq!(ended.status.code(), Some(2), "{}", ended.stderr);
-    let ended = run(folder.path(), ["--nodes", "0"]).await;
+    let ended = run(dir.path(), ["--nodes", "0"]).await;
     assert_eq!(ended.status.code(), Some(2), "{}", ended.stderr);
 }
 
 #[tokio::test]
 async fn help_reads_well_and_ends_with_examples() {
-    let folder = tempfile::tempdir().unwrap();
-    let ended = run(folder.path(), ["--help"]).await;
+    let dir = tempfile::tempdir().unwrap();
+    let ended = run(dir.path(), ["--help"]).await;
     assert_eq!(ended.status.code(), Some(0));
     assert!(
         ended.stdout.contains("Examples:") && ended.stdout.contains("--chain-id"),
         "{}",
         ended.stdout
     );
-    let ended = run(folder.path(), ["--version"]).await;
+    let ended = run(dir.path(), ["--version"]).await;
     assert_eq!(
         ended.stdout.trim(),
         format!("praline {}", env!("CARGO_PKG_VERSION"))
@@ -157,7 +153,7 @@ async fn flags_with_anvils_names_do_what_anvils_do() {
         "--hardfork",
         "cancun",
     ];
-    let (program, _folder, port) = single(&flags, &[]).await;
+    let (program, _dir, port) = single(&flags, &[]).await;
     let mut cluster = Cluster::planned(&Options {
         nodes: 1,
         ..Options::default()
@@ -181,7 +177,7 @@ async fn flags_with_anvils_names_do_what_anvils_do() {
 
 #[tokio::test]
 async fn interval_mining_from_the_command_line_makes_blocks_and_no_mining_none() {
-    let (program, _folder, port) = single(&["--no-mining"], &[]).await;
+    let (program, _dir, port) = single(&["--no-mining"], &[]).await;
     let mut cluster = Cluster::planned(&Options {
         nodes: 1,
         ..Options::default()
@@ -209,7 +205,7 @@ async fn interval_mining_from_the_command_line_makes_blocks_and_no_mining_none()
 
 #[tokio::test]
 async fn three_in_one_process_are_one_chain_at_three_ports() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let port = free_ports(3);
     let args = [
         "--nodes",
@@ -221,7 +217,7 @@ async fn three_in_one_process_are_one_chain_at_three_ports() {
     ];
     let mut heads = Vec::new();
     for _ in 0..2 {
-        let mut program = Program::start(folder.path(), args);
+        let mut program = Program::start(dir.path(), args);
         program.until_printed("Listening on", 3).await;
         let keys = program
             .stdout()
@@ -269,15 +265,15 @@ fn originals_config(first: u16) -> String {
     text
 }
 
-/// Starts the cluster that Praline replaces as its users do: with its config and the same command in three terminals.
+/// Starts Praline like the cluster that it replaces: with that config, and the same command in three terminals.
 #[tokio::test]
 async fn the_originals_config_in_three_terminals_without_names() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let first = free_ports(6);
-    fs::write(folder.path().join("ganache.toml"), originals_config(first)).unwrap();
+    fs::write(dir.path().join("ganache.toml"), originals_config(first)).unwrap();
     // All start at the same moment, and each must take its own slot.
     let mut terminals: Vec<_> = (0..3)
-        .map(|_| Program::start(folder.path(), ["node", "--config", "ganache.toml"]))
+        .map(|_| Program::start(dir.path(), ["node", "--config", "ganache.toml"]))
         .collect();
     let mut taken = Vec::new();
     for terminal in &mut terminals {
@@ -329,7 +325,7 @@ async fn the_originals_config_in_three_terminals_without_names() {
         let got = node.ask("cluster_get", json!(["greeting"])).await;
         assert!(got == "hello" || got["value"] == "hello", "{got}");
     }
-    let fourth = run(folder.path(), ["node", "--config", "ganache.toml"]).await;
+    let fourth = run(dir.path(), ["node", "--config", "ganache.toml"]).await;
     assert!(!fourth.status.success(), "there is no fourth slot");
     for terminal in terminals {
         terminal.signal("INT");
@@ -342,7 +338,7 @@ async fn a_slot_that_is_given_up_is_taken_by_the_next() {
     let mut cluster = Cluster::three().await;
     let gone = cluster.follower().await;
     cluster.nodes[gone].kill().await;
-    let mut next = Program::start(cluster.folder(), ["node", "--config", "cluster.toml"]);
+    let mut next = Program::start(cluster.dir(), ["node", "--config", "cluster.toml"]);
     next.until_printed("Listening on", 1).await;
     assert!(
         next.stdout()
@@ -360,7 +356,7 @@ async fn a_slot_that_is_given_up_is_taken_by_the_next() {
 async fn the_same_member_cannot_run_twice() {
     let cluster = Cluster::three().await;
     let again = run(
-        cluster.folder(),
+        cluster.dir(),
         ["node", "--config", "cluster.toml", "--node", "node1"],
     )
     .await;
@@ -378,7 +374,7 @@ async fn status_shows_the_leader_and_unreachable_members() {
     let mut cluster = Cluster::three().await;
     cluster.nodes[0].ask("evm_mine", json!([])).await;
     let leader = cluster.nodes[cluster.leader().await].name.clone();
-    let shown = run(cluster.folder(), ["status", "--config", "cluster.toml"]).await;
+    let shown = run(cluster.dir(), ["status", "--config", "cluster.toml"]).await;
     assert_eq!(shown.status.code(), Some(0), "{}", shown.stderr);
     for node in &cluster.nodes {
         assert!(shown.stdout.contains(&node.name), "{}", shown.stdout);
@@ -391,16 +387,16 @@ async fn status_shows_the_leader_and_unreachable_members() {
     let gone = cluster.follower().await;
     cluster.nodes[gone].kill().await;
     let shown = run(
-        cluster.folder(),
+        cluster.dir(),
         ["status", "--config", "cluster.toml", "--json"],
     )
     .await;
     let parsed: Vec<Value> = match serde_json::from_str::<Value>(&shown.stdout) {
-        Ok(one) => one
+        Ok(document) => document
             .as_array()
             .cloned()
-            .or_else(|| one["nodes"].as_array().cloned())
-            .unwrap_or_else(|| vec![one]),
+            .or_else(|| document["nodes"].as_array().cloned())
+            .unwrap_or_else(|| vec![document]),
         Err(_) => shown
             .stdout
             .lines()
@@ -416,8 +412,8 @@ async fn status_shows_the_leader_and_unreachable_members() {
 
 #[tokio::test]
 async fn keys_are_pairs_and_work_in_a_config() {
-    let folder = tempfile::tempdir().unwrap();
-    let made = run(folder.path(), ["keys", "--count", "3", "--json"]).await;
+    let dir = tempfile::tempdir().unwrap();
+    let made = run(dir.path(), ["keys", "--count", "3", "--json"]).await;
     assert_eq!(made.status.code(), Some(0), "{}", made.stderr);
     let hex: Vec<&str> = made
         .stdout
@@ -446,7 +442,7 @@ async fn an_unlocked_send_is_of_a_type_that_the_fork_has() {
         ("london", "0x2", "status"),
         ("amsterdam", "0x2", "status"),
     ] {
-        let (program, _folder, port) = single(&["--hardfork", fork], &[]).await;
+        let (program, _dir, port) = single(&["--hardfork", fork], &[]).await;
         let address = format!("127.0.0.1:{port}").parse().unwrap();
         let mut node = Connection::open(address).await.unwrap();
         let accounts = node.call("eth_accounts", json!([])).await.unwrap();
@@ -475,21 +471,21 @@ async fn an_unlocked_send_is_of_a_type_that_the_fork_has() {
 #[cfg(target_os = "linux")]
 #[tokio::test]
 async fn a_closed_terminal_ends_it_as_ctrl_c_does() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let port = free_ports(1).to_string();
-    let temporary = folder.path().to_str().unwrap();
+    let temporary = dir.path().to_str().unwrap();
     let mut program = Program::start_with(
-        folder.path(),
+        dir.path(),
         ["--nodes", "1", "--port", &port],
         &[("TMPDIR", temporary)],
     );
     program.until_printed("Listening on", 1).await;
     let data = || {
-        let entries = fs::read_dir(folder.path()).unwrap();
+        let entries = fs::read_dir(dir.path()).unwrap();
         let names = entries.map(|entry| entry.unwrap().file_name().into_string().unwrap());
         names.filter(|name| name.starts_with("praline-")).count()
     };
-    assert_eq!(data(), 1, "the chain is in a temporary folder");
+    assert_eq!(data(), 1, "the chain is in a temporary directory");
     program.signal("HUP");
     assert_eq!(program.ended().await.status.code(), Some(0));
     assert_eq!(data(), 0, "which is removed");

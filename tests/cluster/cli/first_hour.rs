@@ -10,8 +10,8 @@ use std::{
 
 #[tokio::test]
 async fn a_first_start_has_no_warning_and_fits_one_screen() {
-    let folder = tempfile::tempdir().unwrap();
-    // A refusal between nodes that are still starting must not be logged as a warning.
+    let dir = tempfile::tempdir().unwrap();
+    // A refused connection between nodes that are still starting must not be logged as a warning.
     for nodes in [3, 5, 3, 5, 3, 5] {
         let port = free_ports(nodes);
         let (count, port) = (nodes.to_string(), port.to_string());
@@ -21,7 +21,7 @@ async fn a_first_start_has_no_warning_and_fits_one_screen() {
         } else {
             vec!["--port", &port, "--nodes", &count]
         };
-        let mut program = Program::start(folder.path(), flags);
+        let mut program = Program::start(dir.path(), flags);
         program
             .until_printed("Listening on", usize::from(nodes))
             .await;
@@ -32,7 +32,7 @@ async fn a_first_start_has_no_warning_and_fits_one_screen() {
         let screen = stdout.lines().count() - for_scripts.count() - 3;
         assert!(screen <= 37 + usize::from(nodes), "{}", program.stdout());
         let url = format!("http://127.0.0.1:{port}");
-        let status = run(folder.path(), ["status", "--url", &url]).await;
+        let status = run(dir.path(), ["status", "--url", &url]).await;
         assert_eq!(status.status.code(), Some(0), "{}", status.stderr);
         program.signal("INT");
         let ended = program.ended().await;
@@ -64,9 +64,9 @@ async fn one_node_of_three_names_the_missing_members_at_once() {
     for method in ["eth_blockNumber", "evm_mine", "eth_gasPrice"] {
         let error = cluster.nodes[0].call(method, json!([])).await.unwrap_err();
         assert_eq!(error.code(), Some(-32002), "clients repeat {error}");
-        let sentence = error.to_string();
-        assert!(sentence.contains("waiting for node2 and node3"), "{error}");
-        assert!(sentence.contains("Run `praline node --config"), "{error}");
+        let message = error.to_string();
+        assert!(message.contains("waiting for node2 and node3"), "{error}");
+        assert!(message.contains("Run `praline node --config"), "{error}");
     }
     assert!(start.elapsed() < Duration::from_secs(3), "each waited");
     for node in &mut cluster.nodes[1..] {
@@ -81,12 +81,12 @@ async fn one_node_of_three_names_the_missing_members_at_once() {
 async fn status_counts_all_members_and_names_the_flag_for_another_port() {
     let mut cluster = Cluster::planned(&Options::default());
     let status = ["status", "--config", "cluster.toml"];
-    let ended = run(cluster.folder(), status).await;
+    let ended = run(cluster.dir(), status).await;
     let remedy = "choose a node with `--url";
     assert_refused(&ended, 1, &["no node responds at", remedy]);
     cluster.nodes[0].launch();
     cluster.nodes[0].until_listening().await;
-    let ended = run(cluster.folder(), status).await;
+    let ended = run(cluster.dir(), status).await;
     assert_refused(&ended, 1, &["1 of 3 nodes respond and 3 are needed"]);
 }
 
@@ -113,13 +113,13 @@ async fn the_other_terminals_show_the_lost_member_and_the_leader() {
 }
 
 #[tokio::test]
-async fn a_removed_data_folder_ends_the_program_with_one_sentence() {
-    let folder = tempfile::tempdir().unwrap();
+async fn a_removed_data_directory_ends_the_program_with_one_message() {
+    let dir = tempfile::tempdir().unwrap();
     let port = free_ports(3).to_string();
     let flags = ["--nodes", "3", "--port", &port, "--data-dir", "data"];
-    let mut program = Program::start(folder.path(), flags);
+    let mut program = Program::start(dir.path(), flags);
     program.until_printed("Listening on", 3).await;
-    let data = folder.path().join("data");
+    let data = dir.path().join("data");
     // A node may create a file during the removal.
     while data.exists() {
         let _ = fs::remove_dir_all(&data);
@@ -135,32 +135,32 @@ async fn a_port_in_use_is_an_error_with_a_remedy() {
     let cluster = Cluster::planned(&Options::default());
     let taken = std::net::TcpListener::bind(cluster.nodes[0].rpc).unwrap();
     let node = ["node", "--config", "cluster.toml", "--node", "node1"];
-    let ended = run(cluster.folder(), node).await;
+    let ended = run(cluster.dir(), node).await;
     assert_refused(&ended, 1, &["`rpc` address in the config"]);
     assert!(!ended.stderr.contains("--port"), "{}", ended.stderr);
     let port = taken.local_addr().unwrap().port().to_string();
-    let ended = run(cluster.folder(), ["--nodes", "1", "--port", &port]).await;
+    let ended = run(cluster.dir(), ["--nodes", "1", "--port", &port]).await;
     assert_refused(&ended, 1, &["with `--port`"]);
-    let ended = run(cluster.folder(), ["node", "--port", "25100"]).await;
+    let ended = run(cluster.dir(), ["node", "--port", "25100"]).await;
     assert_eq!(ended.status.code(), Some(2));
-    let sentence = "is `rpc` of its `[[member]]` in the config";
-    assert!(ended.stderr.contains(sentence), "{}", ended.stderr);
+    let message = "is `rpc` of its `[[member]]` in the config";
+    assert!(ended.stderr.contains(message), "{}", ended.stderr);
 }
 
 #[tokio::test]
 async fn a_command_for_a_running_node_names_the_flag_for_another_port() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let url = format!("http://127.0.0.1:{}", free_ports(1));
     for words in [
         &["backup", "--url", &url][..],
         &["export", "x", "--url", &url],
     ] {
-        let ended = run(folder.path(), words).await;
+        let ended = run(dir.path(), words).await;
         assert_refused(&ended, 1, &["name a running node with `--url"]);
     }
 }
 
-/// anvil takes 32 s for it.
+/// anvil takes 32 s for this.
 #[tokio::test]
 async fn thousands_of_blocks_are_mined_in_one_call_on_every_node() {
     let cluster = Cluster::three().await;
@@ -171,6 +171,6 @@ async fn thousands_of_blocks_are_mined_in_one_call_on_every_node() {
 #[tokio::test]
 async fn a_fourth_node_is_refused_with_the_names_of_the_running_ones() {
     let cluster = Cluster::three().await;
-    let ended = run(cluster.folder(), ["node", "--config", "cluster.toml"]).await;
+    let ended = run(cluster.dir(), ["node", "--config", "cluster.toml"]).await;
     assert_refused(&ended, 1, &["node1 is running, node2 is running"]);
 }

@@ -43,7 +43,7 @@ async fn a_command_line_of_ganache_works_as_it_is() {
                  --miner.coinbase 0x00000000000000000000000000000000000000c0 --errors ganache \
                  --wallet.accountKeysPath keys.json --chain.asyncRequestProcessing false";
     let words: Vec<&str> = words.split_whitespace().collect();
-    let (program, folder, port) = single(&words, &[]).await;
+    let (program, dir, port) = single(&words, &[]).await;
     let node = node_at(&port);
     assert_eq!(node.ask("eth_chainId", json!([])).await, "0x539");
     assert_eq!(node.ask("net_version", json!([])).await, "5777");
@@ -56,8 +56,7 @@ async fn a_command_line_of_ganache_works_as_it_is() {
         10_u128.pow(21)
     );
     let keys: Value =
-        serde_json::from_str(&fs::read_to_string(folder.path().join("keys.json")).unwrap())
-            .unwrap();
+        serde_json::from_str(&fs::read_to_string(dir.path().join("keys.json")).unwrap()).unwrap();
     assert_eq!(
         keys["private_keys"][accounts[0].as_str().unwrap()],
         "0x4f3edf983ac636a65a842ce7c78d9aa706d3b113bce9c46f30d7d21715b23b1d"
@@ -90,13 +89,13 @@ async fn a_command_line_of_ganache_works_as_it_is() {
 }
 
 #[tokio::test]
-async fn variables_stand_for_flags_and_foreign_flags_are_refused_in_one_sentence() {
+async fn variables_stand_for_flags_and_foreign_flags_are_refused_in_one_message() {
     let variables = [
         ("PRALINE_CHAIN_ID", "99"),
         ("PRALINE_ERRORS", "ganache"),
         ("PRALINE_UNLOCK", KEYLESS),
     ];
-    let (program, folder, port) = single(&[], &variables).await;
+    let (program, dir, port) = single(&[], &variables).await;
     let node = node_at(&port);
     assert_eq!(node.ask("eth_chainId", json!([])).await, "0x63");
     node.ask("anvil_setBalance", json!([KEYLESS, "0xde0b6b3a7640000"]))
@@ -110,7 +109,7 @@ async fn variables_stand_for_flags_and_foreign_flags_are_refused_in_one_sentence
         &["--celo"],
         &["-n", "tempo"],
     ] {
-        let ended = run(folder.path(), words).await;
+        let ended = run(dir.path(), words).await;
         assert_eq!(ended.status.code(), Some(2), "{}", ended.stderr);
         assert!(
             ["praline", "--fork-url", "choose ethereum"]
@@ -125,7 +124,7 @@ async fn variables_stand_for_flags_and_foreign_flags_are_refused_in_one_sentence
 
 #[tokio::test]
 async fn time_continues_from_the_given_time_as_in_anvil() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let port = free_ports(3);
     let args = [
         "--nodes",
@@ -136,7 +135,7 @@ async fn time_continues_from_the_given_time_as_in_anvil() {
         "--timestamp",
         "1000",
     ];
-    let mut program = Program::start(folder.path(), args);
+    let mut program = Program::start(dir.path(), args);
     program.until_printed("Listening on", 3).await;
     let nodes: Vec<Node> = (port..port + 3)
         .map(|port| node_at(&port.to_string()))
@@ -156,7 +155,7 @@ async fn time_continues_from_the_given_time_as_in_anvil() {
 
 #[tokio::test]
 async fn a_fixed_block_interval_applies_to_every_block() {
-    let (program, _folder, port) = single(
+    let (program, _dir, port) = single(
         &["--timestamp-increment", "12", "--extra-data", "0x1234"],
         &[],
     )
@@ -171,7 +170,7 @@ async fn a_fixed_block_interval_applies_to_every_block() {
 
 #[tokio::test]
 async fn unpayable_transactions_are_not_examined_for_each_block() {
-    let (program, _folder, port) = single(
+    let (program, _dir, port) = single(
         &[
             "--disable-pool-balance-checks",
             "--auto-impersonate",
@@ -213,7 +212,7 @@ async fn unpayable_transactions_are_not_examined_for_each_block() {
 
 #[tokio::test]
 async fn the_output_is_anvils_and_a_file_gets_it_with_times() {
-    let (mut program, folder, port) = single(&["-vvv", "--logging.file", "log.txt"], &[]).await;
+    let (mut program, dir, port) = single(&["-vvv", "--logging.file", "log.txt"], &[]).await;
     let node = node_at(&port);
     node.ask("anvil_setCode", json!([CONTRACT, REVERTER])).await;
     let from = node.ask("eth_accounts", json!([])).await[0].clone();
@@ -235,7 +234,7 @@ async fn the_output_is_anvils_and_a_file_gets_it_with_times() {
     );
     assert!(stdout.contains(&block), "{stdout}");
     assert!(stdout.contains("\neth_sendTransaction\n"), "{stdout}");
-    let path = folder.path().join("log.txt");
+    let path = dir.path().join("log.txt");
     let log = until_written(&path, "RPC request failed:").await;
     let line = log
         .lines()
@@ -257,8 +256,8 @@ async fn the_output_is_anvils_and_a_file_gets_it_with_times() {
         "--log-file",
         "quiet.txt",
     ];
-    let program = Program::start(folder.path(), args);
-    until_written(&folder.path().join("quiet.txt"), "Listening on").await;
+    let program = Program::start(dir.path(), args);
+    until_written(&dir.path().join("quiet.txt"), "Listening on").await;
     program.signal("TERM");
     let ended = program.ended().await;
     assert_eq!((ended.stdout.as_str(), ended.stderr.as_str()), ("", ""));
@@ -268,7 +267,7 @@ async fn the_output_is_anvils_and_a_file_gets_it_with_times() {
 #[tokio::test]
 async fn a_config_says_what_flags_would_about_files_and_display() {
     const LISTENING: &str = "{\"address\":";
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let port = free_ports(1);
     let options = Options {
         nodes: 1,
@@ -277,11 +276,11 @@ async fn a_config_says_what_flags_would_about_files_and_display() {
         ..Options::default()
     };
     let config = harness::config(&options, port);
-    let beside = folder.path().join("lab");
+    let beside = dir.path().join("lab");
     fs::create_dir(&beside).unwrap();
     fs::write(beside.join("one.toml"), config).unwrap();
     let start = async || {
-        let mut program = Program::start(folder.path(), ["--config", "lab/one.toml"]);
+        let mut program = Program::start(dir.path(), ["--config", "lab/one.toml"]);
         program.until_printed(LISTENING, 1).await;
         (program, node_at(&port.to_string()))
     };
@@ -304,8 +303,8 @@ async fn a_config_says_what_flags_would_about_files_and_display() {
 }
 
 #[tokio::test]
-async fn each_node_has_its_socket_file_and_takes_it_away() {
-    let folder = tempfile::tempdir().unwrap();
+async fn each_node_has_its_ipc_socket_and_removes_it() {
+    let dir = tempfile::tempdir().unwrap();
     let port = free_ports(3).to_string();
     let args = [
         "--nodes",
@@ -316,35 +315,35 @@ async fn each_node_has_its_socket_file_and_takes_it_away() {
         "--ipc",
         "praline.ipc",
     ];
-    let mut program = Program::start(folder.path(), args);
+    let mut program = Program::start(dir.path(), args);
     program.until_printed("Listening on", 3).await;
     for name in ["praline.ipc", "praline-2.ipc", "praline-3.ipc"] {
-        let path = folder.path().join(name);
+        let path = dir.path().join(name);
         let mut stream = tokio::net::UnixStream::connect(&path).await.unwrap();
         let call = br#"{"jsonrpc":"2.0","id":1,"method":"eth_chainId"}"#;
         tokio::io::AsyncWriteExt::write_all(&mut stream, call)
             .await
             .unwrap();
         let mut lines = tokio::io::AsyncBufReadExt::lines(tokio::io::BufReader::new(stream));
-        let answer: Value =
+        let response: Value =
             serde_json::from_str(&lines.next_line().await.unwrap().unwrap()).unwrap();
-        assert_eq!(answer["result"], "0x7a69", "{name}");
+        assert_eq!(response["result"], "0x7a69", "{name}");
     }
     program.signal("TERM");
     assert_eq!(program.ended().await.status.code(), Some(0));
-    assert!(!folder.path().join("praline-2.ipc").exists());
-    fs::write(folder.path().join("praline.ipc"), "precious").unwrap();
-    let ended = run(folder.path(), args).await;
+    assert!(!dir.path().join("praline-2.ipc").exists());
+    fs::write(dir.path().join("praline.ipc"), "precious").unwrap();
+    let ended = run(dir.path(), args).await;
     assert_refused(&ended, 1, &["praline.ipc"]);
 }
 
 #[tokio::test]
 async fn an_instance_in_the_background_is_listed_and_stopped() {
-    let folder = tempfile::tempdir().unwrap();
-    let home = folder.path().join("state");
+    let dir = tempfile::tempdir().unwrap();
+    let home = dir.path().join("state");
     let variables = [("XDG_STATE_HOME", home.to_str().unwrap())];
     let started =
-        |words: &[&str]| Program::start_with(folder.path(), words.to_vec(), &variables).ended();
+        |words: &[&str]| Program::start_with(dir.path(), words.to_vec(), &variables).ended();
     let port = free_ports(1).to_string();
     let detached = started(&["--nodes", "1", "--port", &port, "--ephemeral", "-D"]).await;
     assert_eq!(detached.status.code(), Some(0), "{}", detached.stderr);
@@ -395,10 +394,10 @@ async fn an_instance_in_the_background_is_listed_and_stopped() {
 
 #[tokio::test]
 async fn traces_come_without_the_log_of_the_nodes() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let port = free_ports(3).to_string();
     let flags = ["--nodes", "3", "--port", &port, "--ephemeral", "-vvv"];
-    let mut program = Program::start(folder.path(), flags);
+    let mut program = Program::start(dir.path(), flags);
     program.until_printed("Listening on", 3).await;
     let node = node_at(&port);
     node.ask("anvil_setCode", json!([CONTRACT, REVERTER])).await;
@@ -415,7 +414,7 @@ async fn traces_come_without_the_log_of_the_nodes() {
 #[cfg(target_os = "linux")]
 #[tokio::test]
 async fn a_node_listens_at_every_host() {
-    let (_program, _folder, port) = single(&["--host", "localhost,127.0.0.1,127.0.0.2"], &[]).await;
+    let (_program, _dir, port) = single(&["--host", "localhost,127.0.0.1,127.0.0.2"], &[]).await;
     let mut node = node_at(&port);
     for host in ["127.0.0.1", "127.0.0.2"] {
         node.reach(format!("{host}:{port}").parse().unwrap());
@@ -424,18 +423,18 @@ async fn a_node_listens_at_every_host() {
 }
 
 #[tokio::test]
-async fn a_state_file_in_a_missing_folder_ends_the_start() {
-    let folder = tempfile::tempdir().unwrap();
+async fn a_state_file_in_a_missing_directory_ends_the_start() {
+    let dir = tempfile::tempdir().unwrap();
     for flag in ["--state", "--dump-state"] {
         let file = "none/state.json";
         let flags = ["--nodes", "1", "--port", "0", "--ephemeral", flag, file];
-        assert_refused(&run(folder.path(), flags).await, 1, &["make the folder"]);
+        assert_refused(&run(dir.path(), flags).await, 1, &["make the folder"]);
     }
 }
 
 #[tokio::test]
 async fn a_reset_starts_the_clock_at_the_given_timestamp_again() {
-    let (_program, _folder, port) = single(&["--timestamp", "1000"], &[]).await;
+    let (_program, _dir, port) = single(&["--timestamp", "1000"], &[]).await;
     let node = node_at(&port);
     node.ask("evm_increaseTime", json!([5_000])).await;
     node.ask("anvil_reset", json!([])).await;

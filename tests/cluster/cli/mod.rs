@@ -1,4 +1,4 @@
-//! Tests the command line as users and their scripts meet it.
+//! Tests the command line as users and their scripts call it.
 
 mod command_line;
 mod earlier_programs;

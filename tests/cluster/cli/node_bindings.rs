@@ -30,7 +30,7 @@ async fn call(instance: &AnvilInstance, method: &str, params: Value) -> Value {
 
 #[tokio::test]
 async fn alloy_node_bindings_start_it_unchanged() {
-    // The flag of each method of the builder, and at last three nodes.
+    // Each builder method passes a flag; the last argument selects three nodes.
     for arguments in [&["--nodes", "1"][..], &["--nodes", "3", "--ephemeral"]] {
         let instance = anvil()
             .chain_id(4711)
@@ -72,8 +72,8 @@ async fn alloy_node_bindings_choose_the_block_time() {
 /// The bindings end the node with SIGKILL, so anvil writes no dump (alloy-rs/alloy#2625). Praline needs none.
 #[tokio::test]
 async fn a_harness_that_kills_loses_nothing() {
-    let folder = tempfile::tempdir().unwrap();
-    let data = folder.path().join("data");
+    let dir = tempfile::tempdir().unwrap();
+    let data = dir.path().join("data");
     let start = || {
         let builder = anvil().arg("--nodes").arg("1").arg("--data-dir");
         builder.arg(data.clone()).spawn()

@@ -3,7 +3,7 @@
 use super::*;
 use crate::harness::Anvil;
 
-/// Waits for a receipt, which anvil has some time after the hash.
+/// Waits for a receipt; anvil returns the hash before it mines.
 async fn receipt(chain: &mut Chain, hash: &Value) -> Value {
     let is_mined = eventually(async || chain.is_mined(hash).await);
     assert!(is_mined.await, "no receipt of {hash}");
@@ -13,11 +13,11 @@ async fn receipt(chain: &mut Chain, hash: &Value) -> Value {
 /// The same calls and transactions on forks of the same block.
 #[tokio::test]
 async fn anvil_has_the_same_results_on_the_same_fork() {
-    let folder = tempfile::tempdir().unwrap();
-    let (network, network_port) = live(folder.path()).await;
+    let dir = tempfile::tempdir().unwrap();
+    let (network, network_port) = start_upstream(dir.path()).await;
     let url = format!("http://127.0.0.1:{network_port}");
     let flags = ["--fork-url", &url, "--fork-block-number", "3"];
-    let Some(anvil) = Anvil::start(folder.path(), &flags).await else {
+    let Some(anvil) = Anvil::start(dir.path(), &flags).await else {
         return;
     };
     let own = [
@@ -27,22 +27,22 @@ async fn anvil_has_the_same_results_on_the_same_fork() {
         "--fork-block-number",
         "3",
     ];
-    let (forked, port) = program(folder.path(), "3", &own).await;
+    let (forked, port) = program(dir.path(), "3", &own).await;
     let mut chains = [Chain::at(anvil.port()).await, Chain::at(port + 1).await];
     let mut seen = Vec::new();
     for chain in &mut chains {
-        let mut answers = vec![chain.sum().await];
+        let mut responses = vec![chain.sum().await];
         for value in [5, 0, 5] {
             let request = json!({"from": FIRST, "to": WRITER, "data": format!("{value:#066x}"), "gas": "0x20000"});
             let hash = chain.call("eth_sendTransaction", json!([request])).await;
             let receipt = receipt(chain, &hash).await;
             for field in ["gasUsed", "status", "blockNumber", "to"] {
-                answers.push(receipt[field].clone());
+                responses.push(receipt[field].clone());
             }
             for field in ["topics", "data", "address"] {
-                answers.push(receipt["logs"][0][field].clone());
+                responses.push(receipt["logs"][0][field].clone());
             }
-            answers.push(chain.slot(WRITER, "0x0").await);
+            responses.push(chain.slot(WRITER, "0x0").await);
         }
         for (method, params) in [
             ("eth_chainId", json!([])),
@@ -51,9 +51,9 @@ async fn anvil_has_the_same_results_on_the_same_fork() {
             ("eth_getStorageAt", json!([WRITER, "0x0", "0x2"])),
             ("eth_getStorageAt", json!([WRITER, "0x0", "0x3"])),
         ] {
-            answers.push(chain.call(method, params).await);
+            responses.push(chain.call(method, params).await);
         }
-        seen.push(answers);
+        seen.push(responses);
     }
     assert_eq!(seen[0], seen[1]);
     drop(chains);
@@ -64,11 +64,11 @@ async fn anvil_has_the_same_results_on_the_same_fork() {
 
 #[tokio::test]
 async fn what_anvil_has_read_is_enough_without_the_network() {
-    let folder = tempfile::tempdir().unwrap();
-    let (network, network_port) = live(folder.path()).await;
+    let dir = tempfile::tempdir().unwrap();
+    let (network, network_port) = start_upstream(dir.path()).await;
     let url = format!("http://127.0.0.1:{network_port}");
     let flags = ["--fork-url", &url, "--fork-block-number", "4"];
-    let Some(anvil) = Anvil::start(folder.path(), &flags).await else {
+    let Some(anvil) = Anvil::start(dir.path(), &flags).await else {
         return;
     };
     let sum = Chain::at(anvil.port()).await.sum().await;
@@ -84,11 +84,11 @@ async fn what_anvil_has_read_is_enough_without_the_network() {
         "--fork-facts",
         file,
     ];
-    let (first, port) = program(folder.path(), "1", &online).await;
+    let (first, port) = program(dir.path(), "1", &online).await;
     assert_eq!(Chain::at(port).await.sum().await, sum);
     first.kill().await;
     stop(network).await;
-    let (second, port) = program(folder.path(), "1", &proxy_free).await;
+    let (second, port) = program(dir.path(), "1", &proxy_free).await;
     let mut chain = Chain::at(port).await;
     assert_eq!(chain.call("eth_chainId", json!([])).await, "0x309");
     assert_eq!(chain.call("eth_blockNumber", json!([])).await, "0x4");
@@ -100,15 +100,15 @@ async fn what_anvil_has_read_is_enough_without_the_network() {
             json!(["0x00000000000000000000000000000000000000bb"]),
         )
         .await;
-    // A running chain's facts are a file of our own.
+    // The facts of a running chain are exported in Praline's own format.
     let url = format!("http://127.0.0.1:{port}");
-    let ended = Program::start(folder.path(), ["fork", "export", "own.json", "--url", &url]);
+    let ended = Program::start(dir.path(), ["fork", "export", "own.json", "--url", &url]);
     let ended = ended.ended().await;
     assert_eq!(ended.status.code(), Some(0), "{}", ended.stderr);
     drop(chain);
     second.kill().await;
     let own = ["--ephemeral", "--fork-offline", "--fork-facts", "own.json"];
-    let (third, port) = program(folder.path(), "3", &own).await;
+    let (third, port) = program(dir.path(), "3", &own).await;
     assert_eq!(Chain::at(port + 2).await.sum().await, sum);
     stop(third).await;
 }
@@ -116,8 +116,8 @@ async fn what_anvil_has_read_is_enough_without_the_network() {
 /// anvil's hash of an impersonated transaction is not that of its bytes.
 #[tokio::test]
 async fn all_members_know_a_replayed_transaction_by_the_network_s_hash() {
-    let folder = tempfile::tempdir().unwrap();
-    let Some(anvil) = Anvil::start(folder.path(), &["--auto-impersonate"]).await else {
+    let dir = tempfile::tempdir().unwrap();
+    let Some(anvil) = Anvil::start(dir.path(), &["--auto-impersonate"]).await else {
         return;
     };
     let mut network = Chain::at(anvil.port()).await;
@@ -135,7 +135,7 @@ async fn all_members_know_a_replayed_transaction_by_the_network_s_hash() {
         "--fork-transaction-hash",
         hash.as_str().unwrap(),
     ];
-    let (forked, port) = program(folder.path(), "3", &flags).await;
+    let (forked, port) = program(dir.path(), "3", &flags).await;
     let mut seen = Vec::new();
     for index in 0..3 {
         let mut node = Chain::at(port + index).await;
@@ -147,6 +147,6 @@ async fn all_members_know_a_replayed_transaction_by_the_network_s_hash() {
         assert_eq!(receipt["status"], "0x1");
         seen.push((block, receipt));
     }
-    assert!(seen.iter().all(|it| *it == seen[0]), "{seen:?}");
+    assert!(seen.iter().all(|other| *other == seen[0]), "{seen:?}");
     stop(forked).await;
 }

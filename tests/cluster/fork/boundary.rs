@@ -6,11 +6,11 @@ use super::{proxy::Delivery, *};
 
 #[tokio::test]
 async fn logs_are_searched_in_parts_where_the_network_wants_it() {
-    let folder = tempfile::tempdir().unwrap();
-    let (network, network_port) = live(folder.path()).await;
+    let dir = tempfile::tempdir().unwrap();
+    let (network, network_port) = start_upstream(dir.path()).await;
     let proxy = Proxy::start(network_port, Duration::ZERO).await;
     let flags = ["--ephemeral", "--retries", "0", "--fork-url", &proxy.url()];
-    let (forked, port) = program(folder.path(), "1", &flags).await;
+    let (forked, port) = program(dir.path(), "1", &flags).await;
     let mut fork = Chain::at(port).await;
     let number = |call: &Value, name: &str| {
         let text = call["params"][0][name].as_str().unwrap();
@@ -22,7 +22,7 @@ async fn logs_are_searched_in_parts_where_the_network_wants_it() {
             let error =
                 json!({"code": -32005, "message": "query returned more than 10000 results"});
             return request
-                .answer(|call| json!({"jsonrpc": "2.0", "id": call["id"], "error": error}));
+                .respond(|call| json!({"jsonrpc": "2.0", "id": call["id"], "error": error}));
         }
         Delivery::Passed(Duration::ZERO)
     });
@@ -43,7 +43,7 @@ async fn logs_are_searched_in_parts_where_the_network_wants_it() {
     let second =
         json!([{"fromBlock": "0x2", "toBlock": "0x2", "topics": [[format!("{:#066x}", 2)]]}]);
     assert_eq!(topics(&fork.call("eth_getLogs", second).await), [2]);
-    // Blocks of the network are asked for once.
+    // Each upstream block is fetched once.
     proxy.seen();
     for _ in 0..3 {
         fork.call("eth_getBlockByNumber", json!(["0x1", true]))
@@ -57,12 +57,12 @@ async fn logs_are_searched_in_parts_where_the_network_wants_it() {
 
 #[tokio::test]
 async fn a_fork_is_replaced_as_a_whole_or_not_at_all() {
-    let folder = tempfile::tempdir().unwrap();
-    let (network, network_port) = live(folder.path()).await;
-    let (other, other_port) = program(folder.path(), "1", &["--ephemeral"]).await;
+    let dir = tempfile::tempdir().unwrap();
+    let (network, network_port) = start_upstream(dir.path()).await;
+    let (other, other_port) = program(dir.path(), "1", &["--ephemeral"]).await;
     let proxy = Proxy::start(network_port, Duration::ZERO).await;
     let flags = ["--ephemeral", "--retries", "0", "--fork-url", &proxy.url()];
-    let (forked, port) = program(folder.path(), "3", &flags).await;
+    let (forked, port) = program(dir.path(), "3", &flags).await;
     let (mut fork, mut follower) = (Chain::at(port).await, Chain::at(port + 2).await);
     fork.send(json!({"from": FIRST, "to": FIRST})).await;
     assert_eq!(fork.call("eth_blockNumber", json!([])).await, "0x5");
@@ -76,7 +76,7 @@ async fn a_fork_is_replaced_as_a_whole_or_not_at_all() {
         };
         fork.error(method, params).await;
     }
-    // Another network is refused, the same one at another place is used by all.
+    // Another network is rejected; a new URL of the same network is used by all members.
     let wrong = format!("http://127.0.0.1:{other_port}/{CANARY}");
     let error = fork.error("anvil_setRpcUrl", json!([wrong])).await;
     assert!(
@@ -90,7 +90,7 @@ async fn a_fork_is_replaced_as_a_whole_or_not_at_all() {
     assert_eq!(follower.sum().await, sum);
     assert!(second.requests() > 1);
 
-    // A fork that fails changes nothing, also not where values come from.
+    // A failed fork changes nothing, including the upstream URL.
     let bad = json!([{"forking": {"jsonRpcUrl": wrong, "blockNumber": 77}}]);
     fork.error("anvil_reset", bad).await;
     assert_eq!(fork.call("eth_blockNumber", json!([])).await, "0x5");
@@ -108,7 +108,7 @@ async fn a_fork_is_replaced_as_a_whole_or_not_at_all() {
         let metadata = follower.call("anvil_metadata", json!([])).await;
         assert_eq!(metadata["forkedNetwork"]["chainId"], 777);
     }
-    // One that fails after a successful one leaves the new network, not the one before it.
+    // A failed fork after a successful one keeps the new upstream.
     let other_url = format!("http://127.0.0.1:{other_port}");
     let elsewhere = json!([{"forking": {"jsonRpcUrl": other_url}}]);
     fork.call("anvil_reset", elsewhere).await;
@@ -129,8 +129,8 @@ async fn a_fork_is_replaced_as_a_whole_or_not_at_all() {
 /// The slot of a token's balance is found although the fork has read nothing of the token.
 #[tokio::test]
 async fn cheats_work_on_contracts_of_the_network() {
-    let folder = tempfile::tempdir().unwrap();
-    let (network, network_port) = live(folder.path()).await;
+    let dir = tempfile::tempdir().unwrap();
+    let (network, network_port) = start_upstream(dir.path()).await;
     let token = "0x000000000000000000000000000000000000c0d1";
     // balanceOf(address) reads the slot with the account's number.
     let code = "0x600435545f5260205ff3";
@@ -138,7 +138,7 @@ async fn cheats_work_on_contracts_of_the_network() {
     origin.call("anvil_setCode", json!([token, code])).await;
     origin.call("evm_mine", json!([])).await;
     let url = format!("http://127.0.0.1:{network_port}");
-    let (forked, port) = program(folder.path(), "1", &["--ephemeral", "--fork-url", &url]).await;
+    let (forked, port) = program(dir.path(), "1", &["--ephemeral", "--fork-url", &url]).await;
     let mut fork = Chain::at(port).await;
     fork.call("anvil_dealERC20", json!([FUNDED, token, "0x64"]))
         .await;
@@ -153,12 +153,12 @@ async fn cheats_work_on_contracts_of_the_network() {
 /// A cheat changes values before they are read, and they stay changed when others are read.
 #[tokio::test]
 async fn unread_values_can_be_replaced() {
-    let folder = tempfile::tempdir().unwrap();
-    let (network, network_port) = live(folder.path()).await;
+    let dir = tempfile::tempdir().unwrap();
+    let (network, network_port) = start_upstream(dir.path()).await;
     let sum = Chain::at(network_port).await.sum().await;
     let url = format!("http://127.0.0.1:{network_port}");
     let flags = ["--data-dir", "data", "--fork-url", &url];
-    let (forked, port) = program(folder.path(), "3", &flags).await;
+    let (forked, port) = program(dir.path(), "3", &flags).await;
     let mut fork = Chain::at(port).await;
     // Slot 7 of the first contract is 1007 on the network.
     let zero = format!("{:#066x}", 0);
@@ -173,12 +173,12 @@ async fn unread_values_can_be_replaced() {
         assert_eq!(number(&node.sum().await), wanted);
         assert_eq!(node.slot(CONTRACTS[0], "0x7").await, zero);
         assert_eq!(node.call("eth_getCode", json!([WRITER])).await, "0x");
-        // The rest of the account is the network's.
+        // The account's other values come from upstream.
         assert_eq!(node.call("eth_getBalance", json!([FUNDED])).await, "0x7b");
     }
     drop(fork);
     stop(forked).await;
-    let (again, port) = program(folder.path(), "3", &["--data-dir", "data"]).await;
+    let (again, port) = program(dir.path(), "3", &["--data-dir", "data"]).await;
     let mut node = Chain::at(port).await;
     assert_eq!(number(&node.sum().await), wanted);
     assert_eq!(node.slot(CONTRACTS[0], "0x7").await, zero);
@@ -189,19 +189,19 @@ async fn unread_values_can_be_replaced() {
 
 #[tokio::test]
 async fn clients_that_need_the_same_values_share_a_request() {
-    let folder = tempfile::tempdir().unwrap();
-    let (network, network_port) = live(folder.path()).await;
+    let dir = tempfile::tempdir().unwrap();
+    let (network, network_port) = start_upstream(dir.path()).await;
     let proxy = Proxy::start(network_port, Duration::from_millis(300)).await;
     let flags = ["--ephemeral", "--fork-url", &proxy.url()];
-    let (forked, port) = program(folder.path(), "1", &flags).await;
+    let (forked, port) = program(dir.path(), "1", &flags).await;
     let before = proxy.requests();
     let methods = ["eth_getBalance", "eth_getTransactionCount", "eth_getCode"];
     let asked = methods.iter().cycle().take(12).map(|method| async move {
         let mut chain = Chain::at(port).await;
         chain.call(method, json!([FUNDED, "latest"])).await
     });
-    let answers = futures::future::join_all(asked).await;
-    assert_eq!(answers[..3], [json!("0x7b"), json!("0x0"), json!("0x")]);
+    let responses = futures::future::join_all(asked).await;
+    assert_eq!(responses[..3], [json!("0x7b"), json!("0x0"), json!("0x")]);
     assert_eq!(proxy.requests() - before, 1);
     stop(forked).await;
     stop(network).await;
@@ -209,10 +209,10 @@ async fn clients_that_need_the_same_values_share_a_request() {
 
 #[tokio::test]
 async fn traces_are_searched_on_both_sides() {
-    let folder = tempfile::tempdir().unwrap();
-    let (network, network_port) = live(folder.path()).await;
+    let dir = tempfile::tempdir().unwrap();
+    let (network, network_port) = start_upstream(dir.path()).await;
     let url = format!("http://127.0.0.1:{network_port}");
-    let (forked, port) = program(folder.path(), "1", &["--ephemeral", "--fork-url", &url]).await;
+    let (forked, port) = program(dir.path(), "1", &["--ephemeral", "--fork-url", &url]).await;
     let mut fork = Chain::at(port).await;
     fork.send(json!({"from": FIRST, "to": WRITER, "data": format!("{:#066x}", 99)}))
         .await;
@@ -238,7 +238,7 @@ async fn traces_are_searched_on_both_sides() {
         let found = fork.call("trace_filter", json!([criteria])).await;
         assert_eq!(blocks(found), wanted, "{criteria}");
     }
-    // All slots of a contract cannot be listed where only some are known.
+    // Storage that is only partly fetched cannot be listed.
     let head = json!(["latest", 0, WRITER, "0x", 9]);
     let error = fork.error("debug_storageRangeAt", head).await;
     assert!(error.contains("ask the live network"), "{error}");
@@ -247,14 +247,14 @@ async fn traces_are_searched_on_both_sides() {
     stop(network).await;
 }
 
-/// The live network grows after the fork, and its endpoint may lack the searches.
+/// The upstream network grows after the fork, and its endpoint may lack the search methods.
 #[tokio::test]
 async fn searches_by_account_see_both_sides_of_the_fork() {
-    let folder = tempfile::tempdir().unwrap();
-    let (network, network_port) = live(folder.path()).await;
+    let dir = tempfile::tempdir().unwrap();
+    let (network, network_port) = start_upstream(dir.path()).await;
     let proxy = Proxy::start(network_port, Duration::ZERO).await;
     let flags = ["--ephemeral", "--retries", "0", "--fork-url", &proxy.url()];
-    let (forked, port) = program(folder.path(), "1", &flags).await;
+    let (forked, port) = program(dir.path(), "1", &flags).await;
     let (mut fork, mut origin) = (Chain::at(port).await, Chain::at(network_port).await);
     let created = origin
         .send(json!({"from": FIRST, "data": "0x60015f5360015ff3"}))
@@ -279,7 +279,9 @@ async fn searches_by_account_see_both_sides_of_the_fork() {
         let txs = page["txs"].as_array().unwrap();
         let receipts = page["receipts"].as_array().unwrap();
         let hashes: Vec<Value> = txs.iter().map(|tx| tx["hash"].clone()).collect();
-        let of_receipts = receipts.iter().map(|it| it["transactionHash"].clone());
+        let of_receipts = receipts
+            .iter()
+            .map(|receipt| receipt["transactionHash"].clone());
         assert_eq!(hashes, of_receipts.collect::<Vec<_>>());
         (hashes, page["firstPage"] == true, page["lastPage"] == true)
     };
@@ -318,17 +320,17 @@ async fn searches_by_account_see_both_sides_of_the_fork() {
     let seen = fork.call(modified, json!(["0x3", "0x6"])).await;
     for address in [FIRST, WRITER, FUNDED] {
         let list = seen.as_array().unwrap();
-        let count = list.iter().filter(|it| **it == address).count();
+        let count = list.iter().filter(|entry| **entry == address).count();
         assert_eq!(count, 1, "{address} in {seen}");
     }
 
     proxy.rule(|request| {
-        request.answer(|call| {
+        request.respond(|call| {
             let error = json!({"code": -32601, "message": "method not found"});
             json!({"jsonrpc": "2.0", "id": call["id"], "error": error})
         })
     });
-    // Other numbers, because the answers of the network are kept.
+    // Other numbers, because upstream responses are cached.
     let found = fork.call(before, json!([WRITER, 0, 9])).await;
     assert_eq!(found["txs"].as_array().unwrap().len(), 2);
     assert_eq!(found["lastPage"], false);

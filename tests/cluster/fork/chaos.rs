@@ -1,14 +1,14 @@
 //! Forks a network through its own chaos URLs.
 
-use super::{Chain, FIRST, FUNDED, WRITER, live, program, stop};
+use super::{Chain, FIRST, FUNDED, WRITER, program, start_upstream, stop};
 use serde_json::json;
 
 #[tokio::test]
 async fn a_fork_reads_rightly_under_every_profile() {
-    let folder = tempfile::tempdir().unwrap();
-    let (network, network_port) = live(folder.path()).await;
+    let dir = tempfile::tempdir().unwrap();
+    let (network, network_port) = start_upstream(dir.path()).await;
     let mut origin = Chain::at(network_port).await;
-    // More blocks than one search may have, and logs in the newest ones, which some backends lack.
+    // More blocks than one `eth_getLogs` may span, and logs in the newest ones, which some backends lack.
     origin.call("anvil_mine", json!([12])).await;
     for value in 4..=6 {
         let input = format!("{value:#066x}");
@@ -59,7 +59,7 @@ async fn a_fork_reads_rightly_under_every_profile() {
             "--fork-block-number",
             &number,
         ];
-        let (forked, port) = program(folder.path(), "1", &flags).await;
+        let (forked, port) = program(dir.path(), "1", &flags).await;
         let mut fork = Chain::at(port).await;
         assert_eq!(fork.sum().await, origin.sum().await, "{profile}");
         for (method, params) in &reads {

@@ -1,14 +1,15 @@
-//! Tests a slow, failing or unreachable network: nothing is half done, no missing value is zero, and others continue.
+//! Tests a slow, failing or unreachable network: no write is partial, no missing value reads as zero, and other calls
+//! go on.
 
 use super::{proxy::Delivery, *};
 use crate::harness::eventually_before;
 
 const UNREAD: &str = "0x00000000000000000000000000000000000000bb";
 
-async fn forked(folder: &Path, url: &str, more: &[&str]) -> (Program, Vec<Chain>) {
+async fn forked(dir: &Path, url: &str, more: &[&str]) -> (Program, Vec<Chain>) {
     let flags = ["--ephemeral", "--retries", "0", "--fork-url", url];
     let flags: Vec<&str> = flags.iter().chain(more).copied().collect();
-    let (program, port) = program(folder, "3", &flags).await;
+    let (program, port) = program(dir, "3", &flags).await;
     let mut nodes = Vec::new();
     for index in 0..3 {
         nodes.push(Chain::at(port + index).await);
@@ -18,10 +19,10 @@ async fn forked(folder: &Path, url: &str, more: &[&str]) -> (Program, Vec<Chain>
 
 #[tokio::test]
 async fn without_the_network_nothing_is_half_done() {
-    let folder = tempfile::tempdir().unwrap();
-    let (network, network_port) = live(folder.path()).await;
+    let dir = tempfile::tempdir().unwrap();
+    let (network, network_port) = start_upstream(dir.path()).await;
     let proxy = Proxy::start(network_port, Duration::ZERO).await;
-    let (program, mut nodes) = forked(folder.path(), &proxy.url(), &[]).await;
+    let (program, mut nodes) = forked(dir.path(), &proxy.url(), &[]).await;
     proxy.cut();
     let before = nodes[0].call("cluster_info", json!([])).await;
     let call = json!({"from": FIRST, "to": CONTRACTS[0]});
@@ -79,11 +80,11 @@ async fn without_the_network_nothing_is_half_done() {
 
 #[tokio::test]
 async fn mining_waits_only_for_the_transactions_that_lack_values() {
-    let folder = tempfile::tempdir().unwrap();
-    let (network, network_port) = live(folder.path()).await;
+    let dir = tempfile::tempdir().unwrap();
+    let (network, network_port) = start_upstream(dir.path()).await;
     let proxy = Proxy::start(network_port, Duration::ZERO).await;
     let more = ["--no-mining"];
-    let (program, mut nodes) = forked(folder.path(), &proxy.url(), &more).await;
+    let (program, mut nodes) = forked(dir.path(), &proxy.url(), &more).await;
     // The sender is known, so the pool takes it.
     proxy.cut();
     let request = json!([{"from": FIRST, "to": CONTRACTS[0], "gas": "0x50000"}]);
@@ -111,10 +112,10 @@ async fn mining_waits_only_for_the_transactions_that_lack_values() {
 
 #[tokio::test]
 async fn others_do_not_wait_for_a_slow_network() {
-    let folder = tempfile::tempdir().unwrap();
-    let (network, network_port) = live(folder.path()).await;
+    let dir = tempfile::tempdir().unwrap();
+    let (network, network_port) = start_upstream(dir.path()).await;
     let proxy = Proxy::start(network_port, Duration::ZERO).await;
-    let (program, mut nodes) = forked(folder.path(), &proxy.url(), &[]).await;
+    let (program, mut nodes) = forked(dir.path(), &proxy.url(), &[]).await;
     let delay = Duration::from_secs(3);
     proxy.rule(move |_| Delivery::Passed(delay));
     let sum = Chain::at(network_port).await.sum().await;

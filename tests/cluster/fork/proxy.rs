@@ -1,4 +1,4 @@
-//! A proxy in front of a live network, which counts requests and handles each as a test determines.
+//! A proxy in front of an upstream network, which counts requests and handles each as a test determines.
 
 use serde_json::{Value, json};
 use std::{
@@ -18,10 +18,10 @@ pub(super) const CANARY: &str = "c4n4ry";
 /// How the proxy handles a request.
 #[derive(Clone, Debug)]
 pub(super) enum Delivery {
-    /// The network answers it, after a while.
+    /// The proxy forwards it after a delay.
     Passed(Duration),
-    /// The proxy answers with a status and a body.
-    Answered(u16, String),
+    /// The proxy responds with a status and a body.
+    Response(u16, String),
     /// The connection is cut.
     Cut,
 }
@@ -35,15 +35,15 @@ pub(super) struct Request {
 }
 
 impl Request {
-    /// Makes an answer of one for each call.
-    pub(super) fn answer(&self, of: impl Fn(&Value) -> Value) -> Delivery {
-        let answers: Vec<Value> = self.calls.iter().map(of).collect();
+    /// Returns a delivery that responds to each call with the result of `of`.
+    pub(super) fn respond(&self, of: impl Fn(&Value) -> Value) -> Delivery {
+        let responses: Vec<Value> = self.calls.iter().map(of).collect();
         let body = if self.is_batch {
-            json!(answers)
+            json!(responses)
         } else {
-            answers[0].clone()
+            responses[0].clone()
         };
-        Delivery::Answered(200, body.to_string())
+        Delivery::Response(200, body.to_string())
     }
 
     pub(super) fn has(&self, method: &str) -> bool {
@@ -63,12 +63,12 @@ struct State {
     to: u16,
     rule: Mutex<Rule>,
     requests: Mutex<Vec<Request>>,
-    /// Requests under way, and how often there was none before one.
+    /// The requests in flight, and how often their number rose from zero.
     flying: Mutex<(usize, usize)>,
 }
 
 impl Proxy {
-    /// Starts a proxy that passes everything on, `delay` later.
+    /// Starts a proxy that forwards every request after `delay`.
     pub(super) async fn start(to: u16, delay: Duration) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
@@ -101,13 +101,13 @@ impl Proxy {
         self.state.requests.lock().unwrap().len()
     }
 
-    /// Returns the number of groups of requests that were under way together.
+    /// Returns the number of groups of requests that were in flight together.
     #[allow(dead_code, reason = "only the benchmark counts them")]
     pub(super) fn waves(&self) -> usize {
         self.state.flying.lock().unwrap().1
     }
 
-    /// Takes the requests out that came since the last time.
+    /// Removes and returns the requests since the last call.
     pub(super) fn seen(&self) -> Vec<Request> {
         std::mem::take(&mut *self.state.requests.lock().unwrap())
     }
@@ -117,13 +117,13 @@ impl Proxy {
         *self.state.rule.lock().unwrap() = Arc::new(rule);
     }
 
-    /// Cuts the network off.
+    /// Drops the connection of every later request.
     pub(super) fn cut(&self) {
         self.rule(|_| Delivery::Cut);
     }
 }
 
-/// A request that is under way.
+/// A request in flight.
 struct Flight<'a>(&'a State);
 
 impl<'a> Flight<'a> {
@@ -148,9 +148,9 @@ async fn serve(client: TcpStream, state: Arc<State>) {
         state.requests.lock().unwrap().push(request.clone());
         let _flight = Flight::begin(&state);
         let rule = Arc::clone(&state.rule.lock().unwrap());
-        let (status, answer) = match rule(&request) {
+        let (status, response) = match rule(&request) {
             Delivery::Cut => return,
-            Delivery::Answered(status, body) => (status, body.into_bytes()),
+            Delivery::Response(status, body) => (status, body.into_bytes()),
             Delivery::Passed(delay) => {
                 tokio::time::sleep(delay).await;
                 let address = SocketAddr::from(([127, 0, 0, 1], state.to));
@@ -161,23 +161,23 @@ async fn serve(client: TcpStream, state: Arc<State>) {
                     return;
                 };
                 match connection.post(&body).await {
-                    Ok(answer) => (200, answer),
+                    Ok(response) => (200, response),
                     Err(_) => return,
                 }
             }
         };
         let head = format!(
             "HTTP/1.1 {status} x\r\nContent-Type: application/json\r\nContent-Length: {}\r\n\r\n",
-            answer.len()
+            response.len()
         );
-        let answer = [head.into_bytes(), answer].concat();
-        if client.get_mut().write_all(&answer).await.is_err() {
+        let response = [head.into_bytes(), response].concat();
+        if client.get_mut().write_all(&response).await.is_err() {
             return;
         }
     }
 }
 
-/// Reads a request with its body; `None`: the client is gone.
+/// Reads a request with its body; returns `None` if the client has disconnected.
 async fn read(client: &mut BufReader<TcpStream>) -> Option<(Request, String)> {
     let mut headers = BTreeMap::new();
     loop {

@@ -39,8 +39,8 @@ async fn seen(chain: &mut Chain) -> Vec<Value> {
 
 #[tokio::test]
 async fn after_a_suite_nothing_needs_the_network() {
-    let folder = tempfile::tempdir().unwrap();
-    let (network, network_port) = live(folder.path()).await;
+    let dir = tempfile::tempdir().unwrap();
+    let (network, network_port) = start_upstream(dir.path()).await;
     let proxy = Proxy::start(network_port, Duration::ZERO).await;
     let mut cluster = Cluster::planned(&Options::default());
     cluster.nodes[0].launch_with(&["--fork-url", &proxy.url()]);
@@ -58,7 +58,7 @@ async fn after_a_suite_nothing_needs_the_network() {
 
     let url = format!("http://{}", cluster.nodes[0].rpc);
     let backup = ["backup", "all.backup", "--url", &url];
-    let ended = run(cluster.folder(), backup).await;
+    let ended = run(cluster.dir(), backup).await;
     assert!(ended.status.success(), "{}", ended.stderr);
     for node in &mut cluster.nodes {
         node.stop().await;
@@ -69,14 +69,14 @@ async fn after_a_suite_nothing_needs_the_network() {
         ["replay", &data],
         ["verify", "all.backup"],
     ] {
-        let ended = run(cluster.folder(), args).await;
+        let ended = run(cluster.dir(), args).await;
         assert!(ended.status.success(), "{args:?}: {}", ended.stderr);
     }
     for data in (0..3).map(|node| cluster.data(node)) {
         std::fs::remove_dir_all(data).unwrap();
     }
     let restore = ["restore", "all.backup", "--config", "cluster.toml"];
-    let ended = run(cluster.folder(), restore).await;
+    let ended = run(cluster.dir(), restore).await;
     assert!(ended.status.success(), "{}", ended.stderr);
     // No member has a URL now.
     for node in &mut cluster.nodes {
@@ -101,21 +101,21 @@ async fn after_a_suite_nothing_needs_the_network() {
     stop(network).await;
 }
 
-/// A fork of a fork reads what the first fork has read, has changed, and lacks.
+/// A fork of a fork reads values that the first fork has fetched, has changed, or has yet to fetch.
 #[tokio::test]
 async fn a_fork_can_be_forked() {
-    let folder = tempfile::tempdir().unwrap();
-    let (network, network_port) = live(folder.path()).await;
+    let dir = tempfile::tempdir().unwrap();
+    let (network, network_port) = start_upstream(dir.path()).await;
     let sum = Chain::at(network_port).await.sum().await;
     let url = format!("http://127.0.0.1:{network_port}");
-    let (first, port) = program(folder.path(), "3", &["--ephemeral", "--fork-url", &url]).await;
+    let (first, port) = program(dir.path(), "3", &["--ephemeral", "--fork-url", &url]).await;
     let mut chain = Chain::at(port).await;
     let data = format!("{:#066x}", 7);
     let sent = chain
         .send(json!({"from": FIRST, "to": WRITER, "data": data}))
         .await;
     let url = format!("http://127.0.0.1:{}", port + 1);
-    let (second, port) = program(folder.path(), "3", &["--ephemeral", "--fork-url", &url]).await;
+    let (second, port) = program(dir.path(), "3", &["--ephemeral", "--fork-url", &url]).await;
     let mut fork = Chain::at(port + 2).await;
     assert_eq!(fork.call("eth_blockNumber", json!([])).await, "0x5");
     assert_eq!(fork.slot(WRITER, "0x0").await, data);

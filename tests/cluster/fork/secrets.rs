@@ -2,10 +2,10 @@
 
 use super::*;
 
-/// Returns the files under a folder that hold the key.
-fn leaks(folder: &Path) -> Vec<String> {
+/// Returns the files under a directory that hold the key.
+fn leaks(dir: &Path) -> Vec<String> {
     let mut found = Vec::new();
-    for entry in std::fs::read_dir(folder).unwrap() {
+    for entry in std::fs::read_dir(dir).unwrap() {
         let path = entry.unwrap().path();
         if path.is_dir() {
             found.extend(leaks(&path));
@@ -22,8 +22,8 @@ fn leaks(folder: &Path) -> Vec<String> {
 
 #[tokio::test]
 async fn the_key_of_a_provider_appears_nowhere() {
-    let folder = tempfile::tempdir().unwrap();
-    let (network, network_port) = live(folder.path()).await;
+    let dir = tempfile::tempdir().unwrap();
+    let (network, network_port) = start_upstream(dir.path()).await;
     let proxy = Proxy::start(network_port, Duration::ZERO).await;
     let secret = format!("X-Key: {CANARY}-in-a-header");
     let args = [
@@ -53,9 +53,9 @@ async fn the_key_of_a_provider_appears_nowhere() {
     let args = args.iter().copied().chain(["--port", &text]);
     let url = proxy.url();
     let variables = [("PRALINE_FORK_URL", url.as_str()), ("RUST_LOG", "trace")];
-    let mut program = Program::start_with(folder.path(), args, &variables);
+    let mut program = Program::start_with(dir.path(), args, &variables);
     program.until_printed("Listening on", 3).await;
-    let mut answers = String::new();
+    let mut responses = String::new();
     for index in 0..3 {
         let mut node = Chain::at(port + index).await;
         node.sum().await;
@@ -71,41 +71,41 @@ async fn the_key_of_a_provider_appears_nowhere() {
             "cluster_identity",
             "web3_clientVersion",
         ] {
-            answers += &node.call(method, nothing.clone()).await.to_string();
+            responses += &node.call(method, nothing.clone()).await.to_string();
         }
     }
-    // A provider that repeats the key in its errors, and one that is gone.
+    // A provider that repeats the key in its errors, and one that is unreachable.
     let mut node = Chain::at(port).await;
     let unread = json!(["0x00000000000000000000000000000000000000bb"]);
     for status in [200, 401, 500] {
         proxy.rule(move |_| {
             let error = json!({"code": -1, "message": format!("bad key {CANARY}")});
             let body = json!({"jsonrpc": "2.0", "id": null, "error": error});
-            proxy::Delivery::Answered(status, body.to_string())
+            proxy::Delivery::Response(status, body.to_string())
         });
-        answers += &node.error("eth_getBalance", unread.clone()).await;
-        answers += &node
+        responses += &node.error("eth_getBalance", unread.clone()).await;
+        responses += &node
             .error("eth_getBlockByNumber", json!(["0x1", false]))
             .await;
     }
     proxy.cut();
-    answers += &node.error("eth_getBalance", unread).await;
+    responses += &node.error("eth_getBalance", unread).await;
     let bad = format!("ftp://{CANARY}");
-    answers += &node.error("anvil_setRpcUrl", json!([bad])).await;
-    answers += &node
+    responses += &node.error("anvil_setRpcUrl", json!([bad])).await;
+    responses += &node
         .error("anvil_reset", json!([{"forking": {"jsonRpcUrl": bad}}]))
         .await;
-    assert!(answers.contains(&proxy.host()));
+    assert!(responses.contains(&proxy.host()));
     let mut metrics = tokio::net::TcpStream::connect(("127.0.0.1", port))
         .await
         .unwrap();
     tokio::io::AsyncWriteExt::write_all(&mut metrics, b"GET /metrics HTTP/1.0\r\n\r\n")
         .await
         .unwrap();
-    tokio::io::AsyncReadExt::read_to_string(&mut metrics, &mut answers)
+    tokio::io::AsyncReadExt::read_to_string(&mut metrics, &mut responses)
         .await
         .unwrap();
-    assert!(!answers.contains(CANARY), "{answers}");
+    assert!(!responses.contains(CANARY), "{responses}");
     drop(node);
     let backup = [
         "backup",
@@ -113,10 +113,13 @@ async fn the_key_of_a_provider_appears_nowhere() {
         "--url",
         &format!("http://127.0.0.1:{port}"),
     ];
-    let ended = Program::start(folder.path(), backup).ended().await;
+    let ended = Program::start(dir.path(), backup).ended().await;
     assert_eq!(ended.status.code(), Some(0), "{}", ended.stderr);
     let printed = stop(program).await;
-    let lines: Vec<&str> = printed.lines().filter(|it| it.contains(CANARY)).collect();
+    let lines: Vec<&str> = printed
+        .lines()
+        .filter(|line| line.contains(CANARY))
+        .collect();
     assert!(lines.is_empty(), "{lines:?}");
     for name in [
         "log",
@@ -126,8 +129,8 @@ async fn the_key_of_a_provider_appears_nowhere() {
         "cache",
         "all.backup",
     ] {
-        assert!(folder.path().join(name).exists(), "{name}");
+        assert!(dir.path().join(name).exists(), "{name}");
     }
-    assert_eq!(leaks(folder.path()), [""; 0]);
+    assert_eq!(leaks(dir.path()), [""; 0]);
     stop(network).await;
 }

@@ -1,13 +1,13 @@
-//! Tests the flags that select a live network, its block and the options of requests.
+//! Tests the flags that select an upstream network, its block and the options of requests.
 
 mod networks;
 
 use super::{proxy::Delivery, *};
 
 /// Forks with these flags, and returns the number of the fork block.
-async fn forked_at(folder: &Path, flags: &[&str]) -> u64 {
+async fn forked_at(dir: &Path, flags: &[&str]) -> u64 {
     let flags: Vec<&str> = ["--ephemeral"].iter().chain(flags).copied().collect();
-    let (program, port) = program(folder, "1", &flags).await;
+    let (program, port) = program(dir, "1", &flags).await;
     let info = Chain::at(port)
         .await
         .call("anvil_nodeInfo", json!([]))
@@ -18,8 +18,8 @@ async fn forked_at(folder: &Path, flags: &[&str]) -> u64 {
 
 #[tokio::test]
 async fn a_block_has_many_names() {
-    let folder = tempfile::tempdir().unwrap();
-    let (network, network_port) = live(folder.path()).await;
+    let dir = tempfile::tempdir().unwrap();
+    let (network, network_port) = start_upstream(dir.path()).await;
     let mut origin = Chain::at(network_port).await;
     let head = origin.call("eth_blockNumber", json!([])).await;
     assert_eq!(head, "0x4");
@@ -30,7 +30,7 @@ async fn a_block_has_many_names() {
     let url = format!("http://127.0.0.1:{network_port}");
     let socket = format!("ws://127.0.0.1:{network_port}");
     let at = format!("{url}@1");
-    std::fs::write(folder.path().join("url"), format!("{url}\n")).unwrap();
+    std::fs::write(dir.path().join("url"), format!("{url}\n")).unwrap();
     for (flags, number) in [
         (&["--fork-url", &url][..], 4),
         (&["--fork-url", &socket], 4),
@@ -43,12 +43,12 @@ async fn a_block_has_many_names() {
         (&["--fork.url", &url, "--fork.blockNumber", "3"], 3),
         (&["--fork.url", &url, "--fork.preLatestConfirmations=2"], 2),
     ] {
-        assert_eq!(forked_at(folder.path(), flags).await, number, "{flags:?}");
+        assert_eq!(forked_at(dir.path(), flags).await, number, "{flags:?}");
     }
     let variables = [("PRALINE_FORK_URL", url.as_str())];
     let port = free_ports(1).to_string();
     let args = ["--nodes", "1", "--ephemeral", "--port", &port];
-    let mut program = Program::start_with(folder.path(), args, &variables);
+    let mut program = Program::start_with(dir.path(), args, &variables);
     program.until_printed("Listening on", 1).await;
     assert!(
         program.stdout().contains("at block 4"),
@@ -64,12 +64,12 @@ async fn a_block_has_many_names() {
         "--port",
         "0",
     ];
-    let ended = Program::start(folder.path(), args).ended().await;
+    let ended = Program::start(dir.path(), args).ended().await;
     assert!(ended.stderr.contains("no block 99"), "{}", ended.stderr);
     stop(network).await;
 }
 
-/// Opens a port that takes TLS and passes everything on.
+/// Opens a port that terminates TLS and forwards all traffic.
 async fn encrypted(to: u16) -> u16 {
     use tokio_rustls::{
         TlsAcceptor,
@@ -114,8 +114,8 @@ const CERTIFICATE: &str = concat!(
 
 #[tokio::test]
 async fn a_network_can_be_reached_by_tls() {
-    let folder = tempfile::tempdir().unwrap();
-    let (network, network_port) = live(folder.path()).await;
+    let dir = tempfile::tempdir().unwrap();
+    let (network, network_port) = start_upstream(dir.path()).await;
     let sum = Chain::at(network_port).await.sum().await;
     let tls_port = encrypted(network_port).await;
     for scheme in ["https", "wss"] {
@@ -126,11 +126,11 @@ async fn a_network_can_be_reached_by_tls() {
         let args = args.iter().copied();
         let args = args.chain(["--retries", "0", "--fork-url", &url]);
         let trusted = [("SSL_CERT_FILE", CERTIFICATE)];
-        let mut program = Program::start_with(folder.path(), args.clone(), &trusted);
+        let mut program = Program::start_with(dir.path(), args.clone(), &trusted);
         program.until_printed("Listening on", 1).await;
         assert_eq!(Chain::at(port).await.sum().await, sum, "{scheme}");
         stop(program).await;
-        let ended = Program::start(folder.path(), args).ended().await;
+        let ended = Program::start(dir.path(), args).ended().await;
         let error = ended.stderr.to_lowercase();
         assert!(error.contains("certificate"), "{error}");
         assert!(!error.contains(CANARY), "{error}");
@@ -140,8 +140,8 @@ async fn a_network_can_be_reached_by_tls() {
 
 #[tokio::test]
 async fn requests_are_made_as_the_flags_say() {
-    let folder = tempfile::tempdir().unwrap();
-    let (network, network_port) = live(folder.path()).await;
+    let dir = tempfile::tempdir().unwrap();
+    let (network, network_port) = start_upstream(dir.path()).await;
     let proxy = Proxy::start(network_port, Duration::ZERO).await;
     let url = proxy.url();
     let flags = [
@@ -158,7 +158,7 @@ async fn requests_are_made_as_the_flags_say() {
         "--fork-chain-id",
         "5",
     ];
-    let (forked, port) = program(folder.path(), "1", &flags).await;
+    let (forked, port) = program(dir.path(), "1", &flags).await;
     let seen = proxy.seen();
     assert!(seen.iter().all(|request| !request.has("eth_chainId")));
     for (name, value) in [
@@ -172,7 +172,7 @@ async fn requests_are_made_as_the_flags_say() {
     assert_eq!(chain.call("eth_chainId", json!([])).await, "0x5");
     drop(chain);
     stop(forked).await;
-    // One repetition, and no patience.
+    // One retry, and a short timeout.
     proxy.rule(|_| Delivery::Passed(Duration::from_secs(5)));
     let start = Instant::now();
     let args = [
@@ -190,7 +190,7 @@ async fn requests_are_made_as_the_flags_say() {
         "--timeout",
         "100",
     ];
-    let ended = Program::start(folder.path(), args).ended().await;
+    let ended = Program::start(dir.path(), args).ended().await;
     assert!(
         ended.stderr.contains("no response within 0.1 s (2 tries)"),
         "{}",
@@ -200,11 +200,11 @@ async fn requests_are_made_as_the_flags_say() {
     stop(network).await;
 }
 
-/// The first transactions of a live block happen again, in the same place.
+/// The first transactions of an upstream block are replayed at the same block number.
 #[tokio::test]
 async fn a_fork_can_begin_in_the_middle_of_a_block() {
-    let folder = tempfile::tempdir().unwrap();
-    let (network, network_port) = live(folder.path()).await;
+    let dir = tempfile::tempdir().unwrap();
+    let (network, network_port) = start_upstream(dir.path()).await;
     let mut origin = Chain::at(network_port).await;
     origin.call("evm_setAutomine", json!([false])).await;
     let mut sent = Vec::new();
@@ -224,12 +224,12 @@ async fn a_fork_can_begin_in_the_middle_of_a_block() {
         "--fork-transaction-hash",
         hash,
     ];
-    let (forked, port) = program(folder.path(), "3", &flags).await;
+    let (forked, port) = program(dir.path(), "3", &flags).await;
     for index in 0..3 {
         let mut chain = Chain::at(port + index).await;
         assert_eq!(chain.slot(WRITER, "0x0").await, format!("{:#066x}", 8));
         let block = json!(["latest", false]);
-        let (own, live) = (
+        let (own, upstream) = (
             chain.call("eth_getBlockByNumber", block.clone()).await,
             origin.call("eth_getBlockByNumber", block).await,
         );
@@ -241,16 +241,16 @@ async fn a_fork_can_begin_in_the_middle_of_a_block() {
             "baseFeePerGas",
             "parentHash",
         ] {
-            assert_eq!(own[field], live[field], "{field}");
+            assert_eq!(own[field], upstream[field], "{field}");
         }
         for hash in &sent[..2] {
             let params = json!([hash]);
             let own = chain
                 .call("eth_getTransactionReceipt", params.clone())
                 .await;
-            let live = origin.call("eth_getTransactionReceipt", params).await;
-            assert_eq!(own["gasUsed"], live["gasUsed"]);
-            assert_eq!(own["logs"][0]["topics"], live["logs"][0]["topics"]);
+            let upstream = origin.call("eth_getTransactionReceipt", params).await;
+            assert_eq!(own["gasUsed"], upstream["gasUsed"]);
+            assert_eq!(own["logs"][0]["topics"], upstream["logs"][0]["topics"]);
         }
         let last = json!([sent[2]]);
         assert_eq!(
@@ -259,8 +259,8 @@ async fn a_fork_can_begin_in_the_middle_of_a_block() {
         );
     }
     stop(forked).await;
-    // A restart does not do it again.
-    let (again, port) = program(folder.path(), "3", &flags).await;
+    // A restart does not replay them again.
+    let (again, port) = program(dir.path(), "3", &flags).await;
     assert_eq!(
         Chain::at(port)
             .await
@@ -274,12 +274,12 @@ async fn a_fork_can_begin_in_the_middle_of_a_block() {
 
 #[tokio::test]
 async fn a_fork_continues_from_its_state_file() {
-    let folder = tempfile::tempdir().unwrap();
-    let (network, network_port) = live(folder.path()).await;
+    let dir = tempfile::tempdir().unwrap();
+    let (network, network_port) = start_upstream(dir.path()).await;
     let url = format!("http://127.0.0.1:{network_port}");
     let flags = ["--ephemeral", "--fork-url", &url, "--state", "chain.json"];
     for balance in ["0x7b", "0x7"] {
-        let (forked, port) = program(folder.path(), "1", &flags).await;
+        let (forked, port) = program(dir.path(), "1", &flags).await;
         let mut chain = Chain::at(port).await;
         let found = chain.call("eth_getBalance", json!([FUNDED])).await;
         assert_eq!(found, balance);
@@ -292,28 +292,28 @@ async fn a_fork_continues_from_its_state_file() {
 /// No server listens at the URL, so a fork would fail first.
 #[tokio::test]
 async fn a_dump_is_read_before_the_network() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let url = format!("http://127.0.0.1:{}", free_ports(1));
     let network = ["--fork-url", &url, "--retries", "0"];
     let own = ["--nodes", "1", "--ephemeral", "--port", "0"];
     let args = own.iter().chain(&network);
     let args = args.chain(&["--load-state", "nothing"]);
-    let ended = Program::start(folder.path(), args).ended().await;
-    let sentence = "cannot read the dump `nothing`";
-    assert!(ended.stderr.contains(sentence), "{}", ended.stderr);
+    let ended = Program::start(dir.path(), args).ended().await;
+    let message = "cannot read the dump `nothing`";
+    assert!(ended.stderr.contains(message), "{}", ended.stderr);
 }
 
 #[tokio::test]
 async fn a_reset_to_a_fork_leads_to_the_settings_and_accounts_of_this_start() {
     const PHRASE: &str = "abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon about";
-    let folder = tempfile::tempdir().unwrap();
-    let (_network, network_port) = program(folder.path(), "1", &["--ephemeral"]).await;
+    let dir = tempfile::tempdir().unwrap();
+    let (_network, network_port) = program(dir.path(), "1", &["--ephemeral"]).await;
     let url = format!("http://127.0.0.1:{network_port}");
     let both = ["--data-dir", "data", "--fork-url", &url, "-a", "2"];
     let flags = [&both[..], &["--no-mining"]].concat();
-    stop(program(folder.path(), "1", &flags).await.0).await;
+    stop(program(dir.path(), "1", &flags).await.0).await;
     let flags = [&both[..], &["--mnemonic", PHRASE]].concat();
-    let (_forked, port) = program(folder.path(), "1", &flags).await;
+    let (_forked, port) = program(dir.path(), "1", &flags).await;
     let mut chain = Chain::at(port).await;
     let accounts = chain.call("eth_accounts", json!([])).await;
     let pay = json!({"from": accounts[0], "to": accounts[1], "value": "0x1"});

@@ -63,10 +63,10 @@ async fn make_three(old: &[String]) -> Cluster {
     populate(&cluster).await;
     let url = format!("http://{}", cluster.nodes[0].rpc);
     let backup = ["backup", "chain.backup", "--url", &url];
-    ended(old, cluster.folder(), &backup).await;
+    ended(old, cluster.dir(), &backup).await;
     let dump = cluster.nodes[0].ask("anvil_dumpState", json!([])).await;
     let dump = alloy::hex::decode(dump.as_str().unwrap()).unwrap();
-    fs::write(cluster.folder().join("chain.json"), dump).unwrap();
+    fs::write(cluster.dir().join("chain.json"), dump).unwrap();
     cluster
 }
 
@@ -100,7 +100,7 @@ async fn make_changed(old: &[String]) -> Cluster {
     mine(&cluster, 25).await;
 
     // The config of the initial members is packed, too, beside that of the current ones.
-    let folder = cluster.folder().to_owned();
+    let folder = cluster.dir().to_owned();
     let text = fs::read_to_string(folder.join("node4.toml")).unwrap();
     let mut table: toml::Table = text.parse().unwrap();
     let members = table["member"].as_array_mut().unwrap();
@@ -122,7 +122,7 @@ async fn make_changed(old: &[String]) -> Cluster {
 /// Stops a cluster and packs its folder.
 async fn pack(mut cluster: Cluster, version: &str, name: &str) {
     let kept = common_facts(&cluster).await.to_string();
-    fs::write(cluster.folder().join("facts.json"), kept).unwrap();
+    fs::write(cluster.dir().join("facts.json"), kept).unwrap();
     // One node is stopped, the others are killed.
     cluster.nodes[0].stop().await;
     for node in &mut cluster.nodes[1..] {
@@ -133,7 +133,7 @@ async fn pack(mut cluster: Cluster, version: &str, name: &str) {
             fs::remove_file(cluster.data(node).join("chain.redb")).unwrap();
         }
     }
-    pack_folder(cluster.folder(), &archive(version, name));
+    pack_folder(cluster.dir(), &archive(version, name));
 }
 
 pub(super) fn pack_folder(folder: &Path, archive: &Path) {

@@ -26,7 +26,7 @@ fn an_indexer_follows_a_reorg() {
 }
 
 #[test]
-fn a_single_node_answers() {
+fn a_single_node_responds() {
     in_a_test::main().unwrap();
 }
 

@@ -2,13 +2,13 @@
 
 use std::{fs, path::Path};
 
-fn sources(folder: &Path, out: &mut String) {
-    for entry in fs::read_dir(folder).unwrap() {
+fn sources(dir: &Path, out: &mut String) {
+    for entry in fs::read_dir(dir).unwrap() {
         let path = entry.unwrap().path();
         let is_build = path.ends_with("target") || path.ends_with("node_modules");
         if path.is_dir() && !is_build {
             sources(&path, out);
-        } else if path.extension().is_some_and(|it| it == "rs") {
+        } else if path.extension().is_some_and(|extension| extension == "rs") {
             out.push_str(&fs::read_to_string(&path).unwrap());
         }
     }

@@ -1,4 +1,4 @@
-//! The fifth law: a branch answers as its parent would have, whatever happens to the parent.
+//! The fifth law: a branch responds as its parent would have, whatever happens to the parent.
 
 use super::{
     reads::{Reads, assert_same, assert_unwritten},
@@ -12,23 +12,22 @@ use serde_json::{Value, json};
 const ROUNDS: usize = 3;
 const STEPS: usize = 15;
 
-async fn answer(
+async fn response(
     chain: &mut Connection,
     method: &str,
     params: &Value,
 ) -> Result<Value, Option<i64>> {
-    let answer = chain.call(method, params.clone()).await;
-    answer.map_err(|error: CallError| error.code())
+    let response = chain.call(method, params.clone()).await;
+    response.map_err(|error: CallError| error.code())
 }
 
-/// One node takes all steps on its main chain. On the other they go to a line of branches, each made of the one
+/// One node takes all steps on its main chain. On the other they go to a series of branches, each created from the one
 /// before, which then gets other steps.
 async fn run(seed: u64) {
-    let (folder, mut dice) = (tempfile::tempdir().unwrap(), Dice::new(seed));
-    let (network, flags) = steps::setting(folder.path(), &mut dice).await;
-    let mut plain = Running::start(folder.path(), 1, &with(&flags, &["--ephemeral"])).await;
-    let mut branching =
-        Running::start(folder.path(), 1, &with(&flags, &["--data-dir", "data"])).await;
+    let (dir, mut dice) = (tempfile::tempdir().unwrap(), Dice::new(seed));
+    let (network, flags) = steps::setting(dir.path(), &mut dice).await;
+    let mut plain = Running::start(dir.path(), 1, &with(&flags, &["--ephemeral"])).await;
+    let mut branching = Running::start(dir.path(), 1, &with(&flags, &["--data-dir", "data"])).await;
     let address = ([127, 0, 0, 1], branching.port).into();
     let (mut chain, mut parent) = (branching.nodes.remove(0), None);
     // A reset may name the network's URL, which a branch accepts only if its node uses it.
@@ -43,12 +42,12 @@ async fn run(seed: u64) {
     for round in 0..ROUNDS {
         for _ in 0..STEPS {
             let (method, params) = next_call();
-            let wanted = answer(&mut plain.nodes[0], method, &params).await;
-            let found = answer(&mut chain, method, &params).await;
+            let wanted = response(&mut plain.nodes[0], method, &params).await;
+            let found = response(&mut chain, method, &params).await;
             assert_eq!(wanted, found, "law 5, seed {seed}: {method} {params}");
             if let Some(parent) = &mut parent {
                 let (method, params) = next_call();
-                let _ = answer(parent, method, &params).await;
+                let _ = response(parent, method, &params).await;
             }
         }
         let options = json!([{"name": round.to_string()}]);
@@ -58,18 +57,18 @@ async fn run(seed: u64) {
         parent = Some(std::mem::replace(&mut chain, branch));
     }
     let reads = Reads::of(&mut plain.nodes[0]).await;
-    let mut answers = [
+    let mut responses = [
         reads.ask(&mut plain.nodes[0]).await,
         reads.ask(&mut chain).await,
     ];
     if reads.is_fork() {
         // A fork's roots cover the facts that a chain has, and a branch copies none that it does not read.
         let with_hashes = ["eth_getBlock", "eth_getTransactionReceipt", "eth_getLogs"];
-        for answers in answers.iter_mut().filter_map(Value::as_object_mut) {
-            answers.retain(|call, _| !with_hashes.iter().any(|it| call.starts_with(it)));
+        for responses in responses.iter_mut().filter_map(Value::as_object_mut) {
+            responses.retain(|call, _| !with_hashes.iter().any(|method| call.starts_with(method)));
         }
     }
-    assert_same(&format!("law 5, seed {seed}"), &answers[0], &answers[1]);
+    assert_same(&format!("law 5, seed {seed}"), &responses[0], &responses[1]);
     assert_unwritten(&mut chain, reads.is_fork()).await;
     tokio::join!(plain.stop(), branching.stop());
 }

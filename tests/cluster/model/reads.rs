@@ -1,4 +1,4 @@
-//! Reads all that the steps can change.
+//! Reads everything that the steps can change.
 
 use super::steps::{FRESH, RANGE, USED_SLOTS};
 use crate::harness::{
@@ -55,15 +55,15 @@ impl Reads {
         self.is_fork
     }
 
-    /// Returns the answers by their calls.
+    /// Returns the responses by their calls.
     pub(super) async fn ask(&self, node: &mut Connection) -> Value {
-        let mut answers = Map::new();
+        let mut responses = Map::new();
         for (method, params) in &self.calls {
-            let answer = node.call(method, params.clone()).await;
-            let answer = answer.unwrap_or_else(|error| json!({"error": error.to_string()}));
-            answers.insert(format!("{method} {params}"), answer);
+            let response = node.call(method, params.clone()).await;
+            let response = response.unwrap_or_else(|error| json!({"error": error.to_string()}));
+            responses.insert(format!("{method} {params}"), response);
         }
-        Value::Object(answers)
+        Value::Object(responses)
     }
 }
 
@@ -91,7 +91,7 @@ pub(super) async fn assert_unwritten(node: &mut Connection, is_fork: bool) {
         let wanted = if is_fork { stored(slot) } else { word(0) };
         match read.await {
             Ok(value) => assert_eq!(value, wanted, "law 4: slot {slot}"),
-            // A fork that a client has made keeps its URL to itself.
+            // The URL of a fork that was made by RPC is not passed on.
             Err(error) => assert!(error.to_string().contains("--fork-url"), "law 4: {error}"),
         }
     }

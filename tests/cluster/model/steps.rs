@@ -15,7 +15,7 @@ pub(super) const USED_SLOTS: u64 = SLOTS / 2;
 /// A number of blocks that are mined as a range.
 pub(super) const RANGE: u64 = 1 << 21;
 
-/// Seeded numbers.
+/// A seeded random number generator.
 pub(super) struct Dice {
     seed: u64,
     draws: u64,
@@ -37,11 +37,11 @@ impl Dice {
     }
 }
 
-/// Starts the live network, and returns it with the flags of both chains.
-pub(super) async fn setting(folder: &Path, dice: &mut Dice) -> (Network, Vec<String>) {
+/// Starts the upstream network, and returns it with the flags of both chains.
+pub(super) async fn setting(dir: &Path, dice: &mut Dice) -> (Network, Vec<String>) {
     let hardfork = dice.pick(&["prague", "prague", "osaka", "amsterdam"]);
     let rules = format!("--hardfork={hardfork}");
-    let mut network = Network::start(folder, &[&rules]).await;
+    let mut network = Network::start(dir, &[&rules]).await;
     if dice.below(3) == 0 {
         network = network.with_odd_hashes().await;
     }

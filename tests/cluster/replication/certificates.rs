@@ -13,8 +13,8 @@ async fn transfer(cluster: &Cluster, node: usize, value: u64) {
         .await;
 }
 
-fn save(folder: &Path, certificate: &Value) {
-    fs::write(folder.join("certificate.json"), certificate.to_string()).unwrap();
+fn save(dir: &Path, certificate: &Value) {
+    fs::write(dir.join("certificate.json"), certificate.to_string()).unwrap();
 }
 
 /// Returns the statement of a certificate without its signatures.
@@ -51,73 +51,69 @@ async fn every_node_gives_a_certificate_of_every_block_and_it_is_checked_offline
                 assert!(certificate["signatures"].as_array().unwrap().len() >= 2);
                 let said = statement(&certificate);
                 assert_eq!(first.get_or_insert_with(|| said.clone()), &said);
-                save(cluster.folder(), &certificate);
+                save(cluster.dir(), &certificate);
             }
         }
         let verify = ["verify", "certificate.json", "--config", "cluster.toml"];
-        let ended = run(cluster.folder(), verify).await;
+        let ended = run(cluster.dir(), verify).await;
         assert_eq!(ended.status.code(), Some(0), "{}", ended.stderr);
-        let sentence = format!("Block {number} ({})", block["hash"].as_str().unwrap());
-        assert!(ended.stdout.contains(&sentence), "{}", ended.stdout);
+        let message = format!("Block {number} ({})", block["hash"].as_str().unwrap());
+        assert!(ended.stdout.contains(&message), "{}", ended.stdout);
         indexes.push(first.unwrap()[1].as_u64().unwrap());
     }
     assert_eq!(indexes[0], 0, "no entry made the genesis block");
     assert!(indexes.is_sorted_by(|a, b| a < b), "{indexes:?}");
     let unknown = json!(["0x99"]);
-    let answer = cluster.nodes[1]
+    let response = cluster.nodes[1]
         .ask("cluster_getCertificate", unknown)
         .await;
-    assert_eq!(answer, Value::Null);
+    assert_eq!(response, Value::Null);
 }
 
 #[tokio::test]
-async fn a_changed_or_foreign_certificate_is_refused_with_a_sentence() {
+async fn a_changed_or_foreign_certificate_is_refused_with_a_message() {
     let cluster = Cluster::three().await;
     transfer(&cluster, 0, 1).await;
     let certificate = cluster.nodes[2]
         .ask("cluster_getCertificate", json!(["latest"]))
         .await;
-    let folder = cluster.folder();
+    let dir = cluster.dir();
     let verify = ["verify", "certificate.json", "--config", "cluster.toml"];
 
     let mut changed = certificate.clone();
     changed["index"] = json!(certificate["index"].as_u64().unwrap() + 1);
-    save(folder, &changed);
+    save(dir, &changed);
     let words = ["certificate of block 1 proves nothing", "was changed"];
-    assert_refused(&run(folder, verify).await, 1, &words);
+    assert_refused(&run(dir, verify).await, 1, &words);
 
     let mut alone = certificate.clone();
     alone["signatures"].as_array_mut().unwrap().truncate(1);
-    save(folder, &alone);
+    save(dir, &alone);
     let words = ["1 of 3 members have signed, and 2 are required"];
-    assert_refused(&run(folder, verify).await, 1, &words);
+    assert_refused(&run(dir, verify).await, 1, &words);
 
     // A forged cluster of one member has a majority: only the cluster's keys show the forgery.
     let mut own = alone.clone();
     own["members"].as_array_mut().unwrap().truncate(1);
     for text in [&own, &certificate] {
-        save(folder, text);
+        save(dir, text);
         let words = ["proves nothing", "`--config`", "`--public-keys`"];
-        assert_refused(
-            &run(folder, ["verify", "certificate.json"]).await,
-            1,
-            &words,
-        );
+        assert_refused(&run(dir, ["verify", "certificate.json"]).await, 1, &words);
     }
 
     // The keys of another cluster, then the right ones.
     let keys = |numbers: [u8; 3]| numbers.map(|number| identity(number).1).join(",");
     let strangers = keys([7, 8, 9]);
     let verify = ["verify", "certificate.json", "--public-keys", &strangers];
-    assert_refused(&run(folder, verify).await, 1, &["is not a member"]);
+    assert_refused(&run(dir, verify).await, 1, &["is not a member"]);
     let own = keys([0, 1, 2]);
     let verify = ["verify", "certificate.json", "--public-keys", &own];
-    let ended = run(folder, verify).await;
+    let ended = run(dir, verify).await;
     assert_eq!(ended.status.code(), Some(0), "{}", ended.stderr);
 
-    fs::write(folder.join("certificate.json"), "{}").unwrap();
+    fs::write(dir.join("certificate.json"), "{}").unwrap();
     let words = ["is not a certificate", "clusterId"];
-    assert_refused(&run(folder, verify).await, 1, &words);
+    assert_refused(&run(dir, verify).await, 1, &words);
 }
 
 #[tokio::test]

@@ -15,10 +15,10 @@ const HOUR: i64 = 3_600;
 const DAY: i64 = 24 * HOUR;
 
 /// Builds the library; returns `None` without a C compiler, or if the system cannot preload it.
-fn library(folder: &Path) -> Option<PathBuf> {
+fn library(dir: &Path) -> Option<PathBuf> {
     let source =
         Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cluster/replication/clock_steps.c");
-    let library = folder.join("clock_steps.so");
+    let library = dir.join("clock_steps.so");
     let built = Command::new("cc")
         .args(["-shared", "-fPIC", "-O1", "-o"])
         .arg(&library)
@@ -77,8 +77,8 @@ fn now() -> i64 {
 
 #[tokio::test]
 async fn clocks_that_are_stepped_under_load_lose_nothing() {
-    let folder = tempfile::tempdir().unwrap();
-    let Some(library) = library(folder.path()) else {
+    let dir = tempfile::tempdir().unwrap();
+    let Some(library) = library(dir.path()) else {
         return;
     };
     let mut clocks = Clocks::start(&library).await;

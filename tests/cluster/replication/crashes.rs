@@ -71,7 +71,7 @@ async fn fifty_leaders_are_killed_under_load() {
     pauses.sort_unstable();
     returns.sort_unstable();
     eprintln!(
-        "{KILLS} leaders killed, {} writes acknowledged of {}, {} refused; no node answered for p50 {:?}, at most {:?}; in \
+        "{KILLS} leaders killed, {} writes acknowledged of {}, {} refused; no node responded for p50 {:?}, at most {:?}; in \
          step after the restart: p50 {:?}, at most {:?}",
         account.acknowledged.len(),
         account.attempts,
@@ -196,7 +196,7 @@ async fn with_the_leader_killed_a_write_to_a_survivor_succeeds_once_within_the_b
 }
 
 #[tokio::test]
-async fn a_stopped_leader_does_not_answer_for_the_cluster_when_it_wakes() {
+async fn a_stopped_leader_does_not_respond_for_the_cluster_when_it_wakes() {
     let mut cluster = Cluster::three().await;
     let leader = cluster.leader().await;
     let survivor = (leader + 1) % 3;

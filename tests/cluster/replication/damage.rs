@@ -9,9 +9,9 @@ use std::{
     process::Command,
 };
 
-fn files_below(folder: &Path) -> Vec<PathBuf> {
+fn files_below(dir: &Path) -> Vec<PathBuf> {
     let mut files = Vec::new();
-    for entry in fs::read_dir(folder).unwrap() {
+    for entry in fs::read_dir(dir).unwrap() {
         let path = entry.unwrap().path();
         if path.is_dir() {
             files.extend(files_below(&path));
@@ -47,8 +47,8 @@ async fn a_damaged_file_is_reported_and_the_others_lose_nothing() {
     }
     cluster.nodes[victim].launch();
     let ended = cluster.nodes[victim].ended().await;
-    let folder = cluster.data(victim).display().to_string();
-    let shown = folder.rsplit('/').next().unwrap().to_owned();
+    let dir = cluster.data(victim).display().to_string();
+    let shown = dir.rsplit('/').next().unwrap().to_owned();
     assert_refused(&ended, 1, &[&shown]);
     let load = Load::start(&cluster, 6).await;
     load.more(50).await;
@@ -90,7 +90,7 @@ impl Drop for SmallDisk {
 #[tokio::test]
 async fn a_node_whose_disk_is_full_stops_with_an_error_and_the_others_continue() {
     let mut cluster = Cluster::planned(&Options::default());
-    let Some(disk) = SmallDisk::mount(cluster.folder().join("small"), "12m") else {
+    let Some(disk) = SmallDisk::mount(cluster.dir().join("small"), "12m") else {
         crate::harness::skip("this user may not mount a small file system");
         return;
     };
@@ -146,18 +146,18 @@ async fn a_member_with_a_wrong_key_is_refused() {
     cluster.nodes[0].launch_with(&["--bootstrap-majority"]);
     cluster.nodes[1].launch_with(&["--bootstrap-majority"]);
     // An attacker starts the third member with other keys.
-    let honest = fs::read_to_string(cluster.folder().join("cluster.toml")).unwrap();
+    let honest = fs::read_to_string(cluster.dir().join("cluster.toml")).unwrap();
     let ((secret, public), (false_secret, false_public)) = (identity(2), identity(77));
     let stolen = honest
         .replace(&secret, &false_secret)
         .replace(&public, &false_public);
-    fs::write(cluster.folder().join("stolen.toml"), stolen).unwrap();
+    fs::write(cluster.dir().join("stolen.toml"), stolen).unwrap();
     for node in &mut cluster.nodes[..2] {
         node.until_listening().await;
     }
     cluster.nodes[0].ask("evm_mine", json!([])).await;
     let mut stranger = crate::harness::Program::start(
-        cluster.folder(),
+        cluster.dir(),
         [
             "node",
             "--config",
@@ -186,9 +186,9 @@ async fn configs_that_contradict_each_other_do_not_meet() {
     let mut cluster = Cluster::planned(&Options::default());
     cluster.nodes[0].launch_with(&["--bootstrap-majority"]);
     cluster.nodes[1].launch_with(&["--bootstrap-majority"]);
-    let honest = fs::read_to_string(cluster.folder().join("cluster.toml")).unwrap();
+    let honest = fs::read_to_string(cluster.dir().join("cluster.toml")).unwrap();
     fs::write(
-        cluster.folder().join("other.toml"),
+        cluster.dir().join("other.toml"),
         honest.replace("chain_id = 31337", "chain_id = 1"),
     )
     .unwrap();
@@ -197,7 +197,7 @@ async fn configs_that_contradict_each_other_do_not_meet() {
     }
     cluster.nodes[0].ask("evm_mine", json!([])).await;
     let other = crate::harness::Program::start(
-        cluster.folder(),
+        cluster.dir(),
         ["node", "--config", "other.toml", "--node", "node3"],
     );
     // The process may end or keep waiting, but it must not join this cluster.
@@ -245,23 +245,23 @@ async fn wrong_configs_name_file_line_and_key() {
             &["wrong.toml", "node1"],
         ),
     ];
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     for (what, text, words) in cases {
-        fs::write(folder.path().join("wrong.toml"), text).unwrap();
+        fs::write(dir.path().join("wrong.toml"), text).unwrap();
         let ended = crate::harness::run(
-            folder.path(),
+            dir.path(),
             ["node", "--config", "wrong.toml", "--node", "node1"],
         )
         .await;
         assert!(!ended.status.success(), "{what}");
         assert_refused(&ended, ended.status.code().unwrap_or_default(), words);
     }
-    let ended = crate::harness::run(folder.path(), ["node", "--config", "absent.toml"]).await;
+    let ended = crate::harness::run(dir.path(), ["node", "--config", "absent.toml"]).await;
     assert!(!ended.status.success());
     assert!(ended.stderr.contains("absent.toml"), "{}", ended.stderr);
-    fs::write(folder.path().join("good.toml"), &good).unwrap();
+    fs::write(dir.path().join("good.toml"), &good).unwrap();
     let ended = crate::harness::run(
-        folder.path(),
+        dir.path(),
         ["node", "--config", "good.toml", "--node", "node9"],
     )
     .await;

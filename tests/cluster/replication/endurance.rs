@@ -139,7 +139,7 @@ async fn run(
     Ok(())
 }
 
-/// Waits until every node votes and answers reads.
+/// Waits until every node votes and serves reads.
 async fn until_whole(cluster: &Cluster) -> Result<(), String> {
     let deadline = Instant::now() + RECOVERY_LIMIT;
     for node in &cluster.nodes {
@@ -152,7 +152,7 @@ async fn until_whole(cluster: &Cluster) -> Result<(), String> {
             };
             match tokio::time::timeout(RECOVERY_LIMIT, asked).await {
                 Ok((Ok(Value::Bool(true)), Ok(_))) => return true,
-                Ok(answers) => seen = format!("{answers:?}"),
+                Ok(responses) => seen = format!("{responses:?}"),
                 Err(_) => "it does not respond at all".clone_into(&mut seen),
             }
             false
@@ -236,7 +236,7 @@ fn summarize(course: &Course, tally: &Tally, audit: &Audit, is_whole: bool) -> V
         ("different", &course.different),
         ("done though denied", &undone),
         ("wrong in the chain", &audit.wrong),
-        ("unexpected answers", &tally.unexpected),
+        ("unexpected responses", &tally.unexpected),
     ];
     let text: Vec<String> = counts
         .iter()
@@ -251,16 +251,18 @@ fn summarize(course: &Course, tally: &Tally, audit: &Audit, is_whole: bool) -> V
     pauses.sort_unstable();
     if let (Some(median), Some(longest)) = (pauses.get(pauses.len() / 2), pauses.last()) {
         eprintln!(
-            "{} leaders killed: no client had an answer for p50 {median:?}, at most {longest:?} (p50 is to be below 250 ms on \
+            "{} leaders killed: no client had a response for p50 {median:?}, at most {longest:?} (p50 is to be below 250 ms on \
              a quiet machine)",
             pauses.len(),
         );
     }
-    let named = counts
-        .iter()
-        .flat_map(|(name, list)| list.iter().take(5).map(move |one| format!("{name}: {one}")));
+    let named = counts.iter().flat_map(|(name, list)| {
+        list.iter()
+            .take(5)
+            .map(move |item| format!("{name}: {item}"))
+    });
     named.collect()
 }
 
 /// The time limit of any response: that of a write, plus that of a fault.
-const ANSWER_LIMIT: Duration = PATIENCE.saturating_mul(2);
+const RESPONSE_LIMIT: Duration = PATIENCE.saturating_mul(2);

@@ -77,7 +77,7 @@ async fn a_leader_that_is_cut_off_takes_no_write_and_the_others_continue() {
     let unreachable = status["members"].as_array().expect("members").iter();
     assert_eq!(
         unreachable
-            .filter(|it| it["reachable"] == json!(false))
+            .filter(|member| member["reachable"] == json!(false))
             .count(),
         2,
         "{status}"
@@ -150,7 +150,7 @@ async fn messages_that_are_late_or_lost_cost_time_alone() {
 }
 
 #[tokio::test]
-async fn a_paused_node_answers_after_it_is_resumed() {
+async fn a_paused_node_responds_after_it_is_resumed() {
     let cluster = three().await;
     let follower = cluster.follower().await;
     let other = (follower + 1) % 3;
@@ -161,13 +161,13 @@ async fn a_paused_node_answers_after_it_is_resumed() {
     let asked = cluster.nodes[follower].call("eth_blockNumber", json!([]));
     tokio::pin!(asked);
     tokio::select! {
-        answer = &mut asked => panic!("a paused node answered: {answer:?}"),
+        response = &mut asked => panic!("a paused node responded: {response:?}"),
         _ = cluster.nodes[other].ask("eth_sendTransaction", pay()) => {}
     }
     cluster.nodes[other]
         .ask("cluster_resume", json!([name]))
         .await;
-    let number = asked.await.expect("an answer after the pause");
+    let number = asked.await.expect("a response after the pause");
     assert_eq!(quantity(&number), 1);
     cluster.agree().await;
 }
@@ -274,7 +274,7 @@ async fn without_the_flag_the_commands_are_refused() {
     }
 }
 
-/// Messages of the leader that are later than a heartbeat do not stop writes.
+/// Writes continue while the leader's messages are delayed by more than the heartbeat interval.
 #[tokio::test]
 async fn a_leader_whose_messages_come_late_takes_writes_until_another_one_leads() {
     let mut cluster = Cluster::planned(&Options {
@@ -311,13 +311,13 @@ async fn a_leader_whose_messages_come_late_takes_writes_until_another_one_leads(
     cluster.agree().await;
 }
 
-/// A cluster in one process: a member that was killed comes back with its chain, at its port, as often as one wants.
+/// A cluster in one process: a killed member restarts with its chain and its port, any number of times.
 async fn restarts(storage: &[&str]) {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let first = free_ports(3);
     let port = first.to_string();
     let args = ["--nodes", "3", "--allow-faults", "--port", &port];
-    let mut program = Program::start(folder.path(), args.iter().chain(storage));
+    let mut program = Program::start(dir.path(), args.iter().chain(storage));
     program.until_printed("Listening on ", 3).await;
     let urls = [first, first + 1].map(|port| SocketAddr::from(([127, 0, 0, 1], port)));
     for round in 1..3 {
@@ -351,11 +351,11 @@ async fn a_killed_member_comes_back_without_its_memory() {
 }
 
 #[tokio::test]
-async fn an_injected_fault_reaches_the_socket_file() {
+async fn an_injected_fault_reaches_the_ipc_socket() {
     use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
     let flags = ["--allow-faults", "--ipc", "one.ipc"];
-    let (_program, folder, _) = single(&flags, &[]).await;
-    let stream = tokio::net::UnixStream::connect(folder.path().join("one.ipc")).await;
+    let (_program, dir, _) = single(&flags, &[]).await;
+    let stream = tokio::net::UnixStream::connect(dir.path().join("one.ipc")).await;
     let mut stream = BufReader::new(stream.unwrap());
     for (call, expected) in [
         (
@@ -365,8 +365,8 @@ async fn an_injected_fault_reaches_the_socket_file() {
         (r#"{"id":2,"method":"eth_chainId"}"#, "injected fault"),
     ] {
         stream.write_all(call.as_bytes()).await.unwrap();
-        let mut answer = String::new();
-        stream.read_line(&mut answer).await.unwrap();
-        assert!(answer.contains(expected), "{answer}");
+        let mut response = String::new();
+        stream.read_line(&mut response).await.unwrap();
+        assert!(response.contains(expected), "{response}");
     }
 }

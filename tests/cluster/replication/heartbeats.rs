@@ -1,4 +1,4 @@
-//! Tests that heavy work costs no leader its leadership: the consensus has its own threads.
+//! Tests that heavy work causes no election: the consensus has its own threads.
 
 use crate::harness::{Cluster, Options, heavy_work::Work};
 use serde_json::{Value, json};

@@ -1,5 +1,5 @@
-//! Tests members whose data folder lost a part or was restored, clusters that were started separately, and members that
-//! return after the membership has changed.
+//! Tests members whose data directory lost a part or was restored, clusters that were started separately, and members
+//! that return after the membership has changed.
 
 use crate::harness::{
     Cluster, Options, Program, alone, alone_with, assert_refused,
@@ -45,7 +45,7 @@ async fn nothing_is_lost_when_the_others_return(cluster: &mut Cluster, alive: [u
     let third = 3 - alive[0] - alive[1];
     cluster.nodes[third].restart().await;
     for node in &cluster.nodes {
-        // A node that leaves its backup starts again.
+        // A node restarts when it discards its backup.
         let votes = eventually(async || {
             let votes = node.call("cluster_votes", json!([])).await;
             matches!(votes, Ok(Value::Bool(true)))
@@ -60,10 +60,10 @@ async fn nothing_is_lost_when_the_others_return(cluster: &mut Cluster, alive: [u
 async fn a_majority_with_a_gap(lose: impl AsyncFn(&Cluster, &Path)) {
     let mut cluster = three().await;
     pay(&cluster, 0, 10).await;
-    let folder = tempfile::tempdir().unwrap();
-    let ended = backup(&cluster, 0, folder.path(), "old.backup").await;
+    let dir = tempfile::tempdir().unwrap();
+    let ended = backup(&cluster, 0, dir.path(), "old.backup").await;
     assert!(ended.status.success(), "{}", ended.stderr);
-    let file = folder.path().join("old.backup");
+    let file = dir.path().join("old.backup");
     cluster.nodes[2].kill().await;
     pay(&cluster, 0, 40).await;
     cluster.nodes[1].kill().await;
@@ -96,15 +96,15 @@ async fn a_restored_member_of_a_running_cluster_gets_what_the_backup_lacks() {
             "--node",
             "node2",
         ];
-        let ended = crate::harness::run(cluster.folder(), restore).await;
+        let ended = crate::harness::run(cluster.dir(), restore).await;
         assert!(ended.status.success(), "{}", ended.stderr);
     })
     .await;
 }
 
-/// The copy has votes that its new owner never gave, and not those that it gave.
+/// The copy records another member's votes, and lacks those that this member has cast.
 #[tokio::test]
-async fn a_folder_of_another_member_is_refused() {
+async fn a_directory_of_another_member_is_refused() {
     let mut cluster = three().await;
     pay(&cluster, 0, 5).await;
     for node in 1..3 {
@@ -126,7 +126,7 @@ async fn a_folder_of_another_member_is_refused() {
         "{}",
         ended.stderr
     );
-    // Its advice helps.
+    // The remedy in the message works.
     fs::remove_dir_all(cluster.data(1)).unwrap();
     for node in [2, 1] {
         cluster.nodes[node].restart().await;
@@ -135,9 +135,9 @@ async fn a_folder_of_another_member_is_refused() {
     cluster.agree().await;
 }
 
-fn parts(folder: &Path) -> Vec<String> {
-    let entries = fs::read_dir(folder).unwrap();
-    let names = entries.map(|it| it.unwrap().file_name().into_string().unwrap());
+fn parts(dir: &Path) -> Vec<String> {
+    let entries = fs::read_dir(dir).unwrap();
+    let names = entries.map(|entry| entry.unwrap().file_name().into_string().unwrap());
     let mut names: Vec<String> = names.collect();
     names.sort();
     names
@@ -152,7 +152,7 @@ fn remove(path: &Path) {
 }
 
 #[tokio::test]
-async fn each_part_of_a_members_folder_may_be_lost_alone() {
+async fn each_part_of_a_members_directory_may_be_lost_alone() {
     let mut cluster = Cluster::start(&Options {
         // The log must be purged, so that it does not begin with the first block.
         storage: "snapshot_interval_entries = 10",
@@ -258,7 +258,7 @@ async fn a_node_of_another_cluster_with_the_same_config_is_refused_by_name() {
     pay(&cluster, 0, 5).await;
     let mut other = Cluster::planned(&Options::default());
     let file = "cluster.toml";
-    fs::copy(cluster.folder().join(file), other.folder().join(file)).unwrap();
+    fs::copy(cluster.dir().join(file), other.dir().join(file)).unwrap();
     for (node, original) in other.nodes.iter_mut().zip(&cluster.nodes) {
         node.reach(original.rpc);
     }
@@ -287,8 +287,8 @@ async fn a_node_of_another_cluster_with_the_same_config_is_refused_by_name() {
     }
     let program = cluster.nodes[0].program();
     let said = program.stderr() + &program.stdout();
-    let sentence = "it belongs to another cluster, which was started separately";
-    assert!(said.contains(sentence), "{said}");
+    let message = "it belongs to another cluster, which was started separately";
+    assert!(said.contains(message), "{said}");
     other.nodes[1].kill().await;
     cluster.nodes[1].restart().await;
     cluster.nodes[2].restart().await;
@@ -317,21 +317,21 @@ async fn an_initial_member_comes_back_with_its_first_config_after_members_have_c
 }
 
 #[tokio::test]
-async fn each_part_of_a_single_nodes_folder_may_be_lost_alone() {
+async fn each_part_of_a_single_nodes_directory_may_be_lost_alone() {
     let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cluster/golden/0.1.0");
-    let folder = || {
-        let folder = tempfile::tempdir().unwrap();
-        unpack(&golden.join("alone.tar.gz"), folder.path());
-        folder
+    let dir = || {
+        let dir = tempfile::tempdir().unwrap();
+        unpack(&golden.join("alone.tar.gz"), dir.path());
+        dir
     };
     let kept: Value =
-        serde_json::from_slice(&fs::read(folder().path().join("facts.json")).unwrap()).unwrap();
-    let all = parts(&folder().path().join("data/node1"));
+        serde_json::from_slice(&fs::read(dir().path().join("facts.json")).unwrap()).unwrap();
+    let all = parts(&dir().path().join("data/node1"));
     // Without its key the node has another identity.
     for part in all.iter().filter(|part| *part != "node.key") {
-        let folder = folder();
-        remove(&folder.path().join("data/node1").join(part));
-        let (program, node) = alone(&[], folder.path()).await;
+        let dir = dir();
+        remove(&dir.path().join("data/node1").join(part));
+        let (program, node) = alone(&[], dir.path()).await;
         let head = node.head().await;
         assert_eq!(head["number"], "0x5", "without {part}");
         assert_eq!(head["hash"], kept["blocks"][5][0], "without {part}");
@@ -341,18 +341,18 @@ async fn each_part_of_a_single_nodes_folder_may_be_lost_alone() {
     }
 }
 
-/// Returns the folder of a single node of version 0.1.0, at block 5.
+/// Returns the directory of a single node of version 0.1.0, at block 5.
 fn old_single_node() -> tempfile::TempDir {
     let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cluster/golden/0.1.0");
-    let folder = tempfile::tempdir().unwrap();
-    unpack(&golden.join("alone.tar.gz"), folder.path());
-    folder
+    let dir = tempfile::tempdir().unwrap();
+    unpack(&golden.join("alone.tar.gz"), dir.path());
+    dir
 }
 
 #[tokio::test]
 async fn mining_prices_and_accounts_may_change_from_start_to_start() {
     const UNLOCKED: &str = "0x00000000000000000000000000000000000000c1";
-    let folder = old_single_node();
+    let dir = old_single_node();
     let flags = [
         "-b",
         "3600",
@@ -365,9 +365,9 @@ async fn mining_prices_and_accounts_may_change_from_start_to_start() {
         "-u",
         UNLOCKED,
     ];
-    let (program, node) = alone_with(&[], folder.path(), &flags).await;
+    let (program, node) = alone_with(&[], dir.path(), &flags).await;
     assert!(program.stdout().contains("(continues at block 5)"));
-    let ignored = fs::read_to_string(folder.path().join("data/node1/.gitignore")).unwrap();
+    let ignored = fs::read_to_string(dir.path().join("data/node1/.gitignore")).unwrap();
     assert_eq!(ignored, "*\n");
     assert_eq!(node.ask("anvil_getAutomine", json!([])).await, false);
     assert_eq!(node.ask("anvil_getIntervalMining", json!([])).await, 3600);
@@ -389,16 +389,16 @@ async fn mining_prices_and_accounts_may_change_from_start_to_start() {
     program.ended().await;
 
     // A start with the same flags keeps the settings that clients have changed since.
-    let (program, node) = alone_with(&[], folder.path(), &flags).await;
+    let (program, node) = alone_with(&[], dir.path(), &flags).await;
     node.ask("evm_setAutomine", json!([true])).await;
     program.signal("TERM");
     program.ended().await;
-    let (program, node) = alone_with(&[], folder.path(), &flags).await;
+    let (program, node) = alone_with(&[], dir.path(), &flags).await;
     assert_eq!(node.ask("anvil_getAutomine", json!([])).await, true);
     program.signal("TERM");
     program.ended().await;
 
-    let (program, node) = alone_with(&[], folder.path(), &[]).await;
+    let (program, node) = alone_with(&[], dir.path(), &[]).await;
     assert_eq!(node.ask("anvil_getAutomine", json!([])).await, true);
     let accounts = node.ask("eth_accounts", json!([])).await;
     assert_eq!(accounts.as_array().unwrap().len(), 10, "{accounts}");
@@ -412,7 +412,7 @@ async fn mining_prices_and_accounts_may_change_from_start_to_start() {
 /// A single node on the data of three must be refused, and must not wait for the others.
 #[tokio::test]
 async fn a_chain_keeps_its_number_of_nodes_from_start_to_start() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     for (data, nodes, others, remedy) in [
         ("one", "1", &["3"][..], "use `--nodes 1`"),
         ("three", "3", &["1", "5"], "use `--nodes 3`"),
@@ -425,20 +425,20 @@ async fn a_chain_keeps_its_number_of_nodes_from_start_to_start() {
             if !nodes.is_empty() {
                 flags.extend(["--nodes", nodes]);
             }
-            let mut program = Program::start(folder.path(), flags);
+            let mut program = Program::start(dir.path(), flags);
             program.until_printed("Listening on", 1).await;
             (program, node_at(&text))
         };
         let (program, node) = start(nodes).await;
         node.call_until_leader("evm_mine", json!([])).await;
         drop(program);
-        let before = parts(&folder.path().join(data));
+        let before = parts(&dir.path().join(data));
         for other in others {
             let args = ["--data-dir", data, "--port", "0", "--nodes", other];
-            let ended = run(folder.path(), args).await;
+            let ended = run(dir.path(), args).await;
             assert_refused(&ended, 1, &["keeps the nodes", remedy]);
         }
-        assert_eq!(parts(&folder.path().join(data)), before);
+        assert_eq!(parts(&dir.path().join(data)), before);
         // Without the flag, the chain continues with the nodes that it has.
         let (program, node) = start("").await;
         node.call_until_leader("evm_mine", json!([])).await;
@@ -449,26 +449,26 @@ async fn a_chain_keeps_its_number_of_nodes_from_start_to_start() {
 
 #[tokio::test]
 async fn settings_that_define_the_chain_are_compared() {
-    let folder = old_single_node();
+    let dir = old_single_node();
     let start = ["--nodes", "1", "--data-dir", "data", "--port", "0"];
-    for (flags, sentence) in [
+    for (flags, message) in [
         (
             ["--chain-id", "1337"],
             "with chain id 31337, and the generated cluster asks for 1337",
         ),
         (["--hardfork", "cancun"], "asks for cancun"),
     ] {
-        let ended = run(folder.path(), start.iter().chain(&flags)).await;
+        let ended = run(dir.path(), start.iter().chain(&flags)).await;
         assert_eq!(ended.status.code(), Some(1), "{}", ended.stderr);
-        assert!(ended.stderr.contains(sentence), "{}", ended.stderr);
+        assert!(ended.stderr.contains(message), "{}", ended.stderr);
     }
 }
 
 #[tokio::test]
 async fn manual_mining_and_impersonation_may_change_from_start_to_start() {
-    let folder = old_single_node();
+    let dir = old_single_node();
     let flags = ["--no-mining", "--auto-impersonate"];
-    let (program, node) = alone_with(&[], folder.path(), &flags).await;
+    let (program, node) = alone_with(&[], dir.path(), &flags).await;
     assert_eq!(node.ask("anvil_getAutomine", json!([])).await, false);
     node.ask("anvil_setBalance", json!([SINK, "0xde0b6b3a7640000"]))
         .await;
@@ -478,7 +478,7 @@ async fn manual_mining_and_impersonation_may_change_from_start_to_start() {
 }
 
 /// Copies of one config can be clusters of their own. A start with the chain of another one must not change the log, so
-/// that the folder's own file works again.
+/// that the directory's own file works again.
 #[tokio::test]
 async fn the_chain_of_another_cluster_is_refused_before_the_log_is_changed() {
     let options = Options {
@@ -509,15 +509,15 @@ async fn the_chain_of_another_cluster_is_refused_before_the_log_is_changed() {
     assert_eq!(own.nodes[0].balance(SINK).await, 61);
 }
 
-/// A copy of a folder may lack the small files.
+/// A copy of a directory may lack the small files.
 #[tokio::test]
 async fn a_chain_without_the_record_of_its_cluster_continues() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     for nodes in ["1", "3"] {
         let port = free_ports(3).to_string();
         let flags = ["--nodes", nodes, "--port", &port, "--data-dir", nodes];
         let start = async || {
-            let mut program = Program::start(folder.path(), flags);
+            let mut program = Program::start(dir.path(), flags);
             let count = nodes.parse().unwrap();
             program.until_printed("Listening on", count).await;
             program
@@ -527,7 +527,7 @@ async fn a_chain_without_the_record_of_its_cluster_continues() {
         node.call_until_leader("evm_mine", json!([])).await;
         program.signal("INT");
         program.ended().await;
-        for member in fs::read_dir(folder.path().join(nodes)).unwrap() {
+        for member in fs::read_dir(dir.path().join(nodes)).unwrap() {
             let record = member.unwrap().path().join("cluster.json");
             if record.exists() {
                 fs::remove_file(record).unwrap();
@@ -541,15 +541,15 @@ async fn a_chain_without_the_record_of_its_cluster_continues() {
     }
 }
 
-/// The others' folders have the rules with which the chain began.
+/// The others' directories have the chain spec with which the chain began.
 #[tokio::test]
-async fn a_lost_folder_of_a_chain_with_new_settings_is_made_again() {
-    let folder = tempfile::tempdir().unwrap();
+async fn a_lost_directory_of_a_chain_with_new_settings_is_made_again() {
+    let dir = tempfile::tempdir().unwrap();
     let port = free_ports(3).to_string();
     let start = async |more: &[&str]| {
         let mut flags = vec!["--nodes", "3", "--port", &port, "--data-dir", "data"];
         flags.extend(more);
-        let mut program = Program::start(folder.path(), flags);
+        let mut program = Program::start(dir.path(), flags);
         program.until_printed("Listening on", 3).await;
         node_at(&port)
             .call_until_leader("evm_mine", json!([]))
@@ -557,9 +557,9 @@ async fn a_lost_folder_of_a_chain_with_new_settings_is_made_again() {
         program
     };
     let limit = ["--gas-limit", "20000000"];
-    for (more, loses_folder) in [(&[][..], false), (&limit, true), (&limit, false)] {
-        if loses_folder {
-            fs::remove_dir_all(folder.path().join("data/node1")).unwrap();
+    for (more, loses_dir) in [(&[][..], false), (&limit, true), (&limit, false)] {
+        if loses_dir {
+            fs::remove_dir_all(dir.path().join("data/node1")).unwrap();
         }
         let program = start(more).await;
         program.signal("INT");

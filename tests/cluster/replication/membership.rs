@@ -41,7 +41,7 @@ async fn write_and_read(cluster: &Cluster, node: usize) {
 async fn role(cluster: &Cluster, node: usize, name: &str) -> Option<String> {
     let members = cluster.nodes[node].ask("cluster_members", json!([])).await;
     let members = members.as_array().expect("a list").clone();
-    let member = members.into_iter().find(|it| it["name"] == name)?;
+    let member = members.into_iter().find(|member| member["name"] == name)?;
     Some(member["role"].as_str().unwrap_or("unknown").to_owned())
 }
 
@@ -63,7 +63,7 @@ async fn until_noticed(cluster: &Cluster, node: usize, down: &str) {
 }
 
 async fn praline(cluster: &Cluster, args: &[&str]) -> String {
-    let ended = run(cluster.folder(), args).await;
+    let ended = run(cluster.dir(), args).await;
     assert!(ended.status.success(), "{args:?}: {}", ended.stderr);
     ended.stdout
 }
@@ -164,7 +164,9 @@ async fn a_removed_member_gets_nothing_more() {
 
     // The leader can be removed, too: the other member becomes the leader of a cluster of one.
     let leader = cluster.leader().await;
-    let last = (0..3).find(|it| *it != leader && *it != removed).unwrap();
+    let last = (0..3)
+        .find(|index| *index != leader && *index != removed)
+        .unwrap();
     let name = cluster.nodes[leader].name.clone();
     cluster.nodes[last]
         .ask("cluster_removeMember", json!([name]))
@@ -181,7 +183,7 @@ async fn writes_without_a_majority_are_refused_with_the_missing_members() {
     let mut cluster = three().await;
     let leader = cluster.leader().await;
     let (down, up) = ((leader + 1) % 3, (leader + 2) % 3);
-    let names: Vec<String> = cluster.nodes.iter().map(|it| it.name.clone()).collect();
+    let names: Vec<String> = cluster.nodes.iter().map(|node| node.name.clone()).collect();
     cluster.nodes[down].kill().await;
     until_noticed(&cluster, leader, &names[down]).await;
     let error = refused(&cluster, up, "cluster_removeMember", json!([names[up]])).await;
@@ -347,13 +349,16 @@ async fn a_wiped_member_rejoins_with_a_new_key() {
     // There are three voters again, so one of the old ones can be stopped.
     let leader = cluster.leader().await;
     cluster.nodes[leader].kill().await;
-    let other = (0..4).find(|it| *it != leader && *it != lost).unwrap();
+    let other = (0..4)
+        .find(|index| *index != leader && *index != lost)
+        .unwrap();
     write_and_read(&cluster, other).await;
     write_and_read(&cluster, new).await;
     cluster.agree().await;
 }
 
-/// Two members are added while node3 is off, and the members that node3 knows die. It needs a new config, and a majority.
+/// Two members are added while node3 is off, and the members that node3 knows die. It needs a new config, and a
+/// majority.
 #[tokio::test]
 async fn a_member_that_was_off_finds_those_that_were_added_meanwhile() {
     let mut cluster = three().await;
@@ -369,7 +374,7 @@ async fn a_member_that_was_off_finds_those_that_were_added_meanwhile() {
     cluster.nodes[0].kill().await;
     cluster.nodes[1].kill().await;
     let (secret, _) = identity(2);
-    let key = cluster.folder().join("node3.key");
+    let key = cluster.dir().join("node3.key");
     std::fs::write(&key, secret).unwrap();
     std::fs::set_permissions(&key, Permissions::from_mode(0o600)).unwrap();
     let url = format!("http://{}", cluster.nodes[4].rpc);

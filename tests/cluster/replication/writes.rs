@@ -43,7 +43,7 @@ async fn senders_on_all_nodes_lose_and_double_nothing() {
     assert_eq!(
         account.attempts,
         account.acknowledged.len() as u64,
-        "every write of a healthy cluster is answered"
+        "every write of a healthy cluster is acknowledged"
     );
     account.check_all(&cluster).await;
 }

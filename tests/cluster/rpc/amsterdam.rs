@@ -16,7 +16,7 @@ const AMSTERDAM: [&str; 2] = ["--hardfork", "amsterdam"];
 
 async fn three() -> Cluster {
     let cluster = Cluster::planned(&Options::default());
-    let path = cluster.folder().join("cluster.toml");
+    let path = cluster.dir().join("cluster.toml");
     let config = fs::read_to_string(&path).unwrap();
     fs::write(
         path,

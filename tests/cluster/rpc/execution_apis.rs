@@ -1,7 +1,7 @@
 //! Runs the public RPC suite of ethereum/execution-apis on one node and on each node of three.
 //!
-//! `EXECUTION_APIS` is the path of the folder `tests` of a clone. Without it the tests count as skipped. The result
-//! of a `speconly` case must match its method's schema (`schemas.json`, if the folder has it). Every other
+//! `EXECUTION_APIS` is the path of the directory `tests` of a clone. Without it the tests count as skipped. The result
+//! of a `speconly` case must match its method's schema (`schemas.json`, if the directory has it). Every other
 //! response must be equal to the expected JSON, except for error messages.
 
 mod case;
@@ -17,7 +17,7 @@ use std::{
 
 /// A copy of the suite.
 struct Suite {
-    /// The folder with `genesis.json` and `chain.rlp`.
+    /// The directory with `genesis.json` and `chain.rlp`.
     chain: PathBuf,
     cases: Vec<Case>,
     schemas: Option<Schemas>,
@@ -26,22 +26,22 @@ struct Suite {
 impl Suite {
     /// Returns the suite, if `EXECUTION_APIS` is set.
     fn find() -> Option<Self> {
-        let Some(folder) = std::env::var_os("EXECUTION_APIS").map(PathBuf::from) else {
+        let Some(dir) = std::env::var_os("EXECUTION_APIS").map(PathBuf::from) else {
             crate::harness::skip(
                 "set EXECUTION_APIS to the directory `tests` of a clone of ethereum/execution-apis",
             );
             return None;
         };
-        let has_chain = |folder: &Path| folder.join("genesis.json").is_file();
-        let chain = if has_chain(&folder) {
-            folder.clone()
+        let has_chain = |dir: &Path| dir.join("genesis.json").is_file();
+        let chain = if has_chain(&dir) {
+            dir.clone()
         } else {
-            folder.join("..")
+            dir.join("..")
         };
-        assert!(has_chain(&chain), "{}: no genesis.json", folder.display());
-        let inner = folder.join("tests");
-        let cases = Case::all(if inner.is_dir() { &inner } else { &folder });
-        assert!(!cases.is_empty(), "{}: no cases", folder.display());
+        assert!(has_chain(&chain), "{}: no genesis.json", dir.display());
+        let inner = dir.join("tests");
+        let cases = Case::all(if inner.is_dir() { &inner } else { &dir });
+        assert!(!cases.is_empty(), "{}: no cases", dir.display());
         let schemas = fs::read_to_string(chain.join("schemas.json")).ok();
         Some(Self {
             chain,
@@ -52,7 +52,7 @@ impl Suite {
 
     /// Runs every case against one of `nodes` new nodes with the imported chain, and returns the failures.
     async fn play(&self, nodes: u16, target: u16) -> Vec<String> {
-        let folder = tempfile::tempdir().unwrap();
+        let dir = tempfile::tempdir().unwrap();
         let port = free_ports(nodes);
         let file = |name: &str| self.chain.join(name).display().to_string();
         let args = [
@@ -70,7 +70,7 @@ impl Suite {
             "--import-chain".to_owned(),
             file("chain.rlp"),
         ];
-        let mut program = Program::start(folder.path(), args);
+        let mut program = Program::start(dir.path(), args);
         program
             .until_printed("Listening on ", usize::from(nodes))
             .await;

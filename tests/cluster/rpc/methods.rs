@@ -78,8 +78,11 @@ fn text(value: &Value) -> String {
 
 /// Removes the fields that nodes may update at different times.
 fn lasting(mut value: Value) -> Value {
-    let is_member = |it: &Value| it.get("publicKey").is_some();
-    if let Some(members) = value.as_array_mut().filter(|it| it.iter().all(is_member)) {
+    let is_member = |item: &Value| item.get("publicKey").is_some();
+    if let Some(members) = value
+        .as_array_mut()
+        .filter(|items| items.iter().all(is_member))
+    {
         for member in members {
             *member = json!([member["name"], member["publicKey"]]);
         }
@@ -220,8 +223,8 @@ impl Bench {
     async fn everywhere(&self, method: &str, params: &Value) -> Value {
         let first = lasting(self.ask(method, params.clone()).await);
         for node in self.others() {
-            let answer = lasting(node.ask(method, params.clone()).await);
-            assert_eq!(answer, first, "{method} {params}: {}", node.name);
+            let response = lasting(node.ask(method, params.clone()).await);
+            assert_eq!(response, first, "{method} {params}: {}", node.name);
         }
         first
     }
@@ -230,7 +233,7 @@ impl Bench {
         self.renew().await;
         let params = self.json(row.params);
         if let Some(method) = row.method.strip_prefix('!') {
-            let answer = self.ask(method, params).await;
+            let response = self.ask(method, params).await;
             let name = match method {
                 "evm_snapshot" => "$SNAPSHOT",
                 "eth_sendTransaction" => "$PENDING",
@@ -238,22 +241,22 @@ impl Bench {
                 "anvil_dumpState" => "$DUMP",
                 _ => return,
             };
-            self.names.insert(name, text(&answer));
+            self.names.insert(name, text(&response));
             return;
         }
         let (word, rest) = row.check.split_once(' ').unwrap_or((row.check, ""));
         match word {
             "same" => {
-                let answer = self.everywhere(row.method, &params).await;
+                let response = self.everywhere(row.method, &params).await;
                 if rest.is_empty() {
-                    assert_ne!(answer, Value::Null, "{row:?}");
+                    assert_ne!(response, Value::Null, "{row:?}");
                 } else {
-                    assert_eq!(answer, self.json(rest), "{row:?}");
+                    assert_eq!(response, self.json(rest), "{row:?}");
                 }
             }
             "here" => {
-                let answer = self.ask(row.method, params).await;
-                assert_ne!(answer, Value::Null, "{row:?}");
+                let response = self.ask(row.method, params).await;
+                assert_ne!(response, Value::Null, "{row:?}");
             }
             "error" => self.refused(row, &params, rest).await,
             "gives" => {
@@ -284,26 +287,26 @@ impl Bench {
             "then" => {
                 let (look, at) = self.call_of(rest);
                 let before = self.everywhere(look, &at).await;
-                let answer = self.ask(method, params).await;
+                let response = self.ask(method, params).await;
                 let after = self.everywhere(look, &at).await;
                 assert_ne!(after, before, "{method} changed nothing of {look} {at}");
-                answer
+                response
             }
             "works" => {
                 let (look, at) = self.call_of(rest);
                 for node in self.others() {
                     assert!(node.call(look, at.clone()).await.is_err(), "{look} {at}");
                 }
-                let answer = self.ask(method, params).await;
+                let response = self.ask(method, params).await;
                 for node in self.others() {
                     node.ask(look, at.clone()).await;
                 }
-                answer
+                response
             }
             "mined" | "later" | "sooner" => {
                 let latest = json!(["latest", false]);
                 let before = self.everywhere("eth_getBlockByNumber", &latest).await;
-                let answer = self.ask(method, params).await;
+                let response = self.ask(method, params).await;
                 let other = self.others().next().unwrap();
                 other.ask("evm_mine", json!([])).await;
                 let after = self.everywhere("eth_getBlockByNumber", &latest).await;
@@ -317,7 +320,7 @@ impl Bench {
                     "later" => assert!(passed >= rest.parse().unwrap(), "{method}: {passed}"),
                     _ => assert!(passed < rest.parse().unwrap(), "{method}: {passed}"),
                 }
-                answer
+                response
             }
             other => panic!("{method}: `{other}` is no check"),
         }

@@ -56,7 +56,7 @@ async fn silent(address: SocketAddr, count: u64, begun: &[u8]) -> Vec<std::net::
 }
 
 /// Sends these bytes, and returns the head of the response.
-async fn answer_to(address: SocketAddr, head: &str, body: &[u8], times: usize) -> String {
+async fn response_to(address: SocketAddr, head: &str, body: &[u8], times: usize) -> String {
     let mut stream = TcpStream::connect(address).await.unwrap();
     stream.write_all(head.as_bytes()).await.unwrap();
     for _ in 0..times {
@@ -65,9 +65,9 @@ async fn answer_to(address: SocketAddr, head: &str, body: &[u8], times: usize) -
             break;
         }
     }
-    let mut answer = [0; 512];
-    let read = timeout(PATIENCE, stream.read(&mut answer)).await.unwrap();
-    String::from_utf8_lossy(&answer[..read.unwrap_or(0)]).into_owned()
+    let mut response = [0; 512];
+    let read = timeout(PATIENCE, stream.read(&mut response)).await.unwrap();
+    String::from_utf8_lossy(&response[..read.unwrap_or(0)]).into_owned()
 }
 
 #[tokio::test]
@@ -102,21 +102,21 @@ async fn too_large_requests_are_refused_and_others_are_served() {
     let rpc = cluster.nodes[0].rpc;
     let head = "POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1073741824\r\n\r\n";
     // The server refuses it by its length, before the first byte.
-    let answer = answer_to(rpc, head, b"", 0).await;
-    assert!(answer.starts_with("HTTP/1.1 413 "), "{answer}");
+    let response = response_to(rpc, head, b"", 0).await;
+    assert!(response.starts_with("HTTP/1.1 413 "), "{response}");
     let piece = format!("{:x}\r\n{}\r\n", 1 << 20, " ".repeat(1 << 20));
     let head = "POST / HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n";
-    let answer = answer_to(rpc, head, piece.as_bytes(), 51).await;
+    let response = response_to(rpc, head, piece.as_bytes(), 51).await;
     assert!(
-        answer.is_empty() || answer.starts_with("HTTP/1.1 413 "),
-        "{answer}"
+        response.is_empty() || response.starts_with("HTTP/1.1 413 "),
+        "{response}"
     );
     let call = r#"{"jsonrpc":"2.0","id":1,"method":"eth_mining","params":[]}"#;
     let batch = format!("[{}]", vec![call; 100_000].join(","));
     let mut client = Connection::open(rpc).await.unwrap();
-    let answer = client.post(&batch).await.unwrap();
-    let answer: Value = serde_json::from_slice(&answer).unwrap();
-    assert_eq!(answer["error"]["code"], -32600, "{answer}");
+    let response = client.post(&batch).await.unwrap();
+    let response: Value = serde_json::from_slice(&response).unwrap();
+    assert_eq!(response["error"]["code"], -32600, "{response}");
     honest_clients_are_served(&cluster).await;
 }
 
@@ -148,17 +148,17 @@ async fn slow_readers_and_endless_senders_do_not_delay_others() {
                 let mut connection = Connection::open(rpc).await.unwrap();
                 loop {
                     // Each call runs out of gas.
-                    let answer = connection.call("eth_call", endless.clone()).await;
-                    assert!(answer.is_err(), "{answer:?}");
+                    let response = connection.call("eth_call", endless.clone()).await;
+                    assert!(response.is_err(), "{response:?}");
                 }
             })
         })
         .collect();
     honest_clients_are_served(&cluster).await;
     honest_clients_are_served(&cluster).await;
-    for one in &flood {
-        assert!(!one.is_finished());
-        one.abort();
+    for task in &flood {
+        assert!(!task.is_finished());
+        task.abort();
     }
     drop(unread);
     timeout(Duration::from_mins(1), cluster.agree())
@@ -193,9 +193,9 @@ async fn an_endless_transaction_of_a_reorg_ends() {
     cluster.agree().await;
 }
 
-/// The blocks come in small parts, and every read between them sees another head.
+/// The blocks are mined in small batches, so each read between them sees a new head.
 #[tokio::test]
-async fn reads_are_answered_while_many_blocks_are_mined() {
+async fn reads_are_served_while_many_blocks_are_mined() {
     let cluster = Cluster::three().await;
     let address = cluster.nodes[0].rpc;
     let mut miner = Connection::open(address).await.unwrap();

@@ -140,15 +140,15 @@ async fn raised_limits_admit_what_the_defaults_refuse() {
     assert_eq!(node.ask("cluster_get", json!(["a"])).await["value"], value);
     let call = json!({"id": "i".repeat(1_500), "method": "eth_chainId"}).to_string();
     let mut connection = crate::harness::Connection::open(node.rpc).await.unwrap();
-    let answer: Value = serde_json::from_slice(&connection.post(&call).await.unwrap()).unwrap();
-    assert_eq!(answer["result"], "0x7a69");
+    let response: Value = serde_json::from_slice(&connection.post(&call).await.unwrap()).unwrap();
+    assert_eq!(response["result"], "0x7a69");
 }
 
 #[tokio::test]
 async fn without_a_block_gas_limit_each_way_to_run_code_gets_billions_of_gas() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let flags = ["--disable-block-gas-limit"];
-    let (_program, node) = alone_with(&[], folder.path(), &flags).await;
+    let (_program, node) = alone_with(&[], dir.path(), &flags).await;
     // MLOAD(2^25) costs two billion.
     let call = json!({"from": ACCOUNT, "data": "0x6302000000515000"});
     assert_eq!(node.ask("eth_call", json!([call])).await, "0x");

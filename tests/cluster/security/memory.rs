@@ -125,7 +125,7 @@ async fn bodies_that_never_end_are_bounded() {
 }
 
 #[tokio::test]
-async fn unread_answers_are_bounded() {
+async fn unread_responses_are_bounded() {
     let cluster = one_node().await;
     let node = &cluster.nodes[0];
     // PUSH3 4,000,000 PUSH0 RETURN.

@@ -18,7 +18,7 @@ async fn secrets_are_in_no_log_or_backup_and_their_files_are_private() {
         "--account-keys-path",
         "keys.json",
     ];
-    let (program, folder, port) = single(&flags, &[]).await;
+    let (program, dir, port) = single(&flags, &[]).await;
     let address = format!("127.0.0.1:{port}").parse().unwrap();
     let mut node = Connection::open(address).await.unwrap();
     let import = json!([format!("0x{KEY}"), PASSPHRASE]);
@@ -44,16 +44,16 @@ async fn secrets_are_in_no_log_or_backup_and_their_files_are_private() {
         ("evm_addAccount", json!(["0x12", PASSPHRASE])),
         ("evm_removeAccount", json!([account, almost(PASSPHRASE)])),
     ] {
-        let answer = node.call(method, params.clone()).await;
-        assert!(answer.is_err(), "{method} {params}: {answer:?}");
+        let response = node.call(method, params.clone()).await;
+        assert!(response.is_err(), "{method} {params}: {response:?}");
     }
     let url = format!("http://127.0.0.1:{port}");
-    let saved = run(folder.path(), ["backup", "chain.backup", "--url", &url]).await;
+    let saved = run(dir.path(), ["backup", "chain.backup", "--url", &url]).await;
     assert_eq!(saved.status.code(), Some(0), "{}", saved.stderr);
     program.signal("TERM");
     let ended = program.ended().await;
 
-    let read = |name: &str| fs::read(folder.path().join(name)).unwrap();
+    let read = |name: &str| fs::read(dir.path().join(name)).unwrap();
     let log = String::from_utf8(read("node.log")).unwrap();
     assert!(log.contains("evm_removeAccount"), "{log}");
     for text in [&log, &ended.stdout, &ended.stderr] {
@@ -65,9 +65,7 @@ async fn secrets_are_in_no_log_or_backup_and_their_files_are_private() {
     let keys: Value = serde_json::from_slice(&read("keys.json")).unwrap();
     assert!(keys["private_keys"].is_object());
     for name in ["node.log", "accounts.json", "keys.json", "chain.backup"] {
-        let mode = fs::metadata(folder.path().join(name))
-            .unwrap()
-            .permissions();
+        let mode = fs::metadata(dir.path().join(name)).unwrap().permissions();
         assert_eq!(mode.mode() & 0o777, 0o600, "{name}");
     }
 }

@@ -5,8 +5,8 @@ use std::{fs, path::Path, process::Stdio};
 use tokio::{net::TcpStream, process::Command};
 
 /// Runs `praline token` with these words, and returns what it printed.
-async fn token(folder: &Path, url: &str, words: &[&str]) -> Result<String, String> {
-    let ended = run(folder, [&["token"], words, &["--url", url]].concat()).await;
+async fn token(dir: &Path, url: &str, words: &[&str]) -> Result<String, String> {
+    let ended = run(dir, [&["token"], words, &["--url", url]].concat()).await;
     if ended.status.success() {
         Ok(ended.stdout.trim().to_owned())
     } else {
@@ -16,25 +16,25 @@ async fn token(folder: &Path, url: &str, words: &[&str]) -> Result<String, Strin
 
 #[tokio::test]
 async fn tokens_outlive_a_restart_and_are_in_no_output_or_file() {
-    let folder = tempfile::tempdir().unwrap();
-    let (folder, port) = (folder.path(), free_ports(1).to_string());
+    let dir = tempfile::tempdir().unwrap();
+    let (dir, port) = (dir.path(), free_ports(1).to_string());
     let url = format!("http://127.0.0.1:{port}");
     let start = async || {
         let flags =
             "--nodes 1 --data-dir chain --anonymous none --log-bodies --log-file node.log --port";
-        let mut program = Program::start_with(folder, flags.split(' ').chain([&*port]), &[]);
+        let mut program = Program::start_with(dir, flags.split(' ').chain([&*port]), &[]);
         program.until_printed("Listening on", 1).await;
         program
     };
     let program = start().await;
-    let admin = token(folder, &url, &["create", "ops", "--role", "admin"])
+    let admin = token(dir, &url, &["create", "ops", "--role", "admin"])
         .await
         .unwrap();
     let as_admin = format!("{url}/t/{admin}");
-    let reader = token(folder, &as_admin, &["create", "ci", "--role", "read"])
+    let reader = token(dir, &as_admin, &["create", "ci", "--role", "read"])
         .await
         .unwrap();
-    let refusal = token(folder, &format!("{url}/t/{reader}"), &["list"])
+    let refusal = token(dir, &format!("{url}/t/{reader}"), &["list"])
         .await
         .unwrap_err();
     assert!(
@@ -46,10 +46,10 @@ async fn tokens_outlive_a_restart_and_are_in_no_output_or_file() {
 
     let program = start().await;
     assert_eq!(
-        token(folder, &as_admin, &["list"]).await.unwrap(),
+        token(dir, &as_admin, &["list"]).await.unwrap(),
         "ci   read\nops  admin"
     );
-    let saved = run(folder, ["backup", "chain.backup", "--url", &as_admin]).await;
+    let saved = run(dir, ["backup", "chain.backup", "--url", &as_admin]).await;
     assert!(saved.status.success(), "{}", saved.stderr);
     // A client may put a token where it does not belong.
     let address = format!("127.0.0.1:{port}").parse().unwrap();
@@ -61,8 +61,8 @@ async fn tokens_outlive_a_restart_and_are_in_no_output_or_file() {
         let refusal = refusal.unwrap_err().to_string();
         assert!(!refusal.contains(&reader[..24]), "{refusal}");
     }
-    token(folder, &as_admin, &["revoke", "ops"]).await.unwrap();
-    let refusal = token(folder, &as_admin, &["list"]).await.unwrap_err();
+    token(dir, &as_admin, &["revoke", "ops"]).await.unwrap();
+    let refusal = token(dir, &as_admin, &["list"]).await.unwrap_err();
     assert!(
         refusal.contains("401") && !refusal.contains(&admin),
         "{refusal}"
@@ -71,14 +71,14 @@ async fn tokens_outlive_a_restart_and_are_in_no_output_or_file() {
     program.ended().await;
 
     assert!(
-        fs::read_to_string(folder.join("node.log"))
+        fs::read_to_string(dir.join("node.log"))
             .unwrap()
             .contains("cluster_createToken")
     );
     let mut search = Command::new("grep");
     let found = search
         .args(["-rlF", "-e", &admin, "-e", &reader])
-        .arg(folder)
+        .arg(dir)
         .output()
         .await
         .unwrap();
@@ -96,7 +96,7 @@ async fn restricted_roles_with_public_keys_are_warned_of() {
         ("--anonymous send", false),
         ("--allowed-hosts chain.example", false),
     ] {
-        let (program, _folder, _) = single(&flags.split(' ').collect::<Vec<_>>(), &[]).await;
+        let (program, _dir, _) = single(&flags.split(' ').collect::<Vec<_>>(), &[]).await;
         program.signal("TERM");
         let stderr = program.ended().await.stderr;
         assert_eq!(
@@ -108,11 +108,11 @@ async fn restricted_roles_with_public_keys_are_warned_of() {
 }
 
 /// Starts nginx with the manual's config, at the port `front`, before the node at `port`.
-async fn start_proxy(folder: &Path, front: u16, port: &str) -> tokio::process::Child {
+async fn start_proxy(dir: &Path, front: u16, port: &str) -> tokio::process::Child {
     let certify = "req -x509 -newkey rsa:2048 -nodes -subj /CN=chain.example -keyout chain.example.key -out chain.example.crt";
     let made = Command::new("openssl")
         .args(certify.split(' '))
-        .current_dir(folder)
+        .current_dir(dir)
         .output()
         .await
         .unwrap();
@@ -126,16 +126,16 @@ async fn start_proxy(folder: &Path, front: u16, port: &str) -> tokio::process::C
         .replace(":8545", &format!(":{port}"))
         .replace("listen 443", &format!("listen 127.0.0.1:{front}"));
     let paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
-        .map(|it| format!("{it}_temp_path temp;"))
+        .map(|kind| format!("{kind}_temp_path temp;"))
         .concat();
     let config = format!(
         "daemon off; master_process off; pid nginx.pid; events {{}} http {{ access_log off; {paths} {recipe} }}"
     );
-    fs::write(folder.join("nginx.conf"), config).unwrap();
+    fs::write(dir.join("nginx.conf"), config).unwrap();
     let mut proxy = Command::new("nginx");
     proxy
         .args(["-e", "stderr", "-c", "nginx.conf", "-p"])
-        .arg(folder);
+        .arg(dir);
     let mut proxy = proxy
         .stdin(Stdio::null())
         .kill_on_drop(true)
@@ -161,13 +161,13 @@ async fn the_manual_s_proxy_gives_tls_and_no_local_rights() {
         }
     }
     let flags = ["--anonymous", "none", "--allowed-hosts", "chain.example"];
-    let (_program, folder, port) = single(&flags, &[]).await;
-    let (folder, front) = (folder.path(), free_ports(1));
+    let (_program, dir, port) = single(&flags, &[]).await;
+    let (dir, front) = (dir.path(), free_ports(1));
     let url = format!("http://127.0.0.1:{port}");
-    let secret = token(folder, &url, &["create", "ci", "--role", "cheat"])
+    let secret = token(dir, &url, &["create", "ci", "--role", "cheat"])
         .await
         .unwrap();
-    let _proxy = start_proxy(folder, front, &port).await;
+    let _proxy = start_proxy(dir, front, &port).await;
     let curl = async |path: &str, more: &[&str]| {
         let mut curl = Command::new("curl");
         curl.args([
@@ -182,17 +182,16 @@ async fn the_manual_s_proxy_gives_tls_and_no_local_rights() {
         curl.arg(format!("chain.example:{front}:127.0.0.1"));
         curl.arg(format!("https://chain.example:{front}{path}"))
             .args(more);
-        String::from_utf8_lossy(&curl.current_dir(folder).output().await.unwrap().stdout)
-            .into_owned()
+        String::from_utf8_lossy(&curl.current_dir(dir).output().await.unwrap().stdout).into_owned()
     };
     let mine = r#"{"id":1,"method":"evm_mine"}"#;
     let (path, header) = (
         format!("/t/{secret}"),
         format!("Authorization: Bearer {secret}"),
     );
-    // Without a key, only the node's WebSocket code answers with an empty 400.
+    // Without a key, only the node's WebSocket code responds with an empty 400.
     let upgrade = ["-H", "Connection: Upgrade", "-H", "Upgrade: websocket"];
-    for (answer, expected) in [
+    for (response, expected) in [
         (curl("/", &["-d", mine]).await, "401 Unauthorized"),
         (curl(&path, &["-d", mine]).await, r#""result""#),
         (curl("/", &["-d", mine, "-H", &header]).await, r#""result""#),
@@ -213,6 +212,6 @@ async fn the_manual_s_proxy_gives_tls_and_no_local_rights() {
         ),
         (curl(&path, &upgrade).await, "Content-Length: 0"),
     ] {
-        assert!(answer.contains(expected), "{expected}: {answer}");
+        assert!(response.contains(expected), "{expected}: {response}");
     }
 }

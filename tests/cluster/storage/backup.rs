@@ -32,29 +32,34 @@ async fn half_forgotten(cluster: &mut Cluster) {
     cluster.nodes[0].ask("eth_sendTransaction", deploy).await;
 }
 
-fn backups(folder: &Path) -> Vec<PathBuf> {
-    let files = fs::read_dir(folder).unwrap().map(|it| it.unwrap().path());
+fn backups(dir: &Path) -> Vec<PathBuf> {
+    let files = fs::read_dir(dir)
+        .unwrap()
+        .map(|entry| entry.unwrap().path());
     let mut files: Vec<_> = files
-        .filter(|path| path.extension().is_some_and(|it| it == "backup"))
+        .filter(|path| {
+            path.extension()
+                .is_some_and(|extension| extension == "backup")
+        })
         .collect();
     files.sort();
     files
 }
 
 #[tokio::test]
-async fn all_nodes_give_the_same_file_and_a_cluster_restored_from_it_answers_the_same() {
+async fn all_nodes_give_the_same_file_and_a_cluster_restored_from_it_responds_the_same() {
     let mut cluster = Cluster::three().await;
     half_forgotten(&mut cluster).await;
     populate(&cluster).await;
     settle(&cluster).await;
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     for node in 0..3 {
-        let ended = backup(&cluster, node, folder.path(), ".").await;
+        let ended = backup(&cluster, node, dir.path(), ".").await;
         assert_eq!(ended.status.code(), Some(0), "{}", ended.stderr);
         assert!(ended.stdout.contains("Saving"), "{}", ended.stdout);
     }
     // The hash is in the name, so all three names are equal.
-    let files = backups(folder.path());
+    let files = backups(dir.path());
     assert_eq!(files.len(), 1, "{files:?}");
     let file = files[0].display().to_string();
     let name = files[0].file_stem().unwrap().to_str().unwrap();
@@ -67,11 +72,11 @@ async fn all_nodes_give_the_same_file_and_a_cluster_restored_from_it_answers_the
 
     let mut restored = twin();
     let restore = ["restore", &file, "--config", "cluster.toml"];
-    let ended = run(restored.folder(), restore).await;
+    let ended = run(restored.dir(), restore).await;
     assert_eq!(ended.status.code(), Some(0), "{}", ended.stderr);
     assert!(ended.stdout.contains("Restored"), "{}", ended.stdout);
-    // A restore does not change a folder with a chain.
-    let again = run(restored.folder(), restore).await;
+    // A restore does not change a directory with a chain.
+    let again = run(restored.dir(), restore).await;
     assert_refused(&again, 1, &["holds a chain already"]);
     // The third member starts later, without data.
     fs::remove_dir_all(restored.data(2)).unwrap();
@@ -120,17 +125,17 @@ async fn all_nodes_give_the_same_file_and_a_cluster_restored_from_it_answers_the
 async fn a_cut_or_changed_file_and_a_wrong_config_are_refused_and_nothing_is_made() {
     let cluster = Cluster::three().await;
     populate(&cluster).await;
-    let folder = tempfile::tempdir().unwrap();
-    let ended = backup(&cluster, 1, folder.path(), "seed.backup").await;
+    let dir = tempfile::tempdir().unwrap();
+    let ended = backup(&cluster, 1, dir.path(), "seed.backup").await;
     assert_eq!(ended.status.code(), Some(0), "{}", ended.stderr);
-    let ended = backup(&cluster, 1, folder.path(), "seed.backup").await;
+    let ended = backup(&cluster, 1, dir.path(), "seed.backup").await;
     assert_refused(&ended, 1, &["`seed.backup` exists"]);
-    let whole = fs::read(folder.path().join("seed.backup")).unwrap();
+    let whole = fs::read(dir.path().join("seed.backup")).unwrap();
     let target = twin();
     let restore = async |bytes: &[u8]| {
-        fs::write(target.folder().join("bad.backup"), bytes).unwrap();
+        fs::write(target.dir().join("bad.backup"), bytes).unwrap();
         let restore = ["restore", "bad.backup", "--config", "cluster.toml"];
-        let ended = run(target.folder(), restore).await;
+        let ended = run(target.dir(), restore).await;
         assert!(!target.data(0).join("chain.redb").exists());
         ended
     };
@@ -144,7 +149,7 @@ async fn a_cut_or_changed_file_and_a_wrong_config_are_refused_and_nothing_is_mad
         let ended = restore(&changed).await;
         assert_refused(&ended, 1, &["the backup was changed"]);
     }
-    let config = target.folder().join("cluster.toml");
+    let config = target.dir().join("cluster.toml");
     let text = fs::read_to_string(&config).unwrap();
     let other = text.replace("chain_id = 31337", "chain_id = 5");
     assert_ne!(other, text);
@@ -153,16 +158,16 @@ async fn a_cut_or_changed_file_and_a_wrong_config_are_refused_and_nothing_is_mad
     assert_refused(&restore(&whole).await, 1, &words);
 }
 
-/// The machine stops while the second of three folders is written.
+/// The machine stops while the second of three directories is written.
 #[tokio::test]
 async fn no_node_starts_from_half_a_backup_and_the_same_command_restores_all_of_it() {
     let cluster = Cluster::three().await;
     populate(&cluster).await;
     let mut target = twin();
-    let ended = backup(&cluster, 0, target.folder(), "seed.backup").await;
+    let ended = backup(&cluster, 0, target.dir(), "seed.backup").await;
     assert_eq!(ended.status.code(), Some(0), "{}", ended.stderr);
     let restore = ["restore", "seed.backup", "--config", "cluster.toml"];
-    let restoring = Program::start(target.folder(), restore);
+    let restoring = Program::start(target.dir(), restore);
     while !target.data(1).join("chain.redb").exists() {
         tokio::time::sleep(Duration::from_micros(100)).await;
     }
@@ -171,9 +176,9 @@ async fn no_node_starts_from_half_a_backup_and_the_same_command_restores_all_of_
     assert!(!last.exists(), "the restoration was complete");
 
     let node = ["node", "--config", "cluster.toml", "--node", "node1"];
-    let ended = run(target.folder(), node).await;
+    let ended = run(target.dir(), node).await;
     assert_refused(&ended, 1, &["was not restored completely"]);
-    let ended = run(target.folder(), restore).await;
+    let ended = run(target.dir(), restore).await;
     assert_eq!(ended.status.code(), Some(0), "{}", ended.stderr);
     for node in 0..3 {
         target.nodes[node].launch();
@@ -189,12 +194,12 @@ async fn twenty_clusters_start_from_one_file() {
     const CLUSTERS: usize = 20;
     let cluster = Cluster::three().await;
     populate(&cluster).await;
-    let folder = tempfile::tempdir().unwrap();
-    let ended = backup(&cluster, 0, folder.path(), "seed.backup").await;
+    let dir = tempfile::tempdir().unwrap();
+    let ended = backup(&cluster, 0, dir.path(), "seed.backup").await;
     assert_eq!(ended.status.code(), Some(0), "{}", ended.stderr);
     fs::copy(
-        cluster.folder().join("cluster.toml"),
-        folder.path().join("cluster.toml"),
+        cluster.dir().join("cluster.toml"),
+        dir.path().join("cluster.toml"),
     )
     .unwrap();
     let head = cluster.agree().await;
@@ -209,11 +214,11 @@ async fn twenty_clusters_start_from_one_file() {
     for number in 0..CLUSTERS {
         let data = format!("c{number}");
         let start = Instant::now();
-        // The last ones restore and start with one command.
+        // The last cluster is restored and started by one command.
         if number >= CLUSTERS / 2 {
             let port = (port + number as u16).to_string();
             let args = ["--nodes", "1", "--restore", "seed.backup", "--port", &port];
-            programs.push(Program::start(folder.path(), args));
+            programs.push(Program::start(dir.path(), args));
             continue;
         }
         let restore = [
@@ -224,12 +229,12 @@ async fn twenty_clusters_start_from_one_file() {
             "--data-dir",
             &data,
         ];
-        let ended = run(folder.path(), restore).await;
+        let ended = run(dir.path(), restore).await;
         restored_ms.push(start.elapsed().as_millis());
         assert_eq!(ended.status.code(), Some(0), "{}", ended.stderr);
         let port = (port + number as u16).to_string();
         let args = ["--nodes", "1", "--data-dir", &data, "--port", &port];
-        programs.push(Program::start(folder.path(), args));
+        programs.push(Program::start(dir.path(), args));
     }
     restored_ms.sort_unstable();
     eprintln!(
@@ -264,9 +269,9 @@ async fn web_pages_get_no_backup_and_programs_do() {
         let mut stream = tokio::net::TcpStream::connect(address).await.unwrap();
         let request = format!("GET /backup HTTP/1.1\r\nConnection: close\r\n{headers}\r\n");
         stream.write_all(request.as_bytes()).await.unwrap();
-        let mut answer = Vec::new();
-        stream.read_to_end(&mut answer).await.unwrap();
-        String::from_utf8_lossy(&answer).into_owned()
+        let mut response = Vec::new();
+        stream.read_to_end(&mut response).await.unwrap();
+        String::from_utf8_lossy(&response).into_owned()
     };
     let own = format!("Host: {address}\r\n");
     let from_page = format!("{own}Origin: http://localhost:3000\r\n");

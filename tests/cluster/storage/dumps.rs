@@ -40,7 +40,7 @@ async fn populate(node: &Node) {
     node.ask("evm_mine", json!([])).await;
 }
 
-/// Sends a transaction and waits for its block, which anvil may make after the answer.
+/// Sends a transaction and waits for its block, which anvil may mine after the response.
 async fn send(node: &Node, request: Value) {
     let hash = node.ask("eth_sendTransaction", request).await;
     let is_mined = eventually(async || {
@@ -115,9 +115,9 @@ async fn assert_mines(node: &Node) {
 }
 
 /// Starts three nodes in one process, with flags.
-async fn praline(folder: &TempDir, flags: &[&str]) -> (Program, Node) {
+async fn praline(dir: &TempDir, flags: &[&str]) -> (Program, Node) {
     let flags = [&["--ephemeral"], flags].concat();
-    let (program, port) = listening(&[], folder.path(), 3, &flags, &[]).await;
+    let (program, port) = listening(&[], dir.path(), 3, &flags, &[]).await;
     // The last node did not load the dump itself.
     (program, node_at(port + 2))
 }
@@ -133,9 +133,9 @@ async fn stop(program: Program) -> String {
 /// (foundry#11367).
 #[tokio::test]
 async fn the_state_file_carries_the_chain_over_a_restart() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let flags = ["--state", "chain.json", "--preserve-historical-states"];
-    let (program, chain) = praline(&folder, &flags).await;
+    let (program, chain) = praline(&dir, &flags).await;
     populate(&chain).await;
     let seen = read_all(&chain, true).await;
     let stdout = stop(program).await;
@@ -143,8 +143,8 @@ async fn the_state_file_carries_the_chain_over_a_restart() {
         stdout.contains("Dumped the chain to `chain.json`"),
         "{stdout}"
     );
-    let first = fs::read(folder.path().join("chain.json")).unwrap();
-    let (program, chain) = praline(&folder, &flags).await;
+    let first = fs::read(dir.path().join("chain.json")).unwrap();
+    let (program, chain) = praline(&dir, &flags).await;
     assert!(
         program.stdout().contains("Loaded 9 blocks and"),
         "{}",
@@ -152,52 +152,55 @@ async fn the_state_file_carries_the_chain_over_a_restart() {
     );
     assert_eq!(read_all(&chain, true).await, seen);
     stop(program).await;
-    let second = fs::read(folder.path().join("chain.json")).unwrap();
+    let second = fs::read(dir.path().join("chain.json")).unwrap();
     assert!(
         first == second,
         "a dump of the same chain has the same bytes"
     );
-    let (program, chain) = praline(&folder, &flags).await;
+    let (program, chain) = praline(&dir, &flags).await;
     assert_mines(&chain).await;
     program.kill().await;
     // A killed node writes no dump, and damages none.
-    assert!(fs::read(folder.path().join("chain.json")).unwrap() == first);
+    assert!(fs::read(dir.path().join("chain.json")).unwrap() == first);
 }
 
-/// A stopping node still answers running calls.
+/// A stopping node still completes running calls.
 #[tokio::test]
-async fn the_state_file_has_every_write_that_was_answered_before_the_end() {
-    let folder = tempfile::tempdir().unwrap();
+async fn the_state_file_has_every_write_that_was_acknowledged_before_the_end() {
+    let dir = tempfile::tempdir().unwrap();
     let flags = ["--state", "chain.json"];
-    let (program, chain) = praline(&folder, &flags).await;
+    let (program, chain) = praline(&dir, &flags).await;
     // Writing this takes longer than some transfers.
     let code = format!("0x{}", "00".repeat(4 << 20));
     chain.ask("anvil_setCode", json!([CONTRACT, code])).await;
     let pay = json!([{"from": FIRST, "to": RECIPIENT, "value": "0x1"}]);
     chain.ask("eth_sendTransaction", pay.clone()).await;
     let writing = async {
-        let mut answered = 1;
+        let mut acknowledged = 1;
         while chain.call("eth_sendTransaction", pay.clone()).await.is_ok() {
-            answered += 1;
+            acknowledged += 1;
         }
-        answered
+        acknowledged
     };
-    let (answered, _) = tokio::join!(writing, stop(program));
-    let (program, chain) = praline(&folder, &flags).await;
+    let (acknowledged, _) = tokio::join!(writing, stop(program));
+    let (program, chain) = praline(&dir, &flags).await;
     let balance = chain.ask("eth_getBalance", json!([RECIPIENT])).await;
-    assert!(quantity(&balance) >= answered, "{balance}, {answered}");
+    assert!(
+        quantity(&balance) >= acknowledged,
+        "{balance}, {acknowledged}"
+    );
     stop(program).await;
 }
 
 #[tokio::test]
 async fn a_dump_is_written_every_so_often_and_loaded_where_there_is_no_chain_yet() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let flags = ["--dump-state", "dumps", "--state-interval", "1"];
-    fs::create_dir(folder.path().join("dumps")).unwrap();
-    let (program, chain) = praline(&folder, &flags).await;
+    fs::create_dir(dir.path().join("dumps")).unwrap();
+    let (program, chain) = praline(&dir, &flags).await;
     populate(&chain).await;
     let head = head_hash(&chain).await;
-    let path = folder.path().join("dumps/state.json");
+    let path = dir.path().join("dumps/state.json");
     let is_there = eventually(async || {
         let json = fs::read(&path).unwrap_or_default();
         let dump: Value = serde_json::from_slice(&json).unwrap_or_default();
@@ -206,11 +209,11 @@ async fn a_dump_is_written_every_so_often_and_loaded_where_there_is_no_chain_yet
     });
     assert!(is_there.await, "no dump of the whole chain");
     program.kill().await;
-    let (program, chain) = praline(&folder, &["--load-state", "dumps"]).await;
+    let (program, chain) = praline(&dir, &["--load-state", "dumps"]).await;
     assert_eq!(head_hash(&chain).await, head);
     assert_mines(&chain).await;
     stop(program).await;
-    for (flags, sentence) in [
+    for (flags, message) in [
         (
             ["--load-state", "nothing"],
             "cannot read the dump `nothing`",
@@ -220,28 +223,28 @@ async fn a_dump_is_written_every_so_often_and_loaded_where_there_is_no_chain_yet
             "the dump `wrong.json` was not loaded: the dump cannot be read",
         ),
     ] {
-        fs::write(folder.path().join("wrong.json"), "{}").unwrap();
+        fs::write(dir.path().join("wrong.json"), "{}").unwrap();
         let port = free_ports(1).to_string();
         let args = ["--nodes", "1", "--ephemeral", "--port", &port];
-        let ended = Program::start(folder.path(), args.iter().chain(&flags))
+        let ended = Program::start(dir.path(), args.iter().chain(&flags))
             .ended()
             .await;
         assert_eq!(ended.status.code(), Some(1));
-        assert!(ended.stderr.contains(sentence), "{}", ended.stderr);
+        assert!(ended.stderr.contains(message), "{}", ended.stderr);
     }
 }
 
 #[tokio::test]
 async fn an_existing_chain_is_not_overwritten_by_a_dump() {
-    let folder = tempfile::tempdir().unwrap();
-    let (program, chain) = praline(&folder, &["--dump-state", "dump.json"]).await;
+    let dir = tempfile::tempdir().unwrap();
+    let (program, chain) = praline(&dir, &["--dump-state", "dump.json"]).await;
     populate(&chain).await;
     stop(program).await;
     let port = free_ports(3);
     let args = format!("--nodes 3 --port {port} --db data --load-state dump.json");
     let mut heads = Vec::new();
     for _ in 0..2 {
-        let mut program = Program::start(folder.path(), args.split(' '));
+        let mut program = Program::start(dir.path(), args.split(' '));
         program.until_printed("Listening on", 3).await;
         let chain = node_at(port);
         heads.push(head_hash(&chain).await);
@@ -262,34 +265,34 @@ async fn an_existing_chain_is_not_overwritten_by_a_dump() {
 /// `docker run -v $PWD/chain.json:/data/chain.json` makes the file a mount point, which no other file can replace.
 #[tokio::test]
 async fn a_state_file_that_is_a_mount_point_is_overwritten() {
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("chain.json");
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("chain.json");
     fs::write(&file, dump_of(1)).unwrap();
     let mount = r#"mount --bind chain.json chain.json && exec "$0" "$@""#;
     let through = ["unshare", "-rm", "sh", "-c", mount].map(str::to_owned);
     let mut trial = std::process::Command::new(&through[0]);
-    trial.args(&through[1..]).arg("true").current_dir(&folder);
+    trial.args(&through[1..]).arg("true").current_dir(&dir);
     if !trial.status().is_ok_and(|status| status.success()) {
         crate::harness::skip("no rights to mount a file here");
         return;
     }
     let args = "--nodes 1 --ephemeral --port 0 --state chain.json --state-interval 1";
-    let program = Program::start_through(&through, folder.path(), args.split(' '), &[]);
+    let program = Program::start_through(&through, dir.path(), args.split(' '), &[]);
     // The dump at the end replaces one that was written at an interval.
     let is_dumped = eventually(async || fs::read_to_string(&file).unwrap().contains("historical"));
     assert!(is_dumped.await, "{}", program.printed());
     let stdout = stop(program).await;
-    let sentence = "Dumped the chain to `chain.json`";
-    assert!(stdout.contains(sentence), "{stdout}");
+    let message = "Dumped the chain to `chain.json`";
+    assert!(stdout.contains(message), "{stdout}");
     assert!(!file.with_file_name("chain.json.kept-1").exists());
 }
 
 /// The format is anvil's, so each program loads the dumps of the other.
 #[tokio::test]
 async fn dumps_go_to_anvil_and_back() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let dump = ["--dump-state", "anvil.json", "--preserve-historical-states"];
-    let Some(anvil) = Anvil::start(folder.path(), &dump).await else {
+    let Some(anvil) = Anvil::start(dir.path(), &dump).await else {
         return;
     };
     populate(&anvil.node).await;
@@ -305,9 +308,9 @@ async fn dumps_go_to_anvil_and_back() {
         "praline.json",
         "--preserve-historical-states",
     ];
-    let (program, chain) = praline(&folder, &flags).await;
+    let (program, chain) = praline(&dir, &flags).await;
     assert_eq!(read_all(&chain, true).await, seen);
-    let (other, chain) = praline(&folder, &[]).await;
+    let (other, chain) = praline(&dir, &[]).await;
     chain.ask("anvil_loadState", json!([by_call])).await;
     assert_eq!(read_all(&chain, true).await, seen);
     let by_call = chain.ask("anvil_dumpState", json!([true])).await;
@@ -316,27 +319,27 @@ async fn dumps_go_to_anvil_and_back() {
     stop(program).await;
 
     // The way back, into anvil.
-    let anvil = Anvil::start(folder.path(), &["--load-state", "praline.json"])
+    let anvil = Anvil::start(dir.path(), &["--load-state", "praline.json"])
         .await
         .unwrap();
     assert_eq!(read_all(&anvil.node, true).await, seen);
     assert_mines(&anvil.node).await;
     anvil.stop().await;
-    let anvil = Anvil::start(folder.path(), &[]).await.unwrap();
+    let anvil = Anvil::start(dir.path(), &[]).await.unwrap();
     anvil.node.ask("anvil_loadState", json!([by_call])).await;
     assert_eq!(read_all(&anvil.node, true).await, seen);
     anvil.stop().await;
 
     // A dump of Praline's own chain.
     let (program, chain) = praline(
-        &folder,
+        &dir,
         &["--dump-state", "own.json", "--preserve-historical-states"],
     )
     .await;
     populate(&chain).await;
     let seen = read_all(&chain, true).await;
     stop(program).await;
-    let anvil = Anvil::start(folder.path(), &["--load-state", "own.json"])
+    let anvil = Anvil::start(dir.path(), &["--load-state", "own.json"])
         .await
         .unwrap();
     assert_eq!(read_all(&anvil.node, true).await, seen);
@@ -392,7 +395,7 @@ async fn an_interrupted_load_is_repeated() {
     const ACCOUNTS: u64 = 60_000;
     let flags = ["--state", "chain.json"];
     let mut cluster = Cluster::planned(&Options::default());
-    fs::write(cluster.folder().join("chain.json"), dump_of(ACCOUNTS)).unwrap();
+    fs::write(cluster.dir().join("chain.json"), dump_of(ACCOUNTS)).unwrap();
     cluster.nodes[0].launch_with(&flags);
     for node in &mut cluster.nodes[1..] {
         node.launch();
@@ -418,7 +421,7 @@ async fn an_interrupted_load_is_repeated() {
 async fn members_load_a_dump_when_it_is_mended_and_write_it_together() {
     let flags = ["--state", "chain.json"];
     let mut cluster = Cluster::planned(&Options::default());
-    let file = cluster.folder().join("chain.json");
+    let file = cluster.dir().join("chain.json");
     fs::write(&file, "{").unwrap();
     for node in &mut cluster.nodes {
         node.launch_with(&flags);
@@ -426,8 +429,8 @@ async fn members_load_a_dump_when_it_is_mended_and_write_it_together() {
     for node in &mut cluster.nodes {
         let ended = node.ended().await;
         assert_eq!(ended.status.code(), Some(1));
-        let sentence = "the dump `chain.json` was not loaded";
-        assert!(ended.stderr.contains(sentence), "{}", ended.stderr);
+        let message = "the dump `chain.json` was not loaded";
+        assert!(ended.stderr.contains(message), "{}", ended.stderr);
     }
     fs::write(&file, dump_of(1)).unwrap();
     for node in &mut cluster.nodes {
@@ -441,19 +444,19 @@ async fn members_load_a_dump_when_it_is_mended_and_write_it_together() {
     }
     for node in &mut cluster.nodes {
         let ended = node.stop().await;
-        let sentence = "Dumped the chain to `chain.json`";
-        assert!(ended.stdout.contains(sentence), "{}", ended.stdout);
+        let message = "Dumped the chain to `chain.json`";
+        assert!(ended.stdout.contains(message), "{}", ended.stdout);
     }
     assert!(fs::read_to_string(&file).unwrap().contains(&address(1)));
     assert!(!file.with_file_name("chain.json.kept-1").exists());
 }
 
-/// All members name the same file. When the chain has begun, the file may be damaged, or gone.
+/// All members name the same file. When the chain has begun, the file may be damaged or missing.
 #[tokio::test]
 async fn a_member_without_its_disk_and_its_dump_joins_the_cluster() {
     let flags = ["--load-state", "chain.json"];
     let mut cluster = Cluster::planned(&Options::default());
-    let file = cluster.folder().join("chain.json");
+    let file = cluster.dir().join("chain.json");
     fs::write(&file, dump_of(1)).unwrap();
     for node in &mut cluster.nodes {
         node.launch_with(&flags);
@@ -477,12 +480,12 @@ async fn a_member_without_its_disk_and_its_dump_joins_the_cluster() {
 /// A pipe without data takes as long as a very large file.
 #[tokio::test]
 async fn a_signal_stops_a_node_that_reads_its_dump() {
-    let folder = tempfile::tempdir().unwrap();
-    let pipe = folder.path().join("chain.json");
+    let dir = tempfile::tempdir().unwrap();
+    let pipe = dir.path().join("chain.json");
     let made = std::process::Command::new("mkfifo").arg(&pipe).status();
     assert!(made.unwrap().success());
     let args = "--nodes 1 --ephemeral --port 0 --load-state chain.json";
-    let program = Program::start(folder.path(), args.split(' '));
+    let program = Program::start(dir.path(), args.split(' '));
     let mut options = fs::File::options();
     options.write(true).custom_flags(libc::O_NONBLOCK);
     // Opening a pipe without a reader fails with this flag. The writer stays open, or the node would read the end.

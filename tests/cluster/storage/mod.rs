@@ -1,9 +1,9 @@
 //! Tests a chain's data: directories, backups, dumps and files of blocks.
 
 mod backup;
+mod chain_spec;
 mod dumps;
 mod ranges;
 mod replay;
-mod rules;
 mod starts;
 mod transfer;

@@ -11,7 +11,7 @@ fn hex(number: u128) -> String {
     format!("{number:#x}")
 }
 
-/// Returns a block, after checking that its hash finds it and that it follows its parent.
+/// Returns a block, after checking its lookup by hash and its link to its parent.
 async fn linked(node: &Node, number: u128) -> Value {
     let by_number = |number| node.ask("eth_getBlockByNumber", json!([hex(number), false]));
     let (parent, block) = (by_number(number - 1).await, by_number(number).await);
@@ -65,7 +65,7 @@ async fn a_billion_blocks_are_the_same_on_all_nodes_and_outlast_a_kill() {
     }
 
     let url = format!("http://{}", cluster.nodes[1].rpc);
-    let ended = run(cluster.folder(), ["export", "chain.rlp", "--url", &url]).await;
+    let ended = run(cluster.dir(), ["export", "chain.rlp", "--url", &url]).await;
     assert_eq!(ended.status.code(), Some(1), "{}", ended.stderr);
     for words in ["ends before block 3", "range of empty blocks"] {
         assert!(ended.stderr.contains(words), "{}", ended.stderr);
@@ -75,8 +75,8 @@ async fn a_billion_blocks_are_the_same_on_all_nodes_and_outlast_a_kill() {
 #[tokio::test]
 async fn hardhat_s_persona_has_ranges_of_few_blocks() {
     for (flags, has_range) in [(&[][..], false), (&["--like", "hardhat"], true)] {
-        let folder = tempfile::tempdir().unwrap();
-        let (program, node) = alone_with(&[], folder.path(), flags).await;
+        let dir = tempfile::tempdir().unwrap();
+        let (program, node) = alone_with(&[], dir.path(), flags).await;
         node.ask("hardhat_mine", json!([hex(300)])).await;
         assert_eq!(quantity(&node.head().await["number"]), 300);
         let raw = node.call("debug_getRawBlock", json!([hex(150)])).await;
@@ -89,20 +89,20 @@ async fn hardhat_s_persona_has_ranges_of_few_blocks() {
 #[tokio::test]
 async fn stored_ranges_keep_opening() {
     let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cluster/golden/ranges.tar.gz");
-    let folder = tempfile::tempdir().unwrap();
-    unpack(&golden, folder.path());
-    let blocks = fs::read(folder.path().join("blocks.json")).unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    unpack(&golden, dir.path());
+    let blocks = fs::read(dir.path().join("blocks.json")).unwrap();
     let blocks: Vec<Value> = serde_json::from_slice(&blocks).unwrap();
-    let ended = run(folder.path(), ["verify", "data/node1"]).await;
+    let ended = run(dir.path(), ["verify", "data/node1"]).await;
     assert_eq!(ended.status.code(), Some(0), "{}", ended.stderr);
     for flags in [&[][..], &["--load-state", "dump.json"]] {
-        let (program, node) = alone_with(&[], folder.path(), flags).await;
+        let (program, node) = alone_with(&[], dir.path(), flags).await;
         for block in &blocks {
             assert_eq!(&linked(&node, quantity(&block["number"])).await, block);
         }
         let head = quantity(&node.head().await["number"]);
         assert_eq!(block_of(&node, &send(&node).await).await, head + 1);
         program.kill().await;
-        fs::remove_dir_all(folder.path().join("data")).unwrap();
+        fs::remove_dir_all(dir.path().join("data")).unwrap();
     }
 }

@@ -1,4 +1,4 @@
-//! Tests `praline replay` and `praline verify DIR`, which read a stopped node's folder on another machine without
+//! Tests `praline replay` and `praline verify DIR`, which read a stopped node's directory on another machine without
 //! changing it.
 
 use crate::harness::{
@@ -13,10 +13,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// Returns all files below a folder with their contents.
-fn content(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+/// Returns all files below a directory with their contents.
+fn content(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     let mut all = BTreeMap::new();
-    for entry in fs::read_dir(folder).unwrap() {
+    for entry in fs::read_dir(dir).unwrap() {
         let path = entry.unwrap().path();
         if path.is_dir() {
             all.extend(content(&path));
@@ -37,33 +37,33 @@ fn copy(from: &Path, to: &Path) {
 }
 
 /// Returns the responses of a replay of `path` to all read methods.
-async fn replayed_answers(folder: &Path, path: &str) -> serde_json::Value {
-    let mut program = Program::start(folder, ["replay", path, "--serve", "0"]);
+async fn replayed_responses(dir: &Path, path: &str) -> serde_json::Value {
+    let mut program = Program::start(dir, ["replay", path, "--serve", "0"]);
     program.until_printed("Listening on", 1).await;
     let out = program.stdout();
     let line = out.lines().find(|line| line.starts_with("Listening on"));
     let address = line.unwrap().rsplit(' ').next().unwrap();
     let mut reader = twin();
     reader.nodes[0].reach(address.parse().unwrap());
-    let answers = read_all(&reader, 0).await;
+    let responses = read_all(&reader, 0).await;
     let refused = reader.nodes[0].call("evm_mine", json!([])).await;
     let refused = refused.unwrap_err().to_string();
     assert!(refused.contains("only read"), "{refused}");
     program.kill().await;
-    answers
+    responses
 }
 
-/// Returns the output of `praline verify` for an intact folder or file.
-async fn verify(folder: &Path, path: &str) -> String {
-    let ended = run(folder, ["verify", path]).await;
+/// Returns the output of `praline verify` for an intact directory or file.
+async fn verify(dir: &Path, path: &str) -> String {
+    let ended = run(dir, ["verify", path]).await;
     assert_eq!(ended.status.code(), Some(0), "{path}: {}", ended.stderr);
     assert!(ended.stdout.contains("is whole"), "{}", ended.stdout);
     ended.stdout
 }
 
 /// Returns the blocks that a replay prints.
-async fn printed_blocks(folder: &Path, path: &str) -> Vec<String> {
-    let ended = run(folder, ["replay", path]).await;
+async fn printed_blocks(dir: &Path, path: &str) -> Vec<String> {
+    let ended = run(dir, ["replay", path]).await;
     assert_eq!(ended.status.code(), Some(0), "{path}: {}", ended.stderr);
     let from = if path.starts_with('n') {
         "from the genesis block"
@@ -77,7 +77,7 @@ async fn printed_blocks(folder: &Path, path: &str) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn a_log_replayed_elsewhere_answers_byte_for_byte_and_is_never_changed() {
+async fn a_log_replayed_elsewhere_responds_byte_for_byte_and_is_never_changed() {
     let mut cluster = Cluster::three().await;
     populate(&cluster).await;
     settle(&cluster).await;
@@ -88,8 +88,8 @@ async fn a_log_replayed_elsewhere_answers_byte_for_byte_and_is_never_changed() {
     let certificate = cluster.nodes[0]
         .ask("cluster_getCertificate", json!(["0x4"]))
         .await;
-    let live_folder = cluster.data(0).display().to_string();
-    let ended = run(cluster.folder(), ["verify", &live_folder]).await;
+    let running_dir = cluster.data(0).display().to_string();
+    let ended = run(cluster.dir(), ["verify", &running_dir]).await;
     assert_refused(&ended, 1, &["a node works on", "stop it first"]);
     // One node is stopped, one is killed, one is killed while it is suspended.
     cluster.nodes[0].stop().await;
@@ -98,8 +98,8 @@ async fn a_log_replayed_elsewhere_answers_byte_for_byte_and_is_never_changed() {
     cluster.nodes[2].kill().await;
 
     for node in 0..3 {
-        let folder = elsewhere.path().join(format!("n{node}"));
-        copy(&cluster.data(node), &folder);
+        let dir = elsewhere.path().join(format!("n{node}"));
+        copy(&cluster.data(node), &dir);
     }
     let before = content(elsewhere.path());
     let mut printed = Vec::new();
@@ -114,9 +114,9 @@ async fn a_log_replayed_elsewhere_answers_byte_for_byte_and_is_never_changed() {
         assert!(printed[0].starts_with(lines), "{printed:?}");
     }
     assert_eq!(printed[3], printed[0]);
-    assert_eq!(replayed_answers(elsewhere.path(), "n0").await, expected);
+    assert_eq!(replayed_responses(elsewhere.path(), "n0").await, expected);
     assert_eq!(
-        replayed_answers(elsewhere.path(), "seed.backup").await,
+        replayed_responses(elsewhere.path(), "seed.backup").await,
         expected
     );
 
@@ -152,23 +152,23 @@ async fn a_purged_log_begins_at_its_checkpoint() {
     for node in 0..3 {
         cluster.nodes[node].stop().await;
     }
-    let folder = cluster.data(2).display().to_string();
-    let ended = run(cluster.folder(), ["replay", &folder]).await;
+    let dir = cluster.data(2).display().to_string();
+    let ended = run(cluster.dir(), ["replay", &dir]).await;
     assert_eq!(ended.status.code(), Some(0), "{}", ended.stderr);
     let said = "(the log before it was purged)";
     assert!(ended.stdout.contains(said), "{}", ended.stdout);
-    assert_eq!(replayed_answers(cluster.folder(), &folder).await, expected);
-    let ended = run(cluster.folder(), ["replay", &folder, "--to", "5"]).await;
+    assert_eq!(replayed_responses(cluster.dir(), &dir).await, expected);
+    let ended = run(cluster.dir(), ["replay", &dir, "--to", "5"]).await;
     assert_refused(&ended, 1, &["cannot stop at entry 5", "was purged"]);
-    // The parent folder stands for all members.
-    let all = cluster.folder().join(".praline").display().to_string();
-    let whole = verify(cluster.folder(), &all).await;
+    // The parent directory stands for all members.
+    let all = cluster.dir().join(".praline").display().to_string();
+    let whole = verify(cluster.dir(), &all).await;
     assert_eq!(whole.matches("is whole").count(), 3, "{whole}");
     assert!(whole.contains("checkpoint"), "{whole}");
 }
 
-/// The header of a block from a dump does not name the state that was loaded, which has the cheats after the block,
-/// too.
+/// The header of a block from a dump does not commit to the loaded state, which also includes the cheats after
+/// that block.
 #[tokio::test]
 async fn a_chain_from_a_dump_with_cheats_between_its_blocks_is_whole() {
     let mut cluster = Cluster::three().await;
@@ -185,8 +185,8 @@ async fn a_chain_from_a_dump_with_cheats_between_its_blocks_is_whole() {
     for node in 0..3 {
         cluster.nodes[node].stop().await;
     }
-    let all = cluster.folder().join(".praline").display().to_string();
-    let whole = verify(cluster.folder(), &all).await;
+    let all = cluster.dir().join(".praline").display().to_string();
+    let whole = verify(cluster.dir(), &all).await;
     assert_eq!(whole.matches("is whole").count(), 3, "{whole}");
     assert!(whole.contains("blocks came from a dump"), "{whole}");
 }
@@ -216,16 +216,16 @@ async fn verify_names_the_first_bad_block_and_its_field() {
     let root = alloy::hex::decode(block["stateRoot"].as_str().unwrap()).unwrap();
     let data = cluster.data(1);
     flip(&data.join("chain.redb"), &root);
-    let folder = data.display().to_string();
-    let ended = run(cluster.folder(), ["verify", &folder]).await;
+    let dir = data.display().to_string();
+    let ended = run(cluster.dir(), ["verify", &dir]).await;
     assert_refused(&ended, 1, &["block 4 is wrong", "`hash`"]);
 
     let data = cluster.data(2);
     let hash = alloy::hex::decode(block["hash"].as_str().unwrap()).unwrap();
     flip(&data.join("log").join("0000000000000000.segment"), &hash);
-    let folder = data.display().to_string();
-    let ended = run(cluster.folder(), ["verify", &folder]).await;
+    let dir = data.display().to_string();
+    let ended = run(cluster.dir(), ["verify", &dir]).await;
     assert_refused(&ended, 1, &["the log", "is damaged"]);
-    let ended = run(cluster.folder(), ["verify", "."]).await;
+    let ended = run(cluster.dir(), ["verify", "."]).await;
     assert_refused(&ended, 1, &["`.` is no data folder of a node"]);
 }

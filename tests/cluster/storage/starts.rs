@@ -1,4 +1,5 @@
-//! Tests what a start does once, and dumps that meet forks, seams and killed members. `model` draws such cases at random.
+//! Tests the initialization of a chain, and dumps combined with forks, existing blocks and killed members. `model`
+//! draws such cases at random.
 
 use crate::harness::{
     Cluster, Options, PATIENCE, Program, Running, eventually,
@@ -22,23 +23,23 @@ fn read_json(path: &Path) -> Value {
 }
 
 /// Returns the dump of a chain with two payments, which began at another time than the next ones.
-async fn other_dump(folder: &Path) -> Value {
+async fn other_dump(dir: &Path) -> Value {
     let flags = ["--ephemeral", "--timestamp=1000", "--dump-state=other.json"];
-    let mut node = Running::start(folder, 1, &flags).await;
+    let mut node = Running::start(dir, 1, &flags).await;
     pay(&mut node).await;
     pay(&mut node).await;
     node.stop().await;
-    read_json(&folder.join("other.json"))
+    read_json(&dir.join("other.json"))
 }
 
 #[tokio::test]
 async fn a_chain_from_a_part_of_a_dump_takes_its_own_dumps() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut seamed = other_dump(folder.path()).await;
+    let dir = tempfile::tempdir().unwrap();
+    let mut seamed = other_dump(dir.path()).await;
     seamed["blocks"]
         .as_array_mut()
         .unwrap()
-        .retain(|it| it["header"]["number"] != "0x0");
+        .retain(|block| block["header"]["number"] != "0x0");
     let mut blockless = json!({"accounts": {}, "best_block_number": 100, "block": seamed["block"]});
     blockless["block"]["number"] = json!("0x64");
     // Older versions of anvil wrote no receipts.
@@ -49,10 +50,10 @@ async fn a_chain_from_a_part_of_a_dump_takes_its_own_dumps() {
         (blockless, 100, 0),
         (without_receipts, 2, 2),
     ] {
-        fs::write(folder.path().join("chain.json"), dump.to_string()).unwrap();
+        fs::write(dir.path().join("chain.json"), dump.to_string()).unwrap();
         for round in 0..3 {
             let flags = ["--ephemeral", "--state=chain.json"];
-            let mut node = Running::start(folder.path(), 1, &flags).await;
+            let mut node = Running::start(dir.path(), 1, &flags).await;
             assert_eq!(height(&mut node).await, first + round);
             let balance = node.ask("eth_getBalance", json!([FUNDED])).await;
             assert_eq!(quantity(&balance), paid + round);
@@ -61,15 +62,15 @@ async fn a_chain_from_a_part_of_a_dump_takes_its_own_dumps() {
                 "trace_block",
                 "debug_traceBlockByNumber",
             ] {
-                let answer = node.nodes[0]
+                let response = node.nodes[0]
                     .call(method, json!([format!("{first:#x}")]))
                     .await;
                 assert!(
-                    answer
+                    response
                         .as_ref()
                         .err()
-                        .is_none_or(|it| it.code() == Some(-32000)),
-                    "{method}: {answer:?}"
+                        .is_none_or(|error| error.code() == Some(-32000)),
+                    "{method}: {response:?}"
                 );
             }
             pay(&mut node).await;
@@ -80,9 +81,9 @@ async fn a_chain_from_a_part_of_a_dump_takes_its_own_dumps() {
 
 #[tokio::test]
 async fn a_trace_names_the_state_that_a_dump_did_not_bring() {
-    let folder = tempfile::tempdir().unwrap();
-    other_dump(folder.path()).await;
-    let mut node = Running::start(folder.path(), 1, &["--load-state=other.json"]).await;
+    let dir = tempfile::tempdir().unwrap();
+    other_dump(dir.path()).await;
+    let mut node = Running::start(dir.path(), 1, &["--load-state=other.json"]).await;
     let block = node
         .ask("eth_getBlockByNumber", json!(["0x2", false]))
         .await;
@@ -97,25 +98,25 @@ async fn a_trace_names_the_state_that_a_dump_did_not_bring() {
 
 #[tokio::test]
 async fn an_import_is_not_repeated_after_a_rollback() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut origin = Running::start(folder.path(), 1, &["--timestamp=1000"]).await;
+    let dir = tempfile::tempdir().unwrap();
+    let mut origin = Running::start(dir.path(), 1, &["--timestamp=1000"]).await;
     for _ in 0..3 {
         pay(&mut origin).await;
     }
     let url = format!("http://127.0.0.1:{}", origin.port);
-    let exported = run(folder.path(), ["export", "chain.rlp", "--url", &url]).await;
+    let exported = run(dir.path(), ["export", "chain.rlp", "--url", &url]).await;
     assert!(exported.status.success(), "{}", exported.stderr);
     let flags = [
         "--timestamp=1000",
         "--data-dir=data",
         "--import-chain=chain.rlp",
     ];
-    let mut node = Running::start(folder.path(), 1, &flags).await;
+    let mut node = Running::start(dir.path(), 1, &flags).await;
     assert_eq!(height(&mut node).await, 3);
     node.ask("anvil_rollback", json!([2])).await;
     for wanted in [1, 2] {
         node.kill().await;
-        node = Running::start(folder.path(), 1, &flags).await;
+        node = Running::start(dir.path(), 1, &flags).await;
         assert_eq!(height(&mut node).await, wanted);
         pay(&mut node).await;
     }
@@ -123,8 +124,8 @@ async fn an_import_is_not_repeated_after_a_rollback() {
 
 #[tokio::test]
 async fn the_block_of_a_fork_transaction_is_not_repeated_after_a_rollback() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut origin = Running::start(folder.path(), 1, &["--ephemeral"]).await;
+    let dir = tempfile::tempdir().unwrap();
+    let mut origin = Running::start(dir.path(), 1, &["--ephemeral"]).await;
     pay(&mut origin).await;
     let hash = pay(&mut origin).await;
     let url = format!("--fork-url=http://127.0.0.1:{}", origin.port);
@@ -134,11 +135,11 @@ async fn the_block_of_a_fork_transaction_is_not_repeated_after_a_rollback() {
         "--fork-transaction-hash",
         hash.as_str().unwrap(),
     ];
-    let mut node = Running::start(folder.path(), 1, &flags).await;
+    let mut node = Running::start(dir.path(), 1, &flags).await;
     assert_eq!(height(&mut node).await, 2);
     node.ask("anvil_rollback", json!([1])).await;
     node.kill().await;
-    let mut node = Running::start(folder.path(), 1, &flags).await;
+    let mut node = Running::start(dir.path(), 1, &flags).await;
     assert_eq!(height(&mut node).await, 1);
 }
 
@@ -149,12 +150,12 @@ async fn one_url_forks_a_cluster_that_has_mined_at_intervals() {
         ..Options::default()
     };
     let mut cluster = Cluster::planned(&options).started().await;
-    let network = Network::start(cluster.folder(), &[]).await;
+    let network = Network::start(cluster.dir(), &[]).await;
     cluster.nodes[2].kill().await;
     while cluster.nodes[0].head().await["number"] == "0x0" {}
     cluster.nodes[2].launch_with(&["--fork-url", &network.url]);
     cluster.nodes[2].until_listening().await;
-    // The folder of this member has a chain by now, which a flag does not replace.
+    // The directory of this member has a chain by now, which a flag does not replace.
     assert_eq!(cluster.nodes[2].balance(FUNDED).await, 0);
     cluster.nodes[2].kill().await;
     fs::remove_dir_all(cluster.data(2)).unwrap();
@@ -169,13 +170,13 @@ async fn one_url_forks_a_cluster_that_has_mined_at_intervals() {
 
 #[tokio::test]
 async fn the_last_dump_has_the_writes_of_killed_members() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let flags = [
         "--allow-faults",
         "--state=chain.json",
         "--write-timeout=30000",
     ];
-    let mut cluster = Running::start(folder.path(), 3, &flags).await;
+    let mut cluster = Running::start(dir.path(), 3, &flags).await;
     cluster.ask("cluster_kill", json!(["node3"])).await;
     cluster.ask("cluster_restart", json!(["node3"])).await;
     while cluster.nodes[1]
@@ -195,14 +196,14 @@ async fn the_last_dump_has_the_writes_of_killed_members() {
         .is_ok()
     {}
     cluster.stop().await;
-    let dump = read_json(&folder.path().join("chain.json"));
+    let dump = read_json(&dir.path().join("chain.json"));
     assert_eq!(dump["accounts"][FUNDED]["balance"], "0x7");
 }
 
 #[tokio::test]
 async fn a_changed_config_acts_once_and_serves_for_new_members() {
     let mut cluster = Cluster::three().await;
-    let path = cluster.folder().join("cluster.toml");
+    let path = cluster.dir().join("cluster.toml");
     let changed = fs::read_to_string(&path)
         .unwrap()
         .replace("count = 10", "count = 11");
@@ -236,7 +237,7 @@ async fn a_changed_config_acts_once_and_serves_for_new_members() {
             cluster.nodes[node].head().await;
         }
     }
-    // The new machine has no folder of another member beside its own.
+    // The new machine has no directory of another member beside its own.
     let new = cluster.add("node4", 0).await;
     cluster.nodes[new].launch_with(&["--data-dir", "elsewhere"]);
     cluster.nodes[new].until_listening().await;
@@ -249,10 +250,10 @@ async fn a_changed_config_acts_once_and_serves_for_new_members() {
 
 #[tokio::test]
 async fn a_start_says_what_it_waits_for() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let mute = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}", mute.local_addr().unwrap());
-    let program = Program::start(folder.path(), ["--nodes=1", "--port=0", "--fork-url", &url]);
+    let program = Program::start(dir.path(), ["--nodes=1", "--port=0", "--fork-url", &url]);
     let line = format!("Forking {url}");
     let is_printed = eventually(async || program.printed().contains(&line));
     assert!(is_printed.await, "{}", program.printed());
@@ -266,16 +267,16 @@ async fn finality_follows_a_changed_flag_and_otherwise_its_cheat() {
         let block = nodes.ask("eth_getBlockByNumber", json!(["finalized", false]));
         quantity(&block.await["number"])
     }
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let start = async |flags: &[&str]| {
-        Running::start(folder.path(), 3, &[&["--data-dir=data"], flags].concat()).await
+        Running::start(dir.path(), 3, &[&["--data-dir=data"], flags].concat()).await
     };
     let mut nodes = start(&["--slots-in-an-epoch=2"]).await;
     nodes.ask("anvil_mine", json!([20])).await;
     assert_eq!(finalized(&mut nodes).await, 16);
     nodes.kill().await;
 
-    // Longer epochs take no finality back.
+    // Longer epochs do not move the finalized block back.
     let mut nodes = start(&["--slots-in-an-epoch=5"]).await;
     assert_eq!(finalized(&mut nodes).await, 16);
     nodes.ask("anvil_mine", json!([10])).await;

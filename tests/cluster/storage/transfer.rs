@@ -15,9 +15,9 @@ async fn transfers(cluster: &Cluster, count: u64) {
     }
 }
 
-async fn export(cluster: &Cluster, folder: &Path) {
+async fn export(cluster: &Cluster, dir: &Path) {
     let url = format!("http://{}", cluster.nodes[1].rpc);
-    let ended = run(folder, ["export", "chain.rlp", "--url", &url]).await;
+    let ended = run(dir, ["export", "chain.rlp", "--url", &url]).await;
     assert_eq!(ended.status.code(), Some(0), "{}", ended.stderr);
     assert!(ended.stdout.contains("Exporting"), "{}", ended.stdout);
 }
@@ -26,15 +26,15 @@ async fn export(cluster: &Cluster, folder: &Path) {
 async fn an_export_can_be_imported_by_another_cluster() {
     let (from, into) = (Cluster::three().await, Cluster::three().await);
     transfers(&from, 20).await;
-    let folder = tempfile::tempdir().unwrap();
-    export(&from, folder.path()).await;
+    let dir = tempfile::tempdir().unwrap();
+    export(&from, dir.path()).await;
     let url = format!("http://{}", into.nodes[into.follower().await].rpc);
     let import = ["import", "chain.rlp", "--url", &url];
-    let ended = run(folder.path(), import).await;
+    let ended = run(dir.path(), import).await;
     assert_eq!(ended.status.code(), Some(0), "{}", ended.stderr);
     assert_eq!(into.agree().await, from.agree().await);
     // Blocks that exist already are skipped.
-    let ended = run(folder.path(), import).await;
+    let ended = run(dir.path(), import).await;
     assert_eq!(ended.status.code(), Some(0), "{}", ended.stderr);
     // The chain accepts new blocks.
     transfers(&into, 1).await;
@@ -45,26 +45,26 @@ async fn an_export_can_be_imported_by_another_cluster() {
 async fn a_wrong_block_stops_the_import_and_what_came_before_stays() {
     let (from, into) = (Cluster::three().await, Cluster::three().await);
     transfers(&from, 8).await;
-    let folder = tempfile::tempdir().unwrap();
-    export(&from, folder.path()).await;
+    let dir = tempfile::tempdir().unwrap();
+    export(&from, dir.path()).await;
     let block = from.nodes[0]
         .ask("eth_getBlockByNumber", json!(["0x6", false]))
         .await;
     let root = alloy::hex::decode(block["stateRoot"].as_str().unwrap()).unwrap();
-    let path = folder.path().join("chain.rlp");
+    let path = dir.path().join("chain.rlp");
     let mut bytes = fs::read(&path).unwrap();
     let at = bytes.windows(32).position(|window| window == root).unwrap();
     bytes[at] ^= 1;
     fs::write(&path, &bytes).unwrap();
     let url = format!("http://{}", into.nodes[2].rpc);
-    let ended = run(folder.path(), ["import", "chain.rlp", "--url", &url]).await;
+    let ended = run(dir.path(), ["import", "chain.rlp", "--url", &url]).await;
     assert_eq!(ended.status.code(), Some(1));
-    let sentence = format!(
+    let message = format!(
         "block 6 is wrong: `stateRoot` is {}, but must be {}",
         alloy::hex::encode_prefixed(&bytes[at..at + 32]),
         block["stateRoot"].as_str().unwrap()
     );
-    assert!(ended.stderr.contains(&sentence), "{}", ended.stderr);
+    assert!(ended.stderr.contains(&message), "{}", ended.stderr);
     assert_eq!(into.agree().await["number"], "0x5");
 }
 
@@ -86,8 +86,8 @@ async fn heads(port: u16, nodes: u16) -> Vec<Value> {
 async fn a_cluster_starts_with_the_blocks_of_a_file() {
     let from = Cluster::three().await;
     transfers(&from, 5).await;
-    let folder = tempfile::tempdir().unwrap();
-    export(&from, folder.path()).await;
+    let dir = tempfile::tempdir().unwrap();
+    export(&from, dir.path()).await;
     let genesis = from.nodes[0]
         .ask("eth_getBlockByNumber", json!(["0x0", false]))
         .await;
@@ -111,7 +111,7 @@ async fn a_cluster_starts_with_the_blocks_of_a_file() {
         &timestamp,
     ];
     let import = ["--import-chain", "chain.rlp"];
-    let mut program = Program::start(folder.path(), args.iter().chain(&import));
+    let mut program = Program::start(dir.path(), args.iter().chain(&import));
     program.until_printed("Listening on", 1).await;
     assert!(
         program.stdout().contains("5 blocks"),

@@ -1,10 +1,10 @@
-//! Deep reads, and providers that answer less than a node of one's own.
+//! Tests long chains of dependent reads, and providers that serve fewer methods than a self-hosted node.
 
 use crate::{
     fork::{
-        CONTRACTS, Chain, FIRST, FUNDED, live, program,
+        CONTRACTS, Chain, FIRST, FUNDED, program,
         proxy::{Delivery, Proxy},
-        stop,
+        start_upstream, stop,
     },
     harness::{eventually, quantity},
 };
@@ -14,7 +14,7 @@ use std::time::Duration;
 const LIST: &str = "0x000000000000000000000000000000000000c0d1";
 /// Follows the slots from the one in its input until one is zero, and logs and returns the last one.
 const WALK: &str = "0x5f355b805480156010579050600256005b505f5260205fa060205ff3";
-/// The length of each list: more than any number of rounds was allowed to be.
+/// The length of each list. Each element takes a round of fetches, so a limit on rounds would fail.
 const DEPTH: u64 = 100;
 
 fn word(value: u64) -> String {
@@ -27,8 +27,8 @@ fn refusal(call: &Value, message: &str) -> Value {
 
 #[tokio::test]
 async fn dependent_reads_have_no_limit_of_depth() {
-    let folder = tempfile::tempdir().unwrap();
-    let (network, network_port) = live(folder.path()).await;
+    let dir = tempfile::tempdir().unwrap();
+    let (network, network_port) = start_upstream(dir.path()).await;
     let mut origin = Chain::at(network_port).await;
     origin.call("anvil_setCode", json!([LIST, WALK])).await;
     for slot in [1_000, 2_000, 3_000, 4_000]
@@ -46,12 +46,12 @@ async fn dependent_reads_have_no_limit_of_depth() {
     let proxy = Proxy::start(network_port, Duration::ZERO).await;
     proxy.rule(|request| {
         if request.has("eth_createAccessList") {
-            return request.answer(|call| refusal(call, "no such method"));
+            return request.respond(|call| refusal(call, "no such method"));
         }
         Delivery::Passed(Duration::ZERO)
     });
     let (forked, port) = program(
-        folder.path(),
+        dir.path(),
         "1",
         &["--ephemeral", "--fork-url", &proxy.url()],
     )
@@ -88,27 +88,27 @@ async fn dependent_reads_have_no_limit_of_depth() {
     stop(network).await;
 }
 
-/// geth charges its gas cap in `eth_createAccessList`, and dev accounts own nothing on a live network.
+/// geth charges its gas cap in `eth_createAccessList`, and dev accounts own nothing on an upstream network.
 #[tokio::test]
 async fn reads_are_predicted_where_the_prediction_costs_fees() {
-    let folder = tempfile::tempdir().unwrap();
-    let (network, network_port) = live(folder.path()).await;
+    let dir = tempfile::tempdir().unwrap();
+    let (network, network_port) = start_upstream(dir.path()).await;
     let proxy = Proxy::start(network_port, Duration::ZERO).await;
     proxy.rule(|request| {
         // The length of a quantity of more than 1,000 ether.
         let is_rich = |call: &Value| {
             call["params"][2][FIRST]["balance"]
                 .as_str()
-                .is_some_and(|it| it.len() > 20)
+                .is_some_and(|quantity| quantity.len() > 20)
         };
         if request.has("eth_createAccessList") && !request.calls.iter().any(is_rich) {
             return request
-                .answer(|call| refusal(call, "insufficient funds for gas * price + value"));
+                .respond(|call| refusal(call, "insufficient funds for gas * price + value"));
         }
         Delivery::Passed(Duration::ZERO)
     });
     let (forked, port) = program(
-        folder.path(),
+        dir.path(),
         "1",
         &["--ephemeral", "--fork-url", &proxy.url()],
     )
@@ -124,8 +124,8 @@ async fn reads_are_predicted_where_the_prediction_costs_fees() {
 
 #[tokio::test]
 async fn earlier_blocks_are_reached_in_full() {
-    let folder = tempfile::tempdir().unwrap();
-    let (network, network_port) = live(folder.path()).await;
+    let dir = tempfile::tempdir().unwrap();
+    let (network, network_port) = start_upstream(dir.path()).await;
     let mut origin = Chain::at(network_port).await;
     origin.call("anvil_mine", json!([1_000])).await;
     let proxy = Proxy::start(network_port, Duration::ZERO).await;
@@ -137,12 +137,12 @@ async fn earlier_blocks_are_reached_in_full() {
                 && quantity(&filter["toBlock"]) - quantity(&filter["fromBlock"]) >= 10
         };
         if let Some(call) = request.calls.iter().find(is_wide) {
-            return Delivery::Answered(500, refusal(call, "oops").to_string());
+            return Delivery::Response(500, refusal(call, "oops").to_string());
         }
         Delivery::Passed(Duration::ZERO)
     });
     let (forked, port) = program(
-        folder.path(),
+        dir.path(),
         "1",
         &["--ephemeral", "--fork-url", &proxy.url()],
     )

@@ -1,6 +1,6 @@
 //! Forks of the OP Stack and of Arbitrum, and the settings of a fork.
 
-use crate::fork::{Chain, FIRST, FUNDED, WRITER, live, program, stop};
+use crate::fork::{Chain, FIRST, FUNDED, WRITER, program, start_upstream, stop};
 use crate::harness::{quantity, run, unpack};
 use serde_json::{Value, json};
 
@@ -154,7 +154,7 @@ async fn a_fork_of_arbitrum_has_both_numbers() {
 #[tokio::test]
 async fn settings_hold_at_the_start_and_after_a_reset() {
     let dir = tempfile::tempdir().unwrap();
-    let (network, network_port) = live(dir.path()).await;
+    let (network, network_port) = start_upstream(dir.path()).await;
     let url = format!("http://127.0.0.1:{network_port}");
     let settings = "--ephemeral --chain-id 31337 --network-id 5 --gas-limit 50000000 --hardfork cancun --base-fee 1000 --number 9";
     let settings: Vec<&str> = settings.split(' ').collect();

@@ -87,7 +87,7 @@ impl Audit {
         }
     }
 
-    /// Reads up to the node's head; `None` when the node does not answer.
+    /// Reads up to the node's head; `None` when the node does not respond.
     async fn catch_up(&mut self, node: SocketAddr) -> Option<()> {
         let mut connection = timeout(PATIENCE, Connection::open(node)).await.ok()?.ok()?;
         let head = ask(&mut connection, "eth_blockNumber", json!([])).await?;

@@ -4,7 +4,7 @@
 //! acknowledged payments, at most the attempted ones. After a write with an unknown outcome the writer uses a new
 //! address, because the old balance may still change.
 
-use super::{ANSWER_LIMIT, Random};
+use super::{RESPONSE_LIMIT, Random};
 use crate::harness::{CallError, Cluster, Connection, quantity};
 use alloy::primitives::B256;
 use serde_json::{Value, json};
@@ -76,7 +76,7 @@ pub(super) struct Clients {
 }
 
 /// The outcome of a call.
-enum Answer {
+enum CallResult {
     Done(Value),
     /// The cluster has no leader; whether the write may still happen.
     Unavailable {
@@ -89,7 +89,7 @@ enum Answer {
     Unexpected(String),
 }
 
-/// A connection to a node, opened again when it has to be.
+/// A connection to a node, reopened after a failure.
 struct Client {
     node: SocketAddr,
     connection: Option<Connection>,
@@ -108,34 +108,34 @@ impl Client {
         method: &str,
         params: Value,
         leaves_after: Option<Duration>,
-    ) -> Answer {
+    ) -> CallResult {
         if self.connection.is_none() {
-            let opened = timeout(ANSWER_LIMIT, Connection::open(self.node)).await;
+            let opened = timeout(RESPONSE_LIMIT, Connection::open(self.node)).await;
             self.connection = opened.ok().and_then(Result::ok);
         }
         let Some(connection) = &mut self.connection else {
-            return Answer::Away;
+            return CallResult::Away;
         };
-        let limit = leaves_after.unwrap_or(ANSWER_LIMIT);
+        let limit = leaves_after.unwrap_or(RESPONSE_LIMIT);
         match timeout(limit, connection.call(method, params)).await {
-            Ok(Ok(value)) => Answer::Done(value),
+            Ok(Ok(value)) => CallResult::Done(value),
             Ok(Err(CallError::Refused {
                 code: -32005 | -32002,
                 data,
                 ..
-            })) => Answer::Unavailable {
+            })) => CallResult::Unavailable {
                 may_happen: data["mayHappen"] != false,
             },
             Ok(Err(CallError::Connection(_))) => {
                 self.connection = None;
-                Answer::Open
+                CallResult::Open
             }
-            Ok(Err(error)) => Answer::Unexpected(format!("{method}: {error}")),
+            Ok(Err(error)) => CallResult::Unexpected(format!("{method}: {error}")),
             Err(_) => {
                 self.connection = None;
                 match leaves_after {
-                    Some(_) => Answer::Open,
-                    None => Answer::Unexpected(format!("{method}: no answer in {limit:?}")),
+                    Some(_) => CallResult::Open,
+                    None => CallResult::Unexpected(format!("{method}: no response in {limit:?}")),
                 }
             }
         }
@@ -167,11 +167,11 @@ impl Shared {
             let payment = json!([{"from": from, "to": register.address, "value": format!("{value:#x}"), "gas": "0x5208"}]);
             let leaves = random.below(ONE_LEAVES_OF) == 0;
             let leaves_after = leaves.then(|| random.millis(0, 15));
-            let answer = client
+            let response = client
                 .call("eth_sendTransaction", payment, leaves_after)
                 .await;
-            let is_open = match answer {
-                Answer::Done(hash) => {
+            let is_open = match response {
+                CallResult::Done(hash) => {
                     acknowledged += value;
                     register.floor.fetch_max(acknowledged, Ordering::SeqCst);
                     let mut tally = self.tally();
@@ -180,15 +180,15 @@ impl Shared {
                     tally.times.push(Instant::now());
                     false
                 }
-                Answer::Unavailable { may_happen } => {
+                CallResult::Unavailable { may_happen } => {
                     let mut tally = self.tally();
                     tally.unavailable += 1;
                     tally.denied.extend((!may_happen).then_some(value));
                     true
                 }
-                Answer::Away => false,
-                Answer::Open => true,
-                Answer::Unexpected(error) => {
+                CallResult::Away => false,
+                CallResult::Open => true,
+                CallResult::Unexpected(error) => {
                     self.tally().unexpected.push(error);
                     true
                 }
@@ -211,7 +211,7 @@ impl Shared {
             let floor = register.floor.load(Ordering::SeqCst);
             let asked = json!([register.address, "latest"]);
             match client.call("eth_getBalance", asked, None).await {
-                Answer::Done(balance) => {
+                CallResult::Done(balance) => {
                     let balance = quantity(&balance) as u64;
                     let ceiling = register.ceiling.load(Ordering::SeqCst);
                     register.floor.fetch_max(balance, Ordering::SeqCst);
@@ -224,9 +224,9 @@ impl Shared {
                         ));
                     }
                 }
-                Answer::Unavailable { .. } => self.tally().unavailable += 1,
-                Answer::Away | Answer::Open => {}
-                Answer::Unexpected(error) => self.tally().unexpected.push(error),
+                CallResult::Unavailable { .. } => self.tally().unavailable += 1,
+                CallResult::Away | CallResult::Open => {}
+                CallResult::Unexpected(error) => self.tally().unexpected.push(error),
             }
             tokio::time::sleep(READ_PAUSE).await;
         }

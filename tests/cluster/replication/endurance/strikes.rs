@@ -90,7 +90,11 @@ async fn order(cluster: &Cluster, asked: usize, method: &str, params: Value) {
 
 /// Isolates the leader, or all nodes from each other, and waits until the fault is over.
 async fn cut_off(cluster: &Cluster, leader: usize, all: bool, time: Duration) {
-    let names: Vec<&str> = cluster.nodes.iter().map(|it| it.name.as_str()).collect();
+    let names: Vec<&str> = cluster
+        .nodes
+        .iter()
+        .map(|node| node.name.as_str())
+        .collect();
     let others: Vec<&str> = names
         .iter()
         .copied()

@@ -13,7 +13,7 @@ struct Exchange {
 
 /// A case of the suite.
 pub(super) struct Case {
-    /// The names of its folder and file.
+    /// The names of its directory and file.
     pub(super) name: String,
     /// Whether only the schema of the results is checked.
     speconly: bool,
@@ -21,11 +21,11 @@ pub(super) struct Case {
 }
 
 impl Case {
-    /// Returns all cases in a folder in the order in which they must run: those that send transactions come before
+    /// Returns all cases in a directory in the order in which they must run: those that send transactions come before
     /// simulations.
-    pub(super) fn all(folder: &Path) -> Vec<Self> {
+    pub(super) fn all(dir: &Path) -> Vec<Self> {
         let mut cases = Vec::new();
-        for method in fs::read_dir(folder).unwrap() {
+        for method in fs::read_dir(dir).unwrap() {
             let method = method.unwrap().path();
             if !method.is_dir() {
                 continue;
@@ -33,7 +33,7 @@ impl Case {
             for file in fs::read_dir(&method).unwrap() {
                 let file = file.unwrap().path();
                 if file.extension().is_some_and(|extension| extension == "io") {
-                    let name = file.strip_prefix(folder).unwrap().display().to_string();
+                    let name = file.strip_prefix(dir).unwrap().display().to_string();
                     cases.push(Self::parse(name, &fs::read_to_string(&file).unwrap()));
                 }
             }

@@ -1,4 +1,4 @@
-//! Tests that members execute the log by the rules that their chain began with, while the config changes.
+//! Tests that members execute the log with the chain spec that their chain began with, while the config changes.
 
 use crate::harness::{
     Cluster, Options, PATIENCE, Program, alone_with, assert_refused,
@@ -12,7 +12,7 @@ const MANUAL_MINING: &str = "\n[mining]\nautomine = false\n";
 
 /// Changes the config for later starts.
 fn edit(cluster: &Cluster, change: impl FnOnce(String) -> String) {
-    let file = cluster.folder().join("cluster.toml");
+    let file = cluster.dir().join("cluster.toml");
     fs::write(&file, change(fs::read_to_string(&file).unwrap())).unwrap();
 }
 
@@ -26,18 +26,18 @@ async fn stop(program: Program) {
 }
 
 #[tokio::test]
-async fn a_cluster_restored_with_other_settings_has_the_digest_of_the_backups_rules() {
+async fn a_cluster_restored_with_other_settings_has_the_digest_of_the_backups_chain_spec() {
     let first = Cluster::planned(&Options::default());
     edit(&first, |text| text + MANUAL_MINING);
     let first = first.started().await;
     first.nodes[0].ask("evm_mine", json!([])).await;
     let restored = twin();
-    let ended = backup(&first, 0, restored.folder(), "seed.backup").await;
+    let ended = backup(&first, 0, restored.dir(), "seed.backup").await;
     assert!(ended.status.success(), "{}", ended.stderr);
     let expected = digest(&first, 0).await;
     drop(first);
     let restore = ["restore", "seed.backup", "--config", "cluster.toml"];
-    let ended = run(restored.folder(), restore).await;
+    let ended = run(restored.dir(), restore).await;
     assert!(ended.status.success(), "{}", ended.stderr);
     fs::remove_dir_all(restored.data(2)).unwrap();
     let restored = restored.started().await;
@@ -68,26 +68,26 @@ async fn a_backup_is_not_skipped_for_the_log_of_a_start_that_joined_no_cluster()
     cluster.nodes[0].kill().await;
     let start = ["--config", "cluster.toml", "--data-dir", ".praline"];
     let start = start.iter().chain(&["--restore", "seed.backup"]);
-    let ended = run(cluster.folder(), start).await;
+    let ended = run(cluster.dir(), start).await;
     assert_refused(&ended, 1, &["node1`", "remove that folder first"]);
 }
 
-/// A member that has lost `cluster.json` makes it again without the id, and may end before it learns that.
+/// A member that has lost `cluster.json` recreates it without the cluster's id, and may stop before it receives the id.
 #[tokio::test]
-async fn a_folder_with_entries_and_without_the_id_of_its_cluster_stays_bound() {
+async fn a_directory_with_entries_and_without_the_id_of_its_cluster_stays_bound() {
     for lost in ["log", "chain.redb"] {
-        let folder = tempfile::tempdir().unwrap();
-        let (program, node) = alone_with(&[], folder.path(), &[]).await;
+        let dir = tempfile::tempdir().unwrap();
+        let (program, node) = alone_with(&[], dir.path(), &[]).await;
         node.call_until_leader("evm_mine", json!([])).await;
         stop(program).await;
-        let data = folder.path().join("data/node1");
+        let data = dir.path().join("data/node1");
         let file = data.join("cluster.json");
         let mut identity: Value = serde_json::from_slice(&fs::read(&file).unwrap()).unwrap();
         identity["clusterId"] = Value::Null;
         fs::write(file, identity.to_string()).unwrap();
-        fs::rename(data.join(lost), folder.path().join("lost")).unwrap();
+        fs::rename(data.join(lost), dir.path().join("lost")).unwrap();
         let other = ["--data-dir", "data", "--port", "0", "--chain-id", "5"];
-        let ended = run(folder.path(), other).await;
+        let ended = run(dir.path(), other).await;
         assert_refused(&ended, 1, &["was made with chain id 31337"]);
     }
 }
@@ -120,7 +120,7 @@ async fn the_refusal_of_a_wiped_member_on_another_machine_names_a_remedy_that_wo
         );
     }
     cluster.nodes[2].kill().await;
-    let copy = cluster.folder().join("elsewhere/node1");
+    let copy = cluster.dir().join("elsewhere/node1");
     fs::create_dir(&copy).unwrap();
     for name in ["cluster.json", "rules.json", "settings.json"] {
         fs::copy(cluster.data(0).join(name), copy.join(name)).unwrap();
@@ -134,11 +134,11 @@ async fn the_refusal_of_a_wiped_member_on_another_machine_names_a_remedy_that_wo
 #[tokio::test]
 async fn a_reset_leads_to_the_settings_and_accounts_of_this_start() {
     const PHRASE: &str = "abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon about";
-    let folder = tempfile::tempdir().unwrap();
-    let (program, _) = alone_with(&[], folder.path(), &["--no-mining", "-a", "2"]).await;
+    let dir = tempfile::tempdir().unwrap();
+    let (program, _) = alone_with(&[], dir.path(), &["--no-mining", "-a", "2"]).await;
     stop(program).await;
     let flags = ["--mnemonic", PHRASE, "-a", "2"];
-    let (_program, node) = alone_with(&[], folder.path(), &flags).await;
+    let (_program, node) = alone_with(&[], dir.path(), &flags).await;
     let accounts = node.ask("eth_accounts", json!([])).await;
     node.ask("anvil_reset", json!([])).await;
     assert_eq!(node.ask("eth_accounts", json!([])).await, accounts);
@@ -149,11 +149,11 @@ async fn a_reset_leads_to_the_settings_and_accounts_of_this_start() {
 
 #[tokio::test]
 async fn mixed_mining_and_the_price_bump_may_change_from_start_to_start() {
-    let folder = tempfile::tempdir().unwrap();
-    let (program, _) = alone_with(&[], folder.path(), &[]).await;
+    let dir = tempfile::tempdir().unwrap();
+    let (program, _) = alone_with(&[], dir.path(), &[]).await;
     stop(program).await;
     let flags = ["-b", "3600", "--mixed-mining", "--price-bump", "50"];
-    let (_program, node) = alone_with(&[], folder.path(), &flags).await;
+    let (_program, node) = alone_with(&[], dir.path(), &flags).await;
     let accounts = node.ask("eth_accounts", json!([])).await;
     // The gap in the nonces keeps the transaction in the pool.
     let bid = |gwei: u64| {
@@ -172,25 +172,25 @@ async fn mixed_mining_and_the_price_bump_may_change_from_start_to_start() {
 }
 
 #[tokio::test]
-async fn each_folder_of_a_process_stores_the_settings_of_its_last_start() {
-    let folder = tempfile::tempdir().unwrap();
+async fn each_directory_of_a_process_stores_the_settings_of_its_last_start() {
+    let dir = tempfile::tempdir().unwrap();
     for count in ["1", "2"] {
         let args = ["--data-dir", "data", "--port", "0", "-a", count];
-        let mut program = Program::start(folder.path(), args);
+        let mut program = Program::start(dir.path(), args);
         program.until_printed("Listening on", 3).await;
         stop(program).await;
     }
-    let settings = |name| fs::read(folder.path().join(format!("data/{name}/settings.json")));
+    let settings = |name| fs::read(dir.path().join(format!("data/{name}/settings.json")));
     assert_eq!(settings("node3").unwrap(), settings("node1").unwrap());
 }
 
 #[tokio::test]
 async fn one_generated_node_runs_the_chain_of_a_config_without_members() {
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("two.toml"), "[chain]\nchain_id = 5\n").unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    fs::write(dir.path().join("two.toml"), "[chain]\nchain_id = 5\n").unwrap();
     let port = free_ports(1).to_string();
     let args = ["--nodes", "1", "--config", "two.toml", "--port", &port];
-    let mut program = Program::start(folder.path(), args);
+    let mut program = Program::start(dir.path(), args);
     program.until_printed("Listening on", 1).await;
     let node = node_at(&port);
     let chain_id = node.call_until_leader("eth_chainId", json!([])).await;
@@ -202,7 +202,7 @@ async fn one_generated_node_runs_the_chain_of_a_config_without_members() {
 /// Runs all members of a config in one process, until each has a new block.
 async fn mining_in_one_process(cluster: &Cluster, flags: &[&str]) -> Program {
     let args = ["--config", "cluster.toml", "--data-dir", ".praline"];
-    let mut program = Program::start(cluster.folder(), args.iter().chain(flags));
+    let mut program = Program::start(cluster.dir(), args.iter().chain(flags));
     program.until_printed("Listening on", 3).await;
     let node = &cluster.nodes[0];
     node.call_until_leader("evm_mine", json!([])).await;
@@ -217,14 +217,14 @@ async fn mining_in_one_process(cluster: &Cluster, flags: &[&str]) -> Program {
 async fn a_backup_that_the_other_members_would_refuse_is_named_and_they_are_not() {
     let cluster = Cluster::planned(&Options::default());
     let program = mining_in_one_process(&cluster, &["-a", "12"]).await;
-    let ended = backup(&cluster, 0, cluster.folder(), "old.backup").await;
+    let ended = backup(&cluster, 0, cluster.dir(), "old.backup").await;
     assert!(ended.status.success(), "{}", ended.stderr);
     stop(program).await;
     fs::remove_dir_all(cluster.data(0)).unwrap();
     let restore = async |root: &str| {
         let config = ["restore", "old.backup", "--config", "cluster.toml"];
         let place = ["--node", "node1", "--data-dir", root];
-        run(cluster.folder(), config.iter().chain(&place)).await
+        run(cluster.dir(), config.iter().chain(&place)).await
     };
     assert_refused(&restore(".praline").await, 1, &["without a backup"]);
     assert!(!cluster.data(0).join("chain.redb").exists());
@@ -232,9 +232,9 @@ async fn a_backup_that_the_other_members_would_refuse_is_named_and_they_are_not(
     let ended = restore("elsewhere").await;
     assert!(ended.status.success(), "{}", ended.stderr);
     fs::remove_dir_all(cluster.data(0)).unwrap();
-    fs::rename(cluster.folder().join("elsewhere/node1"), cluster.data(0)).unwrap();
+    fs::rename(cluster.dir().join("elsewhere/node1"), cluster.data(0)).unwrap();
     let start = ["--config", "cluster.toml", "--data-dir", ".praline"];
-    let ended = run(cluster.folder(), start).await;
+    let ended = run(cluster.dir(), start).await;
     assert_refused(&ended, 1, &["node1` was restored", "node1` and start"]);
     fs::remove_dir_all(cluster.data(0)).unwrap();
     let cluster = cluster.started().await;
@@ -250,14 +250,14 @@ async fn a_backup_is_restored_with_more_accounts_and_another_gas_limit_than_its_
     let first = Cluster::start(&options).await;
     first.nodes[0].ask("evm_mine", json!([])).await;
     let restored = Cluster::planned(&options);
-    let ended = backup(&first, 0, restored.folder(), "seed.backup").await;
+    let ended = backup(&first, 0, restored.dir(), "seed.backup").await;
     assert!(ended.status.success(), "{}", ended.stderr);
     edit(&restored, |text| {
         let text = text.replace("count = 10", "count = 11");
         text.replace("[chain]\n", "[chain]\ngas_limit = 20_000_000\n")
     });
     let restore = ["restore", "seed.backup", "--config", "cluster.toml"];
-    let ended = run(restored.folder(), restore).await;
+    let ended = run(restored.dir(), restore).await;
     assert!(ended.status.success(), "{}", ended.stderr);
     let restored = restored.started().await;
     assert_eq!(digest(&restored, 0).await, digest(&first, 0).await);
@@ -265,29 +265,29 @@ async fn a_backup_is_restored_with_more_accounts_and_another_gas_limit_than_its_
 }
 
 #[tokio::test]
-async fn a_cut_file_of_rules_is_refused_and_its_remedy_works() {
-    let folder = tempfile::tempdir().unwrap();
-    let (program, node) = alone_with(&[], folder.path(), &[]).await;
+async fn a_truncated_chain_spec_is_refused_and_its_remedy_works() {
+    let dir = tempfile::tempdir().unwrap();
+    let (program, node) = alone_with(&[], dir.path(), &[]).await;
     node.call_until_leader("evm_mine", json!([])).await;
     stop(program).await;
-    let file = folder.path().join("data/node1/rules.json");
+    let file = dir.path().join("data/node1/rules.json");
     let whole = fs::read(&file).unwrap();
     fs::write(&file, &whole[..whole.len() / 2]).unwrap();
-    let ended = run(folder.path(), ["--data-dir", "data", "--port", "0"]).await;
+    let ended = run(dir.path(), ["--data-dir", "data", "--port", "0"]).await;
     assert_refused(&ended, 1, &["rules.json` is damaged", "remove it"]);
     fs::remove_file(&file).unwrap();
-    let (_program, _) = alone_with(&[], folder.path(), &[]).await;
+    let (_program, _) = alone_with(&[], dir.path(), &[]).await;
     assert_eq!(fs::read(&file).unwrap(), whole);
 }
 
 #[tokio::test]
-async fn a_chain_keeps_its_first_rules_without_the_record_of_its_cluster() {
-    let folder = tempfile::tempdir().unwrap();
-    let (program, node) = alone_with(&[], folder.path(), &["-a", "2"]).await;
+async fn a_chain_keeps_its_first_spec_without_the_record_of_its_cluster() {
+    let dir = tempfile::tempdir().unwrap();
+    let (program, node) = alone_with(&[], dir.path(), &["-a", "2"]).await;
     node.call_until_leader("evm_mine", json!([])).await;
     stop(program).await;
-    fs::remove_file(folder.path().join("data/node1/cluster.json")).unwrap();
-    let (_program, node) = alone_with(&[], folder.path(), &["-a", "3"]).await;
+    fs::remove_file(dir.path().join("data/node1/cluster.json")).unwrap();
+    let (_program, node) = alone_with(&[], dir.path(), &["-a", "3"]).await;
     let accounts = node.ask("eth_accounts", json!([])).await;
     assert_eq!(accounts.as_array().unwrap().len(), 3);
     assert_eq!(node.head().await["number"], "0x1");
