@@ -1,7 +1,7 @@
 # A tag `v1.2.3` makes a release: binaries for each system, the npm packages, the image. `version` in Cargo.toml must be the
 # tag's. A tag such as `v1.2.3-rc.1` makes a prerelease. Every job can be run again.
 #
-# npm trusts this workflow, so no token is kept. But it trusts workflows only for packages that exist: before the first release,
+# npm trusts this workflow, so no token is kept. That trust is set up by hand: for the first two releases,
 # follow "Releasing" in docs/development.md.
 name: release
 on:
@@ -79,11 +79,19 @@ jobs:
           node-version: 24
       - run: scripts/package.sh archives packages
       - name: Publish the archives
+        # A published release may be immutable, so it stays a draft until it has all files.
         run: |
-          flags=(--generate-notes --verify-tag)
-          [[ $GITHUB_REF_NAME != *-* ]] || flags+=(--prerelease)
-          gh release view "$GITHUB_REF_NAME" >/dev/null 2>&1 || gh release create "$GITHUB_REF_NAME" "${flags[@]}"
-          gh release upload --clobber "$GITHUB_REF_NAME" packages/praline-*.tar.gz packages/SHA256SUMS packages/npm/*.tgz
+          tag=$GITHUB_REF_NAME flags=(--draft --generate-notes --verify-tag)
+          [[ $tag != *-* ]] || flags+=(--prerelease)
+          is_draft=$(gh release list --limit 1000 --json tagName,isDraft --jq ".[] | select(.tagName == \"$tag\") | .isDraft")
+          if [[ $is_draft == false ]]; then
+              # An earlier attempt has published it. npm gets the same files, also if the binaries were built again.
+              gh release download "$tag" --pattern '*.tgz' --dir packages/npm --clobber
+          else
+              [[ -n $is_draft ]] || gh release create "$tag" "${flags[@]}"
+              gh release upload --clobber "$tag" packages/praline-*.tar.gz packages/SHA256SUMS packages/npm/*.tgz
+              gh release edit "$tag" --draft=false
+          fi
         env:
           GH_TOKEN: ${{ github.token }}
       - name: Publish to npm

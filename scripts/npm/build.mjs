@@ -44,7 +44,9 @@ function pack(folder) {
     stdio: ['ignore', 'pipe', 'inherit'],
     shell: process.platform === 'win32',
   });
-  return join(resolve(out), JSON.parse(output)[0].filename);
+  // npm 11 prints an array, npm 12 an object by package name.
+  const [{ filename }] = Object.values(JSON.parse(output));
+  return join(resolve(out), filename);
 }
 
 function addLicenses(folder) {
