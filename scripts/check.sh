@@ -1,15 +1,25 @@
 #!/usr/bin/env bash
 # Checks format, lints and documentation; every change must pass.
+#
+#   scripts/check.sh [--js-tracer]        --js-tracer: checks instead that the JavaScript tracers compile
 set -euo pipefail
 cd "$(dirname "$0")/.."
+
+# The fuzz targets are a workspace of their own. They depend on the program as a user does, without the features of tests.
+check_fuzz_targets() {
+    cp Cargo.lock tests/fuzz/
+    cargo check --manifest-path tests/fuzz/Cargo.toml --target-dir "${CARGO_TARGET_DIR:-target}" "$@"
+}
+
+if [[ ${1:-} == --js-tracer ]]; then
+    check_fuzz_targets --features js-tracer
+    exit
+fi
 
 cargo fmt --all --check
 cargo clippy --locked --workspace --all-targets -- -D warnings
 RUSTDOCFLAGS="-D warnings" cargo doc --locked --workspace --no-deps --document-private-items
-
-# Code that no other build has: the fuzz targets and the JavaScript tracers. One check of both compiles the dependencies once.
-cp Cargo.lock tests/fuzz/
-cargo check --manifest-path tests/fuzz/Cargo.toml --target-dir "${CARGO_TARGET_DIR:-target}" --features js-tracer
+check_fuzz_targets
 
 # The tests of each member share their dependencies with those of the workspace: see src/test_features.
 builds() { cargo tree --locked "$@" --prefix none --format '{p} {f}' | sed -e 's/ (\*)$//' -e '/^$/d' | grep -vF " ($PWD" | sort -u; }

@@ -2,28 +2,58 @@
 # Builds the versions that wrote tests/cluster/golden, and prints their paths as a list like PATH. With them the tests upgrade
 # clusters node by node, under load:
 #
-#   PRALINE_OLD=$(scripts/old.sh) cargo test --test cluster golden::
+#   PRALINE_OLD=$(scripts/old.sh) cargo test --workspace --test cluster golden::
 #
-# Arguments name some of the directories in tests/cluster/golden. Needs the repository's history.
+# Arguments name some of the directories in tests/cluster/golden; `--last` names the newest. Each binary is kept in
+# target/VERSION. A version whose commit is not in this clone is skipped. PRALINE_SKIPS: see scripts/test.sh.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-target_folder="${CARGO_TARGET_DIR:-$PWD/target}"
-source=$(mktemp -d)
-trap 'rm -rf "$source"' EXIT
+mkdir -p "${CARGO_TARGET_DIR:-target}"
+target=$(cd "${CARGO_TARGET_DIR:-target}" && pwd)
+golden=tests/cluster/golden
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
 
-[[ $# -gt 0 ]] || set -- tests/cluster/golden/*/
-programs=()
+skip() { echo "$1; \`git fetch --unshallow\` fetches the history" | tee -a "${PRALINE_SKIPS:-/dev/null}" >&2; }
+
+# Builds the commit $1 to the path $2.
+build() {
+    local source="$work/$1" flags=(--locked --workspace --bin praline)
+    mkdir -p "$source" "$(dirname "$2")"
+    # With the commit's file times, the sources would look older than the build of another version.
+    git archive "$1" | tar -xm -C "$source"
+    # An example activates the dev-dependencies, so the features are those of `cargo test --workspace`.
+    [[ ! -f $source/src/praline/examples/reorg.rs ]] || flags+=(--example reorg)
+    # The dependencies are shared through the build directory, while the binary goes elsewhere and leaves debug/praline alone.
+    # A wrapper gives the workspace's own crates other hashes, so cargo never takes them for those of the present sources.
+    CARGO_BUILD_BUILD_DIR="$target" CARGO_TARGET_DIR="$work/target" RUSTC_WORKSPACE_WRAPPER="$(command -v env)" \
+        CARGO_INCREMENTAL=0 PRALINE_EMBED_TAB='' cargo build --manifest-path "$source/Cargo.toml" "${flags[@]}" >&2
+    cp "$work/target/debug/praline" "$2.$$"
+    mv "$2.$$" "$2"
+}
+
+if [[ ${1:-} == --last ]]; then
+    # Commits are listed newest first.
+    last=$(cat "$golden"/*/commit | git rev-list --no-walk --ignore-missing --stdin 2>/dev/null | sed -n 1p) || true
+    if [[ -z $last ]]; then
+        skip "the last release: this clone has no commit of an earlier version"
+        exit
+    fi
+    set -- "$(dirname "$(grep -l "^${last:0:7}" "$golden"/*/commit)")"
+fi
+[[ $# -gt 0 ]] || set -- "$golden"/*/
+programs=
 for version; do
     version=$(basename "$version")
-    program="$target_folder/$version/praline"
-    if [[ ! -x "$program" ]]; then
-        # Each version has a source directory of its own; they share the compiled dependencies.
-        mkdir "$source/$version"
-        git archive "$(cat "tests/cluster/golden/$version/commit")" | tar -xm -C "$source/$version"
-        CARGO_TARGET_DIR="$source/target" cargo build --locked --manifest-path "$source/$version/Cargo.toml" --bin praline >&2
-        mkdir -p "$(dirname "$program")"
-        cp "$source/target/debug/praline" "$program"
+    commit=$(cat "$golden/$version/commit")
+    program="$target/$version/praline"
+    if [[ ! -x $program ]]; then
+        if ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
+            skip "version $version: this clone lacks the commit $commit"
+            continue
+        fi
+        build "$commit" "$program"
     fi
-    programs+=("$program")
+    programs+="${programs:+:}$program"
 done
-(IFS=: && echo "${programs[*]}")
+echo "$programs"

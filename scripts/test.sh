@@ -1,51 +1,79 @@
 #!/usr/bin/env bash
-# Runs all tests:
-#   - format, lints and documentation, also of JavaScript, shell scripts, Python and workflows
-#   - the Rust tests: units, properties, clusters; nginx is fetched for the manual's proxy if it is missing
-#   - client libraries (ethers, viem, web3, cast, web3.py with its own tests) against one node and against three
-#   - the page, in Chromium, which is installed if it is missing
-#   - clusters of browser tabs, whose node is built as WebAssembly
-#   - the npm package, installed from its tarballs
-#   - Hardhat and Foundry projects against one node, and against three of which one is killed
+# Runs all tests: lints, the Rust tests, client libraries, the page, browser tabs, the npm package, Hardhat and Foundry projects.
 #
-#   scripts/test.sh [--anvil]        --anvil: runs the clients against anvil, too, to check the tests
+#   scripts/test.sh                 the steps that every change must pass
+#   scripts/test.sh STEP…           these steps, after the builds and installs that they need
+#   scripts/test.sh --only STEP…    these steps alone, with whatever is built and installed
 #
-# Needs Rust, Node 20 with npm, and Python 3.10 with pip and venv. Packages are installed to ignored folders
-# (tests/clients/node_modules, target/python). Servers use free ports and temporary folders. The last line has the numbers of
+#   --weekly    adds the steps of the scheduled workflow: the JavaScript tracers, and two more topologies for the clients
+#   --anvil     adds a run of the clients against anvil, which checks the tests
+#   --list      prints the selected steps instead of running them
+#
+# Needs Rust, Node 20 with npm, and Python 3.10 with pip and venv. Packages are installed to ignored directories; Chromium is
+# installed with apt if it is missing. Servers use free ports and temporary directories. The last line has the numbers of
 # passed, failed and skipped tests; the exit code is 1 if any failed. Tests that cannot run here are listed with their reasons.
 set -uo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/.." || exit 1
 
-targets=(one three)
-[[ "${1:-}" == --anvil ]] && targets+=(anvil)
-target_folder="${CARGO_TARGET_DIR:-target}"
-mkdir -p "$target_folder"
-log=$(mktemp -d)
-trap 'rm -rf "$log"; for job in $(jobs -p); do kill "$job" 2>/dev/null; done' EXIT
-counts="$log/counts" # a line for each runner: NAME PASSED FAILED SKIPPED
-export PRALINE_COUNTS="$counts" PRALINE_SKIPS="$log/skips" # a line for each test that cannot run: NAME: REASON
-: >"$counts"
-: >"$PRALINE_SKIPS"
+# The schedule. A group's steps run in order; `side_by_side` runs two groups at a time. Steps in two groups must not write to the
+# same directory. The tests in `timed` have tight time limits, so nothing runs beside them.
+first='tab' # may use apt, as the installs do
+builds='check js-tracer old build'
+installs='lints clients-install pip proxy browser recipes-install npm-install projects-install'
+timed='rust page tabs web3-own'
+shared=('projects-on-one projects-on-three drop-in' clients-on-three clients-on-one clients-on-two-of-three clients-on-anvil npm
+    clients-on-branch clients-on-three-in-one recipes)
+weekly='js-tracer clients-on-two-of-three clients-on-three-in-one'
+known="$first $builds $installs $timed ${shared[*]}"
 
-# Runs a command. A failure counts as one failed test; a success counts nothing, because the command counts its own tests.
-step() {
-    local name=$1
-    shift
-    echo "=== $name (after $SECONDS s)"
-    "$@" || {
-        echo "$name 0 1 0" >>"$counts"
-        return 1
-    }
+# Prints the steps that prepare a step.
+needs() {
+    local program='tab build clients-install'
+    case $1 in
+    check | js-tracer | build) echo tab ;;
+    rust) echo "$program old proxy" ;;
+    page | tabs) echo "$program browser" ;;
+    clients-on-* | web3-own) echo "$program pip" ;;
+    recipes) echo "$program pip recipes-install" ;;
+    npm) echo tab build npm-install ;;
+    projects-on-* | drop-in) echo "$program projects-install" ;;
+    esac
 }
 
-# Format, lints and docs count as one test.
-check() {
-    scripts/check.sh && echo "check 1 0 0" >>"$counts"
+perform() {
+    case $1 in
+    tab) scripts/browser.sh --build-tab ;;
+    # Format, lints and docs count as one test.
+    check) scripts/check.sh && echo "check 1 0 0" >>"$counts" ;;
+    js-tracer) scripts/check.sh --js-tracer && echo "js-tracer 1 0 0" >>"$counts" ;;
+    old) [[ -n "${PRALINE_OLD:-}" ]] || scripts/old.sh --last >"$log/old" ;;
+    build) cargo test --locked --workspace --no-run ;;
+    lints) scripts/lint.sh ;;
+    # The contracts are compiled here, so that suites that run side by side only read them.
+    clients-install) npm_install tests/clients && node tests/clients/lib/contracts.mjs >/dev/null ;;
+    recipes-install | npm-install) npm_install "tests/${1%-install}" ;;
+    projects-install) node tests/projects/install.mjs ;;
+    pip) python_environment ;;
+    proxy) proxy || echo "the tools for the manual's proxy are missing" ;;
+    browser) browser ;;
+    rust) rust_tests ;;
+    page) node tests/clients/page/run.mjs ;;
+    tabs) scripts/browser.sh --test ;;
+    web3-own) node tests/clients/run.mjs three web3_integration ;;
+    clients-on-three-in-one) node tests/clients/run.mjs three-in-one ethers ;;
+    clients-on-*) node tests/clients/run.mjs "${1#clients-on-}" ;;
+    projects-on-*) node tests/projects/run.mjs "${1#projects-on-}" ;;
+    drop-in) node tests/projects/alone.mjs drop-in.test.mjs stacks/test.mjs ;;
+    recipes) node --test tests/recipes/recipes.test.mjs ;;
+    npm) node tests/npm/run.mjs ;;
+    *) false ;;
+    esac
 }
 
 rust_tests() {
     : >"$log/rust-skips"
-    PRALINE_SKIPS="$log/rust-skips" cargo test --locked --workspace --no-fail-fast 2>&1 | tee "$log/cargo"
+    PRALINE_OLD="${PRALINE_OLD:-$(cat "$log/old")}" PRALINE_SKIPS="$log/rust-skips" \
+        cargo test --locked --workspace --no-fail-fast 2>&1 | tee "$log/cargo"
     local code=$? skipped
     # For cargo these tests have passed.
     skipped=$(sed 's/: .*//' "$log/rust-skips" | sort -u | wc -l)
@@ -57,8 +85,12 @@ rust_tests() {
     return $code
 }
 
+npm_install() {
+    [[ $1/node_modules/.package-lock.json -nt $1/package-lock.json ]] || npm ci --prefix "$1" --ignore-scripts --no-audit --no-fund
+}
+
 python_environment() {
-    local environment="$target_folder/python" wanted=tests/clients/python/requirements.txt
+    local environment="$target/python" wanted=tests/clients/python/requirements.txt
     if ! cmp -s "$wanted" "$environment/installed.txt"; then
         rm -rf "$environment"
         python3 -m venv "$environment" && "$environment/bin/pip" install --quiet --disable-pip-version-check -r "$wanted" &&
@@ -67,8 +99,8 @@ python_environment() {
 }
 
 apt() {
-    local root=()
-    [[ $(id -u) -eq 0 ]] || root=(sudo -n)
+    local root=(env DEBIAN_FRONTEND=noninteractive)
+    [[ $(id -u) -eq 0 ]] || root=(sudo -n "${root[@]}")
     "${root[@]}" apt-get update -qq && "${root[@]}" apt-get -qq "$@" >/dev/null
 }
 
@@ -81,45 +113,96 @@ browser() {
 # The tools for the test of the manual's proxy, which is skipped without them. nginx is only unpacked, because its
 # installation would start a server on port 80.
 proxy() {
-    local unpacked
-    unpacked="$(cd "$target_folder" && pwd)/nginx"
-    PATH="$PATH:/usr/sbin:$unpacked/usr/sbin"
     hash curl openssl 2>/dev/null || apt install --yes --no-install-recommends curl openssl
-    hash nginx 2>/dev/null || (cd "$log" && apt download nginx && dpkg -x nginx_*.deb "$unpacked")
+    hash nginx 2>/dev/null || (cd "$log" && apt download nginx && dpkg -x nginx_*.deb "$target/nginx")
 }
 
-# The program contains the node for browser tabs, as released ones do.
-PRALINE_EMBED_TAB="$(scripts/browser.sh --build-tab)" || echo "node-for-tabs 0 1 0" >>"$counts"
-export PRALINE_EMBED_TAB
-step check check
-step lints scripts/lint.sh
-# Before the Rust tests: some of them use cast and anvil.
-step npm npm ci --prefix tests/clients --ignore-scripts --no-audit --no-fund
-proxy
-step rust-runs rust_tests
-# The clients use the program that the Rust tests were built with.
-if [[ -x "$target_folder/debug/praline" && -d tests/clients/node_modules ]]; then
-    PRALINE="$(cd "$target_folder" && pwd)/debug/praline"
-    export PRALINE
-    step pip python_environment && PRALINE_PYTHON="$(cd "$target_folder" && pwd)/python/bin/python" && export PRALINE_PYTHON
-    for target in "${targets[@]}"; do
-        step "clients-on-$target" node tests/clients/run.mjs "$target"
+# Returns whether the list of words $1 has the word $2.
+has() { [[ " $1 " == *" $2 "* ]]; }
+
+# Runs the selected steps of a group, and records the result and the time of each.
+in_order() {
+    local step start result
+    for step in $1; do
+        has "$selected" "$step" || continue
+        echo "=== $step (after $SECONDS s)"
+        start=$SECONDS result=ok
+        perform "$step" || result=FAILED
+        echo "$result $((SECONDS - start))" >"$log/$step.result"
+        echo "=== $step: $result in $((SECONDS - start)) s"
     done
-    if step browser browser; then
-        step page node tests/clients/page/run.mjs
-        step tabs scripts/browser.sh --test
-    fi
-    step clients-on-two-of-three node tests/clients/run.mjs two-of-three
-    step clients-on-three-in-one node tests/clients/run.mjs three-in-one ethers
-    step clients-on-branch node tests/clients/run.mjs branch
-    step recipes-install npm ci --prefix tests/recipes --ignore-scripts --no-audit --no-fund && step recipes node --test tests/recipes/recipes.test.mjs
-    step web3.py-own-on-three node tests/clients/run.mjs three web3_integration
-    step npm-package npm ci --prefix tests/npm --ignore-scripts --no-audit --no-fund && step npm-runs node tests/npm/run.mjs
-    if step projects-install node tests/projects/install.mjs; then
-        step projects-on-one node tests/projects/run.mjs one
-        step projects-on-three node tests/projects/run.mjs three
-        step drop-in node tests/projects/alone.mjs drop-in.test.mjs stacks/test.mjs
-    fi
+}
+
+# Runs each group that the other lane has not claimed.
+lane() {
+    local group
+    for group; do
+        if mkdir "$log/$group.claim" 2>/dev/null; then in_order "$group"; fi
+    done
+}
+
+# Runs groups in two lanes, each with its own ports. The second lane's output is printed after that of the first.
+side_by_side() {
+    set -m # a process group, so that an interrupt can end all of the lane's processes
+    PRALINE_TEST_PORTS=21000-30000 lane "${@:2}" </dev/null >"$log/second-lane" 2>&1 &
+    second_lane=$!
+    set +m
+    PRALINE_TEST_PORTS=11000-20000 lane "$@"
+    wait "$second_lane"
+    second_lane=
+    cat "$log/second-lane"
+}
+
+named='' added='' only='' list=''
+for argument; do
+    case $argument in
+    --weekly) added+=" $weekly" ;;
+    --anvil) added+=" clients-on-anvil" ;;
+    --only) only=1 ;;
+    --list) list=1 ;;
+    -h | --help) exec sed -n '2,/^set/s/^# \{0,1\}//p' scripts/test.sh ;;
+    *)
+        if [[ $argument == *' '* ]] || ! has "$known" "$argument"; then
+            echo "unknown step or flag \`$argument\`; the steps are: $known" >&2
+            exit 2
+        fi
+        named+=" $argument"
+        ;;
+    esac
+done
+if [[ -z $named ]]; then
+    for step in $known; do has "$weekly clients-on-anvil" "$step" || named+=" $step"; done
+fi
+selected="$named$added"
+if [[ -z $only ]]; then
+    for step in $named $added; do selected+=" $(needs "$step")"; done
+fi
+if [[ -n $list ]]; then
+    for step in $known; do ! has "$selected" "$step" || echo "$step"; done
+    exit
+fi
+
+mkdir -p "${CARGO_TARGET_DIR:-target}"
+target=$(cd "${CARGO_TARGET_DIR:-target}" && pwd)
+log=$(mktemp -d)
+second_lane=
+trap '[[ -z $second_lane ]] || kill -- "-$second_lane" 2>/dev/null; rm -rf "$log"' EXIT
+counts="$log/counts"                                       # a line for each runner: NAME PASSED FAILED SKIPPED
+export PRALINE_COUNTS="$counts" PRALINE_SKIPS="$log/skips" # a line for each test that cannot run: NAME: REASON
+export PATH="$PATH:/usr/sbin:$target/nginx/usr/sbin"
+touch "$counts" "$PRALINE_SKIPS" "$log/old"
+
+in_order "$first"
+# The program contains the node for browser tabs, as released ones do.
+[[ ! -d $target/tab/web ]] || export PRALINE_EMBED_TAB="$target/tab/web"
+side_by_side "$builds" "$installs"
+# After a failed build the tests would run an older program.
+if ! grep -qs FAILED "$log/build.result"; then
+    # The clients use the program that the Rust tests are built with.
+    export PRALINE="$target/debug/praline" PYTHONDONTWRITEBYTECODE=1
+    [[ ! -f $target/python/installed.txt ]] || export PRALINE_PYTHON="$target/python/bin/python"
+    in_order "$timed"
+    side_by_side "${shared[@]}"
 fi
 
 # The reasons come last, because viewers of long logs show the end.
@@ -134,7 +217,17 @@ if [[ -s $PRALINE_SKIPS ]]; then
     cat "$PRALINE_SKIPS"
 fi
 echo
+echo "=== steps, $SECONDS s in all"
+for step in $known; do
+    has "$selected" "$step" || continue
+    result='NOT-RUN' seconds=0
+    [[ ! -f $log/$step.result ]] || read -r result seconds <"$log/$step.result"
+    printf '%-24s %5d s  %s\n' "$step" "$seconds" "$result"
+    # A step that failed or never ended counts as one failed test. A success counts nothing: the step counts its own tests.
+    [[ $result == ok ]] || echo "$step 0 1 0" >>"$counts"
+done
+echo
 echo "=== passed, failed, skipped"
 column -t "$counts" 2>/dev/null || cat "$counts"
 awk '{ passed += $2; failed += $3; skipped += $4 }
-     END { print passed " passed, " failed " failed, " skipped " skipped"; exit failed > 0 || passed == 0 }' "$counts"
+     END { printf "%d passed, %d failed, %d skipped\n", passed, failed, skipped; exit failed > 0 }' "$counts"

@@ -28,6 +28,8 @@ jobs:
             run: cargo install --locked cargo-fuzz && scripts/fuzz.sh 300
           - name: JavaScript tracers
             run: cargo test --locked -p praline-chain -p praline-rpc --features praline-chain/js-tracer,praline-rpc/js-tracer
+          - name: weekly steps
+            run: scripts/test.sh js-tracer clients-on-two-of-three clients-on-three-in-one
           - name: real tools
             run: cargo build --locked && scripts/test_tools.sh
           - name: cargo install

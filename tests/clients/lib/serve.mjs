@@ -36,10 +36,13 @@ const isFree = (port) =>
     server.listen({ port, host: '127.0.0.1' }, () => server.close(() => resolve(true)));
   });
 
+/** Runners that run side by side get separate ranges, because a port is free until its node starts, and during a restart. */
+const [lowestPort, highestPort] = (process.env.PRALINE_TEST_PORTS ?? '11000-30000').split('-').map(Number);
+
 /** The first of `count` free ports in a row, below the range from which the system gives out ports. */
 export async function freePorts(count) {
   for (let attempt = 0; attempt < 1000; attempt += 1) {
-    const first = 11_000 + Math.floor(Math.random() * 19_000);
+    const first = lowestPort + Math.floor(Math.random() * (highestPort - lowestPort - count));
     const free = await Promise.all(Array.from({ length: count }, (_, step) => isFree(first + step)));
     if (free.every(Boolean)) return first;
   }
