@@ -428,7 +428,7 @@ async fn a_state_file_in_a_missing_directory_ends_the_start() {
     for flag in ["--state", "--dump-state"] {
         let file = "none/state.json";
         let flags = ["--nodes", "1", "--port", "0", "--ephemeral", flag, file];
-        assert_refused(&run(dir.path(), flags).await, 1, &["make the folder"]);
+        assert_refused(&run(dir.path(), flags).await, 1, &["make the directory"]);
     }
 }
 

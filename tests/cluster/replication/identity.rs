@@ -122,7 +122,7 @@ async fn a_directory_of_another_member_is_refused() {
     let ended = cluster.nodes[1].ended().await;
     assert_eq!(ended.status.code(), Some(1), "{}", ended.stderr);
     assert!(
-        ended.stderr.contains("is a copy of the folder of node3"),
+        ended.stderr.contains("is a copy of the directory of node3"),
         "{}",
         ended.stderr
     );

@@ -69,7 +69,7 @@ async fn a_backup_is_not_skipped_for_the_log_of_a_start_that_joined_no_cluster()
     let start = ["--config", "cluster.toml", "--data-dir", ".praline"];
     let start = start.iter().chain(&["--restore", "seed.backup"]);
     let ended = run(cluster.dir(), start).await;
-    assert_refused(&ended, 1, &["node1`", "remove that folder first"]);
+    assert_refused(&ended, 1, &["node1`", "remove that directory first"]);
 }
 
 /// A member that has lost `cluster.json` recreates it without the cluster's id, and may stop before it receives the id.

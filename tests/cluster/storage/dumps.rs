@@ -256,7 +256,7 @@ async fn an_existing_chain_is_not_overwritten_by_a_dump() {
         };
         let warned = ended
             .stderr
-            .contains("was not loaded: the data folder has a chain");
+            .contains("was not loaded: the data directory has a chain");
         assert_eq!(warned, heads.len() > 2, "{}", ended.stderr);
     }
     assert_eq!(heads[1], heads[2]);

@@ -227,5 +227,5 @@ async fn verify_names_the_first_bad_block_and_its_field() {
     let ended = run(cluster.dir(), ["verify", &dir]).await;
     assert_refused(&ended, 1, &["the log", "is damaged"]);
     let ended = run(cluster.dir(), ["verify", "."]).await;
-    assert_refused(&ended, 1, &["`.` is no data folder of a node"]);
+    assert_refused(&ended, 1, &["`.` is no data directory of a node"]);
 }
