@@ -1,8 +1,8 @@
 //! Connects openraft's state machine to an [`Application`].
 //!
 //! *Invariants.* The application runs on its own threads ([`Workers`]), never in openraft's tasks. Entries are applied
-//! one by one, in order, and an entry is answered only after it was applied. After the first error or panic of the
-//! application, nothing is applied or answered.
+//! one by one, in order, and a proposer gets its response only after its entry is applied. After the first error or
+//! panic of the application, nothing is applied or acknowledged.
 
 use crate::{
     application::{Application, ApplicationError, AppliedState, SnapshotSource},
@@ -33,14 +33,14 @@ type Meta = SnapshotMeta<crate::LeaderId, praline_types::MemberId, praline_types
 type RaftSnapshot =
     Snapshot<crate::LeaderId, praline_types::MemberId, praline_types::Member, SnapshotData>;
 
-/// The largest number of entries that the application gets at once.
+/// The maximum number of entries that are applied in one batch.
 const BATCH_MAX: usize = 64;
 
 /// A snapshot of the application's state.
 #[derive(Clone, Debug)]
 pub struct SnapshotData(pub Arc<dyn SnapshotSource>);
 
-/// The parts that the state machine and the snapshot builder share.
+/// The state that the state machine and the snapshot builder share.
 struct Shared {
     application: Mutex<Box<dyn Application>>,
     failure: Failure,
@@ -55,13 +55,13 @@ pub struct StateMachine {
     workers: Workers,
     applied: Option<LogId>,
     membership: StoredMembership,
-    /// The encoded membership. It changes rarely, and is part of every entry's record.
+    /// The encoded membership, cached because it changes rarely and is stored with every applied entry.
     membership_bytes: Vec<u8>,
     identity: Identity,
     parts: Parts,
 }
 
-/// Creates snapshots while the state machine continues.
+/// Builds snapshots while the state machine keeps applying entries.
 #[derive(derive_more::Debug)]
 #[debug("SnapshotBuilder")]
 pub struct SnapshotBuilder {
@@ -69,7 +69,7 @@ pub struct SnapshotBuilder {
     workers: Workers,
 }
 
-/// An entry with the receiver of its answer.
+/// An entry to apply, with the channel to its proposer.
 struct Work<RT: AsyncRuntime> {
     at: LogPosition,
     record: Arc<Vec<u8>>,
@@ -78,7 +78,7 @@ struct Work<RT: AsyncRuntime> {
 }
 
 impl StateMachine {
-    /// Continues at the application's stored state.
+    /// Creates a state machine that resumes from the application's stored state.
     ///
     /// # Errors
     /// The stored record cannot be read.
@@ -160,8 +160,7 @@ impl StateMachine {
         })
     }
 
-    /// Encodes `(Some(log id), membership)` and the cluster's id behind them. Version 0.1.0 writes no id and ignores
-    /// it.
+    /// Encodes `(Some(log id), membership)`, followed by the cluster id. Version 0.1.0 neither writes nor reads the id.
     fn record(&self, log_id: &LogId) -> io::Result<Vec<u8>> {
         let cluster = self.identity.settled();
         let mut record = Vec::with_capacity(self.membership_bytes.len() + 56);
@@ -182,7 +181,7 @@ impl Shared {
             return Err(io::Error::other(reason.to_owned()));
         }
         let application = match self.application.try_lock() {
-            // Another thread begins a checkpoint.
+            // Another thread holds the lock to begin a checkpoint.
             Err(TryLockError::WouldBlock) => block_in_place(|| self.application.lock()),
             Err(TryLockError::Poisoned(broken)) => Err(broken),
             Ok(application) => Ok(application),
@@ -195,7 +194,7 @@ impl Shared {
         }
     }
 
-    /// Runs work of the application, whose error or panic stops the node.
+    /// Runs application code, and stops the node if it fails or panics.
     fn guarded<T>(&self, work: impl FnOnce() -> Result<T, ApplicationError>) -> io::Result<T> {
         let result = catch_unwind(AssertUnwindSafe(work))
             .unwrap_or_else(|panic| Err(ApplicationError(panic_text(panic.as_ref()))));
@@ -217,7 +216,7 @@ impl Shared {
         Ok(())
     }
 
-    /// Applies entries and answers their proposers.
+    /// Applies entries and responds to their proposers.
     async fn apply_all<RT: AsyncRuntime>(&self, batch: Vec<Work<RT>>) -> io::Result<()> {
         for work in batch {
             let (at, payload) = (work.at, work.payload.as_ref());
@@ -228,7 +227,7 @@ impl Shared {
             if let Some(responder) = work.responder {
                 responder.send(());
             }
-            // The proposer of this entry continues before the next entry is applied.
+            // Let the proposer of this entry run before the next entry is applied.
             yield_now().await;
         }
         Ok(())

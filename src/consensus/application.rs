@@ -1,4 +1,4 @@
-//! Defines the state machine behind the log.
+//! Defines the state machine to which the log is applied.
 
 use praline_types::{LogPosition, Payload};
 use std::{fmt, io, sync::Arc};
@@ -19,7 +19,7 @@ pub trait SnapshotSource: Send + Sync + fmt::Debug {
 pub struct AppliedState {
     /// The last applied entry; `None` for a new application.
     pub position: Option<LogPosition>,
-    /// The record that the consensus gave with this entry.
+    /// The consensus metadata (log id, membership, cluster id) that was passed in with this entry.
     pub record: Vec<u8>,
 }
 
@@ -34,8 +34,8 @@ pub trait Application: Send + Sync + 'static {
     /// Returns the position of the stored state.
     fn applied_state(&self) -> AppliedState;
 
-    /// Applies one committed entry. `record` must be stored together with the entry's effects. Entries of the consensus
-    /// itself (a membership, a new leader's blank entry) have no payload.
+    /// Applies one committed entry. `record` must be stored atomically with the entry's effects. Raft's own entries (a
+    /// membership, a new leader's blank entry) have no payload.
     fn apply(
         &mut self,
         position: LogPosition,
@@ -43,12 +43,12 @@ pub trait Application: Send + Sync + 'static {
         payload: Option<&Payload>,
     ) -> Result<(), ApplicationError>;
 
-    /// Makes all applied entries durable and returns a snapshot of the state with its record. The log before it may then be
-    /// purged. The call is cheap: the bytes are read when a peer needs them.
+    /// Makes all applied entries durable and returns a snapshot of the state with its record. The log before it may
+    /// then be purged. The call is cheap: the bytes are read when a peer needs them.
     fn checkpoint(&self) -> Result<(AppliedState, Arc<dyn SnapshotSource>), ApplicationError>;
 
-    /// Returns the work for a checkpoint of the entries so far, or of more. Further entries are applied while it runs,
-    /// because reads wait for them.
+    /// Returns a job that takes a checkpoint of at least the entries applied so far. Later entries are applied while
+    /// the job runs, because reads wait for them.
     fn begin_checkpoint(&self) -> CheckpointWork {
         let taken = self.checkpoint();
         Box::new(move || taken)

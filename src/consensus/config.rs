@@ -7,28 +7,28 @@ use praline_types::failpoint::{self, Failpoint};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
-/// The longest lease for reads, milliseconds: that of the default timeouts.
+/// The maximum read lease in milliseconds, which is the lease of the default timeouts.
 const READ_LEASE_MAX_MS: u64 = 200;
 
-/// The size of the entries in an append message, bytes. A larger entry is sent alone.
+/// The maximum size of the entries in one append, in bytes. A larger entry is sent alone.
 pub const MAX_APPEND_BYTES: usize = 1 << 20;
-/// The size of an entry's payload, bytes. The largest block (EIP-7934: 8 MiB) fits, with its blobs.
+/// The maximum size of an entry's payload in bytes. The largest block (EIP-7934: 8 MiB) fits, with its blobs.
 pub const MAX_ENTRY_BYTES: usize = 12 << 20;
-/// The number of unanswered append messages to a peer.
+/// The maximum number of in-flight appends per peer.
 pub(super) const APPEND_WINDOW: usize = 64;
-/// The size of the unanswered entries to a peer, bytes, beside one more append.
+/// The maximum size of in-flight entries per peer, in bytes. The last append may exceed it.
 pub(super) const APPEND_WINDOW_BYTES: usize = 4 << 20;
-/// The time limit for the answer of a connected member to an append. A lost connection ends the wait at once.
+/// The timeout of an append to a connected peer. A lost connection ends the wait at once.
 pub(super) const APPEND_TIMEOUT: Duration = Duration::from_secs(8);
-/// The speed of the slowest supported network. The time limit of an append grows with its size.
+/// The throughput of the slowest supported network. The timeout of an append grows with its size at this rate.
 pub(super) const SLOWEST_BYTES_PER_MS: u64 = 1_000;
-/// The number of unanswered snapshot chunks to a peer.
+/// The maximum number of in-flight snapshot chunks per peer.
 pub(super) const SNAPSHOT_WINDOW: usize = 4;
-/// The size of the largest snapshot chunk, bytes.
+/// The maximum size of a snapshot chunk in bytes.
 pub(super) const SNAPSHOT_CHUNK_BYTES: usize = 1 << 20;
-/// The time limit of a snapshot chunk. A lost connection ends the wait at once.
+/// The timeout of a snapshot chunk. A lost connection ends the wait at once.
 pub(super) const SNAPSHOT_CHUNK_TIMEOUT: Duration = Duration::from_secs(10);
-/// The time limit for the installation of a whole snapshot.
+/// The timeout for installing a whole snapshot.
 pub(super) const SNAPSHOT_INSTALL_TIMEOUT: Duration = Duration::from_mins(5);
 
 /// The timing and limits of the consensus, equal on all members.
@@ -36,22 +36,22 @@ pub(super) const SNAPSHOT_INSTALL_TIMEOUT: Duration = Duration::from_mins(5);
 pub struct ConsensusConfig {
     /// The cluster's name in logs.
     pub cluster_name: String,
-    /// Milliseconds between two heartbeats of a leader.
+    /// The leader's heartbeat interval in milliseconds.
     pub heartbeat_ms: u64,
-    /// The shortest time without a leader's message after which a follower starts an election, milliseconds.
+    /// The minimum time without a message from the leader before a follower starts an election, in milliseconds.
     pub election_timeout_min_ms: u64,
-    /// The longest such time, milliseconds.
+    /// The maximum election timeout in milliseconds.
     pub election_timeout_max_ms: u64,
     /// The number of entries between two checkpoints. The log before a checkpoint may be purged.
     pub checkpoint_every_entries: u64,
-    /// The size of the entries between two checkpoints, bytes, however few they are (see `compaction`).
+    /// The size of the entries between two checkpoints in bytes, regardless of their number (see `log::compaction`).
     pub checkpoint_every_bytes: u64,
-    /// The number of entries kept behind a checkpoint, for peers that were away for a short time.
+    /// The number of entries that stay in the log before a checkpoint, so that a lagging peer needs no snapshot.
     pub keep_entries: u64,
-    /// The largest number of concurrent proposals on this node.
+    /// The maximum number of concurrent proposals on this node.
     pub max_in_flight: usize,
-    /// Whether all members are on one machine and so read the same monotonic clock. Then a leader may answer reads by
-    /// lease (see `lease`).
+    /// Whether all members run on one machine and share its monotonic clock. If so, the leader may serve reads by lease
+    /// (see `leader::lease`).
     pub shared_clock: bool,
     /// Whether a majority of the initial members may start a new cluster. Otherwise all of them must run.
     pub bootstrap_majority: bool,
@@ -82,8 +82,8 @@ impl ConsensusConfig {
     /// maximum, and the random part fills the rest. The minimum may come out higher, because openraft requires a random
     /// part above one heartbeat.
     ///
-    /// The least random part is also the time limit of a vote, which takes two round trips with more than three
-    /// `members` (see `network::election`).
+    /// The minimum of the random part is also the timeout of a vote request. With more than three `members` a vote
+    /// takes two round trips (see `network::election`).
     pub(super) fn engine(&self, members: usize) -> Result<Config, openraft::ConfigError> {
         let lease = self.lease_ms();
         let random = self
@@ -100,18 +100,18 @@ impl ConsensusConfig {
             max_in_snapshot_log_to_keep: self.keep_entries,
             // A peer that needs purged entries gets a snapshot. openraft requires a value above the snapshot policy's.
             replication_lag_threshold: self.checkpoint_every_entries + self.keep_entries,
-            // Large batches purge rarely; the limit keeps the log below twice its configured length.
+            // Purge in batches, so that purges are rare. The cap keeps the log below twice its configured length.
             purge_batch_size: self.keep_entries.clamp(1, 64),
             max_payload_entries: 1_024,
             max_append_entries: Some(4_096),
             api_channel_size: Some(16_384),
             notification_channel_size: Some(16_384),
-            // The channel holds the commits that gather while the application spends seconds on an entry.
+            // Commits queue up in this channel while the application spends seconds on one entry.
             state_machine_channel_size: Some(65_536),
             enable_pre_vote: Some(true),
             // Followers get each entry as soon as it is queued for the disk, not after the whole batch of commands.
             broadcast_submitted_on_append: Some(true),
-            // Requests to a stopped member are cheap, and a returning one is needed at once.
+            // Keep the backoff short: retries to a stopped member are cheap, and a restarted one is needed at once.
             backoff: "10ms 20ms 40ms ..80ms".to_owned(),
             // A member that recovered from an empty disk has a shorter log than the leader recorded.
             allow_log_reversion: Some(!failpoint::is_enabled(Failpoint::ShorterLogRefused)),
@@ -122,13 +122,13 @@ impl ConsensusConfig {
         .validate()
     }
 
-    /// Returns how long a follower grants no vote after a message of its leader, milliseconds.
+    /// Returns how long a follower rejects vote requests after a message from its leader, in milliseconds.
     pub(super) fn lease_ms(&self) -> u64 {
         (self.election_timeout_max_ms / 2).max(self.heartbeat_ms + 2)
     }
 
-    /// Returns the lease for reads; `None` disables leases. Other members may have shorter timeouts than this one, so the
-    /// lease is capped at that of the default timeouts.
+    /// Returns the lease for reads; `None` disables leases. Other members may have shorter timeouts than this one, so
+    /// the lease is capped at that of the default timeouts.
     pub(super) fn read_lease(&self) -> Option<Duration> {
         let lease_ms = if failpoint::is_enabled(Failpoint::ReadLeaseNotConfigured) {
             READ_LEASE_MAX_MS
@@ -138,12 +138,12 @@ impl ConsensusConfig {
         self.shared_clock.then(|| Duration::from_millis(lease_ms))
     }
 
-    /// Returns the time between two heartbeats.
+    /// Returns the heartbeat interval.
     pub(super) fn heartbeat(&self) -> Duration {
         Duration::from_millis(self.heartbeat_ms)
     }
 
-    /// Returns the longest time without a leader's message before an election.
+    /// Returns the maximum election timeout.
     pub(super) fn election_timeout_max(&self) -> Duration {
         Duration::from_millis(self.election_timeout_max_ms)
     }

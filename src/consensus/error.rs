@@ -1,8 +1,8 @@
-//! Defines the errors of a start.
+//! Defines the start-up errors of the consensus.
 
 use praline_types::MemberId;
 
-/// The reason for which the consensus could not start.
+/// The reason why the consensus could not start.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum ConsensusError {
     /// The timing settings contradict each other.
@@ -11,13 +11,13 @@ pub enum ConsensusError {
     /// This node is not one of the members.
     #[error("member {0} is not in the list of members")]
     NotAMember(MemberId),
-    /// The record of the application's stored state cannot be read.
+    /// The consensus metadata in the application's stored state cannot be decoded.
     #[error("the record of the stored state cannot be read: {0}")]
     Record(String),
-    /// The data folder has parts of two clusters.
+    /// The data directory has files of two different clusters.
     #[error(
-        "the chain in this folder and its `cluster.json` belong to two clusters: put the folder's own files back, \
-         or remove the folder to recover it from the other members"
+        "the chain in this directory and its `cluster.json` belong to two clusters: put the directory's own files \
+         back, or remove the directory to recover it from the other members"
     )]
     Mixed,
     /// The log or the application failed.

@@ -1,4 +1,4 @@
-//! Stores why a node had to stop.
+//! Stores the fatal error that stopped a node.
 
 use std::sync::{Arc, OnceLock};
 

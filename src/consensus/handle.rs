@@ -1,4 +1,4 @@
-//! Defines the consensus as the replica uses it.
+//! Defines the handle through which the replica uses the consensus.
 
 use crate::{
     adapter::StateMachine,
@@ -45,7 +45,7 @@ pub struct Consensus<RT: AsyncRuntime> {
     pub(super) voting: VotingState,
     pub(super) lease: Lease,
     pub(super) quorum: Quorum<RT>,
-    /// Held while the voters change, so that changes follow each other.
+    /// Serializes changes of the membership.
     pub(super) changing: Arc<AsyncMutex<()>>,
     pub(super) silence: Silence<RT>,
     pub(super) transport: Arc<dyn Transport>,
@@ -78,13 +78,13 @@ impl<RT: AsyncRuntime> Clone for Consensus<RT> {
 
 impl<RT: AsyncRuntime> Consensus<RT> {
     /// Proposes a payload. The proposals of a node keep their order. The future resolves when the entry is committed
-    /// and applied here, and has no time limit.
+    /// and applied here, and has no timeout.
     pub fn propose(&self, payload: Payload) -> ProposalFuture<RT> {
         self.proposals.propose(payload)
     }
 
-    /// Returns Raft's `ReadIndex`: a state with this index includes everything acknowledged before the call. Only a
-    /// leader can return one, after a majority has confirmed it.
+    /// Returns Raft's `ReadIndex`: a state that has applied it includes every write acknowledged before the call. Only
+    /// the leader can return one, after a majority has confirmed its leadership.
     pub async fn read_index(&self) -> Result<LogIndex, ProposeError> {
         let sent = self.quorum.acks().last_sent();
         let option =
@@ -92,7 +92,7 @@ impl<RT: AsyncRuntime> Consensus<RT> {
         match self.raft.get_read_linearizer(option).await {
             Ok(linearizer) => {
                 let log_id = linearizer.read_log_id().log_id();
-                // openraft may take an old answer for a new one (see `quorum`).
+                // openraft may credit an old response to a newer append, so confirm again (see `leader::quorum`).
                 if !failpoint::is_enabled(Failpoint::StaleAckConfirmsRead) {
                     let term = log_id.leader_id.term;
                     self.quorum.confirm(term, sent, self.read_timeout).await?;
@@ -110,14 +110,14 @@ impl<RT: AsyncRuntime> Consensus<RT> {
         }
     }
 
-    /// Returns the read index without asking a majority, if the leader's lease is valid (see `lease`).
+    /// Returns the read index without a round trip, if the leader's lease is valid (see `leader::lease`).
     pub fn read_index_by_lease(&self) -> Option<LogIndex> {
         let newest = self.quorum.newest()?;
         self.lease
             .read_index(newest.term, newest.confirmation, self.progress.applied())
     }
 
-    /// Waits until `index` is applied here, without a time limit.
+    /// Waits until `index` is applied here, without a timeout.
     pub async fn wait_applied(&self, index: LogIndex) -> Result<(), ProposeError> {
         self.progress
             .wait(index)
@@ -181,12 +181,12 @@ impl<RT: AsyncRuntime> Consensus<RT> {
         &*self.transport
     }
 
-    /// Returns the lock that a change of the voters holds.
+    /// Returns the lock that serializes changes of the membership.
     pub(super) fn changing(&self) -> &Arc<AsyncMutex<()>> {
         &self.changing
     }
 
-    /// Returns the time limit for the answer of a majority or a successor.
+    /// Returns how long to wait for a majority's confirmation, or for the target of a leadership transfer.
     pub(super) fn read_timeout(&self) -> Duration {
         self.read_timeout
     }
@@ -195,7 +195,7 @@ impl<RT: AsyncRuntime> Consensus<RT> {
         self.transport.reachable(id)
     }
 
-    /// Asks a member for its state; `None` if there is no answer in time.
+    /// Requests a member's status; `None` if it does not respond in time.
     pub(super) async fn status_of(&self, id: MemberId) -> Option<PeerStatus> {
         let probe = Probe::request::<RT>(&*self.transport, id).await?;
         Some(probe.status)
@@ -206,7 +206,7 @@ impl<RT: AsyncRuntime> Consensus<RT> {
             .unwrap_or_else(|| "shutdown was requested".to_owned())
     }
 
-    /// Returns what this member waits for, if its cluster does not work yet.
+    /// Returns what this member waits for, if its cluster is not available yet.
     pub fn waiting(&self) -> Option<Waiting> {
         if let Some(waiting) = self.waiting.get() {
             return Some(waiting);
@@ -222,17 +222,17 @@ impl<RT: AsyncRuntime> Consensus<RT> {
         })
     }
 
-    /// Asks the connected voters, and returns the names of those that have lost their logs, if a majority lacks only
-    /// their votes. [`Self::waiting`] knows connections alone.
+    /// Probes the connected voters, and returns the names of those that have lost their logs, if there is no majority
+    /// without them. [`Self::waiting`] considers only connections.
     pub async fn lost_votes(&self) -> Vec<String> {
         let membership = self.membership();
         let others = membership.voters.iter().filter(|id| **id != self.id);
         let up: Vec<_> = others.filter(|id| self.is_connected(**id)).collect();
-        let answers = join_all(up.iter().map(|id| self.status_of(**id))).await;
-        let lost = up.iter().zip(answers);
+        let statuses = join_all(up.iter().map(|id| self.status_of(**id))).await;
+        let lost = up.iter().zip(statuses);
         let lost = lost.filter_map(|(id, status)| (!status?.votes).then_some(*id));
         let mut lost = membership.names(lost);
-        // The members of a new cluster do not vote yet either.
+        // The members of a new cluster cannot vote yet either, but have lost nothing.
         let has_begun = self.applied_index() > Some(0) && self.status().votes;
         if !has_begun || 1 + up.len() - lost.len() >= majority(membership.voters.len()) {
             lost.clear();
@@ -240,12 +240,12 @@ impl<RT: AsyncRuntime> Consensus<RT> {
         lost
     }
 
-    /// Returns the members that are known to run the first release, which announces no protocol.
+    /// Returns the members that are known to run the first release, which announces no protocol version.
     pub async fn older_members(&self) -> Vec<MemberId> {
         self.members_before(1).await
     }
 
-    /// Returns the members that are known to run a version of the protocol before this one.
+    /// Returns the members that are known to run a protocol version below `protocol`.
     pub async fn members_before(&self, protocol: u32) -> Vec<MemberId> {
         let members = self.membership().members.into_keys();
         let others = members.filter(|id| *id != self.id).collect();
@@ -260,7 +260,7 @@ impl<RT: AsyncRuntime> Consensus<RT> {
         self.watch_leader().current()
     }
 
-    /// Returns the longest time between two messages of the leader within the last minute or two.
+    /// Returns the longest gap between two messages from the leader within the last one to two minutes.
     pub fn longest_silence(&self) -> Duration {
         self.silence.longest()
     }
@@ -312,7 +312,7 @@ impl<RT: AsyncRuntime> Consensus<RT> {
         conflict::stop(&self.raft, (&self.failure, &self.progress), reason);
     }
 
-    /// Stops the member. Acknowledged entries stay.
+    /// Stops the member. Acknowledged entries are preserved.
     pub async fn shutdown(&self) {
         self.transport.serve(MessageKind::Consensus, None);
         self.transport.serve(MessageKind::Bulk, None);

@@ -1,14 +1,25 @@
 //! Replicates opaque payloads with Raft (openraft).
 //!
-//! *Invariants.* No part of the crate depends on Ethereum, tokio or sockets. The runtime is a type parameter
+//! *Invariants.* No part of the crate depends on Ethereum, tokio's runtime or sockets. The runtime is a type parameter
 //! (openraft's `AsyncRuntime`), as is the log store; peers are reached through a [`Transport`]; the state machine is an
-//! [`Application`]. Nothing is acknowledged before the logs of a majority have it durably.
+//! [`Application`]. No write is acknowledged before it is durable in the logs of a majority.
 //!
 //! ```text
 //!   replica ──▶ Consensus ──▶ openraft ──▶ StateMachine (adapter) ──▶ Application
-//!                                │  └────▶ RaftLogStorage: MemoryLog here, the durable one in `disk`
-//!                                └───────▶ network::Peers ──▶ Transport ┄┄▶ service::RaftService of the peer
+//!                                │  └────▶ RaftLogStorage: MemoryLog, or disk::DiskLog
+//!                                └───────▶ network::Peers ──▶ Transport ┄┄▶ the peer's RaftService
 //! ```
+//!
+//! | module | content |
+//! | --- | --- |
+//! | `handle`, `proposals`, `progress`, `status` | [`Consensus`]: proposals, read indexes, status |
+//! | `adapter`, `application` | the state machine |
+//! | `start` | start-up, bootstrap of a new cluster, recovery of a lost log |
+//! | `leader` | failover, leases, leadership transfer |
+//! | `membership` | the rules and steps of membership changes |
+//! | `network` | the messages between members, with their client and service |
+//! | `log`, `disk` | the log in memory and on disk, compaction |
+//! | `runtime` | a single-threaded runtime for openraft, the application's threads |
 //!
 //! Source: D. Ongaro, *Consensus: Bridging Theory and Practice* (2014); openraft 0.10's documentation.
 

@@ -1,13 +1,13 @@
-//! Lets readers wait until the log is applied here.
+//! Lets readers wait until an index is applied on this member.
 //!
-//! *Invariant.* A waiter is woken by its own index, not by every entry. The callers bound the number of waiters.
+//! *Invariant.* A waiter is woken only when its index is reached. The callers bound the number of waiters.
 
 use futures::channel::oneshot;
 use parking_lot::Mutex;
 use praline_types::LogIndex;
 use std::{collections::BTreeMap, sync::Arc};
 
-/// The error of a wait that the end of the node interrupted.
+/// The node stopped before the index was applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the node has stopped")]
 pub struct Stopped;
@@ -43,7 +43,7 @@ impl Progress {
         }
     }
 
-    /// Ends all waits: nothing more will be applied.
+    /// Fails all waits, because nothing more will be applied.
     pub fn end(&self) {
         let mut inner = self.0.lock();
         inner.ended = true;

@@ -2,8 +2,10 @@
 //!
 //! *Invariants.* Proposals keep their order without waiting for each other, and their number is bounded.
 
-use super::{
-    adapter::StateMachine, failure::Failure, type_config::Answer, type_config::TypeConfig,
+use crate::{
+    adapter::StateMachine,
+    failure::Failure,
+    type_config::{Answer, TypeConfig},
 };
 use futures::{
     channel::oneshot,
@@ -27,7 +29,7 @@ use std::{
     task::{Context, Poll},
 };
 
-/// The reason for which a proposal or a leader's read failed.
+/// The reason why a proposal or a leader's read failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ProposeError {
     /// This node does not lead; the payload was not proposed.
@@ -115,10 +117,10 @@ impl<RT: AsyncRuntime> Proposals<RT> {
     /// Sends a payload to openraft.
     pub(super) fn propose(&self, payload: Payload) -> ProposalFuture<RT> {
         let permit = Permit::take(&self.in_flight, self.limit);
-        let (answer, receiver) = Answer::new();
+        let (responder, receiver) = Answer::new();
         let state = match permit {
             Some(permit) => {
-                self.submit(payload, answer);
+                self.submit(payload, responder);
                 State::Waiting {
                     receiver,
                     _permit: permit,
@@ -132,16 +134,16 @@ impl<RT: AsyncRuntime> Proposals<RT> {
         }
     }
 
-    fn submit(&self, payload: Payload, answer: Answer<ClientWriteResult<TypeConfig<RT>>>) {
+    fn submit(&self, payload: Payload, responder: Answer<ClientWriteResult<TypeConfig<RT>>>) {
         let raft = self.raft.clone();
         let submission = async move {
-            // If openraft has stopped, the answer is dropped, and its receiver gets an error.
-            let _ = raft.client_write_ff(payload, Some(answer)).await;
+            // If openraft has stopped, the responder is dropped, and its receiver gets an error.
+            let _ = raft.client_write_ff(payload, Some(responder)).await;
         };
         self.enqueue(submission.boxed());
     }
 
-    /// Holds later proposals back, in order, until the guard is dropped.
+    /// Queues later proposals, in order, until the guard is dropped.
     pub(super) fn pause(&self) -> Pause {
         let (sender, released) = oneshot::channel();
         self.enqueue(released.map(|_| ()).boxed());
@@ -157,7 +159,7 @@ impl<RT: AsyncRuntime> Proposals<RT> {
             if submission.poll_unpin(&mut context).is_ready() {
                 return;
             }
-            // openraft's queue or the task's budget is full, so a task sends the rest in order.
+            // openraft's queue is full, or tokio's cooperative budget is used up. A task sends the rest in order.
             backlog.is_draining = true;
             drop(RT::spawn(drain(Arc::clone(&self.backlog))));
         }
@@ -165,7 +167,7 @@ impl<RT: AsyncRuntime> Proposals<RT> {
     }
 }
 
-/// Holds proposals back; see [`Proposals::pause`].
+/// Pauses proposals; see [`Proposals::pause`].
 #[must_use = "proposals are held back until the guard is dropped"]
 pub(super) struct Pause {
     _released_by_drop: oneshot::Sender<()>,
@@ -186,7 +188,7 @@ async fn drain(backlog: Arc<Mutex<Backlog>>) {
     }
 }
 
-/// A share of the bounded number of proposals.
+/// One slot of the limit on in-flight proposals.
 #[derive(Debug)]
 struct Permit(Arc<AtomicUsize>);
 
@@ -210,7 +212,7 @@ impl Drop for Permit {
 enum State<RT: AsyncRuntime> {
     Waiting {
         receiver: oneshot::Receiver<ClientWriteResult<TypeConfig<RT>>>,
-        /// Released with the future.
+        /// Released when the future is dropped.
         _permit: Permit,
     },
     Refused(ProposeError),

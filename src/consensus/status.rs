@@ -8,10 +8,10 @@ use openraft::{
 use praline_types::{LogIndex, Member, MemberId, Role, Term};
 use std::{collections::BTreeMap, time::Duration};
 
-/// The leader, by this node's last messages.
+/// This node's view of the leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LeaderView {
-    /// The role of this node. A new leader appears as one when it accepts proposals.
+    /// The role of this node. A new leader has this role only once it accepts proposals.
     pub role: Role,
     /// The leader of the node's current term; it may be the node itself.
     pub leader: Option<MemberId>,
@@ -26,18 +26,18 @@ pub struct MemberProgress {
     pub member: Member,
     /// Whether the member votes.
     pub voter: bool,
-    /// The last entry that the member has confirmed. Only the leader has this value.
+    /// The member's match index. Only the leader has it.
     pub matched: Option<LogIndex>,
 }
 
 /// The state of the consensus at one time.
 #[derive(Clone, Debug)]
 pub struct ConsensusStatus {
-    /// The answering node.
+    /// The node that reports this status.
     pub id: MemberId,
     /// The role of this node, the leader and the term.
     pub view: LeaderView,
-    /// Whether this node votes. A recovering node does not.
+    /// Whether this node can vote. A recovering node cannot.
     pub votes: bool,
     /// The commit index of this node.
     pub committed_index: Option<LogIndex>,
@@ -107,7 +107,7 @@ impl ConsensusStatus {
                 (*id, progress)
             })
             .collect();
-        let index = |log_id: &Option<super::LogId>| log_id.as_ref().map(|it| it.index);
+        let index = |log_id: &Option<super::LogId>| log_id.as_ref().map(|log_id| log_id.index);
         Self {
             id: metrics.id,
             view: LeaderView::new(

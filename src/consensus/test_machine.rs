@@ -18,7 +18,7 @@ pub struct Content {
     pub stored: AppliedState,
 }
 
-/// A list that tests can read. The second content is the last checkpoint.
+/// A list that tests can read. `disk` holds its last checkpoint.
 #[derive(Clone, Debug, Default)]
 pub struct List {
     now: Arc<Mutex<Content>>,
@@ -54,7 +54,11 @@ struct Copy(Vec<u8>);
 
 impl SnapshotSource for Copy {
     fn chunks(&self) -> io::Result<Box<dyn Iterator<Item = io::Result<Vec<u8>>> + Send>> {
-        let chunks: Vec<_> = self.0.chunks(1000).map(|it| Ok(it.to_vec())).collect();
+        let chunks: Vec<_> = self
+            .0
+            .chunks(1000)
+            .map(|chunk| Ok(chunk.to_vec()))
+            .collect();
         Ok(Box::new(chunks.into_iter()))
     }
 }

@@ -53,12 +53,12 @@ impl<RT: AsyncRuntime> RaftTypeConfig for TypeConfig<RT> {
     type ErrorSource = BoxedErrorSource;
 }
 
-/// Sends the outcome of a proposal to its receiver, if there still is one.
+/// openraft's responder: sends the result of a proposal to its receiver, unless that was dropped.
 #[derive(Debug)]
 pub struct Answer<T>(oneshot::Sender<T>);
 
 impl<T> Answer<T> {
-    /// Creates an answer and its receiver.
+    /// Creates a responder and its receiver.
     pub fn new() -> (Self, oneshot::Receiver<T>) {
         let (sender, receiver) = oneshot::channel();
         (Self(sender), receiver)
@@ -67,7 +67,7 @@ impl<T> Answer<T> {
 
 impl<RT: AsyncRuntime, T: OptionalSend + 'static> Responder<TypeConfig<RT>, T> for Answer<T> {
     fn on_complete(self, result: T) {
-        // The receiver may be gone, because its time limit has passed.
+        // The receiver may have timed out.
         let _ = self.0.send(result);
     }
 }

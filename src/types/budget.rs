@@ -33,13 +33,12 @@ impl ByteBudget {
         }))
     }
 
-    /// Returns the size of the whole budget, bytes.
+    /// Returns the size of the whole budget, in bytes.
     pub fn limit(&self) -> usize {
         self.0.limit
     }
 
-    /// Returns how many reservations failed. A holder of much memory can watch this number and release some when it
-    /// grows.
+    /// Returns how many reservations have failed. A large holder can poll this and release memory when it grows.
     pub fn refusals(&self) -> usize {
         self.0.refusals.load(Ordering::Relaxed)
     }

@@ -1,9 +1,9 @@
-//! Failpoints: known defects that the simulator's tests switch on to prove that it finds them.
+//! Failpoints: known bugs that the simulator's tests enable, to prove that it finds them.
 //!
-//! *Invariant.* Only the tests of the simulator and the replica enable the feature `failpoints`. In every other build [`is_enabled`] is the
-//! constant `false`, and the code behind it is not compiled.
+//! *Invariant.* Only the tests of the simulator and the replica enable the feature `failpoints`. In every other build
+//! [`is_enabled`] is the constant `false`, and the code behind it is not compiled.
 
-/// A defect that a test can switch on.
+/// A bug that a test can enable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Failpoint {
     /// Reports a vote as saved before it is on disk.
@@ -22,7 +22,7 @@ pub enum Failpoint {
     VotesAfterDataLoss,
     /// Lets a member follow any leader after it lost its disk.
     FollowsAfterDataLoss,
-    /// Takes the voters before and after a change for one set, when a member that lost its disk asks them.
+    /// Treats the two voter sets of a joint consensus as one, when a member that lost its disk probes them.
     VoterSetsMerged,
     /// Keeps no marker on disk while a member recovers, so that a crash ends the recovery.
     RecoveryNotMarked,
@@ -34,7 +34,7 @@ pub enum Failpoint {
     LeaseNotChecked,
     /// Applies a retried request again.
     RetryNotDeduplicated,
-    /// Applies a request twice that is in one batch twice.
+    /// Applies both copies of a request that occurs twice in one batch.
     DuplicateInBatch,
     /// Keeps a leader's speculative chain after it lost the leadership, and applies entries built on another chain.
     StaleEntryApplied,
@@ -44,13 +44,13 @@ pub enum Failpoint {
     SpeculativeChainKept,
     /// Reports a write as failed although it may still be committed.
     UnknownOutcomeDenied,
-    /// Answers a write when it is in the leader's log, before a majority has it.
+    /// Acknowledges a write when it is in the leader's log, before a majority has it.
     AnsweredBeforeCommit,
     /// Confirms a read by acknowledgements of requests that were sent before it.
     StaleAckConfirmsRead,
     /// Lets a member continue although the leader has another history.
     DivergedHistoryAccepted,
-    /// Takes a log that was lost beside a stored chain for one that was purged.
+    /// Mistakes a lost log for a purged one, if the chain is still stored.
     LostLogTrusted,
     /// Lets a member vote at once after it was restored from a backup.
     BackupVotes,
@@ -58,39 +58,39 @@ pub enum Failpoint {
     ClustersMixed,
     /// Lets a majority of the initial members start a new cluster without the others.
     MajorityBootstraps,
-    /// Leaves a change of the voters in joint consensus when its leader has ended.
+    /// Stays in joint consensus after the leader that began the change has failed.
     ChangeLeftHalf,
-    /// Asks only the members of the config when a log is lost.
+    /// Probes only the members of the config when a log is lost.
     ConfigOnlyAsked,
-    /// Leaves writes unanswered whose entries arrive in a snapshot.
+    /// Never responds to writes whose entries arrive in a snapshot.
     SnapshotLeavesWritesOpen,
     /// Refuses writes during a transfer of the leadership, until there is another leader.
     TransferRefusesWrites,
-    /// Waits for members that do not answer when a log is lost.
+    /// Waits for unresponsive members when a log is lost.
     SilentMembersAwaited,
-    /// Proposes what was executed with guesses about the live network that a chain forks.
+    /// Proposes a block that was executed with guessed upstream state.
     GuessProposed,
-    /// Keeps a purged log beside a chain that was lost.
+    /// Keeps a purged log although the chain is lost.
     LostChainIgnored,
-    /// Reads by the longest lease, also if the configured timeouts are shorter.
+    /// Uses the maximum read lease, even if the configured timeouts are shorter.
     ReadLeaseNotConfigured,
-    /// Ignores answers to heartbeats that take longer than one interval.
+    /// Ignores responses to heartbeats that take longer than one interval.
     LateHeartbeatsIgnored,
-    /// Serves a read at its time limit, although its read index is not applied yet.
+    /// Serves a read when it times out, although its read index is not applied yet.
     ReadServedAtTimeout,
-    /// Stops serving reads when the client of one has hung up.
+    /// Stops serving reads when the client of one disconnects.
     HangUpEndsReads,
-    /// Leaves a changed price of replacements out when a stored pool is read.
+    /// Drops a changed price bump when a stored pool is loaded.
     PriceBumpNotRestored,
-    /// Confirms a leader only when all voters have answered.
+    /// Confirms a leader only when all voters have responded.
     ConfirmationNeedsAllVoters,
-    /// Removes segments without a sync of their folder, and takes every gap between segments for damage.
+    /// Removes segments without a directory sync, and treats every gap between segments as corruption.
     GapOfRemovalsRefused,
     /// Marks each entry of a request for many blocks as the last one.
     MiningCompletedEarly,
     /// Assumes that the log of a follower never becomes shorter.
     ShorterLogRefused,
-    /// Keeps writes paused after the target of a transfer has not answered.
+    /// Keeps writes paused if the target of a leadership transfer does not respond.
     TransferKeepsPause,
     /// Panics while the leader processes a transaction or a balance of 13 wei.
     WritePanics,

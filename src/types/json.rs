@@ -1,17 +1,17 @@
 //! Estimates the memory of parsed JSON, to refuse text that would take many times its size.
 
-/// The memory of an object with one member, bytes.
+/// The memory of an object with one member, in bytes.
 const OBJECT_BYTES: usize = 512;
-/// The memory of a list with one element, bytes: it has room for four.
+/// The memory of an array with one element, in bytes. Its capacity is four.
 const LIST_BYTES: usize = 320;
-/// The memory of another value, bytes.
+/// The memory of each additional value, in bytes.
 const VALUE_BYTES: usize = 80;
-/// The prefix of the keys that `serde_json` reserves. It parses the string behind such a key as JSON again, with a new
-/// limit of depth.
+/// The prefix of the keys that `serde_json` reserves. It parses the value of such a key as JSON again, with a fresh
+/// recursion limit.
 const RESERVED_KEY: &[u8] = b"$serde_json::private";
 
-/// Returns an upper bound of the memory that JSON text takes as a tree of values; `usize::MAX` if it has none. Each
-/// text from outside must pass a limit on it before it becomes a `serde_json::Value`.
+/// Returns an upper bound of the memory that JSON text takes as a tree of values; `usize::MAX` if there is no bound.
+/// Untrusted text must be checked against a limit with this before it becomes a `serde_json::Value`.
 #[must_use]
 pub fn parsed_json_bytes(text: &[u8]) -> usize {
     let bytes = text.iter().enumerate().map(|(at, byte)| match byte {

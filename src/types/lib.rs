@@ -1,6 +1,7 @@
-//! The types that the chain, the consensus and the network share.
+//! The types that the chain, the consensus and the network share: log positions, members and request ids. Small
+//! utilities live here too: memory budgets, failpoints, and helpers for blocking work.
 //!
-//! This crate has no logic of the chain or the consensus, and does no I/O.
+//! *Invariant.* This crate has no logic of the chain or the consensus, and does no I/O.
 
 mod address;
 mod budget;

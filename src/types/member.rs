@@ -4,10 +4,10 @@ use alloy::primitives::hex;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// The number of a member: its position in the config, counted from 1. A number is never reused for another key.
+/// The id of a member. Initial members are numbered from 1 in config order. An id is never reused for another key.
 pub type MemberId = u64;
 
-/// Returns how many of these members are a majority.
+/// Returns the size of a majority of `members`.
 pub fn majority(members: usize) -> usize {
     members / 2 + 1
 }
@@ -67,16 +67,16 @@ impl Role {
     }
 }
 
-/// The state of a member, as observed by the answering node.
+/// The state of a member, as observed by the reporting node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MemberStatus {
-    /// The member's number.
+    /// The member's id.
     pub id: MemberId,
     /// Its name, key and addresses.
     pub member: Member,
     /// Its role; `None` if unknown.
     pub role: Option<Role>,
-    /// Whether the answering node has a live connection to it; true for the node itself.
+    /// Whether the reporting node has a live connection to it; true for the node itself.
     pub reachable: bool,
     /// The highest log index that it is known to store; only the leader has it.
     pub match_index: Option<u64>,

@@ -1,17 +1,17 @@
 //! Keeps long work from delaying other tasks.
 //!
-//! tokio runs a task next that the running task has just woken, on the same thread, and lets no other thread take it.
-//! So a task woken by a long one would wait for the end of it. Long work therefore yields ([`yield_now`]), and work of
-//! more than some milliseconds lets another thread take over the other tasks ([`block_in_place`]).
+//! tokio puts a task that was just woken into the current worker's LIFO slot, which other workers cannot steal. So a
+//! task woken by a long-running one waits until that one yields. Long work therefore yields ([`yield_now`]), and work
+//! of more than a few milliseconds hands the worker's other tasks to another thread ([`block_in_place`]).
 //!
-//! The consensus needs neither: in a cluster of several members it has its own thread (`node::engine`).
+//! The consensus needs neither: in a cluster of several members it has its own thread (`praline::node::engine`).
 
 use std::{any::Any, future::poll_fn, sync::OnceLock, task::Poll};
 
 /// Runs work on the calling thread while other threads take over its tasks, as tokio's `block_in_place` does.
 pub type BlockingRunner = fn(&mut dyn FnMut());
 
-/// The runner for this process: the members without a runtime get it from the program.
+/// The runner of this process. The program sets it, because the lower crates do not depend on tokio's runtime.
 static RUNNER: OnceLock<BlockingRunner> = OnceLock::new();
 
 /// Sets the runner for [`block_in_place`]; only the first call in a process has an effect.
@@ -33,7 +33,7 @@ pub fn block_in_place<T>(work: impl FnOnce() -> T) -> T {
     }
 }
 
-/// Runs work in place if `is_long`, and plainly otherwise: for short work the handover costs more than it saves.
+/// Runs work with [`block_in_place`] if `is_long`, and directly otherwise: the handoff costs more than short work.
 pub fn block_in_place_if<T>(is_long: bool, work: impl FnOnce() -> T) -> T {
     if is_long {
         block_in_place(work)

@@ -1,4 +1,4 @@
-//! Gives the logs on disk and in memory one type, because openraft is compiled anew for each type of log.
+//! Wraps the durable and the in-memory log in one type, so that openraft is monomorphized only once.
 
 use super::DiskLog;
 use crate::{Entry, LogId, MemoryLog, TypeConfig, Vote};
@@ -13,7 +13,7 @@ use std::{fmt::Debug, io, ops::RangeBounds};
 pub enum AnyLog<RT: AsyncRuntime> {
     /// A durable log.
     Disk(DiskLog<RT>),
-    /// A log that ends with the process.
+    /// An in-memory log, which is lost when the process exits.
     Memory(MemoryLog),
 }
 

@@ -1,15 +1,14 @@
-//! Encodes the values of the log's records: one byte of format, a CRC-32 over key and content, and the content as
-//! postcard.
+//! Encodes the values of the log's records: a format byte, a CRC-32 over key and content, and the content as postcard.
 //!
 //! *Invariant.* A value is decoded only if its checksum matches its key and content.
 
 use serde::{Serialize, de::DeserializeOwned};
 
-/// The format of this version. A change of any stored type needs a new number.
+/// The format that this version writes. A change of any stored type needs a new number.
 pub(super) const FORMAT: u8 = 1;
 const HEADER_BYTES: usize = 5;
 
-/// The reason for which a value cannot be read.
+/// The reason why a value cannot be read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum CodecError {
     #[error("a value is too short")]
@@ -36,7 +35,7 @@ pub(super) fn encode<T: Serialize>(
     Ok(buffer)
 }
 
-/// Decodes a value of [`encode`].
+/// Decodes a value that [`encode`] wrote.
 pub(super) fn decode<T: DeserializeOwned>(key: &[u8], sealed: &[u8]) -> Result<T, CodecError> {
     let (header, content) = sealed
         .split_first_chunk::<HEADER_BYTES>()

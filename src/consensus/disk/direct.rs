@@ -1,11 +1,11 @@
-//! Writes a file of the log without the system's page cache. One durable write replaces a copy, a write-back and a
-//! flush, which saves a third of the time and most of the CPU's work (Linux: `O_DIRECT | O_DSYNC`, open(2)).
+//! Writes a log file with direct I/O, bypassing the page cache. One durable write replaces a copy, a write-back and a
+//! flush, which saves a third of the latency and most of the CPU time (Linux: `O_DIRECT | O_DSYNC`, open(2)).
 //!
-//! *Invariants.* Only whole pages are written, at page boundaries and from aligned memory. Earlier bytes of the first
-//! page are written again unchanged, so an interrupted write does not affect them. Bytes behind the log's end are
-//! zeros. File systems without support use the cache.
+//! *Invariants.* Only whole pages are written, at page boundaries and from aligned memory. Existing bytes of the first
+//! page are rewritten unchanged, so a torn write does not affect them. Bytes after the end of the log are zeros. File
+//! systems without direct I/O fall back to the page cache.
 
-use super::folder::LogFile;
+use super::dir::LogFile;
 use parking_lot::Mutex;
 use std::{
     fs::File,
@@ -16,7 +16,7 @@ use std::{
 
 /// The largest alignment that storage devices require.
 const PAGE_BYTES: usize = 4096;
-/// The size of the buffer that is kept between writes, bytes.
+/// The maximum capacity of the buffer that is reused between writes, in bytes.
 const BUFFER_KEPT_BYTES: usize = 1 << 20;
 
 /// A file with direct and cached access.
@@ -25,18 +25,18 @@ pub(super) struct DirectFile {
     /// Used for reads, for the length, and for all writes if direct ones are not possible.
     cached: File,
     direct: Option<File>,
-    /// Whether direct writes have failed for good.
-    is_closed: AtomicBool,
+    /// Whether direct I/O is disabled because the file system rejected it.
+    is_disabled: AtomicBool,
     pages: Mutex<Pages>,
 }
 
 impl DirectFile {
-    /// Creates the file for `path`, which `cached` has already opened.
+    /// Wraps `cached`, an open handle of `path`, and opens a second handle for direct I/O.
     pub(super) fn new(cached: File, path: &Path) -> Self {
         Self {
             cached,
             direct: open(path).ok(),
-            is_closed: AtomicBool::new(false),
+            is_disabled: AtomicBool::new(false),
             pages: Mutex::default(),
         }
     }
@@ -74,7 +74,7 @@ impl LogFile for DirectFile {
     }
 
     fn write_at(&self, bytes: &[u8], at: u64) -> io::Result<()> {
-        self.pages.lock().forget();
+        self.pages.lock().invalidate();
         LogFile::write_at(&self.cached, bytes, at)
     }
 
@@ -88,12 +88,12 @@ impl LogFile for DirectFile {
 
     fn write_durably(&self, bytes: &[u8], at: u64) -> io::Result<()> {
         if let Some(direct) = &self.direct
-            && !self.is_closed.load(Ordering::Relaxed)
+            && !self.is_disabled.load(Ordering::Relaxed)
         {
             match self.write_pages(direct, bytes, at) {
-                // Some file systems accept the flag and refuse the write.
+                // Some file systems accept `O_DIRECT` on open and then reject the write.
                 Err(error) if error.kind() == io::ErrorKind::InvalidInput => {
-                    self.is_closed.store(true, Ordering::Relaxed);
+                    self.is_disabled.store(true, Ordering::Relaxed);
                 }
                 result => return result,
             }
@@ -103,16 +103,16 @@ impl LogFile for DirectFile {
     }
 }
 
-/// The pages of a write, and the bytes to repeat in the next one.
+/// The aligned buffer of a write, and the partial last page that the next write must repeat.
 #[derive(Debug, Default)]
 struct Pages {
     buffer: Vec<u8>,
-    /// The position of the first page in the buffer.
+    /// The offset of the first aligned page in the buffer.
     start: usize,
     length: usize,
-    /// The position of `last` in the file.
+    /// The file offset of `last`.
     last_at: u64,
-    /// The bytes of the log's last page so far.
+    /// The used part of the log's last page.
     last: Vec<u8>,
 }
 
@@ -145,7 +145,7 @@ impl Pages {
         self.last_at = end - used as u64;
         let last_page = self.length.saturating_sub(PAGE_BYTES);
         self.last.clear();
-        // At a page boundary there are none.
+        // Nothing needs repeating at a page boundary.
         if used > 0 {
             let last = &self.buffer[self.start + last_page..][..used];
             self.last.extend_from_slice(last);
@@ -155,8 +155,8 @@ impl Pages {
         }
     }
 
-    /// Drops the last page after a write through the cache.
-    fn forget(&mut self) {
+    /// Invalidates the saved last page after a buffered write.
+    fn invalidate(&mut self) {
         self.last.clear();
     }
 }
@@ -167,8 +167,8 @@ mod tests {
 
     use super::*;
 
-    fn file(folder: &Path, name: &str, length: usize) -> DirectFile {
-        let path = folder.join(name);
+    fn file(dir: &Path, name: &str, length: usize) -> DirectFile {
+        let path = dir.join(name);
         std::fs::write(&path, vec![0; length]).unwrap();
         let mut options = File::options();
         let cached = options.read(true).write(true).open(&path).unwrap();
@@ -177,8 +177,8 @@ mod tests {
 
     #[test]
     fn writes_of_all_lengths_are_contiguous() {
-        let folder = tempfile::tempdir().unwrap();
-        let file = file(folder.path(), "direct", 1 << 20);
+        let dir = tempfile::tempdir().unwrap();
+        let file = file(dir.path(), "direct", 1 << 20);
         let mut expected = Vec::new();
         for step in 0..120usize {
             let length = [1, 7, 900, 4095, 4096, 4097, 9000, 20_000][step % 8];
@@ -194,14 +194,14 @@ mod tests {
         let mut found = vec![0; expected.len()];
         file.read_at(&mut found, 0).unwrap();
         assert!(found == expected);
-        let all = std::fs::read(folder.path().join("direct")).unwrap();
+        let all = std::fs::read(dir.path().join("direct")).unwrap();
         assert!(all[expected.len()..].iter().all(|byte| *byte == 0));
     }
 
     #[test]
     fn writes_fall_back_to_the_page_cache_without_direct_io() {
-        let folder = tempfile::tempdir().unwrap();
-        let mut file = file(folder.path(), "cached", 8192);
+        let dir = tempfile::tempdir().unwrap();
+        let mut file = file(dir.path(), "cached", 8192);
         file.direct = None;
         file.write_durably(b"abc", 4094).unwrap();
         let mut found = [0; 3];
@@ -211,8 +211,8 @@ mod tests {
 
     #[test]
     fn a_write_beyond_the_end_makes_the_file_longer() {
-        let folder = tempfile::tempdir().unwrap();
-        let file = file(folder.path(), "short", 4096);
+        let dir = tempfile::tempdir().unwrap();
+        let file = file(dir.path(), "short", 4096);
         file.write_durably(&[5; 6000], 4000).unwrap();
         let mut found = [0; 6000];
         file.read_at(&mut found, 4000).unwrap();

@@ -6,39 +6,39 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// The reason for which the log cannot be used.
+/// The reason why the log cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum LogError {
     /// Another process uses the log.
     #[error(
-        "the log {} is in use by another process: stop that process, or give this node a data folder of its own",
+        "the log {} is in use by another process: stop that process, or give this node a data directory of its own",
         path.display()
     )]
     InUse {
-        /// The file or folder.
+        /// The file or directory.
         path: PathBuf,
     },
-    /// The content is not what was written.
+    /// The log is corrupt.
     #[error(
-        "the log {} is damaged ({reason}). If a majority of the other members runs, remove this node's data folder and \
-         start the node again to recover the log from them. Otherwise keep the folder and restore a backup",
+        "the log {} is damaged ({reason}). If a majority of the other members runs, remove this node's data directory \
+         and start the node again to recover the log from them. Otherwise keep the directory and restore a backup",
         path.display()
     )]
     Damaged {
-        /// The file or folder.
+        /// The file or directory.
         path: PathBuf,
         /// A description of the damage.
         reason: String,
     },
     /// An older, unreleased version wrote the log.
     #[error(
-        "the log {} is in the format of an unreleased version, which is not supported. If a majority of the other members \
-         runs, remove this node's data folder and start the node again to recover the log from them. Otherwise start \
-         the version that wrote it",
+        "the log {} is in the format of an unreleased version, which is not supported. If a majority of the other \
+         members runs, remove this node's data directory and start the node again to recover the log from them. \
+         Otherwise start the version that wrote it",
         path.display()
     )]
     Older {
-        /// The file or folder.
+        /// The file or directory.
         path: PathBuf,
     },
     /// A newer version wrote the log.
@@ -47,26 +47,26 @@ pub enum LogError {
         path.display()
     )]
     Newer {
-        /// The file or folder.
+        /// The file or directory.
         path: PathBuf,
         /// Its format.
         found: u8,
         /// The newest supported format.
         known: u8,
     },
-    /// The leader replaces committed entries.
+    /// The leader's log conflicts with committed entries.
     #[error(
-        "the leader's log replaces entry {from}, but the log {} is committed up to entry {committed}: a majority has lost \
-         acknowledged writes, or this data folder is of another cluster. Keep the folder, which may hold what the others \
-         lack",
+        "the leader's log replaces entry {from}, but the log {} is committed up to entry {committed}: a majority has \
+         lost acknowledged writes, or this data directory is of another cluster. Keep the directory, which may hold \
+         what the others lack",
         path.display()
     )]
     Committed {
-        /// The file or folder.
+        /// The file or directory.
         path: PathBuf,
         /// The first entry to be removed.
         from: LogIndex,
-        /// The last committed one.
+        /// The last committed entry.
         committed: LogIndex,
     },
     /// The disk is full.
@@ -75,18 +75,18 @@ pub enum LogError {
         path.display()
     )]
     Full {
-        /// The file or folder.
+        /// The file or directory.
         path: PathBuf,
     },
-    /// The system refused to read or write a file.
+    /// Reading or writing a file failed.
     #[error(
-        "the log {} cannot be read or written ({source}): check the disk and the permissions of that folder",
+        "the log {} cannot be read or written ({source}): check the disk and the permissions of that directory",
         path.display()
     )]
     Io {
-        /// The file or folder.
+        /// The file or directory.
         path: PathBuf,
-        /// The system's error.
+        /// The I/O error.
         source: io::Error,
     },
 }

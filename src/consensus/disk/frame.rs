@@ -1,14 +1,14 @@
-//! Encodes frames. A frame is written to the disk at once, and read back as a whole or not at all.
+//! Encodes frames. A frame is written with one call, and is replayed entirely or not at all.
 //!
 //! ```text
 //! frame   = header, records, zeros up to a multiple of 32
 //! header  = "Fram", length of the records: u32 LE, sequence: u64 LE, CRC-32 of the records: u32 LE,
 //!           CRC-32 of the header so far: u32 LE
-//! record  = kind: u8, key: u64 LE, length: u32 LE, sealed value (see `codec`; length 0: none)
+//! record  = kind: u8, key: u64 LE, length: u32 LE, encoded value (see `codec`; length 0: none)
 //! ```
 //!
-//! *Invariants.* Frames follow each other, numbered without a gap through all segments. Zeros follow the last one. A
-//! frame is written only after the previous one is durable, so at most the last one is incomplete.
+//! *Invariants.* Frames are contiguous, and numbered without a gap across all segments. Zeros follow the last one. A
+//! frame is written only after the previous one is durable, so only the last one can be torn.
 
 use std::ops::Range;
 
@@ -17,7 +17,7 @@ const MAGIC: [u8; 4] = *b"Fram";
 const HEADER_BYTES: usize = 24;
 /// The alignment of frames. A header is therefore never split between two sectors.
 const ALIGNMENT: usize = 32;
-/// The size of an atomic write, bytes.
+/// The size of an atomic write, in bytes.
 const SECTOR_BYTES: usize = 512;
 /// The size of a record's header.
 const RECORD_HEADER_BYTES: usize = 13;
@@ -29,7 +29,7 @@ pub(super) enum Kind {
     Entry,
     /// The vote.
     Vote,
-    /// The entries from the key on were removed.
+    /// A truncation: the entries from index `key` on were removed.
     Truncated,
     /// The entries up to this one were purged.
     Purged,
@@ -65,7 +65,7 @@ impl Kind {
 pub(super) struct Record {
     pub(super) kind: Kind,
     pub(super) key: u64,
-    /// The position of the value in the buffer.
+    /// The byte range of the value in the buffer.
     pub(super) value: Range<usize>,
 }
 
@@ -82,7 +82,7 @@ impl Builder {
         self.bytes.resize(HEADER_BYTES, 0);
     }
 
-    /// Returns the current size, bytes.
+    /// Returns the current size, in bytes.
     pub(super) fn len(&self) -> usize {
         self.bytes.len()
     }
@@ -93,7 +93,7 @@ impl Builder {
         self.bytes.shrink_to(bytes);
     }
 
-    /// Adds a record and returns the position of its value in the frame.
+    /// Adds a record and returns the byte range of its value in the frame.
     pub(super) fn push(&mut self, kind: Kind, key: u64, value: &[u8]) -> Range<usize> {
         self.bytes.push(kind.byte());
         self.bytes.extend_from_slice(&key.to_le_bytes());
@@ -120,56 +120,56 @@ impl Builder {
     }
 }
 
-/// The content at a position where a frame may begin.
+/// The result of scanning an offset where a frame may begin.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Found {
+pub(super) enum Scan {
     /// A complete frame.
     Frame {
         sequence: u64,
-        /// The position of its records.
+        /// The byte range of its records.
         records: Range<usize>,
-        /// The position of the next frame.
+        /// The offset of the next frame.
         next: usize,
     },
     /// Zeros until the end.
     End,
-    /// A frame whose last write was interrupted.
+    /// A frame whose write was interrupted.
     Torn,
-    /// Bytes that changed after they were written.
+    /// Corruption: bytes that changed after they were written.
     Damaged,
 }
 
-/// Reads the position `at` of a segment.
-pub(super) fn find(bytes: &[u8], at: usize) -> Found {
+/// Scans a segment at offset `at`.
+pub(super) fn find(bytes: &[u8], at: usize) -> Scan {
     let rest = bytes.get(at..).unwrap_or_default();
     if let Some((sequence, length)) = whole(rest) {
         let records = at + HEADER_BYTES..at + HEADER_BYTES + length;
         let next = records.end.next_multiple_of(ALIGNMENT);
-        return Found::Frame {
+        return Scan::Frame {
             sequence,
             records,
             next,
         };
     }
     if rest.iter().all(|byte| *byte == 0) {
-        return Found::End;
+        return Scan::End;
     }
     if is_torn(bytes, at) {
-        Found::Torn
+        Scan::Torn
     } else {
-        Found::Damaged
+        Scan::Damaged
     }
 }
 
-/// Returns the number of the first complete frame behind `at`. Such a frame proves that a broken one before it was not
-/// the last.
+/// Returns the sequence number of the first complete frame after `at`. If there is one, the invalid frame at `at` was
+/// not the last write, so it is corrupt and not torn.
 pub(super) fn find_later(bytes: &[u8], at: usize) -> Option<u64> {
-    let mut place = at.next_multiple_of(ALIGNMENT);
-    while place < bytes.len() {
-        if let Some((sequence, _)) = whole(&bytes[place..]) {
+    let mut offset = at.next_multiple_of(ALIGNMENT);
+    while offset < bytes.len() {
+        if let Some((sequence, _)) = whole(&bytes[offset..]) {
             return Some(sequence);
         }
-        place += ALIGNMENT;
+        offset += ALIGNMENT;
     }
     None
 }
@@ -204,9 +204,9 @@ fn whole(rest: &[u8]) -> Option<(u64, usize)> {
     (crc32fast::hash(records) == header.records_crc).then_some((header.sequence, header.length))
 }
 
-/// Returns whether a broken frame has a sector that was never written. Prepared space is zero, so such a sector is,
-/// too. A frame with all sectors and a wrong checksum was changed later. (A changed last frame with a sector of real
-/// zeros looks like an interrupted one.)
+/// Returns whether an invalid frame has a sector that was never written. Segments are preallocated with zeros, so such
+/// a sector is all zeros. A frame with all its sectors and a wrong checksum was corrupted later. A corrupt last frame
+/// whose data has a sector of zeros cannot be told from a torn one.
 fn is_torn(bytes: &[u8], at: usize) -> bool {
     let is_empty = |range: Range<usize>| bytes[range].iter().all(|byte| *byte == 0);
     let first_sector_end = (at + 1).next_multiple_of(SECTOR_BYTES).min(bytes.len());
@@ -215,7 +215,7 @@ fn is_torn(bytes: &[u8], at: usize) -> bool {
     };
     let end = at + HEADER_BYTES + header.length;
     if end > bytes.len() {
-        // The frame would have extended the file, and did not.
+        // The write would have extended the file, but the new length did not reach the disk.
         return true;
     }
     let mut start = first_sector_end;
@@ -229,7 +229,7 @@ fn is_torn(bytes: &[u8], at: usize) -> bool {
     false
 }
 
-/// Decodes the records of a frame; `None` if they do not fill it, which no version writes.
+/// Decodes the records of a frame; `None` if they are malformed or do not fill it exactly.
 pub(super) fn records(bytes: &[u8], range: Range<usize>) -> Option<Vec<Record>> {
     let mut records = Vec::new();
     let mut at = range.start;

@@ -1,20 +1,20 @@
-//! Fuzzes the bytes of a segment; see [`crate::fuzzing`].
+//! Fuzzes the bytes of a segment; see `praline::fuzzing`.
 
 use super::{
     Sizes,
     frame::{self, Builder, Kind},
     replay,
     segment::{Access, Segment},
-    system::SystemFolder,
+    system::SystemDir,
 };
 
-/// Small segments allow many runs in a second.
+/// Small segments keep each run fast.
 const SIZES: Sizes = Sizes {
     segment_bytes: 1 << 16,
     window_bytes: 1 << 16,
 };
 
-/// Replays the bytes in place of a frame, and inside of a frame with valid checksums.
+/// Parses the input as a raw frame, then replays it as a record inside a frame with valid checksums.
 pub fn segment(data: &[u8]) {
     let _ = frame::find(data, 0);
     let _ = frame::find_later(data, 0);
@@ -37,19 +37,15 @@ pub fn segment(data: &[u8]) {
         value,
     );
     let frame = builder.finish(0).to_vec();
-    let Ok(folder) = tempfile::tempdir() else {
+    let Ok(dir) = tempfile::tempdir() else {
         return;
     };
-    let written = Segment::create(
-        &SystemFolder(folder.path().to_owned()),
-        0,
-        SIZES.segment_bytes,
-    )
-    .and_then(|segment| segment.write(&frame, super::segment::HEADER_BYTES as u64));
+    let written = Segment::create(&SystemDir(dir.path().to_owned()), 0, SIZES.segment_bytes)
+        .and_then(|segment| segment.write(&frame, super::segment::HEADER_BYTES as u64));
     if written.is_ok() {
-        // The result is a log or an error.
+        // Any result is fine, as long as nothing panics.
         drop(replay::replay(
-            &SystemFolder(folder.path().to_owned()),
+            &SystemDir(dir.path().to_owned()),
             SIZES,
             Access::Write,
         ));

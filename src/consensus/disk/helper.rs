@@ -1,7 +1,7 @@
-//! A thread that writes the log when the disk is slow, because a runtime with few threads has other work than waiting.
+//! Writes the log on a dedicated thread, so that a slow disk does not block one of the runtime's few threads.
 //!
-//! On a fast disk the runtime's own thread writes: it is awake already, and to wake another one takes longer than the
-//! write. A member with peers always uses this thread, because the runtime's only one must send heartbeats.
+//! On a fast disk a runtime thread writes inline, because waking another thread takes longer than the write. A member
+//! with peers always uses the dedicated thread, because its runtime has only one, which must send heartbeats.
 
 use parking_lot::Mutex;
 use std::{
@@ -12,12 +12,12 @@ use std::{
     thread,
 };
 
-/// Holds the thread, which starts when it is needed and ends with the log.
+/// Holds the writer thread, which starts on first use and exits when the log is dropped.
 #[derive(Debug, Default)]
 pub(super) struct Helper(Mutex<Option<SyncSender<()>>>);
 
 impl Helper {
-    /// Wakes the thread to call `write`. Returns `false` if there is no thread.
+    /// Wakes the thread to call `write`. Returns `false` if the thread is not available.
     pub(super) fn wake<T: Send + Sync + 'static>(&self, log: &Arc<T>, write: fn(&T)) -> bool {
         let mut orders = self.0.lock();
         if orders.is_none() {
@@ -28,7 +28,7 @@ impl Helper {
             *orders = Some(sender);
         }
         let sent = orders.as_ref().map(|orders| orders.try_send(()));
-        // A full channel holds a pending wakeup, after which the thread writes this queue, too.
+        // A full channel means that a wakeup is pending, which covers these writes too.
         matches!(sent, Some(Ok(()) | Err(TrySendError::Full(()))))
     }
 }

@@ -1,24 +1,24 @@
 //! Locates the entries on the disk.
 //!
-//! *Invariant.* The indexes have no gap. Older entries are in the same segment or an earlier one.
+//! *Invariant.* Entry indexes are contiguous. An older entry is in the same segment or an earlier one.
 
 use super::segment::Segment;
 use std::collections::{BTreeMap, VecDeque};
 
-/// The position of an entry's encoded value.
+/// The location of an entry's encoded value.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Location {
     /// The segment's number.
     pub(super) segment: u64,
-    /// The position in the segment, bytes.
+    /// The byte offset in the segment.
     pub(super) at: u64,
     pub(super) length: u32,
 }
 
-/// The positions of all entries, with their files.
+/// The locations of all entries, with their segments.
 #[derive(Debug, Default)]
 pub(super) struct Index {
-    /// The index of the first location.
+    /// The log index of the first location.
     first: u64,
     locations: VecDeque<Location>,
     pub(super) segments: BTreeMap<u64, Segment>,
@@ -30,14 +30,13 @@ impl Index {
         (!self.locations.is_empty()).then_some(self.first)
     }
 
-    /// Returns the index behind the last entry.
+    /// Returns the index after the last entry.
     pub(super) fn end(&self) -> Option<u64> {
         self.first()
             .map(|first| first + self.locations.len() as u64)
     }
 
-    /// Adds an entry and removes those from its index on. An entry that does not follow the last one restarts the
-    /// index.
+    /// Adds an entry, replacing those from its index on. If it would leave a gap, all earlier entries are dropped.
     pub(super) fn push(&mut self, index: u64, location: Location) {
         self.truncate_from(index);
         if self.end() != Some(index) {
@@ -60,16 +59,19 @@ impl Index {
         }
     }
 
-    /// Removes and returns the segments before `current` without entries.
+    /// Removes and returns the segments before `current` that hold no live entries.
     pub(super) fn take_unused(&mut self, current: u64) -> Vec<Segment> {
-        let first_used = self.locations.front().map_or(current, |it| it.segment);
+        let first_used = self
+            .locations
+            .front()
+            .map_or(current, |location| location.segment);
         let used = self.segments.split_off(&first_used.min(current));
         std::mem::replace(&mut self.segments, used)
             .into_values()
             .collect()
     }
 
-    /// Returns the positions of the entries in `start..end`, with their files.
+    /// Returns the locations of the entries in `start..end`, with their segments.
     pub(super) fn locate(&self, start: u64, end: u64) -> Vec<(u64, Segment, Location)> {
         let skip = usize::try_from(start.saturating_sub(self.first)).unwrap_or(usize::MAX);
         self.locations

@@ -1,28 +1,28 @@
 //! Stores Raft's log and vote durably, in append-only files.
 //!
 //! ```text
-//! log/                            one folder
-//!   lock                          held as long as a process works here
-//!   0000000000000000.segment      frames, one behind the other (see `segment`, `frame`)
-//!   0000000000000001.segment      … the newest one is written; the oldest goes when nothing in it is needed
+//! log/                            one directory
+//!   lock                          locked while a process uses the log
+//!   0000000000000000.segment      consecutive frames (see `segment`, `frame`)
+//!   0000000000000001.segment      … the newest one is written; old ones are removed once they are purged
 //! ```
 //!
-//! *Invariants.* All writes go through one queue, so votes and entries keep their order. Writes that wait together
-//! share a frame and an fsync (group commit). An append or a vote is acknowledged after this fsync. After the first
-//! error nothing more is written. Entries that are not durable yet, and the newest others, are read from memory.
+//! *Invariants.* All writes go through one queue, so votes and entries keep their order. Queued writes share a frame
+//! and an fsync (group commit). An append or a vote is acknowledged after this fsync. After the first error nothing
+//! more is written. Entries that are not durable yet are read from memory, as are the newest durable ones.
 //!
-//! A database does not fit. A durable commit takes redb 4.5 eight writes and 400 µs, and this log one write and 60 µs.
-//! A log must also distinguish an interrupted write, which was never acknowledged, from an acknowledged entry that has
-//! changed, which must not be dropped silently.
+//! *Why no database.* A durable commit takes redb 4.5 eight writes and 400 µs, and this log one write and 60 µs. A log
+//! must also tell a torn write, which was never acknowledged, from a corrupt acknowledged entry, which must not be
+//! dropped silently.
 //!
 //! Source: openraft's `RaftLogStorage`; T. Pillai et al., *All File Systems Are Not Created Equal* (OSDI 2014).
 
 mod any_log;
 mod codec;
+mod dir;
 #[cfg(any(unix, windows))]
 mod direct;
 mod error;
-mod folder;
 mod frame;
 mod helper;
 mod index;
@@ -38,8 +38,8 @@ mod system;
 mod writer;
 
 pub use any_log::AnyLog;
+pub use dir::{Folder, LogFile};
 pub use error::LogError;
-pub use folder::{Folder, LogFile};
 #[cfg(any(unix, windows))]
 pub use read::LogReader;
 
@@ -62,19 +62,19 @@ use std::{
 };
 use writer::{Op, Writer};
 
-/// The number of writes that may wait for the disk. Beyond it, the caller does the writing.
+/// The maximum number of queued writes. At the limit the caller writes the queue itself (backpressure).
 const QUEUE_LIMIT: usize = 4_096;
-/// The size of the durable entries in memory, bytes.
+/// The size of the in-memory cache of durable entries, in bytes.
 const WINDOW_BYTES: usize = 16 << 20;
-/// A disk that takes longer than this gets a thread for its writes (see `helper`), instead of one of the runtime's few.
+/// If a sync takes longer than this, writes move from the runtime to a dedicated thread (see `helper`).
 const SLOW_SYNC: Duration = Duration::from_millis(1);
 
-/// The sizes of the log's parts.
+/// The sizes of segments and of the entry cache.
 #[derive(Clone, Copy, Debug)]
 pub struct Sizes {
-    /// The prepared space of a segment, bytes. A larger frame extends its segment.
+    /// The preallocated size of a segment in bytes. A larger frame extends its segment.
     pub segment_bytes: usize,
-    /// The size of the durable entries in memory, bytes.
+    /// The size of the in-memory cache of durable entries, in bytes.
     pub window_bytes: usize,
 }
 
@@ -97,7 +97,7 @@ struct State {
     committed: Option<LogId>,
     /// The number of truncations. An append from before a truncation must not mark later entries as durable.
     truncations: u64,
-    /// The error after which nothing is written.
+    /// The first write error. Nothing is written after it.
     failed: Option<Arc<LogError>>,
 }
 
@@ -110,25 +110,25 @@ impl State {
     }
 }
 
-/// The writes that wait.
+/// The pending writes.
 struct Queue<RT: AsyncRuntime> {
     ops: VecDeque<Op<RT>>,
-    /// Whether a task is about to write them.
+    /// Whether a task is scheduled to write them.
     has_writer: bool,
-    /// Whether the helper writes them, however fast the disk is.
+    /// Whether the dedicated thread writes them, even on a fast disk.
     uses_helper: bool,
     closed: bool,
 }
 
 struct Shared<RT: AsyncRuntime> {
-    folder: Arc<dyn Folder>,
+    dir: Arc<dyn Folder>,
     state: Arc<Mutex<State>>,
     index: Arc<Mutex<Index>>,
     queue: Mutex<Queue<RT>>,
     /// `None` once closed. The writer holds this lock during I/O; readers never do.
     writer: Mutex<Option<Writer>>,
     helper: Helper,
-    /// Released when the log is closed.
+    /// The directory's lock file, released when the log is closed.
     lock: Mutex<Option<File>>,
 }
 
@@ -144,20 +144,16 @@ impl<RT: AsyncRuntime> Clone for DiskLog<RT> {
 }
 
 impl<RT: AsyncRuntime> DiskLog<RT> {
-    /// Opens or creates the log in a folder, and checks every stored entry. No other process may use the folder.
+    /// Opens or creates the log in a directory, and checks every stored entry. No other process may use the directory.
     ///
     /// # Errors
-    /// The folder is damaged or from a newer version, or reading or writing fails.
-    pub fn open_on(folder: Arc<dyn Folder>, sizes: Sizes) -> Result<Self, LogError> {
-        Self::open_in(folder, sizes, None)
+    /// The directory is damaged or from a newer version, or reading or writing fails.
+    pub fn open_on(dir: Arc<dyn Folder>, sizes: Sizes) -> Result<Self, LogError> {
+        Self::open_in(dir, sizes, None)
     }
 
-    fn open_in(
-        folder: Arc<dyn Folder>,
-        sizes: Sizes,
-        held: Option<File>,
-    ) -> Result<Self, LogError> {
-        let replayed = replay::replay(&*folder, sizes, Access::Write)?;
+    fn open_in(dir: Arc<dyn Folder>, sizes: Sizes, held: Option<File>) -> Result<Self, LogError> {
+        let replayed = replay::replay(&*dir, sizes, Access::Write)?;
         let state = replayed.end.state;
         let state = Arc::new(Mutex::new(State {
             window: replayed.window,
@@ -170,9 +166,9 @@ impl<RT: AsyncRuntime> DiskLog<RT> {
         }));
         let index = Arc::new(Mutex::new(replayed.index));
         let shared = (Arc::clone(&state), Arc::clone(&index));
-        let writer = Writer::new(Arc::clone(&folder), sizes, replayed.end, shared);
+        let writer = Writer::new(Arc::clone(&dir), sizes, replayed.end, shared);
         Ok(Self(Arc::new(Shared {
-            folder,
+            dir,
             state,
             index,
             queue: Mutex::new(Queue {
@@ -187,7 +183,7 @@ impl<RT: AsyncRuntime> DiskLog<RT> {
         })))
     }
 
-    /// Writes the queue and releases the folder. Later calls on any clone fail. The call blocks.
+    /// Flushes the queue and unlocks the directory. Later calls on any clone fail. The call blocks.
     pub fn close(&self) {
         self.0.queue.lock().closed = true;
         self.0.write_queue();
@@ -198,12 +194,12 @@ impl<RT: AsyncRuntime> DiskLog<RT> {
         self.0.lock.lock().take();
     }
 
-    /// Leaves all further writes to a thread of the log, so that no sync delays a task of the runtime.
+    /// Moves all later writes to a dedicated thread, so that no sync blocks a task of the runtime.
     pub fn write_on_own_thread(&self) {
         self.0.queue.lock().uses_helper = true;
     }
 
-    /// Returns the error after which nothing is written.
+    /// Returns the first write error. Nothing is written after it.
     pub fn failure(&self) -> Option<Arc<LogError>> {
         self.0.state.lock().failed.clone()
     }
@@ -230,10 +226,10 @@ impl<RT: AsyncRuntime> DiskLog<RT> {
         if full {
             block_in_place(|| self.0.write_queue());
         } else if !has_writer {
-            // openraft can notify followers and add writes for the same fsync meanwhile. A task starts faster than a
-            // thread, because the runtime is awake.
+            // Defer the write to a task, so that openraft can notify followers and queue more writes for the same
+            // fsync. A task starts faster than a thread, because the runtime is already running.
             let shared = Arc::clone(&self.0);
-            let delay = shared.folder.delay();
+            let delay = shared.dir.delay();
             drop(RT::spawn(async move {
                 if !delay.is_zero() {
                     RT::sleep(delay).await;
@@ -276,7 +272,7 @@ impl<RT: AsyncRuntime> DiskLog<RT> {
             entries.push(entry);
         }
         if limit_bytes == usize::MAX {
-            // The window only moves forward, so the first part reaches at least to this one.
+            // The window only moves forward, so the entries from disk leave no gap before the rest.
             let rest = self.read(in_memory, end, limit_bytes)?;
             entries.extend(rest);
         }
@@ -285,7 +281,7 @@ impl<RT: AsyncRuntime> DiskLog<RT> {
 }
 
 impl<RT: AsyncRuntime> Shared<RT> {
-    /// Writes the queue from a task of the runtime, or has the helper write it.
+    /// Writes the queue inline, or on the dedicated thread if the disk is slow.
     fn spawn_writer(self: &Arc<Self>) {
         let is_slow = self
             .writer
@@ -293,7 +289,7 @@ impl<RT: AsyncRuntime> Shared<RT> {
             .as_ref()
             .is_some_and(|writer| writer.last_sync() > SLOW_SYNC);
         let is_delegated =
-            is_slow && self.folder.has_threads() && self.helper.wake(self, Self::write_queue);
+            is_slow && self.dir.has_threads() && self.helper.wake(self, Self::write_queue);
         if !is_delegated {
             self.write_queue();
         }
@@ -314,7 +310,7 @@ impl<RT: AsyncRuntime> Shared<RT> {
             }
             match writer.as_mut() {
                 Some(writer) => writer.write(&mut ops),
-                // The log is closed. The callers see their answers dropped.
+                // The log is closed. Dropping the operations fails their callers.
                 None => ops.clear(),
             }
         }
@@ -422,12 +418,13 @@ impl<RT: AsyncRuntime> RaftLogStorage<TypeConfig<RT>> for DiskLog<RT> {
         {
             let mut state = self.0.state.lock();
             state.check()?;
-            let is_committed = |it: &LogId| {
-                it.index >= from && !failpoint::is_enabled(Failpoint::DivergedHistoryAccepted)
+            let is_committed = |committed: &LogId| {
+                committed.index >= from
+                    && !failpoint::is_enabled(Failpoint::DivergedHistoryAccepted)
             };
             if let Some(committed) = state.committed.filter(is_committed) {
                 let error = Arc::new(LogError::Committed {
-                    path: self.0.folder.path().to_owned(),
+                    path: self.0.dir.path().to_owned(),
                     from,
                     committed: committed.index,
                 });
@@ -453,7 +450,7 @@ impl<RT: AsyncRuntime> RaftLogStorage<TypeConfig<RT>> for DiskLog<RT> {
         if !replaces_all {
             return self.enqueue(Op::Purge(log_id));
         }
-        // Without this record a lost chain would look like one that never began.
+        // Wait for the purge record. Without it, a member that lost its chain would look like a new one.
         let (done, saved) = oneshot::channel();
         self.enqueue(Op::Replace(log_id, done))?;
         finished(saved).await

@@ -1,6 +1,6 @@
 //! Reads the log of a stopped node, for `praline replay` and `praline verify`.
 //!
-//! *Invariant.* Nothing in the folder changes. Even an interrupted last write stays as it is.
+//! *Invariant.* Nothing in the directory is modified, not even a torn last frame.
 
 use super::{
     Sizes,
@@ -8,7 +8,7 @@ use super::{
     index::Index,
     replay::{self, read_entry},
     segment::Access,
-    system::SystemFolder,
+    system::SystemDir,
 };
 use crate::Entry;
 use praline_types::LogIndex;
@@ -25,31 +25,31 @@ pub struct LogReader {
     purged: Option<LogIndex>,
     committed: Option<LogIndex>,
     last: Option<LogIndex>,
-    /// Held so that no node starts here; `None`: no node ever did.
+    /// A shared lock that keeps a node from starting in this directory; `None` if there is no lock file.
     _lock: Option<File>,
 }
 
 impl LogReader {
-    /// Opens and checks the log in `folder`.
+    /// Opens and checks the log in `dir`.
     ///
     /// # Errors
     /// A node uses the log, it is damaged or from a newer version, or reading fails.
-    pub fn open(folder: &Path) -> Result<Self, LogError> {
-        let lock = match File::open(folder.join("lock")) {
+    pub fn open(dir: &Path) -> Result<Self, LogError> {
+        let lock = match File::open(dir.join("lock")) {
             Ok(file) => match file.try_lock_shared() {
                 Ok(()) => Some(file),
                 Err(TryLockError::WouldBlock) => {
                     return Err(LogError::InUse {
-                        path: folder.to_owned(),
+                        path: dir.to_owned(),
                     });
                 }
-                Err(TryLockError::Error(error)) => return Err(LogError::io(folder, error)),
+                Err(TryLockError::Error(error)) => return Err(LogError::io(dir, error)),
             },
             Err(error) if error.kind() == io::ErrorKind::NotFound => None,
-            Err(error) => return Err(LogError::io(folder, error)),
+            Err(error) => return Err(LogError::io(dir, error)),
         };
         let replayed = replay::replay(
-            &SystemFolder(folder.to_owned()),
+            &SystemDir(dir.to_owned()),
             Sizes {
                 window_bytes: 0,
                 ..Sizes::default()

@@ -12,32 +12,32 @@ const NAME: &str = "rebuilding";
 /// A marker that is set while its file exists.
 #[derive(Debug)]
 pub struct FileMarker {
-    folder: PathBuf,
+    dir: PathBuf,
 }
 
 impl FileMarker {
-    /// Creates the marker for a node's data folder.
-    pub fn new(folder: &Path) -> Self {
+    /// Creates the marker for a node's data directory.
+    pub fn new(dir: &Path) -> Self {
         Self {
-            folder: folder.to_owned(),
+            dir: dir.to_owned(),
         }
     }
 }
 
 impl RecoveryMarker for FileMarker {
     fn is_set(&self) -> bool {
-        self.folder.join(NAME).exists()
+        self.dir.join(NAME).exists()
     }
 
     fn set(&self, recovering: bool) -> io::Result<()> {
-        let path = self.folder.join(NAME);
+        let path = self.dir.join(NAME);
         if recovering {
             File::create(path)?.sync_all()?;
         } else if path.exists() {
             fs::remove_file(path)?;
         }
         if cfg!(unix) {
-            File::open(&self.folder)?.sync_all()?;
+            File::open(&self.dir)?.sync_all()?;
         }
         Ok(())
     }

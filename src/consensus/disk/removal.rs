@@ -1,10 +1,10 @@
 //! Removes unused segments.
 //!
-//! *Invariant.* A power loss never leaves a gap between segments. The oldest one is removed first, and durably before
-//! the next one. The first error ends the round. The rest follows with the next unused segment, or after a restart.
-//! Writes do not wait for removals.
+//! *Invariant.* A power loss never leaves a gap between segments: they are removed oldest first, with a directory sync
+//! after each. A round of removals stops at the first error, and is retried when the next segment becomes unused or
+//! after a restart. Writes do not wait for removals.
 
-use super::{folder::Folder, segment::Segment};
+use super::{dir::Folder, segment::Segment};
 use parking_lot::Mutex;
 use praline_types::failpoint::{self, Failpoint};
 use std::{collections::VecDeque, io, sync::Arc, thread::JoinHandle};
@@ -18,47 +18,47 @@ pub(super) struct Removal {
 
 impl Removal {
     /// Adds unused segments, which must be newer than all earlier ones, and removes them in the background.
-    pub(super) fn add(&mut self, segments: Vec<Segment>, folder: &Arc<dyn Folder>) {
+    pub(super) fn add(&mut self, segments: Vec<Segment>, dir: &Arc<dyn Folder>) {
         if segments.is_empty() {
             return;
         }
         self.unused.lock().extend(segments);
-        if !folder.has_threads() {
-            return remove(&**folder, &self.unused);
+        if !dir.has_threads() {
+            return remove(&**dir, &self.unused);
         }
         // A running thread also removes the new segments, or leaves them to the next round.
         if self.thread.as_ref().is_none_or(JoinHandle::is_finished) {
-            let (folder, unused) = (Arc::clone(folder), Arc::clone(&self.unused));
+            let (dir, unused) = (Arc::clone(dir), Arc::clone(&self.unused));
             let thread = std::thread::Builder::new().name("log removal".to_owned());
-            self.thread = thread.spawn(move || remove(&*folder, &unused)).ok();
+            self.thread = thread.spawn(move || remove(&*dir, &unused)).ok();
         }
     }
 
     /// Removes the remaining segments, and returns after the last one or an error.
-    pub(super) fn finish(&mut self, folder: &Arc<dyn Folder>) {
+    pub(super) fn finish(&mut self, dir: &Arc<dyn Folder>) {
         if let Some(thread) = self.thread.take() {
-            // After a panic the segment is still in the queue.
+            // If the thread panicked, its segment is still queued and is removed below.
             let _ = thread.join();
         }
-        remove(&**folder, &self.unused);
+        remove(&**dir, &self.unused);
     }
 }
 
 /// Removes segments in order and durably, until the first error.
-fn remove(folder: &dyn Folder, unused: &Mutex<VecDeque<Segment>>) {
+fn remove(dir: &dyn Folder, unused: &Mutex<VecDeque<Segment>>) {
     loop {
         let Some(segment) = unused.lock().front().cloned() else {
             return;
         };
-        let removed = match segment.remove(folder) {
-            // An earlier round removed the name, and failed to make this durable.
+        let removed = match segment.remove(dir) {
+            // An earlier round removed the file, but its directory sync failed.
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
             result => result,
         };
         let synced = if failpoint::is_enabled(Failpoint::GapOfRemovalsRefused) {
             removed
         } else {
-            removed.and_then(|()| folder.sync())
+            removed.and_then(|()| dir.sync())
         };
         if let Err(error) = synced {
             tracing::warn!(path = %segment.path.display(), %error, "cannot remove an unused log segment");

@@ -1,8 +1,7 @@
 //! Opens a log: reads and checks all segments from the first frame to the last.
 //!
-//! *Invariant.* Every acknowledged write is found, or the log is refused. Only the last frame may be incomplete, in the
-//! way in which a crash leaves it (see `frame`). Such a frame was never acknowledged, and is truncated. All other
-//! differences are damage.
+//! *Invariant.* Either every acknowledged write is recovered, or opening fails. Only the last frame may be torn by a
+//! crash (see `frame`). Such a frame was never acknowledged, and is truncated. Any other invalid data is corruption.
 //!
 //! *A gap between segments* is allowed if no entry before it is needed. Versions up to 0.1.0 did not make each removal
 //! durable before the next one, so a power loss could bring an older segment back.
@@ -10,9 +9,9 @@
 use super::{
     Sizes,
     codec::{self, CodecError, FORMAT},
+    dir::Folder,
     error::LogError,
-    folder::Folder,
-    frame::{self, Found, Kind, Record},
+    frame::{self, Kind, Record, Scan},
     index::{Index, Location},
     segment::{self, Access, HEADER_BYTES, Segment},
 };
@@ -24,7 +23,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// The state beside the entries, as in etcd's `HardState`.
+/// The persistent state other than entries, like etcd's `HardState`.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct HardState {
     pub(super) vote: Option<Vote>,
@@ -32,17 +31,17 @@ pub(super) struct HardState {
     pub(super) committed: Option<LogId>,
 }
 
-/// The end of a log.
+/// The write position and the hard state at the end of a log.
 #[derive(Debug)]
 pub(super) struct End {
     pub(super) state: HardState,
     /// The segment for the next frame.
     pub(super) segment: Segment,
-    /// The position of the next frame.
+    /// The offset of the next frame.
     pub(super) at: u64,
-    /// The number of the next frame.
+    /// The sequence number of the next frame.
     pub(super) sequence: u64,
-    /// An empty segment behind this one.
+    /// A preallocated empty segment after the current one.
     pub(super) spare: Option<Segment>,
 }
 
@@ -55,19 +54,14 @@ pub(super) struct Replayed {
     pub(super) end: End,
 }
 
-/// Replays the segments of `folder`, or creates the first one.
-pub(super) fn replay(
-    folder: &dyn Folder,
-    sizes: Sizes,
-    access: Access,
-) -> Result<Replayed, LogError> {
-    let numbers =
-        segment::list(folder, access).map_err(|error| LogError::io(folder.path(), error))?;
+/// Replays the segments of `dir`, or creates the first one.
+pub(super) fn replay(dir: &dyn Folder, sizes: Sizes, access: Access) -> Result<Replayed, LogError> {
+    let numbers = segment::list(dir, access).map_err(|error| LogError::io(dir.path(), error))?;
     let Some(first) = numbers.first().copied() else {
         if access == Access::Read {
-            return Err(LogError::damaged(folder.path(), "it has no segment"));
+            return Err(LogError::damaged(dir.path(), "it has no segment"));
         }
-        let current = Segment::create(folder, 0, sizes.segment_bytes)?;
+        let current = Segment::create(dir, 0, sizes.segment_bytes)?;
         let mut reader = Reader::new(sizes.window_bytes, access);
         reader.index.segments.insert(0, current.clone());
         return reader.finish(current, HEADER_BYTES as u64);
@@ -76,10 +70,10 @@ pub(super) fn replay(
     let mut current: Option<(Segment, u64)> = None;
     let mut due = first;
     for number in numbers {
-        let (segment, bytes) = Segment::open(folder, number, access)?;
+        let (segment, bytes) = Segment::open(dir, number, access)?;
         if number != due {
             let reason = format!("segment {due} is missing, segment {number} follows");
-            reader.begin_after_gap(LogError::damaged(folder.path(), reason));
+            reader.begin_after_gap(LogError::damaged(dir.path(), reason));
         }
         due = number + 1;
         let begun = reader.sequence;
@@ -89,21 +83,17 @@ pub(super) fn replay(
             reader.spare = None;
             current = Some((segment, end));
         } else if reader.spare.replace(segment).is_some() {
-            return Err(LogError::damaged(
-                folder.path(),
-                "several segments are empty",
-            ));
+            return Err(LogError::damaged(dir.path(), "several segments are empty"));
         }
     }
     let (segment, end) =
-        current.ok_or_else(|| LogError::damaged(folder.path(), "it has no segment"))?;
+        current.ok_or_else(|| LogError::damaged(dir.path(), "it has no segment"))?;
     if access == Access::Write {
-        // A killed process may have left its last frame in the system's cache. openraft acknowledges entries that it
-        // finds in the log without another write.
+        // A killed process may have left its last frame in the page cache. Sync it, because openraft acknowledges
+        // entries that are already in the log without writing them again.
         segment.sync()?;
-        folder
-            .sync()
-            .map_err(|error| LogError::io(folder.path(), error))?;
+        dir.sync()
+            .map_err(|error| LogError::io(dir.path(), error))?;
     }
     reader.finish(segment, end)
 }
@@ -114,18 +104,18 @@ struct Reader {
     last: Option<LogId>,
     index: Index,
     window: EntryWindow,
-    /// The number of the next frame; `None` before the first one.
+    /// The sequence number of the next frame; `None` before the first one.
     sequence: Option<u64>,
-    /// The file of an incomplete frame.
+    /// The segment in which a torn frame was found.
     torn: Option<PathBuf>,
     spare: Option<Segment>,
     gap: Option<Gap>,
 }
 
-/// Missing segments. Their entries may be needed, until a later entry proves the opposite.
+/// Missing segments. They count as corruption unless the rest of the log shows that their entries were purged.
 struct Gap {
     damage: LogError,
-    /// The first entry behind the gap.
+    /// The index of the first entry after the gap.
     next_entry: Option<u64>,
 }
 
@@ -144,7 +134,7 @@ impl Reader {
         }
     }
 
-    /// Drops the replayed state. The segment behind a gap repeats the state, and has the entries from some index on.
+    /// Discards the state replayed so far. Each segment starts with a copy of the hard state, so replay can restart.
     fn begin_after_gap(&mut self, damage: LogError) {
         self.index.truncate_from(0);
         self.window.truncate_from(0);
@@ -157,12 +147,12 @@ impl Reader {
         });
     }
 
-    /// Replays a segment and returns the position of the next frame.
+    /// Replays a segment and returns the offset of the next frame.
     fn segment(&mut self, segment: &Segment, bytes: &[u8]) -> Result<u64, LogError> {
         let mut at = HEADER_BYTES;
         loop {
             match frame::find(bytes, at) {
-                Found::Frame {
+                Scan::Frame {
                     sequence,
                     records,
                     next,
@@ -171,12 +161,12 @@ impl Reader {
                     self.records(segment, bytes, records)?;
                     at = next;
                 }
-                Found::End => break,
-                Found::Damaged if failpoint::is_enabled(Failpoint::CorruptionTruncated) => {
+                Scan::End => break,
+                Scan::Damaged if failpoint::is_enabled(Failpoint::CorruptionTruncated) => {
                     cut_off(segment, bytes, at)?;
                     break;
                 }
-                Found::Torn => {
+                Scan::Torn => {
                     if let Some(later) = frame::find_later(bytes, at) {
                         let reason = format!("the bytes before frame {later} have changed");
                         return Err(LogError::damaged(&segment.path, reason));
@@ -187,7 +177,7 @@ impl Reader {
                     self.torn = Some(segment.path.clone());
                     break;
                 }
-                Found::Damaged => {
+                Scan::Damaged => {
                     let due = self.sequence.unwrap_or_default();
                     let reason = format!("frame {due} has changed");
                     return Err(LogError::damaged(&segment.path, reason));
@@ -324,7 +314,7 @@ impl Reader {
     }
 }
 
-/// Removes an incomplete frame, durably.
+/// Overwrites a torn frame with zeros, and syncs.
 fn cut_off(segment: &Segment, bytes: &[u8], at: usize) -> Result<(), LogError> {
     tracing::info!(
         path = %segment.path.display(),
@@ -334,7 +324,7 @@ fn cut_off(segment: &Segment, bytes: &[u8], at: usize) -> Result<(), LogError> {
     segment.sync()
 }
 
-/// Decodes an entry.
+/// Reads and decodes an entry.
 pub(super) fn read_entry(
     index: u64,
     segment: &Segment,

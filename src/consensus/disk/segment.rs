@@ -5,14 +5,14 @@
 //! header  = "PralineL", format: u8, number: u64 LE, CRC-32 of all that: u32 LE, zeros up to 4096
 //! ```
 //!
-//! *Invariants.* A segment gets its name after its header and its zeros are on the disk. So a named file without a
-//! valid header is damaged, or not part of the log. The prepared zeros let a durable write change the frame alone, no
-//! file size or block map. They also distinguish an incomplete frame from a changed one.
+//! *Invariants.* A segment is renamed to its final name after its header and zeros are durable. So a file with such a
+//! name and no valid header is corrupt, or not part of the log. Because of the preallocated zeros, a durable write
+//! changes neither the file size nor the block map. The zeros also tell a torn frame from a corrupt one.
 
 use super::{
     codec::FORMAT,
+    dir::{Folder, LogFile},
     error::LogError,
-    folder::{Folder, LogFile},
 };
 use std::{
     io,
@@ -20,9 +20,9 @@ use std::{
     sync::Arc,
 };
 
-/// The position of the first frame.
+/// The offset of the first frame.
 pub(super) const HEADER_BYTES: usize = 4096;
-/// The prepared space of a segment, bytes. A larger frame extends its segment.
+/// The preallocated size of a segment in bytes. A larger frame extends its segment.
 pub(super) const SEGMENT_BYTES: usize = 2 << 20;
 
 const MAGIC: [u8; 8] = *b"PralineL";
@@ -30,12 +30,12 @@ const HEADER_CONTENT_BYTES: usize = 21;
 const EXTENSION: &str = "segment";
 const UNFINISHED: &str = "unfinished";
 
-/// The access to the log's files.
+/// The mode in which the log's files are opened.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Access {
     /// Reading and writing.
     Write,
-    /// Reading only. Even the rest of an interrupted write stays.
+    /// Read-only. Even a torn frame is left in place.
     Read,
 }
 
@@ -62,44 +62,44 @@ fn header(number: u64) -> [u8; HEADER_BYTES] {
 }
 
 impl Segment {
-    /// Creates an empty segment with space for `space_bytes`, durably.
+    /// Creates an empty segment, preallocated to `space_bytes`, and syncs it.
     pub(super) fn create(
-        folder: &dyn Folder,
+        dir: &dyn Folder,
         number: u64,
         space_bytes: usize,
     ) -> Result<Self, LogError> {
         let unfinished = name_of(number, UNFINISHED);
         let name = name_of(number, EXTENSION);
         let make = || -> io::Result<Arc<dyn LogFile>> {
-            let file = folder.create(&unfinished)?;
+            let file = dir.create(&unfinished)?;
             let mut bytes = vec![0; space_bytes.max(HEADER_BYTES)];
             bytes[..HEADER_BYTES].copy_from_slice(&header(number));
             file.write_at(&bytes, 0)?;
             file.sync_all()?;
-            folder.rename(&unfinished, &name)?;
-            folder.sync()?;
+            dir.rename(&unfinished, &name)?;
+            dir.sync()?;
             Ok(file)
         };
-        let file = make().map_err(|error| LogError::io(folder.path(), error))?;
+        let file = make().map_err(|error| LogError::io(dir.path(), error))?;
         Ok(Self {
             number,
-            path: folder.path().join(name),
+            path: dir.path().join(name),
             file,
         })
     }
 
     /// Opens a segment and reads its content.
     pub(super) fn open(
-        folder: &dyn Folder,
+        dir: &dyn Folder,
         number: u64,
         access: Access,
     ) -> Result<(Self, Vec<u8>), LogError> {
         let name = name_of(number, EXTENSION);
-        let path = folder.path().join(&name);
+        let path = dir.path().join(&name);
         let read = || -> io::Result<(Arc<dyn LogFile>, Vec<u8>)> {
             let file = match access {
-                Access::Write => folder.open(&name)?,
-                Access::Read => folder.open_to_read(&name)?,
+                Access::Write => dir.open(&name)?,
+                Access::Read => dir.open_to_read(&name)?,
             };
             let length = usize::try_from(file.length()?).map_err(io::Error::other)?;
             let mut bytes = vec![0; length];
@@ -113,8 +113,8 @@ impl Segment {
     }
 
     /// Removes the file.
-    pub(super) fn remove(&self, folder: &dyn Folder) -> io::Result<()> {
-        folder.remove(&name_of(self.number, EXTENSION))
+    pub(super) fn remove(&self, dir: &dyn Folder) -> io::Result<()> {
+        dir.remove(&name_of(self.number, EXTENSION))
     }
 
     /// Writes bytes. The next [`Segment::sync`] makes them durable.
@@ -123,7 +123,7 @@ impl Segment {
         written.map_err(|error| LogError::io(&self.path, error))
     }
 
-    /// Writes bytes behind all others, durably.
+    /// Appends bytes at `at`, the end of the written data, and syncs them.
     pub(super) fn write_durably(&self, bytes: &[u8], at: u64) -> Result<(), LogError> {
         let written = self.file.write_durably(bytes, at);
         written.map_err(|error| LogError::io(&self.path, error))
@@ -151,7 +151,7 @@ fn check_header(path: &Path, number: u64, bytes: &[u8]) -> Result<(), LogError> 
     if found[..8] != MAGIC {
         return Err(LogError::damaged(path, "the magic bytes are wrong"));
     }
-    // The checksum comes before the meaning of the fields.
+    // Verify the checksum first, so that a corrupt format byte is not reported as a newer version.
     if crc32fast::hash(&found[..17]).to_le_bytes() != found[17..HEADER_CONTENT_BYTES] {
         return Err(LogError::damaged(path, "the header has changed"));
     }
@@ -169,11 +169,11 @@ fn check_header(path: &Path, number: u64, bytes: &[u8]) -> Result<(), LogError> 
 }
 
 /// Returns the numbers of the segments, in order. With write access, unfinished segments are removed.
-pub(super) fn list(folder: &dyn Folder, access: Access) -> io::Result<Vec<u64>> {
+pub(super) fn list(dir: &dyn Folder, access: Access) -> io::Result<Vec<u64>> {
     let mut numbers = Vec::new();
-    for name in folder.list()? {
+    for name in dir.list()? {
         match name.rsplit_once('.') {
-            Some((_, UNFINISHED)) if access == Access::Write => folder.remove(&name)?,
+            Some((_, UNFINISHED)) if access == Access::Write => dir.remove(&name)?,
             Some((number, EXTENSION)) => numbers.extend(number.parse::<u64>().ok()),
             _ => {}
         }

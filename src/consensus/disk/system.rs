@@ -1,10 +1,10 @@
-//! Implements the log's files with the operating system.
+//! Implements the log's files on the operating system's file system.
 
 use super::{
     DiskLog, Sizes,
+    dir::{Folder, LogFile},
     direct::DirectFile,
     error::LogError,
-    folder::{Folder, LogFile},
 };
 use openraft::AsyncRuntime;
 use std::{
@@ -14,70 +14,70 @@ use std::{
     sync::Arc,
 };
 
-/// The log file of older, unreleased versions, beside the folder.
+/// The log file of older, unreleased versions, next to the log directory.
 const OLD_FILE: &str = "log.redb";
 
-/// Creates the folder if necessary, and locks it for this process.
-fn lock_folder(folder: &Path) -> Result<File, LogError> {
-    if let Some(old) = folder.parent().map(|parent| parent.join(OLD_FILE))
+/// Creates the directory if necessary, and locks it for this process.
+fn lock_dir(dir: &Path) -> Result<File, LogError> {
+    if let Some(old) = dir.parent().map(|parent| parent.join(OLD_FILE))
         && old.exists()
     {
         return Err(LogError::Older { path: old });
     }
-    if folder.is_file() {
+    if dir.is_file() {
         return Err(LogError::damaged(
-            folder,
-            "the path is a file, not a folder",
+            dir,
+            "the path is a file, not a directory",
         ));
     }
     let open = || -> io::Result<File> {
-        match fs::create_dir(folder) {
+        match fs::create_dir(dir) {
             Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error),
             _ => {}
         }
-        if let Some(parent) = folder.parent() {
-            sync_folder(parent)?;
+        if let Some(parent) = dir.parent() {
+            sync_dir(parent)?;
         }
         File::options()
             .create(true)
             .truncate(false)
             .write(true)
-            .open(folder.join("lock"))
+            .open(dir.join("lock"))
     };
-    let file = open().map_err(|error| LogError::io(folder, error))?;
+    let file = open().map_err(|error| LogError::io(dir, error))?;
     match file.try_lock() {
         Ok(()) => Ok(file),
         Err(TryLockError::WouldBlock) => Err(LogError::InUse {
-            path: folder.to_owned(),
+            path: dir.to_owned(),
         }),
-        Err(TryLockError::Error(error)) => Err(LogError::io(folder, error)),
+        Err(TryLockError::Error(error)) => Err(LogError::io(dir, error)),
     }
 }
 
 impl<RT: AsyncRuntime> DiskLog<RT> {
-    /// Opens or creates the log in `folder`, and checks every stored entry.
+    /// Opens or creates the log in `dir`, and checks every stored entry.
     ///
     /// # Errors
-    /// Another process uses the folder, it is damaged or from a newer version, or reading or writing fails.
-    pub fn open(folder: &Path) -> Result<Self, LogError> {
-        let held = lock_folder(folder)?;
-        let folder = Arc::new(SystemFolder(folder.to_owned()));
-        Self::open_in(folder, Sizes::default(), Some(held))
+    /// Another process uses the directory, it is damaged or from a newer version, or reading or writing fails.
+    pub fn open(dir: &Path) -> Result<Self, LogError> {
+        let held = lock_dir(dir)?;
+        let dir = Arc::new(SystemDir(dir.to_owned()));
+        Self::open_in(dir, Sizes::default(), Some(held))
     }
 }
 
-/// A folder of the system.
+/// A directory in the operating system's file system.
 #[derive(Debug)]
-pub(super) struct SystemFolder(pub(super) PathBuf);
+pub(super) struct SystemDir(pub(super) PathBuf);
 
-impl Folder for SystemFolder {
+impl Folder for SystemDir {
     fn path(&self) -> &Path {
         &self.0
     }
 
     fn list(&self) -> io::Result<Vec<String>> {
         let names = fs::read_dir(&self.0)?.map(|entry| Ok(entry?.file_name()));
-        // All names of the log are valid Unicode.
+        // Skip names that are not Unicode: they do not belong to the log.
         let ours = names.filter_map(|name| name.map(|name| name.into_string().ok()).transpose());
         ours.collect()
     }
@@ -109,14 +109,14 @@ impl Folder for SystemFolder {
     }
 
     fn sync(&self) -> io::Result<()> {
-        sync_folder(&self.0)
+        sync_dir(&self.0)
     }
 }
 
-/// Makes the names in a folder durable. Windows cannot open a folder as a file.
-fn sync_folder(folder: &Path) -> io::Result<()> {
+/// Syncs a directory. Does nothing on Windows, which cannot open a directory as a file.
+fn sync_dir(dir: &Path) -> io::Result<()> {
     if cfg!(unix) {
-        File::open(folder)?.sync_all()?;
+        File::open(dir)?.sync_all()?;
     }
     Ok(())
 }

@@ -18,7 +18,7 @@ use std::{
     path::{Path, PathBuf},
     time::Instant,
 };
-use system::SystemFolder;
+use system::SystemDir;
 
 type Log = DiskLog<Tokio>;
 type Config = TypeConfig<Tokio>;
@@ -58,8 +58,8 @@ async fn indexes(log: &mut Log) -> Vec<u64> {
 
 #[tokio::test]
 async fn written_values_are_there_after_a_restart() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("log");
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("log");
     let mut log = Log::open(&path).unwrap();
     let vote = Vote::new(3, 1);
     log.save_vote(&vote).await.unwrap();
@@ -84,8 +84,8 @@ async fn written_values_are_there_after_a_restart() {
 
 #[tokio::test]
 async fn entries_outside_the_window_come_from_disk() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("log");
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("log");
     let mut log = Log::open(&path).unwrap();
     // The entries exceed the window.
     for i in 0..40 {
@@ -104,8 +104,8 @@ async fn entries_outside_the_window_come_from_disk() {
 
 #[tokio::test]
 async fn a_long_purge_leaves_nothing_behind() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("log");
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("log");
     let mut log = Log::open(&path).unwrap();
     append(&mut log, (0..2_000).map(|i| entry(1, i, 10)).collect())
         .await
@@ -117,7 +117,7 @@ async fn a_long_purge_leaves_nothing_behind() {
         window_bytes: usize::MAX,
         ..Sizes::default()
     };
-    let replayed = replay::replay(&SystemFolder(path), sizes, Access::Write).unwrap();
+    let replayed = replay::replay(&SystemDir(path), sizes, Access::Write).unwrap();
     assert_eq!(replayed.end.state.purged, Some(log_id(1, 1_899)));
     assert_eq!(replayed.window.first(), Some(1_900));
     assert_eq!(replayed.index.first(), Some(1_900));
@@ -126,8 +126,8 @@ async fn a_long_purge_leaves_nothing_behind() {
 /// Regression (simulator): openraft sent later entries in place of purged ones.
 #[tokio::test]
 async fn a_read_from_a_purged_index_returns_no_entries() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut log = Log::open(&folder.path().join("log")).unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let mut log = Log::open(&dir.path().join("log")).unwrap();
     let mut memory = crate::MemoryLog::new();
     append(&mut log, (0..20).map(|i| entry(1, i, 10)).collect())
         .await
@@ -155,7 +155,10 @@ fn segments(path: &Path) -> Vec<PathBuf> {
     let mut paths: Vec<_> = fs::read_dir(path)
         .unwrap()
         .map(|entry| entry.unwrap().path())
-        .filter(|path| path.extension().is_some_and(|it| it == "segment"))
+        .filter(|path| {
+            path.extension()
+                .is_some_and(|extension| extension == "segment")
+        })
         .collect();
     paths.sort();
     paths
@@ -163,8 +166,8 @@ fn segments(path: &Path) -> Vec<PathBuf> {
 
 #[tokio::test]
 async fn purged_segments_are_removed_without_loss_of_state() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("log");
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("log");
     let mut log = Log::open(&path).unwrap();
     let vote = Vote::new(7, 2);
     log.save_vote(&vote).await.unwrap();
@@ -191,8 +194,8 @@ async fn purged_segments_are_removed_without_loss_of_state() {
 
 #[tokio::test]
 async fn an_entry_larger_than_a_segment_is_kept() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("log");
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("log");
     let mut log = Log::open(&path).unwrap();
     for (index, bytes) in [(0, 10), (1, 3 * SEGMENT_BYTES), (2, 10)] {
         append(&mut log, vec![entry(1, index, bytes)])
@@ -206,8 +209,8 @@ async fn an_entry_larger_than_a_segment_is_kept() {
 
 #[tokio::test]
 async fn a_log_continues_after_the_last_index_of_a_snapshot() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("log");
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("log");
     let mut log = Log::open(&path).unwrap();
     append(&mut log, (0..5).map(|i| entry(1, i, 10)).collect())
         .await
@@ -223,8 +226,8 @@ async fn a_log_continues_after_the_last_index_of_a_snapshot() {
 
 #[tokio::test]
 async fn committed_entries_are_never_removed() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("log");
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("log");
     let mut log = Log::open(&path).unwrap();
     append(&mut log, (0..10).map(|i| entry(1, i, 10)).collect())
         .await
@@ -245,8 +248,8 @@ async fn committed_entries_are_never_removed() {
 
 #[tokio::test]
 async fn a_log_in_use_is_refused() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("log");
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("log");
     let _log = Log::open(&path).unwrap();
     let error = Log::open(&path).unwrap_err();
     assert!(matches!(error, LogError::InUse { .. }), "{error}");
@@ -255,8 +258,8 @@ async fn a_log_in_use_is_refused() {
 
 #[tokio::test]
 async fn saving_the_commit_index_does_not_block_appends() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("log");
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("log");
     let mut log = Log::open(&path).unwrap();
     for i in 0..300 {
         let (callback, receiver) = flushed();
@@ -293,7 +296,7 @@ fn change(path: &Path, change: impl FnOnce(&mut Vec<u8>)) {
 fn frames(path: &Path) -> Vec<std::ops::Range<usize>> {
     let bytes = fs::read(segments(path).remove(0)).unwrap();
     let (mut frames, mut at) = (Vec::new(), segment::HEADER_BYTES);
-    while let frame::Found::Frame { next, records, .. } = frame::find(&bytes, at) {
+    while let frame::Scan::Frame { next, records, .. } = frame::find(&bytes, at) {
         frames.push(at..records.end);
         at = next;
     }
@@ -301,34 +304,34 @@ fn frames(path: &Path) -> Vec<std::ops::Range<usize>> {
 }
 
 async fn ten_entries(bytes: usize) -> (tempfile::TempDir, PathBuf) {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("log");
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("log");
     let mut log = Log::open(&path).unwrap();
     for i in 0..10 {
         append(&mut log, vec![entry(1, i, bytes)]).await.unwrap();
     }
     log.close();
-    (folder, path)
+    (dir, path)
 }
 
 #[tokio::test]
 async fn a_changed_byte_anywhere_is_found() {
-    let (_folder, path) = ten_entries(100).await;
+    let (_dir, path) = ten_entries(100).await;
     let original = fs::read(segments(&path).remove(0)).unwrap();
-    let places = frames(&path);
-    assert_eq!(places.len(), 10);
-    for place in [0, 1, 8, 17, 21] {
-        change(&path, |bytes| bytes[place] ^= 1);
+    let ranges = frames(&path);
+    assert_eq!(ranges.len(), 10);
+    for offset in [0, 1, 8, 17, 21] {
+        change(&path, |bytes| bytes[offset] ^= 1);
         Log::open(&path).expect_err("a changed header");
         change(&path, |bytes| bytes.clone_from(&original));
     }
-    for frame in &places {
-        for place in frame.clone().step_by(11) {
-            change(&path, |bytes| bytes[place] ^= 0x10);
+    for frame in &ranges {
+        for offset in frame.clone().step_by(11) {
+            change(&path, |bytes| bytes[offset] ^= 0x10);
             let error = Log::open(&path).expect_err("a changed frame");
             assert!(matches!(error, LogError::Damaged { .. }), "{error}");
-            let folder = path.display().to_string();
-            assert!(error.to_string().contains(&folder), "{error}");
+            let dir = path.display().to_string();
+            assert!(error.to_string().contains(&dir), "{error}");
             change(&path, |bytes| bytes.clone_from(&original));
         }
     }
@@ -338,7 +341,7 @@ async fn a_changed_byte_anywhere_is_found() {
 
 #[tokio::test]
 async fn a_missing_frame_is_found() {
-    let (_folder, path) = ten_entries(3_000).await;
+    let (_dir, path) = ten_entries(3_000).await;
     let original = fs::read(segments(&path).remove(0)).unwrap();
     for frame in &frames(&path)[..9] {
         change(&path, |bytes| bytes[frame.clone()].fill(0));
@@ -348,12 +351,12 @@ async fn a_missing_frame_is_found() {
     }
 }
 
-/// The folder may be the only copy: a node may have no peers, or they may be damaged, too.
+/// The directory may be the only copy: a node may have no peers, or they may be damaged, too.
 #[tokio::test]
 async fn the_error_of_a_damaged_log_advises_removal_only_with_a_running_majority() {
-    let (_folder, path) = ten_entries(100).await;
-    let place = frames(&path)[0].start;
-    change(&path, |bytes| bytes[place] ^= 0x10);
+    let (_dir, path) = ten_entries(100).await;
+    let offset = frames(&path)[0].start;
+    change(&path, |bytes| bytes[offset] ^= 0x10);
     let error = Log::open(&path).expect_err("a changed frame").to_string();
     let (_, advice) = error.rsplit_once("). ").unwrap();
     assert!(
@@ -361,7 +364,7 @@ async fn the_error_of_a_damaged_log_advises_removal_only_with_a_running_majority
         "{error}"
     );
     assert!(
-        advice.ends_with("Otherwise keep the folder and restore a backup"),
+        advice.ends_with("Otherwise keep the directory and restore a backup"),
         "{error}"
     );
 }
@@ -370,7 +373,7 @@ async fn the_error_of_a_damaged_log_advises_removal_only_with_a_running_majority
 #[tokio::test]
 async fn a_torn_write_is_truncated() {
     const SECTOR: usize = 512;
-    let (_folder, path) = ten_entries(2_000).await;
+    let (_dir, path) = ten_entries(2_000).await;
     let original = fs::read(segments(&path).remove(0)).unwrap();
     let last = frames(&path).pop().unwrap();
     let sectors: Vec<_> = (last.start / SECTOR..=(last.end - 1) / SECTOR)
@@ -398,27 +401,27 @@ async fn a_torn_write_is_truncated() {
 
 #[tokio::test]
 async fn a_missing_segment_is_found() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("log");
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("log");
     let mut log = Log::open(&path).unwrap();
     for i in 0..80 {
         append(&mut log, vec![entry(1, i, 100_000)]).await.unwrap();
     }
     log.close();
     let paths = segments(&path);
-    for path_of_one in &paths[..paths.len() - 2] {
-        let bytes = fs::read(path_of_one).unwrap();
-        fs::remove_file(path_of_one).unwrap();
+    for segment in &paths[..paths.len() - 2] {
+        let bytes = fs::read(segment).unwrap();
+        fs::remove_file(segment).unwrap();
         let error = Log::open(&path).expect_err("a missing segment");
         assert!(error.to_string().contains("is missing"), "{error}");
-        fs::write(path_of_one, bytes).unwrap();
+        fs::write(segment, bytes).unwrap();
     }
     Log::open(&path).unwrap();
 }
 
 #[tokio::test]
 async fn other_versions_are_distinguished() {
-    let (folder, path) = ten_entries(10).await;
+    let (dir, path) = ten_entries(10).await;
     // A changed byte is damage, not a newer format.
     change(&path, |bytes| bytes[8] = codec::FORMAT + 1);
     let error = Log::open(&path).unwrap_err();
@@ -434,7 +437,7 @@ async fn other_versions_are_distinguished() {
     let error = Log::open(&path).unwrap_err();
     assert!(matches!(error, LogError::Newer { found: 2, .. }), "{error}");
     write_format(codec::FORMAT);
-    fs::write(folder.path().join("log.redb"), b"redb").unwrap();
+    fs::write(dir.path().join("log.redb"), b"redb").unwrap();
     let error = Log::open(&path).unwrap_err();
     assert!(error.to_string().contains("log.redb"), "{error}");
     assert!(matches!(error, LogError::Older { .. }), "{error}");
@@ -442,8 +445,8 @@ async fn other_versions_are_distinguished() {
 
 #[tokio::test]
 async fn other_files_are_refused() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("log");
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("log");
     fs::write(&path, vec![42u8; 100_000]).unwrap();
     let error = Log::open(&path).unwrap_err();
     assert!(matches!(error, LogError::Damaged { .. }), "{error}");
@@ -452,15 +455,15 @@ async fn other_files_are_refused() {
     fs::write(path.join("0000000000000000.segment"), vec![42u8; 100_000]).unwrap();
     let error = Log::open(&path).unwrap_err();
     assert!(matches!(error, LogError::Damaged { .. }), "{error}");
-    let nowhere = folder.path().join("no such folder").join("log");
+    let nowhere = dir.path().join("no such directory").join("log");
     let error = Log::open(&nowhere).unwrap_err();
     assert!(matches!(error, LogError::Io { .. }), "{error}");
 }
 
 #[tokio::test]
 async fn appends_that_wait_together_share_an_fsync() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("log");
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("log");
     let mut log = Log::open(&path).unwrap();
     let start = Instant::now();
     for i in 0..50 {
@@ -500,9 +503,9 @@ mod suite {
         async fn build(
             &self,
         ) -> Result<(tempfile::TempDir, Log, StateMachine), StorageError<Config>> {
-            let folder = tempfile::tempdir().unwrap();
-            let log = Log::open(&folder.path().join("log")).unwrap();
-            Ok((folder, log, StateMachine::for_test(List::default())))
+            let dir = tempfile::tempdir().unwrap();
+            let log = Log::open(&dir.path().join("log")).unwrap();
+            Ok((dir, log, StateMachine::for_test(List::default())))
         }
     }
 
@@ -529,7 +532,7 @@ mod suite {
 
 #[tokio::test]
 async fn a_log_that_is_only_read_is_never_changed() {
-    let (_folder, path) = ten_entries(2_000).await;
+    let (_dir, path) = ten_entries(2_000).await;
     let segment = segments(&path).remove(0);
     // A crash can leave an incomplete frame and an incomplete segment.
     let last = frames(&path).pop().unwrap();
@@ -557,8 +560,8 @@ async fn a_log_that_is_only_read_is_never_changed() {
 
 #[tokio::test]
 async fn a_restored_log_continues_after_its_position() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("log");
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("log");
     let at = praline_types::LogPosition { term: 3, index: 70 };
     let mut log = Log::open(&path).unwrap();
     crate::init_log_at(&mut log, at).await.unwrap();
@@ -574,16 +577,16 @@ async fn a_restored_log_continues_after_its_position() {
     assert_eq!(LogReader::open(&path).unwrap().last(), Some(71));
 }
 
-/// Regression: without this record a lost chain looked like one that had never begun.
+/// Regression: without a durable purge record, a member that lost its chain looked like a new one.
 #[tokio::test]
 async fn a_log_replaced_by_a_snapshot_is_reported_at_once() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("log");
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("log");
     let mut log = Log::open(&path).unwrap();
     append(&mut log, vec![entry(1, 0, 10)]).await.unwrap();
     log.purge(log_id(2, 60)).await.unwrap();
-    // The files as a crash would leave them.
-    let copy = folder.path().join("copy");
+    // Copy the files as a crash would leave them.
+    let copy = dir.path().join("copy");
     fs::create_dir(&copy).unwrap();
     for file in fs::read_dir(&path).unwrap() {
         let file = file.unwrap();

@@ -1,12 +1,12 @@
 //! Writes the log.
 //!
-//! *Invariants.* Operations take effect in the order of the queue. Those that wait together share a frame and an fsync.
-//! An operation is acknowledged only after its frame is durable. After an error, all later operations get this error.
+//! *Invariants.* Operations take effect in queue order. Queued operations share a frame and an fsync. An operation is
+//! acknowledged only after its frame is durable. After an error, all later operations fail with that error.
 
 use super::{
     Sizes, State, codec,
+    dir::Folder,
     error::LogError,
-    folder::Folder,
     frame::{Builder, Kind},
     index::{Index, Location},
     removal::Removal,
@@ -30,11 +30,11 @@ use std::{
     time::Duration,
 };
 
-/// The largest number of operations in a frame.
+/// The maximum number of operations in a frame.
 const BATCH_LIMIT: usize = 1_024;
-/// The approximate size of the entries in a frame, bytes. A single larger entry gets a frame of its own.
+/// The approximate size of the entries in a frame, in bytes. A single larger entry gets a frame of its own.
 const BATCH_BYTES: usize = 4 << 20;
-/// The size of the buffer that is kept between frames, bytes.
+/// The maximum capacity of the buffers that are reused between frames, in bytes.
 const BUFFER_KEPT_BYTES: usize = 1 << 20;
 
 /// A write operation.
@@ -69,19 +69,19 @@ impl<RT: AsyncRuntime> Op<RT> {
     }
 }
 
-/// Writes the end of the log. Only one thread writes at a time.
+/// Appends frames to the log. Only one thread writes at a time.
 pub(super) struct Writer {
-    folder: Arc<dyn Folder>,
+    dir: Arc<dyn Folder>,
     sizes: Sizes,
     state: Arc<Mutex<State>>,
     index: Arc<Mutex<Index>>,
     current: Segment,
-    /// The position of the next frame in the current segment.
+    /// The offset of the next frame in the current segment.
     end: u64,
     sequence: u64,
     /// The state that each segment repeats at its beginning, so that earlier ones can be removed.
     hard_state: HardState,
-    /// The state that waits for the next durable operation.
+    /// The purge and commit positions that will be written with the next frame.
     deferred: HardState,
     spare: Option<Segment>,
     preparing: Option<JoinHandle<Result<Segment, LogError>>>,
@@ -92,7 +92,7 @@ pub(super) struct Writer {
     last_sync: Duration,
 }
 
-/// A change of the index that follows a durable frame.
+/// An update of the index, applied once its frame is durable.
 enum Change {
     Entry(u64, Range<usize>),
     Truncate(u64),
@@ -100,16 +100,16 @@ enum Change {
 }
 
 impl Writer {
-    /// Continues at the end of the log.
+    /// Creates a writer that resumes at the end of the log.
     pub(super) fn new(
-        folder: Arc<dyn Folder>,
+        dir: Arc<dyn Folder>,
         sizes: Sizes,
         end: End,
         shared: (Arc<Mutex<State>>, Arc<Mutex<Index>>),
     ) -> Self {
         let (state, index) = shared;
         Self {
-            folder,
+            dir,
             sizes,
             state,
             index,
@@ -135,7 +135,7 @@ impl Writer {
     /// Writes the first operations of `queue` and acknowledges them.
     pub(super) fn write<RT: AsyncRuntime>(&mut self, queue: &mut VecDeque<Op<RT>>) {
         let mut batch = Vec::with_capacity(queue.len().min(BATCH_LIMIT));
-        let (mut bytes, mut alone) = (0usize, true);
+        let (mut bytes, mut only_purges) = (0usize, true);
         while batch.len() < BATCH_LIMIT
             && bytes < BATCH_BYTES
             && let Some(op) = queue.pop_front()
@@ -145,16 +145,16 @@ impl Writer {
                     self.deferred.committed = self.deferred.committed.max(Some(log_id));
                 }
                 op => {
-                    alone &= matches!(op, Op::Purge(_));
+                    only_purges &= matches!(op, Op::Purge(_));
                     bytes = bytes.saturating_add(op.bytes());
                     batch.push(op);
                 }
             }
         }
-        if !alone {
+        if !only_purges {
             return self.write_durably(batch);
         }
-        // These operations wait for a durable one.
+        // The batch has only purges. Defer them to the next frame instead of paying for an fsync.
         for op in batch {
             if let Op::Purge(log_id) = op {
                 self.deferred.purged = self.deferred.purged.max(Some(log_id));
@@ -162,16 +162,16 @@ impl Writer {
         }
     }
 
-    /// Writes the waiting operations and ends all background work.
+    /// Writes the deferred records and joins the background threads.
     pub(super) fn finish<RT: AsyncRuntime>(&mut self) {
         if self.deferred.purged.is_some() || self.deferred.committed.is_some() {
             self.write_durably::<RT>(Vec::new());
         }
         if let Some(preparing) = self.preparing.take() {
-            // A spare segment is not needed any more.
+            // The spare segment is not needed, so its result is ignored.
             let _ = preparing.join();
         }
-        self.removal.finish(&self.folder);
+        self.removal.finish(&self.dir);
     }
 
     fn write_durably<RT: AsyncRuntime>(&mut self, batch: Vec<Op<RT>>) {
@@ -179,7 +179,7 @@ impl Writer {
         let result = match failed {
             Some(error) => Err(error),
             None => catch_unwind(AssertUnwindSafe(|| self.write_frame(&batch)))
-                .unwrap_or_else(|_| Err(LogError::damaged(self.folder.path(), "writing it failed")))
+                .unwrap_or_else(|_| Err(LogError::damaged(self.dir.path(), "writing it failed")))
                 .map_err(Arc::new),
         };
         match result {
@@ -206,8 +206,8 @@ impl Writer {
                 Op::Append { entries, .. } => {
                     for entry in entries {
                         let index = entry.log_id.index;
-                        let place = self.push(Kind::Entry, index, entry)?;
-                        changes.push(Change::Entry(index, place));
+                        let range = self.push(Kind::Entry, index, entry)?;
+                        changes.push(Change::Entry(index, range));
                     }
                 }
                 Op::Vote(vote, _) => {
@@ -242,11 +242,11 @@ impl Writer {
         value: &T,
     ) -> Result<Range<usize>, LogError> {
         let buffer = std::mem::take(&mut self.buffer);
-        self.buffer = encode(self.folder.path(), key, value, buffer)?;
+        self.buffer = encode(self.dir.path(), key, value, buffer)?;
         Ok(self.frame.push(kind, key, &self.buffer))
     }
 
-    /// Writes the frame and returns its position in the current segment.
+    /// Writes the frame and returns its offset in the current segment.
     fn write_out<RT: AsyncRuntime>(&mut self) -> Result<u64, LogError> {
         let empty = self.end == HEADER_BYTES as u64;
         if !empty && self.end + self.frame.len() as u64 > self.sizes.segment_bytes as u64 {
@@ -269,18 +269,17 @@ impl Writer {
         Ok(at)
     }
 
-    /// Starts the next segment with a copy of the state. The copy is durable with the next frame at the latest. Until
-    /// then, the earlier segment has it.
+    /// Starts the next segment with a copy of the hard state, so that earlier segments can be removed.
     fn begin_segment(&mut self) -> Result<(), LogError> {
         let number = self.current.number + 1;
         let prepared = match self.preparing.take().map(JoinHandle::join) {
             Some(Ok(Ok(segment))) => Some(segment),
-            // A second failure here is reported.
+            // If preallocation failed, it is retried below, and that error is reported.
             Some(_) | None => self.spare.take(),
         };
         let next = match prepared {
             Some(segment) => segment,
-            None => Segment::create(&*self.folder, number, self.sizes.segment_bytes)?,
+            None => Segment::create(&*self.dir, number, self.sizes.segment_bytes)?,
         };
         let mut frame = Builder::default();
         frame.clear();
@@ -289,22 +288,19 @@ impl Writer {
             Ok(())
         };
         if let Some(vote) = &self.hard_state.vote {
-            push(Kind::Vote, encode(self.folder.path(), 0, vote, Vec::new()))?;
+            push(Kind::Vote, encode(self.dir.path(), 0, vote, Vec::new()))?;
         }
         if let Some(purged) = &self.hard_state.purged {
-            push(
-                Kind::Purged,
-                encode(self.folder.path(), 0, purged, Vec::new()),
-            )?;
+            push(Kind::Purged, encode(self.dir.path(), 0, purged, Vec::new()))?;
         }
         if let Some(committed) = &self.hard_state.committed {
             push(
                 Kind::Committed,
-                encode(self.folder.path(), 0, committed, Vec::new()),
+                encode(self.dir.path(), 0, committed, Vec::new()),
             )?;
         }
         let frame = frame.finish(self.sequence);
-        // At most one frame may be incomplete.
+        // Sync before the next frame is written, because at most one frame may be torn.
         next.write_durably(frame, HEADER_BYTES as u64)?;
         self.end = HEADER_BYTES as u64 + frame.len() as u64;
         self.sequence += 1;
@@ -318,11 +314,11 @@ impl Writer {
             let mut index = self.index.lock();
             for change in changes {
                 match change {
-                    Change::Entry(entry, place) => {
+                    Change::Entry(entry, range) => {
                         let location = Location {
                             segment: self.current.number,
-                            at: at + place.start as u64,
-                            length: place.len() as u32,
+                            at: at + range.start as u64,
+                            length: range.len() as u32,
                         };
                         index.push(*entry, location);
                     }
@@ -332,24 +328,24 @@ impl Writer {
             }
             index.take_unused(self.current.number)
         };
-        self.removal.add(unused, &self.folder);
+        self.removal.add(unused, &self.dir);
     }
 
-    /// Creates the next segment in the background.
+    /// Preallocates the next segment in the background, once the current one is half full.
     fn prepare_next(&mut self) {
         let is_early = self.end < self.sizes.segment_bytes as u64 / 2;
         if is_early || self.preparing.is_some() || self.spare.is_some() {
             return;
         }
-        let (folder, number) = (Arc::clone(&self.folder), self.current.number + 1);
+        let (dir, number) = (Arc::clone(&self.dir), self.current.number + 1);
         let space_bytes = self.sizes.segment_bytes;
-        let prepare = move || Segment::create(&*folder, number, space_bytes);
-        if !self.folder.has_threads() {
+        let prepare = move || Segment::create(&*dir, number, space_bytes);
+        if !self.dir.has_threads() {
             self.spare = prepare().ok();
             return;
         }
         let thread = std::thread::Builder::new().name("log segment".to_owned());
-        // Without the thread, the segment is created when it is needed.
+        // If the thread cannot be spawned, the segment is created on demand.
         self.preparing = thread.spawn(prepare).ok();
     }
 

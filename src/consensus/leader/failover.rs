@@ -1,13 +1,12 @@
 //! Replaces a disconnected leader as soon as its lease has expired.
 //!
-//! openraft waits for the lease, then for a random time, and checks its timers once a heartbeat. This suits a leader
-//! that has become silent. When a process ends, however, its connections close, which the peers notice at once. Then
-//! they need no random wait, because their order is clear. The next voter after the leader's id is the first candidate,
-//! and the others follow one heartbeat apart.
+//! openraft waits for the lease and then for a random timeout, and checks its timers once per heartbeat. That suits an
+//! unresponsive leader. When a process exits, its peers see the closed connections at once, and can campaign in a fixed
+//! order instead. The next voter after the leader's id goes first, and the others follow one heartbeat apart.
 //!
-//! *Invariants.* No lease is broken: an attempt begins with a Pre-Vote, which members refuse while the leader may rely
-//! on them. So an extra attempt changes no term, and a leader with a majority stays. A recovering member (see
-//! `bootstrap`) makes no attempt. openraft's timers cover all other cases.
+//! *Invariants.* No lease is violated: each attempt starts with a Pre-Vote, which members reject while the leader's
+//! lease is valid. So a needless attempt raises no term, and a leader with a majority keeps its role. A recovering
+//! member (see `start::bootstrap`) does not campaign. openraft's timers cover all other cases.
 //!
 //! Source: Ongaro's dissertation, 6.4 (leases) and 9.6 (Pre-Vote).
 
@@ -28,10 +27,9 @@ use std::{
     time::Duration,
 };
 
-/// The number of attempts per heartbeat. A higher number shortens the time between the end of the lease and the next
-/// attempt.
+/// The number of Pre-Vote attempts per heartbeat. More attempts shorten the delay after the lease has expired.
 const ATTEMPTS_PER_HEARTBEAT: u32 = 4;
-/// The time without a leader after which a member also connects to members that only its config names.
+/// The time without a leader after which a member also connects to members that are only in its config.
 const LOST_AFTER: Duration = Duration::from_secs(10);
 
 /// Watches the connection to the leader.
@@ -74,10 +72,11 @@ impl<RT: AsyncRuntime> LeaderFailover<RT> {
         }
     }
 
-    /// Connects to members that were added while this node was away, if no leader sends messages. One of them may lead,
-    /// and this node would refuse its connection. A membership in the log may end such a connection again, so this
-    /// repeats until the log names the members. The members that the log names may all be off, so those of a newer config
-    /// count, too. `asked` is the time of the last request.
+    /// Discovers and connects to members that were added while this node was down, if no leader is heard.
+    ///
+    /// One of them may be the leader, whose connection this node would reject. Applying an older membership may close
+    /// such a connection again, so this repeats until the log has the new members. All members in the log may be down,
+    /// so those of a newer config are tried too. `asked` is the time of the last probe.
     async fn connect_new_members(&self, asked: &mut RT::Instant) {
         let pause = self.lease * 2;
         if self.silence.current() < pause || asked.elapsed() < pause {
@@ -87,19 +86,22 @@ impl<RT: AsyncRuntime> LeaderFailover<RT> {
             let metrics = self.raft.server_metrics();
             let metrics = metrics.borrow_watched();
             let membership = &metrics.membership_config;
-            let set_at = membership.log_id().as_ref().map(|it| it.index);
-            let known = membership.nodes().map(|it| *it.0).collect();
+            let set_at = membership.log_id().as_ref().map(|log_id| log_id.index);
+            let known = membership.nodes().map(|(id, _)| *id).collect();
             (known, id_after(set_at))
         };
-        // A new member adopts the cluster of a member that connects to it, and this one may have the folder of another
-        // cluster. So the members in the log are tried first. Removed members have ids below `next_id`.
+        // Try the members in the log first: this node's directory may be of another cluster, and a new member joins the
+        // cluster of any peer that connects to it. Ids below `next_id` belong to removed members.
         let is_lost = self.silence.current() >= LOST_AFTER && !known.is_empty();
         let configured = self.configured.iter();
         let configured = configured.filter(|(id, _)| is_lost && **id >= next_id);
         let configured = configured.map(|(id, member)| (*id, member.clone()));
         let others = known.iter().filter(|id| **id != self.id);
         let probes = join_all(others.map(|id| Probe::request::<RT>(&*self.transport, *id))).await;
-        let named = probes.into_iter().flatten().filter_map(|it| it.details);
+        let named = probes
+            .into_iter()
+            .flatten()
+            .filter_map(|probe| probe.details);
         let new: BTreeMap<MemberId, Member> = named
             .flat_map(|details| details.members)
             .chain(configured)
@@ -115,7 +117,7 @@ impl<RT: AsyncRuntime> LeaderFailover<RT> {
         *asked = RT::Instant::now();
     }
 
-    /// Starts elections until there is another leader or term, or the old leader is back.
+    /// Campaigns until the leader or the term changes, or the old leader reconnects.
     async fn replace(&self, leader: MemberId, view: LeaderView, asked: &mut RT::Instant) {
         let watch = LeaderWatch::<RT>::new(self.raft.server_metrics());
         let since = RT::Instant::now();
@@ -127,7 +129,7 @@ impl<RT: AsyncRuntime> LeaderFailover<RT> {
             if is_due && self.voting.can_vote() && self.raft.trigger().elect(true).await.is_err() {
                 return;
             }
-            // A leader may still reach this member although this member cannot reach it.
+            // Slow down after two leases: the leader may still reach this member over a one-way link.
             let is_urgent = since.elapsed() < self.lease * 2;
             let attempts = if is_urgent { ATTEMPTS_PER_HEARTBEAT } else { 1 };
             RT::sleep(self.heartbeat / attempts).await;
@@ -137,15 +139,15 @@ impl<RT: AsyncRuntime> LeaderFailover<RT> {
         }
     }
 
-    /// Returns the number of reachable members that are candidates before this one.
+    /// Returns the number of reachable voters that campaign before this one.
     fn turn(&self, leader: MemberId) -> u32 {
         let metrics = self.raft.server_metrics();
         let metrics = metrics.borrow_watched();
         let voters = metrics.membership_config.membership().voter_ids();
-        // The ids after the leader's come first, in a ring.
-        let place = |id: MemberId| (id < leader, id);
+        // Order the ids as a ring that starts after the leader's.
+        let rank = |id: MemberId| (id < leader, id);
         let before = voters.filter(|id| {
-            *id != leader && place(*id) < place(self.id) && self.transport.reachable(*id)
+            *id != leader && rank(*id) < rank(self.id) && self.transport.reachable(*id)
         });
         u32::try_from(before.count()).unwrap_or(u32::MAX)
     }
@@ -156,7 +158,7 @@ impl<RT: AsyncRuntime> LeaderFailover<RT> {
     }
 }
 
-/// Returns the leader that a voter follows.
+/// Returns the leader, if this member is a follower.
 fn follows(view: LeaderView) -> Option<MemberId> {
     view.leader.filter(|_| view.role == Role::Follower)
 }

@@ -1,23 +1,25 @@
-//! Serves reads by lease: a leader with a recent confirmation of a majority need not ask again.
+//! Serves lease reads: a leader that a majority has recently confirmed needs no round trip for a read.
 //!
-//! *Why this is safe.* After each message of its leader, a follower grants no vote for the time of a **lease**. The
-//! leader counts this time from the *sending* of the message (see `quorum`) and uses only **half** of it. So no other
-//! leader can be elected during the leader's half, and this leader has committed everything that was acknowledged
-//! anywhere. An acknowledged index is at most one of these: the index applied here, the commit index that followers
-//! have received ([`AdvertisedCommit`]), or, for earlier terms, the index that a majority confirmed for the term's
-//! first read ([`Lease::confirm`]). A reader that has applied the largest of them sees everything.
+//! *Why this is safe.* After each message from its leader, a follower rejects vote requests for one **lease**. The
+//! leader measures this time from when it *sent* the message (see `quorum`), and uses only **half** of it. No other
+//! leader can be elected during that half, so this leader has committed every acknowledged write. The read index is the
+//! maximum of three indexes, which together cover all of these writes:
+//!
+//! - the applied index of this member;
+//! - the highest commit index sent to followers ([`AdvertisedCommit`]);
+//! - for earlier terms, the index that a majority confirmed for this term's first read ([`Lease::confirm`]).
 //!
 //! *Clocks.* During a lease, no member's monotonic clock may run more than twice as fast as another's. Members on one
-//! machine share their clock, also while the machine sleeps. A halted virtual machine has a clock that stood still. So
-//! leases are for clusters on one machine ([`shared_clock`](crate::ConsensusConfig::shared_clock)); others ask a
-//! majority for each round of reads (Raft's `ReadIndex`).
+//! machine share a clock, even while the machine sleeps, but the clock of a paused virtual machine stops. So leases are
+//! only for clusters on one machine ([`shared_clock`](crate::ConsensusConfig::shared_clock)). Other clusters confirm
+//! each batch of reads with a majority (Raft's `ReadIndex`).
 //!
-//! *Pauses.* The clock is read after the majority's confirmation, and everything else after the clock. A process that
-//! was halted in between finds its lease expired, or answers with a newer state than needed.
+//! *Pauses.* The confirmation is read first, then the clock, then the indexes. A process that is suspended in between
+//! finds its lease expired, or serves a newer state than needed.
 //!
-//! *Restarts.* A restarted member has no record of the lease that it gave. So it neither votes nor starts an election
-//! for the time of a lease ([`Lease::duration`]), or until it gets a message of a leader of a later term. A leadership
-//! transfer breaks leases on purpose, so the leader gives up its own first ([`Lease::revoke`]).
+//! *Restarts.* A restarted member has no record of the lease that it granted. So it neither votes nor campaigns for one
+//! lease ([`Lease::duration`]), or until it hears from a leader of a later term. A leadership transfer overrides the
+//! followers' leases, so the leader revokes its own first ([`Lease::revoke`]).
 //!
 //! Source: D. Ongaro, *Consensus: Bridging Theory and Practice* (2014), 6.4.1.
 
@@ -39,7 +41,7 @@ use std::{
 pub(crate) struct AdvertisedCommit(Arc<AtomicU64>);
 
 impl AdvertisedCommit {
-    /// Raises the index. The call must precede the message.
+    /// Raises the index. Must be called before the message is sent.
     pub(crate) fn raise(&self, index: LogIndex) {
         self.0.fetch_max(index, Ordering::SeqCst);
     }
@@ -49,12 +51,12 @@ impl AdvertisedCommit {
     }
 }
 
-/// The confirmation of a leader.
+/// How recently a majority confirmed the leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Confirmation {
     /// The leader is the only voter.
     SingleVoter,
-    /// A majority answered a message that was sent so long ago.
+    /// A majority acknowledged a message that was sent this long ago.
     Ago(Duration),
 }
 
@@ -83,12 +85,12 @@ struct Inner {
     confirmed: Mutex<ConfirmedTerm>,
 }
 
-/// The state of a member's lease. Clones share it. The module has the reasons.
+/// The state of a member's lease. Clones share it. The module's documentation has the safety argument.
 #[derive(Clone, Debug)]
 pub(crate) struct Lease(Arc<Inner>);
 
 impl Lease {
-    /// Creates the state. `duration` is the time for which a follower grants no vote; `None` disables leases.
+    /// Creates the state. `duration` is how long a follower rejects vote requests; `None` disables leases.
     pub(crate) fn new(duration: Option<Duration>) -> Self {
         Self(Arc::new(Inner {
             duration,
@@ -119,7 +121,7 @@ impl Lease {
         }
     }
 
-    /// Ends the leases of `term`.
+    /// Disables lease reads for the rest of `term`.
     pub(super) fn revoke(&self, term: Term) {
         let mut confirmed = self.0.confirmed.lock();
         if term >= confirmed.term {
@@ -131,8 +133,8 @@ impl Lease {
         }
     }
 
-    /// Returns the index that a reader must have applied, for a leader of `term`; `None`: a majority must be asked.
-    /// `applied` is the last index applied here.
+    /// Returns the read index for the leader of `term`; `None` if the read needs a round trip to a majority. `applied`
+    /// is this member's applied index.
     pub(crate) fn read_index(
         &self,
         term: Term,

@@ -1,11 +1,10 @@
-//! Determines which of a leader's messages a majority has answered.
+//! Tracks which of a leader's appends a majority has acknowledged.
 //!
-//! *Invariants.* An answer confirms the message that it belongs to, and none that was sent later. openraft's own clock
-//! can credit an old answer to a newer message, because it identifies appends by their last entry only. So reads rely
-//! on this record alone. openraft's clock decides only whether a leader accepts writes, which affects availability and
-//! not safety.
+//! *Invariants.* A response acknowledges its own append, never a later one. openraft's own tracking can credit an old
+//! response to a newer append, because it identifies appends only by their last entry. So reads rely on this module
+//! alone. openraft's tracking decides only whether a leader accepts writes, which affects availability and not safety.
 //!
-//! Messages are numbered, so `ReadIndex` needs no clock. Leases use the sending times (see `lease`).
+//! Appends are numbered, so `ReadIndex` needs no clock. Leases use the send times (see `lease`).
 //!
 //! Source: D. Ongaro, *Consensus: Bridging Theory and Practice* (2014), 6.4.
 
@@ -37,9 +36,9 @@ use std::{
 /// An append that was sent.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Sent<I> {
-    /// The number among this member's appends.
+    /// The sequence number among this member's appends.
     number: u64,
-    /// A time before the sending.
+    /// A time just before the append was sent.
     at: I,
 }
 
@@ -50,11 +49,11 @@ impl<I> Sent<I> {
 }
 
 struct Record<I> {
-    /// The leader whose appends were answered.
+    /// The leader whose appends were acknowledged.
     leader: Option<LeaderId>,
-    /// The last append that each peer has answered.
-    answered: BTreeMap<MemberId, Sent<I>>,
-    /// The leader that has paused its appends (see `leadership`).
+    /// The last append that each peer has acknowledged.
+    acked: BTreeMap<MemberId, Sent<I>>,
+    /// The leader that has paused its appends (see `tasks`).
     paused: Option<LeaderId>,
     waiting: Vec<oneshot::Sender<()>>,
 }
@@ -64,7 +63,7 @@ struct Shared<I> {
     record: Mutex<Record<I>>,
 }
 
-/// Records the answers to appends. Clones share the record.
+/// Records the acknowledgements of appends. Clones share the record.
 pub(crate) struct Acks<RT: AsyncRuntime>(Arc<Shared<RT::Instant>>);
 
 impl<RT: AsyncRuntime> Clone for Acks<RT> {
@@ -79,7 +78,7 @@ impl<RT: AsyncRuntime> Default for Acks<RT> {
             sent: AtomicU64::new(0),
             record: Mutex::new(Record {
                 leader: None,
-                answered: BTreeMap::new(),
+                acked: BTreeMap::new(),
                 paused: None,
                 waiting: Vec::new(),
             }),
@@ -88,7 +87,7 @@ impl<RT: AsyncRuntime> Default for Acks<RT> {
 }
 
 impl<RT: AsyncRuntime> Acks<RT> {
-    /// Numbers an append. The call must precede the sending.
+    /// Assigns the next sequence number. Must be called before the append is sent.
     pub(crate) fn sending(&self) -> Sent<RT::Instant> {
         let at = RT::Instant::now();
         let number = self.0.sent.fetch_add(1, Ordering::SeqCst) + 1;
@@ -100,8 +99,8 @@ impl<RT: AsyncRuntime> Acks<RT> {
         self.0.sent.load(Ordering::SeqCst)
     }
 
-    /// Records that `peer` follows `leader` and has answered an append.
-    pub(crate) fn answered(&self, leader: LeaderId, peer: MemberId, sent: Sent<RT::Instant>) {
+    /// Records that `peer` follows `leader` and has acknowledged an append.
+    pub(crate) fn record_ack(&self, leader: LeaderId, peer: MemberId, sent: Sent<RT::Instant>) {
         let waiting = {
             let mut record = self.0.record.lock();
             if Some(leader) < record.leader {
@@ -109,36 +108,36 @@ impl<RT: AsyncRuntime> Acks<RT> {
             }
             if Some(leader) > record.leader {
                 record.leader = Some(leader);
-                record.answered.clear();
+                record.acked.clear();
             }
-            let newest = record.answered.entry(peer).or_insert(sent);
+            let newest = record.acked.entry(peer).or_insert(sent);
             newest.number = newest.number.max(sent.number);
             newest.at = newest.at.max(sent.at);
             std::mem::take(&mut record.waiting)
         };
         for waiter in waiting {
-            // The waiter may have passed its time limit.
+            // The waiter may have timed out.
             let _ = waiter.send(());
         }
     }
 
-    /// Returns whether `peer` has answered an append that `leader` sent within `limit`.
+    /// Returns whether `peer` has acknowledged an append that `leader` sent within the last `limit`.
     pub(crate) fn is_recent(&self, leader: LeaderId, peer: MemberId, limit: Duration) -> bool {
         let record = self.0.record.lock();
-        let newest = record.answered.get(&peer);
+        let newest = record.acked.get(&peer);
         record.leader == Some(leader) && newest.is_some_and(|sent| sent.at.elapsed() <= limit)
     }
 
-    /// Returns whether `peer` has answered an append that `leader` sent after this one.
-    pub(crate) fn has_answered_later(
+    /// Returns whether `peer` has acknowledged an append that `leader` sent after `sent`.
+    pub(crate) fn has_acked_later(
         &self,
         leader: LeaderId,
         peer: MemberId,
         sent: Sent<RT::Instant>,
     ) -> bool {
         let record = self.0.record.lock();
-        let newest = record.answered.get(&peer);
-        record.leader == Some(leader) && newest.is_some_and(|it| it.number > sent.number)
+        let newest = record.acked.get(&peer);
+        record.leader == Some(leader) && newest.is_some_and(|newest| newest.number > sent.number)
     }
 
     /// Pauses or resumes the appends of a leader.
@@ -151,7 +150,7 @@ impl<RT: AsyncRuntime> Acks<RT> {
         self.0.record.lock().paused == Some(leader)
     }
 
-    /// Waits for the next answer.
+    /// Returns a receiver that resolves at the next acknowledgement.
     fn changed(&self) -> oneshot::Receiver<()> {
         let (sender, receiver) = oneshot::channel();
         let mut record = self.0.record.lock();
@@ -160,8 +159,8 @@ impl<RT: AsyncRuntime> Acks<RT> {
         receiver
     }
 
-    /// Returns the last number and sending time that a majority of each voter set has answered. The leader answers
-    /// itself.
+    /// Returns the highest sequence number and send time that a majority of each voter set has acknowledged. The leader
+    /// counts as having acknowledged everything.
     pub(crate) fn of_quorum(
         &self,
         leader: LeaderId,
@@ -179,7 +178,7 @@ impl<RT: AsyncRuntime> Acks<RT> {
             if *id == leader.node_id {
                 Some(&itself)
             } else {
-                record.answered.get(id)
+                record.acked.get(id)
             }
         };
         Some(Sent {
@@ -196,7 +195,7 @@ fn quorum<T: Copy + Ord>(
 ) -> Option<T> {
     let of_set = |set: &BTreeSet<MemberId>| {
         let mut values: Vec<T> = set.iter().filter_map(&of).collect();
-        values.sort_unstable_by(|one, other| other.cmp(one));
+        values.sort_unstable_by(|left, right| right.cmp(left));
         if failpoint::is_enabled(Failpoint::ConfirmationNeedsAllVoters) {
             return values.get(set.len() - 1).copied();
         }
@@ -210,13 +209,13 @@ fn quorum<T: Copy + Ord>(
 pub(crate) struct QuorumAck {
     /// The leader's term.
     pub(crate) term: Term,
-    /// The last append that a majority has answered.
+    /// The sequence number of the last append that a majority has acknowledged.
     pub(crate) number: u64,
-    /// The age of the confirmation, counted from the sending.
+    /// The age of the confirmation, measured from when the append was sent.
     pub(crate) confirmation: Confirmation,
 }
 
-/// Reads the record for the current voters. Clones share it.
+/// Evaluates the acknowledgements against the current voters. Clones share them.
 pub(crate) struct Quorum<RT: AsyncRuntime> {
     raft: Raft<TypeConfig<RT>, StateMachine>,
     acks: Acks<RT>,
@@ -266,7 +265,7 @@ impl<RT: AsyncRuntime> Quorum<RT> {
         self.newest().map(|newest| newest.confirmation.age())
     }
 
-    /// Waits until a majority has answered an append of the same term with a number above `sent`.
+    /// Waits until a majority has acknowledged an append of `term` with a sequence number above `sent`.
     pub(crate) async fn confirm(
         &self,
         term: Term,
@@ -294,7 +293,8 @@ impl<RT: AsyncRuntime> Quorum<RT> {
         confirmed.unwrap_or(Err(ProposeError::NoQuorum))
     }
 
-    /// Returns whether this member's leadership of a term is over. The leadership itself may not be visible yet.
+    /// Returns whether this member has stopped or has seen a newer leader. The role is not checked, because the metrics
+    /// may not show the leadership of `term` yet.
     fn is_over(&self, term: Term) -> bool {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -306,7 +306,7 @@ impl<RT: AsyncRuntime> Quorum<RT> {
     }
 }
 
-/// Returns this member as a leader, if it leads.
+/// Returns this member's leader id, if it is the leader.
 fn leading<RT: AsyncRuntime>(metrics: &RaftMetrics<TypeConfig<RT>>) -> Option<LeaderId> {
     let leader = LeaderId {
         term: metrics.current_term,

@@ -1,22 +1,22 @@
-//! Measures the time between two messages of the leader.
+//! Measures the gaps between messages from the leader.
 
 use crate::type_config::Vote;
 use openraft::{AsyncRuntime, Instant};
 use parking_lot::Mutex;
 use std::{sync::Arc, time::Duration};
 
-/// The time for which a maximum is kept: between one and two of these windows.
+/// The length of a window. A maximum is kept for one to two windows.
 const WINDOW: Duration = Duration::from_mins(1);
 
 struct Intervals<I> {
-    /// The vote and the time of the last message; at first no vote and the time of the start.
+    /// The vote and the time of the last message; initially no vote and the start time.
     last: (Option<Vote>, I),
     window_start: I,
     longest: Duration,
     longest_before: Duration,
 }
 
-/// The longest silence of the leader in the last minute or two. Clones share it.
+/// The longest gap between the leader's messages in the last one to two minutes. Clones share it.
 pub(crate) struct Silence<RT: AsyncRuntime>(Arc<Mutex<Intervals<RT::Instant>>>);
 
 impl<RT: AsyncRuntime> Clone for Silence<RT> {
@@ -38,7 +38,7 @@ impl<RT: AsyncRuntime> Default for Silence<RT> {
 }
 
 impl<RT: AsyncRuntime> Silence<RT> {
-    /// Records a message of the leader with this vote. The time before a new leader's first message does not count.
+    /// Records a message from the leader with this vote. The gap before a new leader's first message does not count.
     pub(crate) fn end(&self, vote: &Vote) {
         let now = RT::Instant::now();
         let mut intervals = self.0.lock();
@@ -49,12 +49,12 @@ impl<RT: AsyncRuntime> Silence<RT> {
         }
     }
 
-    /// Returns the time since the last message of a leader, or since the start.
+    /// Returns the time since the last message from a leader, or since the start.
     pub(crate) fn current(&self) -> Duration {
         self.0.lock().last.1.elapsed()
     }
 
-    /// Returns the longest silence.
+    /// Returns the longest recent gap.
     pub(crate) fn longest(&self) -> Duration {
         let mut intervals = self.0.lock();
         intervals.turn_window(RT::Instant::now());

@@ -1,25 +1,25 @@
-//! Runs a leader's tasks beside replication.
+//! Runs a leader's background tasks.
 //!
-//! *A leader without answers pauses* (etcd's `CheckQuorum`). Its heartbeats may reach the others and prevent an
-//! election, while their answers are lost. So it stops sending for a while. It does not step down, because it may be the
-//! only member with the whole log: later it sends again.
+//! *`CheckQuorum`*, as in etcd. Over a one-way link a leader's heartbeats can prevent an election while all responses
+//! are lost. So a leader that hears from no majority stops sending for a while. It does not step down, and resumes
+//! later, because it may be the only member with the whole log.
 //!
-//! *A leader completes changes of the voters.* Such a change takes two entries: the first has both sets of voters, the
-//! second the new set alone. If a leader ends between them, everything needs a majority of both sets until the next
-//! leader proposes the second entry.
+//! *Joint consensus.* A change of the voters takes two entries: the first has both voter sets, the second only the new
+//! one. If the leader fails in between, every commit needs a majority of both sets. So the next leader proposes the
+//! second entry.
 
 use crate::{config::ConsensusConfig, handle::Consensus};
 use openraft::{AsyncRuntime, Instant as _, async_runtime::WatchReceiver as _};
 use praline_types::{Role, Term};
 use std::time::Duration;
 
-/// The pause of a leader without answers, in election timeouts. It suffices for an election in which a voter with a
-/// shorter log waits longer.
+/// How long a leader without a majority pauses, in election timeouts. This is enough for an election in which a voter
+/// with a shorter log waits longer.
 const PAUSE_TIMEOUTS: u32 = 3;
-/// The time for which the leader then sends again, in election timeouts.
+/// How long the leader sends again after a pause, in election timeouts.
 const RETRY_TIMEOUTS: u32 = 2;
 
-/// Runs the tasks of a member that may lead.
+/// Runs the background tasks whenever this member is the leader.
 pub(crate) struct Leadership<RT: AsyncRuntime> {
     consensus: Consensus<RT>,
     heartbeat: Duration,
@@ -51,21 +51,21 @@ impl<RT: AsyncRuntime> Leadership<RT> {
         }
     }
 
-    /// Runs the leader's tasks once a heartbeat, until the term is over.
+    /// Runs the leader's tasks once per heartbeat, until the term is over.
     async fn lead(&self, term: Term) {
         let acks = self.consensus.quorum().acks();
         let mut check = CheckQuorum::new(self.limit);
         let mut last = RT::Instant::now();
         while self.leads_in(term) && !self.has_stopped() {
-            // After a halt of this process, the others get time to answer first.
+            // Cap the elapsed time, so that peers get a chance to respond after this process was suspended.
             let passed = last.elapsed().min(self.heartbeat * 2);
             last = RT::Instant::now();
-            let sends = check.sends(passed, self.last_answered(), self.reachable());
+            let sends = check.sends(passed, self.last_acked(), self.reachable());
             acks.set_paused((!sends).then(|| self.consensus.leader_id(term)));
             if self.consensus.is_joint_consensus() {
                 let consensus = self.consensus.clone();
                 drop(RT::spawn(async move {
-                    // The client's request may be about to complete the change.
+                    // Failing is harmless: the task that began the change may be about to complete it.
                     if let Err(error) = consensus.leave_joint_consensus().await {
                         tracing::debug!(%error, "cannot complete the change of the voters yet");
                     }
@@ -76,8 +76,8 @@ impl<RT: AsyncRuntime> Leadership<RT> {
         acks.set_paused(None);
     }
 
-    /// Returns the last append that a majority has answered in time.
-    fn last_answered(&self) -> Option<u64> {
+    /// Returns the last append that a majority has acknowledged within the election timeout.
+    fn last_acked(&self) -> Option<u64> {
         let newest = self.consensus.quorum().newest()?;
         (newest.confirmation.age() <= self.limit).then_some(newest.number)
     }
@@ -98,13 +98,13 @@ impl<RT: AsyncRuntime> Leadership<RT> {
     }
 }
 
-/// Decides when a leader sends.
+/// Decides when a leader pauses and resumes its appends.
 #[derive(Debug)]
 struct CheckQuorum {
     limit: Duration,
-    /// The time since a majority last answered a new append.
-    unanswered: Duration,
-    answered: Option<u64>,
+    /// The time since a majority last acknowledged a new append.
+    since_ack: Duration,
+    acked: Option<u64>,
     reachable: usize,
 }
 
@@ -112,30 +112,30 @@ impl CheckQuorum {
     fn new(limit: Duration) -> Self {
         Self {
             limit,
-            unanswered: Duration::ZERO,
-            answered: None,
+            since_ack: Duration::ZERO,
+            acked: None,
             reachable: 0,
         }
     }
 
-    /// Returns whether the leader sends. `passed` is the time since the last call, `answered` the last append that a
-    /// majority has answered in time, and `reachable` the number of connected voters.
-    fn sends(&mut self, passed: Duration, answered: Option<u64>, reachable: usize) -> bool {
-        let is_answered = answered.is_some_and(|it| it == u64::MAX || Some(it) > self.answered);
-        // A voter that has just reconnected had no time to answer.
-        let is_met = reachable > std::mem::replace(&mut self.reachable, reachable);
-        self.answered = self.answered.max(answered);
-        if is_answered || is_met {
-            self.unanswered = Duration::ZERO;
+    /// Returns whether the leader may send. `passed` is the time since the last call, `acked` the last append that a
+    /// majority has acknowledged in time, and `reachable` the number of connected voters.
+    fn sends(&mut self, passed: Duration, acked: Option<u64>, reachable: usize) -> bool {
+        let is_acked = acked.is_some_and(|number| number == u64::MAX || Some(number) > self.acked);
+        // A voter that has just reconnected has had no time to respond.
+        let has_reconnected = reachable > std::mem::replace(&mut self.reachable, reachable);
+        self.acked = self.acked.max(acked);
+        if is_acked || has_reconnected {
+            self.since_ack = Duration::ZERO;
         } else {
-            self.unanswered += passed;
+            self.since_ack += passed;
         }
-        let Some(beyond) = self.unanswered.checked_sub(self.limit) else {
+        let Some(beyond) = self.since_ack.checked_sub(self.limit) else {
             return true;
         };
         let cycle = self.limit * (PAUSE_TIMEOUTS + RETRY_TIMEOUTS);
-        let place = beyond.as_nanos() % cycle.as_nanos().max(1);
-        place >= (self.limit * PAUSE_TIMEOUTS).as_nanos()
+        let phase = beyond.as_nanos() % cycle.as_nanos().max(1);
+        phase >= (self.limit * PAUSE_TIMEOUTS).as_nanos()
     }
 }
 

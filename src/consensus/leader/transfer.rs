@@ -1,8 +1,8 @@
 //! Transfers the leadership to another voter.
 //!
-//! *Invariants.* The successor votes and has the whole log before it starts an election. This leader stays the leader
-//! until another one is elected, so writes continue here if the transfer fails. (openraft's own transfer refuses writes
-//! until there is a new term.)
+//! *Invariants.* The successor can vote and has the whole log before it starts an election. This member stays the
+//! leader until another one is elected, so writes continue here if the transfer fails. (openraft's own transfer rejects
+//! writes until there is a new term.)
 //!
 //! Source: D. Ongaro, *Consensus: Bridging Theory and Practice* (2014), 3.10.
 
@@ -23,7 +23,7 @@ use praline_types::{
 };
 use std::{collections::BTreeSet, time::Duration};
 
-/// The time limit for a successor to receive the last entries, while writes wait.
+/// How long writes are paused while the successor catches up.
 const SUCCESSOR_TIMEOUT: Duration = Duration::from_millis(300);
 
 impl<RT: AsyncRuntime> Consensus<RT> {
@@ -46,7 +46,7 @@ impl<RT: AsyncRuntime> Consensus<RT> {
         self.transfer_leadership_to(to).await
     }
 
-    /// Transfers the leadership to `to` and returns the new leader. Writes wait meanwhile, and continue here if the
+    /// Transfers the leadership to `to` and returns the new leader. Writes are paused meanwhile, and resume here if the
     /// transfer fails.
     ///
     /// # Errors
@@ -77,7 +77,7 @@ impl<RT: AsyncRuntime> Consensus<RT> {
             return Err(failed());
         }
         let mut watch = self.watch_leader();
-        // The others grant their votes although this leader's last message is recent.
+        // Revoke the lease first: in a transfer, followers grant votes although this leader's lease is valid.
         self.lease().revoke(view.term);
         if !self.request_election(to).await {
             if failpoint::is_enabled(Failpoint::TransferKeepsPause) {
@@ -102,22 +102,22 @@ impl<RT: AsyncRuntime> Consensus<RT> {
         }
     }
 
-    /// Requests an election from a voter; returns whether it starts one.
+    /// Tells a voter to start an election (Raft's `TimeoutNow`); returns whether it accepted.
     async fn request_election(&self, to: MemberId) -> bool {
         let (vote, matched) = self.vote_and_match(to);
         let request = TransferLeaderRequest::new(vote, to, matched);
         let request = encode(&Request::<RT>::TransferLeader(request), 64);
-        let answer = self.transport().send(to, MessageKind::Consensus, request);
-        match RT::timeout(self.read_timeout(), answer).await {
-            Ok(Ok(answer)) => matches!(
-                decode::<Response<RT>>(&answer),
+        let response = self.transport().send(to, MessageKind::Consensus, request);
+        match RT::timeout(self.read_timeout(), response).await {
+            Ok(Ok(response)) => matches!(
+                decode::<Response<RT>>(&response),
                 Ok(Response::TransferLeader(Ok(())))
             ),
             _ => false,
         }
     }
 
-    /// Returns this leader's vote, and the last entry that a member is known to have.
+    /// Returns this leader's vote, and the last entry that is known to be replicated on a member.
     fn vote_and_match(&self, id: MemberId) -> (Vote, Option<LogId>) {
         let metrics = self.raft().metrics();
         let metrics = metrics.borrow_watched();
@@ -126,7 +126,7 @@ impl<RT: AsyncRuntime> Consensus<RT> {
         (metrics.vote, matched)
     }
 
-    /// Returns the voter with the longest log among those that answer and vote.
+    /// Returns the voter with the longest log among those that are reachable and can vote.
     async fn best_successor(
         &self,
         membership: &Membership,

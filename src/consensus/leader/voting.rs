@@ -1,4 +1,4 @@
-//! Stores whether a member votes, and which leaders it follows.
+//! Stores whether a member may vote, and which leaders it follows.
 
 use crate::type_config::{LeaderId, Vote};
 use parking_lot::Mutex;
@@ -27,7 +27,7 @@ pub(crate) enum Follows {
 }
 
 impl VotingState {
-    /// Returns the state of a member at its start. A member without its log follows no leader.
+    /// Returns the state of a member at start-up. A member without its log follows no leader.
     pub(crate) fn new(can_vote: bool, has_log: bool) -> Self {
         let follows = if has_log {
             Follows::AnyLeader
@@ -40,7 +40,7 @@ impl VotingState {
         }))
     }
 
-    /// Returns whether the member votes.
+    /// Returns whether the member may vote.
     pub(crate) fn can_vote(&self) -> bool {
         self.0.can_vote.load(Ordering::Acquire)
     }
@@ -61,8 +61,8 @@ impl VotingState {
     }
 
     /// Sets the leaders that the member follows.
-    pub(crate) fn follow(&self, whom: Follows) {
-        *self.0.follows.lock() = whom;
+    pub(crate) fn follow(&self, leaders: Follows) {
+        *self.0.follows.lock() = leaders;
     }
 }
 

@@ -1,11 +1,11 @@
-//! Log compaction by size. openraft takes a checkpoint after a number of entries, and keeps a number of them; but an
-//! entry may have up to [`MAX_ENTRY_BYTES`](crate::MAX_ENTRY_BYTES).
+//! Compacts the log by size. openraft's own policy counts entries, but one entry may have up to
+//! [`MAX_ENTRY_BYTES`](crate::MAX_ENTRY_BYTES).
 //!
 //! The applied entries are divided into parts of [`ConsensusConfig::checkpoint_every_bytes`](crate::ConsensusConfig).
 //! At the end of each part a checkpoint is taken, and the parts before this one are purged.
 //!
-//! *Invariant.* The log holds at most two parts, beside what is written while a checkpoint is taken. Entries of an
-//! earlier run are purged at the end of the first part.
+//! *Invariant.* The log holds at most two parts, plus what is appended during a checkpoint. Entries from before the
+//! last restart are purged at the end of the first part.
 
 use crate::type_config::TypeConfig;
 use futures::{
@@ -24,7 +24,7 @@ pub(crate) struct Parts {
 }
 
 impl Parts {
-    /// Creates the first part. The receiver gets the last entry of each part that has `most` bytes.
+    /// Starts the first part. The receiver gets the last index of each part that reaches `most` bytes.
     pub(crate) fn new(most: u64) -> (Self, UnboundedReceiver<LogIndex>) {
         let (ends, receiver) = mpsc::unbounded();
         let bytes = 0;
@@ -36,7 +36,7 @@ impl Parts {
         self.bytes += bytes as u64;
         if self.bytes >= self.most {
             self.bytes = 0;
-            // The receiver is gone when the node stops.
+            // The receiver is dropped when the node stops.
             let _ = self.ends.unbounded_send(index);
         }
     }
@@ -53,7 +53,8 @@ pub(crate) async fn compact<RT, SM>(
     SM: RaftStateMachine<TypeConfig<RT>>,
 {
     while let Some(end) = ends.next().await {
-        // The checkpoint at the end of the previous part covers `before`. openraft keeps entries that no checkpoint covers.
+        // The checkpoint at the end of the previous part covers `before`. If it is not complete yet, openraft keeps the
+        // entries that no checkpoint covers.
         if let Some(before) = before.replace(end)
             && raft.trigger().purge_log(before).await.is_err()
         {

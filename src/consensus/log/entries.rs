@@ -1,13 +1,13 @@
-//! Keeps the end of the log in memory.
+//! Caches the tail of the log in memory.
 //!
-//! *Invariants.* The indexes of the entries have no gap. Entries that are not durable yet are never dropped; of the
-//! others, the oldest are dropped beyond the limit.
+//! *Invariants.* Entry indexes are contiguous. Entries that are not durable yet are never evicted. Durable ones are
+//! evicted oldest first when the size limit is exceeded.
 
 use crate::type_config::{Entry, EntryContent};
 use praline_types::LogIndex;
 use std::collections::VecDeque;
 
-/// The size of an entry beside its payload, bytes.
+/// The approximate size of an entry without its payload, in bytes.
 const ENTRY_OVERHEAD_BYTES: usize = 96;
 
 /// The last entries of a log.
@@ -16,7 +16,7 @@ pub struct EntryWindow {
     entries: VecDeque<Entry>,
     bytes: usize,
     limit_bytes: usize,
-    /// The end of the entries that are on disk.
+    /// The index after the last durable entry.
     durable_end: LogIndex,
 }
 
@@ -42,7 +42,7 @@ impl EntryWindow {
         self.entries.back()
     }
 
-    /// Adds an entry. The window restarts with an entry that does not follow the last one.
+    /// Adds an entry. If it does not directly follow the last one, the window is cleared first.
     pub fn push(&mut self, entry: Entry) {
         let follows = self
             .last()
@@ -54,7 +54,7 @@ impl EntryWindow {
         self.entries.push_back(entry);
     }
 
-    /// Marks the entries before `end` as durable, and drops the oldest beyond the limit.
+    /// Marks the entries before `end` as durable, and evicts the oldest ones while the limit is exceeded.
     pub fn set_durable(&mut self, end: LogIndex) {
         self.durable_end = self.durable_end.max(end);
         while self.bytes > self.limit_bytes

@@ -1,6 +1,6 @@
 //! Keeps the log in memory: for `--ephemeral`, tests, simulations and browsers.
 //!
-//! *Invariant.* The log behaves like the durable one in `disk`, but ends with the process.
+//! *Invariant.* The log behaves like the durable one in `disk`, but is lost when the process exits.
 
 use super::entries::EntryWindow;
 use crate::{
@@ -27,7 +27,7 @@ struct Inner {
     committed: Option<LogId>,
 }
 
-/// A log in memory. Clones share it. The purge behind each checkpoint bounds its size.
+/// A log in memory. Clones share it. The purge after each checkpoint bounds its size.
 #[derive(Clone, Debug)]
 pub struct MemoryLog(Arc<Mutex<Inner>>);
 
@@ -49,8 +49,8 @@ impl Default for MemoryLog {
     }
 }
 
-/// Returns the entries if the first one is at `start`, and otherwise none. openraft may ask for purged entries of a
-/// follower that is about to get a snapshot. It would take a later entry for the one at `start`.
+/// Returns the entries if the first one is at `start`, and otherwise none. openraft may request purged entries for a
+/// follower that is about to get a snapshot, and would mistake a later entry for the one at `start`.
 pub fn from_start(entries: Vec<Entry>, start: u64) -> Vec<Entry> {
     match entries.first() {
         Some(first) if first.log_id.index == start => entries,
@@ -160,7 +160,7 @@ impl<RT: AsyncRuntime> RaftLogStorage<TypeConfig<RT>> for MemoryLog {
     async fn truncate_after(&mut self, last: Option<LogId>) -> Result<(), io::Error> {
         let from = last.map_or(0, |last| last.index + 1);
         let mut inner = self.0.lock();
-        if let Some(committed) = inner.committed.filter(|it| it.index >= from) {
+        if let Some(committed) = inner.committed.filter(|committed| committed.index >= from) {
             return Err(io::Error::other(format!(
                 "cannot remove the entries from {from} on: those up to {} are committed",
                 committed.index

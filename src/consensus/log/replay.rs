@@ -3,8 +3,8 @@
 use crate::type_config::{Entry, EntryContent};
 use praline_types::{LogPosition, Payload};
 
-/// Returns an entry's position and payload. Entries of the consensus itself have none: a membership, or a new leader's
-/// blank.
+/// Returns an entry's position and payload. Raft's own entries (a membership, a new leader's blank entry) have no
+/// payload.
 pub fn payload_of(entry: &Entry) -> (LogPosition, Option<&Payload>) {
     let position = LogPosition {
         term: entry.log_id.leader_id.term,

@@ -1,13 +1,13 @@
-//! Changes the members and the leader through the log.
+//! Carries out membership changes and leadership transfers on the leader.
 //!
-//! *Invariants.* A change is proposed only while the membership on which it was decided is in force (openraft's
-//! precondition). A majority of the later voters must have their votes: a member that has lost its disk runs, but
-//! without a leader it would never vote again. A voter is removed in two steps: it first becomes a learner, and receives
-//! the entry that ends its right to start elections.
+//! *Invariants.* A change is proposed only if the membership that it was validated against is still current (openraft's
+//! precondition). A majority of the new voters must be able to vote: a member that has lost its disk is reachable, but
+//! cannot recover without a leader. A voter is removed in two steps. It first becomes a learner, so that it still
+//! receives the entry that stops it from starting elections.
 //!
-//! *Interruptions.* A change takes several entries, and its client may hang up between them, so it runs as a task of
-//! its own. If the leader ends between them, both sets of voters stay in force until the next leader proposes the last
-//! entry (see `leadership`).
+//! *Interruptions.* A change takes several entries, and its client may disconnect in between, so it runs in its own
+//! task. If the leader fails in between, the cluster stays in joint consensus until the next leader proposes the last
+//! entry (see `leader::tasks`).
 //!
 //! Source: D. Ongaro, *Consensus: Bridging Theory and Practice* (2014), 3.10 (transfer) and 4.3 (joint consensus), the
 //! latter by openraft.
@@ -36,13 +36,13 @@ use std::{
     time::Duration,
 };
 
-/// The time limit for committing an entry with members, once a majority was reached.
+/// The timeout for committing a membership entry, after a majority has confirmed the leader.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(10);
-/// The time limit for a learner to catch up before its promotion.
+/// The timeout for a learner to catch up before its promotion.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(20);
-/// The time limit for a demoted member to receive that entry.
+/// The timeout for a demoted member to receive the entry that demotes it.
 const DEMOTION_TIMEOUT: Duration = Duration::from_millis(500);
-/// The pause between two checks of a member's progress.
+/// The interval at which a member's progress is polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 type Server<RT> = RaftServerMetrics<TypeConfig<RT>>;
@@ -56,7 +56,8 @@ pub struct MembershipWatch<RT: AsyncRuntime> {
 }
 
 impl<RT: AsyncRuntime> MembershipWatch<RT> {
-    /// Waits for other members than those last returned, or for the first ones; `None` if the consensus has stopped.
+    /// Waits until the membership differs from the one last returned; `None` if the consensus has stopped. The first
+    /// call returns as soon as there is a membership.
     pub async fn changed(&mut self) -> Option<Membership> {
         loop {
             let now = membership(&self.receiver.borrow_watched().membership_config);
@@ -81,15 +82,14 @@ fn membership(stored: &StoredMembership) -> Membership {
 }
 
 impl<RT: AsyncRuntime> Consensus<RT> {
-    /// Returns the members known here; a cluster that has not started has none.
+    /// Returns the membership in this node's log, which is empty before the cluster has started.
     pub fn membership(&self) -> Membership {
         let metrics = self.raft().server_metrics();
         let metrics = metrics.borrow_watched();
         membership(&metrics.membership_config)
     }
 
-    /// Returns the number of voters. During a change there are two numbers, before and after, and a majority of each
-    /// set must agree.
+    /// Returns the size of each voter set. In joint consensus there are two sets, and each needs a majority.
     pub fn voters_by_config(&self) -> Vec<usize> {
         let metrics = self.raft().server_metrics();
         let metrics = metrics.borrow_watched();
@@ -106,8 +106,8 @@ impl<RT: AsyncRuntime> Consensus<RT> {
         }
     }
 
-    /// Changes the members or the leader, if this node leads. Returns the id of the affected member. With `again`, a
-    /// change that has already taken effect counts as done.
+    /// Changes the members or the leader, if this node leads. Returns the id of the affected member. `again` marks a
+    /// retry, which succeeds if the change has already taken effect.
     ///
     /// # Errors
     /// This node does not lead ([`MembershipError::NotLeader`]), or the change is not possible.
@@ -119,7 +119,7 @@ impl<RT: AsyncRuntime> Consensus<RT> {
         let (sender, receiver) = oneshot::channel();
         let (consensus, change) = (self.clone(), change.clone());
         drop(RT::spawn(async move {
-            // The client may have hung up.
+            // The client may have disconnected.
             let _ = sender.send(consensus.make_change(&change, again).await);
         }));
         let made = receiver.await;
@@ -144,7 +144,7 @@ impl<RT: AsyncRuntime> Consensus<RT> {
         }
     }
 
-    /// Confirms this node's leadership with a majority. Its log then has all members.
+    /// Confirms this node's leadership with a majority. Its log then has the latest membership.
     async fn confirm_leadership(&self) -> Result<(), MembershipError> {
         if self.leader().role != Role::Leader {
             return Err(self.not_leader());
@@ -199,7 +199,7 @@ impl<RT: AsyncRuntime> Consensus<RT> {
         let (change, joining) = (format!("promoting {name}"), Some((id, name)));
         membership.keeps_majority(&change, joining, None, &up)?;
         let goal = self.last_log_index();
-        // A member without a vote must not be needed for a majority.
+        // A member that cannot vote yet must not be needed for a majority.
         let start = RT::Instant::now();
         let left = || CATCH_UP_TIMEOUT.saturating_sub(start.elapsed());
         if !self.wait_matched(id, goal, left()).await || !self.wait_until_voting(id, left()).await {
@@ -229,7 +229,7 @@ impl<RT: AsyncRuntime> Consensus<RT> {
             self.wait_for_votes(&membership, &change, replaced, CATCH_UP_TIMEOUT)
                 .await?;
             if id == self.id() {
-                // The new leader removes this one.
+                // Hand over first: the caller retries at the new leader, which removes this member.
                 let leader = self.transfer_leadership(None).await?;
                 return Err(MembershipError::NotLeader {
                     leader: Some(leader),
@@ -248,7 +248,7 @@ impl<RT: AsyncRuntime> Consensus<RT> {
         Ok(id)
     }
 
-    /// Waits until a majority of the voters after a change have their votes.
+    /// Waits until a majority of the voters after the change are able to vote.
     async fn wait_for_votes(
         &self,
         membership: &Membership,
@@ -277,7 +277,7 @@ impl<RT: AsyncRuntime> Consensus<RT> {
         }
     }
 
-    /// Returns whether a member answers that it votes.
+    /// Returns whether a member reports that it can vote.
     async fn votes(&self, id: MemberId) -> bool {
         self.status_of(id).await.is_some_and(|status| status.votes)
     }
@@ -289,7 +289,7 @@ impl<RT: AsyncRuntime> Consensus<RT> {
         *metrics.membership_config.log_id()
     }
 
-    /// Returns whether the last membership has two sets of voters and is committed.
+    /// Returns whether the last membership is a joint one and is committed.
     pub(crate) fn is_joint_consensus(&self) -> bool {
         let metrics = self.raft().server_metrics();
         let metrics = metrics.borrow_watched();
@@ -306,12 +306,12 @@ impl<RT: AsyncRuntime> Consensus<RT> {
             return Ok(());
         }
         tracing::info!("completing an interrupted change of the voters");
-        // An empty change leaves the new set alone in force.
+        // An empty change moves from the joint membership to the new voter set.
         let nothing = ChangeMembers::AddVoterIds(BTreeSet::new());
         self.propose_members(nothing, decided_on).await
     }
 
-    /// Proposes a change of the membership `decided_on`, and waits until it is committed.
+    /// Proposes a change if the membership is still `decided_on`, and waits until it is committed.
     async fn propose_members(
         &self,
         change: ChangeMembers<MemberId, Member>,
@@ -341,7 +341,7 @@ impl<RT: AsyncRuntime> Consensus<RT> {
         metrics.last_log_index
     }
 
-    /// Returns the last entry that a member has confirmed. Only a leader has this value.
+    /// Returns a member's match index. Only the leader has it.
     pub(crate) fn matched(&self, id: MemberId) -> Option<LogIndex> {
         let metrics = self.raft().metrics();
         let metrics = metrics.borrow_watched();
@@ -349,7 +349,7 @@ impl<RT: AsyncRuntime> Consensus<RT> {
         Some(matched.index)
     }
 
-    /// Waits until a member has the log up to an index.
+    /// Waits until a member's match index reaches `goal`; returns `false` on timeout.
     pub(crate) async fn wait_matched(
         &self,
         id: MemberId,
@@ -364,7 +364,7 @@ impl<RT: AsyncRuntime> Consensus<RT> {
         RT::timeout(limit, waiting).await.is_ok()
     }
 
-    /// Returns whether a member confirms in time that it votes.
+    /// Waits until a member reports that it can vote; returns `false` on timeout.
     pub(crate) async fn wait_until_voting(&self, id: MemberId, limit: Duration) -> bool {
         let asking = async {
             while !self.votes(id).await {
@@ -374,7 +374,7 @@ impl<RT: AsyncRuntime> Consensus<RT> {
         RT::timeout(limit, asking).await.is_ok()
     }
 
-    /// Returns the members that answer: they are connected, and no message to them is unanswered for too long.
+    /// Returns the members that are up: connected, and without an overdue heartbeat response.
     pub(crate) fn up(&self) -> BTreeSet<MemberId> {
         let limit = 2 * self.read_timeout();
         let metrics = self.raft().metrics();
@@ -391,20 +391,20 @@ impl<RT: AsyncRuntime> Consensus<RT> {
     }
 }
 
-/// Converts openraft's refusal of a change.
+/// Converts openraft's error for a rejected change.
 fn refused<RT: AsyncRuntime>(error: &ClientWriteError<TypeConfig<RT>>) -> MembershipError {
     match error {
         ClientWriteError::ForwardToLeader(forward) => MembershipError::NotLeader {
             leader: forward.leader_id,
         },
-        // Another leader's log does not have the entry, or not yet.
+        // Another leader replaced the entry in this log, but it may still be committed.
         ClientWriteError::LogEntryDiscarded(_) => MembershipError::Uncertain,
         ClientWriteError::PreconditionFailed(_)
         | ClientWriteError::ChangeMembershipError(
             ChangeMembershipError::InProgress(_) | ChangeMembershipError::UncommittedLeaderLog(_),
         ) => MembershipError::Busy,
         ClientWriteError::ChangeMembershipError(error) => {
-            // The rules in `membership` prevent all other refusals.
+            // The checks of `Membership` rule out all other errors.
             tracing::error!(%error, "openraft refused a change of the members");
             MembershipError::Uncertain
         }
@@ -415,7 +415,7 @@ pub(crate) fn down(membership: &Membership, id: MemberId) -> MembershipError {
     let address = membership
         .members
         .get(&id)
-        .map(|it| it.peer_address.clone());
+        .map(|member| member.peer_address.clone());
     MembershipError::Down {
         name: membership.name(id),
         address: address.unwrap_or_default(),

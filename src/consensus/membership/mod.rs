@@ -1,4 +1,4 @@
-//! Defines the members of a cluster and the rules for changing them. The rules need no running consensus.
+//! Defines the members of a cluster and validates changes, without a running consensus. `changes` carries them out.
 //!
 //! *Invariants.* An id is never reused. Initial members have 1 to [`INITIAL_MEMBERS_MAX`]; a later one has
 //! [`INITIAL_MEMBERS_MAX`] + 1 + the index of the membership entry before its own. Names, keys and addresses are
@@ -12,15 +12,15 @@ use praline_types::{LogIndex, Member, MemberId, is_loopback, majority};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The largest number of members, and the largest id of an initial one.
+/// The maximum number of members, and the highest id of an initial one.
 pub const INITIAL_MEMBERS_MAX: MemberId = 15;
 
-/// Returns whether a member was there when the cluster started.
+/// Returns whether an id is that of an initial member, not of one added later.
 pub fn is_initial_member(id: MemberId) -> bool {
     id <= INITIAL_MEMBERS_MAX
 }
 
-/// Returns whether a text is a valid name for a member. Names are used for folders and in tables.
+/// Returns whether a text is a valid name for a member. Names are used for directories and in tables.
 pub fn is_member_name(name: &str) -> bool {
     (1..=32).contains(&name.len())
         && name
@@ -28,7 +28,7 @@ pub fn is_member_name(name: &str) -> bool {
             .all(|b| b.is_ascii_alphanumeric() || b == b'-' || b == b'_')
 }
 
-/// A change of the members.
+/// A change of the membership or of the leader.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum MemberChange {
     /// Adds a member, which receives the log. With `voter`, it counts in elections and majorities at once.
@@ -38,7 +38,7 @@ pub enum MemberChange {
         /// Whether the member votes at once.
         voter: bool,
     },
-    /// Makes a learner of that name a voter.
+    /// Promotes the learner of that name to a voter.
     Promote(String),
     /// Removes the member of that name.
     Remove(String),
@@ -46,7 +46,7 @@ pub enum MemberChange {
     Transfer(Option<String>),
 }
 
-/// The reason for which a change was not made.
+/// The reason why a change was not made.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum MembershipError {
     /// This member does not lead; nothing was changed.
@@ -69,13 +69,13 @@ pub enum MembershipError {
         needed: usize,
         /// The number of reachable voters.
         up: usize,
-        /// The names of the others.
+        /// The names of the unreachable voters.
         down: Vec<String>,
     },
     /// A majority of the voters would not be reachable after the change.
     #[error(
-        "{change} would leave {voters} voters, of which {needed} must be reachable, and only {} would be: {} down; start \
-         at least {} of these voters first, or remove them instead",
+        "{change} would leave {voters} voters, of which {needed} must be reachable, and only {} would be: {} down; \
+         start at least {} of these voters first, or remove them instead",
         .up, are(.down), .needed.saturating_sub(*.up)
     )]
     WouldStop {
@@ -85,9 +85,9 @@ pub enum MembershipError {
         voters: usize,
         /// The size of their majority.
         needed: usize,
-        /// The number of reachable ones.
+        /// The number of reachable voters.
         up: usize,
-        /// The names of the others.
+        /// The names of the unreachable voters.
         down: Vec<String>,
     },
     /// The change would remove the last voter.
@@ -98,13 +98,13 @@ pub enum MembershipError {
     Unknown {
         /// The name.
         name: String,
-        /// The members.
+        /// The names of all members.
         names: String,
     },
     /// The new member has the name, key or address of another one.
     #[error("the {what} `{value}` belongs to {by}; give the new member its own")]
     Taken {
-        /// "name", "public key", …
+        /// The field that collides: "name", "public key", …
         what: String,
         /// The value.
         value: String,
@@ -116,8 +116,8 @@ pub enum MembershipError {
     Name(String),
     /// Some members have loopback addresses, and others do not.
     #[error(
-        "`{address}` cannot join: {other} is at `{theirs}`, and members at addresses of one machine alone cannot meet members \
-         of other machines; give all members addresses that all can reach"
+        "`{address}` cannot join: {other} is at `{theirs}`, and members at addresses of one machine alone cannot meet \
+         members of other machines; give all members addresses that all can reach"
     )]
     Unreachable {
         /// The new member's address.
@@ -127,10 +127,10 @@ pub enum MembershipError {
         /// The member's address.
         theirs: String,
     },
-    /// The cluster has the largest number of members.
+    /// The cluster has the maximum number of members.
     #[error("the cluster has {INITIAL_MEMBERS_MAX} members, which is the limit; remove one first")]
     TooMany,
-    /// The member to be promoted is a voter.
+    /// The member to be promoted is already a voter.
     #[error("{0} is a voter already")]
     Voter(String),
     /// A learner cannot lead.
@@ -144,7 +144,7 @@ pub enum MembershipError {
         /// The member's address.
         address: String,
     },
-    /// The learner lacks too many entries.
+    /// The learner is too far behind.
     #[error("{name} still lacks {entries} entries of the log; try again later")]
     Behind {
         /// The member.
@@ -187,18 +187,18 @@ fn are(names: &[String]) -> String {
     }
 }
 
-/// The members of a cluster, by this node's log.
+/// The members of a cluster, according to this node's log.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Membership {
     /// All members by id.
     pub members: BTreeMap<MemberId, Member>,
-    /// The voters. During a change, these are the voters before and after it.
+    /// The voters. In joint consensus this is the union of both voter sets.
     pub voters: BTreeSet<MemberId>,
-    /// The entry that set these members.
+    /// The index of the membership entry.
     pub index: Option<LogIndex>,
 }
 
-/// Returns the lowest id of members that are added after the membership of this entry.
+/// Returns the lowest id of a member that is added after the membership entry at this index.
 pub(super) fn id_after(membership_at: Option<LogIndex>) -> MemberId {
     INITIAL_MEMBERS_MAX + 1 + membership_at.unwrap_or_default()
 }
@@ -206,7 +206,7 @@ pub(super) fn id_after(membership_at: Option<LogIndex>) -> MemberId {
 impl Membership {
     /// Returns the id of the member with a name.
     pub fn named(&self, name: &str) -> Result<MemberId, MembershipError> {
-        let found = self.members.iter().find(|(_, it)| it.name == name);
+        let found = self.members.iter().find(|(_, member)| member.name == name);
         found
             .map(|(id, _)| *id)
             .ok_or_else(|| MembershipError::Unknown {
@@ -219,14 +219,15 @@ impl Membership {
     pub fn name(&self, id: MemberId) -> String {
         self.members
             .get(&id)
-            .map_or_else(|| id.to_string(), |it| it.name.clone())
+            .map_or_else(|| id.to_string(), |member| member.name.clone())
     }
 
     pub(super) fn names<'a>(&self, ids: impl IntoIterator<Item = &'a MemberId>) -> Vec<String> {
         ids.into_iter().map(|id| self.name(*id)).collect()
     }
 
-    /// Returns the id for the next new member. A restored backup has a smaller index than the cluster of its config.
+    /// Returns the id for the next new member. After a restore, the config may have ids above those that the
+    /// membership's index allows, so the highest id counts too.
     pub(super) fn next_id(&self) -> MemberId {
         let highest = self.members.keys().max().copied().unwrap_or_default();
         id_after(self.index).max(highest + 1)
@@ -242,7 +243,7 @@ impl Membership {
         }
         for old in self.members.values() {
             let key = |member: &Member| member.public_key.to_string();
-            // Port 0 is that of an unknown address.
+            // Port 0 means that the address is unknown, so it collides with nothing.
             let addresses = [
                 ("peer address", &new.peer_address),
                 ("RPC address", &new.rpc_address),
@@ -322,7 +323,7 @@ impl Membership {
 }
 
 impl MemberChange {
-    /// Returns the change as "removing node2".
+    /// Describes the change for an error message, as in "removing node2".
     pub fn gerund(&self) -> String {
         match self {
             Self::Add { member, .. } => format!("adding {}", member.name),

@@ -34,25 +34,28 @@ fn names_and_addresses_of_other_members_are_refused() {
     let membership = membership(3, 1);
     membership.admit(&member(5)).unwrap();
     let cases: [(&str, Change); 4] = [
-        ("the name `node2` belongs to node2", |it| {
-            it.name = "node2".into();
+        ("the name `node2` belongs to node2", |new| {
+            new.name = "node2".into();
         }),
-        ("the public key `0404", |it| {
-            it.public_key = member(4).public_key;
+        ("the public key `0404", |new| {
+            new.public_key = member(4).public_key;
         }),
-        ("the peer address `127.0.0.1:3001` belongs to node1", |it| {
-            it.peer_address = member(1).peer_address;
-        }),
+        (
+            "the peer address `127.0.0.1:3001` belongs to node1",
+            |new| {
+                new.peer_address = member(1).peer_address;
+            },
+        ),
         // A peer address must not be another member's RPC address.
-        ("the RPC address `127.0.0.1:3003` belongs to node3", |it| {
-            it.rpc_address = member(3).peer_address;
+        ("the RPC address `127.0.0.1:3003` belongs to node3", |new| {
+            new.rpc_address = member(3).peer_address;
         }),
     ];
-    for (sentence, change) in cases {
+    for (message, change) in cases {
         let mut new = member(5);
         change(&mut new);
         let error = membership.admit(&new).unwrap_err().to_string();
-        assert!(error.starts_with(sentence), "{error}");
+        assert!(error.starts_with(message), "{error}");
     }
     let unknown_port = Member {
         rpc_address: "127.0.0.1:0".into(),
@@ -94,7 +97,7 @@ fn member_ids_are_never_reused() {
     // The index of the membership entry only grows, also after a removal.
     membership.index = Some(9);
     assert!(membership.next_id() > first);
-    // A restored backup counts from its own last entry, and its config may name a member that was added later.
+    // A restored cluster continues at the backup's index, and its config may have a member that was added later.
     let newest = membership.next_id();
     let node = membership.members[&1].clone();
     membership.members.insert(newest, node);
@@ -108,7 +111,7 @@ fn a_change_without_a_majority_is_refused_with_the_missing_members() {
         three.keeps_majority(&format!("removing node{id}"), None, Some(id), up)
     };
     removing(&up(&[1, 2, 3]), 2).unwrap();
-    // A member that is down may be removed; one that is up may not.
+    // With one member down, that member may be removed, but no other.
     removing(&up(&[1, 2]), 3).unwrap();
     let error = removing(&up(&[1, 2]), 2).unwrap_err().to_string();
     assert_eq!(
@@ -116,7 +119,7 @@ fn a_change_without_a_majority_is_refused_with_the_missing_members() {
         "removing node2 would leave 2 voters, of which 2 must be reachable, and only 1 would be: node3 is down; start \
          at least 1 of these voters first, or remove them instead"
     );
-    // A learner's vote makes four voters, of which three are needed.
+    // Promoting the learner makes four voters, of which three are needed.
     let joining = Some((4, "node4"));
     three
         .keeps_majority("promoting node4", joining, None, &up(&[1, 2, 4]))

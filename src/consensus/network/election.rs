@@ -1,9 +1,9 @@
-//! Counts votes only if their voters held them at the same time.
+//! Counts votes only if all voters still held them at one point in time.
 //!
-//! A voter may lose its disk during an election. Its recovery finds every complete majority (see `bootstrap`), but not
-//! one that its lost vote completes later. Meanwhile the voter could acknowledge writes of the old leader, which the new
-//! one lacks. So before a candidate counts a second or later vote of a peer, it requests all of them again. With three
-//! voters the first vote decides, and an election takes no longer.
+//! A voter may lose its disk during an election. Its recovery detects every completed election (see
+//! `start::bootstrap`), but not one that its lost vote helps to complete later. Meanwhile the voter could acknowledge
+//! writes of the old leader, which the new one lacks. So before a candidate counts the vote of a second or later peer,
+//! it requests all votes again. With three voters the first peer's vote decides, so elections take no longer.
 //!
 //! Source: E. Michael et al., *Recovering Shared Objects Without Stable Storage* (DISC 2017).
 
@@ -21,12 +21,12 @@ use std::time::Duration;
 pub(crate) struct Election {
     vote: Vote,
     voters: Vec<MemberId>,
-    /// The number of this member's appends at the first vote. Further ones show that it is elected.
+    /// The number of appends that this member had sent at the first vote. A later append means that it has won.
     appends: u64,
 }
 
 impl<RT: AsyncRuntime> Peer<RT> {
-    /// Requests the peer's vote, and returns it as granted if it may be counted.
+    /// Requests the peer's vote, and reports it as granted only if it is safe to count.
     pub(super) async fn confirmed_vote(
         &self,
         request: VoteRequest<TypeConfig<RT>>,
@@ -44,8 +44,8 @@ impl<RT: AsyncRuntime> Peer<RT> {
                 None => false,
                 Some(voters) if voters.len() == 1 => true,
                 Some(voters) => {
-                    let mut answers = join_all(voters.into_iter().map(ask)).await.into_iter();
-                    answers.all(|answer| answer.is_ok_and(|it| it.vote_granted))
+                    let mut responses = join_all(voters.into_iter().map(ask)).await.into_iter();
+                    responses.all(|response| response.is_ok_and(|again| again.vote_granted))
                 }
             };
         }
@@ -56,7 +56,7 @@ impl<RT: AsyncRuntime> Peer<RT> {
     fn add_vote(&self, vote: Vote) -> Option<Vec<MemberId>> {
         let appends = self.outgoing.acks.last_sent();
         let mut election = self.outgoing.election.lock();
-        election.take_if(|it| it.vote < vote);
+        election.take_if(|election| election.vote < vote);
         let election = election.get_or_insert(Election {
             vote,
             voters: Vec::new(),

@@ -1,12 +1,12 @@
-//! Sends heartbeats whose answers may be late.
+//! Sends heartbeats, and tolerates late responses.
 //!
-//! openraft gives each heartbeat one interval for its answer and ignores later ones. Without answers for the time of a
-//! lease, it refuses writes. A slow peer would thus stop all writes, although it follows. So a heartbeat counts as
-//! answered while the peer has answered any append of the last election timeout. After that, the leader pauses (see
-//! `leadership`).
+//! openraft waits one interval for each heartbeat's response and ignores later ones. After one lease without responses
+//! it rejects writes, so a slow but healthy peer could stop all writes. Here a heartbeat counts as acknowledged if the
+//! peer has acknowledged any append that was sent within the last election timeout. Beyond that, the leader pauses (see
+//! `leader::tasks`).
 //!
-//! *Invariant.* These answers only decide whether a leader accepts writes. Reads rely on `quorum`, which assigns each
-//! answer to its own message.
+//! *Invariant.* These responses decide only whether a leader accepts writes. Reads rely on `leader::quorum`, which
+//! matches each response to its own append.
 
 use super::{
     Peer, Rpc, SMALL_MESSAGE_BYTES,
@@ -31,17 +31,17 @@ use parking_lot::Mutex;
 use praline_types::failpoint::{self, Failpoint};
 use std::pin::pin;
 
-/// The answer to a heartbeat.
-struct Answered<I> {
+/// A heartbeat that got a response or timed out.
+struct Completed<I> {
     sent: Sent<I>,
     previous: Option<LogId>,
-    /// `None`: there was no answer in time.
-    answer: Option<Result<Bytes, PeerError>>,
+    /// `None` if the heartbeat timed out.
+    response: Option<Result<Bytes, PeerError>>,
 }
 
-type Waiting<RT> = FuturesUnordered<BoxFuture<'static, Answered<<RT as AsyncRuntime>::Instant>>>;
+type Waiting<RT> = FuturesUnordered<BoxFuture<'static, Completed<<RT as AsyncRuntime>::Instant>>>;
 
-/// The unanswered heartbeats to one peer; each has a time limit.
+/// The in-flight heartbeats to one peer; each has a timeout.
 // The lock makes the type `Sync`, which openraft requires. It is never contended.
 pub(super) struct Heartbeats<RT: AsyncRuntime>(Mutex<Waiting<RT>>);
 
@@ -56,17 +56,17 @@ impl<RT: AsyncRuntime> Heartbeats<RT> {
         self.0.get_mut()
     }
 
-    /// Returns the next answer to any of them.
-    async fn next(&mut self) -> Answered<RT::Instant> {
+    /// Waits for the next heartbeat to complete.
+    async fn next(&mut self) -> Completed<RT::Instant> {
         match self.waiting().next().await {
-            Some(answered) => answered,
+            Some(completed) => completed,
             None => std::future::pending().await,
         }
     }
 }
 
-/// Returns the answers to a stream of heartbeats.
-pub(super) fn answers<RT, S>(
+/// Returns the responses to a stream of heartbeats.
+pub(super) fn responses<RT, S>(
     peer: &mut Peer<RT>,
     input: S,
 ) -> BoxStream<'_, Rpc<RT, StreamAppendResult<TypeConfig<RT>>>>
@@ -83,7 +83,7 @@ where
 }
 
 impl<RT: AsyncRuntime> Peer<RT> {
-    /// Sends a heartbeat and waits until openraft can have an answer. openraft limits the time.
+    /// Sends a heartbeat, and waits until there is a result for openraft, which applies its own timeout.
     async fn heartbeat(
         &mut self,
         append: AppendEntriesRequest<TypeConfig<RT>>,
@@ -91,26 +91,26 @@ impl<RT: AsyncRuntime> Peer<RT> {
         let (leader, previous) = (append.vote.leader_id, append.prev_log_id);
         let sent = self.outgoing.acks.sending();
         let request = Request::Append(append);
-        let answer = self.send(MessageKind::Consensus, &request, SMALL_MESSAGE_BYTES);
+        let response = self.send(MessageKind::Consensus, &request, SMALL_MESSAGE_BYTES);
         let limit = self.outgoing.append_timeout;
-        let answer = RT::timeout(limit, answer).map(move |answer| Answered {
+        let response = RT::timeout(limit, response).map(move |response| Completed {
             sent,
             previous,
-            answer: answer.ok(),
+            response: response.ok(),
         });
-        self.heartbeats.waiting().push(answer.boxed());
+        self.heartbeats.waiting().push(response.boxed());
         let mut half_interval = Some(Box::pin(RT::sleep(self.outgoing.heartbeat / 2)));
         loop {
-            let answered = match &mut half_interval {
+            let completed = match &mut half_interval {
                 Some(timer) => match select(pin!(self.heartbeats.next()), timer).await {
-                    Either::Left((answered, _)) => Some(answered),
+                    Either::Left((completed, _)) => Some(completed),
                     Either::Right(_) => None,
                 },
                 None => Some(self.heartbeats.next().await),
             };
-            match answered {
-                Some(answered) => {
-                    if let Some(result) = self.result(answered, leader, sent.number(), previous) {
+            match completed {
+                Some(completed) => {
+                    if let Some(result) = self.result(completed, leader, sent.number(), previous) {
                         return result;
                     }
                 }
@@ -126,23 +126,23 @@ impl<RT: AsyncRuntime> Peer<RT> {
         }
     }
 
-    /// Returns openraft's answer for heartbeat number `own`; `None` for the answer to an earlier one.
+    /// Converts a completed heartbeat to the result of heartbeat number `own`; `None` if it does not decide that one.
     fn result(
         &self,
-        answered: Answered<RT::Instant>,
+        completed: Completed<RT::Instant>,
         leader: LeaderId,
         own: u64,
         previous: Option<LogId>,
     ) -> Option<Rpc<RT, StreamAppendResult<TypeConfig<RT>>>> {
-        let is_own = answered.sent.number() == own;
-        let response = match self.read_append(answered.answer?, leader, answered.sent) {
+        let is_own = completed.sent.number() == own;
+        let response = match self.read_append(completed.response?, leader, completed.sent) {
             Ok(response) => response,
             Err(error) => return is_own.then_some(Err(error)),
         };
         let holds = match &response {
             AppendEntriesResponse::HigherVote(_) => true,
-            // The follower lost entries that it had.
-            AppendEntriesResponse::Conflict => previous.is_some() && answered.previous == previous,
+            // The follower has lost entries that it had acknowledged.
+            AppendEntriesResponse::Conflict => previous.is_some() && completed.previous == previous,
             AppendEntriesResponse::Success | AppendEntriesResponse::PartialSuccess(_) => is_own,
         };
         holds.then(|| Ok(response.into_stream_result(previous, previous)))

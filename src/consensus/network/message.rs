@@ -1,12 +1,12 @@
 //! Defines the messages of the consensus, encoded with postcard.
 //!
-//! *Invariant.* The order of variants and fields is the wire format. Members of this version and the last one work
-//! together, so only three changes are possible:
+//! *Invariant.* The order of variants and fields is the wire format. This version must interoperate with the previous
+//! one, so only three changes are possible:
 //!
-//! - a new request at the end of [`Request`]; an older member answers [`Response::Failed`];
-//! - a new response at the end of [`Response`], sent for new requests alone;
-//! - bytes behind a message. Older members ignore them, and newer ones recognize an older member by their absence
-//!   ([`Details`], and the cluster's id behind requests, see `identity`).
+//! - a new request at the end of [`Request`]; an older member responds with [`Response::Failed`];
+//! - a new response at the end of [`Response`], sent only for new requests;
+//! - trailing bytes after a message. Older members ignore them, and newer ones recognize an older member by their
+//!   absence ([`Details`], and the cluster id after requests, see `start::identity`).
 //!
 //! A feature that all members must understand, such as a new kind of entry, waits until each member has advertised it
 //! ([`Details::protocol`]).
@@ -37,8 +37,8 @@ use std::{
 /// The version of this protocol, raised with each feature that all members must understand. Release 9bdc5ad
 /// announces none, which counts as 0. Release 5780f8d announces 1, version 0.2.0 announces 2, and 0.3.0 announces 3.
 pub(super) const PROTOCOL: u32 = 3;
-/// The time limit of a peer's answer to a [`Probe`].
-pub(crate) const ANSWER_TIMEOUT: Duration = Duration::from_millis(500);
+/// The timeout of a [`Probe`].
+pub(crate) const PROBE_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// A request from one member's consensus to another's.
 #[derive(Serialize, Deserialize)]
@@ -50,13 +50,13 @@ pub(crate) enum Request<RT: AsyncRuntime> {
     TransferLeader(TransferLeaderRequest<TypeConfig<RT>>),
     SnapshotChunk(SnapshotChunk),
     SnapshotEnd(SnapshotEnd),
-    /// Asks for the member's state.
+    /// Requests the member's status.
     Status,
-    /// Proposes the id of a new cluster to a member that belongs to none. The answer is that of [`Request::Status`].
+    /// Proposes the id of a new cluster to a member that belongs to none. The response is as for [`Request::Status`].
     Propose(ClusterId),
 }
 
-/// The answer to a request of the same name.
+/// The response to a request of the same name.
 #[derive(Serialize, Deserialize)]
 #[serde(bound = "")]
 pub(crate) enum Response<RT: AsyncRuntime> {
@@ -77,18 +77,18 @@ pub(crate) struct PeerStatus {
     pub(crate) last_log_index: Option<LogIndex>,
     /// Whether the member leads and a majority has recently confirmed it.
     pub(crate) leads: bool,
-    /// Whether the member votes; a recovering member does not.
+    /// Whether the member can vote; a recovering member cannot.
     pub(crate) votes: bool,
     /// The member's vote.
     pub(crate) vote: Vote,
-    /// The entry that set the last membership in its log.
+    /// The index of the last membership entry in its log.
     pub(crate) membership_at: Option<LogIndex>,
     /// The voters of that membership.
     pub(crate) voters: BTreeSet<MemberId>,
 }
 
-/// The state that versions after 0.1.0 add, behind [`Response::Status`]. These fields are final: new ones would follow
-/// behind them as a value of their own.
+/// The status fields that versions after 0.1.0 append to [`Response::Status`]. This struct is frozen: new fields must
+/// follow it as a separate value.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Details {
     /// See [`PROTOCOL`].
@@ -101,33 +101,33 @@ pub(crate) struct Details {
     pub(crate) members: BTreeMap<MemberId, Member>,
 }
 
-/// The answer of a member to [`Request::Status`].
+/// A member's response to [`Request::Status`].
 #[derive(Clone)]
 pub(crate) struct Probe {
     pub(crate) status: PeerStatus,
     /// `None`: the member runs version 0.1.0.
     pub(crate) details: Option<Details>,
-    /// The voters by its log: one set, or during a change those before and those after it. They follow behind
-    /// [`Details`]; none: its version sends them only together.
+    /// The voter sets in its log: one, or two in joint consensus. Encoded after [`Details`]. Empty if an older version
+    /// sent only their union.
     pub(crate) voter_sets: Vec<BTreeSet<MemberId>>,
-    /// The leader in whose term the last membership was set. It follows behind the voters; `None`: there is none, or an
-    /// older version does not send it.
+    /// The leader that proposed the last membership. Encoded after the voter sets. `None` if there is no membership, or
+    /// an older version did not send it.
     pub(crate) membership_leader: Option<LeaderId>,
 }
 
 impl Probe {
-    /// Asks a member for its state; `None` if there is no answer in time.
+    /// Requests a member's status; `None` if it does not respond in time.
     pub(crate) async fn request<RT: AsyncRuntime>(
         transport: &dyn Transport,
         id: MemberId,
     ) -> Option<Self> {
         let request = encode(&Request::<RT>::Status, 1);
-        let answer = transport.send(id, MessageKind::Consensus, request);
-        let answer = RT::timeout(ANSWER_TIMEOUT, answer).await.ok()?.ok()?;
-        Self::decode::<RT>(&answer)
+        let response = transport.send(id, MessageKind::Consensus, request);
+        let response = RT::timeout(PROBE_TIMEOUT, response).await.ok()?.ok()?;
+        Self::decode::<RT>(&response)
     }
 
-    /// Returns whether the cluster has had a leader. Then the log has more than its first entry or the restored backup.
+    /// Returns whether the cluster has had a leader, that is, the log has grown past its first entry or its backup.
     pub(crate) fn led(&self) -> bool {
         match &self.details {
             Some(details) => details.led,
@@ -135,7 +135,7 @@ impl Probe {
         }
     }
 
-    /// Returns the sets of voters of which each needs a majority. An older version sends one set.
+    /// Returns the voter sets, each of which needs a majority. An older version sends one set.
     pub(crate) fn voter_sets(&self) -> Vec<&BTreeSet<MemberId>> {
         if self.voter_sets.is_empty() || failpoint::is_enabled(Failpoint::VoterSetsMerged) {
             return vec![&self.status.voters];
@@ -143,7 +143,7 @@ impl Probe {
         self.voter_sets.iter().collect()
     }
 
-    /// Encodes the answer.
+    /// Encodes the response.
     pub(crate) fn encode<RT: AsyncRuntime>(&self) -> Bytes {
         let status = Response::<RT>::Status(self.status.clone());
         let bytes = postcard::to_extend(&status, Vec::new());
@@ -153,7 +153,7 @@ impl Probe {
         bytes.map(Bytes::from).unwrap_or_default()
     }
 
-    /// Decodes an answer.
+    /// Decodes a response.
     pub(crate) fn decode<RT: AsyncRuntime>(bytes: &[u8]) -> Option<Self> {
         let (response, rest) = postcard::take_from_bytes::<Response<RT>>(bytes).ok()?;
         let Response::Status(status) = response else {
@@ -199,9 +199,9 @@ pub(crate) struct SnapshotEnd {
     pub(crate) membership: StoredMembership,
 }
 
-/// Encodes a message. All messages here can be encoded; an empty result would be refused by the peer.
+/// Encodes a message. This cannot fail for these types; if it did, the peer would reject the empty result.
 pub(crate) fn encode<T: Serialize>(message: &T, capacity: usize) -> Bytes {
-    // `to_extend` copies a payload byte by byte where it is compiled for size.
+    // Not `to_extend`, which copies a payload byte by byte in builds that are optimized for size.
     postcard::to_io(message, Vec::with_capacity(capacity))
         .map(Bytes::from)
         .unwrap_or_default()
@@ -212,7 +212,7 @@ pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, postcard::E
     postcard::from_bytes(bytes)
 }
 
-/// Decodes bytes of a peer as a request and as an answer; see [`crate::fuzzing`].
+/// Decodes a peer's bytes as a request and as a response; see `praline::fuzzing`.
 #[cfg(any(test, feature = "fuzzing"))]
 #[allow(clippy::missing_panics_doc)]
 pub fn fuzz_messages(data: &[u8]) {

@@ -1,7 +1,10 @@
-//! Implements openraft's network over a [`Transport`]: pipelined appends, votes and snapshots in chunks.
+//! Implements openraft's network over a [`Transport`]: pipelined appends, votes and chunked snapshots.
 //!
-//! *Invariants.* Appends to a peer are sent in order, without waiting for answers (see `pipeline`); heartbeats have
-//! their own stream. An unreachable peer gives an error at once, never a vote.
+//! This file has the client, with `pipeline`, `heartbeat` and `election`. `service` and `snapshot` are the receiving
+//! side. `message` is the wire format, `protocol` tracks its versions, and `peers` defines the transport.
+//!
+//! *Invariants.* Appends to a peer are sent in order, without waiting for responses; heartbeats have their own stream.
+//! A request to an unreachable peer fails at once, and never counts as a vote.
 
 mod election;
 mod heartbeat;
@@ -58,27 +61,27 @@ use std::{
 type Rpc<RT, T> = Result<T, RPCError<TypeConfig<RT>>>;
 type RaftSnapshot = Snapshot<crate::LeaderId, MemberId, Member, SnapshotData>;
 
-/// The approximate size of a message without entries, bytes.
+/// The approximate size of a message without entries, in bytes.
 const SMALL_MESSAGE_BYTES: usize = 128;
-/// The interval at which a leader checks whether a peer that needs a snapshot is back.
+/// The interval at which a leader checks whether a peer that needs a snapshot has reconnected.
 const RETURN_CHECK_INTERVAL: Duration = Duration::from_millis(20);
 
-/// The parts that the clients of all peers share.
+/// The state that the clients of all peers share.
 pub(super) struct Outgoing<RT: AsyncRuntime> {
     pub(super) transport: Arc<dyn Transport>,
     /// This member.
     pub(super) id: MemberId,
-    /// The time between two heartbeats.
+    /// The heartbeat interval.
     pub(super) heartbeat: Duration,
-    /// The time limit for the answer to an append: the election timeout.
+    /// The timeout of an append, which is the election timeout.
     pub(super) append_timeout: Duration,
-    /// Records the commit indexes that peers receive.
+    /// Records the commit indexes that are sent to peers.
     pub(super) advertised: AdvertisedCommit,
-    /// Records the answers of peers.
+    /// Records the acknowledgements of peers.
     pub(super) acks: Acks<RT>,
     /// The threads that read snapshots.
     pub(super) workers: Workers,
-    /// The number of snapshots that were begun.
+    /// The number of snapshot transfers started so far.
     pub(super) transfers: AtomicU64,
     /// The votes of this member's newest election.
     pub(super) election: Mutex<Option<Election>>,
@@ -149,17 +152,17 @@ impl<RT: AsyncRuntime> Peer<RT> {
             .send(self.target, kind, encode(request, capacity))
     }
 
-    /// Decodes the answer to an append, and records it for the peer.
+    /// Decodes the response to an append, and records the peer's acknowledgement.
     fn read_append(
         &self,
-        answer: Result<Bytes, PeerError>,
+        response: Result<Bytes, PeerError>,
         leader: LeaderId,
         sent: Sent<RT::Instant>,
     ) -> Rpc<RT, AppendEntriesResponse<TypeConfig<RT>>> {
-        match self.read(Ok(answer), RPCTypes::AppendEntries)? {
+        match self.read(Ok(response), RPCTypes::AppendEntries)? {
             Response::Append(response) => {
                 if !matches!(response, AppendEntriesResponse::HigherVote(_)) {
-                    self.outgoing.acks.answered(leader, self.target, sent);
+                    self.outgoing.acks.record_ack(leader, self.target, sent);
                 }
                 Ok(response)
             }
@@ -188,25 +191,25 @@ impl<RT: AsyncRuntime> Peer<RT> {
         }
     }
 
-    /// Sends a small request and waits for the answer.
+    /// Sends a small request and waits for the response.
     async fn request(
         &self,
         request: Request<RT>,
         action: RPCTypes,
         timeout: Duration,
     ) -> Rpc<RT, Response<RT>> {
-        let answer = self.send(MessageKind::Consensus, &request, SMALL_MESSAGE_BYTES);
-        let answer = RT::timeout(timeout, answer).await;
-        self.read(answer.map_err(|_| timeout), action)
+        let response = self.send(MessageKind::Consensus, &request, SMALL_MESSAGE_BYTES);
+        let response = RT::timeout(timeout, response).await;
+        self.read(response.map_err(|_| timeout), action)
     }
 
-    /// Decodes an answer, or converts the error to openraft's.
+    /// Decodes a response, or converts the error to openraft's.
     fn read(
         &self,
-        answer: Result<Result<Bytes, PeerError>, Duration>,
+        response: Result<Result<Bytes, PeerError>, Duration>,
         action: RPCTypes,
     ) -> Rpc<RT, Response<RT>> {
-        let bytes = answer
+        let bytes = response
             .map_err(|timeout| self.timed_out(action, timeout))?
             .map_err(|error| match error {
                 PeerError::Lost(_) => RPCError::Network(NetworkError::new(&error)),
@@ -223,12 +226,12 @@ impl<RT: AsyncRuntime> Peer<RT> {
 
     fn unexpected<T>() -> Rpc<RT, T> {
         Err(RPCError::Network(NetworkError::from_string(
-            "the answer does not belong to the request",
+            "the response does not belong to the request",
         )))
     }
 
-    /// Waits until the peer is reachable, and returns the error after which openraft takes a new snapshot at once. After
-    /// other errors it takes one for each attempt, and each makes the application write all its changes.
+    /// Waits until the peer is reachable, then returns a timeout, which makes openraft retry with a new snapshot.
+    /// Failing at once would cause a snapshot per retry, and each snapshot makes the application flush its state.
     async fn wait_for_return(&self) -> RPCError<TypeConfig<RT>> {
         let mut waited = Duration::ZERO;
         while !self.outgoing.transport.reachable(self.target) {
@@ -238,7 +241,7 @@ impl<RT: AsyncRuntime> Peer<RT> {
         self.timed_out(RPCTypes::InstallSnapshot, waited)
     }
 
-    /// Sends a snapshot in chunks, some ahead of the answers, and waits for the installation.
+    /// Sends a snapshot in pipelined chunks, and waits until it is installed.
     async fn send_snapshot(
         &self,
         vote: Vote,
@@ -256,9 +259,13 @@ impl<RT: AsyncRuntime> Peer<RT> {
         };
         let mut crc32 = crc32fast::Hasher::new();
         let mut window = FuturesOrdered::new();
-        let chunks = snapshot.snapshot.0.chunks().map_err(|it| unreadable(&it))?;
+        let chunks = snapshot
+            .snapshot
+            .0
+            .chunks()
+            .map_err(|error| unreadable(&error))?;
         for chunk in chunks {
-            let data = chunk.map_err(|it| unreadable(&it))?;
+            let data = chunk.map_err(|error| unreadable(&error))?;
             for piece in data.chunks(SNAPSHOT_CHUNK_BYTES) {
                 yield_now().await;
                 if window.len() >= SNAPSHOT_WINDOW {
@@ -272,41 +279,41 @@ impl<RT: AsyncRuntime> Peer<RT> {
                     data: Bytes::copy_from_slice(piece),
                 });
                 end.chunks += 1;
-                let answer = self.send(
+                let response = self.send(
                     MessageKind::Bulk,
                     &request,
                     piece.len() + SMALL_MESSAGE_BYTES,
                 );
-                window.push_back(RT::timeout(SNAPSHOT_CHUNK_TIMEOUT, answer).boxed());
+                window.push_back(RT::timeout(SNAPSHOT_CHUNK_TIMEOUT, response).boxed());
             }
         }
         while !window.is_empty() {
             self.next_stored(&mut window).await?;
         }
         end.crc32 = crc32.finalize();
-        let answer = self.send(
+        let response = self.send(
             MessageKind::Bulk,
             &Request::SnapshotEnd(end),
             SMALL_MESSAGE_BYTES,
         );
-        let answer = RT::timeout(SNAPSHOT_INSTALL_TIMEOUT, answer).await;
-        let answer = answer.map_err(|_| SNAPSHOT_INSTALL_TIMEOUT);
-        match self.read(answer, RPCTypes::InstallSnapshot)? {
+        let response = RT::timeout(SNAPSHOT_INSTALL_TIMEOUT, response).await;
+        let response = response.map_err(|_| SNAPSHOT_INSTALL_TIMEOUT);
+        match self.read(response, RPCTypes::InstallSnapshot)? {
             Response::SnapshotInstalled(response) => Ok(response),
             _ => Self::unexpected().map_err(StreamingError::from),
         }
     }
 
-    /// Waits for the answer to the oldest chunk.
+    /// Waits for the response to the oldest chunk.
     async fn next_stored<E>(
         &self,
         window: &mut FuturesOrdered<BoxFuture<'static, Result<Result<Bytes, PeerError>, E>>>,
     ) -> Rpc<RT, ()> {
-        let Some(answer) = window.next().await else {
+        let Some(response) = window.next().await else {
             return Ok(());
         };
-        let answer = answer.map_err(|_| SNAPSHOT_CHUNK_TIMEOUT);
-        match self.read(answer, RPCTypes::InstallSnapshot)? {
+        let response = response.map_err(|_| SNAPSHOT_CHUNK_TIMEOUT);
+        match self.read(response, RPCTypes::InstallSnapshot)? {
             Response::SnapshotTaken => Ok(()),
             _ => Self::unexpected(),
         }
@@ -347,12 +354,12 @@ impl<RT: AsyncRuntime> RaftNetworkV2<TypeConfig<RT>> for Peer<RT> {
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig<RT>>> + OptionalSend + Unpin + 'static,
     {
-        let answers = if self.sends_heartbeats {
-            heartbeat::answers(self, input)
+        let responses = if self.sends_heartbeats {
+            heartbeat::responses(self, input)
         } else {
             Pipeline::new(self, input).boxed()
         };
-        ready(Ok(answers)).boxed()
+        ready(Ok(responses)).boxed()
     }
 
     async fn vote(
@@ -384,7 +391,7 @@ impl<RT: AsyncRuntime> RaftNetworkV2<TypeConfig<RT>> for Peer<RT> {
             let sending = async move { peer.send_snapshot(vote, snapshot).await };
             self.outgoing.workers.run(sending).boxed()
         } else {
-            // A snapshot keeps the disk space of all data that is replaced meanwhile.
+            // Drop the snapshot while waiting: it pins the disk space of all data that is overwritten meanwhile.
             drop(snapshot);
             async move { Ok(Err(peer.wait_for_return().await.into())) }.boxed()
         };

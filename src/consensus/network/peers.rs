@@ -1,6 +1,6 @@
 //! Defines the connections to other members, as the consensus and the replica use them.
 //!
-//! *Invariants.* Requests of one kind arrive at a peer in the order of sending; answers may arrive in any order. The
+//! *Invariants.* Requests of one kind arrive at a peer in the order of sending; responses may arrive in any order. The
 //! transport has verified each peer's key.
 
 use alloy::primitives::Bytes;
@@ -9,7 +9,7 @@ use openraft::AsyncRuntime;
 use praline_types::{Member, MemberId};
 use std::{collections::BTreeMap, marker::PhantomData, sync::Arc, time::Duration};
 
-/// The receiver of a message at the peer.
+/// The service that handles a message at the peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum MessageKind {
     /// Votes and appends of the consensus.
@@ -22,36 +22,36 @@ pub enum MessageKind {
     Fault,
 }
 
-/// The reason for a missing answer.
+/// The reason why a request got no response.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PeerError {
     /// There is no connection; the request was not sent.
     #[error("member {0} is not reachable")]
     Unreachable(MemberId),
-    /// The connection ended before the answer; the request may have taken effect.
+    /// The connection ended before the response; the request may have taken effect.
     #[error("the connection to member {0} was lost")]
     Lost(MemberId),
-    /// There was no answer in time; the request may have taken effect.
+    /// There was no response in time; the request may have taken effect.
     #[error("member {0} did not answer within {1:?}")]
     TimedOut(MemberId, Duration),
     /// The queue of this member or of the peer is full; the request had no effect.
     #[error("member {0} has too many unanswered requests")]
     Overloaded(MemberId),
-    /// The peer does not serve such requests at the moment.
+    /// The peer has no service for this kind of request at the moment.
     #[error("member {0} does not serve such requests at the moment")]
     Refused(MemberId),
     /// The request exceeds the size limit of a message.
     #[error("the message has {bytes} bytes, and the limit is {limit_bytes}")]
     TooLarge {
-        /// The size of the request, bytes.
+        /// The size of the request, in bytes.
         bytes: usize,
-        /// The limit, bytes.
+        /// The limit, in bytes.
         limit_bytes: usize,
     },
 }
 
 impl PeerError {
-    /// Returns whether the request may have taken effect without an answer.
+    /// Returns whether the request may have taken effect without a response.
     pub fn may_have_happened(&self) -> bool {
         matches!(self, Self::Lost(_) | Self::TimedOut(..))
     }
@@ -59,7 +59,7 @@ impl PeerError {
 
 /// Connects this member to the others.
 pub trait Transport: Send + Sync + 'static {
-    /// Queues a request; calls for one peer keep their order. The future waits for the answer, without a time limit.
+    /// Queues a request; calls for one peer keep their order. The future waits for the response, without a timeout.
     fn send(
         &self,
         to: MemberId,
@@ -73,13 +73,13 @@ pub trait Transport: Send + Sync + 'static {
     /// Sets the service for requests of a kind; `None` removes it.
     fn serve(&self, kind: MessageKind, service: Option<Arc<dyn PeerService>>);
 
-    /// Connects to further members that a peer has named.
+    /// Connects to additional members that a peer has reported.
     fn connect_members(&self, _members: &BTreeMap<MemberId, Member>) {}
 }
 
-/// Answers requests of peers.
+/// Handles requests from peers.
 pub trait PeerService: Send + Sync + 'static {
-    /// Answers a request. Calls and first polls happen in the order of arrival.
+    /// Handles a request. Calls and first polls happen in the order of arrival.
     fn handle(&self, from: MemberId, request: Bytes) -> BoxFuture<'static, Bytes>;
 }
 
@@ -121,9 +121,9 @@ impl<RT: AsyncRuntime> PeerCalls for TimedCalls<RT> {
         request: Bytes,
         timeout: Duration,
     ) -> BoxFuture<'static, Result<Bytes, PeerError>> {
-        let answer = self.transport.send(to, MessageKind::Application, request);
+        let response = self.transport.send(to, MessageKind::Application, request);
         async move {
-            RT::timeout(timeout, answer)
+            RT::timeout(timeout, response)
                 .await
                 .unwrap_or(Err(PeerError::TimedOut(to, timeout)))
         }

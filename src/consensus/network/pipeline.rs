@@ -1,8 +1,8 @@
 //! Pipelines the appends to one peer.
 //!
-//! *Invariants.* At most [`APPEND_WINDOW`] appends with [`APPEND_WINDOW_BYTES`] are unanswered. An append above
-//! [`MAX_APPEND_BYTES`] has one large entry; it is sent alone and as [`MessageKind::Bulk`], so that no heartbeat waits
-//! behind it. Answers are returned in the order of the appends.
+//! *Invariants.* At most [`APPEND_WINDOW`] appends with [`APPEND_WINDOW_BYTES`] are in flight. An append above
+//! [`MAX_APPEND_BYTES`] has one large entry; it is sent alone and as [`MessageKind::Bulk`], so that no heartbeat queues
+//! behind it. Responses are returned in the order of the appends.
 
 use super::{
     Peer, Rpc, SMALL_MESSAGE_BYTES,
@@ -32,30 +32,30 @@ use std::{
     time::Duration,
 };
 
-/// An append and its future answer.
-struct Unanswered<RT: AsyncRuntime> {
+/// An append that awaits its response.
+struct InFlight<RT: AsyncRuntime> {
     leader: LeaderId,
     previous: Option<LogId>,
     last: Option<LogId>,
     bytes: usize,
     sent: Sent<RT::Instant>,
-    /// `None`: there will be no answer.
-    answer: BoxFuture<'static, Option<Result<Bytes, PeerError>>>,
+    /// Resolves to `None` if the response is lost.
+    response: BoxFuture<'static, Option<Result<Bytes, PeerError>>>,
 }
 
-/// Turns a stream of appends into a stream of answers.
+/// Turns a stream of appends into a stream of responses.
 pub(super) struct Pipeline<'s, RT: AsyncRuntime, S> {
     peer: &'s mut Peer<RT>,
     /// `None`: there are no more appends.
     input: Option<S>,
     /// A large append that waits until it can be sent alone.
     large: Option<AppendEntriesRequest<TypeConfig<RT>>>,
-    unanswered: VecDeque<Unanswered<RT>>,
-    /// The size of the entries in `unanswered`.
+    in_flight: VecDeque<InFlight<RT>>,
+    /// The size of the entries in `in_flight`.
     bytes: usize,
-    /// Whether an append without entries was sent although the leader has committed further ones.
+    /// Whether the previous append was empty although the commit index is ahead of it.
     was_empty_behind_commit: bool,
-    /// Whether the stream ends with an error after the pending answers.
+    /// Whether the stream ends with an error after the pending responses.
     fails_at_end: bool,
 }
 
@@ -69,7 +69,7 @@ where
             peer,
             input: Some(input),
             large: None,
-            unanswered: VecDeque::new(),
+            in_flight: VecDeque::new(),
             bytes: 0,
             was_empty_behind_commit: false,
             fails_at_end: false,
@@ -79,12 +79,12 @@ where
     /// Sends the appends that are ready, up to the window.
     fn fill(&mut self, cx: &mut Context<'_>) {
         loop {
-            if let Some(large) = self.large.take_if(|_| self.unanswered.is_empty()) {
+            if let Some(large) = self.large.take_if(|_| self.in_flight.is_empty()) {
                 self.send(large);
             }
             let is_full =
-                self.unanswered.len() >= APPEND_WINDOW || self.bytes >= APPEND_WINDOW_BYTES;
-            let has_large = self.bytes > MAX_APPEND_BYTES && self.unanswered.len() == 1;
+                self.in_flight.len() >= APPEND_WINDOW || self.bytes >= APPEND_WINDOW_BYTES;
+            let has_large = self.bytes > MAX_APPEND_BYTES && self.in_flight.len() == 1;
             if is_full || has_large || self.large.is_some() {
                 return;
             }
@@ -104,8 +104,8 @@ where
         }
     }
 
-    /// Returns whether openraft repeats a request for purged entries. openraft does so without end if the log was purged
-    /// during the sending, and misses its own decision to send a snapshot. A single such append is a probe.
+    /// Returns whether openraft is stuck on purged entries. If the log is purged during replication, openraft sends
+    /// empty appends forever and never switches to a snapshot. A single such append is a normal probe.
     fn is_stuck(&mut self, append: &AppendEntriesRequest<TypeConfig<RT>>) -> bool {
         let is_empty_behind_commit =
             append.entries.is_empty() && append.prev_log_id < append.leader_commit;
@@ -116,24 +116,24 @@ where
 
     fn send(&mut self, append: AppendEntriesRequest<TypeConfig<RT>>) {
         let (leader, previous) = (append.vote.leader_id, append.prev_log_id);
-        let last = append.entries.last().map(|it| it.log_id).or(previous);
+        let last = append.entries.last().map(|entry| entry.log_id).or(previous);
         let bytes = size(&append);
         self.bytes += bytes;
         let sent = self.peer.outgoing.acks.sending();
         let (request, capacity) = (Request::Append(append), SMALL_MESSAGE_BYTES + bytes);
-        let answer = if bytes > MAX_APPEND_BYTES {
+        let response = if bytes > MAX_APPEND_BYTES {
             self.send_large(request, capacity)
         } else {
             self.peer.send(MessageKind::Consensus, &request, capacity)
         };
         let sending_time = Duration::from_millis(self.bytes as u64 / SLOWEST_BYTES_PER_MS);
-        self.unanswered.push_back(Unanswered {
+        self.in_flight.push_back(InFlight {
             leader,
             previous,
             last,
             bytes,
             sent,
-            answer: self.answer_or_loss(answer, leader, sent, sending_time),
+            response: self.response_or_loss(response, leader, sent, sending_time),
         });
     }
 
@@ -147,17 +147,18 @@ where
         let peer = self.peer.outgoing.client(target);
         let sending = async move { peer.send(MessageKind::Bulk, &request, capacity).await };
         async move {
-            let answer = workers.run(sending).await;
-            answer.unwrap_or(Err(PeerError::Lost(target)))
+            let response = workers.run(sending).await;
+            response.unwrap_or(Err(PeerError::Lost(target)))
         }
         .boxed()
     }
 
-    /// Waits for an answer that may be late. The answer counts as lost after [`APPEND_TIMEOUT`], or when the peer has
-    /// answered a later append. openraft's limit of one heartbeat would break the pipeline at the first slow fsync.
-    fn answer_or_loss(
+    /// Waits for a response that may be late. It counts as lost after [`APPEND_TIMEOUT`], or once the peer has
+    /// acknowledged a later append. openraft's timeout of one heartbeat would break the pipeline at the first slow
+    /// fsync.
+    fn response_or_loss(
         &self,
-        mut answer: BoxFuture<'static, Result<Bytes, PeerError>>,
+        mut response: BoxFuture<'static, Result<Bytes, PeerError>>,
         leader: LeaderId,
         sent: Sent<RT::Instant>,
         sending_time: Duration,
@@ -167,10 +168,10 @@ where
         async move {
             let mut waited = Duration::ZERO;
             while waited < APPEND_TIMEOUT + sending_time {
-                if let Ok(answer) = RT::timeout(limit, &mut answer).await {
-                    return Some(answer);
+                if let Ok(response) = RT::timeout(limit, &mut response).await {
+                    return Some(response);
                 }
-                if acks.has_answered_later(leader, peer, sent) {
+                if acks.has_acked_later(leader, peer, sent) {
                     return None;
                 }
                 waited += limit;
@@ -182,12 +183,13 @@ where
 
     fn read(
         &self,
-        answer: Option<Result<Bytes, PeerError>>,
-        append: &Unanswered<RT>,
+        response: Option<Result<Bytes, PeerError>>,
+        append: &InFlight<RT>,
     ) -> Rpc<RT, StreamAppendResult<TypeConfig<RT>>> {
         let timeout = self.peer.outgoing.append_timeout;
-        let answer = answer.ok_or_else(|| self.peer.timed_out(RPCTypes::AppendEntries, timeout))?;
-        match (self.peer).read_append(answer, append.leader, append.sent)? {
+        let response =
+            response.ok_or_else(|| self.peer.timed_out(RPCTypes::AppendEntries, timeout))?;
+        match (self.peer).read_append(response, append.leader, append.sent)? {
             // An append without a previous entry cannot conflict.
             AppendEntriesResponse::Conflict if append.previous.is_none() => {
                 Peer::<RT>::unexpected()
@@ -214,7 +216,7 @@ where
     fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Self::Item>> {
         let this = &mut *self;
         this.fill(cx);
-        let Some(oldest) = this.unanswered.front_mut() else {
+        let Some(oldest) = this.in_flight.front_mut() else {
             if std::mem::take(&mut this.fails_at_end) {
                 let reason = "the log was purged while it was sent";
                 let error = Unreachable::from_string(reason);
@@ -226,20 +228,20 @@ where
                 Poll::Pending
             };
         };
-        let Poll::Ready(answer) = oldest.answer.poll_unpin(cx) else {
+        let Poll::Ready(response) = oldest.response.poll_unpin(cx) else {
             return Poll::Pending;
         };
-        let Some(oldest) = this.unanswered.pop_front() else {
+        let Some(oldest) = this.in_flight.pop_front() else {
             return Poll::Pending;
         };
         this.bytes -= oldest.bytes;
-        let result = this.read(answer, &oldest);
+        let result = this.read(response, &oldest);
         if !matches!(&result, Ok(Ok(matched)) if *matched == oldest.last) {
-            // openraft starts a new stream after everything but a full success.
+            // openraft starts a new stream after any result other than a full success.
             this.input = None;
             this.large = None;
             this.fails_at_end = false;
-            this.unanswered.clear();
+            this.in_flight.clear();
             this.bytes = 0;
         }
         Poll::Ready(Some(result))

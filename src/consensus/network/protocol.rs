@@ -1,8 +1,8 @@
 //! Determines which protocol versions the members run.
 //!
 //! A member must stop at an entry that it cannot decode. So entries of a new version are proposed only when no member
-//! is known to run an older one. A member that has been silent since this node started does not count. Such a member
-//! stops at the new entry, and continues after its upgrade.
+//! is known to run an older one. A member that has not responded since this node started is not counted. If it is
+//! older, it stops at the new entry and resumes after its upgrade.
 
 use super::{message::Probe, peers::Transport};
 use futures::future::join_all;
@@ -16,7 +16,8 @@ use std::{collections::BTreeMap, sync::Arc};
 pub(crate) struct Protocols(Arc<Mutex<BTreeMap<MemberId, u32>>>);
 
 impl Protocols {
-    /// Returns the members of a list that run a version before `protocol`, after asking those that have not announced it.
+    /// Returns those of `members` that run a version below `protocol`. Probes each member that has not announced at
+    /// least that version.
     pub(crate) async fn older<RT: AsyncRuntime>(
         &self,
         transport: &dyn Transport,
@@ -33,7 +34,7 @@ impl Protocols {
             }
         }))
         .await;
-        let is_older = |id: &MemberId| version(id).is_some_and(|it| it < protocol);
+        let is_older = |id: &MemberId| version(id).is_some_and(|announced| announced < protocol);
         members.into_iter().filter(is_older).collect()
     }
 }

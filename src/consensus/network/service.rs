@@ -1,7 +1,8 @@
-//! Answers the consensus messages of peers.
+//! Handles the consensus messages from peers.
 //!
-//! *Invariants.* A recovering member grants no vote, and accepts entries only of the leaders that it may follow (see
-//! `bootstrap`). openraft gets an append with the first poll of its request, which keeps the order of arrival.
+//! *Invariants.* A recovering member grants no vote, and accepts entries only from leaders that it may follow (see
+//! `start::bootstrap`). An append is passed to openraft at the first poll of its future, which keeps the order of
+//! arrival.
 
 use super::{
     message::{
@@ -39,8 +40,8 @@ use std::{
     time::Duration,
 };
 
-/// The approximate size of an answer, bytes.
-const ANSWER_BYTES: usize = 64;
+/// The approximate size of a response, in bytes.
+const RESPONSE_BYTES: usize = 64;
 
 /// Serves the consensus to peers.
 pub(crate) struct RaftService<RT: AsyncRuntime> {
@@ -52,12 +53,12 @@ pub(crate) struct RaftService<RT: AsyncRuntime> {
     /// The members of the config, with their current addresses.
     configured: Arc<BTreeMap<MemberId, Member>>,
     quorum: Quorum<RT>,
-    /// The largest age of a valid confirmation by a majority.
+    /// The maximum age of a majority's confirmation for this member to report that it leads.
     lease: Duration,
     /// Records the error that stopped this member.
     ending: (Failure, Progress),
     silence: Silence<RT>,
-    /// The incoming transfers. A new one replaces an earlier one of the same peer.
+    /// The incoming snapshot transfers. A new one replaces an earlier one from the same peer.
     incoming: Arc<Mutex<HashMap<MemberId, Incoming>>>,
 }
 
@@ -102,8 +103,8 @@ impl<RT: AsyncRuntime> RaftService<RT> {
         }
     }
 
-    /// Answers members of this cluster. Requests for the state are answered for all.
-    async fn answer(self, from: MemberId, request: Bytes) -> Bytes {
+    /// Handles a request. A member of another cluster gets only status responses.
+    async fn respond(self, from: MemberId, request: Bytes) -> Bytes {
         let response = match postcard::take_from_bytes::<Request<RT>>(&request) {
             Ok((Request::Status, _)) => return self.probe().encode::<RT>(),
             Ok((Request::Propose(cluster), _)) => {
@@ -118,7 +119,7 @@ impl<RT: AsyncRuntime> RaftService<RT> {
             Ok(_) => Response::Failed("this member belongs to another cluster".to_owned()),
             Err(error) => Response::Failed(format!("unreadable message: {error}")),
         };
-        encode(&response, ANSWER_BYTES)
+        encode(&response, RESPONSE_BYTES)
     }
 
     async fn dispatch(self, from: MemberId, request: Request<RT>) -> Response<RT> {
@@ -163,13 +164,14 @@ impl<RT: AsyncRuntime> RaftService<RT> {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
         let last = metrics.last_applied.as_ref();
-        // A leader's first entry follows the member's initial one.
+        // Without a leader, the log has only its initial entry or the last entry of a restored backup.
         let is_first_entry = status.last_log_index <= Some(0)
-            || last
-                .is_some_and(|it| is_restored_entry(it) && Some(it.index) == status.last_log_index);
+            || last.is_some_and(|last| {
+                is_restored_entry(last) && Some(last.index) == status.last_log_index
+            });
         let located = |member: &Member| {
             let mut configured = self.configured.values();
-            let own = configured.find(|it| it.public_key == member.public_key);
+            let own = configured.find(|known| known.public_key == member.public_key);
             own.unwrap_or(member).clone()
         };
         let members = metrics.membership_config.nodes();
@@ -177,7 +179,7 @@ impl<RT: AsyncRuntime> RaftService<RT> {
             protocol: PROTOCOL,
             cluster: self.identity.cluster(),
             led: !is_first_entry,
-            members: members.map(|(id, it)| (*id, located(it))).collect(),
+            members: members.map(|(id, member)| (*id, located(member))).collect(),
         };
         let voter_sets = metrics.membership_config.membership().get_joint_config();
         Probe {
@@ -188,7 +190,7 @@ impl<RT: AsyncRuntime> RaftService<RT> {
                 .membership_config
                 .log_id()
                 .as_ref()
-                .map(|it| it.leader_id),
+                .map(|log_id| log_id.leader_id),
         }
     }
 
@@ -213,7 +215,10 @@ impl<RT: AsyncRuntime> RaftService<RT> {
             last_log_index: metrics.last_log_index,
             leads,
             votes: self.voting.can_vote(),
-            membership_at: metrics.membership_config.log_id().map(|it| it.index),
+            membership_at: metrics
+                .membership_config
+                .log_id()
+                .map(|log_id| log_id.index),
             voters: metrics.membership_config.membership().voter_ids().collect(),
             vote: metrics.vote,
         }
@@ -249,9 +254,8 @@ impl<RT: AsyncRuntime> RaftService<RT> {
         let source = match incoming {
             Some(transfer) if transfer.is(end.transfer) => transfer.finish(&end),
             // A snapshot may be empty.
-            _ if end.chunks == 0 => {
-                Incoming::new(end.transfer, self.spool.as_ref()).and_then(|it| it.finish(&end))
-            }
+            _ if end.chunks == 0 => Incoming::new(end.transfer, self.spool.as_ref())
+                .and_then(|transfer| transfer.finish(&end)),
             _ => Err(io::Error::other("the first chunk is missing")),
         };
         let source = match source {
@@ -272,7 +276,7 @@ impl<RT: AsyncRuntime> RaftService<RT> {
     }
 }
 
-/// Encodes openraft's answer, or the error if it has stopped.
+/// Converts openraft's result to a response. An error means that openraft has stopped.
 fn to_response<RT: AsyncRuntime, T, E: std::error::Error>(
     result: Result<T, E>,
     response: impl FnOnce(T) -> Response<RT>,
@@ -282,6 +286,6 @@ fn to_response<RT: AsyncRuntime, T, E: std::error::Error>(
 
 impl<RT: AsyncRuntime> PeerService for RaftService<RT> {
     fn handle(&self, from: MemberId, request: Bytes) -> BoxFuture<'static, Bytes> {
-        self.clone().answer(from, request).boxed()
+        self.clone().respond(from, request).boxed()
     }
 }

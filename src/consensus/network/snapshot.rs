@@ -14,7 +14,7 @@ pub trait SnapshotSpool: Send + Sync + 'static {
 
 /// Stores one incoming snapshot. An unfinished one is deleted on drop.
 pub trait SpoolWriter: Send {
-    /// Adds a chunk. The source returns the same chunks.
+    /// Adds a chunk. The finished snapshot yields the same chunks.
     fn write(&mut self, chunk: &[u8]) -> io::Result<()>;
     /// Returns the complete snapshot.
     fn finish(self: Box<Self>) -> io::Result<Arc<dyn SnapshotSource>>;
@@ -71,7 +71,7 @@ impl Incoming {
         })
     }
 
-    /// Returns whether this is the transfer with a number.
+    /// Returns whether this transfer has the given number.
     pub(crate) fn is(&self, transfer: u64) -> bool {
         self.transfer == transfer
     }
@@ -91,7 +91,7 @@ impl Incoming {
         Ok(())
     }
 
-    /// Returns the snapshot, if it matches the sender's summary.
+    /// Returns the snapshot, if its chunk count, size and checksum match the sender's.
     pub(super) fn finish(self, end: &SnapshotEnd) -> io::Result<Arc<dyn SnapshotSource>> {
         let crc32 = self.crc32.finalize();
         if (self.next, self.bytes, crc32) != (end.chunks, end.bytes, end.crc32) {

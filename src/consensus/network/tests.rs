@@ -11,17 +11,17 @@ use praline_types::Payload;
 use std::sync::{Mutex, atomic::AtomicBool};
 
 type Config = TypeConfig<Tokio>;
-type Answer = Result<Bytes, PeerError>;
+type PeerResult = Result<Bytes, PeerError>;
 
 const LEADER: LeaderId = LeaderId {
     term: 1,
     node_id: 1,
 };
 
-/// A peer that answers on the test's command.
+/// A peer whose responses the test sends by hand.
 #[derive(Debug, Default)]
 struct Manual {
-    sent: Mutex<Vec<(MessageKind, Option<oneshot::Sender<Answer>>)>>,
+    sent: Mutex<Vec<(MessageKind, Option<oneshot::Sender<PeerResult>>)>>,
     /// Whether the peer accepts everything at once.
     agrees: bool,
     is_away: AtomicBool,
@@ -29,32 +29,42 @@ struct Manual {
 
 impl Manual {
     fn kinds(&self) -> Vec<MessageKind> {
-        self.sent.lock().unwrap().iter().map(|it| it.0).collect()
+        self.sent
+            .lock()
+            .unwrap()
+            .iter()
+            .map(|sent| sent.0)
+            .collect()
     }
 
-    fn answer(&self, place: usize, response: AppendEntriesResponse<Config>) {
-        self.respond(place, &Response::Append(response));
+    fn respond_to_append(&self, index: usize, response: AppendEntriesResponse<Config>) {
+        self.respond(index, &Response::Append(response));
     }
 
-    fn respond(&self, place: usize, response: &Response<Tokio>) {
-        let answer = self.sent.lock().unwrap()[place].1.take().unwrap();
-        // The receiver may be gone.
-        let _ = answer.send(Ok(encode(response, SMALL_MESSAGE_BYTES)));
+    fn respond(&self, index: usize, response: &Response<Tokio>) {
+        let sender = self.sent.lock().unwrap()[index].1.take().unwrap();
+        // The receiver may be dropped.
+        let _ = sender.send(Ok(encode(response, SMALL_MESSAGE_BYTES)));
     }
 }
 
 impl Transport for Manual {
-    fn send(&self, to: MemberId, kind: MessageKind, _request: Bytes) -> BoxFuture<'static, Answer> {
-        let (sender, answer) = oneshot::channel();
-        let place = {
+    fn send(
+        &self,
+        to: MemberId,
+        kind: MessageKind,
+        _request: Bytes,
+    ) -> BoxFuture<'static, PeerResult> {
+        let (sender, response) = oneshot::channel();
+        let index = {
             let mut sent = self.sent.lock().unwrap();
             sent.push((kind, Some(sender)));
             sent.len() - 1
         };
         if self.agrees {
-            self.answer(place, AppendEntriesResponse::Success);
+            self.respond_to_append(index, AppendEntriesResponse::Success);
         }
-        async move { answer.await.unwrap_or(Err(PeerError::Lost(to))) }.boxed()
+        async move { response.await.unwrap_or(Err(PeerError::Lost(to))) }.boxed()
     }
 
     fn reachable(&self, _id: MemberId) -> bool {
@@ -64,7 +74,7 @@ impl Transport for Manual {
     fn serve(&self, _kind: MessageKind, _service: Option<Arc<dyn PeerService>>) {}
 }
 
-/// Returns the clients of member 1 and their record of answers.
+/// Returns the clients of member 1 and their record of acknowledgements.
 fn peers(transport: &Arc<Manual>, append_timeout: Duration) -> (Peers<Tokio>, Acks<Tokio>) {
     let acks = Acks::default();
     let peers = Peers::new(Outgoing {
@@ -104,8 +114,8 @@ fn empty(previous: u64, committed: u64) -> AppendEntriesRequest<Config> {
     }
 }
 
-/// Returns the number of answered appends, and whether the stream ended with an error.
-async fn outcome(appends: Vec<AppendEntriesRequest<Config>>) -> (usize, bool) {
+/// Returns the number of acknowledged appends, and whether the stream ended with an error.
+async fn replicate(appends: Vec<AppendEntriesRequest<Config>>) -> (usize, bool) {
     let transport = Arc::new(Manual {
         agrees: true,
         ..Manual::default()
@@ -113,24 +123,27 @@ async fn outcome(appends: Vec<AppendEntriesRequest<Config>>) -> (usize, bool) {
     let (mut peers, _) = peers(&transport, Duration::from_secs(1));
     let mut peer = peers.new_client(2, &member()).await;
     let option = RPCOption::new(Duration::from_secs(1));
-    let answers = peer.stream_append(stream::iter(appends), option).await;
-    let Ok(answers) = answers else {
+    let responses = peer.stream_append(stream::iter(appends), option).await;
+    let Ok(responses) = responses else {
         return (0, true);
     };
-    let answers: Vec<_> = answers.collect().await;
-    let failed = answers.iter().filter(|it| it.is_err()).count();
-    assert!(failed <= 1 && answers.iter().rev().skip(1).all(Result::is_ok));
-    (answers.len() - failed, failed == 1)
+    let responses: Vec<_> = responses.collect().await;
+    let failed = responses
+        .iter()
+        .filter(|response| response.is_err())
+        .count();
+    assert!(failed <= 1 && responses.iter().rev().skip(1).all(Result::is_ok));
+    (responses.len() - failed, failed == 1)
 }
 
-/// Regression (simulator): openraft requested purged entries without end, and missed that it had sent a snapshot.
+/// Regression (simulator): openraft requested purged entries forever, although it had sent a snapshot.
 #[tokio::test]
 async fn a_stream_that_repeats_a_request_for_purged_entries_ends() {
-    assert_eq!(outcome(vec![empty(27, 40); 5]).await, (1, true));
-    // The first append is a probe. The others announce commits while there is nothing to send.
-    assert_eq!(outcome(vec![empty(27, 40)]).await, (1, false));
+    assert_eq!(replicate(vec![empty(27, 40); 5]).await, (1, true));
+    // A single empty append is a probe. Empty appends at the commit index only announce commits.
+    assert_eq!(replicate(vec![empty(27, 40)]).await, (1, false));
     assert_eq!(
-        outcome(vec![empty(40, 39), empty(40, 40), empty(40, 40)]).await,
+        replicate(vec![empty(40, 39), empty(40, 40), empty(40, 40)]).await,
         (3, false)
     );
 }
@@ -151,29 +164,35 @@ fn option() -> RPCOption {
     RPCOption::new(Duration::from_secs(1))
 }
 
-/// Returns the append that a majority of two members has answered.
-fn answered(acks: &Acks<Tokio>) -> Option<u64> {
+/// Returns the last append that both of two members have acknowledged.
+fn acked(acks: &Acks<Tokio>) -> Option<u64> {
     acks.of_quorum(LEADER, &[[1, 2].into()])
         .map(|sent| sent.number())
 }
 
-/// Two appends end at the same entry; the second one only announces a commit. openraft takes the answer to the first
-/// one for both, so a halted leader could serve reads from an old state.
+/// Two appends end at the same entry; the second one only announces a commit. openraft credits the first response to
+/// both, so a suspended leader could serve stale reads.
 #[tokio::test]
-async fn an_answer_confirms_nothing_that_was_sent_later() {
+async fn a_response_confirms_nothing_that_was_sent_later() {
     let transport = Arc::new(Manual::default());
     let (mut peers, acks) = peers(&transport, Duration::from_mins(1));
     let mut peer = peers.new_client(2, &member()).await;
     let appends = stream::iter([with_entry(10, 1), empty(10, 10)]).chain(stream::pending());
-    let mut answers = peer.stream_append(appends, option()).await.unwrap();
-    assert!(answers.next().now_or_never().is_none());
+    let mut responses = peer.stream_append(appends, option()).await.unwrap();
+    assert!(responses.next().now_or_never().is_none());
     assert_eq!(acks.last_sent(), 2);
-    transport.answer(0, AppendEntriesResponse::Success);
-    assert_eq!(answers.next().await.unwrap().unwrap(), Ok(Some(log_id(10))));
-    assert_eq!(answered(&acks), Some(1));
-    transport.answer(1, AppendEntriesResponse::Success);
-    assert_eq!(answers.next().await.unwrap().unwrap(), Ok(Some(log_id(10))));
-    assert_eq!(answered(&acks), Some(2));
+    transport.respond_to_append(0, AppendEntriesResponse::Success);
+    assert_eq!(
+        responses.next().await.unwrap().unwrap(),
+        Ok(Some(log_id(10)))
+    );
+    assert_eq!(acked(&acks), Some(1));
+    transport.respond_to_append(1, AppendEntriesResponse::Success);
+    assert_eq!(
+        responses.next().await.unwrap().unwrap(),
+        Ok(Some(log_id(10)))
+    );
+    assert_eq!(acked(&acks), Some(2));
 }
 
 #[tokio::test]
@@ -182,11 +201,11 @@ async fn a_member_that_follows_another_leader_confirms_nothing() {
     let (mut peers, acks) = peers(&transport, Duration::from_mins(1));
     let mut peer = peers.new_client(2, &member()).await;
     let appends = stream::iter([empty(10, 10)]);
-    let mut answers = peer.stream_append(appends, option()).await.unwrap();
-    assert!(answers.next().now_or_never().is_none());
-    transport.answer(0, AppendEntriesResponse::HigherVote(Vote::new(2, 2)));
-    assert!(answers.next().await.unwrap().unwrap().is_err());
-    assert_eq!(answered(&acks), None);
+    let mut responses = peer.stream_append(appends, option()).await.unwrap();
+    assert!(responses.next().now_or_never().is_none());
+    transport.respond_to_append(0, AppendEntriesResponse::HigherVote(Vote::new(2, 2)));
+    assert!(responses.next().await.unwrap().unwrap().is_err());
+    assert_eq!(acked(&acks), None);
 }
 
 #[tokio::test]
@@ -196,53 +215,53 @@ async fn a_large_entry_is_sent_alone_and_does_not_delay_heartbeats() {
     let mut peer = peers.new_client(2, &member()).await;
     let large = with_entry(11, MAX_APPEND_BYTES);
     let appends = stream::iter([with_entry(10, 1), large, with_entry(12, 1)]);
-    let mut answers = peer.stream_append(appends, option()).await.unwrap();
+    let mut responses = peer.stream_append(appends, option()).await.unwrap();
     let mut expected = Vec::new();
     let kinds = [
         MessageKind::Consensus,
         MessageKind::Bulk,
         MessageKind::Consensus,
     ];
-    for (place, kind) in kinds.into_iter().enumerate() {
+    for (index, kind) in kinds.into_iter().enumerate() {
         expected.push(kind);
-        assert!(answers.next().now_or_never().is_none());
+        assert!(responses.next().now_or_never().is_none());
         assert_eq!(transport.kinds(), expected);
-        transport.answer(place, AppendEntriesResponse::Success);
-        assert!(answers.next().await.unwrap().unwrap().is_ok());
+        transport.respond_to_append(index, AppendEntriesResponse::Success);
+        assert!(responses.next().await.unwrap().unwrap().is_ok());
     }
-    assert!(answers.next().await.is_none());
+    assert!(responses.next().await.is_none());
 }
 
-/// Returns openraft's answer to a heartbeat.
+/// Sends a heartbeat and returns the result that openraft gets.
 async fn heartbeat(peer: &mut Peer<Tokio>) -> StreamAppendResult<Config> {
     let heartbeat = stream::iter([empty(10, 10)]);
-    let mut answers = peer.stream_append(heartbeat, option()).await.unwrap();
-    answers.next().await.unwrap().unwrap()
+    let mut responses = peer.stream_append(heartbeat, option()).await.unwrap();
+    responses.next().await.unwrap().unwrap()
 }
 
 #[tokio::test]
-async fn a_late_answer_to_a_heartbeat_keeps_the_leadership_and_confirms_no_read() {
+async fn a_late_heartbeat_response_keeps_the_leadership_and_confirms_no_read() {
     let transport = Arc::new(Manual::default());
     let (mut peers, acks) = peers(&transport, Duration::from_mins(1));
     let mut peer = peers.new_heartbeat_client(2, &member()).await;
-    // Without any answer, openraft ends the wait.
+    // Without any response, only openraft's timeout ends the wait.
     let limit = Duration::from_millis(50);
     assert!(
         tokio::time::timeout(limit, heartbeat(&mut peer))
             .await
             .is_err()
     );
-    transport.answer(0, AppendEntriesResponse::Success);
+    transport.respond_to_append(0, AppendEntriesResponse::Success);
     assert_eq!(heartbeat(&mut peer).await, Ok(Some(log_id(10))));
-    assert_eq!(answered(&acks), Some(1));
+    assert_eq!(acked(&acks), Some(1));
     assert_eq!(acks.last_sent(), 2);
-    // A new leader is reported even by a late answer.
-    transport.answer(1, AppendEntriesResponse::HigherVote(Vote::new(2, 2)));
+    // A new leader is reported even by a late response.
+    transport.respond_to_append(1, AppendEntriesResponse::HigherVote(Vote::new(2, 2)));
     assert!(heartbeat(&mut peer).await.is_err());
 }
 
 #[tokio::test]
-async fn answers_beyond_the_election_timeout_do_not_count() {
+async fn responses_beyond_the_election_timeout_do_not_count() {
     let transport = Arc::new(Manual::default());
     let timeout = Duration::from_millis(20);
     let (mut peers, acks) = peers(&transport, timeout);
@@ -253,7 +272,7 @@ async fn answers_beyond_the_election_timeout_do_not_count() {
             .await
             .is_err()
     );
-    transport.answer(0, AppendEntriesResponse::Success);
+    transport.respond_to_append(0, AppendEntriesResponse::Success);
     assert!(
         tokio::time::timeout(limit, heartbeat(&mut peer))
             .await
@@ -268,10 +287,10 @@ async fn a_vote_that_was_lost_meanwhile_completes_no_majority() {
     let (vote, limit) = (Vote::new(5, 1), Duration::from_mins(1));
     let granted = Response::Vote(VoteResponse::new(vote, None, true));
     let recovering = Response::Failed("vote state lost".into());
-    for (second_answer, is_counted) in [(&granted, true), (&recovering, false)] {
+    for (second_response, is_counted) in [(&granted, true), (&recovering, false)] {
         let transport = Arc::new(Manual::default());
         let (peers, _) = peers(&transport, limit);
-        let mut answers = [&granted, &granted, second_answer, &granted]
+        let mut responses = [&granted, &granted, second_response, &granted]
             .into_iter()
             .enumerate();
         for (voter, expected) in [(2, true), (3, is_counted)] {
@@ -282,8 +301,8 @@ async fn a_vote_that_was_lost_meanwhile_completes_no_majority() {
                 if let Some(response) = asked.as_mut().now_or_never() {
                     break response.unwrap();
                 }
-                let (place, answer) = answers.next().unwrap();
-                transport.respond(place, answer);
+                let (index, response) = responses.next().unwrap();
+                transport.respond(index, response);
             };
             assert_eq!(response.vote_granted, expected, "member {voter}");
         }

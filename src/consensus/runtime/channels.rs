@@ -1,6 +1,7 @@
-//! openraft's channels and lock, over tokio's, which need no runtime: for browser tabs and the simulator.
+//! Implements openraft's channels and mutex with `tokio::sync`, which needs no runtime: for browser tabs and the
+//! simulator.
 //!
-//! openraft's own binding to tokio has the same, and brings a runtime with threads that does not exist in a browser.
+//! openraft's own tokio binding has the same wrappers, but pulls in a multi-threaded runtime, which a browser lacks.
 
 use openraft_rt::{
     Mpsc, MpscReceiver, MpscSender, MpscWeakSender, Mutex, Oneshot, OneshotSender, OptionalSend,

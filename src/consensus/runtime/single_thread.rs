@@ -1,6 +1,6 @@
 //! Implements openraft's runtime on one thread: for browser tabs and the simulator.
 //!
-//! *Invariant.* Tasks, clock and random numbers are those of a [`LocalExecutor`].
+//! *Invariant.* All tasks, time and randomness come from a [`LocalExecutor`].
 
 use super::channels::{SyncMpsc, SyncMutex, SyncOneshot, SyncWatch};
 use futures::{FutureExt as _, channel::oneshot};
@@ -21,13 +21,13 @@ pub trait LocalExecutor:
 {
     /// The future of a sleep.
     type Timer: Future<Output = ()> + OptionalSend + Unpin;
-    /// The random numbers.
+    /// The random number generator.
     type Rng: rand::Rng;
 
     /// Spawns a task.
     fn spawn(task: impl Future<Output = ()> + OptionalSend + 'static);
 
-    /// Returns the time on a clock that never goes back.
+    /// Returns the time on a monotonic clock.
     fn now() -> Duration;
 
     /// Waits for a duration.
@@ -36,7 +36,7 @@ pub trait LocalExecutor:
     /// Waits until a time on the clock.
     fn sleep_until(deadline: Duration) -> Self::Timer;
 
-    /// Returns the random numbers.
+    /// Returns the random number generator.
     fn rng() -> Self::Rng;
 }
 
@@ -87,7 +87,7 @@ impl<E: LocalExecutor> openraft::Instant for Instant<E> {
     }
 }
 
-/// The error of a time limit or a dropped task.
+/// The error of an elapsed timeout or a dropped task.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the time limit has passed, or the task was dropped")]
 pub struct Ended;
@@ -104,7 +104,7 @@ impl<T> Future for JoinHandle<T> {
     }
 }
 
-/// A future with a time limit.
+/// A future with a timeout.
 #[derive(Debug)]
 pub struct Timeout<F, T> {
     future: Pin<Box<F>>,

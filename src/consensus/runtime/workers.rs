@@ -1,6 +1,6 @@
-//! Runs the application's work on threads of its own, if there are any.
+//! Runs the application's work on dedicated threads, if there are any.
 //!
-//! openraft must send and receive heartbeats while an entry or a snapshot takes long.
+//! openraft must keep sending and receiving heartbeats while an entry is applied or a snapshot is built.
 
 use futures::{
     channel::oneshot,
@@ -21,7 +21,7 @@ impl Workers {
         Self(Some(Arc::new(spawn)))
     }
 
-    /// Runs `work` on the threads. The work ends at its next pause if the caller is gone.
+    /// Runs `work` on the threads. Dropping the returned future cancels the work at its next await.
     pub(crate) async fn run<T: Send + 'static>(
         &self,
         work: impl Future<Output = T> + Send + 'static,
@@ -39,7 +39,7 @@ impl Workers {
                 }
             };
             if let Some(done) = done {
-                // The caller may be gone.
+                // The caller may have dropped the future.
                 let _ = sender.send(done);
             }
         }));

@@ -1,27 +1,29 @@
-//! Starts a new cluster, and lets a member join that has no log.
+//! Bootstraps a new cluster, or joins an existing one, for a member without a log.
 //!
-//! *New or lost?* A member with an empty log may belong to a new cluster, or have lost its disk. So the member asks the
-//! others. If all answer and none has ever had a leader, the cluster is new, and they agree on its id (see `identity`).
-//! Each initial member stores the id before it votes, and the first of them starts an election. A missing member may be
-//! the only one that belongs to an older cluster, so the start waits for it, unless the user accepts a majority.
+//! *New or lost?* A member with an empty log may belong to a new cluster, or have lost its disk. So it probes its
+//! peers. If all respond and none has ever had a leader, the cluster is new, and they agree on its id (see `identity`).
+//! Each initial member stores the id before it votes, and the first of them starts an election. An unreachable member
+//! may be the only one with data of an existing cluster. So the bootstrap waits for all members, unless the user
+//! accepts a majority.
 //!
-//! *Recovery.* If there has been a leader, the member recovers its log from one. Before its disk has everything that this
-//! leader had, it neither votes nor starts elections: it could contradict a vote that its lost log held.
+//! *Recovery.* If the cluster has had a leader, the member recovers its log from the current one. It neither votes nor
+//! campaigns until that leader's log is on its disk, because it could contradict a vote that was lost with its log.
 //!
-//! *Disks lost at the start.* Each initial member has the id on its disk before there is a first leader. A member with
+//! *Disks lost during bootstrap.* Each initial member stores the id before the first leader is elected. A member with
 //! the id and an unused log (see [`PriorState::Unused`]) has lost nothing, and votes at once.
 //!
 //! A restored backup counts as an empty log. The member with the longest log starts the cluster.
 //!
-//! *Peers.* The member asks those of its config, and those that they name, because the members may have changed.
+//! *Peers.* The member probes the peers in its config and those that they report, because the membership may have
+//! changed.
 //!
 //! A member that was added later never starts a cluster. Its id shows that it was added.
 //!
-//! *Leaders to follow.* The member may have voted for a newer leader, and then must not follow an older one. So it
-//! first asks half of the voters, rounded up: one of them belongs to every majority that its vote can have completed.
-//! It rejects leaders older than the newest one that they follow. A newer leader is elected without this member, by a
-//! majority that has every committed entry. The recovery is marked on the disk (see `recovery_marker`), because it may
-//! be interrupted.
+//! *Leaders to follow.* Before it lost its log, the member may have voted for a newer leader, and then must not follow
+//! an older one. So it first probes half of the voters, rounded up, who intersect every majority that its vote could
+//! have completed. It rejects leaders older than the newest one that they have voted for. Any newer leader is elected
+//! without this member, by a majority that has every committed entry. The recovery is marked on disk (see
+//! `recovery_marker`), because a crash may interrupt it.
 //!
 //! *Limit.* The loss of a majority of the logs cannot be detected.
 
@@ -41,7 +43,7 @@ use crate::{
     leader::voting::{Follows, VotingState},
     membership::is_initial_member,
     network::{
-        message::{ANSWER_TIMEOUT, Probe, Request, encode},
+        message::{PROBE_TIMEOUT, Probe, Request, encode},
         peers::{MessageKind, Transport},
     },
     type_config::{LeaderId, TypeConfig},
@@ -66,18 +68,18 @@ use std::{
     time::Duration,
 };
 
-/// The pause between two rounds of requests.
+/// The pause between two rounds of probes.
 const ROUND_PAUSE: Duration = Duration::from_millis(5);
 /// The pause before the next attempt to write to a failing disk.
 const MARK_PAUSE: Duration = Duration::from_millis(100);
 /// The time that a majority waits for the other members before it starts the cluster without them.
 const MAJORITY_START_DELAY: Duration = Duration::from_millis(500);
-/// The time limit for recovering the leader's log, before the leader is looked up again.
+/// The timeout for catching up with the leader's log, after which the leader is looked up again.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
-/// The most entries of a cluster that has just started.
+/// A cluster with at most this many entries has just started, so recovering from it needs no warning.
 const FEW_ENTRIES: LogIndex = 16;
 
-/// The reason for which a member stops whose backup is older than the running cluster.
+/// The message with which a member stops if its restored backup is older than the running cluster.
 pub const BACKUP_SUPERSEDED: &str = "the cluster is running, so the restored backup is not needed: start this node \
     again, and it gets everything from the other members";
 
@@ -106,9 +108,9 @@ pub(super) struct Bootstrap<RT: AsyncRuntime> {
     /// Whether a majority of the initial members may start a new cluster.
     pub(super) majority_starts: bool,
     pub(crate) waiting: WaitingFor,
-    /// The lease of an earlier leader.
+    /// The duration of a lease that this member may have granted before it lost its log.
     pub(crate) lease: Option<Duration>,
-    /// The members that others have named.
+    /// The members that peers have reported.
     pub(super) named_members: Mutex<BTreeMap<MemberId, Member>>,
 }
 
@@ -133,8 +135,8 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
         }
     }
 
-    /// Starts a new cluster with the other initial members. Returns `true` if there is a cluster, which this member has
-    /// to join.
+    /// Starts a new cluster with the other initial members. Returns `true` if a cluster already exists, which this
+    /// member must join instead.
     async fn bootstrap(&self) -> bool {
         let start = RT::Instant::now();
         loop {
@@ -182,8 +184,8 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
         }
     }
 
-    /// Returns whether there is a cluster that this member has to join. A restored backup is kept until a majority is
-    /// known to have something newer.
+    /// Returns whether a cluster exists that this member must join. A restored backup is kept until enough voters have
+    /// confirmed that the running cluster supersedes it.
     fn must_join(&self, peers: &[(MemberId, Probe)]) -> bool {
         if self.is_restored() {
             return self.newest_in_cluster(peers).is_some();
@@ -206,7 +208,7 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
         false
     }
 
-    /// Returns whether this member has voted or received entries since it was new; `None` if openraft has stopped.
+    /// Returns whether this member has ever voted or received entries; `None` if openraft has stopped.
     async fn has_participated(&self) -> Option<bool> {
         let is_initialized = self.raft.is_initialized().await.ok()?;
         let metrics = self.raft.metrics();
@@ -232,7 +234,7 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
         }
     }
 
-    /// Returns whether enough members answer to start a cluster.
+    /// Returns whether enough members have responded to start a cluster.
     fn is_complete(&self, peers: &[(MemberId, Probe)], waited: Duration) -> bool {
         let missing = self.missing(peers);
         let all = self.members.len();
@@ -244,16 +246,16 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
         is_complete
     }
 
-    /// Returns the names of the config's members that have not answered.
+    /// Returns the names of the config's members that have not responded.
     fn missing(&self, peers: &[(MemberId, Probe)]) -> Vec<String> {
-        let has_answered =
+        let has_responded =
             |id: &MemberId| *id == self.id || peers.iter().any(|(peer, _)| peer == id);
-        let missing = self.members.iter().filter(|(id, _)| !has_answered(id));
+        let missing = self.members.iter().filter(|(id, _)| !has_responded(id));
         missing.map(|(_, member)| member.name.clone()).collect()
     }
 
-    /// Returns whether the cluster has no leader yet, although this member has seen one. Such a leader lost its first
-    /// entry before any other member had it.
+    /// Returns whether no member has had a leader, although this member began a recovery from one. That leader lost its
+    /// first entry before it was replicated.
     fn is_unstarted(&self, peers: &[(MemberId, Probe)]) -> bool {
         is_initial_member(self.id)
             && self.last_log_index() <= Some(0)
@@ -261,8 +263,8 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
             && peers.iter().all(|(_, peer)| !peer.led())
     }
 
-    /// Returns whether all members have the same id for the new cluster. The first member proposes one, unless another
-    /// one already votes with an id.
+    /// Returns whether all members have the same id for the new cluster. The proposer draws an id, unless a peer that
+    /// can already vote has one.
     async fn agree(&self, peers: &[(MemberId, Probe)]) -> bool {
         let is_proposer = self.is_proposer(peers);
         let taken = peers
@@ -283,8 +285,8 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
         if is_proposer {
             let proposals = differ.iter().map(|id| {
                 let request = encode(&Request::<RT>::Propose(own), 40);
-                let answer = self.transport.send(*id, MessageKind::Consensus, request);
-                RT::timeout(ANSWER_TIMEOUT, answer)
+                let response = self.transport.send(*id, MessageKind::Consensus, request);
+                RT::timeout(PROBE_TIMEOUT, response)
             });
             // The next round shows which members have accepted the id.
             join_all(proposals).await;
@@ -292,7 +294,7 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
         differ.is_empty()
     }
 
-    /// Returns a member's id of the cluster, in force or proposed.
+    /// Returns a peer's cluster id, settled or proposed.
     fn cluster_of(&self, peer: &Probe) -> Option<ClusterId> {
         match &peer.details {
             Some(details) => details.cluster,
@@ -313,8 +315,8 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
         metrics.last_log_index
     }
 
-    /// Returns whether this member has the longest log, and the lowest id among equals. openraft cannot start a cluster
-    /// with a member that has voted without an entry, so such a member is the last one.
+    /// Returns whether this member has the longest log; ties go to the lowest id. A member that has voted but has no
+    /// entry ranks last, because openraft cannot initialize a cluster on it.
     fn is_proposer(&self, peers: &[(MemberId, Probe)]) -> bool {
         let rank = |id: MemberId, last: Option<LogIndex>, term: Term| {
             (last, last.is_some() || term == 0, Reverse(id))
@@ -331,7 +333,7 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
         self.is_proposer(peers) && peers.iter().all(|(_, peer)| peer.status.votes)
     }
 
-    /// Starts the cluster. Several members may do so: their lists are the same, and one of them becomes the leader.
+    /// Initializes the cluster. Several members may do so safely, because they use the same membership.
     async fn initialize(&self) {
         self.voting.follow(Follows::AnyLeader);
         let initial_members: BTreeMap<MemberId, Member> = self
@@ -359,7 +361,7 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
     /// this member has to start one with the others.
     async fn recover(&self) -> bool {
         tracing::info!("local log is missing but the cluster exists; syncing from the leader");
-        // The log may have only its first entries yet, which do not name later members.
+        // Probe the config's members too: the log may have only early entries, which lack members added later.
         let mut configured = self.members.clone();
         configured.remove(&self.id);
         self.named_members.lock().extend(configured);
@@ -389,8 +391,8 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
             }
             let target = |peers: &[(MemberId, Probe)]| {
                 let mut peers = peers.iter().map(|(_, peer)| &peer.status);
-                let leader = peers.find(|it| it.leads && it.vote.leader_id >= floor);
-                leader.and_then(|it| it.last_log_index)
+                let leader = peers.find(|status| status.leads && status.vote.leader_id >= floor);
+                leader.and_then(|status| status.last_log_index)
             };
             let peers = self.probe_all(|peers| target(peers).is_some()).await;
             if let Some(target) = target(&peers)
@@ -399,15 +401,15 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
                 if target > FEW_ENTRIES {
                     tracing::warn!(
                         entries = target,
-                        "this node had no data and copied the chain of a running cluster. If it has another data folder, \
-                         remove that one before it starts again: it may lack acknowledged writes. For a chain of your \
-                         own, use another config"
+                        "this node had no data and copied the chain of a running cluster. If it has another data \
+                         directory, remove that one before it starts again: it may lack acknowledged writes. For a \
+                         chain of your own, use another config"
                     );
                 }
                 break;
             }
             if self.is_unstarted(&peers) {
-                // The members of that cluster have lost their disks, too, or had those of another cluster.
+                // The other members have lost their disks too, or had disks of another cluster.
                 self.identity.forget();
                 return true;
             }
@@ -416,7 +418,7 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
             }
             RT::sleep(ROUND_PAUSE).await;
         }
-        // An earlier leader may still hold a lease from this member.
+        // An earlier leader may still rely on a lease from this member.
         RT::sleep(self.lease.unwrap_or_default()).await;
         if self.store_marker(false).await {
             self.enable_elections();
@@ -447,7 +449,7 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
     async fn store(&self, what: &str, write: impl Fn() -> io::Result<()>) -> bool {
         let mut is_reported = false;
         while let Err(error) = block_in_place(&write) {
-            // The program reports a removed folder itself, and ends.
+            // Log nothing if the data directory was removed: the program reports that and exits.
             let is_removed = error.kind() == io::ErrorKind::NotFound;
             if !is_removed && !std::mem::replace(&mut is_reported, true) {
                 tracing::error!("voting stays disabled: cannot store {what}: {error}");
@@ -482,7 +484,7 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
         }
     }
 
-    /// Returns this leader among the members of one cluster: this member's own, or the only one that answers.
+    /// Returns the newest leader within one cluster: this member's own, or else the only one that the peers report.
     fn newest_in_cluster(&self, peers: &[(MemberId, Probe)]) -> Option<(ClusterId, LeaderId)> {
         let cluster = self.identity.settled().or_else(|| {
             let led = peers.iter().filter(|(_, peer)| peer.led());
@@ -502,10 +504,13 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
         let named_members = self.named_members.lock();
         let metrics = self.raft.server_metrics();
         let metrics = metrics.borrow_watched();
-        // The log may still have ids that neither the config nor another member names.
+        // The log may have ids that are neither in the config nor reported by a peer.
         let known = metrics.membership_config.nodes().chain(&*named_members);
         let known = known.chain(&self.members);
-        renumbered(peers, &known.map(|(id, it)| (*id, it.public_key)).collect())
+        renumbered(
+            peers,
+            &known.map(|(id, member)| (*id, member.public_key)).collect(),
+        )
     }
 
     /// Describes what this member waits for.
@@ -517,7 +522,7 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
         };
         let has_vote_state = |id: &MemberId| {
             let mut peers = peers.iter();
-            peers.any(|(peer, it)| peer == id && it.status.votes)
+            peers.any(|(peer, probe)| peer == id && probe.status.votes)
         };
         let missing: Vec<MemberId> = voters
             .iter()
@@ -526,12 +531,12 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
             .collect();
         let others = voters.iter().filter(|id| **id != self.id).count();
         let needed = voters.len().div_ceil(2);
-        let has_answered = |id: &MemberId| peers.iter().any(|(peer, _)| peer == id);
-        let are_empty = !missing.is_empty() && missing.iter().all(has_answered);
+        let has_responded = |id: &MemberId| peers.iter().any(|(peer, _)| peer == id);
+        let are_empty = !missing.is_empty() && missing.iter().all(has_responded);
         let named_members = self.named_members.lock();
         let name = |id: &MemberId| {
             let member = self.members.get(id).or_else(|| named_members.get(id));
-            member.map_or_else(|| format!("member {id}"), |it| it.name.clone())
+            member.map_or_else(|| format!("member {id}"), |member| member.name.clone())
         };
         Waiting::Voters {
             missing: missing.iter().map(name).collect(),
@@ -540,15 +545,18 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
         }
     }
 
-    /// Returns whether the log is applied and durable up to `target` in time. Entries are applied before they are synced.
+    /// Waits until the log is applied and durable up to `target`; returns `false` on timeout. Both are checked, because
+    /// entries can be applied before they are synced.
     async fn catches_up(&self, target: LogIndex) -> bool {
         let caught_up = async {
             let mut applied = self.raft.watch_apply_progress();
-            let applied = applied.wait_until(|it| it.is_some_and(|id| id.index >= target));
+            let applied = applied.wait_until(|log_id| log_id.is_some_and(|id| id.index >= target));
             let applied = applied.await.ok()?;
             let mut synced = self.raft.watch_log_progress();
             let synced = synced.wait_until(|point| {
-                point.as_ref().is_some_and(|it| it.last_log_id >= applied)
+                point
+                    .as_ref()
+                    .is_some_and(|point| point.last_log_id >= applied)
                     || failpoint::is_enabled(Failpoint::RecoveryNotSynced)
             });
             synced.await.ok()

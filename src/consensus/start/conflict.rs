@@ -21,9 +21,9 @@ use praline_types::failpoint::{self, Failpoint};
 /// The leader has another entry at an applied index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "entry {} of this node's log was written in term {} and applied, but the leader's was written in term {}: a majority has \
-     lost acknowledged writes, or this data folder is of another cluster. Keep the folder, which may hold what the others \
-     lack. Start the node again with an empty one, and it gets the chain of the others",
+    "entry {} of this node's log was written in term {} and applied, but the leader's was written in term {}: a \
+     majority has lost acknowledged writes, or this data directory is of another cluster. Keep the directory, which \
+     may hold what the others lack. Start the node again with an empty one, and it gets the chain of the others",
     .here.index, .here.leader_id.term, .leader.leader_id.term
 )]
 pub(crate) struct Conflict {
@@ -31,8 +31,8 @@ pub(crate) struct Conflict {
     leader: LogId,
 }
 
-/// Returns the log ids of an append that this member had applied before. openraft's metrics may lag; nearly every
-/// message names the last entry, which therefore needs no check.
+/// Returns the log ids in an append whose indexes this member has already applied. The last applied id is left out:
+/// nearly every append has it, and it needs no check, even if openraft's metrics lag.
 pub(crate) fn applied_entries<RT: AsyncRuntime>(
     raft: &Raft<TypeConfig<RT>, StateMachine>,
     progress: &Progress,
@@ -57,7 +57,7 @@ pub(crate) async fn find<RT: AsyncRuntime>(
     entries: Vec<LogId>,
     response: &AppendEntriesResponse<TypeConfig<RT>>,
 ) -> Option<Conflict> {
-    // Entries of an earlier leader may never have been committed.
+    // A stale leader (`HigherVote`) may have entries that were never committed, which is no conflict.
     if entries.is_empty()
         || failpoint::is_enabled(Failpoint::DivergedHistoryAccepted)
         || matches!(response, AppendEntriesResponse::HigherVote(_))
@@ -73,15 +73,14 @@ pub(crate) async fn find<RT: AsyncRuntime>(
     raft.with_raft_state(compare).await.ok().flatten()
 }
 
-/// Returns whether two log ids name the same entry. A restored log begins with one of an unknown leader (see
-/// `restored`).
+/// Returns whether two log ids name the same entry. A restored log's first id has no leader (see `restored`).
 fn is_same(one: &LogId, other: &LogId) -> bool {
     let same_leader =
         one.leader_id == other.leader_id || is_restored_entry(one) || is_restored_entry(other);
     one.index == other.index && one.leader_id.term == other.leader_id.term && same_leader
 }
 
-/// Stops the member; the operator reads the reason.
+/// Stops the member and logs the reason for the operator.
 pub(crate) fn stop<RT: AsyncRuntime>(
     raft: &Raft<TypeConfig<RT>, StateMachine>,
     (failure, progress): (&Failure, &Progress),
@@ -91,7 +90,7 @@ pub(crate) fn stop<RT: AsyncRuntime>(
     failure.set(reason);
     progress.end();
     let raft = raft.clone();
-    // openraft may be waiting for the caller.
+    // Shut down in a task, because openraft may be waiting for the caller.
     drop(RT::spawn(async move {
         if let Err(error) = raft.shutdown().await {
             tracing::warn!(%error, "consensus shutdown failed");

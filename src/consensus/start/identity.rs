@@ -1,12 +1,12 @@
-//! The identity of a cluster: a random id, drawn when the cluster starts for the first time.
+//! Manages the cluster id, which is drawn at random when the cluster is bootstrapped.
 //!
-//! Copies of one config have the same members with the same keys, so two clusters can differ in their ids alone.
+//! Copies of one config have the same members and keys, so only the id tells two such clusters apart.
 //!
-//! *Invariants.* Members with different ids refuse each other's messages. A member has its id on the disk before it
-//! votes or accepts an entry, and again beside the application's state. A member that has never run takes the id of the
-//! cluster that it joins.
+//! *Invariants.* Members with different ids reject each other's messages. A member stores its id before it votes or
+//! accepts an entry, and keeps a second copy with the application's state. A new member adopts the id of the cluster
+//! that it joins.
 //!
-//! *Format.* The id follows each request between members, as 32 bytes behind it. Version 0.1.0 neither sends nor checks
+//! *Format.* The id is appended to each consensus request as 32 trailing bytes. Version 0.1.0 neither sends nor checks
 //! it. A cluster that 0.1.0 started keeps the digest of its config as id.
 
 use crate::network::peers::{MessageKind, PeerError, PeerService, Transport};
@@ -41,7 +41,7 @@ pub trait ClusterRecord: Send + Sync + fmt::Debug + 'static {
     fn leave(&self);
     /// Returns a random id for a new cluster.
     fn draw(&self) -> ClusterId;
-    /// Returns what version 0.1.0 takes for the id of this config's cluster.
+    /// Returns the id that version 0.1.0 derives from the config.
     fn of_config(&self) -> ClusterId;
 }
 
@@ -53,8 +53,7 @@ pub struct MemoryRecord {
 }
 
 impl MemoryRecord {
-    /// Returns a record of a member that runs for the first time; `drawn` is the random id for a cluster that it
-    /// starts.
+    /// Creates the record of a new member; `drawn` is the id to use if this member bootstraps a cluster.
     pub fn new(drawn: ClusterId) -> Self {
         Self {
             cluster: Mutex::default(),
@@ -86,7 +85,7 @@ impl ClusterRecord for MemoryRecord {
     }
 }
 
-/// The cluster of a running member. Clones share it.
+/// The cluster id of a running member. Clones share it.
 #[derive(Clone, Debug)]
 pub(crate) struct Identity(Arc<Inner>);
 
@@ -99,12 +98,12 @@ struct Inner {
 #[derive(Clone, Copy, Debug)]
 struct State {
     cluster: Option<ClusterId>,
-    /// Whether the id is in force: stored, sent and compared.
+    /// Whether the id is settled: stored, sent with requests, and checked.
     settled: bool,
 }
 
 impl Identity {
-    /// Takes the stored id as a proposal: it is in force after [`Identity::settle`].
+    /// Loads the stored id as a proposal, which takes effect with [`Identity::settle`].
     pub(crate) fn new(record: Arc<dyn ClusterRecord>) -> Self {
         let state = State {
             cluster: record.cluster(),
@@ -116,18 +115,18 @@ impl Identity {
         }))
     }
 
-    /// Returns the id that is in force.
+    /// Returns the id, if it is settled.
     pub(crate) fn settled(&self) -> Option<ClusterId> {
         let state = *self.0.state.lock();
         state.cluster.filter(|_| state.settled)
     }
 
-    /// Returns the id, in force or proposed.
+    /// Returns the id, settled or proposed.
     pub(crate) fn cluster(&self) -> Option<ClusterId> {
         self.0.state.lock().cluster
     }
 
-    /// Takes a proposal, unless an id is in force.
+    /// Accepts a proposed id, unless one is settled.
     pub(crate) fn propose(&self, cluster: ClusterId) {
         let mut state = self.0.state.lock();
         if !state.settled {
@@ -135,7 +134,7 @@ impl Identity {
         }
     }
 
-    /// Stores an id durably and puts it in force.
+    /// Stores an id durably and marks it as settled.
     pub(super) fn settle(&self, cluster: ClusterId) -> io::Result<()> {
         self.0.record.join(cluster)?;
         *self.0.state.lock() = State {
@@ -145,7 +144,7 @@ impl Identity {
         Ok(())
     }
 
-    /// Removes the id of a cluster that has ended, so that the member can start another one.
+    /// Clears the id of a cluster that has ceased to exist, so that the member can bootstrap another one.
     pub(super) fn forget(&self) {
         self.0.record.leave();
         *self.0.state.lock() = State {
@@ -159,7 +158,7 @@ impl Identity {
     }
 }
 
-/// A transport that puts the id behind each request of the consensus.
+/// A transport that appends the cluster id to each consensus request.
 pub(super) struct Stamped {
     inner: Arc<dyn Transport>,
     identity: Identity,
@@ -208,7 +207,7 @@ fn stamp(request: Bytes, cluster: ClusterId) -> Bytes {
     bytes.freeze().into()
 }
 
-/// Reads the id behind a request.
+/// Reads the id from the trailing bytes of a request.
 pub(crate) fn stamp_of(rest: &[u8]) -> Option<ClusterId> {
     ClusterId::try_from(rest).ok()
 }

@@ -1,4 +1,4 @@
-//! Determines the newest leader that a member without its log may have followed, from the answers of its peers.
+//! Determines the newest leader that a member without its log may have followed, from the responses of its peers.
 
 use super::restored::is_unused_vote;
 use crate::{
@@ -11,9 +11,10 @@ use praline_types::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Returns the peer with the latest membership. An unused backup has that of a config, at the position of its last entry,
-/// so it counts only where no peer has had a leader. A leader that was cut off may have set its membership at a later
-/// entry of an older term.
+/// Returns the peer with the latest membership.
+///
+/// An unused backup has its config's membership at the backup's last index, so it counts only if no peer has had a
+/// leader. Terms are compared before indexes, because a partitioned leader may have a higher index of an older term.
 pub(super) fn with_latest_membership(peers: &[(MemberId, Probe)]) -> Option<&Probe> {
     let peers = || peers.iter().map(|(_, peer)| peer);
     // An older version does not send the term.
@@ -24,8 +25,8 @@ pub(super) fn with_latest_membership(peers: &[(MemberId, Probe)]) -> Option<&Pro
     peers().max_by_key(|peer| (peer.led(), leader(peer), peer.status.membership_at))
 }
 
-/// Returns the peers under their ids in the latest membership. A member that was removed and added again has a new one,
-/// which a config may not have; `keys` are those of the ids that were asked.
+/// Returns the peers under their ids in the latest membership. A member that was removed and added again has a new id,
+/// which the config may lack. `keys` maps the probed ids to their public keys.
 pub(super) fn renumbered(
     peers: &[(MemberId, Probe)],
     keys: &BTreeMap<MemberId, PublicKey>,
@@ -43,8 +44,8 @@ pub(super) fn renumbered(
         .collect()
 }
 
-/// Returns the leader or candidate that a member has voted for. An unused backup has the term of its own cluster, in which
-/// it has not voted.
+/// Returns the leader or candidate that a member has voted for. The vote of an unused backup has a term of the original
+/// cluster, and counts as term 0.
 fn leader_of(vote: &Vote) -> LeaderId {
     if is_unused_vote(vote) {
         return Vote::new(0, vote.leader_id.node_id).leader_id;
@@ -52,33 +53,33 @@ fn leader_of(vote: &Vote) -> LeaderId {
     vote.leader_id
 }
 
-/// Returns the newest leader that a member may have voted for; `None` if too few peers have answered. While the
-/// voters change, half of the earlier and half of the later ones must answer: a separated leader may have begun the
-/// change alone.
+/// Returns the newest leader that a member may have voted for; `None` if too few peers have responded. In joint
+/// consensus, half of each voter set must respond, because a partitioned leader may have begun the change alone.
 pub(super) fn newest_leader(peers: &[(MemberId, Probe)]) -> Option<LeaderId> {
-    let status = || peers.iter().map(|(peer, it)| (peer, &it.status));
+    let status = || peers.iter().map(|(peer, probe)| (peer, &probe.status));
     let latest = with_latest_membership(peers)?;
     if latest.status.voters.is_empty() {
         // No peer has a membership in its log.
         return None;
     }
-    // The votes of a recovering peer are lost.
+    // A recovering peer has lost its vote, so it does not count.
     let have_votes = |voters: &BTreeSet<MemberId>| {
-        // A member may have answered under two ids.
-        let has_vote = |voter: &&MemberId| status().any(|(peer, it)| peer == *voter && it.votes);
+        // Count voters, not responses: a member may have responded under two ids.
+        let has_vote =
+            |voter: &&MemberId| status().any(|(peer, status)| peer == *voter && status.votes);
         voters.iter().filter(has_vote).count()
     };
-    // Half of the voters, rounded up, intersect every majority. So one of them has the next membership, if there is one.
-    // This member may be a voter there, although the first answers do not name it.
+    // Half of the voters, rounded up, intersect every majority. So one of them has the next membership, if there is
+    // one. This member may be a voter in it, even if the first responses do not list it.
     let mut own = latest.voter_sets().into_iter();
     let is_enough = own.all(|set| have_votes(set) >= set.len().div_ceil(2));
     if !is_enough && !failpoint::is_enabled(Failpoint::FollowsAfterDataLoss) {
         return None;
     }
-    // A removed member may have voted for itself in a later term, which no leader will have.
+    // Ignore non-voters: a removed member may have voted for itself in a term that no leader will reach.
     let is_voter = |peer: &MemberId| latest.voter_sets().iter().any(|set| set.contains(peer));
     let votes = status().filter(|(peer, _)| is_voter(peer));
-    votes.map(|(_, it)| leader_of(&it.vote)).max()
+    votes.map(|(_, status)| leader_of(&status.vote)).max()
 }
 
 #[cfg(test)]

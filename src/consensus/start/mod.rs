@@ -1,4 +1,16 @@
-//! Starts a member of the consensus.
+//! Starts a member: inspects its log, starts openraft, and bootstraps or joins the cluster.
+//!
+//! | module | content |
+//! | --- | --- |
+//! | `prior_state` | whether the log is new, complete or lost |
+//! | `bootstrap`, `known_leaders`, `recovery_marker` | a new cluster; the recovery of a lost log |
+//! | `identity` | the cluster id |
+//! | `restored` | a log that begins at a restored backup |
+//! | `conflict` | the check of the leader's log against applied entries |
+//! | `waiting` | the messages for the operator while the cluster is unavailable |
+//!
+//! *Invariants.* The log is inspected before openraft starts. A member that lost its log does not vote until it has
+//! recovered. A restarted member does not vote while a lease that it granted may be valid.
 
 pub(crate) mod bootstrap;
 pub(crate) mod conflict;
@@ -52,7 +64,7 @@ use recovery_marker::RecoveryMarker;
 use std::{collections::BTreeMap, pin::pin, sync::Arc, time::Duration};
 use waiting::WaitingFor;
 
-/// The parts of a member's consensus.
+/// The inputs of [`Consensus::start`].
 #[derive(derive_more::Debug)]
 #[debug(
     "ConsensusParts(config: {:?}, id: {:?}, members: {:?})",
@@ -77,7 +89,7 @@ pub struct ConsensusParts<L> {
     pub marker: Arc<dyn RecoveryMarker>,
     /// The storage of the cluster's id.
     pub cluster: Arc<dyn ClusterRecord>,
-    /// The state machine behind the log.
+    /// The state machine to which the log is applied.
     pub application: Box<dyn Application>,
     /// The threads of the application.
     pub workers: Workers,
@@ -160,7 +172,7 @@ impl<RT: AsyncRuntime> Consensus<RT> {
             protocols: Protocols::default(),
             read_timeout: parts.config.election_timeout_max(),
         };
-        // openraft reports its state after its start. Before, a member with a log would look like a new one.
+        // Wait until openraft has published its state. Until then, a member with a log would look like a new one.
         let _ = consensus.raft.is_initialized().await;
         consensus.serve(parts.spool, identity.clone(), parts.members.clone());
         consensus.spawn_leader_tasks(&parts.config, &parts.members);
@@ -223,7 +235,7 @@ impl<RT: AsyncRuntime> Consensus<RT> {
         self.transport.serve(MessageKind::Bulk, Some(service));
     }
 
-    /// Starts the tasks that replace a lost leader and that a leader runs.
+    /// Spawns the failover task and the leader's background tasks.
     fn spawn_leader_tasks(&self, config: &ConsensusConfig, members: &BTreeMap<MemberId, Member>) {
         let failover = LeaderFailover {
             raft: self.raft.clone(),
@@ -258,7 +270,7 @@ where
     Ok(prior)
 }
 
-/// Sets the id of the member's cluster. One of the two copies of the id may be lost.
+/// Restores the cluster id from either of its two copies, because one may be lost.
 fn restore_identity(
     prior: PriorState,
     identity: &Identity,
@@ -275,8 +287,8 @@ fn restore_identity(
     settled.map_err(|error| ConsensusError::Storage(error.to_string()))
 }
 
-/// Disables voting and elections while a lease from before the start may be valid. The wait ends early with a leader of
-/// a later term: the majority that elected this leader no longer supports earlier ones.
+/// Enables voting and elections once any lease granted before the restart has expired. A leader of a later term ends
+/// the wait early, because the majority that elected it rejects earlier leaders.
 async fn wait_for_lease<RT: AsyncRuntime>(
     raft: Raft<TypeConfig<RT>, StateMachine>,
     lease: Duration,

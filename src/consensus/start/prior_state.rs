@@ -1,4 +1,4 @@
-//! Determines what a member has of its log and vote at its start.
+//! Determines at start-up whether a member's log and vote are new, complete or lost.
 //!
 //! The log must be read before openraft starts: openraft gives an empty log the application's position, after which a
 //! lost log looks like a purged one.
@@ -47,12 +47,13 @@ where
     L: RaftLogStorage<TypeConfig<RT>>,
 {
     let purged = log.get_log_state().await?.last_purged_log_id;
-    let has_gap = purged.map(|it| it.index) > stored.position.map(|it| it.index);
+    let has_gap =
+        purged.map(|purged| purged.index) > stored.position.map(|position| position.index);
     Ok(has_gap && !failpoint::is_enabled(Failpoint::LostChainIgnored))
 }
 
-/// Returns whether the log belongs to a restored backup that the running cluster has superseded. The application and
-/// then the log must be removed before the member starts.
+/// Returns whether the log belongs to a restored backup that the running cluster has superseded. If so, the
+/// application's state and then the log must be removed before the member starts.
 ///
 /// # Errors
 /// The log cannot be read.
@@ -66,8 +67,8 @@ where
     Ok(marker.is_set() && is_unused_backup(vote.as_ref(), last.as_ref()))
 }
 
-/// Creates the log of a restored backup again if it is lost; returns whether it was. Without it openraft would take the
-/// backup's last entry for one of the running cluster.
+/// Recreates the log of a restored backup if it is lost; returns whether it did. Without the log, openraft would
+/// mistake the backup's last entry for an entry of the running cluster.
 ///
 /// # Errors
 /// The log cannot be read or written.
@@ -78,7 +79,7 @@ where
 {
     let vote = log.get_log_reader().await.read_vote().await?;
     let last = log.get_log_state().await?.last_log_id;
-    // A crash may have interrupted this, after the vote.
+    // Accept a restored vote: a crash may have interrupted an earlier attempt after it saved the vote.
     let has_voted = vote.is_some_and(|vote| vote.committed || vote.leader_id.node_id != 0);
     let Some(position) = stored.position.filter(|_| !has_voted && last.is_none()) else {
         return Ok(false);
@@ -129,15 +130,15 @@ impl PriorState {
     }
 }
 
-/// Returns whether the application belongs to another cluster than the member.
+/// Returns whether the application's state belongs to a different cluster than the member.
 #[must_use]
 pub fn is_mixed(cluster: Option<ClusterId>, stored: &AppliedState) -> bool {
     let in_chain = cluster_in(&stored.record);
     cluster.is_some() && in_chain.is_some() && in_chain != cluster
 }
 
-/// Removes entries of one leader where the application has those of another one. A member applies what a majority
-/// has committed, even before its own log is durable, so the application can be ahead after a crash.
+/// Truncates log entries that conflict with the application's state. A member applies committed entries before its own
+/// log is durable, so after a crash the log may still have the entries that they replaced.
 async fn remove_replaced_entries<RT, L>(log: &mut L, stored: &AppliedState) -> io::Result<()>
 where
     RT: AsyncRuntime,
@@ -154,8 +155,9 @@ where
     };
     let mut reader = log.get_log_reader().await;
     let mut kept = purged;
-    // Entries of a later term can be replaced, too. openraft compares terms first, and would miss the gap behind them.
-    for index in (purged.map_or(0, |it| it.index + 1)..=applied.index.min(last.index)).rev() {
+    // Replaced entries may have a higher term. openraft compares terms first, and would miss the gap after them.
+    for index in (purged.map_or(0, |purged| purged.index + 1)..=applied.index.min(last.index)).rev()
+    {
         let entry = reader.try_get_log_entries(index..=index).await?.pop();
         let id = entry.map(|entry| entry.log_id);
         if id == Some(applied) {
@@ -166,7 +168,7 @@ where
             break;
         }
     }
-    let is_purged = purged.is_some_and(|it| it.index >= applied.index);
+    let is_purged = purged.is_some_and(|purged| purged.index >= applied.index);
     if !is_purged && kept != Some(last) {
         log.truncate_after(kept).await?;
     }
@@ -204,7 +206,7 @@ where
         if !marker.is_set() && !failpoint::is_enabled(Failpoint::RecoveryNotMarked) {
             marker.set(true).map_err(failed)?;
         }
-        // openraft uses this vote for a member without one. It also proves later that the log is not lost.
+        // Save openraft's default vote. At a later start it proves that the empty log was not lost.
         let unused = Vote::new(0, id);
         log.save_vote(&unused).await.map_err(failed)?;
     }
@@ -212,7 +214,7 @@ where
         return Ok(prior);
     };
     if is_alone {
-        // There are no other votes, and no newer entries.
+        // With no other members, there is no vote to contradict and no newer entry to recover.
         tracing::warn!(
             index = position.index,
             "the log is missing: the only member continues at its last checkpoint"
@@ -223,7 +225,7 @@ where
         marker.set(false).map_err(failed)?;
         return Ok(PriorState::Complete);
     }
-    // openraft makes the log look like a purged one from its start on.
+    // Set the marker first: once openraft has started, the lost log looks like a purged one.
     if !failpoint::is_enabled(Failpoint::RecoveryNotMarked) {
         marker.set(true).map_err(failed)?;
     }

@@ -1,8 +1,7 @@
 //! Marks a member that recovers from the loss of its log.
 //!
-//! *Invariant.* The marker is on the disk before the member receives the first entry of its new log, and is removed
-//! when the member has the whole log. So after a crash in between, the member does not take a part of the log for all
-//! of it.
+//! *Invariant.* The marker is durable before the member receives the first entry of its new log, and is removed when
+//! the member has the whole log. So after a crash in between, a partial log is not mistaken for a complete one.
 
 use std::{fmt, io};
 
@@ -14,7 +13,7 @@ pub trait RecoveryMarker: Send + Sync + fmt::Debug + 'static {
     fn set(&self, recovering: bool) -> io::Result<()>;
 }
 
-/// Stores nothing, for logs that end with the process.
+/// Stores nothing, for in-memory logs.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct NoMarker;
 

@@ -1,10 +1,11 @@
 //! Starts a member from a snapshot of the application, such as a restored backup, with a log that is empty up to it.
 //!
-//! The member looks like one that has purged its log behind a checkpoint. Later members therefore get a snapshot, never
+//! The member looks like one that has purged its log up to a checkpoint. Later members therefore get a snapshot, never
 //! a log without its beginning. All members of a restored cluster start like this, and elect a leader in the next term.
 //!
-//! *Invariant.* Member 0 does not exist, so a vote and a last entry of "member 0" mean that there was no leader or vote
-//! since. The member may have voted before its disk was lost, so it asks the others first (see `bootstrap`).
+//! *Invariant.* Member 0 does not exist, so a vote and a last entry of "member 0" mean that there has been no leader or
+//! vote since the restore. The member may have voted before its disk was lost, so it probes its peers first (see
+//! `bootstrap`).
 
 use crate::type_config::{LeaderId, LogId, StoredMembership, TypeConfig, Vote};
 use openraft::{AsyncRuntime, Membership, storage::RaftLogStorage};
@@ -14,7 +15,7 @@ use std::{
     io,
 };
 
-/// The leader in restored entries and votes.
+/// The placeholder leader of restored entries and votes.
 const NO_LEADER: MemberId = 0;
 
 /// Returns a position as openraft's log id. The leader of that time may not be a member of this cluster.
@@ -28,7 +29,7 @@ fn log_id(position: LogPosition) -> LogId {
     }
 }
 
-/// Returns the consensus' record for a snapshot that ends at `position`. All `members` are voters.
+/// Returns the consensus metadata for a snapshot that ends at `position`. All `members` are voters.
 pub fn restored_record(
     position: LogPosition,
     members: &BTreeMap<MemberId, Member>,
@@ -63,7 +64,7 @@ pub(super) fn is_unused_backup(vote: Option<&Vote>, last: Option<&LogId>) -> boo
     vote.is_some_and(is_unused_vote) && last.is_some_and(is_restored_entry)
 }
 
-/// Lets an empty log begin behind `position`.
+/// Initializes an empty log so that its first entry follows `position`.
 pub async fn init_log_at<RT, L>(log: &mut L, position: LogPosition) -> io::Result<()>
 where
     RT: AsyncRuntime,

@@ -1,4 +1,4 @@
-//! Describes why a member's cluster does not work yet, for its operator.
+//! Describes to the operator why a member's cluster is not available yet.
 
 use parking_lot::Mutex;
 use std::{fmt, sync::Arc};
@@ -8,23 +8,23 @@ use std::{fmt, sync::Arc};
 pub enum Waiting {
     /// All initial members must run to start a new cluster.
     Members {
-        /// The names of the members that do not answer.
+        /// The names of the members that do not respond.
         missing: Vec<String>,
     },
     /// A member that lost its log must reach enough others before it votes.
     Voters {
-        /// The voters that do not answer, or have lost their logs, too.
+        /// The voters that do not respond, or have lost their logs too.
         missing: Vec<String>,
-        /// The number of them that is needed.
+        /// How many of them are needed.
         needed: usize,
-        /// Whether all of them answer, and have lost their logs, too.
+        /// Whether all of them respond, but have lost their logs too.
         are_empty: bool,
     },
     /// A majority must be reachable.
     Majority {
         /// The voters that are not reachable.
         missing: Vec<String>,
-        /// The number of them that is needed.
+        /// How many of them are needed.
         needed: usize,
     },
 }
@@ -34,8 +34,8 @@ impl fmt::Display for Waiting {
         match self {
             Self::Members { missing } => write!(
                 f,
-                "waiting for {}: a new cluster starts when all its members run (`--bootstrap-majority` starts it without \
-                 the missing ones)",
+                "waiting for {}: a new cluster starts when all its members run (`--bootstrap-majority` starts it \
+                 without the missing ones)",
                 list(missing)
             ),
             Self::Voters {
@@ -44,9 +44,9 @@ impl fmt::Display for Waiting {
                 are_empty: true,
             } => write!(
                 f,
-                "waiting for the log of {}: this node and they have lost theirs. Start them with their data folders. If those \
-                 are gone, start a node that has the chain with `--reads local`, save it with `praline backup`, and make a \
-                 new cluster with `praline restore`",
+                "waiting for the log of {}: this node and they have lost theirs. Start them with their data \
+                 directories. If those are gone, start a node that has the chain with `--reads local`, save it with \
+                 `praline backup`, and make a new cluster with `praline restore`",
                 some(missing, *needed)
             ),
             Self::Voters {
@@ -61,8 +61,8 @@ impl fmt::Display for Waiting {
             ),
             Self::Majority { missing, needed } => write!(
                 f,
-                "waiting for {}: a majority of the members must run. If others were added while this node was off, write a new \
-                 config for it with `praline member config`",
+                "waiting for {}: a majority of the members must run. If others were added while this node was off, \
+                 write a new config for it with `praline member config`",
                 some(missing, *needed)
             ),
         }

@@ -1,10 +1,10 @@
-//! A slow disk.
+//! Tests of the log on a slow disk.
 
 #![allow(clippy::unwrap_used)]
 
 use crate::{
     Vote,
-    disk::{DiskLog, Folder, LogFile, SLOW_SYNC, Sizes, system::SystemFolder},
+    disk::{DiskLog, Folder, LogFile, SLOW_SYNC, Sizes, system::SystemDir},
 };
 use openraft::storage::{RaftLogReader as _, RaftLogStorage};
 use openraft_rt_tokio::TokioRuntime as Tokio;
@@ -16,10 +16,10 @@ use std::{
     thread,
 };
 
-/// A folder whose files take long to write. The second write ends on a signal.
+/// A directory with slow writes. While `ends` is set, the next write blocks until it receives a signal.
 #[derive(Debug)]
 struct Slow {
-    folder: SystemFolder,
+    dir: SystemDir,
     ends: Arc<Mutex<Option<mpsc::Receiver<()>>>>,
     synced: Arc<Mutex<Vec<&'static str>>>,
 }
@@ -34,7 +34,7 @@ struct SlowFile {
 impl Slow {
     fn new(path: &Path) -> Arc<Self> {
         Arc::new(Self {
-            folder: SystemFolder(path.to_owned()),
+            dir: SystemDir(path.to_owned()),
             ends: Arc::default(),
             synced: Arc::default(),
         })
@@ -49,26 +49,26 @@ impl Slow {
 
 impl Folder for Slow {
     fn path(&self) -> &Path {
-        self.folder.path()
+        self.dir.path()
     }
     fn list(&self) -> io::Result<Vec<String>> {
-        self.folder.list()
+        self.dir.list()
     }
     fn create(&self, name: &str) -> io::Result<Arc<dyn LogFile>> {
-        Ok(self.slow(self.folder.create(name)?))
+        Ok(self.slow(self.dir.create(name)?))
     }
     fn open(&self, name: &str) -> io::Result<Arc<dyn LogFile>> {
-        Ok(self.slow(self.folder.open(name)?))
+        Ok(self.slow(self.dir.open(name)?))
     }
     fn rename(&self, from: &str, to: &str) -> io::Result<()> {
-        self.folder.rename(from, to)
+        self.dir.rename(from, to)
     }
     fn remove(&self, name: &str) -> io::Result<()> {
-        self.folder.remove(name)
+        self.dir.remove(name)
     }
     fn sync(&self) -> io::Result<()> {
-        self.synced.lock().push("folder");
-        self.folder.sync()
+        self.synced.lock().push("directory");
+        self.dir.sync()
     }
 }
 
@@ -110,17 +110,17 @@ async fn a_log_with_its_own_thread_uses_it_from_the_first_write() {
     write_beside_other_work(async |log| log.write_on_own_thread()).await;
 }
 
-/// Saves a vote. The test has one thread: the write would never end if it ran there.
+/// Saves a vote while another future runs. The test is single-threaded, so an inline write would deadlock.
 async fn write_beside_other_work(prepare: impl AsyncFnOnce(&mut DiskLog<Tokio>)) {
     let path = tempfile::tempdir().unwrap();
-    let folder = Slow::new(path.path());
-    let mut log = DiskLog::<Tokio>::open_on(folder.clone(), Sizes::default()).unwrap();
+    let dir = Slow::new(path.path());
+    let mut log = DiskLog::<Tokio>::open_on(dir.clone(), Sizes::default()).unwrap();
     prepare(&mut log).await;
     let (end, ends) = mpsc::channel();
-    *folder.ends.lock() = Some(ends);
+    *dir.ends.lock() = Some(ends);
     let vote = Vote::new(2, 1);
     let other = async {
-        while folder.ends.lock().is_some() {
+        while dir.ends.lock().is_some() {
             tokio::task::yield_now().await;
         }
         end.send(()).unwrap();
@@ -134,14 +134,14 @@ async fn write_beside_other_work(prepare: impl AsyncFnOnce(&mut DiskLog<Tokio>))
     log.close();
 }
 
-/// The process before may have been killed between a write and its sync.
+/// The previous process may have been killed between a write and its sync.
 #[tokio::test]
 async fn a_log_is_synced_when_it_is_opened() {
     let path = tempfile::tempdir().unwrap();
     let mut log = DiskLog::<Tokio>::open_on(Slow::new(path.path()), Sizes::default()).unwrap();
     log.save_vote(&Vote::new(1, 1)).await.unwrap();
     log.close();
-    let folder = Slow::new(path.path());
-    DiskLog::<Tokio>::open_on(folder.clone(), Sizes::default()).unwrap();
-    assert_eq!(*folder.synced.lock(), ["file", "folder"]);
+    let dir = Slow::new(path.path());
+    DiskLog::<Tokio>::open_on(dir.clone(), Sizes::default()).unwrap();
+    assert_eq!(*dir.synced.lock(), ["file", "directory"]);
 }

@@ -4,8 +4,8 @@ use super::*;
 
 #[test]
 fn the_marker_survives_a_restart() {
-    let folder = tempfile::tempdir().unwrap();
-    let mark = || FileMarker::new(folder.path());
+    let dir = tempfile::tempdir().unwrap();
+    let mark = || FileMarker::new(dir.path());
     assert!(!mark().is_set());
     mark().set(false).unwrap();
     mark().set(true).unwrap();
@@ -14,7 +14,7 @@ fn the_marker_survives_a_restart() {
     mark().set(false).unwrap();
     assert!(!mark().is_set());
     assert!(
-        FileMarker::new(&folder.path().join("nowhere"))
+        FileMarker::new(&dir.path().join("nowhere"))
             .set(true)
             .is_err()
     );

@@ -1,11 +1,11 @@
-//! Power losses during removals.
+//! Tests of power losses during the removal of segments.
 
 #![allow(clippy::unwrap_used)]
 
 use super::*;
 use crate::{
     Entry, EntryContent, LogId, TypeConfig,
-    disk::{DiskLog, LogFile, Sizes, segment, system::SystemFolder},
+    disk::{DiskLog, LogFile, Sizes, segment, system::SystemDir},
 };
 use openraft::{
     AsyncRuntime,
@@ -26,23 +26,23 @@ const SIZES: Sizes = Sizes {
     window_bytes: 16 << 10,
 };
 
-/// A folder whose power fails at each removal. Any unsynced removal may then be undone.
+/// A directory that simulates a power loss at each removal, which may undo any unsynced removal.
 #[derive(Debug)]
-struct PowerLossFolder {
-    folder: SystemFolder,
+struct PowerLossDir {
+    dir: SystemDir,
     /// Whether a sync makes removals durable.
     syncs: bool,
-    /// Refuses the next removal.
+    /// Whether the next removal fails.
     refuses: AtomicBool,
     unsynced: Mutex<Vec<(String, Vec<u8>)>>,
     /// The segments after each power loss.
     found: Mutex<Vec<Vec<u64>>>,
 }
 
-impl PowerLossFolder {
+impl PowerLossDir {
     fn new(path: &Path, syncs: bool) -> Arc<Self> {
         Arc::new(Self {
-            folder: SystemFolder(path.to_owned()),
+            dir: SystemDir(path.to_owned()),
             syncs,
             refuses: AtomicBool::new(false),
             unsynced: Mutex::default(),
@@ -63,9 +63,9 @@ impl PowerLossFolder {
                     fs::write(copy.path().join(name), bytes).unwrap();
                 }
             }
-            let folder = Arc::new(SystemFolder(copy.path().to_owned()));
-            let segments = segment::list(&*folder, segment::Access::Write).unwrap();
-            let log = DiskLog::<Tokio>::open_on(folder, SIZES);
+            let dir = Arc::new(SystemDir(copy.path().to_owned()));
+            let segments = segment::list(&*dir, segment::Access::Write).unwrap();
+            let log = DiskLog::<Tokio>::open_on(dir, SIZES);
             let log = log.unwrap_or_else(|error| panic!("{segments:?}: {error}"));
             log.close();
             self.found.lock().push(segments);
@@ -81,28 +81,28 @@ impl PowerLossFolder {
     }
 }
 
-impl Folder for PowerLossFolder {
+impl Folder for PowerLossDir {
     fn path(&self) -> &Path {
-        self.folder.path()
+        self.dir.path()
     }
     fn list(&self) -> io::Result<Vec<String>> {
-        self.folder.list()
+        self.dir.list()
     }
     fn create(&self, name: &str) -> io::Result<Arc<dyn LogFile>> {
-        self.folder.create(name)
+        self.dir.create(name)
     }
     fn open(&self, name: &str) -> io::Result<Arc<dyn LogFile>> {
-        self.folder.open(name)
+        self.dir.open(name)
     }
     fn rename(&self, from: &str, to: &str) -> io::Result<()> {
-        self.folder.rename(from, to)
+        self.dir.rename(from, to)
     }
     fn remove(&self, name: &str) -> io::Result<()> {
         if self.refuses.swap(false, Ordering::Relaxed) {
             return Err(io::ErrorKind::PermissionDenied.into());
         }
         let bytes = fs::read(self.path().join(name))?;
-        self.folder.remove(name)?;
+        self.dir.remove(name)?;
         self.unsynced.lock().push((name.to_owned(), bytes));
         self.lose_power();
         Ok(())
@@ -111,7 +111,7 @@ impl Folder for PowerLossFolder {
         if self.syncs {
             self.unsynced.lock().clear();
         }
-        self.folder.sync()
+        self.dir.sync()
     }
     fn has_threads(&self) -> bool {
         false
@@ -140,8 +140,8 @@ async fn append(log: &mut DiskLog<Tokio>, indexes: std::ops::Range<u64>) {
 }
 
 /// Takes two checkpoints, each of which frees several segments.
-async fn remove_some(folder: &Arc<PowerLossFolder>) {
-    let mut log = DiskLog::<Tokio>::open_on(folder.clone(), SIZES).unwrap();
+async fn remove_some(dir: &Arc<PowerLossDir>) {
+    let mut log = DiskLog::<Tokio>::open_on(dir.clone(), SIZES).unwrap();
     append(&mut log, 0..11).await;
     log.purge(log_id(9)).await.unwrap();
     append(&mut log, 11..22).await;
@@ -153,27 +153,27 @@ async fn remove_some(folder: &Arc<PowerLossFolder>) {
 #[tokio::test]
 async fn unused_segments_are_removed_without_a_gap_whenever_the_power_fails() {
     let path = tempfile::tempdir().unwrap();
-    let folder = PowerLossFolder::new(path.path(), true);
-    remove_some(&folder).await;
-    assert!(!folder.has_gaps(), "{:?}", folder.found);
+    let dir = PowerLossDir::new(path.path(), true);
+    remove_some(&dir).await;
+    assert!(!dir.has_gaps(), "{:?}", dir.found);
 }
 
 /// Versions up to 0.1.0 could leave such a gap.
 #[tokio::test]
 async fn a_gap_among_purged_segments_is_not_corruption() {
     let path = tempfile::tempdir().unwrap();
-    let folder = PowerLossFolder::new(path.path(), false);
-    remove_some(&folder).await;
-    assert!(folder.has_gaps(), "{:?}", folder.found);
+    let dir = PowerLossDir::new(path.path(), false);
+    remove_some(&dir).await;
+    assert!(dir.has_gaps(), "{:?}", dir.found);
 }
 
 #[tokio::test]
 async fn a_segment_that_cannot_be_removed_keeps_the_newer_ones() {
     let path = tempfile::tempdir().unwrap();
-    let folder = PowerLossFolder::new(path.path(), true);
-    folder.refuses.store(true, Ordering::Relaxed);
-    remove_some(&folder).await;
-    assert!(!folder.has_gaps(), "{:?}", folder.found);
-    let left = segment::list(&*folder, segment::Access::Read).unwrap();
+    let dir = PowerLossDir::new(path.path(), true);
+    dir.refuses.store(true, Ordering::Relaxed);
+    remove_some(&dir).await;
+    assert!(!dir.has_gaps(), "{:?}", dir.found);
+    let left = segment::list(&*dir, segment::Access::Read).unwrap();
     assert!(left[0] > 3, "the next round removes what is left: {left:?}");
 }

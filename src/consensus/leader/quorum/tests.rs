@@ -17,15 +17,15 @@ fn number(acks: &Acks<Tokio>, voters: &[&[MemberId]]) -> Option<u64> {
 }
 
 #[test]
-fn an_answer_counts_for_its_own_message_alone() {
+fn an_ack_counts_only_for_its_own_append() {
     let acks = Acks::<Tokio>::default();
     let (first, second) = (acks.sending(), acks.sending());
-    acks.answered(LEADER, 2, first);
+    acks.record_ack(LEADER, 2, first);
     assert_eq!(number(&acks, &[&[1, 2, 3]]), Some(first.number));
     assert!(acks.last_sent() > first.number);
-    acks.answered(LEADER, 2, second);
-    // Answers may arrive in any order.
-    acks.answered(LEADER, 2, first);
+    acks.record_ack(LEADER, 2, second);
+    // Responses may arrive in any order.
+    acks.record_ack(LEADER, 2, first);
     assert_eq!(number(&acks, &[&[1, 2, 3]]), Some(second.number));
 }
 
@@ -33,22 +33,22 @@ fn an_answer_counts_for_its_own_message_alone() {
 fn while_voters_change_a_majority_of_both_sets_counts() {
     let acks = Acks::<Tokio>::default();
     let sent = acks.sending();
-    acks.answered(LEADER, 3, sent);
+    acks.record_ack(LEADER, 3, sent);
     assert_eq!(number(&acks, &[&[1, 3], &[1, 2, 3]]), Some(sent.number));
     assert_eq!(number(&acks, &[&[1, 2], &[1, 2, 3]]), None);
     assert_eq!(number(&acks, &[&[1, 2, 3, 4]]), None);
-    // A leader without a vote does not count.
+    // A leader that is not a voter does not count.
     assert_eq!(number(&acks, &[&[2, 3]]), None);
 }
 
 #[test]
-fn answers_to_an_earlier_term_count_no_more() {
+fn acks_of_an_earlier_term_do_not_count() {
     let acks = Acks::<Tokio>::default();
     let old = acks.sending();
-    acks.answered(LEADER, 2, old);
+    acks.record_ack(LEADER, 2, old);
     let next = LeaderId { term: 5, ..LEADER };
-    acks.answered(next, 3, acks.sending());
-    acks.answered(LEADER, 2, old);
+    acks.record_ack(next, 3, acks.sending());
+    acks.record_ack(LEADER, 2, old);
     assert_eq!(number(&acks, &[&[1, 2, 3]]), None);
     assert!(acks.of_quorum(next, &sets(&[&[1, 2]])).is_none());
     assert!(acks.of_quorum(next, &sets(&[&[1, 2, 3]])).is_some());

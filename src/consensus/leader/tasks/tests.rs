@@ -3,13 +3,13 @@ use super::*;
 const LIMIT: Duration = Duration::from_millis(300);
 const STEP: Duration = Duration::from_millis(50);
 
-/// Returns whether a leader without new answers sends, for a number of steps.
+/// Returns, for each of `steps` steps without a new acknowledgement, whether the leader sends.
 fn silence(check: &mut CheckQuorum, steps: usize) -> Vec<bool> {
     (0..steps).map(|_| check.sends(STEP, Some(7), 2)).collect()
 }
 
 #[test]
-fn a_leader_without_answers_pauses_for_an_election_and_resumes() {
+fn a_leader_without_acks_pauses_for_an_election_and_resumes() {
     let mut check = CheckQuorum::new(LIMIT);
     assert!(check.sends(STEP, Some(7), 2));
     let sent = silence(&mut check, 41);
@@ -20,7 +20,7 @@ fn a_leader_without_answers_pauses_for_an_election_and_resumes() {
 }
 
 #[test]
-fn a_new_answer_or_a_new_connection_ends_the_pause() {
+fn a_new_ack_or_a_new_connection_ends_the_pause() {
     let mut check = CheckQuorum::new(LIMIT);
     silence(&mut check, 10);
     assert!(!check.sends(STEP, Some(7), 2));

@@ -50,14 +50,14 @@ async fn the_size_of_entries_triggers_compaction() {
     .await
     .unwrap();
     let wait = consensus.raft().wait(Some(Duration::from_secs(20)));
-    let leads = wait.metrics(|it| it.state == ServerState::Leader, "it leads");
+    let leads = wait.metrics(|metrics| metrics.state == ServerState::Leader, "it leads");
     leads.await.unwrap();
     for _ in 0..30 {
         let payload = Payload(vec![1; LONG].into());
         consensus.propose(payload).await.unwrap();
     }
     let purged = wait.metrics(
-        |it| it.purged.map(|it| it.index + 12) > it.last_log_index,
+        |metrics| metrics.purged.map(|purged| purged.index + 12) > metrics.last_log_index,
         "all but two parts are purged",
     );
     purged.await.unwrap();

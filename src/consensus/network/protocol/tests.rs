@@ -14,7 +14,7 @@ use futures::{
 use openraft_rt_tokio::TokioRuntime as Tokio;
 use std::collections::BTreeSet;
 
-/// Connects to members that announce these versions; other members do not answer.
+/// A transport to members that announce these versions; other members are unreachable.
 struct Versions(Mutex<BTreeMap<MemberId, Option<u32>>>);
 
 impl Transport for Versions {
@@ -25,7 +25,7 @@ impl Transport for Versions {
         _request: Bytes,
     ) -> BoxFuture<'static, Result<Bytes, PeerError>> {
         let version = self.0.lock().get(&to).copied();
-        let answer = version.map(|version| {
+        let response = version.map(|version| {
             let probe = Probe {
                 status: PeerStatus {
                     last_log_index: None,
@@ -44,7 +44,7 @@ impl Transport for Versions {
             };
             probe.encode::<Tokio>()
         });
-        ready(answer.ok_or(PeerError::Unreachable(to))).boxed()
+        ready(response.ok_or(PeerError::Unreachable(to))).boxed()
     }
 
     fn reachable(&self, _id: MemberId) -> bool {

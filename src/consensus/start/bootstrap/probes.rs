@@ -1,7 +1,7 @@
-//! Asks the other members for their state, and learns of further members from their answers.
+//! Probes the other members for their status, and discovers more members from their responses.
 
 use super::{Bootstrap, ROUND_PAUSE};
-use crate::network::message::{ANSWER_TIMEOUT, Probe};
+use crate::network::message::{PROBE_TIMEOUT, Probe};
 use futures::{StreamExt as _, stream::FuturesUnordered};
 use openraft::{AsyncRuntime, Instant as _, async_runtime::WatchReceiver as _};
 use praline_types::{
@@ -11,25 +11,25 @@ use praline_types::{
 use std::collections::BTreeSet;
 
 impl<RT: AsyncRuntime> Bootstrap<RT> {
-    /// Asks a member, and repeats the request while there is no connection.
+    /// Probes a member, retrying until the timeout while there is no connection.
     async fn probe(&self, id: MemberId) -> Option<Probe> {
         let start = RT::Instant::now();
         loop {
-            let answer = Probe::request::<RT>(&*self.transport, id).await;
-            if answer.is_some() || start.elapsed() >= ANSWER_TIMEOUT {
-                return answer;
+            let response = Probe::request::<RT>(&*self.transport, id).await;
+            if response.is_some() || start.elapsed() >= PROBE_TIMEOUT {
+                return response;
             }
             RT::sleep(ROUND_PAUSE).await;
         }
     }
 
-    /// Asks all other members and returns their answers. The wait ends as soon as `is_enough` holds, so a silent member
-    /// delays nothing.
+    /// Probes all other members and returns their responses. Returns as soon as `is_enough` holds, so an unresponsive
+    /// member causes no delay.
     pub(super) async fn probe_all(
         &self,
         is_enough: impl Fn(&[(MemberId, Probe)]) -> bool,
     ) -> Vec<(MemberId, Probe)> {
-        // A membership in the log may have ended the connections to members that it does not name yet.
+        // Reconnect: an older membership in the log may have closed the connections to members added later.
         let named_members = self.named_members.lock().clone();
         if named_members
             .keys()
@@ -37,24 +37,24 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
         {
             self.transport.connect_members(&named_members);
         }
-        let answers = self.others().into_iter().map(async |id| {
-            let answer = self.probe(id).await;
-            answer.map(|probe| (id, probe))
+        let responses = self.others().into_iter().map(async |id| {
+            let response = self.probe(id).await;
+            response.map(|probe| (id, probe))
         });
-        let mut answers: FuturesUnordered<_> = answers.collect();
+        let mut responses: FuturesUnordered<_> = responses.collect();
         let mut peers = Vec::new();
         while (!is_enough(&peers) || failpoint::is_enabled(Failpoint::SilentMembersAwaited))
-            && let Some(answer) = answers.next().await
+            && let Some(response) = responses.next().await
         {
-            if let Some((_, probe)) = &answer {
+            if let Some((_, probe)) = &response {
                 self.add_named(probe);
             }
-            peers.extend(answer);
+            peers.extend(response);
         }
         peers
     }
 
-    /// Stores and connects the members that a peer names. They may have votes, and one of them may lead.
+    /// Stores and connects to the members that a peer reports. They may be voters, and one of them may be the leader.
     fn add_named(&self, probe: &Probe) {
         let Some(details) = &probe.details else {
             return;
@@ -71,13 +71,16 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
         self.transport.connect_members(&named_members);
     }
 
-    /// Returns all other members: those of the log, or of the config if the log has none, and those that peers have
-    /// named.
+    /// Returns all other members: those in the log (or in the config, if the log has none), and those that peers have
+    /// reported.
     fn others(&self) -> BTreeSet<MemberId> {
         let metrics = self.raft.server_metrics();
         let metrics = metrics.borrow_watched();
-        let mut all: BTreeSet<MemberId> =
-            metrics.membership_config.nodes().map(|it| *it.0).collect();
+        let mut all: BTreeSet<MemberId> = metrics
+            .membership_config
+            .nodes()
+            .map(|(id, _)| *id)
+            .collect();
         if all.is_empty() {
             all.extend(self.members.keys());
         }

@@ -1,4 +1,4 @@
-//! A leader that has other entries than those which a member has applied.
+//! Tests of a leader whose log conflicts with the entries that a member has applied.
 
 #![allow(clippy::unwrap_used)]
 
@@ -25,7 +25,7 @@ use std::{
     sync::{Arc, Mutex},
 };
 
-/// A transport without peers that keeps the service of the consensus.
+/// A transport without peers that captures the consensus service.
 #[derive(Default)]
 struct TestTransport(Mutex<Option<Arc<dyn PeerService>>>);
 
@@ -94,7 +94,7 @@ async fn member(transport: &Arc<TestTransport>) -> (Consensus<Tokio>, List) {
     (Consensus::start(parts).await.unwrap(), list)
 }
 
-/// Sends entries of member 2, the leader of term 3, and returns the answer.
+/// Sends entries of member 2, the leader of term 3, and returns the response.
 async fn append(transport: &TestTransport, before: LogId, entries: Vec<Entry>) -> Response<Tokio> {
     let request = Request::<Tokio>::Append(AppendEntriesRequest {
         vote: Vote::new_committed(3, 2),

@@ -1,4 +1,4 @@
-//! The leaders that a recovering member follows. The simulator's failpoints show why this matters.
+//! Tests of which leaders a recovering member follows. The simulator's failpoints show why this matters.
 
 use super::*;
 use crate::{
@@ -49,12 +49,12 @@ fn half_of_the_voters_determine_the_leader_to_follow() {
     assert_eq!(newest_leader(&[pair]), Some(vote(4, 1).leader_id));
 }
 
-/// Member 4 was made a voter, and member 1 was removed. A process of member 1 that starts again knows of neither.
+/// Member 4 was promoted, and member 1 was removed. Member 1 restarts with a log that has neither change.
 #[test]
 fn one_voter_with_an_old_membership_is_not_enough_for_a_member_that_it_does_not_name() {
     let old = probe(1, 4, true, 0, &[1, 2, 3]);
     assert_eq!(newest_leader(std::slice::from_ref(&old)), None);
-    // Half of the old voters: one of them knows the newer membership, whose voters are then asked.
+    // Among half of the old voters, one has the newer membership, whose voters must then respond.
     let newer = probe(2, 6, true, 9, &[2, 3, 4]);
     assert_eq!(newest_leader(&[old.clone(), newer.clone()]), None);
     let last = probe(3, 7, true, 9, &[2, 3, 4]);
@@ -62,7 +62,8 @@ fn one_voter_with_an_old_membership_is_not_enough_for_a_member_that_it_does_not_
     assert_eq!(all, Some(vote(7, 3).leader_id));
 }
 
-/// Leader 1 was cut off when it made a voter of member 4: only the two know of that, and may not count as half of all.
+/// Leader 1 was partitioned while it promoted member 4. Only these two have the change, so they are not enough,
+/// although they are half of the new voters.
 #[test]
 fn half_of_the_voters_before_a_change_are_asked_too() {
     let mut leader = probe(1, 4, true, 9, &[1, 2, 3, 4]);
@@ -74,8 +75,8 @@ fn half_of_the_voters_before_a_change_are_asked_too() {
     assert_eq!(all, Some(vote(6, 2).leader_id));
 }
 
-/// Member 5 was added later, so the configs of the first four do not name it. A backup that waits to be used has its
-/// config's members at a late position, and the running cluster has five.
+/// Member 5 was added later, so the configs of the first four lack it. An unused backup has these four members at a
+/// high index, while the running cluster has five.
 #[test]
 fn an_unused_backup_does_not_determine_the_voters() {
     let five = [1, 2, 3, 4, 5];
@@ -100,8 +101,8 @@ fn an_unused_backup_does_not_determine_the_voters() {
     assert_eq!(newest_leader(&peers), Some(vote(9, 5).leader_id));
 }
 
-/// The backup is of an earlier cluster with the same config, which had many more terms. A member that waits for such a
-/// leader would wait for ever.
+/// The backup is of an earlier cluster with the same config and a much higher term. A member that waited for a leader
+/// of that term would wait forever.
 #[test]
 fn the_term_of_an_unused_backup_is_no_leader_to_follow() {
     let three = [1, 2, 3];
@@ -113,8 +114,8 @@ fn the_term_of_an_unused_backup_is_no_leader_to_follow() {
     assert_eq!(newest, Some(vote(4, 3).leader_id));
 }
 
-/// Leader 1 was cut off with a change of the members that no majority has. The others changed them, too, in a later term
-/// and at earlier entries.
+/// Leader 1 was partitioned with an uncommitted membership change. The others made another change, in a later term and
+/// at a lower index.
 #[test]
 fn the_latest_membership_is_that_of_the_latest_leader() {
     let mut old = probe(1, 4, true, 70, &[1, 2, 3]);
@@ -129,7 +130,7 @@ fn the_latest_membership_is_that_of_the_latest_leader() {
     assert_eq!(newest_leader(&all), Some(vote(6, 4).leader_id));
 }
 
-/// A machine that was removed as a candidate is switched on again.
+/// A member that was removed while it was a candidate is restarted.
 #[test]
 fn the_vote_of_a_removed_member_names_no_leader() {
     let removed = probe(1, 9, true, 0, &[1, 2, 3]);

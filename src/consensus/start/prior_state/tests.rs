@@ -1,4 +1,4 @@
-//! The state of a member after an interrupted start.
+//! Tests of a member's state after an interrupted start.
 
 #![allow(clippy::unwrap_used)]
 
@@ -29,8 +29,8 @@ impl RecoveryMarker for TestMark {
     }
 }
 
-/// A member with a new folder may get the id of its cluster at once, if one process starts all members. If it ends
-/// before it has asked the others, the next start must still treat its disk as new.
+/// A member with a new directory may get its cluster id at once, if one process starts all members. If it exits before
+/// it has probed the others, the next start must still treat its disk as new.
 #[tokio::test]
 async fn a_member_that_ends_before_it_reaches_the_others_is_new_again() {
     let (mut log, marker, stored) = (
@@ -93,7 +93,7 @@ async fn a_crash_may_leave_entries_that_were_replaced() {
     assert_eq!(last_of(&mut log).await, Some(log_id(5, 11)));
 }
 
-/// This member led term 3 alone. The leader of term 4 has committed its own entries of term 2 in their place.
+/// This member led term 3 without a majority. The leader of term 4 replaced its entries with those of term 2.
 #[tokio::test]
 async fn a_crash_may_leave_replaced_entries_of_a_later_term() {
     for last in [5, 10, 12] {
@@ -109,7 +109,7 @@ async fn a_crash_may_leave_replaced_entries_of_a_later_term() {
     }
 }
 
-/// Regression (the simulator's seed 401697): openraft stops if a restored entry meets the cluster's at the same place.
+/// Regression (simulator seed 401697): openraft stops if a restored entry and one of the cluster have the same index.
 #[tokio::test]
 async fn a_restored_backup_gets_its_log_back() {
     let at = LogPosition { term: 3, index: 25 };

@@ -2,7 +2,7 @@ use super::*;
 
 #[test]
 fn the_message_names_the_missing_members_and_the_remedy() {
-    let names = |names: &[&str]| names.iter().map(|it| (*it).to_owned()).collect();
+    let names = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect();
     let members = Waiting::Members {
         missing: names(&["node2", "node3"]),
     };
