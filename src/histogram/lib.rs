@@ -1,15 +1,15 @@
-//! Counts openraft's statistics in little memory.
+//! A small replacement for the crate `base2histogram`, in which openraft records its statistics.
 //!
-//! openraft fills histograms all the time, and Praline reads none of them. The crate of this name prepares tables of 10 MB
-//! for finer buckets, which are two thirds of the instructions of a node's start. This one has a bucket for each power of
-//! two, and the part of the interface that openraft uses.
+//! openraft always fills its histograms, and Praline reads none of them. The original crate builds 10 MB of tables for
+//! finer buckets, which takes two thirds of the instructions of a node's start-up. This one has one bucket per power of
+//! two, and only the part of the interface that openraft uses.
 
 use std::{fmt, marker::PhantomData};
 
-/// The number of lengths that a `u64` has in bits.
+/// One bucket for each bit length of a `u64`, from 0 to 64.
 const BUCKETS: usize = u64::BITS as usize + 1;
 
-/// Counts values by their length in bits.
+/// Counts values by their bit length.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Histogram<T = ()> {
     counts: [u64; BUCKETS],
@@ -42,7 +42,7 @@ impl<T> Histogram<T> {
         self.counts[bits as usize] += count;
     }
 
-    /// Returns the largest value of the bucket below which this share of the values ends, in thousandths.
+    /// Returns the upper bound of the bucket that holds a quantile, given in thousandths.
     fn value_at(&self, thousandths: u64) -> u64 {
         let rank = (self.total() * thousandths).div_ceil(1000).max(1);
         let mut below = 0;
@@ -75,7 +75,7 @@ impl<T> Histogram<T> {
     }
 }
 
-/// The percentiles of a histogram. Each one is the largest value of its bucket.
+/// The percentiles of a histogram. Each one is the upper bound of its bucket.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[allow(missing_docs)] // the names say it
 pub struct PercentileStats {
@@ -96,7 +96,7 @@ impl fmt::Display for PercentileStats {
     }
 }
 
-/// Prints several histograms below each other.
+/// Prints several histograms, one per line.
 #[derive(Clone, Debug, Default)]
 pub struct AsciiChart(Vec<(String, PercentileStats)>);
 

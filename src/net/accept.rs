@@ -1,7 +1,7 @@
-//! Serves connections that other members have opened.
+//! Serves inbound connections from other members.
 //!
-//! *Invariant.* The number of connections without a finished handshake and the time for it are limited. A flood of them
-//! keeps no member out, because a new connection evicts the oldest. Of each member only its newest connection is kept.
+//! *Invariant.* Pending handshakes are limited in number and in time. A flood of them cannot lock a member out, because
+//! a new connection evicts the oldest. Only the newest connection from each member is kept.
 
 use super::{
     Shared,
@@ -16,7 +16,7 @@ use crate::limiter::IdleSlot;
 use std::sync::Arc;
 use tokio::sync::mpsc;
 
-/// Serves a stream in a task of its own, from the handshake until it closes. `address`: names the peer in the log.
+/// Serves a stream in its own task, from the handshake until it closes. `address` names the peer in log messages.
 pub(super) fn accept(
     shared: &Arc<Shared>,
     stream: Stream,
@@ -83,7 +83,7 @@ async fn serve(shared: &Arc<Shared>, mut stream: Stream, address: &str, slot: Id
         let mut inbound = shared.inbound.lock();
         if inbound
             .get(&member)
-            .is_some_and(|it| Arc::ptr_eq(it, &link))
+            .is_some_and(|current| Arc::ptr_eq(current, &link))
         {
             inbound.remove(&member);
         }

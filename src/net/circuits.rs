@@ -1,7 +1,7 @@
-//! A member's side of a relay: its circuits as byte streams.
+//! Implements the client side of a relay, which presents its circuits as byte streams.
 //!
 //! *Invariants.* This module neither waits nor reads a clock. The caller owns the socket to the relay, and passes its
-//! messages to [`Circuits::received`]. When the socket closes, so do all circuits. A circuit holds at most
+//! messages to [`Circuits::received`]. When the socket closes, so do all circuits. A circuit buffers at most
 //! [`CREDIT_BYTES`] of unread data.
 
 use super::{
@@ -21,12 +21,12 @@ use std::{
 };
 use tokio::io::{AsyncRead, ReadBuf};
 
-/// The number of read bytes after which the other side gets new credit.
+/// The number of consumed bytes after which the sender gets new flow-control credit.
 const CREDIT_STEP_BYTES: usize = CREDIT_BYTES / 4;
 
 /// Sends messages to the relay, in order.
 pub trait RelaySocket: Send + Sync + 'static {
-    /// Sends a message. One that cannot be sent is lost with the socket.
+    /// Sends a message. If the socket fails, the message is lost.
     fn send(&self, message: Vec<u8>);
 }
 
@@ -37,7 +37,7 @@ pub enum RelayEvent {
     Nothing,
     /// The relay has registered this member.
     Registered,
-    /// The relay refuses this member, for this reason.
+    /// The relay has rejected this member, for this reason.
     Refused(String),
     /// Another member has opened a stream.
     Incoming(Stream),
@@ -63,7 +63,7 @@ struct State {
 }
 
 impl Circuits {
-    /// Makes the member's side of a relay. `cluster`: the digest of the config.
+    /// Creates the client side of a relay. `cluster` is the digest of the config.
     pub fn new(socket: impl RelaySocket, identity: SigningKey, cluster: [u8; 32]) -> Self {
         Self(Arc::new(Shared {
             socket: Box::new(socket),
@@ -77,7 +77,7 @@ impl Circuits {
         PublicKey(self.0.identity.verifying_key().to_bytes())
     }
 
-    /// Registers the member, because the socket to the relay is open.
+    /// Registers the member. Must be called when the socket to the relay has opened.
     pub fn connected(&self) {
         let register = RelayMessage::Register {
             version: RELAY_VERSION,
@@ -87,7 +87,7 @@ impl Circuits {
         self.0.socket.send(register.encode());
     }
 
-    /// Closes all circuits, because the socket to the relay is closed.
+    /// Closes all circuits. Must be called when the socket to the relay has closed.
     pub fn disconnected(&self) {
         let circuits = {
             let mut state = self.0.state.lock();
@@ -185,14 +185,14 @@ impl Connector for Circuits {
     }
 }
 
-/// One circuit, for the socket's side.
+/// The buffer and the flow control of one circuit, updated by the relay's messages.
 struct Circuit(Mutex<CircuitState>);
 
 #[derive(Default)]
 struct CircuitState {
     received: VecDeque<u8>,
     reader: Option<Waker>,
-    /// The number of read bytes that the other side has no credit for yet.
+    /// The consumed bytes that have not been returned to the sender as credit yet.
     consumed: usize,
     /// Bytes that may be sent.
     credit: usize,
@@ -205,7 +205,7 @@ impl Circuit {
         let reader = {
             let mut state = self.0.lock();
             if state.received.len() + bytes.len() > CREDIT_BYTES {
-                // The other side has sent more than its credit.
+                // The sender has exceeded its credit.
                 state.is_closed = true;
             } else {
                 state.received.extend(bytes);
@@ -234,7 +234,7 @@ impl Circuit {
     }
 }
 
-/// One circuit, for its connection. Dropping it closes the circuit.
+/// The handle that a circuit's reader and writer share. Dropping it closes the circuit.
 struct CircuitEnd {
     circuits: Circuits,
     number: u32,
@@ -252,7 +252,7 @@ impl Drop for CircuitEnd {
         let known = {
             let mut state = self.circuits.0.state.lock();
             let known = state.circuits.get(&self.number);
-            let is_own = known.is_some_and(|it| Arc::ptr_eq(it, &self.circuit));
+            let is_own = known.is_some_and(|circuit| Arc::ptr_eq(circuit, &self.circuit));
             is_own
                 .then(|| state.circuits.remove(&self.number))
                 .flatten()

@@ -1,16 +1,16 @@
-//! One encrypted connection that carries many requests and responses at once.
+//! Multiplexes requests and responses over one encrypted connection.
 //!
 //! *Invariants.*
-//! - Requests are handed to their service in the order of arrival; each is polled once before the next is looked at.
-//! - The reader waits for no service: a request that is not answered at once continues in its own task, up to a limit.
-//! - The task that has a message writes it to the socket itself, under the lock that also orders the encryption. Only
-//!   what the socket does not accept at once is left to the writer task.
+//! - Requests reach their service in the order of arrival; each is polled once before the next is read.
+//! - The reader never waits for a service: a request that does not complete at once gets its own task, up to a limit.
+//! - The sending task writes to the socket itself, under the lock that also orders the nonces. The writer task sends
+//!   only what the socket does not accept at once.
 //! - When the connection closes, all pending requests fail at once.
 
 use super::{
     Services,
     executor::{Executor, timeout},
-    frame::{FRAME_CONTENT_LIMIT, Message, Outcome, PriorityQueues, Reassembly, TAG_BYTES, kind},
+    frame::{FRAME_CONTENT_LIMIT, Message, PriorityQueues, Reassembly, Status, TAG_BYTES, kind},
     handshake::Session,
     limits::{
         IDLE_LIMIT, INBOUND_REQUEST_LIMIT, PENDING_REQUEST_LIMIT, PING_INTERVAL, QUEUE_BYTES_LIMIT,
@@ -46,13 +46,13 @@ use tokio::{
     sync::Notify,
 };
 
-/// Bytes encrypted ahead of one write to the socket.
+/// The bytes that are encrypted ahead for one write to the socket.
 const WRITE_GATHER_BYTES: usize = 256 << 10;
-/// Bytes written to the socket before the lock is released, so that others can queue more urgent messages.
+/// The bytes written before the lock is released, so that other tasks can queue more urgent messages.
 const WRITE_TURN_BYTES: usize = 512 << 10;
-/// Bytes read from the socket before other tasks, such as the heartbeats, get the thread.
+/// The bytes read before the reader yields to other tasks, such as the heartbeats.
 const READ_TURN_BYTES: usize = 256 << 10;
-/// Room for one read from the socket.
+/// The buffer space for one read from the socket.
 const READ_BYTES: usize = 64 << 10;
 
 /// The reason why a connection closed.
@@ -72,7 +72,7 @@ impl From<Refusal> for CloseReason {
     }
 }
 
-/// The socket's sending half and the key to encrypt with.
+/// The socket's write half, with the encryption state.
 struct SendHalf {
     stream: Box<dyn StreamWriter>,
     noise: Arc<StatelessTransportState>,
@@ -97,7 +97,7 @@ impl SendHalf {
 /// Whether a flush wrote everything.
 enum Flush {
     Complete,
-    /// The socket takes no more at the moment, or [`WRITE_TURN_BYTES`] were written.
+    /// The socket would block, or [`WRITE_TURN_BYTES`] were written.
     Partial,
 }
 
@@ -108,18 +108,18 @@ struct Outgoing {
     /// `None` before the connection runs and after it closed.
     send_half: Option<SendHalf>,
     content: Vec<u8>,
-    /// Encrypted frames; the socket has taken the first `written` bytes.
+    /// Encrypted frames, of which the first `written` bytes were sent.
     wire: Vec<u8>,
     written: usize,
-    /// Bytes that the socket took since they were last counted.
+    /// The bytes sent since the metrics were last updated.
     sent_bytes: usize,
-    /// The error of a write outside of the writer task, which reports it.
+    /// The error of a write by another task, for the writer task to report.
     failure: Option<CloseReason>,
 }
 
 impl Outgoing {
-    /// Encrypts queued messages and writes as much as the socket takes at once. `ping`: sends an empty frame if nothing
-    /// is queued.
+    /// Encrypts queued messages and writes as much as possible without blocking. With `ping`, an empty frame is sent if
+    /// nothing is queued.
     fn flush(&mut self, mut ping: bool) -> Result<Flush, CloseReason> {
         let Some(send_half) = &mut self.send_half else {
             return Ok(Flush::Partial);
@@ -166,7 +166,7 @@ struct Outbox {
 }
 
 impl Outbox {
-    /// Sends a message as far as the socket takes it at once, and leaves the rest to the writer task. Returns `false`
+    /// Sends as much of a message as possible without blocking, and leaves the rest to the writer task. Returns `false`
     /// if the outbox is full or closed.
     fn push(&self, message: Message) -> bool {
         {
@@ -175,7 +175,7 @@ impl Outbox {
                 return false;
             }
             outgoing.queues.push(message);
-            // While encrypted bytes wait for the socket, the message waits behind them.
+            // If earlier frames still wait for the socket, the writer task sends this message after them.
             if outgoing.wire.is_empty() {
                 match outgoing.flush(false) {
                     Ok(Flush::Complete) => return true,
@@ -203,7 +203,7 @@ pub(super) struct Link {
     member: MemberId,
     outbox: Outbox,
     pending: Mutex<PendingRequests>,
-    /// Requests of the peer that are being served.
+    /// The number of the peer's requests in progress.
     inbound: AtomicUsize,
     /// The other end, if it is in this process.
     local: Option<LocalPeer>,
@@ -215,7 +215,7 @@ pub(super) struct PendingResponse {
     link: Arc<Link>,
     id: u64,
     response: oneshot::Receiver<Response>,
-    /// The call of a service in this process, which is polled here.
+    /// The future of an in-process service, which this future drives.
     local_call: Option<BoxFuture<'static, Bytes>>,
 }
 
@@ -243,7 +243,7 @@ impl Drop for PendingResponse {
 }
 
 impl Link {
-    /// Creates a link to `member`. `local`: its other end, if that is in this process.
+    /// Creates a link to `member`. `local` is its other end, if that is in this process.
     pub(super) fn new(
         member: MemberId,
         local: Option<LocalPeer>,
@@ -290,7 +290,7 @@ impl Link {
             let mut call = service.handle(local.from, content);
             match first_poll(&mut call) {
                 Poll::Ready(content) => pending.local_call = Some(ready(content).boxed()),
-                // A call of the consensus may end with its caller; one of the application must not.
+                // A consensus call may be cancelled with its caller. Other calls must finish, so they get a task.
                 Poll::Pending if kind(priority) == MessageKind::Consensus => {
                     pending.local_call = Some(call);
                 }
@@ -307,7 +307,7 @@ impl Link {
         let queued = self.outbox.push(Message {
             priority,
             id,
-            outcome: None,
+            status: None,
             content,
         });
         if queued {
@@ -338,22 +338,22 @@ impl Link {
     fn complete(&self, id: u64, response: Response) {
         let sender = self.pending.lock().responses.remove(&id);
         if let Some(sender) = sender {
-            // The caller's time limit may have passed.
+            // The caller may have timed out.
             let _ = sender.send(response);
         }
     }
 
-    fn respond(&self, priority: u8, id: u64, outcome: Outcome, content: Bytes) {
-        // If the outbox is full or closed, the peer gets no response, and its time limit ends the request.
+    fn respond(&self, priority: u8, id: u64, status: Status, content: Bytes) {
+        // If the outbox is full or closed, the response is dropped, and the peer's request times out.
         self.outbox.push(Message {
             priority,
             id,
-            outcome: Some(outcome),
+            status: Some(status),
             content,
         });
     }
 
-    /// Serves a request here, or queues it for the worker threads if it may take long.
+    /// Serves a request inline, or queues it for the worker threads if it may take long.
     fn serve(self: &Arc<Self>, message: Message, services: &Services) {
         let is_short = match kind(message.priority) {
             MessageKind::Consensus => true,
@@ -367,7 +367,7 @@ impl Link {
         };
         let (priority, id) = (message.priority, message.id);
         if workers.try_send((Arc::clone(self), message)).is_err() {
-            self.respond(priority, id, Outcome::Overloaded, Bytes::new());
+            self.respond(priority, id, Status::Overloaded, Bytes::new());
         }
     }
 
@@ -380,25 +380,25 @@ impl Link {
             ..
         } = message;
         let Some(service) = services.get(kind(priority)) else {
-            return self.respond(priority, id, Outcome::Refused, Bytes::new());
+            return self.respond(priority, id, Status::Refused, Bytes::new());
         };
         if self.inbound.load(Ordering::Relaxed) >= INBOUND_REQUEST_LIMIT {
-            return self.respond(priority, id, Outcome::Overloaded, Bytes::new());
+            return self.respond(priority, id, Status::Overloaded, Bytes::new());
         }
         let mut call = service.handle(self.member, content);
         if let Poll::Ready(content) = first_poll(&mut call) {
-            return self.respond(priority, id, Outcome::Answered, content);
+            return self.respond(priority, id, Status::Ok, content);
         }
         let link = Arc::clone(self);
         link.inbound.fetch_add(1, Ordering::Relaxed);
         self.executor.spawn(Box::pin(async move {
             let content = call.await;
             link.inbound.fetch_sub(1, Ordering::Relaxed);
-            link.respond(priority, id, Outcome::Answered, content);
+            link.respond(priority, id, Status::Ok, content);
         }));
     }
 
-    /// Writes the remaining messages, and a ping after each pause, until the connection closes.
+    /// Writes the queued messages, and pings while idle, until the connection closes.
     async fn write(&self, metrics: &NetMetrics) -> Result<(), CloseReason> {
         loop {
             let woken = timeout(&*self.executor, PING_INTERVAL, self.outbox.ready.notified()).await;
@@ -429,7 +429,7 @@ impl Link {
         flush
     }
 
-    /// Resolves when the socket may take more.
+    /// Resolves when the socket is writable.
     async fn writable(&self) -> Result<(), CloseReason> {
         std::future::poll_fn(|cx| {
             let outgoing = self.outbox.outgoing.lock();
@@ -443,7 +443,8 @@ impl Link {
     }
 }
 
-/// Polls a call once, without tokio's budget for a task: the first poll hands the request over, which keeps the order.
+/// Polls a call once, exempt from tokio's cooperative budget. The first poll submits the request, so it must not be
+/// deferred, or requests could be reordered.
 fn first_poll(call: &mut BoxFuture<'static, Bytes>) -> Poll<Bytes> {
     let mut context = Context::from_waker(noop_waker_ref());
     std::pin::pin!(tokio::task::unconstrained(call)).poll_unpin(&mut context)
@@ -520,7 +521,7 @@ impl Reader {
         }
     }
 
-    /// Processes all whole frames of `wire`, and returns how many bytes they were.
+    /// Processes all complete frames in `wire`, and returns the number of bytes consumed.
     fn read_frames(
         &mut self,
         wire: &[u8],
@@ -544,13 +545,13 @@ impl Reader {
             used += 2 + length;
             let link = &self.link;
             self.reassembly.push(&content[..size], |message| {
-                let Some(outcome) = message.outcome else {
+                let Some(status) = message.status else {
                     return link.serve(message, services);
                 };
-                let response = match outcome {
-                    Outcome::Overloaded => Err(PeerError::Overloaded(link.member)),
-                    Outcome::Refused => Err(PeerError::Refused(link.member)),
-                    Outcome::Answered => Ok(message.content),
+                let response = match status {
+                    Status::Overloaded => Err(PeerError::Overloaded(link.member)),
+                    Status::Refused => Err(PeerError::Refused(link.member)),
+                    Status::Ok => Ok(message.content),
                 };
                 link.complete(message.id, response);
             })?;

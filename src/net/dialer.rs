@@ -1,8 +1,7 @@
 //! Keeps a connection to each of the other members.
 //!
-//! *Invariant.* Each peer has one task and at most one connection, and none after its removal. The pause between
-//! attempts doubles up to a second, with jitter. It ends early when the peer connects to this node, because then it can
-//! be reached.
+//! *Invariant.* Each peer has one task and at most one connection, and neither after its removal. The reconnect backoff
+//! doubles up to one second, with jitter. It ends early when the peer connects to this node, which shows that it is up.
 
 use super::{
     PROTOCOL_VERSION, Shared,
@@ -30,7 +29,7 @@ pub(super) struct Peer {
     key: PublicKey,
     address: Mutex<String>,
     link: Mutex<Option<Arc<Link>>>,
-    /// Ends the pause before the next attempt to connect.
+    /// Ends the backoff before the next attempt to connect.
     retry: Notify,
     /// Whether the peer was removed from the cluster.
     removed: watch::Sender<bool>,
@@ -87,18 +86,18 @@ impl Peer {
         }
     }
 
-    /// Closes the connection for good, because the peer is no longer a member.
+    /// Closes the connection permanently, because the peer was removed from the cluster.
     pub(super) fn remove(&self) {
         self.removed.send_replace(true);
     }
 
     pub(super) async fn removed(&self) {
         let mut removed = self.removed.subscribe();
-        // The sender is in `self`.
-        let _ = removed.wait_for(|it| *it).await;
+        // This cannot fail: `self` owns the sender.
+        let _ = removed.wait_for(|is_removed| *is_removed).await;
     }
 
-    /// Dials at once if there is no connection: the peer has just connected to this node, so it can be reached.
+    /// Skips the backoff if there is no connection. Called when the peer has connected to this node, so it is up.
     pub(super) fn retry_now(&self) {
         if self.link().is_none() {
             self.retry.notify_one();
@@ -124,7 +123,7 @@ async fn keep_connected(shared: &Arc<Shared>, peer: &Peer) {
     loop {
         match connect(shared, peer).await {
             Ok(ended) => {
-                // The peer may come back upgraded.
+                // The peer may restart with a newer version.
                 peer.is_older.store(false, Ordering::Relaxed);
                 pause = RECONNECT_MIN;
                 is_logged = false;

@@ -1,9 +1,9 @@
-//! Defines the tasks and the clock of a network.
+//! Abstracts the tasks and timers of a network.
 
 use futures::future::{BoxFuture, Either, select};
 use std::{fmt, pin::pin, time::Duration};
 
-/// Runs tasks and waits. `tcp` implements the trait with tokio, and a browser tab has its own.
+/// Spawns tasks and sleeps. `tcp` implements the trait with tokio, and a browser tab has its own implementation.
 pub trait Executor: Send + Sync + fmt::Debug + 'static {
     /// Spawns a task.
     fn spawn(&self, task: BoxFuture<'static, ()>);
@@ -11,7 +11,7 @@ pub trait Executor: Send + Sync + fmt::Debug + 'static {
     fn sleep(&self, duration: Duration) -> BoxFuture<'static, ()>;
 }
 
-/// Awaits `future`; `None`: the time limit has passed.
+/// Awaits `future`; returns `None` on timeout.
 pub(super) async fn timeout<F: Future>(
     executor: &dyn Executor,
     limit: Duration,

@@ -1,4 +1,4 @@
-//! The wire format: messages in fragments, fragments in frames, frames encrypted by Noise.
+//! Defines the wire format: messages are split into fragments, which are packed into frames and encrypted with Noise.
 //!
 //! ```text
 //! frame    = length: u16 BE, Noise message of that many bytes (at most 65535)
@@ -6,21 +6,21 @@
 //! fragment = flags: u8, tag: u8, id: u64 LE, length: u16 LE, bytes
 //! ```
 //!
-//! *Invariants.* Fragments keep a large message from delaying small ones. The fragments of one priority arrive in
-//! order, one message after the other. For each priority at most one message is reassembled, up to the limit of a
-//! message.
+//! *Invariants.* Fragments keep a large message from delaying small ones. Within one priority, fragments arrive in
+//! order and messages do not interleave. So at most one message per priority is being reassembled, up to the size
+//! limit.
 
 use super::metrics::Refusal;
 use alloy::primitives::Bytes;
 use praline_consensus::MessageKind;
 use std::collections::VecDeque;
 
-/// Bytes that Noise adds to a frame.
+/// The size of the authentication tag that Noise adds to a frame.
 pub(super) const TAG_BYTES: usize = 16;
-/// The most bytes of fragments in one frame.
+/// The maximum size of the fragments in one frame.
 pub(super) const FRAME_CONTENT_LIMIT: usize = 65_535 - TAG_BYTES;
 const FRAGMENT_HEADER_BYTES: usize = 12;
-/// Bytes of a frame that are reserved for each lower priority with waiting messages.
+/// The bytes of a frame that are reserved for each lower priority with queued messages, so that none starves.
 const FAIR_SHARE_BYTES: usize = 8 << 10;
 const PRIORITIES: usize = 4;
 
@@ -28,7 +28,7 @@ const PRIORITY_BITS: u8 = 0b0000_0011;
 const RESPONSE: u8 = 0b0000_0100;
 const LAST: u8 = 0b0000_1000;
 
-/// Returns the priority of a kind of messages; 0 is the most urgent one.
+/// Returns the priority of a message kind; 0 is the highest.
 pub(super) fn priority(kind: MessageKind) -> u8 {
     match kind {
         MessageKind::Consensus => 0,
@@ -48,18 +48,18 @@ pub(super) fn kind(priority: u8) -> MessageKind {
     }
 }
 
-/// The result of a request at the peer; its number is the tag of the response.
+/// The status of a response. Its discriminant is the fragment's tag.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Outcome {
-    Answered = 0,
+pub(super) enum Status {
+    Ok = 0,
     Overloaded = 1,
     Refused = 2,
 }
 
-impl Outcome {
+impl Status {
     fn from_tag(tag: u8) -> Result<Self, Refusal> {
         match tag {
-            0 => Ok(Self::Answered),
+            0 => Ok(Self::Ok),
             1 => Ok(Self::Overloaded),
             2 => Ok(Self::Refused),
             _ => Err(Refusal::BrokenFrame),
@@ -72,17 +72,17 @@ impl Outcome {
 pub(super) struct Message {
     /// The priority; a response has that of its request.
     pub(super) priority: u8,
-    /// The number of the request.
+    /// The request id.
     pub(super) id: u64,
     /// `None` for a request.
-    pub(super) outcome: Option<Outcome>,
+    pub(super) status: Option<Status>,
     pub(super) content: Bytes,
 }
 
 /// Outgoing messages, one queue for each priority.
 #[derive(Debug, Default)]
 pub(super) struct PriorityQueues {
-    /// Each message with the number of its bytes that are in frames already.
+    /// Each message, with the number of its bytes that are already framed.
     queues: [VecDeque<(Message, usize)>; PRIORITIES],
     bytes: usize,
 }
@@ -103,7 +103,7 @@ impl PriorityQueues {
         self.queues[priority].push_back((message, 0));
     }
 
-    /// Fills a frame's content with fragments, the most urgent first. Each lower priority that waits gets its share.
+    /// Fills a frame with fragments, highest priority first. Each lower priority with queued messages gets its share.
     pub(super) fn fill(&mut self, content: &mut Vec<u8>) {
         content.clear();
         for priority in 0..PRIORITIES {
@@ -135,19 +135,19 @@ impl PriorityQueues {
 
 fn push_header(content: &mut Vec<u8>, message: &Message, size: usize, last: bool) {
     let mut flags = message.priority & PRIORITY_BITS;
-    if message.outcome.is_some() {
+    if message.status.is_some() {
         flags |= RESPONSE;
     }
     if last {
         flags |= LAST;
     }
     content.push(flags);
-    content.push(message.outcome.map_or(0, |outcome| outcome as u8));
+    content.push(message.status.map_or(0, |status| status as u8));
     content.extend_from_slice(&message.id.to_le_bytes());
     content.extend_from_slice(&(size as u16).to_le_bytes());
 }
 
-/// Builds messages from their fragments.
+/// Reassembles messages from their fragments.
 #[derive(Debug)]
 pub(super) struct Reassembly {
     partial: [Option<(u8, u64, Vec<u8>)>; PRIORITIES],
@@ -214,7 +214,7 @@ impl Reassembly {
         Ok(Some(Message {
             priority,
             id,
-            outcome: is_response.then(|| Outcome::from_tag(tag)).transpose()?,
+            status: is_response.then(|| Status::from_tag(tag)).transpose()?,
             content: bytes.into(),
         }))
     }

@@ -1,11 +1,11 @@
-//! Entry points for fuzzing: bytes of unauthenticated and of faulty peers.
+//! Entry points for fuzzing the bytes of unauthenticated and of faulty peers.
 
 use super::{PROTOCOL_VERSION, frame::Reassembly, handshake::Identity};
 use ed25519_dalek::SigningKey;
 use praline_types::PublicKey;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
-/// The limit of a message: small, so that inputs exceed it.
+/// The size limit of a message, kept small so that inputs can exceed it.
 const LIMIT_BYTES: usize = 1 << 12;
 
 /// Reassembles frames. The first byte of each frame is its length.
@@ -48,7 +48,7 @@ pub fn handshake(data: &[u8]) {
         let session = identity.respond(&mut here).await;
         assert!(session.is_err(), "a session without the key");
         drop(here);
-        let mut answer = Vec::new();
-        drop(there.read_to_end(&mut answer).await);
+        let mut response = Vec::new();
+        drop(there.read_to_end(&mut response).await);
     });
 }

@@ -1,17 +1,17 @@
 //! Authenticates two members to each other with a Noise handshake.
 //!
 //! *Invariants.*
-//! - Both sides prove their identity keys. No other module gets a byte of a peer before its key was found among the
-//!   members' keys.
-//! - Greetings name program, version and cluster in plain text, so that a refusal can state its reason. The handshake
-//!   covers the greetings, so an attacker between the peers cannot change them.
+//! - Both sides prove that they hold their identity keys. No other module gets a byte from a peer before its key is
+//!   verified as a member's.
+//! - Greetings have program, version and cluster in plain text, so that a refusal can state its reason. The handshake
+//!   authenticates the greetings, so a man in the middle cannot change them.
 //!
 //! ```text
 //! greeting, version 3   "PRLN" 3, the cluster's id (zeros: none yet), the digest of the config
 //! greeting, version 2   "PRLN" 2, the cluster's id (none yet: the digest of the config)
 //! ```
 //!
-//! Version 2 is that of praline 0.1.0. A member whose version is refused tries version 2 next.
+//! Version 2 is that of praline 0.1.0. If the peer responds with version 2, the dialer retries with that version.
 //!
 //! Source: the Noise Protocol Framework (rev. 34), pattern XX; libp2p's noise specification for the signature of the
 //! static key by the identity key.
@@ -29,11 +29,11 @@ const PATTERN: &str = "Noise_XX_25519_ChaChaPoly_BLAKE2s";
 const MAGIC: [u8; 4] = *b"PRLN";
 /// The protocol version of praline 0.1.0.
 pub(super) const OLDER_VERSION: u8 = 2;
-/// Bytes of [`MAGIC`] and the version.
+/// The size of [`MAGIC`] and the version.
 const GREETING_HEAD_BYTES: usize = MAGIC.len() + 1;
 const SIGNATURE_DOMAIN: &[u8] = b"praline-noise-static-key:";
 const PAYLOAD_BYTES: usize = 32 + 64;
-/// The largest message of the handshake, bytes.
+/// The maximum size of a handshake message in bytes.
 const MESSAGE_LIMIT: usize = 512;
 const ACCEPTED: u8 = 1;
 const REJECTED: u8 = 0;
@@ -98,7 +98,7 @@ impl Identity {
         })
     }
 
-    /// Sets the keys that are accepted from now on.
+    /// Replaces the set of accepted keys.
     pub(super) fn set_peers(&self, peers: impl Iterator<Item = (PublicKey, MemberId)>) {
         *self.peers.write() = peers.collect();
     }
@@ -167,7 +167,7 @@ impl Identity {
         payload
     }
 
-    /// Checks the identity of the other side, and returns its number.
+    /// Verifies the peer's identity, and returns its member id.
     fn verify(&self, payload: &[u8], session_key: Option<&[u8]>) -> Result<MemberId, Refusal> {
         let (key, signature) = payload
             .split_first_chunk::<32>()
@@ -185,7 +185,7 @@ impl Identity {
         Ok(member)
     }
 
-    /// Performs the handshake as the side that dialled member `expected`.
+    /// Performs the handshake as the initiator, which dialled member `expected`.
     pub(super) async fn initiate<S>(
         &self,
         stream: &mut S,
@@ -243,7 +243,7 @@ impl Identity {
         })
     }
 
-    /// Performs the handshake as the side that was dialled.
+    /// Performs the handshake as the responder.
     pub(super) async fn respond<S>(&self, stream: &mut S) -> Result<Session, HandshakeError>
     where
         S: AsyncRead + AsyncWrite + Unpin,
@@ -259,7 +259,7 @@ impl Identity {
         };
         let own = self.greeting(theirs.version);
         if let Err(refusal) = self.check(&theirs) {
-            // The peer of another cluster gets this greeting, too, so that its log can state the reason.
+            // Send the greeting even to a peer of another cluster, so that it can log the reason.
             stream.write_all(&own).await?;
             return Err(refusal.into());
         }
@@ -272,10 +272,10 @@ impl Identity {
         if theirs.version != OLDER_VERSION {
             payload.extend(&own);
         }
-        let mut answer = own;
+        let mut response = own;
         let length = noise.write_message(&payload, &mut buffer)?;
-        push_message(&mut answer, &buffer[..length]);
-        stream.write_all(&answer).await?;
+        push_message(&mut response, &buffer[..length]);
+        stream.write_all(&response).await?;
 
         let message = read_message(stream).await?;
         let length = noise.read_message(&message, &mut buffer)?;

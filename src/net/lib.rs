@@ -1,13 +1,14 @@
-//! Connects the members of a cluster: authenticated, encrypted, multiplexed.
+//! Connects the members of a cluster over authenticated, encrypted and multiplexed connections.
 //!
-//! The streams under the connections are TCP's with the feature `tcp`. A browser tab brings others, with its own
-//! [`Executor`] and [`Connector`].
+//! With the feature `tcp`, connections run over TCP, and the crate provides openraft's runtime on tokio and a file
+//! spool for snapshots. A browser tab uses the circuits of a [`relay`] instead, with its own [`Executor`] and
+//! [`Connector`].
 //!
 //! *Invariants.*
-//! - Only members get a connection. The members may change at any time ([`Net::set_members`]); a removed member loses its
-//!   connections at once.
-//! - Every member dials every other one. Requests go over the connection that their sender dialled, and the responses come
-//!   back on it. Members of one process bypass the socket (see `local_peers`).
+//! - Only members get a connection. The members may change at any time ([`Net::set_members`]); a removed member loses
+//!   its connections at once.
+//! - Every member dials every other one. Requests go over the connection that their sender dialled, and the responses
+//!   come back on it. Members of one process bypass the socket (see `local_peers`).
 //! - Without a connection a request fails at once.
 //! - The content of messages is opaque here.
 
@@ -66,7 +67,7 @@ use std::{
 };
 use tokio::sync::{mpsc, watch};
 
-/// The protocol version of this program. The one of praline 0.1.0 is accepted, too (see `handshake`).
+/// The protocol version of this program. That of praline 0.1.0 is accepted too (see `handshake`).
 pub const PROTOCOL_VERSION: u8 = 3;
 
 /// The reason why the network could not be started.
@@ -80,7 +81,7 @@ pub enum NetError {
     Address {
         /// The address.
         address: String,
-        /// The system's error.
+        /// The I/O error.
         source: io::Error,
     },
     /// The config has another public key for this member.
@@ -91,10 +92,10 @@ pub enum NetError {
     Key(snow::Error),
 }
 
-/// The configuration of a node's network. Its `Debug` output leaves out the secret key.
+/// The configuration of a node's network. Its `Debug` output omits the secret key.
 #[derive(Debug)]
 pub struct NetConfig {
-    /// The number of this member.
+    /// The id of this member.
     pub id: MemberId,
     /// The secret key of this member.
     pub identity: SigningKey,
@@ -102,18 +103,18 @@ pub struct NetConfig {
     pub config_digest: [u8; 32],
     /// The cluster that this member belongs to; `None` before it has joined one.
     pub cluster: Option<ClusterId>,
-    /// The initial members, with this one.
+    /// The initial members, including this one.
     pub members: BTreeMap<MemberId, Member>,
-    /// The largest accepted message, bytes.
+    /// The maximum size of a message in bytes.
     pub message_limit_bytes: usize,
     /// The other members in this process.
     pub local_peers: LocalPeers,
-    /// The worker threads for large requests and snapshot chunks; `None`: the connections' tasks serve them, as they do
-    /// all other requests of the consensus.
+    /// The worker threads for large requests and snapshot chunks. With `None` the connections' tasks serve them inline,
+    /// like all other requests.
     pub workers: Option<Arc<dyn Executor>>,
 }
 
-/// The environment of a network.
+/// The runtime and the transport of a network.
 #[derive(Debug)]
 pub struct NetEnvironment {
     /// Runs its tasks.
@@ -124,7 +125,7 @@ pub struct NetEnvironment {
 
 type Slot = RwLock<Option<Arc<dyn PeerService>>>;
 
-/// The services that answer requests, one for each kind.
+/// The services that handle requests, one for each kind.
 #[derive(Default)]
 pub(crate) struct Services {
     slots: [Slot; 4],
@@ -153,18 +154,18 @@ struct Shared {
     identity: Identity,
     message_limit_bytes: usize,
     peers: RwLock<BTreeMap<MemberId, Arc<Peer>>>,
-    /// Held during each change of the peers and their keys.
+    /// Serializes changes of the peers and their keys.
     changing_members: Mutex<()>,
-    /// The connection that each member dialled; a new one closes the old one.
+    /// The inbound connection of each member; a new one closes the old one.
     inbound: Mutex<HashMap<MemberId, Arc<Link>>>,
     local_peers: LocalPeers,
     services: Services,
     metrics: NetMetrics,
     /// Becomes true when the network stops.
     stop: watch::Sender<bool>,
-    /// Every task holds a clone; `None` after the network has stopped.
+    /// Every task holds a clone, so that a shutdown can wait for all; `None` after the network has stopped.
     task_guard: Mutex<Option<mpsc::Sender<()>>>,
-    /// The connections without a finished handshake.
+    /// The connections with a pending handshake.
     unauthenticated: ConnectionLimiter,
     executor: Arc<dyn Executor>,
     connector: Arc<dyn Connector>,
@@ -181,7 +182,7 @@ impl Shared {
         peers.get(&id)?.link()
     }
 
-    /// Returns the guard for a new task; `None`: the network has stopped.
+    /// Returns the guard for a new task; `None` if the network has stopped.
     fn task_guard(&self) -> Option<mpsc::Sender<()>> {
         self.task_guard.lock().clone()
     }
@@ -221,10 +222,15 @@ async fn serve_queued(
 }
 
 impl Net {
-    /// Starts to dial the other members. Requests are refused until they have a [service](Transport::serve).
+    /// Starts dialling the other members. Requests are refused until they have a [service](Transport::serve).
     pub fn new(config: NetConfig, environment: NetEnvironment) -> Result<Self, NetError> {
         let own_key = PublicKey(config.identity.verifying_key().to_bytes());
-        if config.members.get(&config.id).map(|it| it.public_key) != Some(own_key) {
+        if config
+            .members
+            .get(&config.id)
+            .map(|member| member.public_key)
+            != Some(own_key)
+        {
             return Err(NetError::WrongKey(config.id));
         }
         let identity = Identity::new(config.identity, config.config_digest, config.cluster)
@@ -262,12 +268,12 @@ impl Net {
             shared,
             running: Arc::new(tokio::sync::Mutex::new(running)),
         };
-        // Without the members, a peer that has dialled already would be refused.
+        // Set the members before accepting connections, or a peer that has already dialled would be refused.
         net.set_members(&config.members);
         Ok(net)
     }
 
-    /// Serves a stream that another member has opened. `address`: names the peer in the log.
+    /// Serves a stream that another member has opened. `address` names the peer in log messages.
     pub fn accept(&self, stream: Stream, address: String) {
         if let Some(task_guard) = self.shared.task_guard() {
             accept::accept(&self.shared, stream, address, task_guard);
@@ -279,8 +285,8 @@ impl Net {
         &self.shared.metrics
     }
 
-    /// Replaces the members, with or without this one. New members are dialled and accepted, removed members lose their
-    /// connections, and changed addresses hold from the next attempt to connect.
+    /// Replaces the members; the map need not include this one. New members are dialled and accepted, and removed
+    /// members are disconnected. A changed address is used from the next attempt to connect.
     pub fn set_members(&self, members: &BTreeMap<MemberId, Member>) {
         let _guard = self.shared.changing_members.lock();
         self.replace_members(members);
@@ -293,12 +299,14 @@ impl Net {
             .collect();
         self.shared
             .identity
-            .set_peers(others.iter().map(|(id, it)| (it.public_key, **id)));
+            .set_peers(others.iter().map(|(id, member)| (member.public_key, **id)));
         let (mut removed, mut added) = (Vec::new(), Vec::new());
         {
             let mut peers = self.shared.peers.write();
             peers.retain(|id, peer| {
-                let stays = others.get(id).is_some_and(|it| it.public_key == peer.key());
+                let stays = others
+                    .get(id)
+                    .is_some_and(|member| member.public_key == peer.key());
                 if !stays {
                     removed.push(Arc::clone(peer));
                 }
@@ -328,7 +336,7 @@ impl Net {
         }
     }
 
-    /// Sets the cluster of this node; members of other clusters are refused from now on. `None`: any cluster.
+    /// Sets the cluster of this node, after which members of other clusters are refused. `None` accepts any cluster.
     pub fn set_cluster(&self, cluster: Option<ClusterId>) {
         self.shared.identity.set_cluster(cluster);
     }
@@ -393,10 +401,15 @@ impl Transport for Net {
         let _guard = self.shared.changing_members.lock();
         let mut all: BTreeMap<MemberId, Member> = {
             let peers = self.shared.peers.read();
-            peers.iter().map(|(id, it)| (*id, it.member())).collect()
+            peers
+                .iter()
+                .map(|(id, peer)| (*id, peer.member()))
+                .collect()
         };
         for (id, member) in members {
-            let is_new = all.values().all(|it| it.public_key != member.public_key);
+            let is_new = all
+                .values()
+                .all(|known| known.public_key != member.public_key);
             if is_new {
                 all.entry(*id).or_insert_with(|| member.clone());
             }

@@ -1,7 +1,7 @@
-//! Keeps track of idle connections, so that the one that has been idle for longest can be evicted for a new one.
+//! Tracks idle connections, so that the one idle for longest can be evicted to make room for a new one.
 //!
-//! *Invariant.* An idle connection may be evicted at any time; one that is being served never is. One that only listens
-//! for events is evicted after all others. So a flood of silent connections costs honest clients nothing but their idle
+//! *Invariant.* An idle connection may be evicted at any time, an active one never. A connection that only waits for
+//! subscription events is evicted last. So a flood of idle connections costs other clients only their own idle
 //! connections, and a new connection is always accepted.
 
 use parking_lot::Mutex;
@@ -15,18 +15,18 @@ pub struct ConnectionLimiter(Arc<Mutex<Idle>>);
 #[derive(Debug, Default)]
 struct Idle {
     next: u64,
-    /// In the order of their eviction.
+    /// The idle connections, in eviction order.
     by_rank: BTreeMap<Rank, Arc<Notify>>,
 }
 
-/// Whether a connection listens for events, and since when it is idle.
+/// Whether a connection has subscriptions, and the order in which it became idle.
 type Rank = (bool, u64);
 
-/// One connection's entry in a [`ConnectionLimiter`], removed when this is dropped.
+/// A connection's entry in a [`ConnectionLimiter`], removed on drop.
 #[derive(Debug)]
 pub struct IdleSlot {
     limiter: ConnectionLimiter,
-    /// The key of the entry; `None` while the connection is served.
+    /// The key of the entry; `None` while the connection is active.
     rank: Mutex<Option<Rank>>,
     evicted: Arc<Notify>,
 }
@@ -48,8 +48,8 @@ impl ConnectionLimiter {
         self.0.lock().by_rank.len()
     }
 
-    /// Evicts the connection that has been idle for longest, and returns whether there was one. Those that listen for
-    /// events come last.
+    /// Evicts the connection that has been idle for longest, and returns whether there was one. Connections with
+    /// subscriptions come last.
     pub fn evict_oldest(&self) -> bool {
         let oldest = self.0.lock().by_rank.pop_first();
         if let Some((_, evicted)) = &oldest {
@@ -60,12 +60,12 @@ impl ConnectionLimiter {
 }
 
 impl IdleSlot {
-    /// Marks the connection as idle from now on, unless it is idle already.
+    /// Marks the connection as idle, unless it already is.
     pub fn park(&self) {
         self.park_as(false);
     }
 
-    /// Marks the connection as idle. One that `listens` for events is evicted after all others.
+    /// Marks the connection as idle. If it `listens` for subscription events, it is evicted after all others.
     pub fn park_as(&self, listens: bool) {
         let mut rank = self.rank.lock();
         if rank.is_some_and(|(before, _)| before == listens) {
@@ -81,7 +81,7 @@ impl IdleSlot {
         *rank = Some(new);
     }
 
-    /// Marks the connection as being served; returns `false` if it was evicted just before.
+    /// Marks the connection as active; returns `false` if it has already been evicted.
     pub fn activate(&self) -> bool {
         match self.rank.lock().take() {
             Some(rank) => self.limiter.0.lock().by_rank.remove(&rank).is_some(),

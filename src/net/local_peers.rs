@@ -1,4 +1,4 @@
-//! Direct calls between members of one process.
+//! Passes requests directly between members of one process.
 //!
 //! *Invariants.* Two members of one process connect like any others: they dial, prove their keys, and lose the
 //! connection when one of them stops or is removed. Only requests and responses bypass the socket, in the same order
@@ -46,7 +46,7 @@ pub(super) struct LocalPeer {
 }
 
 impl LocalPeer {
-    /// Returns the peer's service for a kind of requests. `member`: the peer's number, for errors.
+    /// Returns the peer's service for a kind of request. `member` is the peer's id, for errors.
     pub(super) fn service(
         &self,
         kind: MessageKind,

@@ -1,4 +1,4 @@
-//! Counters of the network, and the log messages about refused connections.
+//! Counts the network's traffic, and logs refused connections.
 //!
 //! *Invariant.* Every refusal is counted, but logged once for each cause and peer until that peer has connected again.
 //! So repeated attempts do not fill the log.
@@ -11,7 +11,7 @@ use std::{
     sync::atomic::{AtomicU64, Ordering},
 };
 
-/// The number of pairs of cause and peer that are recorded as logged. Further refusals are only counted.
+/// The maximum number of pairs of cause and peer that are tracked as logged. Further refusals are only counted.
 const LOGGED_LIMIT: usize = 256;
 
 /// The reason why a connection was refused or closed.
@@ -24,7 +24,7 @@ pub enum Refusal {
         /// The peer's version.
         theirs: u8,
     },
-    /// The peer's config makes another chain, or has other initial members.
+    /// The peer's config has a different chain spec or different initial members.
     Cluster,
     /// The peer belongs to a cluster that was started separately.
     OtherStart,
@@ -32,17 +32,17 @@ pub enum Refusal {
     Handshake,
     /// The peer's session key is not signed by its identity key.
     Signature,
-    /// The peer's key is not, or no longer, that of a member.
+    /// The peer's key is not that of a current member.
     UnknownKey,
-    /// Another member than the dialled one answered.
+    /// A different member responded at the dialled address.
     WrongMember,
-    /// The peer neither sent nor accepted a byte for too long.
+    /// The connection timed out.
     Silent,
-    /// The peer sent bytes that are no valid frame.
+    /// The peer sent an invalid frame.
     BrokenFrame,
-    /// The peer sent a message above the limit.
+    /// The peer sent a message above the size limit.
     Oversized,
-    /// The connection was evicted, because too many were in their handshake.
+    /// The connection was evicted, because too many handshakes were pending.
     TooManyHandshakes,
     /// The peer refused this node; the peer's log has the reason.
     RefusedByPeer,
@@ -60,22 +60,22 @@ impl fmt::Display for Refusal {
                 );
             }
             Self::Cluster => {
-                "it has other rules or initial members: compare both configs. If settings have changed since the chain \
-                 began, a member without data needs the first ones: beside its data folder, make a folder with the name \
-                 of another member, copy that member's `*.json` files into it, and start the node again. If this node was just \
-                 restored beside a running cluster, remove its folder first"
+                "it has another chain spec or other initial members: compare both configs. If settings have changed \
+                 since the chain began, a member without data needs the first ones: beside its data directory, make a \
+                 directory with the name of another member, copy that member's `*.json` files into it, and start the \
+                 node again. If this node was just restored beside a running cluster, remove its directory first"
             }
             Self::OtherStart => {
-                "it belongs to another cluster, which was started separately with the same config. To run both, give one of \
-                 them another config (`praline --nodes N` makes one) or other ports. To join them, stop the node whose chain \
-                 is not needed and remove its data folder: the other members send it theirs"
+                "it belongs to another cluster, which was started separately with the same config. To run both, give \
+                 one of them another config (`praline --nodes N` makes one) or other ports. To join them, stop the \
+                 node whose chain is not needed and remove its data directory: the other members send it theirs"
             }
             Self::Handshake => "the Noise handshake failed",
             Self::Signature => "its session key is not signed by its identity key",
             Self::UnknownKey => {
                 "its key is not a member's (any more): members are added with `praline member add`"
             }
-            Self::WrongMember => "another member answered at that address",
+            Self::WrongMember => "another member responded at that address",
             Self::Silent => "it was silent for too long",
             Self::BrokenFrame => "it sent a broken frame",
             Self::Oversized => "it sent a message above the limit",
@@ -129,7 +129,7 @@ impl NetMetrics {
         }
     }
 
-    /// Logs the peer's next refusal again, because it has connected.
+    /// Resets the peer's logged refusals after it has connected, so that the next one is logged again.
     pub(super) fn reset_logged(&self, peer: &str) {
         self.refusals.lock().logged.retain(|(name, _)| name != peer);
     }

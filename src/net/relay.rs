@@ -1,8 +1,8 @@
-//! The messages between a relay and the members behind it.
+//! Defines the messages between a relay and its clients.
 //!
-//! A relay forwards byte streams ("circuits") between members that cannot listen, such as browser tabs. A circuit carries
-//! an encrypted connection between two members, as TCP does elsewhere. So a relay can drop and delay bytes, and neither
-//! read nor change them.
+//! A relay forwards byte streams ("circuits") between members that cannot listen, such as browser tabs. A circuit
+//! carries an encrypted connection between two members, as TCP does elsewhere. So a relay can drop or delay bytes, but
+//! cannot read or change them.
 //!
 //! ```text
 //! message = kind: u8, fields; numbers are little-endian
@@ -14,15 +14,16 @@
 //!   Open, Data, Credit, Close ◀──▶        circuits; those that a client opens have even numbers, the others odd ones
 //! ```
 //!
-//! *Limit.* Each side may send [`CREDIT_BYTES`] into a circuit, and more only as the other side takes bytes out.
+//! *Flow control.* Each side may have [`CREDIT_BYTES`] in flight in a circuit, and gets new credit as the other side
+//! reads.
 
 use praline_types::PublicKey;
 
 /// The version of these messages.
 pub const RELAY_VERSION: u8 = 1;
-/// The number of unread bytes that one side may have in a circuit.
+/// The flow-control window: the maximum of unread bytes per direction of a circuit.
 pub const CREDIT_BYTES: usize = 256 << 10;
-/// The most bytes in one message.
+/// The maximum payload of a `Data` message, in bytes.
 pub const DATA_BYTES_MAX: usize = 64 << 10;
 
 const DOMAIN: &[u8] = b"praline-relay:";
@@ -47,7 +48,7 @@ pub enum RelayMessage {
     Welcome,
     /// The key is not registered, for this reason.
     Refused(String),
-    /// Opens a circuit to a member; from the relay, one that this member has opened.
+    /// Opens a circuit to a member. Sent by the relay, it announces an incoming circuit.
     Open {
         /// The number of the circuit.
         circuit: u32,
@@ -61,7 +62,7 @@ pub enum RelayMessage {
         /// The bytes.
         bytes: Vec<u8>,
     },
-    /// The other side may send more.
+    /// Grants the other side credit to send more.
     Credit {
         /// The number of the circuit.
         circuit: u32,
@@ -75,7 +76,7 @@ pub enum RelayMessage {
     },
 }
 
-/// Returns what a client signs to prove its key.
+/// Returns the bytes that a client signs to prove that it holds its key.
 pub fn signed_text(challenge: &[u8; 32], cluster: &[u8; 32], key: &PublicKey) -> Vec<u8> {
     [DOMAIN, challenge, cluster, &key.0].concat()
 }
@@ -106,7 +107,7 @@ impl RelayMessage {
         }
     }
 
-    /// Decodes a message; `None`: the bytes are not a valid message.
+    /// Decodes a message; `None` if the bytes are invalid.
     pub fn decode(message: &[u8]) -> Option<Self> {
         let (kind, rest) = message.split_first()?;
         match kind {

@@ -1,9 +1,9 @@
 //! Runs openraft on tokio.
 //!
-//! *Invariant.* [`Tokio`] differs from openraft's own binding in two points. A task joins the
-//! [`TaskGroup`](crate::TaskGroup) of its creator, if there is one. And a sleep of less than [`SHORT`] only yields
-//! to other tasks. openraft sleeps for one microsecond in every commit to gather flushes. Because tokio's timer has a
-//! resolution of a millisecond, a real sleep would add that to each commit.
+//! *Invariant.* [`Tokio`] differs from openraft's own binding in two ways. A task joins the
+//! [`TaskGroup`](crate::TaskGroup) of the task that spawns it, if there is one. A sleep shorter than [`SHORT`] only
+//! yields: openraft sleeps for a microsecond in every commit to batch flushes, which tokio's timer would round up to a
+//! millisecond.
 
 use crate::task_group;
 use futures::{FutureExt as _, channel::oneshot};
@@ -109,7 +109,7 @@ impl AsyncRuntime for Tokio {
     }
 
     fn is_panic(_: &Self::JoinError) -> bool {
-        // Nothing aborts a task, and a runtime ends after its members.
+        // Only a panic drops the sender: no task is aborted, and the runtime outlives its members.
         true
     }
 

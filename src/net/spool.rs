@@ -16,31 +16,34 @@ use std::{
 
 const EXTENSION: &str = "snapshot";
 
-/// Creates snapshot files in a folder of its own.
+/// Creates snapshot files in a dedicated directory.
 #[derive(Debug)]
 pub struct FileSpool {
-    folder: PathBuf,
+    dir: PathBuf,
     next: AtomicU64,
 }
 
 impl FileSpool {
-    /// Opens `folder`, creates it if it is missing, and removes the files of an earlier process.
-    pub fn new(folder: &Path) -> io::Result<Self> {
-        fs::create_dir_all(folder)?;
-        for entry in fs::read_dir(folder)? {
+    /// Opens `dir`, creates it if it is missing, and removes the files of an earlier process.
+    pub fn new(dir: &Path) -> io::Result<Self> {
+        fs::create_dir_all(dir)?;
+        for entry in fs::read_dir(dir)? {
             let path = entry?.path();
-            if path.extension().is_some_and(|it| it == EXTENSION) {
+            if path
+                .extension()
+                .is_some_and(|extension| extension == EXTENSION)
+            {
                 fs::remove_file(path)?;
             }
         }
         Ok(Self {
-            folder: folder.to_owned(),
+            dir: dir.to_owned(),
             next: AtomicU64::new(0),
         })
     }
 }
 
-/// A file that is removed when this is dropped.
+/// A file that is removed on drop.
 #[derive(Debug)]
 struct Temporary(PathBuf);
 
@@ -63,7 +66,7 @@ struct FileSource(Temporary);
 impl SnapshotSpool for FileSpool {
     fn create(&self) -> io::Result<Box<dyn SpoolWriter>> {
         let number = self.next.fetch_add(1, Ordering::Relaxed);
-        let path = self.folder.join(format!("{number}.{EXTENSION}"));
+        let path = self.dir.join(format!("{number}.{EXTENSION}"));
         let file = File::create(&path)?;
         Ok(Box::new(FileWriter {
             file: BufWriter::new(file),

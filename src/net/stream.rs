@@ -1,4 +1,4 @@
-//! The byte streams under connections: a TCP socket, or a circuit of a relay.
+//! Abstracts the byte stream of a connection: a TCP socket, or a circuit of a relay.
 
 use futures::future::BoxFuture;
 use praline_types::PublicKey;
@@ -9,11 +9,11 @@ use std::{
 };
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-/// The sending half of a stream.
+/// The write half of a stream.
 pub trait StreamWriter: Send + Sync + 'static {
-    /// Writes what the stream takes at once; [`io::ErrorKind::WouldBlock`] if that is nothing.
+    /// Writes as much as possible without blocking; fails with [`io::ErrorKind::WouldBlock`] if nothing fits.
     fn try_write(&self, bytes: &[u8]) -> io::Result<usize>;
-    /// Becomes ready when the stream may take more.
+    /// Polls until the stream is writable.
     fn poll_ready(&self, context: &mut Context<'_>) -> Poll<io::Result<()>>;
 }
 
@@ -26,7 +26,7 @@ pub struct Stream {
 }
 
 impl Stream {
-    /// Joins both halves.
+    /// Creates a stream from its two halves.
     pub fn new(reader: impl AsyncRead + Send + Unpin + 'static, writer: impl StreamWriter) -> Self {
         Self {
             reader: Box::new(reader),
@@ -72,6 +72,6 @@ impl AsyncWrite for Stream {
 
 /// Opens streams to other members.
 pub trait Connector: Send + Sync + fmt::Debug + 'static {
-    /// Connects to the member with this key, which the config or the log has at `address`.
+    /// Connects to the member with this key. `address` is its address in the config or the log.
     fn connect(&self, key: PublicKey, address: &str) -> BoxFuture<'static, io::Result<Stream>>;
 }

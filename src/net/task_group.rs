@@ -1,9 +1,9 @@
 //! Runs several futures as one tokio task.
 //!
 //! A write passes through five tasks that wake each other. tokio wakes another thread for most of these steps, which
-//! costs as much as the write itself. The futures of a group pass work on without leaving their thread.
+//! costs as much as the write itself. The futures of a group wake each other without leaving their thread.
 //!
-//! *Invariant.* A future that blocks delays its whole group. So a group suits no member that must send heartbeats.
+//! *Limit.* A future that blocks delays its whole group. So a member that must send heartbeats does not use one.
 
 use futures::{FutureExt as _, StreamExt as _, future::BoxFuture, stream::FuturesUnordered};
 use parking_lot::Mutex;
@@ -35,7 +35,7 @@ struct Shared(Mutex<State>);
 struct State {
     /// The futures that the task has not taken yet.
     added: Vec<BoxFuture<'static, ()>>,
-    /// Whether the task exists. It ends with its last future.
+    /// Whether the task is running. It exits with its last future.
     has_task: bool,
     /// Whether a future was woken or added since the last round began.
     is_woken: bool,
@@ -56,7 +56,7 @@ impl Wake for Shared {
 }
 
 impl TaskGroup {
-    /// Adds a future. A panic ends this future alone.
+    /// Adds a future. A panic ends only this future.
     pub fn spawn(&self, future: BoxFuture<'static, ()>) {
         let mut state = self.0.0.lock();
         state.added.push(future);
@@ -69,7 +69,7 @@ impl TaskGroup {
         }
     }
 
-    /// Runs a future that often wakes itself, as a connection of hyper does for each body. tokio would take that for a
+    /// Runs a future that often wakes itself, as a hyper connection does for each body. tokio would treat that as a
     /// yield, and wake another thread.
     pub async fn run_alone(future: BoxFuture<'static, ()>) {
         let shared = Arc::new(Shared::default());
@@ -83,7 +83,7 @@ impl TaskGroup {
     }
 }
 
-/// Adds a future to the caller's group. Without a group it gets a task of its own.
+/// Adds a future to the caller's group, or spawns a tokio task if there is none.
 pub(crate) fn spawn(future: BoxFuture<'static, ()>) {
     match CURRENT.try_with(TaskGroup::clone) {
         Ok(group) => group.spawn(future),

@@ -1,4 +1,4 @@
-//! Connections over TCP, on tokio.
+//! Implements connections over TCP, on tokio.
 
 use super::{
     Net, NetConfig, NetEnvironment, NetError,
@@ -21,12 +21,12 @@ use tokio::{
     time::sleep,
 };
 
-/// The pause after a failed `accept`, as when the file descriptors have run out.
+/// The pause after a failed `accept`, for example when file descriptors have run out.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
-/// The size of a socket's buffer in each direction. A heartbeat cannot overtake the bytes in it, and the system would
-/// let it grow to megabytes. A peer that is 100 ms away still gets some megabytes a second.
+/// The size of a socket's send and receive buffers. It is capped because a heartbeat queues behind the buffered bytes,
+/// and the kernel would allow megabytes. A peer that is 100 ms away still gets a few megabytes per second.
 const SOCKET_BUFFER_BYTES: usize = 256 << 10;
-/// The beginning of an address at which a relay forwards to a member without a port of its own, such as a browser tab.
+/// The prefix of the address of a member that is reached through a relay, such as a browser tab.
 pub const RELAY_PREFIX: &str = "relay://";
 /// The first bytes of a connection to a relay; the key of the member follows.
 pub const RELAY_MAGIC: [u8; 4] = *b"PRLR";
@@ -100,7 +100,7 @@ impl Listener {
     }
 }
 
-/// Starts to accept and to dial connections on the current runtime. Requests are refused until they have a
+/// Starts accepting and dialling connections on the current runtime. Requests are refused until they have a
 /// [service](praline_consensus::Transport::serve).
 pub fn start(listener: Listener, config: NetConfig) -> Result<Net, NetError> {
     let runtime = Handle::current();
@@ -149,7 +149,7 @@ impl Connector for TcpConnector {
     }
 }
 
-/// Makes a stream of a connected socket.
+/// Configures a connected socket and wraps it as a stream.
 pub fn stream(socket: TcpStream) -> io::Result<Stream> {
     socket.set_nodelay(true)?;
     let options = socket2::SockRef::from(&socket);

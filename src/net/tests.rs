@@ -66,7 +66,7 @@ async fn pair(change: impl FnOnce(&mut NetConfig)) -> (Net, Net) {
     (first, second)
 }
 
-/// Waits until `condition` holds, for a minute at the most.
+/// Waits until `condition` holds, for at most a minute.
 async fn until(what: &str, condition: impl Fn() -> bool) {
     for _ in 0..12_000 {
         if condition() {
@@ -77,7 +77,7 @@ async fn until(what: &str, condition: impl Fn() -> bool) {
     panic!("not within a minute: {what}");
 }
 
-/// Answers with the request, reversed, after a pause that its first byte gives in milliseconds.
+/// Responds with the reversed request, after a delay in milliseconds that is its first byte.
 struct Mirror(Arc<Mutex<Vec<u8>>>);
 
 impl PeerService for Mirror {
@@ -89,9 +89,9 @@ impl PeerService for Mirror {
             if pause > 0 {
                 tokio::time::sleep(Duration::from_millis(pause.into())).await;
             }
-            let mut answer: Vec<u8> = request.iter().rev().copied().collect();
-            answer.push(u8::try_from(from).unwrap());
-            answer.into()
+            let mut response: Vec<u8> = request.iter().rev().copied().collect();
+            response.push(u8::try_from(from).unwrap());
+            response.into()
         }
         .boxed()
     }
@@ -112,15 +112,15 @@ async fn local_peers() -> (Net, Net) {
 }
 
 #[tokio::test]
-async fn requests_are_answered() {
-    answers(pair(|_| ()).await, MessageKind::Application).await;
+async fn requests_get_responses() {
+    exchange_requests(pair(|_| ()).await, MessageKind::Application).await;
 }
 
 #[tokio::test]
 async fn requests_in_one_process_bypass_the_socket() {
     for kind in [MessageKind::Application, MessageKind::Consensus] {
         let (first, second) = local_peers().await;
-        answers((first.clone(), second), kind).await;
+        exchange_requests((first.clone(), second), kind).await;
         let sent = &first.metrics().sent_bytes;
         assert!(sent.load(Ordering::Relaxed) < 10_000, "{sent:?} bytes");
     }
@@ -144,7 +144,7 @@ async fn a_removed_member_in_the_same_process_is_not_reachable() {
 }
 
 /// Sends requests of a kind from the first to the second network, until the second one stops.
-async fn answers((first, second): (Net, Net), kind: MessageKind) {
+async fn exchange_requests((first, second): (Net, Net), kind: MessageKind) {
     until("connected", || first.reachable(2) && second.reachable(1)).await;
     assert!(first.reachable(1), "a node reaches itself");
     let early = first.send(2, kind, vec![0, 1].into()).await;
@@ -152,19 +152,19 @@ async fn answers((first, second): (Net, Net), kind: MessageKind) {
 
     let seen = Arc::<Mutex<Vec<u8>>>::default();
     second.serve(kind, Some(Arc::new(Mirror(Arc::clone(&seen)))));
-    // Many at once: taken in order, answered when each is ready.
-    let answers: Vec<_> = (0..100u8)
+    // Concurrent requests are handled in order, and each gets its response as soon as it is ready.
+    let responses: Vec<_> = (0..100u8)
         .map(|i| first.send(2, kind, vec![100 - i, 7].into()))
         .collect();
-    for (i, answer) in (0..100u8).zip(answers) {
-        assert_eq!(answer.await.unwrap(), Bytes::from(vec![7, 100 - i, 1]));
+    for (i, response) in (0..100u8).zip(responses) {
+        assert_eq!(response.await.unwrap(), Bytes::from(vec![7, 100 - i, 1]));
     }
     assert_eq!(*seen.lock(), (1..=100).rev().collect::<Vec<u8>>());
 
-    // A large one, in many frames.
+    // A large message spans many frames.
     let large: Vec<u8> = (0..5_000_000u32).map(|i| (i * 31) as u8).collect();
-    let answer = first.send(2, kind, large.clone().into()).await.unwrap();
-    assert!(answer[..large.len()].iter().eq(large.iter().rev()));
+    let response = first.send(2, kind, large.clone().into()).await.unwrap();
+    assert!(response[..large.len()].iter().eq(large.iter().rev()));
 
     if kind == MessageKind::Application {
         let calls = TimedCalls::<Tokio>::new(Arc::new(first.clone()));
@@ -203,7 +203,7 @@ async fn a_restarted_peer_is_connected_again() {
 
 #[tokio::test]
 async fn a_peer_with_an_unknown_key_is_refused() {
-    // The second node has another key than the one in the first one's config.
+    // The second node's key differs from the one in the first node's config.
     let (first, second) = pair(|config| {
         config.identity = secret(77);
         let own = config.members.get_mut(&2).unwrap();
@@ -223,7 +223,7 @@ async fn a_peer_with_an_unknown_key_is_refused() {
 async fn a_member_that_dials_while_a_node_starts_is_not_refused() {
     for _ in 0..50 {
         let (mut listeners, addresses) = bind(2).await;
-        // The second node dials at once; the connection waits at the first one's port.
+        // The second node dials at once; the connection waits in the first node's accept backlog.
         let second = start(listeners.pop().unwrap(), config(2, &addresses)).unwrap();
         tokio::task::yield_now().await;
         let first = start(listeners.pop().unwrap(), config(1, &addresses)).unwrap();
@@ -313,7 +313,7 @@ async fn refuses(bytes: &[u8], cause: Refusal) {
     let mut stream = TcpStream::connect(addresses[0]).await.unwrap();
     stream.write_all(bytes).await.unwrap();
     let mut rest = Vec::new();
-    // The connection is closed; what was sent before is of no use to an attacker.
+    // The node closes the connection. Whatever it sent before is not secret.
     let read = stream.read_to_end(&mut rest);
     let _ = tokio::time::timeout(Duration::from_secs(5), read)
         .await
@@ -353,10 +353,10 @@ async fn a_message_above_the_limit_ends_the_connection() {
         MessageKind::Application,
         Some(Arc::new(Mirror(Arc::default()))),
     );
-    let answer = first
+    let response = first
         .send(2, MessageKind::Application, vec![0; 200_000].into())
         .await;
-    assert_eq!(answer, Err(PeerError::Lost(2)));
+    assert_eq!(response, Err(PeerError::Lost(2)));
     assert_eq!(second.metrics().refused(Refusal::Oversized), 1);
     let own = second
         .send(1, MessageKind::Application, vec![0; 200_000].into())
@@ -366,12 +366,12 @@ async fn a_message_above_the_limit_ends_the_connection() {
 
 #[test]
 fn fragments_are_reassembled() {
-    use frame::{FRAME_CONTENT_LIMIT, Message, Outcome, PriorityQueues, Reassembly};
+    use frame::{FRAME_CONTENT_LIMIT, Message, PriorityQueues, Reassembly, Status};
     let mut queues = PriorityQueues::default();
     let message = |priority, id, size: usize| Message {
         priority,
         id,
-        outcome: (id % 2 == 0).then_some(Outcome::Answered),
+        status: (id % 2 == 0).then_some(Status::Ok),
         content: vec![id as u8; size].into(),
     };
     queues.push(message(2, 1, 300_000));
@@ -384,19 +384,19 @@ fn fragments_are_reassembled() {
         queues.fill(&mut content);
         assert!(!content.is_empty() && content.len() <= FRAME_CONTENT_LIMIT);
         reassembly
-            .push(&content, |it| {
-                whole.push((it.id, it.outcome, it.content.len()));
+            .push(&content, |message| {
+                whole.push((message.id, message.status, message.content.len()));
             })
             .unwrap();
     }
     assert_eq!(queues.bytes(), 0);
-    let answered = Some(Outcome::Answered);
+    let ok = Some(Status::Ok);
     assert_eq!(
         whole,
         [
-            (2, answered, 0),
+            (2, ok, 0),
             (3, None, 100_000),
-            (4, answered, 5),
+            (4, ok, 5),
             (1, None, 300_000)
         ]
     );
@@ -411,10 +411,10 @@ fn fragments_are_reassembled() {
 #[test]
 fn a_file_spool_gives_chunks_back_and_cleans_up() {
     use praline_consensus::SnapshotSpool;
-    let folder = tempfile::tempdir().unwrap();
-    let files = || std::fs::read_dir(folder.path()).unwrap().count();
-    std::fs::write(folder.path().join("3.snapshot"), b"left behind").unwrap();
-    let spool = FileSpool::new(folder.path()).unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let files = || std::fs::read_dir(dir.path()).unwrap().count();
+    std::fs::write(dir.path().join("3.snapshot"), b"left behind").unwrap();
+    let spool = FileSpool::new(dir.path()).unwrap();
     assert_eq!(files(), 0);
     let mut writer = spool.create().unwrap();
     writer.write(b"one").unwrap();

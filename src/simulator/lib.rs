@@ -1,19 +1,17 @@
-//! Runs whole clusters in one thread, in virtual time, under a seed. Consensus, log, chain and replica are those of the
-//! product; network, disks and clocks are simulated. Random clients and faults act on the cluster, and invariants are
-//! checked all the time.
+//! Deterministic simulation testing: runs whole clusters on one thread, in virtual time, from a seed. Consensus, log,
+//! chain and replica are the production code; network, disks and clocks are simulated. Random clients and faults act on
+//! the cluster while invariants are checked.
 //!
 //! ```text
-//!   plan (seed → steps) ─► scenario ─► cluster: processes, faults ─► answers to clients (history)
-//!                                           │  executor: tasks, timers, random numbers │
-//!                                           │  network, disk, store                    ▼
-//!                                           └► invariants: applied entries ────► checker
+//!   plan (seed → steps) ─► scenario ─┬─► workload ─┬─► world ─► checks (applied entries, responses)
+//!                                    └─► faults ───┘   (cluster, executor, network, disks)
 //! ```
 //!
-//! *Invariants.* A run depends on its [`Settings`] alone: equal settings give equal events, in the same order, at the
+//! *Invariants.* A run depends only on its [`Settings`]: equal settings give equal events, in the same order, at the
 //! same virtual times ([`Report::digest`] covers all of them). Only sockets, files, clocks and tasks are replaced. The
-//! checks of a run are in `invariants`, `checker`, `cluster` and `scenario`.
+//! checks are in `checks`; `world::cluster` also reports a node that stops without cause.
 //!
-//! RPC, the peers' encryption and threads are not simulated. Batches of redb count as atomic.
+//! RPC, encryption between peers and threads are not simulated. redb's batches are assumed to be atomic.
 //!
 //! Source: the simulation tests of `FoundationDB` and `TigerBeetle`; openraft's `AsyncRuntime`.
 
@@ -24,8 +22,6 @@ mod plan;
 mod scenario;
 mod shrink;
 mod simulation;
-#[cfg(test)]
-mod tests;
 mod view;
 mod workload;
 mod world;
@@ -35,22 +31,21 @@ pub use faults::{
     manual::ManualFault,
 };
 pub use shrink::shrink;
-#[cfg(test)]
-use simulation::run_plan;
 pub use simulation::{Simulation, run};
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     fmt::{self, Write as _},
     time::Duration,
 };
 
-/// The number of steps of a run that names none.
+/// The default number of steps in a run.
 pub const STEPS: u64 = 60;
 
-/// The settings that decide a run.
+/// The settings that determine a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settings {
-    /// The seed of everything random.
+    /// The seed for all randomness.
     pub seed: u64,
     /// The number of operations and faults in the plan.
     pub steps: u64,
@@ -58,7 +53,7 @@ pub struct Settings {
     pub only: Option<BTreeSet<u64>>,
     /// The faults and circumstances that a run may have.
     pub conditions: Conditions,
-    /// Faults that happen besides, in any order.
+    /// Additional manual faults, in any order.
     pub orders: Vec<ManualFault>,
     /// Whether the report has the last lines of the trace.
     pub keep_trace: bool,
@@ -75,9 +70,9 @@ pub struct Report {
     pub digest: u64,
     /// The number of events.
     pub events: u64,
-    /// The duration in the cluster's time.
+    /// The duration in virtual time.
     pub simulated: Duration,
-    /// The number of clients' operations, and of those that succeeded.
+    /// The number of client operations, and of those that succeeded.
     pub operations: (u64, u64),
     /// The number of entries in the log.
     pub entries: u64,
@@ -104,7 +99,7 @@ impl Settings {
         }
     }
 
-    /// Returns the command that repeats the run.
+    /// Returns the command that reproduces the run.
     pub fn command(&self) -> String {
         let mut command = format!(
             "cargo run --release -p simulator -- --seed {} --steps {}",
@@ -126,10 +121,10 @@ impl Settings {
     }
 }
 
-/// Parses numbers of steps as `1,4-7`.
+/// Parses a list of steps such as `1,4-7`.
 ///
 /// # Errors
-/// The text is no such list.
+/// The text is not such a list.
 pub fn parse_steps(text: &str) -> Result<BTreeSet<u64>, String> {
     let wrong = || format!("`{text}` is not a list of steps like `1,4-7`");
     let mut only = BTreeSet::new();
@@ -190,3 +185,6 @@ impl fmt::Display for Report {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

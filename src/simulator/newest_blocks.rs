@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, sync::Arc};
 /// The number of newest blocks that are kept.
 const BLOCKS_MAX: usize = 64;
 
-/// The shown part of a block.
+/// The fields of a block that the view shows.
 #[derive(Clone, Debug)]
 pub(super) struct BlockSummary {
     pub(super) hash: B256,

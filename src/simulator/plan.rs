@@ -1,6 +1,6 @@
 //! Defines the plan of a run: a list of times, each with a client's operation or a fault.
 //!
-//! *Invariant.* A step does not depend on earlier ones, so a failing run can be reduced by leaving steps out.
+//! *Invariant.* A step does not depend on earlier ones, so a failing run can be shrunk by removing steps.
 
 mod draw;
 
@@ -11,13 +11,13 @@ use std::{fmt, time::Duration};
 
 /// The number of keys that clients write and read.
 pub(super) const KEYS: u64 = 3;
-/// The number of accounts that the nodes hold.
+/// The number of dev accounts.
 pub(super) const ACCOUNTS: u64 = 3;
 /// The size of the largest cluster.
 pub(super) const NODES_MAX: u64 = 7;
 /// The number of cheats.
 pub(super) const CHEATS: u64 = 35;
-// The numbers of some cheats; `writes` has all of them.
+// The numbers of some cheats; `workload::writes` has all of them.
 pub(super) const SNAPSHOT: u64 = 0;
 pub(super) const REVERT: u64 = 1;
 pub(super) const ADD_BALANCE: u64 = 2;
@@ -27,7 +27,7 @@ pub(super) const SET_CODE: u64 = 10;
 pub(super) const ROLLBACK: u64 = 25;
 pub(super) const RESET: u64 = 34;
 
-/// The writes that only some runs have. `writes::rare` creates them.
+/// The writes that only some runs have. `workload::writes::rare` creates them.
 pub(super) const RARE_WRITES: &[RareWrite] = &[
     RareWrite::Impersonated,
     RareWrite::WithPassphrase,
@@ -44,10 +44,10 @@ pub(super) const RARE_WRITES: &[RareWrite] = &[
     RareWrite::Remine,
 ];
 
-/// A write of a rare method, or of a node's start.
+/// A write of a rarely used method, or one that a node sends at start-up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum RareWrite {
-    /// Sends a transaction whose sender is impersonated for it alone.
+    /// Sends a transaction whose sender is impersonated only for this transaction.
     Impersonated,
     /// Sends a transaction with a passphrase, which may be wrong.
     WithPassphrase,
@@ -59,19 +59,19 @@ pub(super) enum RareWrite {
     LoadFirst,
     /// Mines blocks with an interval or a timestamp.
     TimedBlocks,
-    /// Replaces blocks by others with transactions.
+    /// Enables automine and interval mining together.
     FilledReorg,
     /// Mines for each transaction and at intervals.
     MixedMining,
-    /// Sets the price of a replacement in the pool.
+    /// Sets the price bump that a replacement transaction needs.
     PriceBump,
-    /// Forks the live network at a transaction of its next block.
+    /// Forks the upstream network in the middle of a block, at a transaction.
     ForkInBlock,
-    /// Executes the beginning of that block.
+    /// Replays the transactions of that block up to the fork point.
     Replay,
     /// Lets finality lag, or halts it.
     Finality,
-    /// Mines the blocks again that are not final.
+    /// Mines the unfinalized blocks again.
     Remine,
 }
 
@@ -88,7 +88,7 @@ pub(super) enum Operation {
     SendSigned(u64, u64),
     /// Mines a number of blocks.
     Mine(u64),
-    /// Sends a cheat: its number (see `writes`), and the seed of its values.
+    /// Sends a cheat: its number (see `workload::writes`), and the seed of its values.
     Cheat(u64, u64),
     /// Replaces a number of blocks.
     Reorg(u64),
@@ -96,11 +96,11 @@ pub(super) enum Operation {
     Import(u64),
     /// Loads a dump with this balance.
     Load(u64),
-    /// Replaces the chain by a fork of the simulated live network.
+    /// Replaces the chain by a fork of the simulated upstream network.
     Fork,
-    /// Calls a contract of the live network that reads its storage.
+    /// Calls an upstream contract that reads its storage.
     CallNetwork(u64, u64),
-    /// Reads a value of the live network.
+    /// Reads an upstream storage slot.
     ReadNetwork(u64),
     /// Creates, calls or destroys a contract.
     Contract(u64, u64),
@@ -111,29 +111,29 @@ pub(super) enum Operation {
 /// A fault, or an operator's action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Fault {
-    /// A process ends, and restarts after so many milliseconds.
+    /// A process is killed, and restarts after this many milliseconds.
     Kill(MemberId, u64),
     /// The power fails for so many milliseconds.
     PowerLoss(MemberId, u64),
-    /// The power fails at the n-th operation of the disk from now.
+    /// The power fails at the n-th disk operation from now.
     PowerLossAt(MemberId, u64),
     /// A process freezes for so many milliseconds.
     Freeze(MemberId, u64),
-    /// Packets from one member to another stop for so many milliseconds.
+    /// Packets from one member to another are blocked for this many milliseconds.
     Cut(MemberId, MemberId, u64),
-    /// A member is cut off in both directions.
+    /// A member is partitioned from all others, in both directions.
     Isolate(MemberId, u64),
-    /// The cluster falls into two parts (bit n is the side of member n).
+    /// The cluster is partitioned into two sides (bit n is the side of the n-th node).
     Split(u64, u64),
-    /// A connection breaks.
+    /// A connection is reset.
     Reset(MemberId, MemberId),
-    /// One direction is slower by so many microseconds, for so many milliseconds.
+    /// One direction gets an extra delay in microseconds, for a duration in milliseconds.
     Slow(MemberId, MemberId, u64, u64),
     /// The disk is full for so many milliseconds.
     DiskFull(MemberId, u64),
     /// Some reads fail for so many milliseconds.
     BadReads(MemberId, u64),
-    /// Writes take up to so many microseconds longer, for so many milliseconds.
+    /// Writes get an extra delay of up to this many microseconds, for a duration in milliseconds.
     SlowDisk(MemberId, u64, u64),
     /// The process restarts with an empty disk.
     Wipe(MemberId, u64),
@@ -141,32 +141,32 @@ pub(super) enum Fault {
     LoseLog(MemberId, u64),
     /// The process restarts without its chain.
     LoseChain(MemberId, u64),
-    /// The process restarts from a backup that is made now.
+    /// The process restarts from a backup that is taken now.
     Restore(MemberId, u64),
     /// The process runs with another cluster's disk for so many milliseconds.
     Foreign(MemberId, u64),
-    /// The process restarts after a bit of its disk has changed.
+    /// The process restarts after a bit on its disk has flipped.
     BitFlip(MemberId, u64),
     /// The wall clock jumps by so many milliseconds.
     Clock(MemberId, i64),
-    /// The next entry takes this member so many milliseconds.
+    /// This member takes this many milliseconds to apply the next entry.
     Work(MemberId, u64),
     /// The leader transfers its leadership to this member.
     Transfer(MemberId),
-    /// The same, and this member ends so many microseconds later.
+    /// Like `Transfer`, but the target is killed this many microseconds later.
     InterruptedTransfer(MemberId, u64),
     /// This member takes a checkpoint.
     Checkpoint(MemberId),
-    /// The leader is isolated until another one leads. When it returns, one of the others is away and one has lost its
-    /// disk.
+    /// The leader is isolated until another one is elected. When it returns, one of the others has lost its disk, and
+    /// the rest are unreachable.
     LeaderReturn(u64),
-    /// The leader freezes before it reads answers, and gets reads when it resumes.
+    /// The leader freezes before it reads responses, and gets reads when it resumes.
     HaltLeader(u64),
-    /// A member loses its disk, and a member starts for the first time; the others are away.
+    /// A member loses its disk, and a member starts for the first time; the others are down.
     Latecomer(u64),
     /// A new member is added and promoted.
     Grow,
-    /// The same; during the promotion, the leader ends or the client hangs up.
+    /// Like `Grow`, but the leader is killed or the client disconnects during the promotion.
     InterruptedGrow(u64),
     /// This member is removed.
     Remove(MemberId),
@@ -177,7 +177,7 @@ pub(super) enum Fault {
 pub(super) enum Step {
     Send(MemberId, Operation),
     Fault(Fault),
-    /// Does nothing: the condition is left out.
+    /// Does nothing, because its condition is disabled.
     Nothing,
 }
 
@@ -196,7 +196,7 @@ impl fmt::Display for Step {
 pub(super) enum Trial {
     /// A minority of the voters is switched off. The number selects them.
     MinorityDown(u64),
-    /// All messages of the leader are so many microseconds late.
+    /// All messages from the leader are delayed by this many microseconds.
     LateLeader(u64),
     /// A member gets an older copy of its disk. The number selects the member.
     OldCopy(u64),
@@ -204,7 +204,7 @@ pub(super) enum Trial {
     OldMajority(u64),
 }
 
-/// The config of the cluster and its surroundings.
+/// The config of the cluster and its environment.
 #[derive(Clone, Debug)]
 pub(super) struct ClusterConfig {
     pub(super) nodes: u64,
@@ -212,20 +212,20 @@ pub(super) struct ClusterConfig {
     pub(super) consensus: ConsensusConfig,
     pub(super) sizes: Sizes,
     pub(super) disk_delay_us: u64,
-    /// The time limit of writes and reads, milliseconds.
+    /// The timeout of writes and reads, in milliseconds.
     pub(super) timeout_ms: u64,
-    /// The delays with which the last members start, milliseconds.
+    /// The delays with which the last members start, in milliseconds.
     pub(super) late_ms: Vec<u64>,
-    /// The number of clients in a thousand that hang up before they have an answer.
+    /// The share of clients that disconnect before they get a response, in thousandths.
     pub(super) leaving: u64,
     /// Whether nodes restart with the members of their first config.
     pub(super) keeps_config: bool,
     /// The number of writes to an earlier cluster with the same config; 0: there was none.
     pub(super) foreign_writes: u64,
-    /// Whether clients must have an answer as soon as their node has applied the write.
-    pub(super) answers_in_time: bool,
+    /// Whether clients must get a response as soon as their node has applied the write.
+    pub(super) responds_in_time: bool,
     pub(super) trials: Vec<Trial>,
-    /// Whether the chain has the rules of Amsterdam.
+    /// Whether the chain runs the Amsterdam hardfork.
     pub(super) is_amsterdam: bool,
 }
 
@@ -250,7 +250,7 @@ impl Default for ClusterConfig {
             leaving: 0,
             keeps_config: false,
             foreign_writes: 0,
-            answers_in_time: false,
+            responds_in_time: false,
             trials: Vec::new(),
             is_amsterdam: false,
         }
@@ -259,7 +259,7 @@ impl Default for ClusterConfig {
 
 /// The plan of a run.
 #[derive(Clone, Debug)]
-pub(super) struct Plan {
+pub(super) struct RunPlan {
     pub(super) config: ClusterConfig,
     /// The steps in order, with their times since the start.
     pub(super) steps: Vec<(Duration, Step)>,

@@ -1,11 +1,11 @@
 //! Runs a plan from its start to the final checks.
 //!
-//! `convergence` has the final checks, and `trials` the tests of the healthy cluster.
+//! `checks::convergence` has the final checks, and `checks::trials` the trials on the healthy cluster.
 
 use crate::{
     checks::{convergence::check_healthy, history::Reply, responses},
     newest_blocks::NewestBlocks,
-    plan::{ACCOUNTS, ClusterConfig, Operation, Plan, Step, Trial},
+    plan::{ACCOUNTS, ClusterConfig, Operation, RunPlan, Step, Trial},
     workload::contracts,
     world::{
         cluster::{Cluster, EndedCluster},
@@ -20,7 +20,7 @@ use praline_chain::{
 };
 use std::{cell::RefCell, collections::BTreeMap, rc::Rc, sync::Arc, time::Duration};
 
-/// The time limit for the writes to an earlier cluster.
+/// The timeout for the writes to an earlier cluster.
 const FOREIGN_LIMIT: Duration = Duration::from_secs(5);
 /// The pause between two of these writes.
 const FOREIGN_PAUSE: Duration = Duration::from_millis(5);
@@ -52,7 +52,7 @@ pub(super) fn statistics(cluster: &Cluster) -> Statistics {
     }
 }
 
-/// Returns a chain that is cheap to run.
+/// Returns the spec of a chain that is cheap to run.
 pub(super) fn spec() -> Arc<ChainSpec> {
     spec_at(Hardfork::Shanghai)
 }
@@ -71,7 +71,7 @@ fn spec_at(hardfork: Hardfork) -> Arc<ChainSpec> {
 }
 
 /// Runs a plan and checks the result; `ended` receives the cluster.
-pub(super) async fn scenario(plan: Plan, ended: Rc<RefCell<Option<Cluster>>>) {
+pub(super) async fn scenario(plan: RunPlan, ended: Rc<RefCell<Option<Cluster>>>) {
     let common = Common {
         spec: if plan.config.is_amsterdam {
             spec_at(Hardfork::Amsterdam)
@@ -114,7 +114,7 @@ pub(super) async fn scenario(plan: Plan, ended: Rc<RefCell<Option<Cluster>>>) {
     }
 }
 
-/// Checks a cluster without faults, and again after each trial.
+/// Checks the healed cluster, and again after each trial.
 async fn check(cluster: &Cluster, config: &ClusterConfig) -> Result<(), String> {
     check_healthy(cluster).await?;
     // This trial loses a part of the history, so it comes last.
@@ -127,7 +127,7 @@ async fn check(cluster: &Cluster, config: &ClusterConfig) -> Result<(), String> 
     }
     let checked = {
         let log = cluster.invariants.log();
-        responses::check(&log, &cluster.history.records(), config.answers_in_time)
+        responses::check(&log, &cluster.history.records(), config.responds_in_time)
     };
     checked.map_or(Ok(()), Err)?;
     for trial in last {

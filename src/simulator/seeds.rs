@@ -1,7 +1,7 @@
 //! Simulates clusters under 300 seeds.
 //!
 //! `PRALINE_SIM_SEEDS` (`FROM-TO`) selects other seeds. The tests in `tests/` prove that the simulator finds known
-//! faults.
+//! bugs.
 
 #![allow(clippy::unwrap_used, clippy::print_stderr)]
 
@@ -16,7 +16,7 @@ use std::{
     thread,
 };
 
-/// The number of runs for reducing a failing plan.
+/// The maximum number of runs for shrinking a failing plan.
 const SHRINK_TRIES: usize = 150;
 
 fn seeds() -> std::ops::Range<u64> {
@@ -84,7 +84,7 @@ fn summarize(reports: &[Report]) {
     );
 }
 
-/// The last line has the result, and must not be dropped behind a long trace.
+/// The last line has the result, and must not be dropped after a long trace.
 #[test]
 fn a_trace_is_printed_to_its_end() {
     let program = Command::new(env!("CARGO_BIN_EXE_simulator"))

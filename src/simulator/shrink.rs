@@ -1,7 +1,7 @@
-//! Reduces a failing run: removes steps as long as the run still fails.
+//! Shrinks a failing run: removes steps as long as the run still fails.
 //!
-//! Source: A. Zeller, R. Hildebrandt, *Simplifying and Isolating Failure-Inducing Input* (2002), without its second
-//! half.
+//! Source: the `ddmin` algorithm, testing only complements; A. Zeller, R. Hildebrandt, *Simplifying and Isolating
+//! Failure-Inducing Input* (2002).
 
 use super::{Report, Settings, run};
 use std::collections::BTreeSet;

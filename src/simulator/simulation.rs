@@ -1,8 +1,8 @@
-//! Runs a simulation in steps of the caller's choice, and reports its result.
+//! Runs a simulation in increments of virtual time, and reports its result.
 
 use crate::{
     ManualFault, Report, Settings,
-    plan::Plan,
+    plan::RunPlan,
     scenario, view,
     world::{
         cluster::Cluster,
@@ -20,9 +20,9 @@ pub struct Simulation {
     nodes: u64,
     /// The manual faults that have not happened yet, by time.
     orders: VecDeque<ManualFault>,
-    /// `None` after its end.
+    /// `None` after the run has ended.
     run: Option<Run<()>>,
-    /// The time that the last call of [`Simulation::advance`] named.
+    /// The limit of the last call of [`Simulation::advance`].
     reached: Duration,
     cluster: Rc<RefCell<Option<Cluster>>>,
     report: Option<Report>,
@@ -31,7 +31,7 @@ pub struct Simulation {
 impl Simulation {
     /// Starts a run.
     pub fn new(settings: &Settings) -> Self {
-        let mut plan = Plan::new(settings.seed, settings.steps, &settings.conditions);
+        let mut plan = RunPlan::new(settings.seed, settings.steps, &settings.conditions);
         if let Some(only) = &settings.only {
             let mut number = 0;
             plan.steps.retain(|_| {
@@ -43,7 +43,7 @@ impl Simulation {
     }
 
     /// Starts a run with a plan. The seed in `settings` gives all other random numbers.
-    pub(super) fn with_plan(settings: &Settings, plan: Plan) -> Self {
+    pub(super) fn with_plan(settings: &Settings, plan: RunPlan) -> Self {
         let mut orders = settings.orders.clone();
         orders.sort_unstable();
         let cluster = Rc::default();
@@ -60,7 +60,7 @@ impl Simulation {
         }
     }
 
-    /// Runs until a time since the start, or until the end of the run. The end has a report.
+    /// Runs until `limit`, measured from the start. Returns the report once the run has ended.
     pub fn advance(&mut self, limit: Duration) -> Option<&Report> {
         self.reached = limit;
         while let Some(run) = &mut self.run {
@@ -84,26 +84,26 @@ impl Simulation {
     pub fn add_fault(&mut self, fault: &str) -> Result<(), String> {
         let now_ms = self.reached.as_nanos().div_ceil(1_000_000);
         let fault: ManualFault = format!("{now_ms}:{fault}").parse()?;
-        let place = self.orders.partition_point(|other| *other <= fault);
-        self.orders.insert(place, fault);
+        let index = self.orders.partition_point(|other| *other <= fault);
+        self.orders.insert(index, fault);
         self.settings.orders.push(fault);
         Ok(())
     }
 
     fn inject(&self, fault: ManualFault) {
-        // An earlier cluster may still run, and gets no faults.
+        // There is no cluster yet while the foreign one runs, which gets no faults.
         if let Some(cluster) = &*self.cluster.borrow() {
             cluster.inject(fault.fault());
         }
     }
 
-    /// Returns the state of the cluster as JSON; `None` before its start and after its end.
+    /// Returns the state of the cluster as JSON; `None` before it has started and after the run has ended.
     pub fn view(&self) -> Option<Value> {
         self.run.as_ref()?;
         self.cluster.borrow().as_ref().map(view::view)
     }
 
-    /// Returns the settings that repeat the run.
+    /// Returns the settings that reproduce the run.
     pub fn settings(&self) -> &Settings {
         &self.settings
     }
@@ -146,7 +146,7 @@ pub fn run(settings: &Settings) -> Report {
 
 /// Runs a plan to its end.
 #[cfg(test)]
-pub(super) fn run_plan(settings: &Settings, plan: Plan) -> Report {
+pub(super) fn run_plan(settings: &Settings, plan: RunPlan) -> Report {
     Simulation::with_plan(settings, plan).finish()
 }
 

@@ -1,4 +1,4 @@
-//! Tests that runs repeat, that failing runs can be reduced, and that known faults are found (see [`failpoints`]).
+//! Tests that runs are reproducible, that failing runs shrink, and that known bugs are found (see [`failpoints`]).
 
 #![allow(clippy::unwrap_used, clippy::print_stdout)]
 
@@ -30,9 +30,9 @@ fn a_seed_gives_the_same_events_again() {
     }
 }
 
-/// The network is slow, fails, and is known to every second member alone.
+/// The upstream network is slow and fails at times, and only every second member has its URL.
 #[test]
-fn a_cluster_forks_a_live_network() {
+fn a_cluster_forks_an_upstream_network() {
     for seed in 0..12 {
         let settings = Settings {
             conditions: "+fork".parse().unwrap(),

@@ -1,6 +1,6 @@
 //! Describes the state of a run as JSON.
 //!
-//! *Invariant.* The description changes nothing: it draws no random number, reads no disk and wakes no task.
+//! *Invariant.* Taking a view does not affect the run: it draws no random number, reads no disk and wakes no task.
 
 use crate::{
     checks::history::Reply,

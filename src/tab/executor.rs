@@ -1,7 +1,7 @@
-//! Runs tasks and timers in the worker's one thread.
+//! Runs tasks and timers on the worker's single thread.
 //!
-//! *Invariant.* After [`TURN_MS`] the browser gets its turn, so that messages of the relay and of the page arrive also
-//! while much is to be done. A hop through the browser takes less than 0.1 ms.
+//! *Invariant.* The executor yields to the browser's event loop after [`TURN_MS`], so that messages from the relay and
+//! the page arrive under load too. A round through the event loop takes less than 0.1 ms.
 
 use super::host;
 use futures::future::BoxFuture;
@@ -18,9 +18,9 @@ use std::{
     time::Duration,
 };
 
-/// The time for which tasks run before the browser gets its turn, milliseconds.
+/// How long tasks run before the executor yields to the event loop, in milliseconds.
 const TURN_MS: f64 = 8.0;
-/// Sleeps shorter than this only yield: openraft sleeps a microsecond in every commit, and a browser's timer takes
+/// Sleeps shorter than this only yield: openraft sleeps for a microsecond in every commit, and a browser's timer takes
 /// milliseconds.
 const SHORT: Duration = Duration::from_micros(100);
 
@@ -29,7 +29,7 @@ struct Queue {
     ready: VecDeque<Arc<Task>>,
     timers: BinaryHeap<Reverse<Alarm>>,
     next_timer: u64,
-    /// Whether the browser will call [`run`] soon.
+    /// Whether a call of [`run`] is scheduled or in progress.
     is_scheduled: bool,
 }
 
@@ -40,7 +40,7 @@ fn queue<T>(change: impl FnOnce(&mut Queue) -> T) -> T {
 }
 
 struct Task {
-    /// `None` while it runs, and after its end.
+    /// `None` while the task is being polled, and after it has completed.
     future: Mutex<Option<BoxFuture<'static, ()>>>,
     is_queued: AtomicBool,
 }
@@ -77,7 +77,7 @@ impl Task {
     }
 }
 
-/// Runs a task beside the caller.
+/// Spawns a task.
 pub(crate) fn spawn(task: BoxFuture<'static, ()>) {
     Arc::new(Task {
         future: Mutex::new(Some(task)),
@@ -86,7 +86,7 @@ pub(crate) fn spawn(task: BoxFuture<'static, ()>) {
     .wake();
 }
 
-/// Runs what is ready, for a turn.
+/// Runs the ready tasks for up to [`TURN_MS`].
 pub(crate) fn run() {
     let end = host::now() + TURN_MS;
     fire_timers();
@@ -113,7 +113,10 @@ fn fire_timers() {
     let now = uptime();
     loop {
         let due = queue(|queue| {
-            let is_due = queue.timers.peek().is_some_and(|it| it.0.at <= now);
+            let is_due = queue
+                .timers
+                .peek()
+                .is_some_and(|Reverse(alarm)| alarm.at <= now);
             is_due.then(|| queue.timers.pop()).flatten()
         });
         let Some(Reverse(alarm)) = due else {
@@ -131,9 +134,9 @@ pub(crate) fn uptime() -> Duration {
 
 struct Alarm {
     at: Duration,
-    /// The order of alarms for the same time.
+    /// A sequence number that orders alarms with the same deadline.
     number: u64,
-    /// `None` once its timer is gone.
+    /// `None` once the timer has fired or was dropped.
     waker: Arc<Mutex<Option<Waker>>>,
 }
 
@@ -157,7 +160,7 @@ impl Ord for Alarm {
     }
 }
 
-/// Waits until a time.
+/// A future that completes at a deadline.
 #[derive(Debug)]
 pub(crate) struct Timer {
     at: Duration,
@@ -167,7 +170,7 @@ pub(crate) struct Timer {
 }
 
 impl Timer {
-    /// Waits for so long.
+    /// Creates a timer that completes after `duration`.
     pub(crate) fn after(duration: Duration) -> Self {
         let is_short = duration < SHORT;
         let at = if is_short {
@@ -182,7 +185,7 @@ impl Timer {
         }
     }
 
-    /// Waits until [`uptime`] is `at`.
+    /// Creates a timer that completes when [`uptime`] reaches `at`.
     pub(crate) fn at(at: Duration) -> Self {
         Self {
             at,
@@ -219,7 +222,7 @@ impl Future for Timer {
             }));
             queue.is_scheduled
         });
-        // A running turn checks the timers at its end.
+        // If `run` is scheduled or in progress, it sets the browser's timer when it finishes.
         if !is_scheduled {
             host::wake((at.as_secs_f64() * 1000.0 - host::now()).max(0.0));
         }

@@ -1,17 +1,17 @@
-//! The member's files: a pool that the worker's JavaScript has opened, and their names.
+//! Implements the member's directory on a pool of files that the worker's JavaScript has opened.
 //!
-//! A browser opens files asynchronously, and the log and the store need them at once. So all files of the pool are open
-//! from the start, and their names are in the first one:
+//! A browser opens files only asynchronously, but the log and the store need synchronous access. So all files of the
+//! pool are opened at start-up, and the first one holds the table that maps names to files:
 //!
 //! ```text
-//! file 0   two copies of the names, written in turn: length, CRC-32, sequence, JSON
+//! file 0   two copies of the name table, written alternately: length, CRC-32, sequence, JSON
 //! file 1   the stored chain
-//! file 2…  segments of the log, and marks, which are names of empty files
+//! file 2…  segments of the log, and markers, which are empty files
 //! ```
 //!
-//! *Invariant.* A file is used for another name only when its old name is gone from the disk.
+//! *Invariant.* A file is reused for another name only after the removal of its old name is durable.
 
-// A browser's numbers are exact up to 2^53, and no file is that long.
+// JavaScript numbers are exact up to 2^53, and no file is that long.
 #![allow(clippy::cast_precision_loss, clippy::cast_sign_loss)]
 
 use super::{executor, host};
@@ -24,12 +24,12 @@ use wasm_bindgen::JsValue;
 const NAMES: u32 = 0;
 const CHAIN: u32 = 1;
 const FIRST: u32 = 2;
-/// The space for one copy of the names, bytes.
+/// The space for one copy of the name table, in bytes.
 const COPY_BYTES: usize = 32 << 10;
 const HEAD_BYTES: usize = 16;
-/// The longest pause between two flushes of the log that belong to a burst of writes.
+/// A write that follows a flush of the log within this time counts as part of a burst.
 const BURST_PAUSE: Duration = Duration::from_millis(1);
-/// The time for which writes of a burst wait for others, to share a flush. The worker does nothing else during a flush.
+/// How long the writes of a burst are delayed to share a flush (group commit). A flush blocks the whole worker.
 const GROUP_COMMIT_DELAY: Duration = Duration::from_millis(2);
 
 type Names = BTreeMap<String, u32>;
@@ -39,7 +39,7 @@ struct Table {
     current: Names,
     durable: Names,
     sequence: u64,
-    /// The end of the last flush of the log.
+    /// The time at which the last flush of the log completed.
     flushed_at: Duration,
 }
 
@@ -80,7 +80,7 @@ fn flush(file: u32) -> io::Result<()> {
     host::file_flush(file).map_err(failed)
 }
 
-/// Reads one copy of the names; `None`: there is none that is whole.
+/// Reads one copy of the name table; `None` if it is missing or torn.
 fn read_copy(number: u64) -> Option<(u64, Names)> {
     let mut copy = vec![0; COPY_BYTES];
     read(NAMES, &mut copy, number * COPY_BYTES as u64).ok()?;
@@ -101,12 +101,12 @@ fn checksum_of(sequence: u64, json: &[u8]) -> u32 {
 }
 
 impl Files {
-    /// Reads the names.
+    /// Loads the newest valid copy of the name table.
     pub(crate) fn open() -> Self {
         let newest = [0, 1]
             .into_iter()
             .filter_map(read_copy)
-            .max_by_key(|it| it.0);
+            .max_by_key(|(sequence, _)| *sequence);
         let (sequence, names) = newest.unwrap_or_default();
         Self(Arc::new(Mutex::new(Table {
             current: names.clone(),
@@ -116,7 +116,7 @@ impl Files {
         })))
     }
 
-    /// Returns whether a name is there.
+    /// Returns whether a file has this name.
     pub(crate) fn has(&self, name: &str) -> bool {
         self.0.lock().current.contains_key(name)
     }
@@ -128,9 +128,9 @@ impl Files {
         names.find_map(|name| name.strip_prefix(prefix).map(str::to_owned))
     }
 
-    /// Removes all names that `is_meant` selects, durably.
-    pub(crate) fn remove_all(&self, is_meant: impl Fn(&str) -> bool) -> io::Result<()> {
-        self.0.lock().current.retain(|name, _| !is_meant(name));
+    /// Removes all names that match a predicate, durably.
+    pub(crate) fn remove_all(&self, matches: impl Fn(&str) -> bool) -> io::Result<()> {
+        self.0.lock().current.retain(|name, _| !matches(name));
         self.sync()
     }
 
@@ -153,7 +153,7 @@ impl Folder for Files {
         let mut table = self.0.lock();
         let is_free = |file: &u32| {
             let mut used = table.current.values().chain(table.durable.values());
-            used.all(|it| it != file)
+            used.all(|taken| taken != file)
         };
         let file = (FIRST..host::file_count()).find(is_free);
         let file = file.ok_or_else(|| io::Error::other("all files of the pool are in use"))?;
@@ -250,7 +250,7 @@ impl LogFile for PoolFile {
 pub(crate) struct ChainFile;
 
 impl ChainFile {
-    /// Removes the stored chain, which is closed.
+    /// Empties the file of the stored chain, which must be closed.
     pub(crate) fn remove() -> io::Result<()> {
         host::file_resize(CHAIN, 0.0).map_err(failed)?;
         flush(CHAIN)

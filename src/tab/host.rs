@@ -1,30 +1,30 @@
-//! The functions that the worker's JavaScript gives: clock, timer, files, the socket to the relay, and the page.
+//! Imports the functions that the worker's JavaScript provides: clock, timer, files, the relay's socket, and the page.
 //!
-//! `src/tab/web/worker.js` has their other side, the global object `pralineHost`.
+//! `src/tab/web/worker.js` implements them as the global object `pralineHost`.
 
 use wasm_bindgen::prelude::*;
 
 #[wasm_bindgen]
 extern "C" {
-    /// Returns the milliseconds since the worker's start. They never go back.
+    /// Returns the monotonic time since the worker's start, in milliseconds.
     #[wasm_bindgen(js_namespace = pralineHost)]
     pub(crate) fn now() -> f64;
-    /// Returns Unix milliseconds.
+    /// Returns the Unix time in milliseconds.
     #[wasm_bindgen(js_namespace = pralineHost)]
     pub(crate) fn today() -> f64;
-    /// Has [`run`](crate::run) called as soon as the browser has done its own work.
+    /// Schedules a call of [`run`](crate::run) for the next round of the event loop.
     #[wasm_bindgen(js_namespace = pralineHost)]
     pub(crate) fn schedule();
-    /// Schedules the next call of [`run`](crate::run) after so many milliseconds, and replaces an earlier schedule.
+    /// Schedules a call of [`run`](crate::run) after `after_ms`, replacing an earlier timer.
     #[wasm_bindgen(js_namespace = pralineHost)]
     pub(crate) fn wake(after_ms: f64);
     /// Sends a message to the relay.
     #[wasm_bindgen(js_namespace = pralineHost)]
     pub(crate) fn relay(message: &[u8]);
-    /// Gives the page the answer to a request; empty if there is none.
-    #[wasm_bindgen(js_namespace = pralineHost)]
-    pub(crate) fn answer(id: u32, text: &[u8]);
-    /// Gives the page an event: `started`, `failed`, `refused`, `notification`.
+    /// Sends the response to a request to the page; `text` is empty if there is none.
+    #[wasm_bindgen(js_namespace = pralineHost, js_name = answer)]
+    pub(crate) fn respond(id: u32, text: &[u8]);
+    /// Sends an event to the page: `started`, `failed`, `registered`, `refused`, `killed` or `notification`.
     #[wasm_bindgen(js_namespace = pralineHost)]
     pub(crate) fn event(name: &str, text: &str);
     /// Prints a line of the log. The level is 1 (error) to 5 (trace).
@@ -34,10 +34,10 @@ extern "C" {
     /// Returns the number of files in the pool.
     #[wasm_bindgen(js_namespace = pralineHost, js_name = fileCount)]
     pub(crate) fn file_count() -> u32;
-    /// Returns the length of a file, bytes.
+    /// Returns the length of a file, in bytes.
     #[wasm_bindgen(js_namespace = pralineHost, js_name = fileLength, catch)]
     pub(crate) fn file_length(file: u32) -> Result<f64, JsValue>;
-    /// Reads bytes, and returns how many there were.
+    /// Reads bytes, and returns how many were read.
     #[wasm_bindgen(js_namespace = pralineHost, js_name = fileRead, catch)]
     pub(crate) fn file_read(file: u32, bytes: &mut [u8], at: f64) -> Result<u32, JsValue>;
     /// Writes bytes, and returns how many were written.
@@ -46,7 +46,7 @@ extern "C" {
     /// Sets the length of a file.
     #[wasm_bindgen(js_namespace = pralineHost, js_name = fileResize, catch)]
     pub(crate) fn file_resize(file: u32, length: f64) -> Result<(), JsValue>;
-    /// Returns when the written bytes are on the disk.
+    /// Blocks until the written bytes are durable.
     #[wasm_bindgen(js_namespace = pralineHost, js_name = fileFlush, catch)]
     pub(crate) fn file_flush(file: u32) -> Result<(), JsValue>;
 }

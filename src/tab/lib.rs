@@ -1,11 +1,12 @@
 //! A whole node in a browser tab: the same consensus, chain and JSON-RPC methods as in the program, as WebAssembly.
 //!
-//! It runs in a dedicated worker, because the browser slows down the timers of a hidden tab's page and not those of its
-//! workers. The worker's JavaScript gives clock, files and the socket to a relay, through which the members reach each
-//! other.
+//! It runs in a dedicated worker, because browsers throttle the timers of a hidden tab's page but not those of its
+//! workers. The worker's JavaScript provides the clock, the files and the socket to a relay, through which the members
+//! reach each other.
 //!
 //! ```text
-//! page ◀─▶ worker.js ◀─▶ host, lib (this crate) ─▶ member: assemble, rpc, net over circuits ◀─▶ relay ◀─▶ other members
+//! page ◀─▶ worker.js ◀─▶ host, lib (this crate) ─▶ member: assemble, rpc, net over circuits ◀─▶ relay ◀─▶ other
+//! members
 //!                                                  executor, runtime: openraft's runtime in one thread
 //!                                                  files, storage: the log and the chain in the browser's storage
 //! page ◀─▶ simulation-worker.js ◀─▶ simulation: whole clusters in virtual time
@@ -36,12 +37,12 @@ fn member() -> Option<Arc<TabMember>> {
 
 #[wasm_bindgen(start)]
 fn print_panics() {
-    // A panic ends the worker, so its message is printed first.
+    // A panic aborts the worker, so print its message first.
     std::panic::set_hook(Box::new(|panic| host::print(1, &panic.to_string())));
 }
 
-/// Starts the member. The event `started` or `failed` follows. `config`: JSON, as `GET /cluster.json` gives it, with
-/// the tab's `member` and `secretKey`. `level`: of the log, 1 (errors) to 5 (everything).
+/// Starts the member, and then emits the event `started` or `failed`. `config` is the JSON of `GET /cluster.json`, plus
+/// the tab's `member` and `secretKey`. `level` is the log level, from 1 (error) to 5 (trace).
 #[wasm_bindgen]
 pub fn start(config: &str, level: u8) {
     let log = log::ConsoleLog {
@@ -54,7 +55,7 @@ pub fn start(config: &str, level: u8) {
         },
         spans: AtomicU64::new(0),
     };
-    // A second start in one worker keeps the first log.
+    // A second start in the same worker keeps the first subscriber.
     let _ = tracing::subscriber::set_global_default(log);
     let config: TabConfig = match serde_json::from_str(config) {
         Ok(config) => config,
@@ -82,25 +83,25 @@ pub fn start(config: &str, level: u8) {
     }));
 }
 
-/// Runs the tasks that are ready, as `pralineHost.schedule` and `pralineHost.wake` asked for.
+/// Runs the tasks that are ready. This is the callback of `pralineHost.schedule` and `pralineHost.wake`.
 #[wasm_bindgen]
 pub fn run() {
     executor::run();
 }
 
-/// Answers a JSON-RPC message through `pralineHost.answer`.
+/// Handles a JSON-RPC message, and sends the response through `pralineHost.answer`.
 #[wasm_bindgen]
 pub fn request(id: u32, message: Vec<u8>) {
     let Some(member) = member() else {
-        return host::answer(id, &[]);
+        return host::respond(id, &[]);
     };
     executor::spawn(Box::pin(async move {
-        let answer = member.rpc().answer(&message).await;
-        host::answer(id, &answer.unwrap_or_default());
+        let response = member.rpc().answer(&message).await;
+        host::respond(id, &response.unwrap_or_default());
     }));
 }
 
-/// Passes on that the socket to the relay is open.
+/// Notifies the member that the socket to the relay has opened.
 #[wasm_bindgen(js_name = relayOpened)]
 pub fn relay_opened() {
     if let Some(member) = member() {
@@ -108,7 +109,7 @@ pub fn relay_opened() {
     }
 }
 
-/// Passes on that the socket to the relay is closed.
+/// Notifies the member that the socket to the relay has closed.
 #[wasm_bindgen(js_name = relayClosed)]
 pub fn relay_closed() {
     if let Some(member) = member() {
@@ -116,7 +117,7 @@ pub fn relay_closed() {
     }
 }
 
-/// Passes on a message from the relay.
+/// Passes a message from the relay to the member.
 #[wasm_bindgen(js_name = relayMessage)]
 pub fn relay_message(message: &[u8]) {
     if let Some(member) = member() {
@@ -124,7 +125,7 @@ pub fn relay_message(message: &[u8]) {
     }
 }
 
-/// Writes the chain to its file now, because the tab may be about to end.
+/// Flushes the chain to its file, for when the tab may be about to close.
 #[wasm_bindgen]
 pub fn flush() {
     if let Some(member) = member() {

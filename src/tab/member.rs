@@ -1,4 +1,4 @@
-//! Puts the tab's member together.
+//! Assembles the tab's member.
 
 use super::{
     executor,
@@ -31,17 +31,17 @@ use serde::Deserialize;
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use tokio::sync::broadcast;
 
-/// The events by which a subscriber may lag before it loses some.
+/// The number of events by which a subscriber may lag before it misses some.
 const EVENTS_MAX: usize = 4_096;
-/// The bytes of the log after which a checkpoint is taken. The log has up to two such parts, in segments of 1 MiB that may be
-/// half empty, and the pool has files for 32 of them.
+/// The size of the entries between two checkpoints, in bytes. The log holds up to twice as much, in segments of 1 MiB
+/// that may be half empty, and the pool has files for 32 segments.
 const CHECKPOINT_BYTES: u64 = 4 << 20;
-/// The number of log entries behind a checkpoint, for members that were away for a short time.
+/// The number of entries that stay in the log before a checkpoint, so that a lagging peer needs no snapshot.
 const KEPT_ENTRIES: u64 = 1000;
-/// The interval at which the chain is written to its file.
+/// The interval at which the chain is flushed to its file.
 const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The cluster, as the page server describes it, and this tab's part in it.
+/// The cluster's config from the page server, plus this tab's member.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct TabConfig {
@@ -49,7 +49,7 @@ pub(crate) struct TabConfig {
     name: String,
     /// The digest of the config.
     config_id: B256,
-    /// The rules of the chain.
+    /// The chain spec.
     rules: ChainSpec,
     /// All members of the config.
     members: BTreeMap<MemberId, Member>,
@@ -57,10 +57,10 @@ pub(crate) struct TabConfig {
     election_timeout_min_ms: u64,
     election_timeout_max_ms: u64,
     write_timeout_ms: u64,
-    /// Whether faults can be ordered.
+    /// Whether fault injection is enabled.
     allow_faults: bool,
     snapshot_interval_entries: u64,
-    /// The number of this tab's member.
+    /// The id of this tab's member.
     member: MemberId,
     /// Its secret key.
     secret_key: B256,
@@ -69,13 +69,13 @@ pub(crate) struct TabConfig {
 /// The reason why a member could not be started in this tab.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum TabError {
-    /// The browser gives no random numbers.
+    /// The browser provided no random numbers.
     #[error("the browser gave no random numbers")]
     Randomness,
-    /// The network.
+    /// The network failed to start.
     #[error(transparent)]
     Net(#[from] NetError),
-    /// The storage or the consensus.
+    /// The storage or the consensus failed to start.
     #[error(transparent)]
     Member(#[from] AssembleError),
 }
@@ -167,12 +167,12 @@ impl TabMember {
         })
     }
 
-    /// Passes on that the socket to the relay is open.
+    /// Handles the opening of the socket to the relay.
     pub(crate) fn relay_opened(&self) {
         self.circuits.connected();
     }
 
-    /// Passes on that the socket to the relay is closed.
+    /// Handles the closing of the socket to the relay.
     pub(crate) fn relay_closed(&self) {
         self.circuits.disconnected();
     }
@@ -187,12 +187,12 @@ impl TabMember {
         }
     }
 
-    /// Returns the methods.
+    /// Returns the JSON-RPC handler.
     pub(crate) fn rpc(&self) -> Arc<EmbeddedRpc> {
         Arc::clone(&self.rpc)
     }
 
-    /// Writes the chain to its file now, because the tab may be about to end.
+    /// Flushes the chain to its file, for when the tab may be about to close.
     pub(crate) fn flush(&self) {
         if let Err(error) = self.archive.flush() {
             tracing::warn!("the chain cannot be stored: {error}");
@@ -219,7 +219,7 @@ async fn open(
     .await
 }
 
-/// Starts fault injection, where the cluster allows it. The page ends the worker when a client kills the member.
+/// Starts fault injection, if the cluster allows it. The page terminates the worker when a client kills the member.
 fn start_faults(
     config: &TabConfig,
     net: &Net,
@@ -256,13 +256,13 @@ fn consensus_config(config: &TabConfig) -> ConsensusConfig {
         checkpoint_every_entries: config.snapshot_interval_entries,
         checkpoint_every_bytes: CHECKPOINT_BYTES,
         keep_entries: KEPT_ENTRIES.min(config.snapshot_interval_entries),
-        // The clock of a worker may stand still while the tab is frozen.
+        // No leases: a worker's clock may stop while the tab is frozen.
         shared_clock: false,
         ..ConsensusConfig::default()
     }
 }
 
-/// Stores the chain from time to time, and notifies the page when the member has failed.
+/// Flushes the chain periodically, and notifies the page if the member fails.
 fn watch(consensus: Consensus<TabRuntime>, archive: Arc<Archive>) {
     executor::spawn(Box::pin(async move {
         let mut waited = Duration::ZERO;

@@ -100,7 +100,7 @@ impl Host for Browser {
     }
 
     fn spawn_blocking(&self, work: Box<dyn FnOnce() + Send>) {
-        // There is one thread: other tasks that are ready go first.
+        // There is only one thread, so spawn a task, which runs after those that are already ready.
         executor::spawn(Box::pin(async move { work() }));
     }
 }

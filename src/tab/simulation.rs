@@ -1,4 +1,4 @@
-//! The simulator in a browser: a whole cluster in virtual time, without relay, files or clock.
+//! Runs the simulator in a browser: a whole cluster in virtual time, without relay, files or clock.
 //!
 //! It has a worker of its own, `src/tab/web/simulation-worker.js`.
 
@@ -12,19 +12,19 @@ thread_local! {
     static SIMULATION: RefCell<Option<Simulation>> = const { RefCell::new(None) };
 }
 
-/// The settings of a run, from the page's address. The names are those of the program's flags.
+/// The settings of a run, from the page's URL. The field names are those of the simulator's flags.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Address {
+struct UrlParams {
     seed: u64,
     steps: u64,
     conditions: String,
     orders: String,
 }
 
-impl Address {
+impl UrlParams {
     fn settings(&self) -> Result<Settings, String> {
-        let orders = self.orders.split(',').filter(|it| !it.is_empty());
+        let orders = self.orders.split(',').filter(|order| !order.is_empty());
         Ok(Settings {
             conditions: self.conditions.parse()?,
             orders: orders.map(str::parse).collect::<Result<_, _>>()?,
@@ -34,26 +34,26 @@ impl Address {
     }
 }
 
-fn problem(sentence: impl AsRef<str>) -> JsError {
-    JsError::new(sentence.as_ref())
+fn problem(message: impl AsRef<str>) -> JsError {
+    JsError::new(message.as_ref())
 }
 
-/// Begins a run, in place of the one before. `address`: JSON.
+/// Starts a run, replacing the previous one. `address` has the settings from the page's URL, as JSON.
 #[wasm_bindgen(js_name = simulate)]
 pub fn simulate(address: &str) -> Result<(), JsError> {
-    let address: Address =
+    let address: UrlParams =
         serde_json::from_str(address).map_err(|error| problem(error.to_string()))?;
     let settings = address.settings().map_err(problem)?;
     SIMULATION.with_borrow_mut(|simulation| {
-        // There can be one at a time.
+        // Drop the previous run first: a thread can have only one.
         drop(simulation.take());
         *simulation = Some(Simulation::new(&settings));
     });
     Ok(())
 }
 
-/// Continues until the cluster has run for so many milliseconds, and describes it as JSON: with a `report` at the end
-/// of the run.
+/// Advances the run to `ms` milliseconds of virtual time, and returns its state as JSON. `report` is set once the run
+/// has ended.
 #[wasm_bindgen(js_name = simulateUntil)]
 pub fn simulate_until(ms: f64) -> String {
     let limit = Duration::try_from_secs_f64(ms / 1000.0).unwrap_or_default();
@@ -72,7 +72,7 @@ pub fn simulate_until(ms: f64) -> String {
     })
 }
 
-/// Injects a fault now. `fault`: as in the address, without the time: `kill:2`.
+/// Injects a fault at the current time. `fault` has the syntax of the URL without the time, such as `kill:2`.
 #[wasm_bindgen(js_name = simulateFault)]
 pub fn simulate_fault(fault: &str) -> Result<(), JsError> {
     SIMULATION.with_borrow_mut(|simulation| match simulation {

@@ -1,4 +1,4 @@
-//! The member's storage for `praline_replica::assemble`, over the pool of files.
+//! Implements the member's storage for `praline_replica::assemble` on the pool of files.
 
 use super::{
     files::{ChainFile, Files},
@@ -18,14 +18,14 @@ use std::{
     sync::{Arc, OnceLock},
 };
 
-/// The sizes of the log. A browser's storage is slower to grow, and its memory is smaller.
+/// Smaller sizes than a native node's: a browser's storage is slower to grow, and it has less memory.
 const SIZES: Sizes = Sizes {
     segment_bytes: 1 << 20,
     window_bytes: 4 << 20,
 };
-/// The name that marks a member that is being rebuilt.
+/// The file name of the recovery marker.
 const MARK: &str = "rebuilding";
-/// The beginning of the name that has the cluster's id.
+/// The prefix of the file name that holds the cluster id.
 const CLUSTER: &str = "cluster-";
 
 /// The storage of a tab.
@@ -52,7 +52,7 @@ impl MemberStorage<TabRuntime> for TabStorage {
     fn has_log(&self) -> bool {
         self.0
             .list()
-            .is_ok_and(|names| names.iter().any(|it| is_of_log(it)))
+            .is_ok_and(|names| names.iter().any(|name| is_of_log(name)))
     }
 
     fn cluster(&self) -> io::Result<Option<ClusterId>> {
@@ -102,7 +102,7 @@ impl RecoveryMarker for TabMark {
     }
 }
 
-/// The record of the cluster's id.
+/// Stores the cluster id.
 #[derive(Debug)]
 pub(crate) struct TabRecord {
     files: Files,
@@ -113,7 +113,7 @@ pub(crate) struct TabRecord {
 }
 
 impl TabRecord {
-    /// Reads the id. `config`: the digest of the config; `drawn`: a random id for a new cluster.
+    /// Loads the stored id. `config` is the digest of the config, and `drawn` a random id for a new cluster.
     pub(crate) fn new(files: Files, config: ClusterId, drawn: ClusterId) -> Self {
         let known = files.find(CLUSTER).and_then(|id| id.parse().ok());
         Self {
@@ -125,9 +125,9 @@ impl TabRecord {
         }
     }
 
-    /// Sets the network that needs the id.
+    /// Sets the network that is notified when the id changes.
     pub(crate) fn connect(&self, net: Net) {
-        // Called once.
+        // This is called only once, so it cannot fail.
         let _ = self.net.set(net);
     }
 }

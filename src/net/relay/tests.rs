@@ -29,7 +29,7 @@ fn messages_are_decoded_as_they_were_encoded() {
     for message in messages {
         let bytes = message.encode();
         assert_eq!(RelayMessage::decode(&bytes), Some(message));
-        // Text and data may have any length; all other messages have one.
+        // Only `Refused` and `Data` have a variable length.
         if !matches!(bytes[0], 5 | 7) {
             assert_eq!(RelayMessage::decode(&bytes[..bytes.len() - 1]), None);
             assert_eq!(RelayMessage::decode(&[&bytes[..], &[0]].concat()), None);

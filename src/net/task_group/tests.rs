@@ -15,7 +15,7 @@ async fn futures_that_a_group_spawns_share_its_task() {
         outer.await.unwrap()
     };
     let group = TaskGroup::default();
-    // The group's task ends and begins again meanwhile.
+    // The group's task exits and restarts during these rounds.
     for _ in 0..1_000 {
         let (outer, inner) = group.scope(ids()).await;
         assert_eq!(outer, inner);

@@ -1,10 +1,10 @@
-//! Networks over a relay.
+//! Tests of networks over a relay.
 
 use super::*;
 use crate::relay::{CREDIT_BYTES, RelayMessage};
 use tokio::runtime::Handle;
 
-/// Sends to the task that stands for the relay.
+/// Sends to the task that simulates the relay.
 struct Wire(MemberId, mpsc::UnboundedSender<(MemberId, Vec<u8>)>);
 
 impl RelaySocket for Wire {
@@ -14,7 +14,7 @@ impl RelaySocket for Wire {
     }
 }
 
-/// Makes the networks of members 1 and 2, which have no other way to each other than a relay.
+/// Creates the networks of members 1 and 2, which can reach each other only through a relay.
 fn pair() -> (Net, Net) {
     let (sender, mut messages) = mpsc::unbounded_channel();
     let circuits = [1, 2].map(|id| Circuits::new(Wire(id, sender.clone()), secret(id), [9; 32]));
@@ -81,10 +81,10 @@ async fn members_exchange_messages_larger_than_the_credit() {
     );
     until("connected", || first.reachable(2) && second.reachable(1)).await;
     for size in [0, 10, 3 * CREDIT_BYTES + 1] {
-        let answer = first.send(2, MessageKind::Application, vec![0; size].into());
-        let answer = tokio::time::timeout(Duration::from_secs(30), answer).await;
+        let response = first.send(2, MessageKind::Application, vec![0; size].into());
+        let response = tokio::time::timeout(Duration::from_secs(30), response).await;
         let expected: Bytes = [&vec![0; size][..], &[1]].concat().into();
-        assert_eq!(answer.unwrap(), Ok(expected));
+        assert_eq!(response.unwrap(), Ok(expected));
     }
 }
 

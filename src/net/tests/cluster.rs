@@ -1,4 +1,4 @@
-//! Three members over real sockets: the whole of consensus, network and log.
+//! Tests of consensus, network and log together, with three members on real sockets.
 
 use super::*;
 use praline_consensus::{
@@ -8,7 +8,7 @@ use praline_consensus::{
 use praline_types::{Payload, Role};
 use std::{path::Path, time::Instant};
 
-/// The time limit of each step that is not measured, on a busy machine.
+/// The timeout of each step that is not measured, generous enough for a busy machine.
 const STEP_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// A running member.
@@ -20,7 +20,7 @@ struct Node {
 }
 
 struct Cluster {
-    folder: tempfile::TempDir,
+    dir: tempfile::TempDir,
     addresses: Vec<SocketAddr>,
     nodes: BTreeMap<MemberId, Node>,
     config: ConsensusConfig,
@@ -31,7 +31,7 @@ impl Cluster {
     async fn new(count: usize, durable: bool, config: ConsensusConfig) -> Self {
         let (listeners, addresses) = bind(count).await;
         let mut cluster = Self {
-            folder: tempfile::tempdir().unwrap(),
+            dir: tempfile::tempdir().unwrap(),
             addresses,
             nodes: BTreeMap::new(),
             config,
@@ -49,15 +49,15 @@ impl Cluster {
         let config = super::config(id, &self.addresses);
         let members = config.members.clone();
         let net = start(listener, config).unwrap();
-        let folder = self.folder.path().join(id.to_string());
+        let dir = self.dir.path().join(id.to_string());
         let node = if self.durable {
-            std::fs::create_dir_all(&folder).unwrap();
-            let log = DiskLog::open(&folder.join("log")).unwrap();
-            let consensus = self.consensus(id, members, log.clone(), &net, &list, &folder);
+            std::fs::create_dir_all(&dir).unwrap();
+            let log = DiskLog::open(&dir.join("log")).unwrap();
+            let consensus = self.consensus(id, members, log.clone(), &net, &list, &dir);
             (consensus.await, Some(log))
         } else {
             let log = MemoryLog::new();
-            let consensus = self.consensus(id, members, log, &net, &list, &folder);
+            let consensus = self.consensus(id, members, log, &net, &list, &dir);
             (consensus.await, None)
         };
         let (consensus, log) = node;
@@ -81,16 +81,16 @@ impl Cluster {
         log: L,
         net: &Net,
         list: &List,
-        folder: &Path,
+        dir: &Path,
     ) -> Consensus<Tokio> {
         let spool: Arc<dyn praline_consensus::SnapshotSpool> = if self.durable {
-            Arc::new(FileSpool::new(&folder.join("spool")).unwrap())
+            Arc::new(FileSpool::new(&dir.join("spool")).unwrap())
         } else {
             Arc::new(MemorySpool)
         };
         let marker: Arc<dyn praline_consensus::RecoveryMarker> = if self.durable {
             Arc::new(praline_consensus::disk::recovery_marker::FileMarker::new(
-                folder,
+                dir,
             ))
         } else {
             Arc::new(praline_consensus::NoMarker)
@@ -216,7 +216,7 @@ async fn pipelined_proposals_are_applied_in_order_on_all_members() {
     let expected: Vec<_> = (0..1_000).map(|i| i.to_string().into_bytes()).collect();
     assert_eq!(cluster.nodes[&leader].list.items(), expected);
 
-    // The leader's read index includes all writes, and every member reaches it. Followers give no read index.
+    // The leader's read index includes all writes, and every member reaches it. Followers return no read index.
     let index = cluster.at(leader).read_index().await.unwrap();
     assert!(Some(index) >= last);
     for (id, node) in &cluster.nodes {
@@ -231,7 +231,7 @@ async fn pipelined_proposals_are_applied_in_order_on_all_members() {
     }
     let status = cluster.at(leader).status();
     assert_eq!(status.members.len(), 3);
-    assert!(status.members.values().all(|it| it.voter));
+    assert!(status.members.values().all(|member| member.voter));
     assert!(status.quorum_ack_age.is_some());
     cluster.stop().await;
 }
@@ -284,7 +284,7 @@ async fn a_member_that_was_away_for_long_gets_a_snapshot() {
     let list = cluster.kill(away).await;
     let count = 400;
     for _ in 1..count {
-        // A snapshot in several chunks.
+        // Write enough for a snapshot of several chunks.
         cluster.write("x".repeat(100)).await;
     }
     until("the log is purged", || {
@@ -296,7 +296,7 @@ async fn a_member_that_was_away_for_long_gets_a_snapshot() {
     cluster.write("after".to_owned()).await;
     cluster.all_hold(count + 1).await;
 
-    // The snapshot is on disk, with the members: it outlives a crash.
+    // The snapshot and its membership are on disk, so they survive a crash.
     let list = cluster.kill(away).await;
     assert!(list.len() >= count - 100, "{} on disk", list.len());
     cluster.restart(away, list).await;
@@ -318,16 +318,16 @@ async fn a_member_with_a_new_disk_recovers_before_it_votes() {
     let leader = cluster.leader().await;
     let others: Vec<_> = (1..=3).filter(|id| *id != leader).collect();
     let (wiped, other) = (others[0], others[1]);
-    // The remaining member and the one without data are no majority that has the whole log.
+    // The wiped member cannot vote, so the remaining member has no majority.
     let leaders = cluster.kill(leader).await;
     cluster.kill(wiped).await;
-    std::fs::remove_dir_all(cluster.folder.path().join(wiped.to_string())).unwrap();
+    std::fs::remove_dir_all(cluster.dir.path().join(wiped.to_string())).unwrap();
     cluster.restart(wiped, List::default()).await;
     tokio::time::sleep(Duration::from_millis(1_500)).await;
     assert_ne!(cluster.at(other).leader().role, Role::Leader);
     assert_ne!(cluster.at(wiped).leader().role, Role::Leader);
     assert_eq!(cluster.nodes[&wiped].list.len(), 0);
-    // With the old leader there is such a majority, and the new disk gets the whole log.
+    // Once the old leader is back there is a majority, and the wiped member recovers the whole log.
     cluster.restart(leader, leaders).await;
     cluster.write("more".to_owned()).await;
     cluster.all_hold(21).await;
@@ -360,8 +360,8 @@ async fn without_a_majority_nothing_is_committed() {
     assert!(lone.read_index().await.is_err());
     let proposal = lone.propose(payload("two"));
     let limit = Duration::from_millis(300);
-    let outcome = tokio::time::timeout(limit, proposal).await;
-    assert!(!matches!(outcome, Ok(Ok(_))), "{outcome:?}");
+    let result = tokio::time::timeout(limit, proposal).await;
+    assert!(!matches!(result, Ok(Ok(_))), "{result:?}");
     assert_eq!(cluster.nodes[&leader].list.len(), 1);
     cluster.stop().await;
 }
@@ -391,7 +391,7 @@ async fn members_are_removed_added_and_promoted_while_the_cluster_runs() {
     cluster.all_hold(1).await;
     let leader = cluster.at(cluster.leader().await);
     let other = (1..=3).find(|id| *id != leader.id()).unwrap();
-    let voter = |id| leader.status().members.get(&id).map(|it| it.voter);
+    let voter = |id| leader.status().members.get(&id).map(|member| member.voter);
     let member = leader.status().members[&other].member.clone();
     let name = member.name.clone();
     let add = MemberChange::Add {
@@ -446,7 +446,7 @@ async fn a_single_member_is_a_majority() {
 async fn a_failed_application_stops_its_node_only() {
     let (listeners, addresses) = bind(3).await;
     let mut cluster = Cluster {
-        folder: tempfile::tempdir().unwrap(),
+        dir: tempfile::tempdir().unwrap(),
         addresses,
         nodes: BTreeMap::new(),
         config: slow_machine(),
@@ -454,7 +454,7 @@ async fn a_failed_application_stops_its_node_only() {
     };
     for (id, listener) in (1..).zip(listeners) {
         let mut list = List::default();
-        // The first member becomes the leader. If the leader stopped, the outcome of the write would be open.
+        // Poison member 3, since member 1 becomes the leader. A failing leader would leave the write's result unknown.
         list.poison = (id == 3).then(|| b"poison".to_vec());
         cluster.start(id, listener, list).await;
     }
@@ -498,9 +498,9 @@ async fn proposals_are_bounded() {
 }
 
 /// Measures one write of 4 KiB with its fsync: the lower bound of every durable write.
-fn fsync_cost(folder: &Path) -> Duration {
+fn fsync_cost(dir: &Path) -> Duration {
     use std::io::{Seek, Write};
-    let mut file = std::fs::File::create(folder.join("fsync")).unwrap();
+    let mut file = std::fs::File::create(dir.join("fsync")).unwrap();
     file.write_all(&vec![0; 1 << 20]).unwrap();
     let mut times: Vec<_> = (0..200)
         .map(|i| {
@@ -529,7 +529,7 @@ async fn latency_of_sequential_proposals() {
         let cluster = Cluster::new(count, durable, slow_machine()).await;
         println!(
             "{count} members, durable: {durable}, fsync p50 {:?}",
-            fsync_cost(cluster.folder.path())
+            fsync_cost(cluster.dir.path())
         );
         let mut times = Vec::new();
         for i in 0..2_000 {
@@ -563,7 +563,7 @@ async fn latency_of_sequential_proposals() {
     }
 }
 
-/// Prints the time from the leader's end to the next write.
+/// Prints the time from the leader's shutdown to the next write.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "a measurement"]
 async fn time_to_a_new_leader() {

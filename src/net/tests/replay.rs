@@ -10,7 +10,7 @@ use praline_types::{MemberId, PublicKey};
 use tokio::io::{self, AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 
 const VERSIONS: [u8; 2] = [PROTOCOL_VERSION, OLDER_VERSION];
-/// More than all messages of a handshake.
+/// Larger than all messages of a handshake together.
 const BUFFER_BYTES: usize = 4096;
 
 /// The result of one side of a handshake, and the bytes that it sent.
@@ -30,7 +30,7 @@ fn refusal(result: Result<Session, HandshakeError>) -> Refusal {
     }
 }
 
-/// Forwards a stream to its end, and returns its bytes.
+/// Forwards a stream until EOF, and returns its bytes.
 async fn forward(mut from: impl AsyncRead + Unpin, mut to: impl AsyncWrite + Unpin) -> Vec<u8> {
     let mut seen = Vec::new();
     while let count @ 1.. = from.read_buf(&mut seen).await.unwrap() {
@@ -45,27 +45,27 @@ async fn intercept(initiator: &Identity, responder: &Identity, version: u8) -> (
     let (mut dialling, near) = io::duplex(BUFFER_BYTES);
     let (mut dialled, far) = io::duplex(BUFFER_BYTES);
     let ((from_near, to_near), (from_far, to_far)) = (io::split(near), io::split(far));
-    let (initiated, responded, sent, answered) = tokio::join!(
+    let (initiated, responded, sent, returned) = tokio::join!(
         async move { initiator.initiate(&mut dialling, 2, version).await },
         async move { responder.respond(&mut dialled).await },
         forward(from_near, to_far),
         forward(from_far, to_near),
     );
-    ((initiated, sent), (responded, answered))
+    ((initiated, sent), (responded, returned))
 }
 
 #[tokio::test]
 async fn a_replayed_handshake_is_refused_by_both_sides() {
     let (first, second) = (identity(1, &[2]), identity(2, &[1]));
     for version in VERSIONS {
-        let ((initiated, sent), (responded, answered)) = intercept(&first, &second, version).await;
+        let ((initiated, sent), (responded, returned)) = intercept(&first, &second, version).await;
         assert_eq!(initiated.unwrap().member, 2);
         assert_eq!(responded.unwrap().member, 1);
 
         let mut replay = io::join(&sent[..], io::sink());
         let responded = second.respond(&mut replay).await;
         assert_eq!(refusal(responded), Refusal::Handshake, "{version}");
-        let mut replay = io::join(&answered[..], io::sink());
+        let mut replay = io::join(&returned[..], io::sink());
         let initiated = first.initiate(&mut replay, 2, version).await;
         assert_eq!(refusal(initiated), Refusal::Handshake, "{version}");
     }
@@ -84,7 +84,7 @@ async fn a_handshake_that_is_echoed_is_refused() {
     }
 }
 
-/// The member's own port answers with a valid proof, but of the wrong key.
+/// The member's own port responds with a valid proof, but of the wrong key.
 #[tokio::test]
 async fn a_handshake_that_is_reflected_to_its_own_member_is_refused() {
     for (peers, wanted) in [

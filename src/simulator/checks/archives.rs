@@ -1,4 +1,4 @@
-//! Compares a node's archive with its chain: what a restart would load, and the states after old blocks.
+//! Compares a node's archive with its chain: the state that a restart would load, and the historical states.
 
 use crate::world::node::Process;
 use praline_chain::audit::{audit_reads, audit_states};
@@ -7,7 +7,7 @@ use praline_replica::api::Backend as _;
 /// The number of newest blocks whose states are read by key.
 const READ_BLOCKS_MAX: u64 = 30;
 
-/// Checks the archive of a node at rest.
+/// Checks the archive of an idle node.
 ///
 /// # Errors
 /// The first difference.

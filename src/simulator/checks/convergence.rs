@@ -1,5 +1,5 @@
-//! Checks a cluster without faults. *Progress*: within [`PROGRESS_BOUND`] every node accepts a write. *Convergence*:
-//! all nodes reach the same chain, in memory and in their archives.
+//! Checks a cluster after all faults have ended. *Progress*: within [`PROGRESS_BOUND`] every node accepts a write.
+//! *Convergence*: all nodes reach the same chain, in memory and in their archives.
 
 use super::{archives, history::Reply};
 use crate::{
@@ -16,7 +16,7 @@ use std::{fmt::Write as _, time::Duration};
 
 /// The time in which every node must accept writes after all faults have ended.
 pub(crate) const PROGRESS_BOUND: Duration = Duration::from_secs(20);
-/// The time limit of one round of operations.
+/// The timeout of one round of operations.
 const ROUND: Duration = Duration::from_secs(4);
 /// The interval between two checks of a condition.
 const CHECK_INTERVAL: Duration = Duration::from_millis(10);
@@ -43,11 +43,11 @@ async fn all_succeed(cluster: &Cluster, down: &[MemberId], operation: Operation)
     let operations: Vec<(MemberId, Option<u64>)> =
         ids().map(|id| (id, cluster.send(id, operation))).collect();
     let reply = |number: u64| {
-        let place = usize::try_from(number).unwrap_or_default() - 1;
+        let index = usize::try_from(number).unwrap_or_default() - 1;
         let records = cluster.history.records();
-        records.get(place).and_then(|record| record.reply.clone())
+        records.get(index).and_then(|record| record.reply.clone())
     };
-    // A member may be removed meanwhile, and then need not answer.
+    // A member may be removed meanwhile, and then need not respond.
     let is_removed = |id: MemberId| !cluster.ids().contains(&id);
     until(ROUND, || {
         operations.iter().all(|(id, number)| {
@@ -61,7 +61,7 @@ async fn all_succeed(cluster: &Cluster, down: &[MemberId], operation: Operation)
     })
 }
 
-/// Checks that every node but those in `down` accepts a write in time. `when` is for the message.
+/// Checks that every node except those in `down` accepts a write in time. `when` names the event for the error message.
 pub(crate) async fn progress(
     cluster: &Cluster,
     down: &[MemberId],
@@ -85,7 +85,7 @@ pub(crate) async fn progress(
 /// Checks that every node accepts writes and reads, and that all reach the same chain.
 pub(crate) async fn check_healthy(cluster: &Cluster) -> Result<(), String> {
     cluster.reconcile().await;
-    // Remaining simulated work would start with the next entry.
+    // Clear pending `Work` faults, which would otherwise delay the next entry.
     for id in cluster.ids() {
         cluster.with_node(id, |node| {
             node.hardware
@@ -100,7 +100,7 @@ pub(crate) async fn check_healthy(cluster: &Cluster) -> Result<(), String> {
     for key in 0..KEYS {
         if !all_succeed(cluster, &[], Operation::Get(key)).await {
             return Err(format!(
-                "a healthy cluster does not answer reads{}",
+                "a healthy cluster does not serve reads{}",
                 roles(cluster)
             ));
         }
@@ -140,7 +140,7 @@ pub(crate) async fn same_chain(cluster: &Cluster) -> Result<(), String> {
             let first = positions.first();
             positions
                 .iter()
-                .all(|one| one.is_some() && Some(one) == first)
+                .all(|position| position.is_some() && Some(position) == first)
         });
         if rests.await && mines.is_none() {
             return Ok(());
@@ -172,7 +172,7 @@ fn inspect(cluster: &Cluster, id: MemberId) -> Result<(), String> {
         .invariants
         .check_position(process.owner, position, &chain, "at the end");
     let head = chain.head().header.number;
-    // The live network has the blocks before a fork.
+    // Blocks before the fork point exist only upstream.
     let first = chain.fork().map_or(0, |fork| fork.point().number);
     for number in first.max(head.saturating_sub(255))..=head {
         let block = process.replica.archive().block_by_number(number);

@@ -1,4 +1,4 @@
-//! Records the operations of clients and their answers.
+//! Records the clients' operations and their responses.
 
 use crate::world::executor;
 use alloy::primitives::B256;
@@ -7,12 +7,12 @@ use praline_chain::command::Outcome;
 use praline_types::MemberId;
 use std::{sync::Arc, time::Duration};
 
-/// The answer to a client.
+/// The response to a client.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Reply {
     /// The write succeeded.
     Done(Outcome),
-    /// The write was refused without effect.
+    /// The write was rejected without effect.
     Refused(String),
     /// The write did not succeed in time.
     Unavailable {
@@ -37,7 +37,7 @@ pub(crate) struct Record {
     /// The request.
     pub(crate) request: Request,
     pub(crate) from: Duration,
-    /// The time and content of the answer; `None`: the node ended before.
+    /// The time and content of the response; `None` if the node stopped or the client disconnected first.
     pub(crate) reply: Option<(Duration, Reply)>,
 }
 
@@ -74,15 +74,15 @@ impl History {
         number
     }
 
-    /// Records the answer to an operation.
+    /// Records the response to an operation.
     pub(crate) fn end(&self, number: u64, reply: Reply) {
         executor::record_event(
             "reply",
             &[number, executor::digest(format!("{reply:?}").as_bytes())],
             || format!("operation {number}: {reply:?}"),
         );
-        let place = usize::try_from(number).unwrap_or_default();
-        if let Some(record) = self.records().get_mut(place.wrapping_sub(1)) {
+        let index = usize::try_from(number).unwrap_or_default();
+        if let Some(record) = self.records().get_mut(index.wrapping_sub(1)) {
             record.reply = Some((executor::now(), reply));
         }
     }

@@ -1,8 +1,8 @@
 //! Compares the nodes after each applied entry. The first difference ends the run.
 //!
-//! All nodes must have the same log (positions, contents) and equal chains after equal entries: the same root and
-//! digest, and at times the same stored form. Each term must have one leader, as openraft counts: along the log neither
-//! the term nor, within a term, the leader's id falls.
+//! All nodes must have the same log (positions, contents), and equal chains after equal entries: the same root and
+//! digest, and at intervals the same encoding. Leader ids, which openraft orders by term and then by node, must never
+//! decrease along the log.
 
 use crate::world::executor::{self, Owner};
 use alloy::primitives::B256;
@@ -24,7 +24,7 @@ use std::{
     time::Duration,
 };
 
-/// The number of entries between comparisons of the chain's whole stored form.
+/// The number of entries between two comparisons of the chain's full encoding.
 const FULL_COMPARISON_INTERVAL: u64 = 8;
 
 /// The effect of an entry on the first node that applied it.
@@ -33,7 +33,7 @@ pub(crate) struct AppliedEntry {
     pub(crate) term: u64,
     /// The leader of the term.
     pub(crate) leader: MemberId,
-    /// A digest of the entry's bytes; `None`: the entry has none.
+    /// A digest of the entry's payload; `None` if it has none.
     pub(crate) payload: Option<u64>,
     /// The chain's position after it.
     pub(crate) after: B256,
@@ -42,7 +42,7 @@ pub(crate) struct AppliedEntry {
     pub(crate) skipped: bool,
     /// The requests that the entry completed, and their outcomes.
     pub(crate) finished: Vec<(RequestId, Outcome)>,
-    /// A digest of the chain's whole stored form, where it was compared.
+    /// A digest of the chain's full encoding, if it was compared at this entry.
     pub(crate) chain_digest: Option<u64>,
     /// The first node that applied the entry.
     pub(crate) first: MemberId,
@@ -64,7 +64,7 @@ pub(crate) struct AppliedLog {
 }
 
 impl AppliedLog {
-    /// Returns when a node had first applied an entry, at or after a time.
+    /// Returns the first time, at or after `after`, at which a node had applied `index`.
     pub(crate) fn applied_at(
         &self,
         node: MemberId,
@@ -87,7 +87,7 @@ impl Invariants {
         self.0.lock()
     }
 
-    /// Returns the record up to an entry, for nodes that continue from there with a history of their own.
+    /// Returns a copy of the record up to an entry, for nodes whose history diverges from there.
     pub(crate) fn branch(&self, last: LogIndex) -> Self {
         let mut log = self.log().clone();
         log.by_index.retain(|index, _| *index <= last);
@@ -122,7 +122,7 @@ impl Invariants {
         let finished: Vec<(RequestId, Outcome)> = entry
             .iter()
             .filter(|_| !skipped)
-            // The facts that a write needs are added first, under the number of this write.
+            // Skip the facts that a write needs: they are proposed before it, under the same operation number.
             .filter(|entry| !matches!(entry.body, Body::Facts(_)))
             .flat_map(|entry| &entry.answers)
             .filter(|answer| answer.complete)
@@ -226,7 +226,7 @@ impl Invariants {
         }
     }
 
-    /// Checks the chain of a node after a start, after a snapshot or at the end, where no single entry was compared.
+    /// Checks a node's chain after a start, after a snapshot or at the end, where it was not built by a checked entry.
     pub(crate) fn check_position(
         &self,
         owner: Owner,
@@ -291,9 +291,9 @@ fn body_name(body: &Body) -> &'static str {
         Body::KvPut { .. } => "a note",
         Body::Reorg { .. } | Body::Rewind { .. } => "a rollback or a reorg",
         Body::Load(_) => "a part of a dump",
-        Body::Fork(_) => "a fork of a live network",
-        Body::Facts(_) => "facts of a live network",
-        Body::Replay => "a part of a live network's block",
+        Body::Fork(_) => "a fork of an upstream network",
+        Body::Facts(_) => "facts of an upstream network",
+        Body::Replay => "a part of an upstream block",
         Body::Token(_) => "a token",
         Body::Start(_) => "a step of a start",
     }
@@ -304,7 +304,7 @@ pub(crate) struct RecordedApplier {
     pub(crate) applier: Applier,
     pub(crate) owner: Owner,
     pub(crate) invariants: Invariants,
-    /// The execution time of the next entry, milliseconds.
+    /// The execution time of the next entry, in milliseconds.
     pub(crate) work_ms: Arc<AtomicU64>,
 }
 

@@ -1,17 +1,17 @@
 //! Decides whether a history of reads and writes of one register is linearizable.
 //!
 //! The algorithm is that of J. Wing and C. Gong, *Testing and Verifying Concurrent Objects* (1993), with the cache of
-//! G. Lowe, *Testing for Linearizability* (2017). It selects any operation that can be next: no other one ended before
-//! it began. If the register can have given its answer, the search continues from there, and otherwise steps back. A
-//! set of operations with the same value is tried once.
+//! G. Lowe, *Testing for Linearizability* (2017). It picks an operation that can be next, because no remaining one
+//! ended before it began. If the register's value matches its response, the search continues from there; otherwise it
+//! backtracks. Each pair of a set of operations and a value is visited once.
 
 use std::{collections::HashSet, time::Duration};
 
-/// An operation on a register that holds 0 at first.
+/// An operation on a register whose initial value is 0.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Event {
     pub(crate) from: Duration,
-    /// The time of the answer; `None`: the operation took effect at any time after `from`, or never.
+    /// The time of the response. With `None` the operation may have taken effect at any time after `from`, or never.
     pub(crate) to: Option<Duration>,
     /// The written value; `None`: the operation is a read.
     pub(crate) write: Option<u64>,
@@ -21,10 +21,10 @@ pub(crate) struct Event {
     pub(crate) number: u64,
 }
 
-/// The largest number of steps. A longer search counts as linearizable; none has come near the limit.
+/// The maximum number of search steps. A longer search counts as linearizable; real histories need far fewer.
 const STEPS_MAX: usize = 200_000;
 
-/// A set of operations, one bit each.
+/// A bit set of operations.
 #[derive(Clone, PartialEq, Eq, Hash)]
 struct Done(Vec<u64>);
 
@@ -51,9 +51,9 @@ impl Done {
 /// Checks a history.
 ///
 /// # Errors
-/// The history is not linearizable. The error has the operations that no order explains.
+/// The history is not linearizable. The error lists its operations.
 pub(crate) fn check(events: &[Event]) -> Result<(), String> {
-    // Unanswered writes that no read saw are left out. They would only multiply the possible orders.
+    // Skip unacknowledged writes that no read observed. They would only multiply the possible orders.
     let observed: HashSet<u64> = events
         .iter()
         .filter(|event| event.write.is_none())
@@ -66,12 +66,12 @@ pub(crate) fn check(events: &[Event]) -> Result<(), String> {
     events.sort_by_key(|event| event.from);
     let mut done = Done(vec![0; events.len().div_ceil(64)]);
     let mut tried: HashSet<(Done, u64)> = HashSet::new();
-    // The operations taken so far, as index and value before, and the length of the longest path.
+    // The operations linearized so far, each as its index and the register's previous value.
     let mut path: Vec<(usize, u64)> = Vec::new();
     let (mut value, mut next, mut longest) = (0, 0, 0);
     for _ in 0..STEPS_MAX {
         let remaining = || (done.first_missing()..events.len()).filter(|index| !done.has(*index));
-        // Operations that began after the first end cannot be next, and cannot end earlier.
+        // Find the earliest end among the remaining operations. One that began after it cannot be next.
         let mut first_end = Duration::MAX;
         for event in remaining().map(|index| events[index]) {
             if event.from > first_end {

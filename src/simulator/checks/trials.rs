@@ -1,4 +1,4 @@
-//! Tests a healthy cluster: with a minority down, with a late leader, and with old copies of disks.
+//! Runs trials on a healthy cluster: with a minority down, with a slow leader, and with stale copies of disks.
 
 use super::{
     convergence::{PROGRESS_BOUND, check_healthy, progress, roles, same_chain, until},
@@ -17,9 +17,9 @@ use std::time::Duration;
 
 /// The pause between two operations.
 const PAUSE: Duration = Duration::from_millis(3);
-/// The time that it takes to replace a disk. No message of the members that stopped before arrives afterwards.
+/// The time to replace a disk. It is long enough for all messages in flight to expire.
 const DISK_REPLACEMENT: Duration = Duration::from_secs(5);
-/// The time for which a fault lasts before the second check of progress, in election timeouts.
+/// How long a fault lasts before the second check of progress, in election timeouts.
 const LASTING_TIMEOUTS: u64 = 2;
 
 impl Cluster {
@@ -46,13 +46,13 @@ impl Cluster {
         let mut left: Vec<MemberId> = membership.unwrap_or_default().voters.into_iter().collect();
         let mut voters = Vec::new();
         while !left.is_empty() {
-            let place = usize::try_from(random.below(left.len() as u64)).unwrap_or_default();
-            voters.push(left.swap_remove(place));
+            let index = usize::try_from(random.below(left.len() as u64)).unwrap_or_default();
+            voters.push(left.swap_remove(index));
         }
         voters
     }
 
-    /// Waits until every voter has its vote, and no change of the voters is unfinished: both sets of voters would need a
+    /// Waits until every voter can vote and the cluster has left joint consensus, in which both voter sets need a
     /// majority.
     async fn all_vote(&self) -> Result<(), String> {
         let votes = |id: &MemberId| {
@@ -108,7 +108,7 @@ impl Cluster {
             return Ok(());
         };
         let leader = process.owner.node;
-        // Two voters cannot elect another leader without the late one.
+        // With two voters no other leader can be elected, so keep the delay below the election timeout.
         let can_replace = process.consensus.voters_by_config().into_iter().min() > Some(2);
         let timeout_ms = self.common().consensus.election_timeout_max_ms;
         let late_us = if can_replace {
@@ -128,7 +128,7 @@ impl Cluster {
         check_healthy(self).await
     }
 
-    /// Writes enough for some logs to be purged behind checkpoints.
+    /// Writes enough entries for some members to take a checkpoint and purge their logs.
     async fn write_past_checkpoint(&self, random: &mut Random) -> Result<(), String> {
         for _ in 0..random.range(1, 80) {
             if let Some(process) = self.leading() {
@@ -160,8 +160,8 @@ impl Cluster {
         check_healthy(self).await
     }
 
-    /// Replaces the disks of a majority with old copies. The acknowledged writes since then are lost, and the cluster
-    /// continues from the copies. Members with the newer history must stop and answer no client.
+    /// Replaces the disks of a majority with old copies. The writes acknowledged since then are lost, and the cluster
+    /// continues from the copies. Members with the newer history must stop, and must serve no client.
     async fn check_old_majority(&self, choice: u64) -> Result<(), String> {
         let mut random = Random::new(choice, 9);
         self.all_vote().await?;
@@ -178,14 +178,14 @@ impl Cluster {
         let last = ends.filter_map(|process| process.consensus.status().last_log_index);
         let invariants = self.invariants.branch(last.max().unwrap_or_default());
         self.write_past_checkpoint(&mut random).await?;
-        // The commit index is synced only with later entries. A member that loses it has merely uncommitted entries,
-        // and is right to follow the copies.
+        // Write again, because the commit index is synced only with later entries. A member that lost it would see its
+        // entries as uncommitted, and would rightly follow the old copies.
         progress(self, &[], "the writes that the copies lack").await?;
         same_chain(self).await?;
         for id in &voters {
             self.switch_off(*id);
         }
-        // A heartbeat of the lost history would announce commits that the copies do not have.
+        // Let messages in flight expire: a heartbeat of the lost history would announce commits that the copies lack.
         Timer::after(DISK_REPLACEMENT).await;
         for (id, copy) in old.iter().zip(copies) {
             self.with_node(*id, |node| {
@@ -205,7 +205,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Waits until a node with a history of its own has stopped. It must not answer any client.
+    /// Waits until a node with a diverged history has stopped. It must not serve any client meanwhile.
     async fn wait_stopped(&self, id: MemberId) -> Result<(), String> {
         let deadline = executor::now() + PROGRESS_BOUND;
         let mut operations = Vec::new();
@@ -230,11 +230,11 @@ impl Cluster {
         }
         let records = self.history.records();
         for number in operations {
-            let place = usize::try_from(number).unwrap_or_default() - 1;
-            let reply = records.get(place).and_then(|record| record.reply.as_ref());
+            let index = usize::try_from(number).unwrap_or_default() - 1;
+            let reply = records.get(index).and_then(|record| record.reply.as_ref());
             if let Some((_, reply @ (Reply::Done(_) | Reply::Read { .. }))) = reply {
                 return Err(format!(
-                    "node {id} has a history of its own and answers: {reply:?}"
+                    "node {id} has a history of its own and responds: {reply:?}"
                 ));
             }
         }

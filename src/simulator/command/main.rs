@@ -1,34 +1,34 @@
-//! The program `simulator`: simulates whole clusters and repeats failing runs.
+//! The `simulator` binary: simulates whole clusters and reproduces failing runs.
 
-// The output goes straight to standard output: a queue could drop the result.
+// Print directly to standard output, because a log queue could drop the result.
 #![allow(clippy::print_stdout, clippy::print_stderr)]
 
 use clap::Parser;
 use simulator::{Conditions, ManualFault, STEPS, Settings, parse_steps, run, shrink};
 use std::{collections::BTreeSet, process::ExitCode};
 
-/// The number of runs for reducing a failing plan.
+/// The maximum number of runs for shrinking a failing plan.
 const SHRINK_TRIES: usize = 300;
 
 /// Simulates whole clusters in virtual time, with faults drawn from a seed
 #[derive(Debug, Parser)]
 #[command(version)]
 struct Flags {
-    /// The seed of everything random
+    /// Seed for all randomness
     #[arg(long, value_name = "NUM", default_value_t = 0)]
     seed: u64,
-    /// Number of clients' operations and faults in a run
+    /// Number of client operations and faults in a run
     #[arg(long, value_name = "NUM", default_value_t = STEPS,
           value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     steps: u64,
-    /// Number of seeds, one after the other
+    /// Number of consecutive seeds to run
     #[arg(short = 'n', long, value_name = "NUM", default_value_t = 1,
           value_parser = clap::value_parser!(u32).range(1..))]
     count: u32,
-    /// Steps to carry out, for example 1,4-7 [default: all]
+    /// Steps to run, for example 1,4-7 [default: all]
     #[arg(long, value_name = "LIST", conflicts_with = "count", value_parser = parse_only)]
     only: Option<Only>,
-    /// Conditions to leave out (-wipe) or to have in every run instead of random faults (+kill)
+    /// Conditions to disable (-wipe), or to force in every run instead of random faults (+kill)
     #[arg(
         long,
         value_name = "LIST",
@@ -36,7 +36,7 @@ struct Flags {
         default_value = ""
     )]
     conditions: Conditions,
-    /// Faults that happen besides, for example 1200:kill:2 (milliseconds, fault, node)
+    /// Additional faults, for example 1200:kill:2 (milliseconds, fault, node)
     #[arg(long, value_name = "LIST", value_delimiter = ',')]
     orders: Vec<ManualFault>,
     /// Print all events

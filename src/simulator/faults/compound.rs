@@ -1,4 +1,4 @@
-//! Combines faults that random ones rarely combine.
+//! Injects sequences of faults that random plans rarely produce.
 
 use crate::{
     plan::{Fault, KEYS, Operation},
@@ -11,12 +11,12 @@ use crate::{
 use praline_types::MemberId;
 use std::time::Duration;
 
-/// The number of reads at a leader that resumes after a halt.
+/// The number of reads at a leader that resumes after a freeze.
 const READS_AFTER_HALT: u64 = 12;
 
 impl Cluster {
-    /// Isolates the leader until the others have elected another one. When the old leader returns, one of the others
-    /// has lost its disk, a part of it, or its power, and the rest are away. A second interruption may follow.
+    /// Isolates the leader until the others have elected a new one. When the old leader returns, one of the others has
+    /// lost its disk, a part of it, or its power, and the rest are unreachable. A second power loss may follow.
     pub(super) fn return_leader(&self, variant: u64) {
         let Some((leader, others)) = self.leader_and_others() else {
             return;
@@ -62,8 +62,8 @@ impl Cluster {
         Some((leader, others.collect()))
     }
 
-    /// Halts the leader between sending entries and reading the answers. The others elect another leader, which takes
-    /// writes. Then the old leader resumes with reads waiting, and the old answers arrive.
+    /// Freezes the leader after it has sent entries and before it reads the responses. The others elect a new leader,
+    /// which accepts writes. Then the old leader resumes with reads queued, and the stale responses arrive.
     pub(super) fn halt_leader(&self, variant: u64) {
         let Some((leader, others)) = self.leader_and_others() else {
             return;
@@ -104,8 +104,8 @@ impl Cluster {
         });
     }
 
-    /// Wipes a member's disk while only a member that starts for the first time is reachable. The two empty logs may be
-    /// a majority, and must not form a new cluster.
+    /// Wipes a member's disk while the only other reachable members start for the first time. The empty logs may be a
+    /// majority, but must not bootstrap a new cluster.
     pub(super) fn latecomer(&self, variant: u64) {
         let newcomers = self.newcomers();
         let mut random = Random::new(variant, 6);

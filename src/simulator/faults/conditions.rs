@@ -1,6 +1,6 @@
-//! Names the faults and circumstances of a run, so that each can be left out or forced.
+//! Names the faults and circumstances of a run, so that each can be disabled or forced.
 //!
-//! *Invariant.* Leaving a condition out changes nothing else of a plan: its random numbers are still drawn.
+//! *Invariant.* Disabling a condition changes nothing else in a plan, because its random numbers are still drawn.
 
 use std::{collections::BTreeSet, fmt, str::FromStr};
 
@@ -27,23 +27,23 @@ macro_rules! conditions {
 }
 
 conditions! {
-    /// A process ends, and starts again.
+    /// A process is killed and restarted.
     Kill = "kill",
-    /// The power of a node fails.
+    /// A node loses power.
     PowerLoss = "power-loss",
-    /// The power fails at some operation of the disk.
+    /// A node loses power during a disk operation.
     PowerLossInWrite = "power-loss-in-write",
     /// A process is frozen.
     Freeze = "freeze",
-    /// Messages from one member to another stop.
+    /// Messages from one member to another are blocked.
     Cut = "cut",
-    /// A member is cut off in both directions.
+    /// A member is partitioned from all others, in both directions.
     Isolation = "isolation",
-    /// The cluster falls into two parts.
+    /// The cluster is partitioned into two sides.
     Split = "split",
-    /// A connection breaks.
+    /// A connection is reset.
     Reset = "reset",
-    /// Messages from one member to another are late.
+    /// Messages from one member to another are delayed.
     SlowLink = "slow-link",
     /// A disk is full.
     FullDisk = "full-disk",
@@ -53,7 +53,7 @@ conditions! {
     SlowDisk = "slow-disk",
     /// A disk is lost.
     Wipe = "wipe",
-    /// A bit of a disk changes.
+    /// A bit on a disk flips.
     BitFlip = "bit-flip",
     /// A node's wall clock jumps.
     Clock = "clock",
@@ -63,27 +63,27 @@ conditions! {
     Checkpoint = "checkpoint",
     /// A member is added and promoted.
     Grow = "grow",
-    /// An isolated leader returns while the others are away.
+    /// An isolated leader returns while the others are unreachable.
     LeaderReturn = "leader-return",
     /// A member is removed.
     Remove = "remove",
-    /// The leader halts before it reads answers, and serves reads when it resumes.
+    /// The leader freezes before it reads responses, and serves reads when it resumes.
     HaltedLeader = "halted-leader",
-    /// The log's folder is lost, the chain's tables are not.
+    /// The log's directory is lost, the chain's tables are not.
     LostLog = "lost-log",
-    /// The chain's tables are lost, the log's folder is not.
+    /// The chain's tables are lost, the log's directory is not.
     LostChain = "lost-chain",
     /// A lost disk is restored from an older backup.
     Restore = "restore",
-    /// A node runs with the data folder of another cluster that has the same config.
+    /// A node runs with the data directory of another cluster that has the same config.
     ForeignFolder = "foreign-folder",
     /// A member starts for the first time and reaches only a member that has lost its disk.
     Latecomer = "latecomer",
-    /// The leader ends, or the client hangs up, during a change of the members.
+    /// The leader is killed, or the client disconnects, during a membership change.
     InterruptedChange = "interrupted-change",
-    /// The target of a leadership transfer ends during the transfer.
+    /// The target of a leadership transfer is killed during the transfer.
     InterruptedTransfer = "interrupted-transfer",
-    /// Executing an entry takes up to seconds.
+    /// Applying an entry takes up to a few seconds.
     Work = "work",
     /// Some members start late.
     LateStart = "late-start",
@@ -91,27 +91,27 @@ conditions! {
     FirstMembers = "first-members",
     /// Heartbeats and election timeouts differ from the defaults.
     Timings = "timings",
-    /// Clients hang up before they have an answer.
+    /// Clients disconnect before they get a response.
     LeavingClients = "leaving-clients",
     /// Clients send every kind of write.
     AllWrites = "all-writes",
-    /// The chain forks a live network, which is slow and fails.
+    /// The chain forks an upstream network that is slow and fails at times.
     Fork = "fork",
     /// Clients create, call and destroy contracts, and often revert the chain.
     Contracts = "contracts",
-    /// The chain has the rules of Amsterdam, with its system contracts and access lists.
+    /// The chain runs the Amsterdam hardfork, with its system contracts and access lists.
     Amsterdam = "amsterdam",
     /// Clients mine hundreds of blocks at once.
     LongMine = "long-mine",
     /// A minority is down while progress is checked.
     MinorityDown = "minority-down",
-    /// All messages of the leader are late while progress is checked.
+    /// All messages from the leader are delayed while progress is checked.
     LateLeader = "late-leader",
     /// A member's disk is replaced with an older copy.
     OldCopy = "old-copy",
     /// The disks of a majority are replaced with older copies. The others must not continue with their newer entries.
     OldMajority = "old-majority",
-    /// Clients must have an answer as soon as their node has applied the write.
+    /// Clients must get a response as soon as their node has applied the write.
     AnsweredInTime = "answered-in-time",
 }
 
@@ -145,7 +145,8 @@ impl Conditions {
     }
 }
 
-/// Writes the differences from the default: `-wipe,+kill` means all but `wipe`, with `kill` in every run. `none` has no condition.
+/// Formats the differences from the default: `-wipe,+kill` means all but `wipe`, with `kill` in every run. `none` means
+/// no condition.
 impl fmt::Display for Conditions {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.possible.is_empty() {
@@ -165,22 +166,31 @@ impl fmt::Display for Conditions {
     }
 }
 
-/// Reads the same form; `none` removes all conditions so far, including the default ones.
+/// Parses the same syntax; `none` removes all conditions so far, including the default ones.
 impl FromStr for Conditions {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
         let mut conditions = Self::default();
-        for item in text.split(',').map(str::trim).filter(|it| !it.is_empty()) {
+        for item in text
+            .split(',')
+            .map(str::trim)
+            .filter(|item| !item.is_empty())
+        {
             if item == "none" {
                 conditions.possible.clear();
                 conditions.certain.clear();
                 continue;
             }
             let name = item.trim_start_matches(['-', '+']);
-            let found = Condition::ALL.iter().find(|it| it.name() == name);
+            let found = Condition::ALL
+                .iter()
+                .find(|condition| condition.name() == name);
             let Some(found) = found else {
-                let names: Vec<&str> = Condition::ALL.iter().map(|it| it.name()).collect();
+                let names: Vec<&str> = Condition::ALL
+                    .iter()
+                    .map(|condition| condition.name())
+                    .collect();
                 return Err(format!(
                     "unknown condition `{name}`; choose from {}",
                     names.join(", ")

@@ -1,6 +1,6 @@
-//! Defines the faults that a user adds to those of the plan: `1200:kill:2` ends node 2 after 1.2 seconds.
+//! Defines the faults that a user adds to those of the plan: `1200:kill:2` kills node 2 after 1.2 seconds.
 //!
-//! *Invariant.* Equal faults in the [`Settings`](crate::Settings) give equal runs, also if they were added during the
+//! *Invariant.* Equal faults in the [`Settings`](crate::Settings) give equal runs, even if they were added during the
 //! run.
 
 use super::conditions::Condition;
@@ -8,7 +8,7 @@ use crate::plan::Fault;
 use praline_types::MemberId;
 use std::{fmt, str::FromStr, time::Duration};
 
-/// The duration of such a fault, milliseconds.
+/// The duration of a manual fault in milliseconds.
 const DURATION_MS: u64 = 1_000;
 /// The possible faults.
 const CONDITIONS: [Condition; 6] = [

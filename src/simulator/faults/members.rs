@@ -15,20 +15,19 @@ use praline_consensus::MemberChange;
 use praline_types::MemberId;
 use std::time::Duration;
 
-/// The time for which the operator repeats a request to the leader.
+/// How long the operator retries a request to the leader.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
-/// The time until a healed cluster must have a leader that has the list of members. A member may have seconds of work
-/// left.
+/// How long a healed cluster may take to have a confirmed leader. A member may still have seconds of work left.
 const LEADER_LIMIT: Duration = Duration::from_secs(10);
 /// The pause between two attempts.
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// An event that interrupts a change of the members.
+/// An event that interrupts a membership change.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Interruption {
-    /// The leader ends after a delay, and is away for so many milliseconds.
+    /// The leader is killed after a delay, and stays down for this many milliseconds.
     Kill(Duration, u64),
-    /// The client hangs up after a delay.
+    /// The client disconnects after a delay.
     HangUp(Duration),
 }
 
@@ -73,7 +72,7 @@ impl Cluster {
                         .status()
                         .members
                         .get(&id)
-                        .map(|it| it.voter);
+                        .map(|member| member.voter);
                     match known {
                         None if !is_added => is_added = cluster.add(process, id).await,
                         Some(false) => {
@@ -152,7 +151,7 @@ impl Cluster {
         });
     }
 
-    /// Switches off nodes that are no members. A change may have taken effect although its client had no answer.
+    /// Switches off nodes that are not members. A removal may have taken effect although its client got no response.
     pub(crate) async fn reconcile(&self) {
         let deadline = executor::now() + LEADER_LIMIT;
         while executor::now() < deadline {
@@ -180,7 +179,7 @@ impl Cluster {
     }
 }
 
-/// Runs a request in a node's process with a time limit; returns whether it succeeded.
+/// Runs a request in a node's process with a timeout; returns whether it succeeded.
 async fn within_process<E: 'static>(
     owner: executor::Owner,
     hang_up_after: Duration,
@@ -189,8 +188,8 @@ async fn within_process<E: 'static>(
     let (sender, receiver) = futures::channel::oneshot::channel();
     executor::spawn_for(owner, 0, async move {
         let request = std::pin::pin!(request);
-        if let Either::Left((answer, _)) = select(request, Timer::after(hang_up_after)).await {
-            let _ = sender.send(answer.is_ok());
+        if let Either::Left((result, _)) = select(request, Timer::after(hang_up_after)).await {
+            let _ = sender.send(result.is_ok());
         }
     });
     match select(receiver, Timer::after(REQUEST_TIMEOUT)).await {

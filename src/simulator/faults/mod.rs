@@ -1,4 +1,10 @@
-//! Causes faults and ends them.
+//! Injects faults and heals them.
+//!
+//! This file has the faults of one link, process or disk. `compound` has sequences of faults, `members` membership
+//! changes, and `restore` restores from a backup. `conditions` names all kinds, and `manual` parses those of a user.
+//!
+//! *Invariants.* No fault is injected after the cluster is healed. A disk is lost only if the remaining members can
+//! recover it (`Cluster::may_lose_disk`).
 
 mod compound;
 pub(crate) mod conditions;
@@ -9,7 +15,7 @@ mod restore;
 use crate::{
     plan::{ClusterConfig, Fault},
     world::{
-        cluster::{Cluster, EndedCluster},
+        cluster::{Cluster, EndedCluster, Node},
         disk::DiskFaults,
         executor::{self, SIMULATION, Timer},
         network::LinkConditions,
@@ -21,9 +27,9 @@ use members::Interruption;
 use praline_types::MemberId;
 use std::{sync::atomic::Ordering, time::Duration};
 
-/// The time in which the operator replaces a disk.
+/// The time that the operator takes to replace a disk.
 const CHANGE_OF_DISK: Duration = Duration::from_millis(20);
-/// The longest delay of a disk after all faults, microseconds.
+/// The maximum delay of a disk after healing, in microseconds.
 const DISK_DELAY_MAX_US: u64 = 4_000;
 
 impl Cluster {
@@ -46,7 +52,7 @@ impl Cluster {
         });
     }
 
-    /// Causes a fault.
+    /// Injects a fault.
     pub(super) fn inject(&self, fault: Fault) {
         if self.is_healing() {
             return;
@@ -97,7 +103,7 @@ impl Cluster {
         }
     }
 
-    /// Causes a fault of a node's process or clock.
+    /// Injects a fault into a node's process or clock.
     fn inject_node_fault(&self, fault: Fault) {
         match fault {
             Fault::Kill(id, ms) => self.end(id, true, Duration::from_millis(ms)),
@@ -124,7 +130,7 @@ impl Cluster {
         }
     }
 
-    /// Causes a fault of a node's disk.
+    /// Injects a fault into a node's disk.
     fn inject_disk_fault(&self, fault: Fault) {
         match fault {
             Fault::PowerLossAt(id, operations) => self.with_node(id, |node| {
@@ -133,11 +139,15 @@ impl Cluster {
             }),
             Fault::DiskFull(id, ms) => {
                 self.disk(id, |faults| faults.full = true);
-                self.later(ms, move |it| it.disk(id, |faults| faults.full = false));
+                self.later(ms, move |cluster| {
+                    cluster.disk(id, |faults| faults.full = false)
+                });
             }
             Fault::BadReads(id, ms) => {
                 self.disk(id, |faults| faults.bad_reads = 100);
-                self.later(ms, move |it| it.disk(id, |faults| faults.bad_reads = 0));
+                self.later(ms, move |cluster| {
+                    cluster.disk(id, |faults| faults.bad_reads = 0)
+                });
             }
             Fault::SlowDisk(id, us, ms) => {
                 let delay = move |cluster: &Self, us| {
@@ -151,9 +161,9 @@ impl Cluster {
             }
             Fault::Wipe(id, ms) if self.may_lose_disk(id) => {
                 self.end(id, true, Duration::from_millis(ms));
-                self.with_node(id, crate::world::cluster::Node::wipe);
+                self.with_node(id, Node::wipe);
             }
-            // Without its log, another cluster's disk may be empty, and its node may join this cluster.
+            // Skip a foreign disk: without its log it may look empty, and its node could join this cluster.
             Fault::LoseLog(id, _) | Fault::LoseChain(id, _) if self.has_foreign_disk(id) => {}
             Fault::LoseLog(id, ms) if self.may_lose_disk(id) => {
                 self.end(id, true, Duration::from_millis(ms));
@@ -201,7 +211,7 @@ impl Cluster {
         }
     }
 
-    /// Makes a backup now, and later restores the node from it.
+    /// Takes a backup now, and later restores the node from it.
     fn restore(&self, id: MemberId, ms: u64) {
         let Some(backup) = self.leading().and_then(|process| restore::backup(&process)) else {
             return;
@@ -211,7 +221,7 @@ impl Cluster {
                 return;
             }
             cluster.switch_off(id);
-            cluster.with_node(id, crate::world::cluster::Node::wipe);
+            cluster.with_node(id, Node::wipe);
             let cluster = cluster.clone();
             executor::spawn_for(SIMULATION, 0, async move {
                 let (common, members) = (cluster.common(), cluster.members());
@@ -238,7 +248,7 @@ impl Cluster {
         let Some(foreign) = disks.get(&id).and_then(|disk| disk.copy().ok()) else {
             return;
         };
-        // A single node accepts any disk: it is a cluster of its own.
+        // A single node cannot detect a foreign disk, because it has no peer to compare with.
         if disks.len() == 1 || self.has_foreign_disk(id) {
             return;
         }
@@ -253,16 +263,16 @@ impl Cluster {
         is_foreign
     }
 
-    /// Puts a node's own disk back, if it has another one.
+    /// Puts a node's own disk back, if it has a foreign one.
     fn reinsert_own_disk(&self, id: MemberId) {
         if !self.has_foreign_disk(id) {
             return;
         }
         self.end(id, true, CHANGE_OF_DISK);
-        self.with_node(id, crate::world::cluster::Node::reinsert_own_disk);
+        self.with_node(id, Node::reinsert_own_disk);
     }
 
-    /// Ends all faults and starts all nodes.
+    /// Heals all faults and starts all nodes.
     pub(super) fn heal(&self, config: &ClusterConfig) {
         self.set_healing();
         self.network.set_links(LinkConditions {
@@ -275,7 +285,7 @@ impl Cluster {
         for one in &ids {
             self.reinsert_own_disk(*one);
             self.network.freeze(*one, false);
-            // TCP never loses a packet on an open connection, so these connections must break.
+            // Reset the connections: they may have lost packets, which an open TCP connection never does.
             self.network.break_all(*one);
             for other in &ids {
                 self.network.heal(*one, *other);

@@ -1,7 +1,7 @@
 //! Backs up a chain and restores it to a disk, as `praline backup` and `praline restore --node` do.
 
 use crate::world::{
-    disk::{Disk, SimFolder},
+    disk::{Disk, SimDir},
     executor::SIMULATION,
     node::{Common, Process},
     runtime::Simulated,
@@ -15,7 +15,7 @@ use praline_replica::{
 use praline_types::{Member, MemberId};
 use std::{collections::BTreeMap, sync::Arc};
 
-/// Returns a backup of what a node has applied; `None`: nothing yet.
+/// Returns a backup of what a node has applied; `None` if it has applied nothing.
 pub(super) fn backup(process: &Process) -> Option<Vec<u8>> {
     let chain = process.replica.local();
     let pieces = backup::backup(process.replica.archive(), chain.configured_spec()).ok()?;
@@ -41,8 +41,8 @@ pub(super) async fn restore(
         .map_err(|error| text(&error))?;
     let disk = Disk::default();
     disk.attach(SIMULATION);
-    let folder = Arc::new(SimFolder::new(disk.clone(), SIMULATION));
-    let mut log = DiskLog::<Simulated>::open_on(folder, common.sizes).map_err(|it| text(&it))?;
+    let dir = Arc::new(SimDir::new(disk.clone(), SIMULATION));
+    let mut log = DiskLog::<Simulated>::open_on(dir, common.sizes).map_err(|error| text(&error))?;
     init_log_at(&mut log, position)
         .await
         .map_err(|error| text(&error))?;

@@ -1,8 +1,8 @@
 //! Draws a plan from a seed.
 
 use super::{
-    ACCOUNTS, ADD_BALANCE, CHEATS, ClusterConfig, Fault, KEYS, NODES_MAX, Operation, Plan,
-    RARE_WRITES, RESET, REVERT, ROLLBACK, RareWrite, SET_AUTOMINE, SET_CODE, SNAPSHOT, Step, Trial,
+    ACCOUNTS, ADD_BALANCE, CHEATS, ClusterConfig, Fault, KEYS, NODES_MAX, Operation, RARE_WRITES,
+    RESET, REVERT, ROLLBACK, RareWrite, RunPlan, SET_AUTOMINE, SET_CODE, SNAPSHOT, Step, Trial,
 };
 use crate::{
     faults::conditions::{Condition, Conditions},
@@ -11,7 +11,7 @@ use crate::{
 use praline_consensus::{ConsensusConfig, disk::Sizes};
 use std::time::Duration;
 
-/// The kinds of faults, each with its number of runs in a thousand. A run with all of them would make little progress.
+/// The kinds of faults, each with its share of runs in thousandths. A run with all of them would make little progress.
 const FAULTS: &[(Condition, u64)] = &[
     (Condition::Kill, 350),
     (Condition::PowerLoss, 350),
@@ -44,24 +44,24 @@ const FAULTS: &[(Condition, u64)] = &[
     (Condition::Work, 150),
 ];
 
-/// Runs of a thousand whose chain forks a live network.
+/// The share of runs that fork an upstream network, in thousandths.
 const FORKS: u64 = 100;
-/// Runs of a thousand with many contracts and reverts.
+/// The share of runs with many contracts and reverts, in thousandths.
 const CONTRACTS: u64 = 250;
-/// Runs of a thousand with rare writes.
+/// The share of runs with rare writes, in thousandths.
 const RARE: u64 = 300;
-/// The stream that selects these runs, chosen so that no seed of `tests/regressions.rs` is among them.
+/// The random stream that selects these runs, chosen so that no seed of `tests/regressions.rs` is among them.
 const RARE_STREAM: u64 = 900;
 
-/// Runs of a thousand whose chain has the rules of Amsterdam.
+/// The share of runs on the Amsterdam hardfork, in thousandths.
 const AMSTERDAM: u64 = 100;
-/// The stream that selects these runs, chosen in the same way.
+/// The random stream that selects these runs, chosen like [`RARE_STREAM`].
 const AMSTERDAM_STREAM: u64 = 902;
 
 impl ClusterConfig {
     fn draw(random: &mut Random, conditions: &Conditions, kinds: &[Condition]) -> Self {
         let nodes = if kinds.contains(&Condition::InterruptedChange) {
-            // The majority of the old voters is larger here than that of the new ones.
+            // With an even number of voters, the old majority is a larger share than the new one.
             *random.one_of(&[2, 2, 4]).unwrap_or(&2)
         } else {
             *random
@@ -102,7 +102,7 @@ impl ClusterConfig {
             } else {
                 0
             },
-            answers_in_time: conditions.has(Condition::AnsweredInTime),
+            responds_in_time: conditions.has(Condition::AnsweredInTime),
             trials: trials(random, conditions, timeout_ms),
             is_amsterdam: false,
         }
@@ -148,7 +148,7 @@ fn consensus(random: &mut Random, conditions: &Conditions) -> ConsensusConfig {
 }
 
 fn trials(random: &mut Random, conditions: &Conditions, timeout_ms: u64) -> Vec<Trial> {
-    // An answer takes several messages, and must arrive in time.
+    // At most an eighth of the timeout, because a write takes several delayed messages.
     let late_us = random.range(5, 125) * timeout_ms;
     let all = [
         (
@@ -174,14 +174,16 @@ fn trials(random: &mut Random, conditions: &Conditions, timeout_ms: u64) -> Vec<
     kept.map(|(_, _, trial)| trial).collect()
 }
 
-impl Plan {
+impl RunPlan {
     /// Draws the plan of a seed.
     pub(crate) fn new(seed: u64, steps: u64, conditions: &Conditions) -> Self {
         let mut random = Random::new(seed, 2);
         let drawn = FAULTS.iter().filter(|(_, often)| random.chance(*often));
         let drawn: Vec<Condition> = drawn.map(|(kind, _)| *kind).collect();
         let certain = FAULTS.iter().map(|(kind, _)| *kind);
-        let certain: Vec<Condition> = certain.filter(|it| conditions.is_certain(*it)).collect();
+        let certain: Vec<Condition> = certain
+            .filter(|kind| conditions.is_certain(*kind))
+            .collect();
         let kinds = if certain.is_empty() { drawn } else { certain };
         let present: Vec<Condition> = kinds
             .iter()
@@ -242,11 +244,11 @@ impl Plan {
     }
 }
 
-/// Draws another operation where the chain forks a live network; `None`: the operation stays.
+/// Draws a replacement operation for a run with a fork; `None` keeps the original one.
 fn on_network(random: &mut Random, number: u64) -> Option<Operation> {
     let (kind, value) = (random.below(1_000), random.next());
     match kind {
-        // A reset, or a failure of the network, can end the first one.
+        // Fork at the first steps and again later, because a reset or an upstream failure can undo a fork.
         _ if number < 4 => Some(Operation::Fork),
         0..30 => Some(Operation::Fork),
         30..250 => Some(Operation::CallNetwork(random.below(ACCOUNTS), value)),
@@ -255,7 +257,7 @@ fn on_network(random: &mut Random, number: u64) -> Option<Operation> {
     }
 }
 
-/// Draws another operation where clients use contracts; `None`: the operation stays.
+/// Draws a replacement operation for a run with contracts; `None` keeps the original one.
 fn on_contract(random: &mut Random) -> Option<Operation> {
     let (kind, value) = (random.below(1_000), random.next());
     Some(match kind {
@@ -270,14 +272,14 @@ fn on_contract(random: &mut Random) -> Option<Operation> {
     })
 }
 
-/// Draws another operation where clients send rare writes; `None`: the operation stays.
+/// Draws a replacement operation for a run with rare writes; `None` keeps the original one.
 fn rare_write(random: &mut Random, conditions: &Conditions) -> Option<Operation> {
     let write = *random.one_of(RARE_WRITES)?;
     let is_possible = write != RareWrite::ForkInBlock || conditions.has(Condition::Fork);
     (random.chance(250) && is_possible).then(|| Operation::Rare(write, random.next()))
 }
 
-/// Draws an operation; `None`: its condition is left out.
+/// Draws an operation; `None` if its condition is disabled.
 fn operation(random: &mut Random, conditions: &Conditions) -> Option<Operation> {
     let (key, account) = (random.below(KEYS), random.below(ACCOUNTS));
     let mut number = random.below(1_000);

@@ -1,27 +1,25 @@
-//! Members end, or lose their disks, while the cluster bootstraps. Random plans begin later.
+//! Members crash or lose their disks while the cluster bootstraps. The faults of random plans begin later.
 
-use super::{
-    super::{
-        plan::{ClusterConfig, Fault, Operation, Plan, Step},
-        run_plan,
-    },
-    *,
+use super::*;
+use crate::{
+    plan::{ClusterConfig, Fault, Operation, RunPlan, Step},
+    simulation::run_plan,
 };
 use praline_types::MemberId;
 use std::time::Duration;
 
-/// Starts a cluster of three and a further node. `faults` have their times in milliseconds.
+/// Starts a cluster of three and an additional node. The times of `faults` are in milliseconds.
 fn interrupted(seed: u64, faults: &[(u64, Fault)]) -> Report {
     let mut steps = vec![(Duration::from_millis(1), Step::Fault(Fault::Grow))];
     let faults = faults.iter();
-    steps.extend(faults.map(|(at_ms, it)| (Duration::from_millis(*at_ms), Step::Fault(*it))));
+    steps.extend(faults.map(|(at_ms, fault)| (Duration::from_millis(*at_ms), Step::Fault(*fault))));
     steps.push((Duration::from_secs(4), Step::Send(1, Operation::Push(0))));
     steps.sort_by_key(|(at, _)| *at);
     let config = ClusterConfig::default();
-    run_plan(&Settings::new(seed, 0), Plan { config, steps })
+    run_plan(&Settings::new(seed, 0), RunPlan { config, steps })
 }
 
-/// Starts node 3 late. Before that, one of the others loses its disk while the other one is away.
+/// Starts node 3 late. Before that, one of the others loses its disk while the other one is down.
 fn latecomer(variant: u64) -> Report {
     let ms = Duration::from_millis;
     // A majority needs about two seconds to start without node 3.
@@ -35,7 +33,7 @@ fn latecomer(variant: u64) -> Report {
         late_ms: vec![5_000],
         ..ClusterConfig::default()
     };
-    run_plan(&Settings::new(variant, 0), Plan { config, steps })
+    run_plan(&Settings::new(variant, 0), RunPlan { config, steps })
 }
 
 #[test]
@@ -54,7 +52,7 @@ fn assert_started(report: &Report, what: impl std::fmt::Debug) {
     assert!(report.operations.1 > 0, "{what:?}: {report}");
 }
 
-/// Regression (seed 741): the members agreed on the cluster's id with a node that was no member.
+/// Regression (seed 741): the members agreed on the cluster id with a node that was not a member.
 #[test]
 fn a_cluster_starts_although_a_member_ends_or_loses_its_disk_at_once() {
     for at_ms in (2..60).step_by(6) {
@@ -67,8 +65,8 @@ fn a_cluster_starts_although_a_member_ends_or_loses_its_disk_at_once() {
     }
 }
 
-/// The third member has never had a leader when the first loses its disk. Without entries to recover, the first one
-/// votes.
+/// The third member has never seen a leader when another one loses its disk. With no entries to recover, that member
+/// must still get to vote.
 #[test]
 fn a_disk_may_be_lost_before_all_members_have_an_entry() {
     for lost in [1, 2] as [MemberId; 2] {

@@ -2,23 +2,21 @@
 //!
 //! Node 1 bootstraps the cluster and leads it.
 
-use super::{
-    super::{
-        plan::{
-            ADD_BALANCE, ClusterConfig, Fault, Operation, Plan, RARE_WRITES, RareWrite, Step, Trial,
-        },
-        run_plan,
+use super::*;
+use crate::{
+    plan::{
+        ADD_BALANCE, ClusterConfig, Fault, Operation, RARE_WRITES, RareWrite, RunPlan, Step, Trial,
     },
-    *,
+    simulation::run_plan,
 };
 use praline_consensus::ConsensusConfig;
 use std::time::Duration;
 
-/// The time at which the cluster has applied its first writes, milliseconds.
+/// The time at which the cluster has applied its first writes, in milliseconds.
 const READY_MS: u64 = 1_000;
 
 /// Returns a plan with 30 writes before [`READY_MS`], and these steps at their times after it.
-fn plan(config: ClusterConfig, steps: impl IntoIterator<Item = (u64, Step)>) -> Plan {
+fn plan(config: ClusterConfig, steps: impl IntoIterator<Item = (u64, Step)>) -> RunPlan {
     let first = (600..900).step_by(10).map(|at_ms| (at_ms, push(1)));
     let later = steps
         .into_iter()
@@ -26,7 +24,7 @@ fn plan(config: ClusterConfig, steps: impl IntoIterator<Item = (u64, Step)>) -> 
     let timed = |(at_ms, step)| (Duration::from_millis(at_ms), step);
     let mut steps: Vec<_> = first.chain(later).map(timed).collect();
     steps.sort_by_key(|(at, _)| *at);
-    Plan { config, steps }
+    RunPlan { config, steps }
 }
 
 fn push(node: u64) -> Step {
@@ -50,7 +48,7 @@ fn purging() -> ClusterConfig {
 }
 
 /// Returns a plan without faults, which may end with a trial.
-fn with_trial(trial: Option<Trial>) -> Plan {
+fn with_trial(trial: Option<Trial>) -> RunPlan {
     let config = ClusterConfig {
         trials: trial.into_iter().collect(),
         ..ClusterConfig::default()
@@ -58,9 +56,9 @@ fn with_trial(trial: Option<Trial>) -> Plan {
     plan(config, [(0, Step::Nothing)])
 }
 
-/// Checks that one of the first `seeds` finds a violation with `words`, and that this takes both the failpoint and the
-/// condition. `plan_of` gets the seed, and whether the plan has the condition.
-fn is_found(failpoint: Failpoint, words: &str, seeds: u64, plan_of: impl Fn(u64, bool) -> Plan) {
+/// Checks that one of the first `seeds` finds a violation that contains `words`, and only with both the failpoint and
+/// the condition. `plan_of` gets the seed, and whether the plan has the condition.
+fn is_found(failpoint: Failpoint, words: &str, seeds: u64, plan_of: impl Fn(u64, bool) -> RunPlan) {
     let violation = |seed, has_condition| {
         run_plan(&Settings::new(seed, 0), plan_of(seed, has_condition)).violation
     };
@@ -84,7 +82,7 @@ fn is_found(failpoint: Failpoint, words: &str, seeds: u64, plan_of: impl Fn(u64,
     );
 }
 
-/// The leader is cut off after a write. With short timeouts, the next one accepts writes within 100 ms.
+/// The leader is isolated after a write. With short timeouts, the next leader accepts writes within 100 ms.
 #[test]
 fn other_timings_find_a_lease_that_ignores_the_config() {
     is_found(
@@ -144,7 +142,7 @@ fn long_work_finds_a_read_that_does_not_wait_for_it() {
 fn leaving_clients_find_a_task_that_ends_with_its_client() {
     is_found(
         Failpoint::HangUpEndsReads,
-        "answer reads",
+        "serve reads",
         10,
         |_, leaves| {
             let config = ClusterConfig {
@@ -187,7 +185,7 @@ fn a_minority_that_stays_down_finds_a_leader_that_needs_all_voters() {
     );
 }
 
-/// A checkpoint frees several segments. The end of a process keeps their removals, and a power loss only some.
+/// A checkpoint frees several segments. Their unsynced removals all survive a kill, but only some survive a power loss.
 #[test]
 fn a_power_loss_finds_a_log_that_refuses_the_gap_of_unsynced_removals() {
     is_found(
@@ -255,7 +253,7 @@ fn an_old_copy_finds_a_leader_that_refuses_a_shorter_log() {
     );
 }
 
-/// The trial notices that the change has not ended.
+/// The trial detects that the cluster is still in joint consensus.
 #[test]
 fn an_interrupted_change_finds_voters_that_stay_in_joint_consensus() {
     is_found(
@@ -298,11 +296,11 @@ fn an_interrupted_transfer_finds_writes_that_stay_paused() {
     );
 }
 
-/// A write that is always refused would test nothing.
+/// A write that is always rejected would test nothing.
 #[test]
 fn every_rare_write_can_succeed() {
     let funds = [RareWrite::Funds, RareWrite::Account];
-    // Only blocks that were mined since finality lags can be mined again.
+    // Only unfinalized blocks can be mined again, so mine some first.
     let prepared = |write: &'static RareWrite| match write {
         RareWrite::Remine => &[RareWrite::TimedBlocks, RareWrite::Remine][..],
         _ => std::slice::from_ref(write),

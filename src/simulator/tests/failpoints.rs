@@ -1,12 +1,12 @@
 //! Each failpoint is found within a bounded number of seeds. `recovery`, `leaders` and `repeats` have plans for those
 //! that need a fault at one exact time, and `conditions` for those that need one condition.
 //!
-//! Each search has the conditions that concern its failpoint, and starts at a seed that found it. A change of the
-//! product may move that seed.
+//! Each search enables the conditions that its failpoint needs, and starts at a seed that is known to find it. After a
+//! change of the product, a later seed may be the first to find it.
 
 use super::*;
 
-/// The largest number of seeds for a failpoint.
+/// The maximum number of seeds for a failpoint.
 const SEEDS_MAX: u64 = 100;
 
 fn settings(seed: u64, conditions: &str) -> Settings {
@@ -41,7 +41,7 @@ macro_rules! found {
 
 found! {
     a_vote_that_is_not_synced: VoteNotSynced, "", 0;
-    entries_answered_before_they_are_synced: AnsweredBeforeSync, "", 0;
+    entries_acknowledged_before_they_are_synced: AnsweredBeforeSync, "", 0;
     corruption_that_is_truncated: CorruptionTruncated, "+bit-flip,+leader-return", 841;
     a_checkpoint_that_is_not_flushed: CheckpointNotFlushed, "", 13;
     a_checkpoint_without_requests: CheckpointWithoutRequests, "", 0;
@@ -55,13 +55,13 @@ found! {
     an_entry_that_is_applied_twice: AppliedTwice, "", 0;
     a_tip_that_is_kept: SpeculativeChainKept, "", 9;
     an_unknown_outcome_that_is_reported_as_a_failure: UnknownOutcomeDenied, "", 0;
-    a_write_answered_before_its_commit: AnsweredBeforeCommit, "", 0;
+    a_write_acknowledged_before_its_commit: AnsweredBeforeCommit, "", 0;
     a_member_that_continues_with_a_diverged_history: DivergedHistoryAccepted, "+old-majority", 0;
     a_restored_member_that_votes: BackupVotes, "+restore", 0;
     members_of_another_cluster_that_are_accepted: ClustersMixed, "+foreign-folder", 0;
     a_member_that_asks_only_those_of_its_config: ConfigOnlyAsked, "+first-members,+grow,+remove,+wipe", 0;
-    a_guess_about_a_live_network_that_is_proposed: GuessProposed, "+fork", 8;
-    a_snapshot_that_leaves_writes_unanswered: SnapshotLeavesWritesOpen, "+halted-leader,+isolation", 0;
+    a_guess_about_upstream_state_that_is_proposed: GuessProposed, "+fork", 8;
+    a_snapshot_that_leaves_writes_without_a_response: SnapshotLeavesWritesOpen, "+halted-leader,+isolation", 0;
 }
 
 /// Prints which seeds find which failpoints. `SIM_BUG` selects failpoints, and `SIM_FROM` and `SIM_TO` the seeds.
@@ -89,10 +89,10 @@ fn search_seeds() {
             let found: Vec<(u64, String)> = reports
                 .filter_map(|report| Some((report.settings.seed, report.violation?)))
                 .collect();
-            let seeds: Vec<u64> = found.iter().map(|it| it.0).collect();
+            let seeds: Vec<u64> = found.iter().map(|(seed, _)| *seed).collect();
             let first = found
                 .first()
-                .map(|it| it.1.chars().take(160).collect::<String>());
+                .map(|(_, violation)| violation.chars().take(160).collect::<String>());
             println!(
                 "{failpoint:?} [{conditions}]: {seeds:?} in {:?}: {first:?}",
                 start.elapsed()

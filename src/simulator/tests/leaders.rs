@@ -1,22 +1,22 @@
-//! Leaders freeze, are late, or end during a change of the members.
+//! Leaders freeze, are slow, or crash during a membership change.
 //!
 //! Node 1 bootstraps the cluster and leads it.
 
 use super::*;
 use crate::{
-    plan::{ClusterConfig, Fault, Operation, Plan, Step},
-    run_plan,
+    plan::{ClusterConfig, Fault, Operation, RunPlan, Step},
+    simulation::run_plan,
     world::network::LinkConditions,
 };
 use praline_consensus::{ConsensusConfig, disk::Sizes};
 use praline_types::MemberId;
 use std::time::Duration;
 
-fn plan(nodes: u64, consensus: ConsensusConfig, mut steps: Vec<(u64, Step)>) -> Plan {
+fn plan(nodes: u64, consensus: ConsensusConfig, mut steps: Vec<(u64, Step)>) -> RunPlan {
     let latency_us = 500;
     steps.sort_by_key(|(at_ms, _)| *at_ms);
     let timed = |(at_ms, step)| (Duration::from_millis(at_ms), step);
-    Plan {
+    RunPlan {
         config: ClusterConfig {
             nodes,
             links: LinkConditions {
@@ -46,8 +46,8 @@ fn writes(
     times_ms.map(move |at_ms| (at_ms, Step::Send(node, Operation::Push(0))))
 }
 
-/// Freezes the leader after it has sent an entry. The others elect another leader, which accepts a write. The old
-/// leader resumes, gets reads, and only then the answers to its entry.
+/// Freezes the leader after it has sent an entry. The others elect a new leader, which accepts a write. The old leader
+/// resumes, gets reads, and only then the responses to its append.
 fn halted(seed: u64, shared_clock: bool) -> Report {
     const SENT_MS: u64 = 1_100;
     const LATE_MS: u64 = 3_000;
@@ -80,7 +80,7 @@ fn a_frozen_leader_serves_no_stale_read() {
 }
 
 #[test]
-fn a_read_that_is_confirmed_by_old_answers_is_found() {
+fn a_read_that_is_confirmed_by_stale_acks_is_found() {
     let found = run_with(Failpoint::StaleAckConfirmsRead, || {
         (0..40).find_map(|seed| halted(seed, false).violation)
     });
@@ -121,8 +121,8 @@ fn transfer_to_the_recovering() -> Report {
     )
 }
 
-/// Asks the leader to transfer to a member that ends so many microseconds later. Clients wait for less than an election
-/// takes.
+/// Asks the leader to transfer to a member that is killed `ends_after_us` later. The clients' timeout is shorter than
+/// an election.
 fn interrupted_transfer(ends_after_us: u64) -> Report {
     let mut steps: Vec<_> = writes(1, (600..4_000).step_by(50)).collect();
     steps.push(fault(1_030, Fault::InterruptedTransfer(2, ends_after_us)));
@@ -131,7 +131,7 @@ fn interrupted_transfer(ends_after_us: u64) -> Report {
     run_plan(&Settings::new(ends_after_us, 0), plan)
 }
 
-/// Lets a cluster of two grow. Its leader ends during the change, and later one of the first two members.
+/// Grows a cluster of two. Its leader is killed during the change, and later the other initial member.
 fn interrupted_change(moment_ms: u64) -> Report {
     let mut steps: Vec<_> = writes(1, (4_000..7_000).step_by(50)).collect();
     steps.extend(writes(1, (600..900).step_by(50)));
@@ -146,7 +146,7 @@ fn interrupted_change(moment_ms: u64) -> Report {
     )
 }
 
-/// Freezes node 5 while node 2 recovers. Then node 1 ends, and a majority needs node 2.
+/// Freezes node 5 while node 2 recovers. Then node 1 is killed, so that a majority needs node 2.
 fn silent_member() -> Report {
     let mut steps: Vec<_> = writes(3, (1_600..5_000).step_by(50)).collect();
     steps.extend(writes(1, (600..900).step_by(50)));
@@ -161,7 +161,8 @@ fn silent_member() -> Report {
     )
 }
 
-/// Starts node 3 again after others have joined. One of them leads; it joined after so many entries.
+/// Restarts node 3 after other members have joined. One of those leads; `entries` sets the log's length before it
+/// joined.
 fn unknown_leader(entries: u64) -> Report {
     let mut steps: Vec<_> = writes(1, (600..600 + entries).step_by(2)).collect();
     steps.extend(writes(3, (7_000..8_000).step_by(50)));
@@ -175,7 +176,7 @@ fn unknown_leader(entries: u64) -> Report {
     )
 }
 
-/// A request for many blocks fills several entries. Its leader applies them slowly, and another member leads meanwhile.
+/// A request for many blocks takes several entries. Its leader applies them slowly, and another member leads meanwhile.
 fn interrupted_mining(away_ms: u64) -> Report {
     const ASKED_AT_MS: u64 = 1_000;
     let mut steps: Vec<_> = writes(1, (600..900).step_by(50)).collect();
@@ -193,29 +194,29 @@ fn interrupted_mining(away_ms: u64) -> Report {
     )
 }
 
-/// Returns whether no invariant is violated and at most so many clients had no answer.
-fn stays_available(report: &Report, unanswered: u64) -> bool {
+/// Returns whether no invariant is violated and at most `failures` operations did not succeed.
+fn stays_available(report: &Report, failures: u64) -> bool {
     let (asked, done) = report.operations;
-    report.violation.is_none() && asked - done <= unanswered
+    report.violation.is_none() && asked - done <= failures
 }
 
-/// The largest number of clients that give up while a leader is replaced. The successor may end as the new leader, after
-/// which the others wait for an election timeout.
-const UNANSWERED_MAX: u64 = 8;
+/// The maximum number of clients that time out while a leader is replaced. The successor may be killed just after it
+/// was elected, so that the others wait for an election timeout.
+const FAILURES_MAX: u64 = 8;
 
 /// openraft's own transfer refuses all writes until another leader is elected.
 #[test]
 fn writes_continue_when_the_target_of_a_transfer_crashes() {
     for ends_after_us in (0..4_000).step_by(250) {
         let report = interrupted_transfer(ends_after_us);
-        let stays_available = stays_available(&report, UNANSWERED_MAX);
+        let stays_available = stays_available(&report, FAILURES_MAX);
         assert!(stays_available, "after {ends_after_us} µs: {report}");
     }
     let report = transfer_to_the_recovering();
     assert!(stays_available(&report, 0), "{report}");
 }
 
-/// Asks the leader to transfer to a paused member. Clients wait for much less than an election timeout.
+/// Asks the leader to transfer to a frozen member. The clients' timeout is much shorter than the election timeout.
 fn transfer_to_a_paused_member() -> Report {
     let consensus = ConsensusConfig {
         election_timeout_min_ms: 1_000,
@@ -245,7 +246,7 @@ fn a_transfer_that_refuses_writes_is_found() {
 }
 
 /// Regression (seed 0, interrupted changes): the member applied the first entries and closed its connection to the
-/// leader, because they did not name it as a member.
+/// leader, which was not in their membership.
 #[test]
 fn a_member_follows_a_leader_that_joined_while_it_was_away() {
     for entries in [0, 100, 300] {
@@ -254,7 +255,7 @@ fn a_member_follows_a_leader_that_joined_while_it_was_away() {
     }
 }
 
-/// While both sets of voters are in force, the loss of an old one would stop the cluster.
+/// In joint consensus, the loss of an old voter would stop the cluster.
 #[test]
 fn a_change_of_the_voters_that_lost_its_leader_is_completed() {
     let moments = || 100..140;

@@ -1,4 +1,4 @@
-//! A member that recovers from the loss of its disk loses its power. Random plans hardly ever reach this case.
+//! A member loses power while it recovers from the loss of its disk. Random plans hardly ever reach this case.
 //!
 //! Node 1 leads without a connection to node 3, so nodes 1 and 2 have the acknowledged entries. Node 2 gets an empty
 //! disk. During its recovery the power of node 2 fails, and node 1 is isolated. Node 3 never had the entries, and node
@@ -6,8 +6,8 @@
 
 use super::*;
 use crate::{
-    plan::{ClusterConfig, Fault, Operation, Plan, Step},
-    run_plan,
+    plan::{ClusterConfig, Fault, Operation, RunPlan, Step},
+    simulation::run_plan,
     world::network::LinkConditions,
 };
 use praline_consensus::ConsensusConfig;
@@ -15,7 +15,7 @@ use praline_types::MemberId;
 use std::time::Duration;
 
 const WIPED_AT_MS: u64 = 1_200;
-/// The times of the power loss after the wipe, milliseconds. They cover the whole recovery.
+/// The times of the power loss after the wipe, in milliseconds. They cover the whole recovery.
 const MOMENTS_MS: std::ops::Range<u64> = 20..320;
 const AWAY_MS: u64 = 3_000;
 
@@ -36,16 +36,16 @@ fn config() -> ClusterConfig {
     }
 }
 
-fn ordered(mut steps: Vec<(u64, Step)>) -> Plan {
+fn ordered(mut steps: Vec<(u64, Step)>) -> RunPlan {
     steps.sort_by_key(|(at_ms, _)| *at_ms);
     let timed = |(at_ms, step)| (Duration::from_millis(at_ms), step);
-    Plan {
+    RunPlan {
         config: config(),
         steps: steps.into_iter().map(timed).collect(),
     }
 }
 
-fn plan(power_fails_at_ms: u64) -> Plan {
+fn plan(power_fails_at_ms: u64) -> RunPlan {
     let ask = |at_ms: u64| (at_ms, Step::Send(1, Operation::Push(0)));
     let fault = |at_ms: u64, fault: Fault| (at_ms, Step::Fault(fault));
     let both_know = (600..700).step_by(10).map(ask);
@@ -77,7 +77,7 @@ fn lost_log() -> Report {
         .collect();
     steps.extend([
         (700, Step::Fault(Fault::Kill(3, 460))),
-        // The last flush of the chain is older than this.
+        // The chain's last flush is older than this.
         (1_150, Step::Fault(Fault::LoseLog(2, 20))),
         (1_151, Step::Fault(Fault::Isolate(1, AWAY_MS))),
         (2_500, Step::Send(3, Operation::Push(0))),
@@ -85,8 +85,8 @@ fn lost_log() -> Report {
     run_plan(&Settings::new(0, 0), ordered(steps))
 }
 
-/// The leader is cut off so many milliseconds after the cluster began to grow, together with the new member. The other
-/// two continue. Then one of them loses its disk, and the other one is away when the cut heals.
+/// The leader and the new member are partitioned from the others, `moment_ms` after the cluster began to grow. The
+/// other two continue. Then one of them loses its disk, and the other one is down when the partition heals.
 fn change_begun_alone(moment_ms: u64) -> Report {
     const GROWS_AT_MS: u64 = 1_000;
     const CUT_MS: u64 = 1_500;
@@ -125,7 +125,7 @@ fn a_recovery_without_its_marker_is_found() {
     println!("{moment_ms} ms after the wiping: {violation}");
 }
 
-/// Node 2 recovers by entries instead of a snapshot, and applies them while its disk is still writing.
+/// Node 2 recovers from entries instead of a snapshot, and applies them before they are synced.
 #[test]
 fn a_recovery_ends_only_when_its_entries_are_synced() {
     let violation = |moment_ms| {
@@ -149,7 +149,8 @@ fn a_recovery_ends_only_when_its_entries_are_synced() {
     }
 }
 
-/// A majority of the new voters is none of the old ones, so no write succeeds before node 2 is back.
+/// The reachable members are a majority of the new voters but not of the old ones, so no write may succeed before node
+/// 2 is back.
 #[test]
 fn a_change_of_an_isolated_leader_does_not_give_it_a_majority() {
     let moments = || 50..250;

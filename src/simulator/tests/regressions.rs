@@ -1,4 +1,4 @@
-//! Repeats runs that once violated an invariant, reduced to the steps that they need.
+//! Replays runs that once violated an invariant, shrunk to the steps that they need.
 
 use super::*;
 
@@ -16,15 +16,15 @@ fn passes(report: &Report) {
     assert!(!report.faults.is_empty(), "{report}");
 }
 
-/// The leader removed node 3 while node 2 was recovering from the loss of its disk. The other two voters then waited for
-/// each other.
+/// The leader removed node 3 while node 2 was recovering from the loss of its disk. The other two voters then waited
+/// for each other.
 #[test]
 fn a_voter_is_not_removed_while_another_one_recovers() {
     passes(&again(400_133, 900, "6-7,12,23-24,33,39,158", ""));
 }
 
-/// A new member joined the cluster of the other one, whose disk belonged to another cluster. It waited for a leader there
-/// after the other one had its own, empty disk back.
+/// A new member adopted the cluster id of a peer that ran on a foreign disk. It kept waiting for a leader of that
+/// cluster after the peer had its own, empty disk back.
 #[test]
 fn a_new_member_leaves_a_cluster_that_no_member_has() {
     passes(&again(401_074, 900, "22,24,57", ""));
@@ -32,21 +32,21 @@ fn a_new_member_leaves_a_cluster_that_no_member_has() {
     passes(&again(184, 40, "5,25-26,30-31", conditions));
 }
 
-/// openraft took the last entry of the backup for one of the running cluster, and stopped.
+/// openraft mistook the backup's last entry for one of the running cluster, and stopped.
 #[test]
 fn a_restored_backup_may_lose_its_log() {
     let only = "464-465,512-513,517-519,522-525,657-658,665,669-670,672,674-677,736-738,740-741,807-808,810,883,896";
     passes(&again(401_697, 900, only, ""));
 }
 
-/// The first entries of the log have the first member as the only one. After a restart it sent requests to no other.
+/// The log's first entries have the first member as the only one. After a restart that member probed no peer.
 #[test]
 fn the_first_member_of_a_grown_cluster_may_restart_during_its_recovery() {
     let only = "228,243,246-248,329-330,402-403,406,427,450";
     passes(&again(401_956, 900, only, ""));
 }
 
-/// A member got a snapshot and lost its chain. Its log did not say yet that it began behind the snapshot.
+/// A member installed a snapshot and then lost its chain, before the purge of its log was durable.
 #[test]
 fn a_chain_may_be_lost_just_after_its_recovery() {
     let only = "58-61,64-65,72,88,93-98,101-102,119,126,149-150,161-162,167-169,172-174,194-197,202-205,207,209-213,\
@@ -54,14 +54,15 @@ fn a_chain_may_be_lost_just_after_its_recovery() {
     passes(&again(401_979, 900, only, ""));
 }
 
-/// A member with the folder of another cluster turned to a new member, which then waited for that cluster.
+/// A member with a foreign data directory connected to a new member, which then waited for the foreign cluster.
 #[test]
-fn a_folder_of_another_cluster_does_not_mislead_a_new_member() {
+fn a_directory_of_another_cluster_does_not_mislead_a_new_member() {
     let only = "64,70,73,100,106,227,321,402,450";
     passes(&again(432_724, 900, only, ""));
 }
 
-/// A transaction waited for facts of the live network. The delayed first attempt then found them, as did the second one.
+/// A transaction waited for upstream facts. Once they arrived, both its delayed first attempt and its retry took
+/// effect.
 #[test]
 fn a_delayed_attempt_of_a_write_without_facts_takes_no_second_effect() {
     let only = "1-7,9-12,14-24,33,35,37-48,51-52,55-60,63-64,66-68,70-79,81-88,94-104,106,110-129,131-139,143-147,150-156,\
@@ -69,7 +70,8 @@ fn a_delayed_attempt_of_a_write_without_facts_takes_no_second_effect() {
     passes(&again(432_539, 900, only, ""));
 }
 
-/// The time limit of a fork had passed, and the node applied it while it caught up. The answer was an error all the same.
+/// A fork request timed out while its node was catching up. The node applied the fork, but still responded with an
+/// error.
 #[test]
 fn a_fork_that_is_applied_after_its_time_limit_succeeds() {
     let only = "1251-1256,1259-1265,1271-1275,1281-1290,1430-1432,1436-1441,1445-1449,1470-1489,1495-1504,1515-1521,\

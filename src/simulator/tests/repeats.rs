@@ -1,9 +1,9 @@
-//! Requests arrive twice while the leader is busy. In random plans both duplicates hardly ever wait together.
+//! Requests arrive twice while the leader is busy. In random plans both copies are hardly ever queued together.
 
 use super::*;
 use crate::{
-    plan::{ClusterConfig, Operation, Plan, Step},
-    run_plan,
+    plan::{ClusterConfig, Operation, RunPlan, Step},
+    simulation::run_plan,
     world::network::LinkConditions,
 };
 use std::time::Duration;
@@ -18,7 +18,7 @@ fn repeated(seed: u64) -> Report {
         )
     });
     let usual = ClusterConfig::default();
-    let plan = Plan {
+    let plan = RunPlan {
         config: ClusterConfig {
             links: LinkConditions {
                 repeat: 1_000,

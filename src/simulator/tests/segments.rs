@@ -1,18 +1,17 @@
 //! The power fails while the log removes several segments. Random runs are too short for this.
 //!
-//! `conditions` has the failpoint for this case, and `disk/removal/tests.rs` has the removal alone.
+//! `conditions` tests the failpoint for this case, and `consensus/disk/removal/tests.rs` the removal in isolation.
 
-use super::{
-    super::{
-        plan::{ClusterConfig, Fault, Operation, Plan, Step},
-        run_plan,
-    },
-    *,
+use super::*;
+use crate::{
+    plan::{ClusterConfig, Fault, Operation, RunPlan, Step},
+    simulation::run_plan,
 };
 use praline_consensus::{ConsensusConfig, disk::Sizes};
 use std::time::Duration;
 
-/// A segment's header takes 4,096 bytes. With no room behind it, each write would create a segment and sync the folder.
+/// A segment's header takes 4,096 bytes. With no room after it, each write would create a segment and sync the
+/// directory.
 const SIZES: Sizes = Sizes {
     segment_bytes: 8_192,
     window_bytes: 4_096,
@@ -36,7 +35,7 @@ fn run_of(seed: u64) -> Report {
         sizes: SIZES,
         ..ClusterConfig::default()
     };
-    run_plan(&Settings::new(seed, 0), Plan { config, steps })
+    run_plan(&Settings::new(seed, 0), RunPlan { config, steps })
 }
 
 #[test]

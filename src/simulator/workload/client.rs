@@ -18,8 +18,8 @@ use praline_chain::Rejection;
 use praline_replica::api::{Backend as _, WriteError};
 use std::{pin::pin, time::Duration};
 
-/// Begins an operation at a node and returns its number. The answer goes to the history, unless the node ends before or
-/// the client hangs up after `hang_up_after`.
+/// Starts an operation at a node and returns its number. The response is recorded in the history, unless the node stops
+/// first or the client disconnects after `hang_up_after`.
 pub(crate) fn send(
     process: &Process,
     (history, invariants): (&History, &Invariants),
@@ -36,10 +36,10 @@ pub(crate) fn send(
     });
     let (process, history, invariants) = (process.clone(), history.clone(), invariants.clone());
     executor::spawn_for(process.owner, number, async move {
-        let answer = pin!(answer(&process, &invariants, operation, number));
+        let response = pin!(execute(&process, &invariants, operation, number));
         let reply = match hang_up_after {
-            None => answer.await,
-            Some(hang_up_after) => match select(answer, Timer::after(hang_up_after)).await {
+            None => response.await,
+            Some(hang_up_after) => match select(response, Timer::after(hang_up_after)).await {
                 Either::Left((reply, _)) => reply,
                 Either::Right(_) => return,
             },
@@ -49,7 +49,7 @@ pub(crate) fn send(
     number
 }
 
-async fn answer(
+async fn execute(
     process: &Process,
     invariants: &Invariants,
     operation: Operation,

@@ -16,11 +16,11 @@ const CODES: u64 = 6;
 /// The contract that creates others by CREATE2: `create2(0, calldata, 0)`.
 const FACTORY: Address = Address::repeat_byte(0xfa);
 static FACTORY_CODE: Bytes = bytes!("365f5f375f365f5ff500");
-/// Stores 5 in slot 2 and returns the code behind this one.
+/// Stores 5 in slot 2, and returns the runtime code that follows it.
 const CONSTRUCTOR: [u8; 14] = [
     0x60, 0x05, 0x60, 0x02, 0x55, 0x60, 0x14, 0x80, 0x60, 0x0e, 0x5f, 0x39, 0x5f, 0xf3,
 ];
-/// Stores its argument in slot 1, and destroys itself if the argument ends in two bits that are set.
+/// Stores its argument in slot 1, and self-destructs if the argument's two lowest bits are set.
 const CODE: [u8; 19] = [
     0x5f, 0x35, 0x80, 0x60, 0x01, 0x55, 0x60, 0x03, 0x16, 0x60, 0x03, 0x14, 0x60, 0x10, 0x57, 0x00,
     0x5b, 0x33, 0xff,
@@ -62,7 +62,7 @@ pub(super) fn write(spec: &ChainSpec, from: Address, value: u64) -> Write {
         from: Some(from),
         to: Some(to),
         input: input.into(),
-        // New state costs more by EIP-8037.
+        // New state costs more gas under EIP-8037.
         gas: Some(if spec.genesis_rules().has_state_gas() {
             1_000_000
         } else {

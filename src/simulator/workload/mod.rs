@@ -1,4 +1,6 @@
-//! What the simulated clients do.
+//! Generates the clients' load: `client` executes an operation, and `writes` and `contracts` build its write.
+//!
+//! *Invariant.* Each operation is recorded in the history before it is sent, and its response when it arrives.
 
 pub(crate) mod client;
 pub(crate) mod contracts;

@@ -1,4 +1,4 @@
-//! Creates the writes of clients, of every kind.
+//! Builds the clients' writes, of every kind.
 
 mod rare;
 
@@ -76,7 +76,7 @@ fn unsigned(spec: &ChainSpec, from: u64, value: u64) -> TransactionRequest {
     }
 }
 
-/// Returns the write of an operation; `None`: the operation reads.
+/// Returns the write of an operation; `None` if the operation is a read.
 pub(super) fn write(process: &Process, operation: Operation, number: u64) -> Option<Write> {
     let chain = process.replica.local();
     let spec = chain.spec();

@@ -1,6 +1,6 @@
-//! Starts and ends the processes of the simulated cluster's nodes.
+//! Starts and kills the processes of the simulated cluster's nodes.
 //!
-//! *Invariant.* A process may end by itself only because of a fault of its power or disk. Any other reason is a
+//! *Invariant.* A process may exit by itself only because of an injected power or disk fault. Any other exit is a
 //! violation.
 
 use super::{
@@ -19,21 +19,21 @@ use std::{cell::RefCell, collections::BTreeMap, rc::Rc, time::Duration};
 
 /// The interval at which the operator checks the nodes.
 const CHECK_INTERVAL: Duration = Duration::from_millis(10);
-/// The time until the operator restarts a node that ended by itself.
+/// The delay before the operator restarts a node that exited by itself.
 const RESTART_PAUSE: Duration = Duration::from_millis(150);
-/// The first process number of a cluster that follows another one.
+/// The offset of process numbers after a foreign cluster has run, which keeps all owners unique.
 const EARLIER_PROCESSES: u64 = 1_000;
-/// The longest time after which a client hangs up, microseconds.
+/// The maximum time after which a client disconnects, in microseconds.
 const HANG_UP_MAX_US: u64 = 40_000;
 
-/// The faults that a disk had. They justify that a node stops.
+/// The faults that a disk has had. Each justifies certain reasons for a node to stop.
 // The faults are independent of each other.
 #[allow(clippy::struct_excessive_bools)]
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct DiskDamage {
     /// The disk was full or could not be read.
     pub(crate) failing: bool,
-    /// A bit was changed.
+    /// A bit was flipped.
     pub(crate) flipped: bool,
     /// A part of the data was lost.
     pub(crate) incomplete: bool,
@@ -58,7 +58,7 @@ pub(crate) struct Node {
     configured: Option<BTreeMap<MemberId, Member>>,
     /// Its own disk, while another cluster's disk is in use.
     own: Option<RemovedDisk>,
-    /// The reasons for which a node stopped that has a history of its own. `None`: the node has the cluster's history.
+    /// The stop reasons of a node with a diverged history. `None` if the node has the cluster's history.
     pub(crate) outdated: Option<Vec<String>>,
 }
 
@@ -124,13 +124,13 @@ impl Node {
         self.recovering = true;
     }
 
-    /// Returns whether the node has all votes and entries that it acknowledged.
+    /// Returns whether the node still has all votes and entries that it acknowledged.
     fn has_history(&self) -> bool {
         !self.recovering && !self.damage.flipped && self.own.is_none()
     }
 }
 
-/// The disks of a cluster that has ended.
+/// The disks of a cluster that has been shut down.
 #[derive(Clone, Debug)]
 pub(crate) struct EndedCluster {
     pub(crate) disks: BTreeMap<MemberId, Hardware>,
@@ -179,8 +179,8 @@ impl Cluster {
                 node.last_process = EARLIER_PROCESSES;
             }
             // The last members start late.
-            let place = usize::try_from(config.nodes - id).unwrap_or(usize::MAX);
-            if let Some(late_ms) = config.late_ms.get(place).filter(|_| config.nodes > 1) {
+            let from_last = usize::try_from(config.nodes - id).unwrap_or(usize::MAX);
+            if let Some(late_ms) = config.late_ms.get(from_last).filter(|_| config.nodes > 1) {
                 node.start_at = Some(executor::now() + Duration::from_millis(*late_ms));
             }
             (*id, node)
@@ -207,7 +207,7 @@ impl Cluster {
         cluster
     }
 
-    /// Ends the cluster and returns its disks.
+    /// Shuts the cluster down and returns its disks.
     pub(crate) fn close(&self) -> EndedCluster {
         for id in self.ids() {
             self.switch_off(id);
@@ -281,7 +281,7 @@ impl Cluster {
         ))
     }
 
-    /// Returns the first violated invariant, of this cluster or of a part with a history of its own.
+    /// Returns the first violated invariant, of this cluster or of nodes with a diverged history.
     pub(crate) fn violation(&self) -> Option<String> {
         let inner = self.inner.borrow();
         let all = inner.nodes.values().map(|node| &node.invariants);
@@ -289,7 +289,7 @@ impl Cluster {
         all.find_map(|invariants| invariants.log().violation.clone())
     }
 
-    /// Ends a node, which stays off.
+    /// Kills a node and does not restart it.
     pub(crate) fn switch_off(&self, id: MemberId) {
         self.end(id, true, Duration::ZERO);
         self.with_node(id, |node| node.start_at = None);
@@ -331,7 +331,7 @@ impl Cluster {
         self.inner.borrow_mut().healing = true;
     }
 
-    /// Acts as the operator: starts nodes that are due, and checks why others ended.
+    /// Acts as the operator: starts the nodes that are due, and checks why others exited.
     async fn operate(self) {
         while !self.inner.borrow().closed {
             for (owner, reason) in executor::take_failures() {
@@ -383,7 +383,7 @@ impl Cluster {
             format!("node {}: {reason}", owner.node)
         });
         self.check_stop(owner.node, reason);
-        // Every third process ends without the machine, also between a write and its sync.
+        // Every third exit keeps the page cache, even between a write and its sync. The others are power losses.
         self.end(owner.node, owner.process % 3 == 2, RESTART_PAUSE);
     }
 
@@ -406,12 +406,12 @@ impl Cluster {
             .iter()
             .any(|words| reason.contains(words));
         let by_bit = damage.flipped && reason.contains("damaged");
-        // A damaged disk may be refused, with the same advice.
+        // An incomplete disk may be rejected too, with the same advice to remove it.
         let by_loss = damage.incomplete && reason.contains("remove");
         let by_backup = damage.restored && reason.contains(BACKUP_SUPERSEDED);
         let is_foreign = node.own.is_some() && reason.contains("cluster");
         if by_bit || by_loss {
-            // The error message names this remedy.
+            // Follow the advice of the error message.
             node.wipe();
         }
         if let Some(reasons) = &mut node.outdated {
@@ -423,7 +423,8 @@ impl Cluster {
         }
     }
 
-    /// Ends a node's process and schedules the next start.
+    /// Kills a node's process and schedules the restart. With `kept` the page cache survives; otherwise the power
+    /// fails.
     pub(crate) fn end(&self, id: MemberId, kept: bool, pause: Duration) {
         let (owner, ended) = {
             let mut inner = self.inner.borrow_mut();
@@ -449,7 +450,7 @@ impl Cluster {
     fn start(&self, id: MemberId) {
         let (common, hardware, members, owner, invariants) = {
             let mut inner = self.inner.borrow_mut();
-            let (common, today) = (inner.common.clone(), inner.members.clone());
+            let (common, current) = (inner.common.clone(), inner.members.clone());
             let keeps_config = inner.keeps_config;
             let Some(node) = inner.nodes.get_mut(&id) else {
                 return;
@@ -464,13 +465,15 @@ impl Cluster {
                 process: node.last_process,
             };
             node.starting = Some(owner);
-            let first = node.configured.get_or_insert_with(|| today.clone());
-            // Without a member of its first config, a node needs a new one.
-            let is_useful = first.keys().any(|it| *it != id && today.contains_key(it));
+            let first = node.configured.get_or_insert_with(|| current.clone());
+            // A node needs a new config once no other member of its first one is left.
+            let is_useful = first
+                .keys()
+                .any(|other| *other != id && current.contains_key(other));
             let members = if keeps_config && is_useful {
                 first.clone()
             } else {
-                today
+                current
             };
             let invariants = node.invariants.clone();
             (common, node.hardware.clone(), members, owner, invariants)
@@ -513,9 +516,11 @@ impl Cluster {
         *self.inner.borrow_mut().done.entry(name).or_default() += 1;
     }
 
-    /// Returns whether a node may lose its disk now. The cluster must have a leader, or no entries, and no other node
-    /// may be recovering. The other voters must be a majority in every config that a running node has, because a
-    /// leader's latest change can be lost with it. Configs of stopped nodes only count where the voters never change.
+    /// Returns whether the cluster can recover if this node loses its disk now.
+    ///
+    /// The cluster must have a leader, or no entries, and no other node may be recovering. The other voters must be a
+    /// majority in the membership of every running node, because the leader's latest change can be lost with its disk.
+    /// A stopped node's membership is unknown, so it passes only if the run has had no membership change.
     pub(crate) fn may_lose_disk(&self, id: MemberId) -> bool {
         let changes = {
             let inner = self.inner.borrow();
@@ -535,7 +540,7 @@ impl Cluster {
             && self.others_have_history(id)
     }
 
-    /// Returns whether all nodes but one have what they acknowledged.
+    /// Returns whether all nodes except `but` still have what they acknowledged.
     pub(crate) fn others_have_history(&self, but: MemberId) -> bool {
         let inner = self.inner.borrow();
         let others = inner.nodes.iter().filter(|(id, _)| **id != but);

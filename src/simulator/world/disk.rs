@@ -1,8 +1,8 @@
 //! Simulates a disk that may lose everything that was not synced.
 //!
-//! *Invariants.* After a power loss, each unsynced sector and each unsynced file name is there or not, independently.
-//! Synced data is there. A batch of the chain's store is there as a whole or not at all, as with redb. Power may fail
-//! during an operation; then the process ends there.
+//! *Invariants.* Synced data survives a power loss. Each unsynced sector and each unsynced file name survives or not,
+//! independently. A batch of the chain's store is atomic, as with redb. The power may fail during an operation, which
+//! kills the process at that point.
 
 use super::{
     executor::{self, Owner},
@@ -23,7 +23,7 @@ use std::{
     time::Duration,
 };
 
-/// The size of an atomic write, bytes.
+/// The size of an atomic write, in bytes.
 const SECTOR_BYTES: usize = 512;
 
 #[derive(Clone, Debug, Default)]
@@ -40,9 +40,9 @@ pub(crate) struct DiskFaults {
     pub(crate) power_fails_in: Option<u64>,
     /// Whether writes fail for lack of space.
     pub(crate) full: bool,
-    /// The number of reads in a thousand that fail.
+    /// The share of reads that fail, in thousandths.
     pub(crate) bad_reads: u64,
-    /// The longest delay of a write, microseconds.
+    /// The longest delay of a write, in microseconds.
     pub(crate) delay_us: u64,
 }
 
@@ -53,7 +53,7 @@ struct Inner {
     inodes: BTreeMap<u64, Inode>,
     next_inode: u64,
     faults: DiskFaults,
-    /// The process that uses the disk; operations of others fail.
+    /// The process that uses the disk; operations of other processes fail.
     owner: Owner,
     powerless: bool,
 }
@@ -82,8 +82,8 @@ impl Disk {
         change(&mut self.0.lock().faults);
     }
 
-    /// Simulates a power loss, or with `kept` the end of a process. Its unsynced writes then stay in the system's cache,
-    /// where the next process reads them and a later power loss may drop them.
+    /// Simulates a power loss, or with `kept` only the exit of the process. In that case unsynced writes stay in the
+    /// page cache, where the next process reads them and a later power loss may drop them.
     pub(crate) fn crash(&self, kept: bool) {
         let mut inner = self.0.lock();
         inner.powerless = true;
@@ -97,15 +97,15 @@ impl Disk {
     pub(crate) fn flip(&self) -> bool {
         let mut inner = self.0.lock();
         inner.keep_all();
-        let mut places = Vec::new();
+        let mut files = Vec::new();
         for (inode, file) in &inner.inodes {
             let used = file.durable.iter().rposition(|byte| *byte != 0);
             if let Some(end) = used {
-                places.push((*inode, end as u64 + 1));
+                files.push((*inode, end as u64 + 1));
             }
         }
         let flipped = executor::random(|random| {
-            let (inode, end) = *random.one_of(&places)?;
+            let (inode, end) = *random.one_of(&files)?;
             Some((inode, random.below(end), random.below(8)))
         });
         let Some((inode, at, bit)) = flipped else {
@@ -120,7 +120,7 @@ impl Disk {
         true
     }
 
-    /// Replaces the content with nothing.
+    /// Erases the disk.
     pub(crate) fn wipe(&self) {
         let owner = self.0.lock().owner;
         *self.0.lock() = Inner {
@@ -130,7 +130,7 @@ impl Disk {
         };
     }
 
-    /// Removes the log's folder and keeps the files beside it.
+    /// Removes the log's directory and keeps the files next to it.
     pub(crate) fn lose_log(&self) {
         let mut inner = self.0.lock();
         inner.names.retain(|name, _| !is_of_log(name));
@@ -151,8 +151,8 @@ impl Disk {
         Self(Arc::new(Mutex::new(copy)))
     }
 
-    /// Begins an operation. `Err`: the operation fails. `Ok(false)`: the operation takes effect, and its caller gets
-    /// no result.
+    /// Begins an operation. `Err` means that it fails. `Ok(false)` means that it takes effect, but the power fails
+    /// before its caller gets the result.
     fn begin(&self, owner: Owner, kind: Kind) -> io::Result<bool> {
         let mut inner = self.0.lock();
         if inner.powerless || inner.owner != owner {
@@ -262,9 +262,9 @@ impl Inner {
     }
 }
 
-/// The log's folder, as one process of the node uses it.
+/// The log's directory, as seen by one process of the node.
 #[derive(Debug)]
-pub(crate) struct SimFolder {
+pub(crate) struct SimDir {
     disk: Disk,
     owner: Owner,
     path: PathBuf,
@@ -277,7 +277,7 @@ struct SimFile {
     inode: u64,
 }
 
-impl SimFolder {
+impl SimDir {
     pub(crate) fn new(disk: Disk, owner: Owner) -> Self {
         let path = PathBuf::from(format!("node{}", owner.node));
         Self { disk, owner, path }
@@ -292,7 +292,7 @@ impl SimFolder {
     }
 }
 
-impl Folder for SimFolder {
+impl Folder for SimDir {
     fn path(&self) -> &Path {
         &self.path
     }
@@ -405,18 +405,18 @@ impl LogFile for SimFile {
     }
 }
 
-/// Returns whether a file belongs to the log's folder.
+/// Returns whether a file belongs to the log's directory.
 fn is_of_log(name: &str) -> bool {
     name != MARK && !name.starts_with(CLUSTER)
 }
 
 /// The recovery marker of a member.
 #[derive(Debug)]
-pub(crate) struct SimMarker(pub(crate) SimFolder);
+pub(crate) struct SimMarker(pub(crate) SimDir);
 
-/// The id of a member's cluster, stored as the name of an empty file. The network uses the id, too.
+/// Stores a member's cluster id as the name of an empty file, and passes it on to the network.
 pub(crate) struct SimRecord {
-    pub(crate) folder: SimFolder,
+    pub(crate) dir: SimDir,
     pub(crate) network: Network,
 }
 
@@ -428,7 +428,7 @@ impl fmt::Debug for SimRecord {
 
 const CLUSTER: &str = "cluster-";
 
-impl SimFolder {
+impl SimDir {
     /// Returns the stored id of the member's cluster.
     pub(crate) fn cluster(&self) -> Option<ClusterId> {
         let inner = self.disk.0.lock();
@@ -440,28 +440,28 @@ impl SimFolder {
 impl SimRecord {
     fn store(&self, cluster: ClusterId) -> io::Result<()> {
         if let Some(old) = self.cluster() {
-            self.folder.remove(&format!("{CLUSTER}{old}"))?;
+            self.dir.remove(&format!("{CLUSTER}{old}"))?;
         }
-        self.folder.create(&format!("{CLUSTER}{cluster}"))?;
-        self.folder.sync()
+        self.dir.create(&format!("{CLUSTER}{cluster}"))?;
+        self.dir.sync()
     }
 }
 
 impl ClusterRecord for SimRecord {
     fn cluster(&self) -> Option<ClusterId> {
-        self.folder.cluster()
+        self.dir.cluster()
     }
 
     fn join(&self, cluster: ClusterId) -> io::Result<()> {
         if self.cluster() != Some(cluster) {
             self.store(cluster)?;
         }
-        self.network.set_cluster(self.folder.owner, Some(cluster));
+        self.network.set_cluster(self.dir.owner, Some(cluster));
         Ok(())
     }
 
     fn leave(&self) {
-        self.network.set_cluster(self.folder.owner, None);
+        self.network.set_cluster(self.dir.owner, None);
     }
 
     fn draw(&self) -> ClusterId {
@@ -477,7 +477,7 @@ impl ClusterRecord for SimRecord {
     }
 }
 
-/// No segment of the log has this name.
+/// The file name of the recovery marker, which no segment can have.
 const MARK: &str = "rebuilding";
 
 impl RecoveryMarker for SimMarker {

@@ -1,8 +1,8 @@
-//! Runs all tasks of a simulation in one thread, with a virtual clock.
+//! Runs all tasks of a simulation on one thread, with a virtual clock.
 //!
 //! *Invariants.* No real clock or source of randomness is read here. The seed decides which of the ready tasks runs
-//! next, and time advances only when none is ready. Each task has an owner; when a process ends, its tasks are dropped
-//! at once.
+//! next, and time advances only when none is ready. Each task has an owner; when a process is killed, its tasks are
+//! dropped at once.
 
 mod timer;
 
@@ -26,19 +26,19 @@ use std::{
     time::Duration,
 };
 
-/// The largest number of polls in a run. Beyond it, tasks wake each other without end.
+/// The maximum number of polls in a run. Exceeding it counts as a livelock.
 const STEPS_MAX: u64 = 10_000_000;
-/// The time at which a run begins. A value above zero allows for earlier times.
+/// The virtual time at which a run begins. It is above zero, so that instants before the start can be represented.
 pub(crate) const START_TIME: Duration = Duration::from_hours(1);
-/// The wall clock at the start of a run, Unix milliseconds.
+/// The wall clock at the start of a run, in Unix milliseconds.
 pub(crate) const START_MS: u64 = 1_700_000_000_000;
 /// The number of trace lines that are kept.
 const TRACE_LINES_MAX: usize = 20_000;
 
-/// The owner of a task: a process of a node, or the simulation. Each value is used once.
+/// The owner of a task: a process of a node, or the simulation. Values are never reused.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct Owner {
-    /// The node's id; 0: the simulation.
+    /// The node's id; 0 for the simulation.
     pub(crate) node: u64,
     /// The number of the process on this node.
     pub(crate) process: u64,
@@ -55,12 +55,12 @@ type Future = Pin<Box<dyn std::future::Future<Output = ()>>>;
 
 struct Task {
     owner: Owner,
-    /// The client's operation that the task belongs to; 0: none.
+    /// The client operation that the task belongs to; 0 for none.
     tag: u64,
-    /// `None` while it runs.
+    /// `None` while the task is being polled.
     future: Option<Future>,
     waker: Arc<TaskWaker>,
-    /// The time until which the last poll occupies the task.
+    /// The time until which the task is busy with the simulated work of its last poll.
     works_until: Duration,
 }
 
@@ -96,12 +96,12 @@ struct Executor {
     frozen: BTreeSet<u64>,
     timers: BTreeMap<(Duration, u64), Waker>,
     next_timer: u64,
-    /// Ready tasks whose last poll still occupies them.
+    /// Ready tasks that are still busy with simulated work.
     at_work: BTreeSet<(Duration, TaskId)>,
-    /// The duration of the current poll.
+    /// The simulated duration of the current poll.
     work: Duration,
     current: (Owner, u64),
-    /// Owners that end after the current poll.
+    /// Owners that are killed after the current poll.
     failed: Vec<(Owner, String)>,
     steps: u64,
     trace: DefaultHasher,
@@ -113,18 +113,18 @@ thread_local! {
     static EXECUTOR: RefCell<Option<Executor>> = const { RefCell::new(None) };
 }
 
-/// The reason for which a run cannot continue.
+/// The reason why a run cannot continue.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum RunError {
-    /// No task is ready, and no timer is set.
+    /// Deadlock: no task is ready, and no timer is set.
     NothingToDo,
-    /// The run has too many polls.
+    /// Livelock: the run has exceeded [`STEPS_MAX`] polls.
     Endless,
     /// The simulator panicked.
     Panicked(String),
 }
 
-/// Accesses the state. Calls outside of a run are a defect of the simulator.
+/// Accesses the state. A call outside of a run is a bug in the simulator.
 fn with<T>(work: impl FnOnce(&mut Executor) -> T) -> T {
     EXECUTOR.with(|executor| match executor.borrow_mut().as_mut() {
         Some(executor) => work(executor),
@@ -155,8 +155,8 @@ thread_local! {
     static IS_RUNNING: std::cell::Cell<bool> = const { std::cell::Cell::new(false) };
 }
 
-/// Hides the panics of simulated processes: the run reports them, and a backtrace takes longer than the run. In a
-/// browser a panic ends all, so there it is printed.
+/// Silences the panics of simulated processes: the run reports them, and a backtrace takes longer than the run. In a
+/// browser a panic aborts everything, so there it is printed.
 fn silence_panics() {
     static ONCE: Once = Once::new();
     if cfg!(panic = "abort") {
@@ -188,8 +188,8 @@ impl<T: 'static> Run<T> {
         Self(receiver)
     }
 
-    /// Runs until the time `limit`, or until `main` has ended, and then returns its result. The events do not depend on
-    /// the number of calls.
+    /// Runs until the time `limit`, or until `main` completes, and then returns its result. The events do not depend on
+    /// how a run is split into calls.
     pub(crate) fn advance(&mut self, limit: Duration) -> Option<Result<T, RunError>> {
         loop {
             match self.0.try_recv() {
@@ -198,7 +198,7 @@ impl<T: 'static> Run<T> {
                 Err(oneshot::Canceled) => {
                     let mut reasons = take_failures().into_iter();
                     let own = reasons.find(|(owner, _)| *owner == SIMULATION);
-                    let reason = own.map(|it| it.1).unwrap_or_default();
+                    let reason = own.map(|(_, reason)| reason).unwrap_or_default();
                     return Some(Err(RunError::Panicked(reason)));
                 }
             }
@@ -239,7 +239,7 @@ pub(crate) fn take_lines() -> Vec<String> {
     })
 }
 
-/// A future without the bounds that only threads need.
+/// A `'static` future that need not be `Send`.
 pub(crate) trait LocalFuture<T>: std::future::Future<Output = T> + 'static {}
 impl<T, F: std::future::Future<Output = T> + 'static> LocalFuture<T> for F {}
 
@@ -271,7 +271,7 @@ impl Executor {
     fn next_ready(&mut self) -> Option<TaskId> {
         loop {
             let mut woken = self.woken.lock();
-            // tokio's watch wakes tasks in random order.
+            // Sort for determinism: tokio's watch channel wakes tasks in random order.
             woken.sort_unstable();
             self.ready.append(&mut woken);
             drop(woken);
@@ -383,7 +383,7 @@ fn poll(id: TaskId) {
             }
         });
     } else {
-        // Destructors may spawn tasks, so the future is dropped before its owner.
+        // Drop the future first, because its destructors may spawn tasks for the current owner.
         drop(future);
         let task = with(|executor| executor.tasks.remove(&id));
         drop(task);
@@ -394,7 +394,7 @@ fn poll(id: TaskId) {
     });
 }
 
-/// Ends the owners that failed during the last poll.
+/// Kills the owners that failed during the last poll.
 fn end_failed() {
     loop {
         let failed =
@@ -408,16 +408,16 @@ fn end_failed() {
 }
 
 thread_local! {
-    /// The owners that ended by themselves, with the reasons, until [`take_failures`].
+    /// The owners that exited by themselves, with the reasons, until [`take_failures`].
     static FAILURES: RefCell<Vec<(Owner, String)>> = const { RefCell::new(Vec::new()) };
 }
 
-/// Returns the owners that ended by themselves since the last call, with the reasons.
+/// Returns the owners that exited by themselves since the last call, with the reasons.
 pub(crate) fn take_failures() -> Vec<(Owner, String)> {
     FAILURES.with(|failures| std::mem::take(&mut *failures.borrow_mut()))
 }
 
-/// Ends an owner after the current poll, because its power failed or it panicked.
+/// Kills an owner after the current poll, because its power failed or it panicked.
 pub(crate) fn fail(owner: Owner, reason: String) {
     with(|executor| executor.failed.push((owner, reason)));
 }
@@ -454,7 +454,7 @@ pub(crate) fn is_frozen(node: u64) -> bool {
     with(|executor| executor.frozen.contains(&node))
 }
 
-/// Occupies the running task for a duration. Effects of the current poll are visible at once.
+/// Keeps the running task busy for a duration. The effects of the current poll are visible at once.
 pub(crate) fn work(duration: Duration) {
     with(|executor| executor.work += duration);
 }
@@ -474,7 +474,7 @@ pub(crate) fn current() -> (Owner, u64) {
     with(|executor| executor.current)
 }
 
-/// Runs `work` for another owner. A panic ends that owner only.
+/// Runs `work` as another owner. A panic kills only that owner.
 pub(crate) fn run_as(owner: Owner, work: impl FnOnce()) {
     let before = with(|executor| std::mem::replace(&mut executor.current, (owner, 0)));
     let result = catch_unwind(AssertUnwindSafe(work));
@@ -517,14 +517,14 @@ pub(crate) fn spawn_for(
     });
 }
 
-/// Adds an event to the trace. `what` enters the digest, `text` only a kept trace.
+/// Adds an event to the trace. `what` goes into the digest; `text` is called only if the trace is kept.
 pub(crate) fn record_event(kind: &str, what: &[u64], text: impl FnOnce() -> String) {
     with(|executor| {
         executor.events += 1;
-        // Without the length, whose size is that of the machine's words.
+        // Hash the elements one by one: a slice's hash has its length as a `usize`, which differs between platforms.
         (executor.now, kind).hash(&mut executor.trace);
-        for it in what {
-            it.hash(&mut executor.trace);
+        for word in what {
+            word.hash(&mut executor.trace);
         }
         if let Some(lines) = &mut executor.lines {
             let now = executor.now.saturating_sub(START_TIME).as_secs_f64();

@@ -1,7 +1,8 @@
-//! A simulated live network, which the cluster forks: slow and failing under the seed, and known to some members alone.
+//! Simulates the upstream network that the cluster forks. It is slow and fails at random, and only some members have
+//! its URL.
 //!
-//! Its state is a formula, so that what a client reads on the fork can be checked without the log: a value that the
-//! network has and the chain takes for zero is a violation.
+//! Its state is a formula, so a client's read on the fork can be checked without the log. No slot is zero upstream, so
+//! a missing fact that is read as zero is a violation.
 
 use super::executor::{self, Timer};
 use crate::checks::{history::Reply, invariants::Invariants};
@@ -28,20 +29,20 @@ use std::{sync::Arc, time::Duration};
 
 /// The number of the block that is forked.
 const BLOCK: u64 = 100;
-/// Contracts of the network.
+/// The number of upstream contracts.
 const CONTRACTS: u64 = 3;
-/// Slots that clients ask for.
+/// The number of slots that clients read.
 const SLOTS: u64 = 8;
-/// Requests of a thousand that fail.
+/// The share of requests that fail, in thousandths.
 const FAILING: u64 = 150;
 /// `sstore(100, sload(calldata[0]) + sload(calldata[0] + 1))`.
 static CODE: Bytes = bytes!("5f355460015f350154016064" "5500");
 /// The slot in which a contract keeps the sum that it computed last.
 const SUM: u64 = 100;
-/// The most rounds of one read. Each fetches the facts that the previous one lacked.
+/// The maximum number of attempts of one read. Each fetches the facts that the previous one lacked.
 const ROUNDS_MAX: usize = 16;
 
-/// A member's client of the live network.
+/// A member's upstream client.
 #[derive(Debug)]
 pub(crate) struct SimUpstream {
     /// Whether the member has a URL. Members without one send their queries to those with one.
@@ -90,7 +91,7 @@ fn header() -> Header {
     }
 }
 
-/// Returns the start of a fork.
+/// Returns the base of a fork.
 pub(crate) fn base() -> ForkBase {
     let header = header();
     ForkBase {
@@ -107,7 +108,7 @@ pub(crate) fn base() -> ForkBase {
     }
 }
 
-/// Takes the time of a request, which may fail.
+/// Simulates the latency of a request, which may fail.
 async fn request() -> Result<(), UpstreamError> {
     let (pause_us, fails) = executor::random(|random| {
         let longest_us = *random.one_of(&[1_000, 20_000, 300_000]).unwrap_or(&1_000);
@@ -188,7 +189,7 @@ impl Upstream for SimUpstream {
     }
 }
 
-/// Returns a transaction that has a contract of the network read two of its slots.
+/// Returns a transaction that makes an upstream contract read two of its slots.
 pub(crate) fn call(from: Address, value: u64) -> Write {
     let first = U256::from(value % SLOTS);
     Write::Unsigned(Box::new(TransactionRequest {
@@ -200,7 +201,7 @@ pub(crate) fn call(from: Address, value: u64) -> Write {
     }))
 }
 
-/// Replaces the chain by a fork of the network.
+/// Replaces the chain with a fork of the upstream network.
 pub(crate) async fn fork(replica: &Replica) -> Reply {
     match replica.fork(ForkTarget::default()).await {
         Ok(()) => Reply::Done(Outcome::Done),
@@ -217,14 +218,14 @@ fn refused(error: &WriteError) -> Reply {
     }
 }
 
-/// Returns whether a slot can have a value: the network's, or a sum of values of the network.
+/// Returns whether `value` is possible for a slot: its upstream value, or a sum that the contract computed.
 fn is_possible(address: Address, key: U256, value: U256) -> bool {
     let of = |number: u64| slot(address, U256::from(number));
     let mut sums = (0..SLOTS).map(|first| of(first) + of(first + 1));
     value == slot(address, key) || (key == U256::from(SUM) && sums.any(|sum| sum == value))
 }
 
-/// Reads a slot of the network, whose value must follow from those of the network.
+/// Reads a slot of an upstream contract, and checks that its value is possible.
 pub(crate) async fn read(
     replica: &Replica,
     node: MemberId,

@@ -1,9 +1,9 @@
-//! Simulates connections between members: latency, loss, repetition, reordering, cuts of one direction, and resets.
+//! Simulates connections between members: latency, loss, duplication, reordering, one-way partitions, and resets.
 //!
-//! *Invariants.* As in `net`, each member accepts connections from the members in its list only. Requests use the
-//! connection that their sender dialled, and answers return on it. When a connection breaks, pending requests fail, and
-//! packets that were sent before may still arrive for a moment. The first poll of a request happens at its arrival, in
-//! order. TCP would neither lose, repeat nor reorder; Raft and the request ids must tolerate it.
+//! *Invariants.* As in `net`, each member accepts connections only from the members in its list. Requests use the
+//! connection that their sender dialled, and responses return on it. When a connection breaks, pending requests fail,
+//! and packets in flight may still arrive for a moment. A request is first polled when it arrives, in order. TCP would
+//! not lose, duplicate or reorder packets, but Raft and the request ids must tolerate all three.
 
 use super::executor::{self, Owner, SIMULATION, Timer};
 use alloy::primitives::Bytes;
@@ -25,31 +25,31 @@ use std::{
     time::Duration,
 };
 
-/// The largest number of packets that a cut holds back; further ones are lost.
+/// The maximum number of packets that a cut holds back; the rest are dropped.
 const HELD_MAX: usize = 10_000;
 
-type Answer = Result<Bytes, PeerError>;
+type Response = Result<Bytes, PeerError>;
 type Pair = (MemberId, MemberId);
 
 /// Latency and error rates of all connections.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct LinkConditions {
-    /// The lowest latency, microseconds.
+    /// The lowest latency, in microseconds.
     pub(crate) latency_min_us: u64,
-    /// The highest latency, microseconds.
+    /// The highest latency, in microseconds.
     pub(crate) latency_max_us: u64,
-    /// The number of packets in a thousand that are lost.
+    /// The share of packets that are lost, in thousandths.
     pub(crate) loss: u64,
-    /// The number of packets in a thousand that arrive twice.
+    /// The share of packets that arrive twice, in thousandths.
     pub(crate) repeat: u64,
-    /// The number of packets in a thousand that may overtake others.
+    /// The share of packets that may overtake others, in thousandths.
     pub(crate) reorder: u64,
 }
 
 #[derive(Clone)]
 enum Body {
     Request(MessageKind, Bytes),
-    Answer(Answer),
+    Response(Response),
 }
 
 #[derive(Clone)]
@@ -92,7 +92,7 @@ struct Connection {
     down_until: Duration,
     /// The time until which packets of earlier, broken connections may arrive.
     arrives_until: Duration,
-    waiting: BTreeMap<u64, oneshot::Sender<Answer>>,
+    waiting: BTreeMap<u64, oneshot::Sender<Response>>,
 }
 
 #[derive(Default)]
@@ -108,7 +108,7 @@ struct Inner {
 #[derive(Clone, Default)]
 pub(crate) struct Network(Arc<Mutex<Inner>>);
 
-/// The network as a process uses it.
+/// The network as seen by one process.
 pub(crate) struct SimTransport {
     pub(crate) network: Network,
     pub(crate) owner: Owner,
@@ -162,7 +162,7 @@ impl Inner {
 
     /// Breaks a connection and returns its pending requests. Packets that were sent before may still arrive for a
     /// moment.
-    fn reset(&mut self, pair: Pair) -> BTreeMap<u64, oneshot::Sender<Answer>> {
+    fn reset(&mut self, pair: Pair) -> BTreeMap<u64, oneshot::Sender<Response>> {
         let latency_us = self.links.latency_max_us;
         let connection = self.connections.entry(pair).or_default();
         if connection.up {
@@ -224,7 +224,7 @@ impl Network {
         self.break_all(owner.node);
     }
 
-    /// Replaces a process's list of members. Connections to others end.
+    /// Replaces a process's list of members. Connections to other members are reset.
     pub(crate) fn set_members(&self, owner: Owner, members: &BTreeSet<MemberId>) {
         self.change(owner, |endpoint| endpoint.members.clone_from(members));
     }
@@ -239,12 +239,12 @@ impl Network {
         self.change(owner, |endpoint| endpoint.cluster = cluster);
     }
 
-    /// Changes what a process accepts. Connections that it now refuses end.
+    /// Changes which peers a process accepts, and resets the connections to those that it refuses.
     fn change(&self, owner: Owner, change: impl FnOnce(&mut Endpoint)) {
         {
             let mut inner = self.0.lock();
             let endpoint = inner.endpoints.get_mut(&owner.node);
-            let Some(endpoint) = endpoint.filter(|it| it.owner == Some(owner)) else {
+            let Some(endpoint) = endpoint.filter(|endpoint| endpoint.owner == Some(owner)) else {
                 return;
             };
             change(endpoint);
@@ -292,7 +292,7 @@ impl Network {
         drop(waiting);
     }
 
-    /// Stops packets in one direction. [`Network::heal`] delivers or drops them.
+    /// Blocks packets in one direction. [`Network::heal`] delivers or drops them.
     pub(crate) fn cut(&self, from: MemberId, to: MemberId) {
         self.0.lock().directions.entry((from, to)).or_default().cut = true;
     }
@@ -323,7 +323,7 @@ impl Network {
         !inner.is_cut(one, other) && !inner.is_cut(other, one)
     }
 
-    /// Adds a delay in one direction, microseconds; 0 removes it.
+    /// Adds a delay in one direction, in microseconds; 0 removes it.
     pub(crate) fn slow(&self, from: MemberId, to: MemberId, slow_us: u64) {
         self.0
             .lock()
@@ -357,8 +357,8 @@ impl Network {
         to: MemberId,
         kind: MessageKind,
         request: Bytes,
-    ) -> BoxFuture<'static, Answer> {
-        let (sender, answer) = oneshot::channel();
+    ) -> BoxFuture<'static, Response> {
+        let (sender, response) = oneshot::channel();
         let packet = {
             let mut inner = self.0.lock();
             let pair = (from.node, to);
@@ -379,8 +379,8 @@ impl Network {
             }
         };
         self.transmit(&packet);
-        answer
-            .map(move |answer| answer.unwrap_or(Err(PeerError::Lost(to))))
+        response
+            .map(move |response| response.unwrap_or(Err(PeerError::Lost(to))))
             .boxed()
     }
 
@@ -425,13 +425,13 @@ impl Network {
             return;
         }
         match packet.body {
-            Body::Answer(answer) => {
+            Body::Response(response) => {
                 let connection = inner.connections.entry(packet.connection).or_default();
                 let waiting = connection.waiting.remove(&packet.id);
                 drop(inner);
                 if let Some(waiting) = waiting {
-                    // Its caller's time limit may have passed.
-                    let _ = waiting.send(answer);
+                    // The caller may have timed out.
+                    let _ = waiting.send(response);
                 }
             }
             Body::Request(kind, request) => {
@@ -455,7 +455,7 @@ impl Network {
                 let back = Packet {
                     from: packet.to,
                     to: packet.from,
-                    body: Body::Answer(Err(PeerError::Refused(packet.to))),
+                    body: Body::Response(Err(PeerError::Refused(packet.to))),
                     ..packet
                 };
                 match service {
@@ -466,30 +466,35 @@ impl Network {
         }
     }
 
-    /// Handles a request as `net` does: the first poll happens now, the others in a task of their own.
+    /// Handles a request as `net` does: it is polled once inline, and then in its own task.
     fn serve(&self, owner: Owner, service: &Arc<dyn PeerService>, request: Bytes, back: &Packet) {
         let (from, network) = (back.to, self.clone());
         let back = back.clone();
-        let answered = move |content| Packet {
-            body: Body::Answer(Ok(content)),
+        let response_packet = move |content| Packet {
+            body: Body::Response(Ok(content)),
             ..back
         };
         executor::run_as(owner, || {
-            let mut answer = service.handle(from, request);
+            let mut response = service.handle(from, request);
             let mut context = Context::from_waker(noop_waker_ref());
-            if let Poll::Ready(content) = answer.poll_unpin(&mut context) {
-                return network.transmit(&answered(content));
+            if let Poll::Ready(content) = response.poll_unpin(&mut context) {
+                return network.transmit(&response_packet(content));
             }
             executor::spawn(async move {
-                let content = answer.await;
-                network.transmit(&answered(content));
+                let content = response.await;
+                network.transmit(&response_packet(content));
             });
         });
     }
 }
 
 impl Transport for SimTransport {
-    fn send(&self, to: MemberId, kind: MessageKind, request: Bytes) -> BoxFuture<'static, Answer> {
+    fn send(
+        &self,
+        to: MemberId,
+        kind: MessageKind,
+        request: Bytes,
+    ) -> BoxFuture<'static, Response> {
         self.network.send(self.owner, to, kind, request)
     }
 

@@ -1,9 +1,9 @@
 //! Starts a member on simulated disks, network and clocks.
 //!
-//! All other parts are those of a native node.
+//! Everything else is the code of a native node.
 
 use super::{
-    disk::{Disk, SimFolder, SimMarker, SimRecord},
+    disk::{Disk, SimDir, SimMarker, SimRecord},
     executor::{self, Owner, Timer},
     forked_network::SimUpstream,
     network::{Network, SimTransport},
@@ -41,7 +41,7 @@ use std::{
     time::Duration,
 };
 
-/// The interval at which the archive is written.
+/// The interval at which the archive is flushed.
 const FLUSH_INTERVAL: Duration = Duration::from_millis(400);
 
 /// The settings that all nodes of a run share.
@@ -61,9 +61,9 @@ pub(crate) struct Hardware {
     pub(crate) id: MemberId,
     pub(crate) disk: Disk,
     pub(crate) tables: Arc<MemoryStore>,
-    /// The error of the wall clock, milliseconds.
+    /// The skew of the wall clock in milliseconds.
     pub(crate) clock_ms: Arc<AtomicI64>,
-    /// The execution time of the next entry, milliseconds.
+    /// The execution time of the next entry, in milliseconds.
     pub(crate) work_ms: Arc<AtomicU64>,
 }
 
@@ -117,8 +117,8 @@ struct SimStorage {
 }
 
 impl SimStorage {
-    fn folder(&self) -> SimFolder {
-        SimFolder::new(self.hardware.disk.clone(), self.owner)
+    fn dir(&self) -> SimDir {
+        SimDir::new(self.hardware.disk.clone(), self.owner)
     }
 }
 
@@ -140,11 +140,11 @@ impl MemberStorage<Simulated> for SimStorage {
     }
 
     fn cluster(&self) -> io::Result<Option<ClusterId>> {
-        Ok(self.folder().cluster())
+        Ok(self.dir().cluster())
     }
 
     fn open_log(&self) -> Result<Option<DiskLog<Simulated>>, AssembleError> {
-        Ok(Some(DiskLog::open_on(Arc::new(self.folder()), self.sizes)?))
+        Ok(Some(DiskLog::open_on(Arc::new(self.dir()), self.sizes)?))
     }
 
     fn remove_log(&self) -> io::Result<()> {
@@ -159,7 +159,7 @@ impl MemberStorage<Simulated> for SimStorage {
     }
 
     fn mark(&self) -> Arc<dyn RecoveryMarker> {
-        Arc::new(SimMarker(self.folder()))
+        Arc::new(SimMarker(self.dir()))
     }
 
     fn spool(&self) -> io::Result<Arc<dyn SnapshotSpool>> {
@@ -167,8 +167,8 @@ impl MemberStorage<Simulated> for SimStorage {
     }
 }
 
-/// Starts a process with what is on the node's disk. The error is what an operator would read.
-// The steps follow the order of the program.
+/// Starts a process from the node's disk. The error is the message that an operator would see.
+// One function, so that the steps are in the same order as in the program.
 #[allow(clippy::too_many_lines)]
 pub(crate) async fn start(
     common: Common,
@@ -202,7 +202,7 @@ pub(crate) async fn start(
     );
     network.join(owner, members.keys().copied().collect());
     let cluster = SimRecord {
-        folder: SimFolder::new(hardware.disk.clone(), owner),
+        dir: SimDir::new(hardware.disk.clone(), owner),
         network: network.clone(),
     };
     if let Some(known) = cluster.cluster().filter(|_| opened.is_member()) {
@@ -255,7 +255,7 @@ pub(crate) async fn start(
     })
 }
 
-/// Writes the archive at regular intervals.
+/// Flushes the archive periodically.
 async fn flush(archive: Arc<Archive>, owner: Owner) {
     loop {
         Timer::after(FLUSH_INTERVAL).await;
@@ -265,7 +265,7 @@ async fn flush(archive: Arc<Archive>, owner: Owner) {
     }
 }
 
-/// Ends the process when its consensus stops.
+/// Kills the process when its consensus stops.
 async fn watch(consensus: Consensus<Simulated>, owner: Owner) {
     if let Some(reason) = consensus.stopped().await {
         executor::fail(owner, reason);
@@ -280,7 +280,7 @@ struct SimEnvironment {
     requests: AtomicU64,
 }
 
-/// Returns the client's operation in a request id.
+/// Returns the number of the client operation that is encoded in a request id.
 pub(crate) fn operation_of(request: RequestId) -> u64 {
     let (operation, _) = request.0.split_first_chunk().unwrap_or((&[0; 8], &[]));
     u64::from_be_bytes(*operation)

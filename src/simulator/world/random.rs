@@ -7,7 +7,7 @@
 pub(crate) struct Random(u64);
 
 impl Random {
-    /// Returns a stream of `seed`. Streams of a seed are independent of each other.
+    /// Returns stream number `stream` of `seed`. The streams of a seed are independent of each other.
     pub(crate) fn new(seed: u64, stream: u64) -> Self {
         let mut random = Self(seed ^ stream.wrapping_mul(0xd6e8_feb8_6659_fd93));
         random.next();
@@ -24,13 +24,13 @@ impl Random {
         z ^ (z >> 31)
     }
 
-    /// Returns a number below `end`, or 0 if there is none.
+    /// Returns a number below `end`, or 0 if `end` is 0.
     pub(crate) fn below(&mut self, end: u64) -> u64 {
-        // The bias of a remainder does not matter here.
+        // The modulo bias does not matter here.
         self.next().checked_rem(end).unwrap_or_default()
     }
 
-    /// Returns a number of `start..end`.
+    /// Returns a number in `start..end`.
     pub(crate) fn range(&mut self, start: u64, end: u64) -> u64 {
         start + self.below(end.saturating_sub(start))
     }

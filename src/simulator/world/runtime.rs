@@ -18,7 +18,7 @@ pub(crate) struct VirtualTime;
 
 impl LocalExecutor for VirtualTime {
     type Timer = Timer;
-    // The same on each machine.
+    // A portable generator, so that a seed gives the same run on every platform.
     type Rng = Xoshiro256PlusPlus;
 
     fn spawn(task: impl Future<Output = ()> + OptionalSend + 'static) {

@@ -1,5 +1,4 @@
-//! Stores the chain on a simulated disk. A batch is written as a whole or not at all, and is durable when the write
-//! returns.
+//! Stores the chain on a simulated disk. A batch is atomic, and is durable when the write returns.
 
 use super::{disk::Disk, executor::Owner};
 use praline_chain::archive::{
@@ -7,7 +6,7 @@ use praline_chain::archive::{
 };
 use std::sync::Arc;
 
-/// The store as a process uses it.
+/// The store as seen by one process.
 #[derive(Debug)]
 pub(crate) struct SimStore {
     pub(crate) tables: Arc<MemoryStore>,

@@ -1,4 +1,4 @@
-//! Histories whose answer is known.
+//! Tests with histories whose verdict is known.
 
 #![allow(clippy::unwrap_used)]
 
@@ -47,7 +47,7 @@ fn a_state_that_was_read_is_never_followed_by_an_older_one() {
 }
 
 #[test]
-fn an_unanswered_write_may_happen_late_or_never() {
+fn an_unacknowledged_write_may_happen_late_or_never() {
     for value in [0, 1] {
         assert!(check(&[write(1, 0, None), read(2, 50, 51, value)]).is_ok());
     }

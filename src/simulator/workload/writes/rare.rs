@@ -1,4 +1,4 @@
-//! Creates the writes of rare methods, and those that a node sends at its start.
+//! Builds the writes of rarely used methods, and those that a node sends at start-up.
 
 use super::{account, dump, unsigned};
 use crate::{plan::RareWrite, world::forked_network};
@@ -85,7 +85,7 @@ pub(super) fn write(chain: &Chain, which: RareWrite, value: u64) -> Option<Write
     })
 }
 
-/// Returns a transaction with a permission. Every fourth one is of a dev account, which needs none.
+/// Returns a transaction with a permission. Every fourth one is from a dev account, which needs none.
 fn permitted(spec: &ChainSpec, permission: Permission, value: u64) -> Write {
     let mut request = Box::new(unsigned(spec, value, value % 1_000));
     if !value.is_multiple_of(4) {
@@ -97,10 +97,10 @@ fn permitted(spec: &ChainSpec, permission: Permission, value: u64) -> Write {
     }
 }
 
-/// Returns the start of a fork, with one transaction of the live network's next block.
+/// Returns a fork base in the middle of a block, with one upstream transaction to replay.
 fn base_in_block(spec: &ChainSpec, value: u64) -> Option<ForkBase> {
     let base = forked_network::base();
-    // The sender has no funds on the live network, so the transaction is free.
+    // The sender has no funds upstream, so the transaction pays no fee.
     let free = TypedTransaction::Eip1559(TxEip1559 {
         chain_id: base.chain_id,
         gas_limit: 21_000,

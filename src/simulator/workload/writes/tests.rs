@@ -68,7 +68,7 @@ fn rare_name(write: &Write) -> Option<&'static str> {
         Write::Cheat(Cheat::SetPriceBump { .. }) => Some("price bump"),
         Write::Cheat(Cheat::SetFinality { .. }) => Some("finality"),
         Write::Remine { .. } => Some("remine"),
-        // A node sends facts and the steps of its start by itself. The others have an operation of their own.
+        // A node sends facts and start-up steps by itself. The other writes have their own operations.
         Write::Facts(_)
         | Write::Start(_)
         | Write::Token(_)

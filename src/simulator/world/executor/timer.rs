@@ -56,7 +56,7 @@ impl Drop for Timer {
         if let Some(key) = self.key.take() {
             let mut waker = None;
             try_with(|executor| waker = executor.timers.remove(&key));
-            // A waker may own the last reference to a task, so it is dropped outside.
+            // A waker may own the last reference to a task, so drop it after the executor's borrow has ended.
             drop(waker);
         }
     }
