@@ -20,18 +20,15 @@
 // Some parts are used by the server only.
 #![cfg_attr(not(feature = "server"), allow(dead_code))]
 
-mod artifacts;
 mod context;
 mod endpoint;
 mod methods;
 mod protocol;
 #[cfg(feature = "server")]
 mod server;
-mod solidity;
 #[cfg(any(test, feature = "fuzzing"))]
 mod testing;
 
-pub use artifacts::ContractNames;
 pub use context::{
     ClusterIdentity, Restart, RestartMember,
     access::Anonymous,
@@ -43,6 +40,7 @@ pub use endpoint::{
     chaos,
     embedded::{EmbeddedRpc, Notifications},
 };
+pub use praline_solidity::ContractNames;
 pub use protocol::{
     error::{ErrorProfile, Failures, UNAUTHORIZED},
     like::{Like, Persona},

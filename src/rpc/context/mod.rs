@@ -5,6 +5,7 @@ pub(crate) mod call;
 pub(crate) mod caller;
 pub(crate) mod cluster_watch;
 pub(crate) mod event_bus;
+pub(crate) mod failed_calls;
 pub(crate) mod filters;
 pub(crate) mod host;
 pub(crate) mod logs;
@@ -19,7 +20,6 @@ pub(crate) mod session;
 pub(crate) mod work;
 
 use crate::{
-    artifacts::Artifacts,
     endpoint::{
         branches::{Branches, BranchesError},
         chaos::Providers,
@@ -45,6 +45,7 @@ use praline_replica::{
     api::{Backend, ChainEvent},
     faults::Control,
 };
+use praline_solidity::Artifacts;
 use printer::ExecutionPrinter;
 use request_log::OnRequest;
 use std::{

@@ -1,9 +1,9 @@
 //! Selects the printed parts of executions: Solidity's `console.log`, and traces. `methods::printing` prints those of
 //! mined transactions.
 
-use super::seen::SeenTransactions;
-use crate::solidity::{RecentFailures, StackTrace};
+use super::{failed_calls::RecentFailures, seen::SeenTransactions};
 use praline_chain::evm::trace::tree::TreeStyle;
+use praline_solidity::StackTrace;
 use std::sync::Arc;
 
 /// Receives lines for the user's log.

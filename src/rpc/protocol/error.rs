@@ -13,7 +13,6 @@ mod wallet;
 
 pub(crate) use wallet::BatchError;
 
-use crate::solidity;
 use alloy::primitives::{B256, Bytes};
 use jsonrpsee::types::{
     ErrorObjectOwned,
@@ -40,6 +39,7 @@ use praline_replica::{
     api::{ReadError, Unavailable, WriteError},
     upstream::UpstreamError,
 };
+use praline_solidity as solidity;
 use serde::Serialize;
 
 const TRANSACTION_REJECTED: i32 = -32003;

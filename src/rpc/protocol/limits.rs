@@ -91,7 +91,7 @@ macro_rules! table {
             /// Seconds for which a `…Sync` method waits if it is asked to; otherwise 20.
             sync: Duration, sync_seconds: NonZeroU32 = 60, [1, 1, 1];
             /// Bytes of an artifact, a source or a build file.
-            artifact_bytes: usize, artifact_bytes_max: NonZeroU32 = 256 << 20, [1, 1, 1];
+            artifact_bytes: usize, artifact_bytes_max: NonZeroU32 = praline_solidity::FILE_BYTES_MAX, [1, 1, 1];
             /// Instructions in `cluster_sourceLines`.
             source_positions: usize, source_positions_max: NonZeroU32 = 1_000, [1, 1, 1];
             /// Chaos URLs of a node.

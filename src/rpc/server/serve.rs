@@ -2,16 +2,16 @@
 
 use super::{RpcServer, Tokio, config::RpcConfig};
 use crate::{
-    artifacts::Artifacts,
     context::{
         Context, access::Policy, metrics::Metrics, printer::ExecutionPrinter, printing,
-        request_log::OnRequest,
+        quota::Group, request_log::OnRequest,
     },
     endpoint::branches::Branches,
     method_names, server,
 };
 use futures::{FutureExt as _, future::BoxFuture};
 use praline_replica::api::{Backend, ChainEvent};
+use praline_solidity::Artifacts;
 use std::{io, sync::Arc};
 use tokio::sync::broadcast;
 
@@ -54,11 +54,15 @@ pub(crate) async fn serve_where(
         anonymous: config.anonymous,
     };
     context.identity = config.identity;
-    let artifacts = config.artifacts.take().map(Artifacts::new).or_else(|| {
+    let limit = config.limits.artifact_bytes(Group::Local);
+    let artifacts = config
+        .artifacts
+        .take()
+        .map(|dir| Artifacts::new(dir, limit));
+    context.artifacts = artifacts.or_else(|| {
         config.like.filter(|like| like.persona().finds_artifacts)?;
-        Artifacts::of_hardhat_project(&std::env::current_dir().ok()?)
+        Artifacts::of_hardhat_project(&std::env::current_dir().ok()?, limit)
     });
-    context.artifacts = artifacts.map(|it| it.within(&context.limits));
     context.restart = config.restart.take();
     let collectors = std::mem::take(&mut config.collectors);
     let metrics = Metrics::new(method_names(), Arc::clone(&context.backend), collectors);

@@ -158,6 +158,41 @@ async fn artifacts_are_read_from_the_folder_as_they_are_now() {
     assert!(sentence.contains("--artifacts"), "{sentence}");
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn an_artifact_is_served_with_its_source_maps() {
+    let project = tempfile::tempdir().unwrap();
+    let (out, text) = (project.path().join("out"), "contract A { function f() {} }");
+    let artifact = json!({
+        "abi": [], "id": 1,
+        "bytecode": {"object": "0x6001"},
+        "deployedBytecode": {"object": "0x01", "sourceMap": "13:15:1"},
+        "metadata": {
+            "settings": {"compilationTarget": {"A.sol": "A"}},
+            "sources": {"A.sol": {"keccak256": alloy::primitives::keccak256(text)}},
+        },
+    });
+    fs::create_dir(&out).unwrap();
+    fs::write(out.join("A.json"), artifact.to_string()).unwrap();
+    fs::write(project.path().join("A.sol"), text).unwrap();
+    let servers = Servers::configured(|config, _| config.artifacts = Some(out.clone())).await;
+    assert_eq!(
+        servers.call(1, "cluster_artifact", json!(["A.json"])).await,
+        json!({"path": "A.json", "name": "A", "source": "A.sol", "abi": [], "bytecode": "0x6001", "storageLayout": null})
+    );
+    assert_eq!(
+        servers
+            .call(1, "cluster_artifactSources", json!(["A.json"]))
+            .await,
+        json!({"creation": null, "runtime": "13:15:1", "sources": {"1": {"path": "A.sol", "text": text}}})
+    );
+    assert_eq!(
+        servers
+            .call(1, "cluster_sourceLines", json!(["0x01", false, [0, 1]]))
+            .await,
+        json!([{"file": "A.sol", "line": 1, "excerpt": {"firstLine": 1, "lines": [text]}}, null])
+    );
+}
+
 /// Only the whole program can restart a member (`tests/cluster/replication/faults.rs`).
 #[tokio::test(flavor = "multi_thread")]
 async fn a_restart_needs_faults_to_be_allowed() {

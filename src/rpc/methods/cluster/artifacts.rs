@@ -2,14 +2,14 @@
 //! because the project may be private.
 
 use crate::{
-    artifacts::{ArtifactError, Artifacts},
     context::call::{Answer, Call},
     methods::table::{Method, methods},
     protocol::{
         error::RpcError,
-        format::{Json, List, Object},
+        format::{self, Json},
     },
 };
+use praline_solidity::{ArtifactError, Artifacts};
 
 pub(super) const METHODS: &[Method] = methods![
     names "cluster_artifacts" => list;
@@ -29,36 +29,28 @@ async fn list(call: Call) -> Answer {
         Some(artifacts) => call.run(move || Ok(artifacts.list())).await?,
         None => Vec::new(),
     };
-    Ok(Json::build(|out| {
-        List::write(out, |list| {
-            for artifact in &listed {
-                Object::write(list.next(), |o| {
-                    o.text("path", &artifact.path);
-                    o.number("modified", artifact.modified_ms);
-                });
-            }
-        });
-    }))
+    Ok(format::solidity::artifact_list(&listed))
 }
 
 /// Returns an artifact as `{path, name, source, abi, bytecode, storageLayout}`.
 async fn artifact(call: Call, path: String) -> Answer {
-    read(&call, path, Artifacts::read).await
+    read(&call, path, Artifacts::read, format::solidity::artifact).await
 }
 
 /// Returns solc's source maps of the creation code and the runtime code, with their sources: `{creation, runtime,
 /// sources: {number: {path, text}}}`.
 async fn sources(call: Call, path: String) -> Answer {
-    read(&call, path, Artifacts::sources).await
+    read(&call, path, Artifacts::sources, format::solidity::sources).await
 }
 
-async fn read(
+async fn read<T: 'static>(
     call: &Call,
     path: String,
-    read: fn(&Artifacts, &str) -> Result<Json, ArtifactError>,
+    read: fn(&Artifacts, &str) -> Result<T, ArtifactError>,
+    write: fn(&T) -> Json,
 ) -> Answer {
     let artifacts = call.artifacts.clone().ok_or_else(|| {
         RpcError::server("this node has no artifacts; start it with `--artifacts DIR`")
     })?;
-    call.run(move || Ok(read(&artifacts, &path)?)).await
+    call.run(move || Ok(write(&read(&artifacts, &path)?))).await
 }

@@ -5,8 +5,10 @@
 
 use super::trace::{find_transaction, run_traced, with_block};
 use crate::{
-    artifacts::{Artifacts, Project},
-    context::call::{Answer, Call},
+    context::{
+        call::{Answer, Call},
+        failed_calls::FailedCall,
+    },
     methods::{
         eth::call::at,
         forked::with_facts,
@@ -14,10 +16,9 @@ use crate::{
     },
     protocol::{
         error::{ErrorProfile, RpcError},
-        format::{Json, List, Object},
+        format::{self, Json},
         params::{Argument, CallRequest},
     },
-    solidity::{FailedCall, StackTrace, explain, locate},
 };
 use alloy::{
     eips::BlockId,
@@ -27,6 +28,7 @@ use praline_chain::{
     command::Write,
     evm::trace::{TracedCall, failed_run},
 };
+use praline_solidity::{Artifacts, Project, StackTrace, explain, locate};
 use std::sync::Arc;
 
 pub(super) const METHODS: &[Method] = methods![
@@ -72,12 +74,9 @@ async fn stack_trace(call: Call, run: HashOrCall, block: Option<BlockId>) -> Ans
             with_facts(&call, None, explain).await?
         }
     };
-    Ok(trace.map_or_else(Json::null, |trace| {
-        Json::object(|o| {
-            trace.write(o);
-            o.data("data", &trace.data);
-        })
-    }))
+    Ok(trace
+        .as_ref()
+        .map_or_else(Json::null, format::solidity::stack_trace))
 }
 
 /// Lists the newest failed calls and estimates of this node, the newest first.
@@ -98,17 +97,7 @@ async fn source_lines(call: Call, code: Bytes, is_creation: bool, counters: Vec<
             &counters,
         ))
     };
-    let locations = call.run(find).await?;
-    Ok(Json::build(|out| {
-        List::write(out, |list| {
-            for location in &locations {
-                match location {
-                    Some(location) => Object::write(list.next(), |o| location.write(o)),
-                    None => list.next().extend_from_slice(b"null"),
-                }
-            }
-        });
-    }))
+    Ok(format::solidity::locations(&call.run(find).await?))
 }
 
 fn project(artifacts: Option<&Artifacts>) -> Arc<Project> {

@@ -2,8 +2,8 @@
 //! because its matchers take an error without data for one that is no revert.
 
 use super::{Cause, EXECUTION_REVERTED, RpcError, SERVER_ERROR};
-use crate::solidity;
 use praline_chain::Rejection;
+use praline_solidity as solidity;
 
 /// The code of EIP-1474 that Hardhat gives an unknown method.
 const METHOD_NOT_SUPPORTED: i32 = -32004;

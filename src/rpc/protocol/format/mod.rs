@@ -9,6 +9,7 @@ mod json;
 mod l2;
 mod log;
 mod receipt;
+pub(crate) mod solidity;
 mod transaction;
 
 pub(crate) use block::{

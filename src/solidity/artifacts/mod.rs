@@ -10,20 +10,11 @@ mod project;
 mod sources;
 mod truffle;
 
-pub use names::ContractNames;
-pub(crate) use {
-    names::tuple,
-    project::{Compiled, Project},
-};
+pub use {names::ContractNames, project::Project, sources::Sources};
+pub(crate) use {names::tuple, project::Compiled};
 
-use crate::{
-    context::quota::Group,
-    protocol::{
-        format::{Json, Object},
-        limits::{Limit, Limits},
-    },
-};
 use parking_lot::Mutex;
+use praline_chain::limits::Limit;
 use serde::{Deserialize, Deserializer, de::IgnoredAny};
 use serde_json::Value;
 use std::{
@@ -34,9 +25,15 @@ use std::{
     time::UNIX_EPOCH,
 };
 
+/// The default limit on the size of an artifact, a source or a build file, bytes.
+pub const FILE_BYTES_MAX: u64 = 256 << 20;
+/// The limit for readers without a config.
+const DEFAULT_LIMIT: Limit = Limit::new("artifact_bytes_max", FILE_BYTES_MAX, 1);
+
 /// The reason for which an artifact cannot be read.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum ArtifactError {
+#[non_exhaustive]
+pub enum ArtifactError {
     /// The path is not that of an artifact.
     #[error("`{0}` is not an artifact of this node; `cluster_artifacts` lists them")]
     Unknown(String),
@@ -73,16 +70,35 @@ pub(crate) enum ArtifactError {
 
 /// A listed artifact.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Listed {
+#[non_exhaustive]
+pub struct Listed {
     /// The path in the folder, with `/`.
-    pub(crate) path: String,
+    pub path: String,
     /// The modification time, Unix milliseconds.
-    pub(crate) modified_ms: u64,
+    pub modified_ms: u64,
+}
+
+/// An artifact without the parts for debuggers.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Artifact {
+    /// The path in the folder, with `/`.
+    pub path: String,
+    /// The name of the contract.
+    pub name: String,
+    /// The path of its source file.
+    pub source: Option<String>,
+    /// The ABI as the compiler wrote it.
+    pub abi: Value,
+    /// The init code as hex, with placeholders for libraries.
+    pub bytecode: Option<String>,
+    /// The storage layout as the compiler wrote it, or `null`.
+    pub storage_layout: Value,
 }
 
 /// The folder with the artifacts.
 #[derive(Clone, Debug)]
-pub(crate) struct Artifacts {
+pub struct Artifacts {
     place: Place,
     /// The limit on the size of a file.
     limit: Limit,
@@ -206,27 +222,21 @@ impl File {
 }
 
 impl Artifacts {
-    /// Creates the reader of a folder, which may not exist yet.
-    pub(crate) fn new(root: PathBuf) -> Self {
+    /// Creates the reader of a folder, which may not exist yet. `limit` bounds the size of each file.
+    pub fn new(root: PathBuf, limit: Limit) -> Self {
         Self {
             place: Place::Folder(root),
-            limit: Limits::default().artifact_bytes(Group::Local),
+            limit,
             project: Arc::default(),
         }
     }
 
-    /// Returns the same reader with a server's limits.
-    pub(crate) fn within(self, limits: &Limits) -> Self {
-        let limit = limits.artifact_bytes(Group::Local);
-        Self { limit, ..self }
-    }
-
     /// Creates the reader for the Hardhat project that contains a folder, if there is one.
-    pub(crate) fn of_hardhat_project(folder: &Path) -> Option<Self> {
-        let place = Place::Project(hardhat::project_around(folder)?.to_owned());
+    pub fn of_hardhat_project(folder: &Path, limit: Limit) -> Option<Self> {
         Some(Self {
-            place,
-            ..Self::new(PathBuf::new())
+            place: Place::Project(hardhat::project_around(folder)?.to_owned()),
+            limit,
+            project: Arc::default(),
         })
     }
 
@@ -238,7 +248,7 @@ impl Artifacts {
     }
 
     /// Returns all artifacts, ordered by path.
-    pub(crate) fn list(&self) -> Vec<Listed> {
+    pub fn list(&self) -> Vec<Listed> {
         let mut found = Vec::new();
         list(&self.root(), "", &mut found);
         found.sort_by(|a, b| a.path.cmp(&b.path));
@@ -246,20 +256,17 @@ impl Artifacts {
     }
 
     /// Returns an artifact without the parts for debuggers.
-    pub(crate) fn read(&self, path: &str) -> Result<Json, ArtifactError> {
+    pub fn read(&self, path: &str) -> Result<Artifact, ArtifactError> {
         let text = self.text(path)?;
         let file = parse(path, &text)?;
-        let (source, name) = (file.target().map(|(source, _)| source), file.name(path));
-        Ok(Json::object(|o| {
-            o.text("path", path);
-            o.text("name", &name);
-            text_or_null(o, "source", source);
-            o.key("abi")
-                .extend_from_slice(file.abi.to_string().as_bytes());
-            text_or_null(o, "bytecode", file.bytecode.as_ref().map(Code::hex));
-            let layout = file.storage_layout.to_string();
-            o.key("storageLayout").extend_from_slice(layout.as_bytes());
-        }))
+        Ok(Artifact {
+            path: path.to_owned(),
+            name: file.name(path),
+            source: file.target().map(|(source, _)| source.to_owned()),
+            bytecode: file.bytecode.map(|code| code.hex().to_owned()),
+            abi: file.abi,
+            storage_layout: file.storage_layout,
+        })
     }
 
     /// Reads a file in the folder.
@@ -306,13 +313,6 @@ fn read_file(full: &Path, path: &str, limit: Limit) -> Result<Vec<u8>, ArtifactE
         });
     }
     fs::read(full).map_err(failed)
-}
-
-fn text_or_null(o: &mut Object<'_>, name: &str, text: Option<&str>) {
-    match text {
-        Some(text) => o.text(name, text),
-        None => o.null(name),
-    }
 }
 
 /// Returns whether a file or folder has no contracts of the project: builds, tests and scripts.

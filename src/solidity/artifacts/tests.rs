@@ -25,12 +25,8 @@ impl Project {
     }
 
     fn artifacts(&self) -> Artifacts {
-        Artifacts::new(self.0.path().join("out"))
+        Artifacts::new(self.0.path().join("out"), DEFAULT_LIMIT)
     }
-}
-
-fn value(json: &Json) -> Value {
-    serde_json::from_slice(json.as_bytes()).unwrap()
 }
 
 fn foundry() -> Project {
@@ -63,21 +59,18 @@ fn an_artifact_of_foundry_leads_to_its_source() {
     let paths: Vec<_> = listed.iter().map(|it| it.path.as_str()).collect();
     assert_eq!(paths, ["A.sol/A.json"], "tests and builds are left out");
     assert!(listed[0].modified_ms > 1_000_000_000_000);
-    let artifact = value(&artifacts.read("A.sol/A.json").unwrap());
-    assert_eq!(artifact["name"], "A");
-    assert_eq!(artifact["source"], "src/A.sol");
-    assert_eq!(artifact["bytecode"], "0x6001");
-    assert_eq!(artifact["abi"][0]["name"], "No");
-    let sources = value(&artifacts.sources("A.sol/A.json").unwrap());
-    assert_eq!(sources["runtime"], "1:2:1:-:0;;3:1:0");
-    assert_eq!(
-        sources["sources"],
-        json!({"1": {"path": "src/A.sol", "text": SOURCE}})
-    );
+    let artifact = artifacts.read("A.sol/A.json").unwrap();
+    assert_eq!(artifact.name, "A");
+    assert_eq!(artifact.source.unwrap(), "src/A.sol");
+    assert_eq!(artifact.bytecode.unwrap(), "0x6001");
+    assert_eq!(artifact.abi[0]["name"], "No");
+    let sources = artifacts.sources("A.sol/A.json").unwrap();
+    assert_eq!(sources.runtime.unwrap(), "1:2:1:-:0;;3:1:0");
+    let source = ("src/A.sol".to_owned(), SOURCE.to_owned());
+    assert_eq!(sources.texts, [(1, source)].into());
     // The lines of a changed source would not match the source map.
     project.write("src/A.sol", &SOURCE.replace("No", "Yes"));
-    let sources = value(&artifacts.sources("A.sol/A.json").unwrap());
-    assert_eq!(sources["sources"], json!({}));
+    assert!(artifacts.sources("A.sol/A.json").unwrap().texts.is_empty());
 }
 
 #[test]
@@ -114,9 +107,9 @@ fn hardhat_keeps_sources_with_its_builds() {
         ),
     ]);
     for path in ["two/A.json", "three/A.json"] {
-        let sources = value(&project.artifacts().sources(path).unwrap());
-        assert_eq!(sources["runtime"], "0:1:7", "{path}");
-        assert_eq!(sources["sources"]["7"]["text"], SOURCE, "{path}");
+        let sources = project.artifacts().sources(path).unwrap();
+        assert_eq!(sources.runtime.unwrap(), "0:1:7", "{path}");
+        assert_eq!(sources.texts[&7].1, SOURCE, "{path}");
     }
 }
 
@@ -141,16 +134,16 @@ fn no_other_file_can_be_named() {
             "{path}: {refused:?}"
         );
     }
-    assert_eq!(Artifacts::new(secret).list(), []);
+    assert_eq!(Artifacts::new(secret, DEFAULT_LIMIT).list(), []);
 }
 
 #[test]
 fn the_artifacts_of_a_hardhat_project_are_found_after_its_compilation() {
     let project = Project::new(&[("test/deep/a.json", json!({}))]);
     let inside = project.0.path().join("test/deep");
-    assert!(Artifacts::of_hardhat_project(&inside).is_none());
+    assert!(Artifacts::of_hardhat_project(&inside, DEFAULT_LIMIT).is_none());
     project.write("hardhat.config.ts", "");
-    let artifacts = Artifacts::of_hardhat_project(&inside).unwrap();
+    let artifacts = Artifacts::of_hardhat_project(&inside, DEFAULT_LIMIT).unwrap();
     let compile = |folder: &str, name: &str| {
         project.write(&format!("{folder}/build-info/1.json"), "{}");
         project.write(&format!("{folder}/{name}"), "{}");

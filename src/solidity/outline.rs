@@ -6,35 +6,35 @@
 use std::{collections::HashSet, ops::Range};
 
 /// The names of functions that have none in the source.
-pub(super) const CONSTRUCTOR: &str = "constructor";
-pub(super) const FALLBACK: &str = "fallback";
-pub(super) const RECEIVE: &str = "receive";
+pub(crate) const CONSTRUCTOR: &str = "constructor";
+pub(crate) const FALLBACK: &str = "fallback";
+pub(crate) const RECEIVE: &str = "receive";
 
 /// A compiled file.
 #[derive(Debug)]
 pub(crate) struct Source {
-    pub(super) path: String,
-    pub(super) text: String,
+    pub(crate) path: String,
+    pub(crate) text: String,
     /// The names of contracts and libraries, with their first bytes.
-    pub(super) contracts: Vec<(String, usize)>,
+    pub(crate) contracts: Vec<(String, usize)>,
     /// The functions and modifiers that have a body, in order.
-    pub(super) functions: Vec<Function>,
+    pub(crate) functions: Vec<Function>,
 }
 
 /// A function or a modifier.
 #[derive(Debug)]
-pub(super) struct Function {
-    pub(super) name: String,
-    pub(super) owner: Owner,
+pub(crate) struct Function {
+    pub(crate) name: String,
+    pub(crate) owner: Owner,
     /// Its bytes, from the keyword to the last brace.
-    pub(super) range: Range<usize>,
+    pub(crate) range: Range<usize>,
     /// The words behind its name. All that it calls by name is among them.
-    pub(super) mentions: HashSet<String>,
+    pub(crate) mentions: HashSet<String>,
 }
 
 /// What declares a function.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Owner {
+pub(crate) enum Owner {
     File,
     Contract,
     Library(String),
@@ -73,14 +73,14 @@ impl Source {
     }
 
     /// Returns the function that contains these bytes.
-    pub(super) fn function_at(&self, bytes: &Range<usize>) -> Option<&Function> {
+    pub(crate) fn function_at(&self, bytes: &Range<usize>) -> Option<&Function> {
         let after = (self.functions).partition_point(|it| it.range.start <= bytes.start);
         let function = self.functions.get(after.checked_sub(1)?)?;
         (bytes.end <= function.range.end).then_some(function)
     }
 
     /// Returns the line of a byte, from 1.
-    pub(super) fn line(&self, byte: usize) -> usize {
+    pub(crate) fn line(&self, byte: usize) -> usize {
         let before = self.text.bytes().take(byte);
         1 + before.filter(|byte| *byte == b'\n').count()
     }

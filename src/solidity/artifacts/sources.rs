@@ -4,8 +4,8 @@
 //! project; hashes in the metadata prove that a text was compiled. Hardhat keeps everything in `build-info/`.
 
 use super::{ArtifactError, Artifacts, Code, File, Metadata, parse, read_file};
-use crate::protocol::format::{Json, Object};
 use alloy::primitives::{hex, keccak256};
+use praline_chain::limits::Limit;
 use serde::Deserialize;
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
@@ -65,21 +65,19 @@ struct SourceId {
 
 /// Source maps with the texts for their numbers.
 #[derive(Debug, Default)]
-pub(super) struct Sources {
-    pub(super) creation: Option<String>,
-    pub(super) runtime: Option<String>,
+#[non_exhaustive]
+pub struct Sources {
+    /// The source map of the init code.
+    pub creation: Option<String>,
+    /// The source map of the deployed code.
+    pub runtime: Option<String>,
     /// The path and text of each source, by number.
-    pub(super) texts: BTreeMap<u32, (String, String)>,
+    pub texts: BTreeMap<u32, (String, String)>,
 }
 
 impl Artifacts {
-    /// Returns the source maps of an artifact, with their texts.
-    pub(crate) fn sources(&self, path: &str) -> Result<Json, ArtifactError> {
-        Ok(self.read_sources(path)?.json())
-    }
-
     /// Reads the source maps of an artifact, and the texts that they name.
-    pub(super) fn read_sources(&self, path: &str) -> Result<Sources, ArtifactError> {
+    pub fn sources(&self, path: &str) -> Result<Sources, ArtifactError> {
         let text = self.text(path)?;
         let file = parse(path, &text)?;
         let found = match &file.metadata {
@@ -214,10 +212,7 @@ impl Artifacts {
     }
 }
 
-fn read_json<T: for<'a> Deserialize<'a>>(
-    path: &Path,
-    limit: crate::protocol::limits::Limit,
-) -> Option<T> {
+fn read_json<T: for<'a> Deserialize<'a>>(path: &Path, limit: Limit) -> Option<T> {
     let text = read_file(path, "", limit).ok()?;
     serde_json::from_slice(&text).ok()
 }
@@ -228,23 +223,6 @@ fn numbers(map: Option<&String>) -> BTreeSet<u32> {
     entries
         .filter_map(|entry| entry.split(':').nth(2)?.parse().ok())
         .collect()
-}
-
-impl Sources {
-    fn json(&self) -> Json {
-        Json::object(|o| {
-            super::text_or_null(o, "creation", self.creation.as_deref());
-            super::text_or_null(o, "runtime", self.runtime.as_deref());
-            o.object("sources", |o| {
-                for (id, (path, text)) in &self.texts {
-                    Object::write(o.key(&id.to_string()), |o| {
-                        o.text("path", path);
-                        o.text("text", text);
-                    });
-                }
-            });
-        })
-    }
 }
 
 /// Returns the path of a source in a form that cannot leave a folder. A leading `..` is dropped, because the folders

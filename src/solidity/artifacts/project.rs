@@ -1,7 +1,7 @@
 //! Holds the contracts of a folder for stack traces. They are read at the first failure, and again when a file changes.
 
 use super::{Artifacts, Listed, names::Templates, parse};
-use crate::solidity::{Abi, Source};
+use crate::{abi::Abi, outline::Source};
 use std::{
     collections::BTreeMap,
     sync::{Arc, OnceLock},
@@ -9,7 +9,7 @@ use std::{
 
 /// The contracts of a folder at one time.
 #[derive(Debug, Default)]
-pub(crate) struct Project {
+pub struct Project {
     /// `None` for a node without artifacts.
     folder: Option<Artifacts>,
     files: Vec<Listed>,
@@ -36,11 +36,8 @@ struct Maps {
 
 impl Artifacts {
     /// Returns the contracts that the folder has now. Files that are no artifacts are skipped.
-    pub(crate) fn project(&self) -> Arc<Project> {
-        let folder = Self {
-            limit: self.limit,
-            ..Self::new(self.root())
-        };
+    pub fn project(&self) -> Arc<Project> {
+        let folder = Self::new(self.root(), self.limit);
         let files = folder.list();
         let known = Arc::clone(&self.project.lock());
         if known.files == files {
@@ -85,7 +82,7 @@ impl Project {
         is_creation: bool,
     ) -> Option<(&'a str, &'a BTreeMap<u32, Source>)> {
         let maps = contract.maps.get_or_init(|| {
-            let found = self.folder.as_ref()?.read_sources(&contract.path).ok()?;
+            let found = self.folder.as_ref()?.sources(&contract.path).ok()?;
             let outlined =
                 |(id, (path, text)): (u32, (String, String))| (id, Source::new(&path, text));
             Some(Maps {

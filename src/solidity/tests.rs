@@ -2,7 +2,12 @@
 
 #![allow(clippy::unwrap_used)]
 
-use super::{Abi, Cause, Source, code_map::CodeMap, outline::Owner};
+use crate::{
+    Cause,
+    abi::Abi,
+    code_map::CodeMap,
+    outline::{Owner, Source},
+};
 use alloy::{primitives::U256, sol, sol_types::SolError as _};
 use serde_json::json;
 use std::collections::BTreeMap;

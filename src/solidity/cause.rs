@@ -1,41 +1,58 @@
 //! Names the causes of failures, in Praline's words and in Hardhat's.
 
-use super::OUT_OF_GAS;
 use alloy::{
     primitives::{Address, Bytes, U256},
     sol_types::{Panic, Revert, SolError as _},
 };
 use std::fmt;
 
+/// geth's message.
+pub(crate) const OUT_OF_GAS: &str = "out of gas";
+
 /// Why a call failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Cause {
+#[non_exhaustive]
+pub enum Cause {
     /// `Error(string)`.
     Reason(String),
     /// `Panic(uint256)`.
     Panic(U256),
-    /// An error of an ABI, with the name and the value of each argument.
+    /// An error of an ABI.
     CustomError {
+        /// The name of the error.
         name: String,
+        /// The name and the value of each argument.
         arguments: Vec<(String, String)>,
     },
-    /// Data that no ABI explains.
+    /// Revert data that matches no ABI.
     UnknownError(Bytes),
+    /// A revert without data.
     NoReason,
     /// No function has this selector, which is empty for a plain transfer.
     UnknownSelector(Bytes),
+    /// Value was sent to a function that is not payable.
     NotPayable {
+        /// The value, wei.
         value: U256,
+        /// Whether the function is the fallback.
         is_fallback: bool,
     },
+    /// The call data does not decode as the function's parameters.
     InvalidArguments,
+    /// The called address has no code.
     NoCode(Address),
+    /// The return data of an external call does not decode as its result.
     InvalidReturnData {
+        /// The called address.
         address: Address,
+        /// Whether that address has code.
         has_code: bool,
+        /// The length of the return data.
         bytes: usize,
     },
+    /// The frame ran out of gas.
     OutOfGas,
+    /// The created code exceeds the size limit.
     CodeTooLarge,
     /// Another halt, with geth's message.
     Halt(String),
@@ -61,7 +78,7 @@ fn panic(code: U256) -> Option<(u8, &'static str, &'static str)> {
 
 impl Cause {
     /// Returns what the data of a revert says without an ABI.
-    pub(crate) fn of_revert(data: &Bytes) -> Self {
+    pub fn of_revert(data: &Bytes) -> Self {
         if let Ok(revert) = Revert::abi_decode(data) {
             Self::Reason(revert.reason)
         } else if let Ok(panic) = Panic::abi_decode(data) {
@@ -74,7 +91,7 @@ impl Cause {
     }
 
     /// Returns the cause for geth's message.
-    pub(crate) fn of_halt(message: &str) -> Self {
+    pub fn of_halt(message: &str) -> Self {
         match message {
             OUT_OF_GAS => Self::OutOfGas,
             "max code size exceeded" => Self::CodeTooLarge,
@@ -83,7 +100,7 @@ impl Cause {
     }
 
     /// Returns its name for programs.
-    pub(super) fn kind(&self) -> &'static str {
+    pub fn kind(&self) -> &'static str {
         match self {
             Self::Reason(_) => "reason",
             Self::Panic(_) => "panic",
@@ -102,7 +119,7 @@ impl Cause {
     }
 
     /// Returns the message of Hardhat's node.
-    pub(crate) fn in_hardhats_words(&self) -> String {
+    pub fn in_hardhats_words(&self) -> String {
         let exception = |text: &str| format!("VM Exception while processing transaction: {text}");
         let inferred = |text: &str| format!("Transaction reverted: {text}");
         match self {

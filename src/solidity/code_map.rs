@@ -10,7 +10,7 @@
 //!
 //! Recursive calls and calls through a variable give fewer frames.
 
-use super::outline::{CONSTRUCTOR, Function, Source};
+use crate::outline::{CONSTRUCTOR, Function, Source};
 use std::{
     collections::{BTreeMap, HashMap},
     ops::{Range, RangeInclusive},
@@ -23,7 +23,7 @@ const PUSH32: u8 = 0x7f;
 
 /// The instructions of a code, in order.
 #[derive(Debug)]
-pub(super) struct CodeMap<'a>(Vec<Instruction<'a>>);
+pub(crate) struct CodeMap<'a>(Vec<Instruction<'a>>);
 
 #[derive(Debug)]
 struct Instruction<'a> {
@@ -37,19 +37,19 @@ struct Instruction<'a> {
 
 /// Bytes in a function.
 #[derive(Clone, Debug)]
-pub(super) struct Place<'a> {
-    pub(super) source: &'a Source,
-    pub(super) function: &'a Function,
-    pub(super) bytes: Range<usize>,
+pub(crate) struct Place<'a> {
+    pub(crate) source: &'a Source,
+    pub(crate) function: &'a Function,
+    pub(crate) bytes: Range<usize>,
 }
 
 impl Place<'_> {
     /// Returns whether it names no statement, but the whole function.
-    pub(super) fn is_whole(&self) -> bool {
+    pub(crate) fn is_whole(&self) -> bool {
         self.bytes == self.function.range
     }
 
-    pub(super) fn text(&self) -> &str {
+    pub(crate) fn text(&self) -> &str {
         self.source.text.get(self.bytes.clone()).unwrap_or_default()
     }
 
@@ -62,7 +62,7 @@ impl Place<'_> {
 
 impl<'a> CodeMap<'a> {
     /// Reads solc's source map of a code: `start:length:source:…` for each instruction, where an empty field repeats.
-    pub(super) fn new(code: &[u8], map: &str, sources: &'a BTreeMap<u32, Source>) -> Self {
+    pub(crate) fn new(code: &[u8], map: &str, sources: &'a BTreeMap<u32, Source>) -> Self {
         let mut entries = map.split(';');
         let mut fields = [None::<usize>; 3];
         let mut instructions = Vec::new();
@@ -108,12 +108,12 @@ impl<'a> CodeMap<'a> {
     }
 
     /// Returns the place of an instruction.
-    pub(super) fn place(&self, pc: u32) -> Option<&Place<'a>> {
+    pub(crate) fn place(&self, pc: u32) -> Option<&Place<'a>> {
         self.stretch(&(pc..=pc)).first()?.place.as_ref()
     }
 
     /// Returns the opcodes of a stretch.
-    pub(super) fn opcodes(
+    pub(crate) fn opcodes(
         &self,
         stretch: &RangeInclusive<u32>,
     ) -> impl DoubleEndedIterator<Item = u8> + use<'_, 'a> {
@@ -122,7 +122,7 @@ impl<'a> CodeMap<'a> {
 
     /// Returns the places of the functions that run at the end of a path, the outermost first. `entry` is the name of
     /// the called function, if it is known.
-    pub(super) fn stack(
+    pub(crate) fn stack(
         &self,
         path: impl Iterator<Item = RangeInclusive<u32>>,
         entry: Option<&str>,

@@ -1,6 +1,6 @@
 //! Names contracts by their code, and functions by their selectors.
 
-use super::{Artifacts, Code, File, parse};
+use super::{Artifacts, Code, DEFAULT_LIMIT, File, parse};
 use alloy::primitives::{Selector, hex, keccak256};
 use serde_json::Value;
 use std::{collections::HashMap, path::Path};
@@ -47,7 +47,7 @@ impl Templates {
 impl ContractNames {
     /// Reads the artifacts in a folder. Other files are skipped.
     pub fn read(folder: &Path) -> Self {
-        let artifacts = Artifacts::new(folder.to_owned());
+        let artifacts = Artifacts::new(folder.to_owned(), DEFAULT_LIMIT);
         let mut names = Self::default();
         for listed in artifacts.list() {
             let text = artifacts.text(&listed.path);

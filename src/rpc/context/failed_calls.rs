@@ -1,9 +1,9 @@
 //! Keeps the newest failed calls and estimates of a node. Unlike transactions, they leave nothing in the chain.
 
-use super::StackTrace;
 use crate::protocol::format::{Json, List};
 use alloy::primitives::{Address, Bytes};
 use parking_lot::Mutex;
+use praline_solidity::StackTrace;
 use std::collections::VecDeque;
 
 /// The number of kept calls.

@@ -1,7 +1,7 @@
 //! Reads the functions and errors of an ABI, and shows decoded values.
 
-use super::outline::{CONSTRUCTOR, FALLBACK, RECEIVE};
 use crate::artifacts::tuple;
+use crate::outline::{CONSTRUCTOR, FALLBACK, RECEIVE};
 use alloy::{
     dyn_abi::{DynSolType, DynSolValue},
     primitives::{hex, keccak256},
@@ -14,10 +14,10 @@ pub(crate) struct Abi(Vec<Item>);
 
 /// A function, an error, the constructor, or the fallback or receive function.
 #[derive(Debug)]
-pub(super) struct Item {
+pub(crate) struct Item {
     /// The name of one that has none is its kind.
-    pub(super) name: String,
-    pub(super) is_payable: bool,
+    pub(crate) name: String,
+    pub(crate) is_payable: bool,
     kind: String,
     selector: [u8; 4],
     /// The types of the parameters, as a tuple.
@@ -56,25 +56,25 @@ impl Abi {
     }
 
     /// Returns what Solidity's dispatcher selects for call data.
-    pub(super) fn called(&self, data: &[u8]) -> Option<&Item> {
+    pub(crate) fn called(&self, data: &[u8]) -> Option<&Item> {
         let receive = || self.of_kind(RECEIVE).filter(|_| data.is_empty());
         let selected = self.selected("function", data).or_else(receive);
         selected.or_else(|| self.of_kind(FALLBACK))
     }
 
-    pub(super) fn constructor(&self) -> Option<&Item> {
+    pub(crate) fn constructor(&self) -> Option<&Item> {
         self.of_kind(CONSTRUCTOR)
     }
 
     /// Returns the error whose selector begins the data.
-    pub(super) fn error(&self, data: &[u8]) -> Option<&Item> {
+    pub(crate) fn error(&self, data: &[u8]) -> Option<&Item> {
         self.selected("error", data)
     }
 }
 
 impl Item {
     /// Decodes the arguments behind a selector, with the names of their parameters.
-    pub(super) fn arguments(&self, data: &[u8]) -> Option<Vec<(String, String)>> {
+    pub(crate) fn arguments(&self, data: &[u8]) -> Option<Vec<(String, String)>> {
         if self.parameters.is_empty() {
             return Some(Vec::new());
         }

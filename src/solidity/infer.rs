@@ -2,13 +2,14 @@
 //!
 //! Solidity's own checks revert without data. Their cause follows from the ABI and from the last instructions.
 
-use super::{
+use crate::{
     Cause, Location, StackFrame, StackTrace,
     abi::Item,
+    artifacts::{Compiled, Project},
+    cause::OUT_OF_GAS,
     code_map::{CodeMap, Place},
-    outline::{CONSTRUCTOR, FALLBACK, Owner},
+    outline::{CONSTRUCTOR, FALLBACK, Owner, Source},
 };
-use crate::artifacts::{Compiled, Project};
 use alloy::primitives::Bytes;
 use praline_chain::evm::trace::failed_run::{End, Frame, Position};
 use std::collections::BTreeMap;
@@ -19,7 +20,7 @@ const JUMPI: u8 = 0x57;
 const LIBRARY_GUARD: [(usize, u8); 2] = [(0, 0x73), (21, 0x30)];
 
 /// Explains the outermost frame of a failed run.
-pub(crate) fn explain(root: &Frame, project: &Project) -> StackTrace {
+pub fn explain(root: &Frame, project: &Project) -> StackTrace {
     let mut frames = Vec::new();
     let mut frame = root;
     loop {
@@ -44,7 +45,7 @@ pub(crate) fn explain(root: &Frame, project: &Project) -> StackTrace {
 }
 
 /// Returns the lines that the source map has for instructions of a code or init code.
-pub(crate) fn locate(
+pub fn locate(
     project: &Project,
     code: &[u8],
     is_creation: bool,
@@ -71,7 +72,7 @@ struct Run<'a> {
 
 impl<'a> Run<'a> {
     fn new(frame: &'a Frame, project: &'a Project) -> Self {
-        static NO_SOURCES: BTreeMap<u32, super::Source> = BTreeMap::new();
+        static NO_SOURCES: BTreeMap<u32, Source> = BTreeMap::new();
         let is_creation = frame.address.is_none();
         let contract = project.contract(&frame.code, is_creation);
         let (map, sources) = contract
@@ -150,7 +151,7 @@ impl<'a> Run<'a> {
     fn passed_on(&self) -> Option<(Position, &'a Frame)> {
         let (position, inner) = self.frame.last_call.as_ref()?;
         let is_same = match (&self.frame.end, &inner.end) {
-            (End::Halt(own), End::Halt(theirs)) => own == theirs && own == super::OUT_OF_GAS,
+            (End::Halt(own), End::Halt(theirs)) => own == theirs && own == OUT_OF_GAS,
             (_, End::Success) | (End::Halt(_), _) => false,
             (_, End::Revert) if !inner.output.is_empty() => self.frame.output == inner.output,
             // Empty data may be a coincidence. Code that passes data on asks for its size after the last decision.

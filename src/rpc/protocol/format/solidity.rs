@@ -1,0 +1,111 @@
+//! Writes artifacts, source maps and Solidity stack traces.
+
+use super::{Json, List, Object, write_text};
+use praline_solidity::{Artifact, Listed, Location, Sources, StackFrame, StackTrace};
+
+/// Returns the result of `cluster_artifacts`.
+pub(crate) fn artifact_list(listed: &[Listed]) -> Json {
+    Json::build(|out| {
+        List::write(out, |list| {
+            for artifact in listed {
+                Object::write(list.next(), |o| {
+                    o.text("path", &artifact.path);
+                    o.number("modified", artifact.modified_ms);
+                });
+            }
+        });
+    })
+}
+
+/// Returns the result of `cluster_artifact`.
+pub(crate) fn artifact(artifact: &Artifact) -> Json {
+    Json::object(|o| {
+        o.text("path", &artifact.path);
+        o.text("name", &artifact.name);
+        text_or_null(o, "source", artifact.source.as_deref());
+        o.key("abi")
+            .extend_from_slice(artifact.abi.to_string().as_bytes());
+        text_or_null(o, "bytecode", artifact.bytecode.as_deref());
+        let layout = artifact.storage_layout.to_string();
+        o.key("storageLayout").extend_from_slice(layout.as_bytes());
+    })
+}
+
+/// Returns the result of `cluster_artifactSources`.
+pub(crate) fn sources(sources: &Sources) -> Json {
+    Json::object(|o| {
+        text_or_null(o, "creation", sources.creation.as_deref());
+        text_or_null(o, "runtime", sources.runtime.as_deref());
+        o.object("sources", |o| {
+            for (id, (path, text)) in &sources.texts {
+                o.object(&id.to_string(), |o| {
+                    o.text("path", path);
+                    o.text("text", text);
+                });
+            }
+        });
+    })
+}
+
+/// Returns the result of `debug_stackTrace` for a failure.
+pub(crate) fn stack_trace(trace: &StackTrace) -> Json {
+    Json::object(|o| {
+        o.text("kind", trace.cause.kind());
+        o.text("message", &trace.message());
+        o.text("text", &trace.to_string());
+        o.list("frames", |list| {
+            for frame in &trace.frames {
+                Object::write(list.next(), |o| frame_fields(o, frame));
+            }
+        });
+        o.data("data", &trace.data);
+    })
+}
+
+/// Returns the result of `cluster_sourceLines`.
+pub(crate) fn locations(locations: &[Option<Location>]) -> Json {
+    Json::build(|out| {
+        List::write(out, |list| {
+            for location in locations {
+                match location {
+                    Some(location) => Object::write(list.next(), |o| location_fields(o, location)),
+                    None => list.next().extend_from_slice(b"null"),
+                }
+            }
+        });
+    })
+}
+
+fn frame_fields(o: &mut Object<'_>, frame: &StackFrame) {
+    for (key, name) in [("contract", &frame.contract), ("function", &frame.function)] {
+        if let Some(name) = name {
+            o.text(key, name);
+        }
+    }
+    if let Some(location) = &frame.location {
+        location_fields(o, location);
+    }
+    if let Some(address) = frame.address {
+        o.data("address", address);
+    }
+}
+
+fn location_fields(o: &mut Object<'_>, location: &Location) {
+    o.text("file", &location.path);
+    o.number("line", location.line);
+    o.object("excerpt", |o| {
+        o.number("firstLine", location.excerpt_start);
+        o.list("lines", |list| {
+            for line in &location.excerpt {
+                write_text(list.next(), line);
+            }
+        });
+    });
+}
+
+fn text_or_null(o: &mut Object<'_>, name: &str, text: Option<&str>) {
+    match text {
+        Some(text) => o.text(name, text),
+        None => o.null(name),
+    }
+}

@@ -1,0 +1,28 @@
+//! Reads a compiler's artifacts, and explains a failed run with them: its cause, and its Solidity stack trace.
+//!
+//! ```text
+//! artifacts/  directory → contracts, source maps    code_map     instruction → source span; path → call stack
+//! outline     source text → functions               infer        failed frames → cause and stack trace
+//! abi         functions and errors                  stack_trace  the result, and its text
+//! cause       the causes and their messages
+//! ```
+//!
+//! *Invariants.* If the artifacts are ambiguous, a stack trace omits the line, function or cause; it never guesses. The
+//! crate returns values, and has no part of JSON-RPC. It needs no runtime, so it also builds for a browser.
+
+mod abi;
+mod artifacts;
+mod cause;
+mod code_map;
+mod infer;
+mod outline;
+mod stack_trace;
+#[cfg(test)]
+mod tests;
+
+pub use artifacts::{
+    Artifact, ArtifactError, Artifacts, ContractNames, FILE_BYTES_MAX, Listed, Project, Sources,
+};
+pub use cause::Cause;
+pub use infer::{explain, locate};
+pub use stack_trace::{Location, StackFrame, StackTrace};

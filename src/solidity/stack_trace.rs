@@ -1,0 +1,110 @@
+//! Defines a Solidity stack trace, and its text.
+
+use crate::{Cause, outline::Source};
+use alloy::primitives::{Address, Bytes};
+use std::fmt;
+
+/// The length to which a cause is cut, characters. A contract chooses its data.
+const MESSAGE_MAX: usize = 2_000;
+/// The number of lines on either side of a location in its excerpt, and their length in characters.
+const LINES_AROUND: usize = 2;
+const LINE_MAX: usize = 300;
+/// The number of printed frames.
+const PRINTED_FRAMES_MAX: usize = 50;
+
+/// The cause of a failure, and the Solidity functions that led to it.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct StackTrace {
+    /// Why the innermost frame failed.
+    pub cause: Cause,
+    /// The revert data.
+    pub data: Bytes,
+    /// The frames, the innermost first.
+    pub frames: Vec<StackFrame>,
+}
+
+/// A function call in a stack trace.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct StackFrame {
+    /// `None` for code without an artifact, and for a free function.
+    pub contract: Option<String>,
+    /// The function or modifier, if it is known.
+    pub function: Option<String>,
+    /// The running statement, or else the declaration of the function or contract.
+    pub location: Option<Location>,
+    /// The address of the code; `None` in a creation.
+    pub address: Option<Address>,
+}
+
+/// A line of Solidity.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Location {
+    /// The path of the source file.
+    pub path: String,
+    /// The line number, from 1.
+    pub line: usize,
+    /// The line with those around it.
+    pub excerpt: Vec<String>,
+    /// The number of the excerpt's first line.
+    pub excerpt_start: usize,
+}
+
+impl Location {
+    pub(crate) fn new(source: &Source, byte: usize) -> Self {
+        let line = source.line(byte);
+        let first = line.saturating_sub(LINES_AROUND).max(1);
+        let lines = source
+            .text
+            .lines()
+            .take(line + LINES_AROUND)
+            .skip(first - 1);
+        let cut = |line: &str| line.chars().take(LINE_MAX).collect();
+        Self {
+            path: source.path.clone(),
+            line,
+            excerpt: lines.map(cut).collect(),
+            excerpt_start: first,
+        }
+    }
+}
+
+impl StackTrace {
+    /// Returns the cause as text, truncated if it is long.
+    pub fn message(&self) -> String {
+        let mut message = self.cause.to_string();
+        if let Some((end, _)) = message.char_indices().nth(MESSAGE_MAX) {
+            message.replace_range(end.., "…");
+        }
+        message
+    }
+}
+
+impl fmt::Display for StackTrace {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.message())?;
+        for frame in self.frames.iter().take(PRINTED_FRAMES_MAX) {
+            write!(f, "\n    at {frame}")?;
+        }
+        match self.frames.len().saturating_sub(PRINTED_FRAMES_MAX) {
+            0 => Ok(()),
+            more => write!(f, "\n    … {more} more"),
+        }
+    }
+}
+
+impl fmt::Display for StackFrame {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match (&self.contract, &self.function) {
+            (Some(contract), Some(function)) => write!(f, "{contract}.{function}")?,
+            (Some(name), None) | (None, Some(name)) => f.write_str(name)?,
+            (None, None) => write!(f, "{}", self.address.unwrap_or_default())?,
+        }
+        match &self.location {
+            Some(Location { path, line, .. }) => write!(f, " ({path}:{line})"),
+            None => Ok(()),
+        }
+    }
+}
