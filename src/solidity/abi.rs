@@ -1,69 +1,57 @@
 //! Reads the functions and errors of an ABI, and shows decoded values.
 
-use crate::artifacts::tuple;
-use crate::outline::{CONSTRUCTOR, FALLBACK, RECEIVE};
 use alloy::{
-    dyn_abi::{DynSolType, DynSolValue},
-    primitives::{hex, keccak256},
+    dyn_abi::{DynSolType, DynSolValue, Specifier as _},
+    primitives::{Selector, hex},
 };
-use serde_json::Value;
+use alloy_json_abi::{AbiItem, Function, Param, StateMutability};
+use serde_json::{Value, json};
 
 /// The items of an ABI.
 #[derive(Debug, Default)]
 pub(crate) struct Abi(Vec<Item>);
 
-/// A function, an error, the constructor, or the fallback or receive function.
+/// A function, an error, an event, the constructor, or the fallback or receive function.
 #[derive(Debug)]
 pub(crate) struct Item {
-    /// The name of one that has none is its kind.
-    pub(crate) name: String,
-    pub(crate) is_payable: bool,
-    kind: String,
-    selector: [u8; 4],
-    /// The types of the parameters, as a tuple.
-    types: String,
-    parameters: Vec<String>,
+    abi: AbiItem<'static>,
+    /// Cached, because an unknown error is looked up in all contracts.
+    selector: Option<Selector>,
 }
 
 impl Abi {
+    /// Parses each item separately, so that an invalid one does not hide the others.
     pub(crate) fn new(abi: &Value) -> Self {
-        let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-        let item = |item: &Value| {
-            let kind = text(&item["type"]);
-            let name = item["name"].as_str().unwrap_or(&kind).to_owned();
-            let types = tuple(&item["inputs"]);
-            let [a, b, c, d, ..] = keccak256(format!("{name}{types}")).0;
-            let inputs = item["inputs"].as_array().into_iter().flatten();
-            Item {
-                is_payable: item["stateMutability"] == "payable" || item["payable"] == true,
-                selector: [a, b, c, d],
-                parameters: inputs.map(|input| text(&input["name"])).collect(),
-                name,
-                kind,
-                types,
-            }
-        };
-        Self(abi.as_array().into_iter().flatten().map(item).collect())
+        let items = abi.as_array().into_iter().flatten();
+        Self(items.filter_map(Item::new).collect())
     }
 
-    fn of_kind(&self, kind: &str) -> Option<&Item> {
-        self.0.iter().find(|item| item.kind == kind)
+    pub(crate) fn functions(&self) -> impl Iterator<Item = &Function> {
+        self.0.iter().filter_map(|item| match &item.abi {
+            AbiItem::Function(function) => Some(&**function),
+            _ => None,
+        })
     }
 
-    fn selected(&self, kind: &str, data: &[u8]) -> Option<&Item> {
-        let mut items = self.0.iter();
-        items.find(|item| item.kind == kind && data.starts_with(&item.selector))
+    fn of_type(&self, json_type: &'static str) -> impl Iterator<Item = &Item> {
+        (self.0.iter()).filter(move |item| item.abi.json_type() == json_type)
+    }
+
+    fn selected(&self, json_type: &'static str, data: &[u8]) -> Option<&Item> {
+        let selector = Selector::try_from(data.get(..4)?).ok()?;
+        self.of_type(json_type)
+            .find(|item| item.selector == Some(selector))
     }
 
     /// Returns what Solidity's dispatcher selects for call data.
     pub(crate) fn called(&self, data: &[u8]) -> Option<&Item> {
-        let receive = || self.of_kind(RECEIVE).filter(|_| data.is_empty());
+        let receive = || self.of_type("receive").find(|_| data.is_empty());
         let selected = self.selected("function", data).or_else(receive);
-        selected.or_else(|| self.of_kind(FALLBACK))
+        selected.or_else(|| self.of_type("fallback").next())
     }
 
     pub(crate) fn constructor(&self) -> Option<&Item> {
-        self.of_kind(CONSTRUCTOR)
+        self.of_type("constructor").next()
     }
 
     /// Returns the error whose selector begins the data.
@@ -73,15 +61,42 @@ impl Abi {
 }
 
 impl Item {
-    /// Decodes the arguments behind a selector, with the names of their parameters.
+    fn new(item: &Value) -> Option<Self> {
+        // alloy requires fields that old and handwritten ABIs omit. Outputs are unused, so they need not be valid.
+        let mut fields = item.as_object()?.clone();
+        fields.entry("type").or_insert_with(|| json!("function"));
+        fields.entry("inputs").or_insert_with(|| json!([]));
+        fields.insert("outputs".to_owned(), json!([]));
+        // Unused, too, and alloy rejects it beside `payable`.
+        fields.remove("constant");
+        let abi: AbiItem<'static> = serde_json::from_value(fields.into()).ok()?;
+        let selector = match &abi {
+            AbiItem::Function(function) => Some(function.selector()),
+            AbiItem::Error(error) => Some(error.selector()),
+            _ => None,
+        };
+        Some(Self { abi, selector })
+    }
+
+    /// Returns the name, or the type of an item without one, such as `fallback`.
+    pub(crate) fn name(&self) -> &str {
+        self.abi.name().map_or(self.abi.json_type(), String::as_str)
+    }
+
+    pub(crate) fn is_payable(&self) -> bool {
+        self.abi.state_mutability() == Some(StateMutability::Payable)
+    }
+
+    /// Decodes the arguments after a selector, with the names of their parameters.
     pub(crate) fn arguments(&self, data: &[u8]) -> Option<Vec<(String, String)>> {
-        if self.parameters.is_empty() {
+        let Some(inputs) = self.abi.inputs().filter(|inputs| !inputs.is_empty()) else {
             return Some(Vec::new());
-        }
-        let types = DynSolType::parse(&self.types).ok()?;
+        };
+        let types: Result<_, _> = inputs.iter().map(Param::resolve).collect();
+        let types = DynSolType::Tuple(types.ok()?);
         let values = types.abi_decode_params(data.get(4..)?).ok()?;
-        let values = values.as_tuple()?.iter().map(shown);
-        Some(self.parameters.iter().cloned().zip(values).collect())
+        let names = inputs.iter().map(|input| input.name().to_owned());
+        Some(names.zip(values.as_tuple()?.iter().map(shown)).collect())
     }
 }
 

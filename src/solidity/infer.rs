@@ -92,7 +92,7 @@ impl<'a> Run<'a> {
 
     fn entry_name(&self) -> Option<&str> {
         let of_creation = self.frame.address.is_none().then_some(CONSTRUCTOR);
-        of_creation.or(self.entry.map(|entry| entry.name.as_str()))
+        of_creation.or(self.entry.map(Item::name))
     }
 
     fn stack(&self, end: Position) -> Vec<Place<'a>> {
@@ -172,7 +172,7 @@ impl<'a> Run<'a> {
                 let own = self.contract.into_iter();
                 let mut errors = own.chain(project.contracts()).filter_map(|contract| {
                     let error = contract.abi.error(data)?;
-                    let (name, arguments) = (error.name.clone(), error.arguments(data)?);
+                    let (name, arguments) = (error.name().to_owned(), error.arguments(data)?);
                     Some(Cause::CustomError { name, arguments })
                 });
                 match Cause::of_revert(data) {
@@ -208,7 +208,7 @@ impl<'a> Run<'a> {
             let selector = input.slice(..input.len().min(4));
             return Some(Cause::UnknownSelector(selector));
         }
-        if !value.is_zero() && !self.entry.is_some_and(|entry| entry.is_payable) {
+        if !value.is_zero() && !self.entry.is_some_and(Item::is_payable) {
             return Some(Cause::NotPayable {
                 value: *value,
                 is_fallback: self.entry_name() == Some(FALLBACK),

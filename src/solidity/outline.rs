@@ -8,7 +8,7 @@ use std::{collections::HashSet, ops::Range};
 /// The names of functions that have none in the source.
 pub(crate) const CONSTRUCTOR: &str = "constructor";
 pub(crate) const FALLBACK: &str = "fallback";
-pub(crate) const RECEIVE: &str = "receive";
+const RECEIVE: &str = "receive";
 
 /// A compiled file.
 #[derive(Debug)]

@@ -4,11 +4,15 @@
 
 use crate::{
     Cause,
-    abi::Abi,
+    abi::{Abi, Item},
     code_map::CodeMap,
     outline::{Owner, Source},
 };
-use alloy::{primitives::U256, sol, sol_types::SolError as _};
+use alloy::{
+    primitives::{U256, keccak256},
+    sol,
+    sol_types::SolError as _,
+};
 use serde_json::json;
 use std::collections::BTreeMap;
 
@@ -68,7 +72,7 @@ fn texts_of_contracts_cannot_steer_a_terminal() {
     .abi_encode();
     let error = abi.error(&data).unwrap();
     let cause = Cause::CustomError {
-        name: error.name.clone(),
+        name: error.name().to_owned(),
         arguments: error.arguments(&data).unwrap(),
     };
     assert_eq!(
@@ -76,4 +80,60 @@ fn texts_of_contracts_cannot_steer_a_terminal() {
         r#"reverted with Said(text: "\u{1b}[2J\n", 7)"#
     );
     assert_eq!(error.arguments(&data[..40]), None);
+}
+
+#[test]
+fn abis_of_old_compilers_are_read() {
+    let abi = Abi::new(&json!([
+        {"type": "function", "name": "pay", "inputs": [], "outputs": [], "payable": true, "constant": false},
+        {"type": "function", "name": "get", "inputs": [], "outputs": [], "payable": false, "constant": true},
+        {"type": "function", "name": "both", "inputs": [], "outputs": [], "payable": true, "constant": true},
+        {"name": "untyped", "inputs": [{"name": "a", "type": "uint256"}]},
+        {"type": "constructor", "payable": true},
+        {"type": "fallback", "payable": true},
+    ]));
+    for (signature, expected) in [
+        ("pay()", ("pay", true)),
+        ("get()", ("get", false)),
+        ("both()", ("both", true)),
+        ("untyped(uint256)", ("untyped", false)),
+        ("other()", ("fallback", true)),
+    ] {
+        let item = abi.called(&keccak256(signature)[..4]).unwrap();
+        assert_eq!((item.name(), item.is_payable()), expected);
+    }
+    assert!(abi.constructor().unwrap().is_payable());
+}
+
+#[test]
+fn an_invalid_item_hides_no_other() {
+    let color = json!([{"name": "color", "type": "Lib.Color", "internalType": "enum Lib.Color"}]);
+    let abi = Abi::new(&json!([
+        7,
+        {"type": "unheard of"},
+        {"type": "function", "name": "bad", "inputs": [{"type": "[["}]},
+        {"type": "function", "name": "paint", "inputs": color, "outputs": [{"type": "Lib.Data storage"}]},
+        {"type": "receive", "stateMutability": "payable"},
+    ]));
+    let signatures: Vec<_> = abi
+        .functions()
+        .map(alloy_json_abi::Function::signature)
+        .collect();
+    assert_eq!(signatures, ["paint(Lib.Color)"]);
+    assert_eq!(abi.called(&[]).map(Item::name), Some("receive"));
+    assert!(abi.called(&[1]).is_none());
+}
+
+#[test]
+fn a_struct_in_an_error_is_shown_as_a_list() {
+    sol! { error Late((uint256, bool) order); }
+    let components = json!([{"name": "id", "type": "uint256"}, {"name": "open", "type": "bool"}]);
+    let order = json!({"name": "order", "type": "tuple", "internalType": "struct Book.Order", "components": components});
+    let abi = Abi::new(&json!([{"type": "error", "name": "Late", "inputs": [order]}]));
+    let data = Late {
+        order: (U256::from(7), true),
+    }
+    .abi_encode();
+    let arguments = abi.error(&data).unwrap().arguments(&data).unwrap();
+    assert_eq!(arguments, [("order".to_owned(), "[7, true]".to_owned())]);
 }

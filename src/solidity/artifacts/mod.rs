@@ -10,8 +10,8 @@ mod project;
 mod sources;
 mod truffle;
 
+pub(crate) use project::Compiled;
 pub use {names::ContractNames, project::Project, sources::Sources};
-pub(crate) use {names::tuple, project::Compiled};
 
 use parking_lot::Mutex;
 use praline_chain::limits::Limit;

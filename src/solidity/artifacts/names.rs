@@ -1,8 +1,8 @@
 //! Names contracts by their code, and functions by their selectors.
 
 use super::{Artifacts, Code, DEFAULT_LIMIT, File, parse};
-use alloy::primitives::{Selector, hex, keccak256};
-use serde_json::Value;
+use crate::abi::Abi;
+use alloy::primitives::{Selector, hex};
 use std::{collections::HashMap, path::Path};
 
 /// The contracts and functions in a folder of artifacts.
@@ -54,15 +54,8 @@ impl ContractNames {
             let Ok(file) = text.and_then(|text| parse(&listed.path, &text)) else {
                 continue;
             };
-            for item in file.abi.as_array().into_iter().flatten() {
-                if let (Some("function"), Some(name)) =
-                    (item["type"].as_str(), item["name"].as_str())
-                {
-                    let signature = format!("{name}{}", tuple(&item["inputs"]));
-                    names
-                        .functions
-                        .insert(Selector::from_slice(&keccak256(&signature)[..4]), signature);
-                }
+            for function in Abi::new(&file.abi).functions() {
+                (names.functions).insert(function.selector(), function.signature());
             }
             names.contracts.push(Contract {
                 name: file.name(&listed.path),
@@ -88,22 +81,6 @@ impl ContractNames {
     pub fn function(&self, selector: Selector) -> Option<&str> {
         self.functions.get(&selector).map(String::as_str)
     }
-}
-
-/// Returns the types of parameters as a signature has them.
-pub(crate) fn tuple(parameters: &Value) -> String {
-    let types = parameters
-        .as_array()
-        .into_iter()
-        .flatten()
-        .map(|parameter| {
-            let name = parameter["type"].as_str().unwrap_or_default();
-            match name.strip_prefix("tuple") {
-                Some(dimensions) => tuple(&parameter["components"]) + dimensions,
-                None => name.to_owned(),
-            }
-        });
-    format!("({})", types.collect::<Vec<_>>().join(","))
 }
 
 /// Returns an artifact's code with zeros for the addresses of libraries, as it has them for immutables.
@@ -134,6 +111,7 @@ fn fits(code: &[u8], template: &[u8]) -> bool {
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
+    use alloy::primitives::keccak256;
     use serde_json::json;
 
     #[test]
