@@ -1,4 +1,4 @@
-//! Reads the functions and errors of an ABI, and shows decoded values.
+//! Reads the functions and errors of an ABI, and formats decoded values.
 
 use alloy::{
     dyn_abi::{DynSolType, DynSolValue, Specifier as _},
@@ -96,12 +96,16 @@ impl Item {
         let types = DynSolType::Tuple(types.ok()?);
         let values = types.abi_decode_params(data.get(4..)?).ok()?;
         let names = inputs.iter().map(|input| input.name().to_owned());
-        Some(names.zip(values.as_tuple()?.iter().map(shown)).collect())
+        Some(
+            names
+                .zip(values.as_tuple()?.iter().map(format_value))
+                .collect(),
+        )
     }
 }
 
-/// Shows a value as Hardhat does. Control characters are escaped, because the text reaches terminals.
-fn shown(value: &DynSolValue) -> String {
+/// Formats a value as Hardhat does. Control characters are escaped, because the text reaches terminals.
+fn format_value(value: &DynSolValue) -> String {
     match value {
         DynSolValue::Bool(value) => value.to_string(),
         DynSolValue::Int(number, _) => number.to_string(),
@@ -113,7 +117,7 @@ fn shown(value: &DynSolValue) -> String {
         DynSolValue::String(text) => format!("{text:?}"),
         list => {
             let items = list.as_array().or_else(|| list.as_fixed_seq());
-            let items: Vec<_> = items.into_iter().flatten().map(shown).collect();
+            let items: Vec<_> = items.into_iter().flatten().map(format_value).collect();
             format!("[{}]", items.join(", "))
         }
     }

@@ -1,4 +1,4 @@
-//! Names the causes of failures, in Praline's words and in Hardhat's.
+//! Defines the causes of failures, with Praline's messages and Hardhat's.
 
 use alloy::{
     primitives::{Address, Bytes, U256},
@@ -58,7 +58,7 @@ pub enum Cause {
     Halt(String),
 }
 
-/// The codes of panics with their meanings: ours, and those of Hardhat's messages, which test suites compare.
+/// Each panic code with Praline's description and Hardhat's, which test suites compare.
 #[rustfmt::skip]
 const PANICS: [(u8, &str, &str); 9] = [
     (0x01, "assertion failed", "Assertion error"),
@@ -77,7 +77,7 @@ fn panic(code: U256) -> Option<(u8, &'static str, &'static str)> {
 }
 
 impl Cause {
-    /// Returns what the data of a revert says without an ABI.
+    /// Decodes revert data without an ABI.
     pub fn of_revert(data: &Bytes) -> Self {
         if let Ok(revert) = Revert::abi_decode(data) {
             Self::Reason(revert.reason)
@@ -99,7 +99,7 @@ impl Cause {
         }
     }
 
-    /// Returns its name for programs.
+    /// Returns the machine-readable name.
     pub fn kind(&self) -> &'static str {
         match self {
             Self::Reason(_) => "reason",
@@ -119,7 +119,7 @@ impl Cause {
     }
 
     /// Returns the message of Hardhat's node.
-    pub fn in_hardhats_words(&self) -> String {
+    pub fn hardhat_message(&self) -> String {
         let exception = |text: &str| format!("VM Exception while processing transaction: {text}");
         let inferred = |text: &str| format!("Transaction reverted: {text}");
         match self {

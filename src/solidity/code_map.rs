@@ -1,12 +1,12 @@
-//! Maps the instructions of a code to Solidity, and a path through the code to a stack of functions.
+//! Maps instructions to spans of Solidity, and an execution path to a call stack.
 //!
-//! The optimizer merges equal blocks of code, and the source map then has the place of only one of them. So a place is
-//! believed only if the way to it is plausible:
+//! The optimizer merges equal blocks of code, and the source map keeps the span of only one of them. So a span is used
+//! only if the control flow that reaches it is plausible:
 //!
-//! - A jump's target belongs to the statement that pushed its address, or begins a function. Other targets are merged
-//!   blocks, whose places are skipped.
-//! - A function is entered only from one that names it. This also finds modifiers and inlined functions, which no jump
-//!   announces.
+//! - A jump target belongs to the statement that pushed its address, or begins a function. Other targets are merged
+//!   blocks, whose spans are skipped.
+//! - A function is entered only from a function that mentions its name. This also finds modifiers and inlined
+//!   functions, which are entered without a jump.
 //!
 //! Recursive calls and calls through a variable give fewer frames.
 
@@ -32,19 +32,19 @@ struct Instruction<'a> {
     /// The number that it pushes, if that may be a jump's target.
     pushed: Option<u32>,
     /// `None` outside of functions, as for code that the compiler added.
-    place: Option<Place<'a>>,
+    span: Option<Span<'a>>,
 }
 
-/// Bytes in a function.
+/// A byte range in the source of a function.
 #[derive(Clone, Debug)]
-pub(crate) struct Place<'a> {
+pub(crate) struct Span<'a> {
     pub(crate) source: &'a Source,
     pub(crate) function: &'a Function,
     pub(crate) bytes: Range<usize>,
 }
 
-impl Place<'_> {
-    /// Returns whether it names no statement, but the whole function.
+impl Span<'_> {
+    /// Returns whether it covers the whole function instead of a statement.
     pub(crate) fn is_whole(&self) -> bool {
         self.bytes == self.function.range
     }
@@ -68,7 +68,7 @@ impl<'a> CodeMap<'a> {
         let mut instructions = Vec::new();
         let mut pc = 0;
         while let Some(&opcode) = code.get(pc) {
-            let place = entries.next().and_then(|entry| {
+            let span = entries.next().and_then(|entry| {
                 for (field, text) in fields.iter_mut().zip(entry.split(':')) {
                     if !text.is_empty() {
                         *field = text.parse().ok();
@@ -78,7 +78,7 @@ impl<'a> CodeMap<'a> {
                 let source = sources.get(&u32::try_from(number?).ok()?)?;
                 let bytes = start?..start?.checked_add(length?)?;
                 let function = source.function_at(&bytes)?;
-                Some(Place {
+                Some(Span {
                     source,
                     function,
                     bytes,
@@ -93,58 +93,65 @@ impl<'a> CodeMap<'a> {
             instructions.push(Instruction {
                 pc: pc as u32,
                 opcode,
-                pushed: data.map(|it| it.iter().fold(0, |all, byte| all << 8 | u32::from(*byte))),
-                place,
+                pushed: data
+                    .map(|data| data.iter().fold(0, |all, byte| all << 8 | u32::from(*byte))),
+                span,
             });
             pc += 1 + length;
         }
         Self(instructions)
     }
 
-    fn stretch(&self, stretch: &RangeInclusive<u32>) -> &[Instruction<'a>] {
-        let first = self.0.partition_point(|it| it.pc < *stretch.start());
-        let end = self.0.partition_point(|it| it.pc <= *stretch.end());
+    fn instructions(&self, pcs: &RangeInclusive<u32>) -> &[Instruction<'a>] {
+        let first = self
+            .0
+            .partition_point(|instruction| instruction.pc < *pcs.start());
+        let end = self
+            .0
+            .partition_point(|instruction| instruction.pc <= *pcs.end());
         self.0.get(first..end).unwrap_or_default()
     }
 
-    /// Returns the place of an instruction.
-    pub(crate) fn place(&self, pc: u32) -> Option<&Place<'a>> {
-        self.stretch(&(pc..=pc)).first()?.place.as_ref()
+    /// Returns the span of an instruction.
+    pub(crate) fn span(&self, pc: u32) -> Option<&Span<'a>> {
+        self.instructions(&(pc..=pc)).first()?.span.as_ref()
     }
 
-    /// Returns the opcodes of a stretch.
+    /// Returns the opcodes in a range of program counters.
     pub(crate) fn opcodes(
         &self,
-        stretch: &RangeInclusive<u32>,
+        pcs: &RangeInclusive<u32>,
     ) -> impl DoubleEndedIterator<Item = u8> + use<'_, 'a> {
-        self.stretch(stretch).iter().map(|it| it.opcode)
+        self.instructions(pcs)
+            .iter()
+            .map(|instruction| instruction.opcode)
     }
 
-    /// Returns the places of the functions that run at the end of a path, the outermost first. `entry` is the name of
+    /// Returns the spans of the active functions at the end of a path, the outermost first. `entry` is the name of
     /// the called function, if it is known.
     pub(crate) fn stack(
         &self,
         path: impl Iterator<Item = RangeInclusive<u32>>,
         entry: Option<&str>,
-    ) -> Vec<&Place<'a>> {
+    ) -> Vec<&Span<'a>> {
         let mut stack = Vec::new();
-        // For each number, the place of its last push, and whether that was in a merged block.
-        let mut pushes: HashMap<u32, (Option<&Place<'a>>, bool)> = HashMap::new();
-        for stretch in path {
-            let instructions = self.stretch(&stretch);
-            let target = instructions.first().and_then(|it| it.place.as_ref());
-            let is_merged = match (pushes.get(stretch.start()), target) {
+        // For each number, the span of its last push, and whether that was in a merged block.
+        let mut pushes: HashMap<u32, (Option<&Span<'a>>, bool)> = HashMap::new();
+        for pcs in path {
+            let instructions = self.instructions(&pcs);
+            let target = instructions.first().and_then(|first| first.span.as_ref());
+            let is_merged = match (pushes.get(pcs.start()), target) {
                 (Some((_, true)), _) => true,
                 (Some((Some(from), _)), Some(to)) => !to.is_whole() && !from.overlaps(to),
                 _ => false,
             };
             for instruction in instructions {
-                let place = instruction.place.as_ref();
+                let span = instruction.span.as_ref();
                 if let Some(number) = instruction.pushed {
-                    pushes.insert(number, (place, is_merged));
+                    pushes.insert(number, (span, is_merged));
                 }
-                if let Some(place) = place.filter(|_| !is_merged) {
-                    visit(&mut stack, place, entry);
+                if let Some(span) = span.filter(|_| !is_merged) {
+                    visit(&mut stack, span, entry);
                 }
             }
         }
@@ -152,17 +159,20 @@ impl<'a> CodeMap<'a> {
     }
 }
 
-/// Moves the stack to a place, unless that is implausible.
-fn visit<'p, 'a>(stack: &mut Vec<&'p Place<'a>>, place: &'p Place<'a>, entry: Option<&str>) {
-    let function = place.function;
-    if let Some(depth) = stack.iter().rposition(|it| ptr::eq(it.function, function)) {
+/// Updates the stack for an executed span, unless the control flow is implausible.
+fn visit<'p, 'a>(stack: &mut Vec<&'p Span<'a>>, span: &'p Span<'a>, entry: Option<&str>) {
+    let function = span.function;
+    if let Some(depth) = stack
+        .iter()
+        .rposition(|outer| ptr::eq(outer.function, function))
+    {
         stack.truncate(depth + 1);
-        if !place.is_whole() {
-            stack[depth] = place;
+        if !span.is_whole() {
+            stack[depth] = span;
         }
         return;
     }
-    let is_called = |caller: &&Place<'_>| {
+    let is_called = |caller: &&Span<'_>| {
         let caller = caller.function;
         caller.mentions.contains(&function.name)
             || (caller.name == CONSTRUCTOR && function.name == CONSTRUCTOR)
@@ -170,8 +180,8 @@ fn visit<'p, 'a>(stack: &mut Vec<&'p Place<'a>>, place: &'p Place<'a>, entry: Op
     // Modifiers and inlined functions follow each other without an instruction of their caller.
     if let Some(depth) = stack.iter().rposition(is_called) {
         stack.truncate(depth + 1);
-        stack.push(place);
+        stack.push(span);
     } else if stack.is_empty() && entry.is_none_or(|name| name == function.name) {
-        stack.push(place);
+        stack.push(span);
     }
 }

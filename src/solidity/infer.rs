@@ -7,7 +7,7 @@ use crate::{
     abi::Item,
     artifacts::{Compiled, Project},
     cause::OUT_OF_GAS,
-    code_map::{CodeMap, Place},
+    code_map::{CodeMap, Span},
     outline::{CONSTRUCTOR, FALLBACK, Owner, Source},
 };
 use alloy::primitives::Bytes;
@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 
 const RETURNDATASIZE: u8 = 0x3d;
 const JUMPI: u8 = 0x57;
-/// The first instructions of a library, which compare its own address: `PUSH20`, and `ADDRESS` behind the data.
+/// The first instructions of a library, which compare its own address: `PUSH20`, and `ADDRESS` after its data.
 const LIBRARY_GUARD: [(usize, u8); 2] = [(0, 0x73), (21, 0x30)];
 
 /// Explains the outermost frame of a failed run.
@@ -25,7 +25,7 @@ pub fn explain(root: &Frame, project: &Project) -> StackTrace {
     let mut frame = root;
     loop {
         let run = Run::new(frame, project);
-        let Some((position, inner)) = run.passed_on() else {
+        let Some((position, inner)) = run.propagated() else {
             let cause = run.cause(project);
             frames.extend(run.frames(&run.last_stack(&cause)));
             frames.reverse();
@@ -55,13 +55,13 @@ pub fn locate(
     let map = contract.and_then(|contract| project.source_map(contract, is_creation));
     let map = map.map(|(map, sources)| CodeMap::new(code, map, sources));
     let location = |pc: &u64| {
-        let place = map.as_ref()?.place(u32::try_from(*pc).ok()?)?;
-        Some(Location::new(place.source, place.bytes.start))
+        let span = map.as_ref()?.span(u32::try_from(*pc).ok()?)?;
+        Some(Location::new(span.source, span.bytes.start))
     };
     counters.iter().map(location).collect()
 }
 
-/// A failed frame with what is known of its code.
+/// A failed frame with the artifact and source map of its code.
 struct Run<'a> {
     frame: &'a Frame,
     contract: Option<&'a Compiled>,
@@ -95,8 +95,8 @@ impl<'a> Run<'a> {
         of_creation.or(self.entry.map(Item::name))
     }
 
-    fn stack(&self, end: Position) -> Vec<Place<'a>> {
-        // Without an entry only the dispatcher runs, whose constants may have the places of any function.
+    fn stack(&self, end: Position) -> Vec<Span<'a>> {
+        // Without an entry only the dispatcher runs, whose constants may have the spans of any function.
         if self.entry_name().is_none() && !self.is_library() {
             return Vec::new();
         }
@@ -105,13 +105,13 @@ impl<'a> Run<'a> {
     }
 
     /// Returns the stack at the frame's own failure.
-    fn last_stack(&self, cause: &Cause) -> Vec<Place<'a>> {
+    fn last_stack(&self, cause: &Cause) -> Vec<Span<'a>> {
         let mut stack = self.stack(self.frame.position);
         let is_of_call = matches!(cause, Cause::InvalidReturnData { .. } | Cause::NoCode(_));
         match stack.last_mut() {
-            // No statement is at fault.
+            // No statement causes this failure.
             _ if *cause == Cause::CodeTooLarge => return Vec::new(),
-            // A later statement has failed, for which the IR pipeline has left no place.
+            // A later statement failed, and the IR pipeline emitted no span for it.
             Some(top) if !is_of_call && self.is_at_last_call(top) => {
                 top.bytes = top.function.range.clone();
             }
@@ -120,43 +120,47 @@ impl<'a> Run<'a> {
         stack
     }
 
-    fn is_at_last_call(&self, place: &Place<'_>) -> bool {
+    fn is_at_last_call(&self, span: &Span<'_>) -> bool {
         let call = self.frame.last_call.as_ref();
         let call = call.and_then(|(position, _)| self.stack(*position).pop());
-        call.is_some_and(|it| std::ptr::eq(it.function, place.function) && it.bytes == place.bytes)
+        call.is_some_and(|call| {
+            std::ptr::eq(call.function, span.function) && call.bytes == span.bytes
+        })
     }
 
-    /// A library's ABI lacks the functions that change the state, and a library ignores the value.
+    /// Detects a library. Its ABI lacks the functions that change the state, and it ignores the value.
     fn is_library(&self) -> bool {
         let mut guard = LIBRARY_GUARD.iter();
         guard.all(|(at, opcode)| self.frame.code.get(*at) == Some(opcode))
     }
 
-    /// Returns the executed opcodes behind a position, the last one first.
+    /// Returns the executed opcodes after a position, the last one first.
     fn opcodes_since(&self, start: Position) -> impl Iterator<Item = u8> {
         let end = self.frame.position;
         let count = end.jumps - start.jumps;
-        let stretches = self.frame.path(end).rev().take(count + 1).enumerate();
-        stretches.flat_map(move |(index, stretch)| {
+        let ranges = self.frame.path(end).rev().take(count + 1).enumerate();
+        ranges.flat_map(move |(index, pcs)| {
             let first = if index == count {
                 start.pc + 1
             } else {
-                *stretch.start()
+                *pcs.start()
             };
-            self.map.opcodes(&(first..=*stretch.end())).rev()
+            self.map.opcodes(&(first..=*pcs.end())).rev()
         })
     }
 
-    /// Returns the last inner frame, if this one only passed on its failure.
-    fn passed_on(&self) -> Option<(Position, &'a Frame)> {
+    /// Returns the last inner frame, if this one only propagated its failure.
+    fn propagated(&self) -> Option<(Position, &'a Frame)> {
         let (position, inner) = self.frame.last_call.as_ref()?;
         let is_same = match (&self.frame.end, &inner.end) {
             (End::Halt(own), End::Halt(theirs)) => own == theirs && own == OUT_OF_GAS,
             (_, End::Success) | (End::Halt(_), _) => false,
             (_, End::Revert) if !inner.output.is_empty() => self.frame.output == inner.output,
-            // Empty data may be a coincidence. Code that passes data on asks for its size after the last decision.
+            // Both may be empty by chance. Code that propagates data runs RETURNDATASIZE after its last JUMPI.
             _ => {
-                let mut last = self.opcodes_since(*position).take_while(|it| *it != JUMPI);
+                let mut last = self
+                    .opcodes_since(*position)
+                    .take_while(|opcode| *opcode != JUMPI);
                 self.frame.output.is_empty() && last.any(|opcode| opcode == RETURNDATASIZE)
             }
         };
@@ -183,7 +187,7 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// Returns the check of the compiler that reverted.
+    /// Returns the compiler-generated check that reverted.
     fn failed_check(&self) -> Option<Cause> {
         self.contract?;
         let stack = self.stack(self.frame.position);
@@ -219,14 +223,16 @@ impl<'a> Run<'a> {
     }
 
     /// Returns the check that failed before or after an external call.
-    fn failed_call(&self, statement: &Place<'_>) -> Option<Cause> {
+    fn failed_call(&self, statement: &Span<'_>) -> Option<Cause> {
         let word = statement.text().split(['(', ' ']).next();
         if matches!(word, Some("require" | "revert")) {
             return None;
         }
         if let Some((position, address)) = self.frame.without_code {
-            let decisions = self.opcodes_since(position).filter(|it| *it == JUMPI);
-            if decisions.count() == 1 {
+            let branches = self
+                .opcodes_since(position)
+                .filter(|opcode| *opcode == JUMPI);
+            if branches.count() == 1 {
                 return Some(Cause::NoCode(address));
             }
         }
@@ -240,17 +246,17 @@ impl<'a> Run<'a> {
     }
 
     /// Returns the frames of a stack, the outermost first.
-    fn frames(&self, stack: &[Place<'_>]) -> Vec<StackFrame> {
+    fn frames(&self, stack: &[Span<'_>]) -> Vec<StackFrame> {
         let contract = self.contract.map(|contract| contract.name.clone());
         let address = self.frame.address;
-        let frame = |place: &Place<'_>| StackFrame {
-            contract: match &place.function.owner {
+        let frame = |span: &Span<'_>| StackFrame {
+            contract: match &span.function.owner {
                 Owner::File => None,
                 Owner::Contract => contract.clone(),
                 Owner::Library(name) => Some(name.clone()),
             },
-            function: Some(place.function.name.clone()),
-            location: Some(Location::new(place.source, place.bytes.start)),
+            function: Some(span.function.name.clone()),
+            location: Some(Location::new(span.source, span.bytes.start)),
             address,
         };
         let frames: Vec<_> = stack.iter().map(frame).collect();
@@ -259,24 +265,27 @@ impl<'a> Run<'a> {
         }
         vec![StackFrame {
             function: self.entry_name().map(str::to_owned),
-            location: (self.contract).and_then(|it| self.declaration(it)),
+            location: (self.contract).and_then(|compiled| self.declaration(compiled)),
             contract,
             address,
         }]
     }
 
-    /// Returns the place of the called function, or else of its contract, if no other has the same name.
+    /// Returns the span of the called function, or else of its contract, if no other has the same name.
     fn declaration(&self, contract: &Compiled) -> Option<Location> {
         let (source, start) = only(contract.sources().flat_map(|source| {
-            let named = source.contracts.iter().filter(|it| it.0 == contract.name);
+            let named = source
+                .contracts
+                .iter()
+                .filter(|(name, _)| *name == contract.name);
             named.map(move |(_, start)| (source, *start))
         }))?;
-        let mut starts = source.contracts.iter().map(|it| it.1);
+        let mut starts = source.contracts.iter().map(|(_, start)| *start);
         let own = start..starts.find(|next| *next > start).unwrap_or(usize::MAX);
-        let functions = source.functions.iter().filter(|it| {
-            own.contains(&it.range.start)
-                && it.owner != Owner::File
-                && Some(it.name.as_str()) == self.entry_name()
+        let functions = source.functions.iter().filter(|function| {
+            own.contains(&function.range.start)
+                && function.owner != Owner::File
+                && Some(function.name.as_str()) == self.entry_name()
         });
         let start = match only(functions) {
             Some(function) => function.range.start,

@@ -1,7 +1,7 @@
 //! Finds the contracts and functions in the text of a Solidity file.
 //!
-//! Foundry's artifacts have no syntax tree by default, so this reads the text. The compiler has accepted it; therefore
-//! keywords and brackets are enough.
+//! Foundry's artifacts have no syntax tree by default, so this reads the text. The text has compiled, so keywords
+//! and brackets are enough to parse it.
 
 use std::{collections::HashSet, ops::Range};
 
@@ -15,7 +15,7 @@ const RECEIVE: &str = "receive";
 pub(crate) struct Source {
     pub(crate) path: String,
     pub(crate) text: String,
-    /// The names of contracts and libraries, with their first bytes.
+    /// The names of contracts and libraries, with their byte offsets.
     pub(crate) contracts: Vec<(String, usize)>,
     /// The functions and modifiers that have a body, in order.
     pub(crate) functions: Vec<Function>,
@@ -28,11 +28,11 @@ pub(crate) struct Function {
     pub(crate) owner: Owner,
     /// Its bytes, from the keyword to the last brace.
     pub(crate) range: Range<usize>,
-    /// The words behind its name. All that it calls by name is among them.
+    /// The tokens after its name. They include every function and modifier that it calls by name.
     pub(crate) mentions: HashSet<String>,
 }
 
-/// What declares a function.
+/// The scope that declares a function.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Owner {
     File,
@@ -40,7 +40,7 @@ pub(crate) enum Owner {
     Library(String),
 }
 
-/// A word or a sign, with its first byte.
+/// A word or a punctuation character, with its byte offset.
 type Token<'a> = (usize, &'a str);
 
 impl Source {
@@ -74,7 +74,8 @@ impl Source {
 
     /// Returns the function that contains these bytes.
     pub(crate) fn function_at(&self, bytes: &Range<usize>) -> Option<&Function> {
-        let after = (self.functions).partition_point(|it| it.range.start <= bytes.start);
+        let after =
+            (self.functions).partition_point(|function| function.range.start <= bytes.start);
         let function = self.functions.get(after.checked_sub(1)?)?;
         (bytes.end <= function.range.end).then_some(function)
     }
@@ -105,7 +106,7 @@ fn function(declaration: &[Token<'_>], owner: &Owner) -> Option<Function> {
     })
 }
 
-/// Splits tokens behind each `;` and `}` that is outside of all brackets.
+/// Splits tokens after each `;` and `}` that is outside of all brackets.
 fn declarations<'a>(tokens: &'a [Token<'a>]) -> impl Iterator<Item = &'a [Token<'a>]> {
     let mut depth = 0;
     tokens.split_inclusive(move |(_, token)| {
@@ -114,7 +115,7 @@ fn declarations<'a>(tokens: &'a [Token<'a>]) -> impl Iterator<Item = &'a [Token<
     })
 }
 
-/// Returns the tokens behind the first brace that is in no other bracket.
+/// Returns the tokens after the first brace that is in no other bracket.
 fn body<'a>(declaration: &'a [Token<'a>]) -> &'a [Token<'a>] {
     let mut depth = 0;
     let brace = declaration.iter().position(|(_, token)| {
@@ -132,7 +133,7 @@ fn nesting(token: &str) -> i32 {
     }
 }
 
-/// Returns the words and signs outside of comments and strings.
+/// Returns the tokens outside of comments and strings.
 fn tokens(text: &str) -> impl Iterator<Item = Token<'_>> {
     let is_word = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == '$';
     let mut at = 0;

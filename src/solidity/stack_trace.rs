@@ -4,12 +4,12 @@ use crate::{Cause, outline::Source};
 use alloy::primitives::{Address, Bytes};
 use std::fmt;
 
-/// The length to which a cause is cut, characters. A contract chooses its data.
+/// The limit on the characters of a message, because a contract controls its revert data.
 const MESSAGE_MAX: usize = 2_000;
 /// The number of lines on either side of a location in its excerpt, and their length in characters.
 const LINES_AROUND: usize = 2;
 const LINE_MAX: usize = 300;
-/// The number of printed frames.
+/// The limit on printed frames.
 const PRINTED_FRAMES_MAX: usize = 50;
 
 /// The cause of a failure, and the Solidity functions that led to it.

@@ -31,7 +31,13 @@ fn functions_are_found_beside_comments_strings_and_function_types() {
         }"#;
     let source = Source::new("project/src/Vault.sol", text.to_owned());
     let found: Vec<_> = (source.functions.iter())
-        .map(|it| (it.name.as_str(), &it.owner, source.line(it.range.start)))
+        .map(|function| {
+            (
+                function.name.as_str(),
+                &function.owner,
+                source.line(function.range.start),
+            )
+        })
         .collect();
     let expected = [
         ("free", &Owner::File, 2),
@@ -45,7 +51,7 @@ fn functions_are_found_beside_comments_strings_and_function_types() {
 }
 
 #[test]
-fn the_place_of_a_merged_block_is_not_believed() {
+fn the_span_of_a_merged_block_is_skipped() {
     let text = "contract C { function f() { first; second; } }";
     let sources = BTreeMap::from([(0, Source::new("C.sol", text.to_owned()))]);
     let at = |word: &str| format!("{}:{}:0", text.find(word).unwrap(), word.len());
@@ -55,13 +61,13 @@ fn the_place_of_a_merged_block_is_not_believed() {
     let map = CodeMap::new(&code, &map, &sources);
     let stack = map.stack([0..=2, 4..=5].into_iter(), Some("f"));
     assert_eq!(
-        stack.iter().map(|it| it.text()).collect::<Vec<_>>(),
+        stack.iter().map(|span| span.text()).collect::<Vec<_>>(),
         ["second"]
     );
 }
 
 #[test]
-fn texts_of_contracts_cannot_steer_a_terminal() {
+fn control_characters_in_revert_data_are_escaped() {
     sol! { error Said(string text, uint256); }
     let inputs = json!([{"name": "text", "type": "string"}, {"name": "", "type": "uint256"}]);
     let abi = Abi::new(&json!([{"type": "error", "name": "Said", "inputs": inputs}]));

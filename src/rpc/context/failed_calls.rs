@@ -6,9 +6,9 @@ use parking_lot::Mutex;
 use praline_solidity::StackTrace;
 use std::collections::VecDeque;
 
-/// The number of kept calls.
+/// The limit on stored calls.
 const CALLS_MAX: usize = 50;
-/// The kept part of a call's data, bytes.
+/// The limit on the stored input of a call, bytes.
 const INPUT_MAX: usize = 4_096;
 
 /// A call or an estimate that failed.

@@ -1,8 +1,8 @@
 //! Reads a compiler's artifacts: Foundry's `out/`, Hardhat's `artifacts/` or Truffle's `build/contracts/`. They name
 //! contracts, calls and errors, and locate the Solidity line of an instruction.
 //!
-//! The list has each file's modification time, so that clients read only changed files again. The size of a
-//! file is limited. Links are not followed, so no other file of the machine is accessible.
+//! The list has each file's modification time, so that clients read only changed files again. File sizes
+//! are limited. Symlinks out of the directory are rejected, so no other file of the machine is accessible.
 
 mod hardhat;
 mod names;
@@ -30,7 +30,7 @@ pub const FILE_BYTES_MAX: u64 = 256 << 20;
 /// The limit for readers without a config.
 const DEFAULT_LIMIT: Limit = Limit::new("artifact_bytes_max", FILE_BYTES_MAX, 1);
 
-/// The reason for which an artifact cannot be read.
+/// An error in reading an artifact.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ArtifactError {
@@ -72,7 +72,7 @@ pub enum ArtifactError {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Listed {
-    /// The path in the folder, with `/`.
+    /// The path in the directory, with `/`.
     pub path: String,
     /// The modification time, Unix milliseconds.
     pub modified_ms: u64,
@@ -82,7 +82,7 @@ pub struct Listed {
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Artifact {
-    /// The path in the folder, with `/`.
+    /// The path in the directory, with `/`.
     pub path: String,
     /// The name of the contract.
     pub name: String,
@@ -96,19 +96,19 @@ pub struct Artifact {
     pub storage_layout: Value,
 }
 
-/// The folder with the artifacts.
+/// The directory with the artifacts.
 #[derive(Clone, Debug)]
 pub struct Artifacts {
-    place: Place,
+    root: Root,
     /// The limit on the size of a file.
     limit: Limit,
-    /// The contracts when they were last read.
+    /// The cached contracts.
     project: Arc<Mutex<Arc<Project>>>,
 }
 
 #[derive(Clone, Debug)]
-enum Place {
-    Folder(PathBuf),
+enum Root {
+    Dir(PathBuf),
     /// A Hardhat project, which may be compiled after the start.
     Project(PathBuf),
 }
@@ -135,17 +135,17 @@ struct File {
     #[serde(default)]
     build_info_id: Option<String>,
     /// The metadata in Foundry's artifacts.
-    #[serde(default, deserialize_with = "unless_text")]
+    #[serde(default, deserialize_with = "unless_string")]
     metadata: Option<Metadata>,
-    /// The mark of Truffle's artifacts.
+    /// Present only in Truffle's artifacts.
     #[serde(default)]
     schema_version: Option<IgnoredAny>,
     #[serde(default)]
     id: Option<u32>,
 }
 
-/// Reads Foundry's metadata, and skips Truffle's, which is a text.
-fn unless_text<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Metadata>, D::Error> {
+/// Reads Foundry's metadata, and skips Truffle's, which is a string.
+fn unless_string<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Metadata>, D::Error> {
     Ok(Metadata::deserialize(Value::deserialize(deserializer)?).ok())
 }
 
@@ -222,37 +222,37 @@ impl File {
 }
 
 impl Artifacts {
-    /// Creates the reader of a folder, which may not exist yet. `limit` bounds the size of each file.
+    /// Creates the reader of a directory, which may not exist yet. `limit` bounds the size of each file.
     pub fn new(root: PathBuf, limit: Limit) -> Self {
         Self {
-            place: Place::Folder(root),
+            root: Root::Dir(root),
             limit,
             project: Arc::default(),
         }
     }
 
-    /// Creates the reader for the Hardhat project that contains a folder, if there is one.
-    pub fn of_hardhat_project(folder: &Path, limit: Limit) -> Option<Self> {
+    /// Creates the reader for the Hardhat project that contains a directory, if there is one.
+    pub fn of_hardhat_project(dir: &Path, limit: Limit) -> Option<Self> {
         Some(Self {
-            place: Place::Project(hardhat::project_around(folder)?.to_owned()),
+            root: Root::Project(hardhat::project_around(dir)?.to_owned()),
             limit,
             project: Arc::default(),
         })
     }
 
     fn root(&self) -> PathBuf {
-        match &self.place {
-            Place::Folder(root) => root.clone(),
-            Place::Project(project) => hardhat::artifacts_of(project),
+        match &self.root {
+            Root::Dir(root) => root.clone(),
+            Root::Project(project) => hardhat::artifacts_of(project),
         }
     }
 
     /// Returns all artifacts, ordered by path.
     pub fn list(&self) -> Vec<Listed> {
-        let mut found = Vec::new();
-        list(&self.root(), "", &mut found);
-        found.sort_by(|a, b| a.path.cmp(&b.path));
-        found
+        let mut listed = Vec::new();
+        list(&self.root(), "", &mut listed);
+        listed.sort_by(|a, b| a.path.cmp(&b.path));
+        listed
     }
 
     /// Returns an artifact without the parts for debuggers.
@@ -269,7 +269,7 @@ impl Artifacts {
         })
     }
 
-    /// Reads a file in the folder.
+    /// Reads a file in the directory.
     fn text(&self, path: &str) -> Result<Vec<u8>, ArtifactError> {
         let unknown = || ArtifactError::Unknown(path.chars().take(200).collect());
         let is_plain = |part: Component<'_>| matches!(part, Component::Normal(_));
@@ -277,7 +277,7 @@ impl Artifacts {
             return Err(unknown());
         }
         let root = self.root().canonicalize().map_err(|_| unknown())?;
-        // A link may lead out of the folder.
+        // A symlink may lead out of the directory.
         let full = root.join(path).canonicalize().map_err(|_| unknown())?;
         if !full.starts_with(&root) {
             return Err(unknown());
@@ -315,7 +315,7 @@ fn read_file(full: &Path, path: &str, limit: Limit) -> Result<Vec<u8>, ArtifactE
     fs::read(full).map_err(failed)
 }
 
-/// Returns whether a file or folder has no contracts of the project: builds, tests and scripts.
+/// Returns whether a file or directory holds build info, dependencies, tests or scripts.
 fn is_skipped(name: &str) -> bool {
     matches!(name, "build-info" | "cache" | "node_modules")
         || name.ends_with(".dbg.json")
@@ -324,12 +324,14 @@ fn is_skipped(name: &str) -> bool {
 }
 
 fn is_json(name: &str) -> bool {
-    Path::new(name).extension().is_some_and(|it| it == "json")
+    Path::new(name)
+        .extension()
+        .is_some_and(|extension| extension == "json")
 }
 
-fn list(folder: &Path, prefix: &str, found: &mut Vec<Listed>) {
-    // The folder may disappear meanwhile.
-    let Ok(entries) = fs::read_dir(folder) else {
+fn list(dir: &Path, prefix: &str, listed: &mut Vec<Listed>) {
+    // The directory may be deleted concurrently.
+    let Ok(entries) = fs::read_dir(dir) else {
         return;
     };
     for entry in entries.flatten() {
@@ -342,12 +344,12 @@ fn list(folder: &Path, prefix: &str, found: &mut Vec<Listed>) {
         }
         let path = format!("{prefix}{name}");
         if metadata.is_dir() {
-            list(&entry.path(), &format!("{path}/"), found);
+            list(&entry.path(), &format!("{path}/"), listed);
         } else if metadata.is_file() && is_json(&name) {
             let modified = metadata.modified().ok();
             let since = modified.and_then(|time| time.duration_since(UNIX_EPOCH).ok());
             let modified_ms = since.map_or(0, |since| since.as_millis());
-            found.push(Listed {
+            listed.push(Listed {
                 path,
                 modified_ms: u64::try_from(modified_ms).unwrap_or(u64::MAX),
             });

@@ -5,7 +5,7 @@ use crate::abi::Abi;
 use alloy::primitives::{Selector, hex};
 use std::{collections::HashMap, path::Path};
 
-/// The contracts and functions in a folder of artifacts.
+/// The contracts and functions in a directory of artifacts.
 #[derive(Debug, Default)]
 pub struct ContractNames {
     contracts: Vec<Contract>,
@@ -18,7 +18,7 @@ struct Contract {
     code: Templates,
 }
 
-/// The two codes of a contract, with zeros for what differs between deployments.
+/// The init code and the deployed code of a contract, with zeros for what differs between deployments.
 #[derive(Debug)]
 pub(super) struct Templates {
     creation: Vec<u8>,
@@ -45,9 +45,9 @@ impl Templates {
 }
 
 impl ContractNames {
-    /// Reads the artifacts in a folder. Other files are skipped.
-    pub fn read(folder: &Path) -> Self {
-        let artifacts = Artifacts::new(folder.to_owned(), DEFAULT_LIMIT);
+    /// Reads the artifacts in a directory. Other files are skipped.
+    pub fn read(dir: &Path) -> Self {
+        let artifacts = Artifacts::new(dir.to_owned(), DEFAULT_LIMIT);
         let mut names = Self::default();
         for listed in artifacts.list() {
             let text = artifacts.text(&listed.path);
@@ -65,7 +65,7 @@ impl ContractNames {
         names
     }
 
-    /// Returns whether the folder had no artifact.
+    /// Returns whether the directory had no artifact.
     pub fn is_empty(&self) -> bool {
         self.contracts.is_empty()
     }
@@ -83,7 +83,7 @@ impl ContractNames {
     }
 }
 
-/// Returns an artifact's code with zeros for the addresses of libraries, as it has them for immutables.
+/// Returns an artifact's code with zeros for library addresses. The compiler already writes zeros for immutables.
 fn template(code: Option<&Code>) -> Vec<u8> {
     /// The length of a library's placeholder, which begins with `__`.
     const PLACEHOLDER: usize = 40;
@@ -99,7 +99,7 @@ fn template(code: Option<&Code>) -> Vec<u8> {
     hex::decode(digits).unwrap_or_default()
 }
 
-/// Returns whether the code is the template with other bytes for some of its zeros. An interface's is empty.
+/// Compares code with a template, whose zeros match any byte. The empty template of an interface matches nothing.
 fn fits(code: &[u8], template: &[u8]) -> bool {
     let mut pairs = code.iter().zip(template);
     !code.is_empty()
@@ -116,7 +116,7 @@ mod tests {
 
     #[test]
     fn code_with_immutables_libraries_and_arguments_is_named() {
-        let folder = tempfile::tempdir().unwrap();
+        let dir = tempfile::tempdir().unwrap();
         let order =
             json!({"type": "tuple[]", "components": [{"type": "address"}, {"type": "bool"}]});
         let vault = json!({
@@ -125,9 +125,9 @@ mod tests {
             "deployedBytecode": {"object": format!("0x61000073__${}$__ff", "a".repeat(34))},
         });
         let interface = json!({"abi": [], "bytecode": "0x", "deployedBytecode": "0x"});
-        std::fs::write(folder.path().join("Vault.json"), vault.to_string()).unwrap();
-        std::fs::write(folder.path().join("IVault.json"), interface.to_string()).unwrap();
-        let names = ContractNames::read(folder.path());
+        std::fs::write(dir.path().join("Vault.json"), vault.to_string()).unwrap();
+        std::fs::write(dir.path().join("IVault.json"), interface.to_string()).unwrap();
+        let names = ContractNames::read(dir.path());
         let code = |last: u8| [&hex!("61123473")[..], &[7; 20], &[last]].concat();
         assert_eq!(names.contract(&code(0xff), false), Some("Vault"));
         assert_eq!(names.contract(&code(0xfe), false), None);

@@ -1,4 +1,6 @@
-//! Holds the contracts of a folder for stack traces. They are read at the first failure, and again when a file changes.
+//! Holds the contracts of a directory for stack traces.
+//!
+//! They are read at the first failure, and again when a file changes.
 
 use super::{Artifacts, Listed, names::Templates, parse};
 use crate::{abi::Abi, outline::Source};
@@ -7,11 +9,11 @@ use std::{
     sync::{Arc, OnceLock},
 };
 
-/// The contracts of a folder at one time.
+/// A snapshot of the contracts in a directory.
 #[derive(Debug, Default)]
 pub struct Project {
     /// `None` for a node without artifacts.
-    folder: Option<Artifacts>,
+    dir: Option<Artifacts>,
     files: Vec<Listed>,
     contracts: Vec<Compiled>,
 }
@@ -23,7 +25,7 @@ pub(crate) struct Compiled {
     pub(crate) abi: Abi,
     path: String,
     code: Templates,
-    /// Read when it is needed, because a build file may have hundreds of megabytes.
+    /// Read lazily, because a build file may have hundreds of megabytes.
     maps: OnceLock<Option<Maps>>,
 }
 
@@ -35,16 +37,16 @@ struct Maps {
 }
 
 impl Artifacts {
-    /// Returns the contracts that the folder has now. Files that are no artifacts are skipped.
+    /// Returns the contracts that are currently in the directory. Files that are not artifacts are skipped.
     pub fn project(&self) -> Arc<Project> {
-        let folder = Self::new(self.root(), self.limit);
-        let files = folder.list();
+        let dir = Self::new(self.root(), self.limit);
+        let files = dir.list();
         let known = Arc::clone(&self.project.lock());
         if known.files == files {
             return known;
         }
         let compiled = |Listed { path, .. }: &Listed| {
-            let file = parse(path, &folder.text(path).ok()?).ok()?;
+            let file = parse(path, &dir.text(path).ok()?).ok()?;
             Some(Compiled {
                 name: file.name(path),
                 abi: Abi::new(&file.abi),
@@ -55,7 +57,7 @@ impl Artifacts {
         };
         let project = Arc::new(Project {
             contracts: files.iter().filter_map(compiled).collect(),
-            folder: Some(folder),
+            dir: Some(dir),
             files,
         });
         *self.project.lock() = Arc::clone(&project);
@@ -68,9 +70,10 @@ impl Project {
         &self.contracts
     }
 
-    /// Returns the contract with this code or init code, unless it is that of several.
+    /// Returns the contract with this code or init code, unless contracts of different names match.
     pub(crate) fn contract(&self, code: &[u8], is_creation: bool) -> Option<&Compiled> {
-        let mut found = (self.contracts.iter()).filter(|it| it.code.fit(code, is_creation));
+        let mut found =
+            (self.contracts.iter()).filter(|contract| contract.code.fit(code, is_creation));
         let first = found.next()?;
         found.all(|other| other.name == first.name).then_some(first)
     }
@@ -82,7 +85,7 @@ impl Project {
         is_creation: bool,
     ) -> Option<(&'a str, &'a BTreeMap<u32, Source>)> {
         let maps = contract.maps.get_or_init(|| {
-            let found = self.folder.as_ref()?.sources(&contract.path).ok()?;
+            let found = self.dir.as_ref()?.sources(&contract.path).ok()?;
             let outlined =
                 |(id, (path, text)): (u32, (String, String))| (id, Source::new(&path, text));
             Some(Maps {

@@ -14,7 +14,7 @@ use std::{
     time::SystemTime,
 };
 
-/// The number of parent folders in which a project may begin.
+/// The number of parent directories that are searched for the project's root.
 const PROJECT_DEPTH: usize = 4;
 
 /// The used fields of a build file.
@@ -63,7 +63,7 @@ struct SourceId {
     id: u32,
 }
 
-/// Source maps with the texts for their numbers.
+/// A contract's source maps, and the source files to which they refer.
 #[derive(Debug, Default)]
 #[non_exhaustive]
 pub struct Sources {
@@ -129,19 +129,17 @@ impl Artifacts {
         })
     }
 
-    /// Returns the text of a source in the project, if it is the compiled one.
+    /// Returns the text of a source in the project, if its hash is that of the compiled text.
     fn source(&self, path: &str, metadata: &Metadata) -> Option<String> {
         let expected = &metadata.sources.get(path)?.keccak256;
         let root = self.root().canonicalize().ok()?;
-        let folders = root.ancestors().take(PROJECT_DEPTH);
+        let dirs = root.ancestors().take(PROJECT_DEPTH);
         let inside = inside_project(path, root.parent()?)?;
-        folders
-            .filter(|folder| folder.parent().is_some())
-            .find_map(|folder| {
-                let text = read_file(&folder.join(&inside), path, self.limit).ok()?;
-                let is_compiled = hex::encode_prefixed(keccak256(&text)) == *expected;
-                String::from_utf8(text).ok().filter(|_| is_compiled)
-            })
+        dirs.filter(|dir| dir.parent().is_some()).find_map(|dir| {
+            let text = read_file(&dir.join(&inside), path, self.limit).ok()?;
+            let is_compiled = hex::encode_prefixed(keccak256(&text)) == *expected;
+            String::from_utf8(text).ok().filter(|_| is_compiled)
+        })
     }
 
     fn of_hardhat(&self, path: &str, file: &File) -> Result<Option<Sources>, ArtifactError> {
@@ -171,7 +169,12 @@ impl Artifacts {
         };
         let mut texts = BTreeMap::new();
         for (path, SourceId { id }) in build.output.sources {
-            if let Some(text) = build.input.sources.remove(&path).and_then(|it| it.content) {
+            if let Some(text) = build
+                .input
+                .sources
+                .remove(&path)
+                .and_then(|source| source.content)
+            {
                 texts.insert(id, (path, text));
             }
         }
@@ -217,7 +220,7 @@ fn read_json<T: for<'a> Deserialize<'a>>(path: &Path, limit: Limit) -> Option<T>
     serde_json::from_slice(&text).ok()
 }
 
-/// Returns the sources in a map: the third field of its entries (`start:length:source:jump`).
+/// Returns the source numbers in a map: the third field of its entries (`start:length:source:jump`).
 fn numbers(map: Option<&String>) -> BTreeSet<u32> {
     let entries = map.into_iter().flat_map(|map| map.split(';'));
     entries
@@ -225,8 +228,8 @@ fn numbers(map: Option<&String>) -> BTreeSet<u32> {
         .collect()
 }
 
-/// Returns the path of a source in a form that cannot leave a folder. A leading `..` is dropped, because the folders
-/// above the project are searched anyway.
+/// Returns the path of a source in a form that cannot leave a directory. A leading `..` is dropped, because the
+/// directories above the project are searched anyway.
 fn inside_project(path: &str, project: &std::path::Path) -> Option<std::path::PathBuf> {
     use std::path::{Component, Path};
     let path = Path::new(path);

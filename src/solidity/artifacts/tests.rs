@@ -10,8 +10,8 @@ struct Project(tempfile::TempDir);
 
 impl Project {
     fn new(files: &[(&str, Value)]) -> Self {
-        let folder = tempfile::tempdir().unwrap();
-        let project = Self(folder);
+        let dir = tempfile::tempdir().unwrap();
+        let project = Self(dir);
         for (path, json) in files {
             project.write(path, &json.to_string());
         }
@@ -56,7 +56,10 @@ fn an_artifact_of_foundry_leads_to_its_source() {
     let project = foundry();
     let artifacts = project.artifacts();
     let listed = artifacts.list();
-    let paths: Vec<_> = listed.iter().map(|it| it.path.as_str()).collect();
+    let paths: Vec<_> = listed
+        .iter()
+        .map(|artifact| artifact.path.as_str())
+        .collect();
     assert_eq!(paths, ["A.sol/A.json"], "tests and builds are left out");
     assert!(listed[0].modified_ms > 1_000_000_000_000);
     let artifact = artifacts.read("A.sol/A.json").unwrap();
@@ -144,14 +147,14 @@ fn the_artifacts_of_a_hardhat_project_are_found_after_its_compilation() {
     assert!(Artifacts::of_hardhat_project(&inside, DEFAULT_LIMIT).is_none());
     project.write("hardhat.config.ts", "");
     let artifacts = Artifacts::of_hardhat_project(&inside, DEFAULT_LIMIT).unwrap();
-    let compile = |folder: &str, name: &str| {
-        project.write(&format!("{folder}/build-info/1.json"), "{}");
-        project.write(&format!("{folder}/{name}"), "{}");
+    let compile = |dir: &str, name: &str| {
+        project.write(&format!("{dir}/build-info/1.json"), "{}");
+        project.write(&format!("{dir}/{name}"), "{}");
         let listed = artifacts.list().into_iter();
-        listed.map(|it| it.path).collect::<Vec<_>>()
+        listed.map(|artifact| artifact.path).collect::<Vec<_>>()
     };
     assert!(compile("node_modules/artifacts", "Foreign.json").is_empty());
     assert_eq!(compile("abis", "Any.json"), ["Any.json"]);
     assert_eq!(compile("build/artifacts", "Moved.json"), ["Moved.json"]);
-    assert_eq!(compile("artifacts", "Usual.json"), ["Usual.json"]);
+    assert_eq!(compile("artifacts", "Default.json"), ["Default.json"]);
 }

@@ -1,7 +1,7 @@
 //! Finds the source maps and sources of Truffle's artifacts.
 //!
-//! Each artifact has its own source, and a syntax tree with the source's number. Imported sources are in other artifacts.
-//! Those may be of another compilation, with other numbers; an import names its source's tree by an id that tells.
+//! Each artifact has its own source, and an AST with the source's number. Imported sources are in other artifacts,
+//! which may come from another compilation with other numbers. So an import is matched by its AST id and its path.
 
 use super::{Artifacts, sources::Sources};
 use serde::Deserialize;
@@ -40,14 +40,18 @@ impl Artifacts {
             |path: &str| -> Option<File> { serde_json::from_slice(&self.text(path).ok()?).ok() };
         let mut own = read(path)?;
         let (creation, runtime) = (own.source_map.take(), own.deployed_source_map.take());
-        let all = self.list().into_iter().filter_map(|it| read(&it.path));
+        let all = self
+            .list()
+            .into_iter()
+            .filter_map(|listed| read(&listed.path));
         let mut others: BTreeMap<_, _> = all
             .map(|file| ((file.ast.id, file.ast.absolute_path.clone()), file))
             .collect();
-        let (mut texts, mut waiting) = (BTreeMap::new(), vec![own]);
-        while let Some(File { source, ast, .. }) = waiting.pop() {
-            let imported = |it: Import| others.remove(&(it.source_unit?, it.absolute_path?));
-            waiting.extend(ast.nodes.into_iter().filter_map(imported));
+        let (mut texts, mut pending) = (BTreeMap::new(), vec![own]);
+        while let Some(File { source, ast, .. }) = pending.pop() {
+            let imported =
+                |import: Import| others.remove(&(import.source_unit?, import.absolute_path?));
+            pending.extend(ast.nodes.into_iter().filter_map(imported));
             let number = ast.src.rsplit(':').next()?.parse().ok()?;
             texts.entry(number).or_insert((ast.absolute_path, source));
         }

@@ -1,4 +1,4 @@
-//! `cluster_artifacts` and related methods: the contracts in the folder of `--artifacts`. Web pages need a token,
+//! `cluster_artifacts` and related methods: the contracts in the directory of `--artifacts`. Web pages need a token,
 //! because the project may be private.
 
 use crate::{
@@ -23,7 +23,7 @@ impl From<ArtifactError> for RpcError {
     }
 }
 
-/// Lists artifacts as `[{path, modified}]`, with `modified` in Unix milliseconds. The list is empty without a folder.
+/// Lists artifacts as `[{path, modified}]`, with `modified` in Unix milliseconds; empty without a directory.
 async fn list(call: Call) -> Answer {
     let listed = match call.artifacts.clone() {
         Some(artifacts) => call.run(move || Ok(artifacts.list())).await?,

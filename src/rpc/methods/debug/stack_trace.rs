@@ -1,5 +1,5 @@
-//! `debug_stackTrace` and related methods: failures in Solidity's words. They show parts of a project that may be
-//! private, so they need the same authority as its artifacts.
+//! `debug_stackTrace` and related methods: Solidity stack traces. They show parts of a project that may be private, so
+//! they need the same rights as its artifacts.
 //!
 //! A failure is explained by a second run, so that runs that succeed cost nothing.
 
@@ -55,7 +55,7 @@ impl Argument for HashOrCall {
 
 /// Returns `{kind, message, text, frames, data}`, or `null` for a success. The block is that of a call.
 ///
-/// A fork asks its network for facts, but never for the answer: the artifacts are here.
+/// A fork fetches facts, but never forwards this call, because the upstream node lacks the artifacts.
 async fn stack_trace(call: Call, run: HashOrCall, block: Option<BlockId>) -> Answer {
     let trace = match run {
         HashOrCall::Hash(hash) => {
@@ -65,12 +65,12 @@ async fn stack_trace(call: Call, run: HashOrCall, block: Option<BlockId>) -> Ans
             .await?
         }
         HashOrCall::Call(request) => {
-            let asked = &Arc::new(TracedCall {
+            let traced = &Arc::new(TracedCall {
                 request: request.0,
                 ..TracedCall::default()
             });
             let id = block.unwrap_or_default();
-            let explain = |call| async move { of_call(&call, Arc::clone(asked), id).await };
+            let explain = |call| async move { of_call(&call, Arc::clone(traced), id).await };
             with_facts(&call, None, explain).await?
         }
     };
@@ -122,13 +122,13 @@ pub(crate) async fn of_transaction(
 
 async fn of_call(
     call: &Call,
-    asked: Arc<TracedCall>,
+    traced: Arc<TracedCall>,
     id: BlockId,
 ) -> Result<Option<StackTrace>, RpcError> {
     let artifacts = call.artifacts.clone();
     run_traced(call, None, move |view, limits, server| {
         let frame = at(view, id, server.call_gas, |context| {
-            Ok(failed_run::of_call(context, &asked, limits)?)
+            Ok(failed_run::of_call(context, &traced, limits)?)
         })?;
         Ok(frame.map(|frame| explain(&frame, &project(artifacts.as_ref()))))
     })
@@ -139,7 +139,7 @@ async fn of_call(
 /// with its cause.
 pub(crate) async fn report_call(
     call: &Call,
-    asked: Arc<TracedCall>,
+    traced: Arc<TracedCall>,
     id: BlockId,
     error: RpcError,
 ) -> RpcError {
@@ -147,11 +147,11 @@ pub(crate) async fn report_call(
         return error;
     };
     // The chain may have changed between the two runs.
-    let trace = of_call(call, Arc::clone(&asked), id).await.ok().flatten();
+    let trace = of_call(call, Arc::clone(&traced), id).await.ok().flatten();
     let Some(trace) = trace.filter(|trace| trace.data == data) else {
         return error;
     };
-    let request = &asked.request;
+    let request = &traced.request;
     let failed = FailedCall {
         method: call.method,
         at_ms: call.backend.now_ms(),
@@ -164,19 +164,19 @@ pub(crate) async fn report_call(
     error.explained(trace.cause)
 }
 
-/// Returns the call by which the node estimates the gas of a write, if its failure would be explained.
+/// Returns the call that estimates a write's gas, if the write has no gas limit and the node has artifacts.
 pub(crate) fn estimated_call(call: &Call, write: &Write) -> Option<Arc<TracedCall>> {
     let (Write::Unsigned(request) | Write::Permitted { request, .. }) = write else {
         return None;
     };
-    let asked = || TracedCall {
+    let traced = || TracedCall {
         request: (**request).clone(),
         ..TracedCall::default()
     };
-    (call.artifacts.is_some() && request.gas.is_none()).then(|| Arc::new(asked()))
+    (call.artifacts.is_some() && request.gas.is_none()).then(|| Arc::new(traced()))
 }
 
-/// Adds the cause to the error of a mined transaction, if the style of errors shows it.
+/// Adds the cause to the error of a mined transaction, if the error profile shows it.
 pub(crate) async fn with_cause(call: &Call, hash: B256, error: RpcError) -> RpcError {
     if call.errors != ErrorProfile::Hardhat || call.artifacts.is_none() {
         return error;

@@ -35,7 +35,7 @@ impl RpcError {
             EXECUTION_REVERTED
         };
         let data = self.failure_data().unwrap_or_default();
-        let object = Self::with_data(code, failure.in_hardhats_words(), data).object;
+        let object = Self::with_data(code, failure.hardhat_message(), data).object;
         Self { object, ..self }
     }
 }
