@@ -2,28 +2,15 @@
 //!
 //! The content of messages does not belong here.
 
-mod backup;
-mod beacon;
-mod calls;
-mod client;
 pub(crate) mod config;
-mod connection;
-mod events;
 mod host;
 mod http;
 mod incoming;
-#[cfg(unix)]
-mod ipc;
 mod outgoing;
-mod page;
-mod parts;
-mod pool;
 pub(crate) mod reasons;
-mod route;
 pub(crate) mod serve;
 mod shared;
-mod token;
-mod websocket;
+mod socket;
 
 use crate::{
     EmbeddedRpc, Listen, RpcConfig,
@@ -140,10 +127,10 @@ impl Drop for RpcServer {
     }
 }
 
-pub(super) use client::is_local;
 pub(crate) use host::Tokio;
+pub(super) use http::client::is_local;
+pub use http::page::{File as PageFile, page_files};
 pub(crate) use incoming::Incoming;
-pub use page::{File as PageFile, page_files};
 pub(super) use shared::IsLocal;
 
 /// Binds the addresses and starts to accept.
@@ -205,7 +192,7 @@ fn start_ipc(
     let Some(path) = path else {
         return Ok(None);
     };
-    let (listener, file) = ipc::bind(path).map_err(|error| {
+    let (listener, file) = socket::ipc::bind(path).map_err(|error| {
         io::Error::new(
             error.kind(),
             format!(
@@ -215,7 +202,7 @@ fn start_ipc(
         )
     })?;
     let (shared, connections) = (Arc::clone(shared), Arc::clone(connections));
-    let accepting = tokio::spawn(ipc::accept(listener, shared, connections));
+    let accepting = tokio::spawn(socket::ipc::accept(listener, shared, connections));
     Ok(Some((accepting, file)))
 }
 

@@ -1,6 +1,7 @@
 //! Measures the server's cost of a request, in counts that are the same on every machine.
 #![allow(clippy::unwrap_used)]
 
+use super::http::client;
 use super::*;
 use crate::{Limits, testing::context};
 use allocation_counter::measure;

@@ -1,6 +1,7 @@
 #![allow(clippy::unwrap_used)]
 
-use super::{super::incoming::Incoming, *};
+use super::*;
+use crate::server::incoming::Incoming;
 
 fn cut(pieces: &[&str]) -> Vec<String> {
     let incoming = Incoming::new(1 << 20);

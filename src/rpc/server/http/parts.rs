@@ -16,7 +16,7 @@ const FRAME_BYTES: usize = 64 * 1024;
 
 /// The remaining pieces.
 #[derive(Debug, Default)]
-pub(super) struct Parts {
+pub(crate) struct Parts {
     pieces: VecDeque<Bytes>,
     speed: Option<Speed>,
 }

@@ -4,7 +4,6 @@
 //! page's own host has none. After DNS rebinding this host is the server itself, which `Host` reveals. Browser
 //! extensions, and the pages of all members, do not count as web pages.
 
-use super::shared::{Link, Shared};
 use crate::{
     Allowed,
     context::{
@@ -12,6 +11,7 @@ use crate::{
         caller::{Caller, Grant},
         quota::Group,
     },
+    server::shared::{Link, Shared},
 };
 use hyper::{
     HeaderMap,
@@ -33,7 +33,7 @@ const EXTENSIONS: [&str; 3] = [
 ];
 
 /// Returns the caller of a request with these headers and this token, which came over this connection.
-pub(super) fn caller(
+pub(crate) fn caller(
     headers: &HeaderMap,
     grant: Option<Grant>,
     link: &Link,

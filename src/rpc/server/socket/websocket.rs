@@ -3,12 +3,16 @@
 use super::{
     connection::{self, End, Received, Transport},
     events::Unread,
-    incoming::Counted,
-    parts::Parts,
-    route::Route,
-    shared::{Link, Shared, stopped},
 };
-use crate::{context::caller::Caller, protocol::response::Reply};
+use crate::{
+    context::caller::Caller,
+    protocol::response::Reply,
+    server::{
+        http::{parts::Parts, route::Route},
+        incoming::Counted,
+        shared::{Link, Shared, stopped},
+    },
+};
 use futures::{SinkExt as _, StreamExt as _};
 use hyper::{
     HeaderMap, Request, Response, StatusCode,
@@ -57,14 +61,14 @@ fn has_token(headers: &HeaderMap, name: header::HeaderName, token: &str) -> bool
 }
 
 /// Returns whether a request opens a WebSocket.
-pub(super) fn is_upgrade(request: &Request<Incoming>) -> bool {
+pub(crate) fn is_upgrade(request: &Request<Incoming>) -> bool {
     let headers = request.headers();
     has_token(headers, header::CONNECTION, "upgrade")
         && has_token(headers, header::UPGRADE, "websocket")
 }
 
 /// Accepts a WebSocket, and serves it after the HTTP response.
-pub(super) fn upgrade(
+pub(crate) fn upgrade(
     mut request: Request<Incoming>,
     route: Route,
     caller: Caller,

@@ -2,7 +2,7 @@
 //!
 //! *Invariant.* A path that looks like a branch's never leads to the main chain.
 
-use super::{pool, shared::Shared};
+use super::pool;
 use crate::{
     context::{call::Call, caller::Caller},
     endpoint::{
@@ -10,6 +10,7 @@ use crate::{
         chaos,
         dispatch::Dispatcher,
     },
+    server::shared::Shared,
 };
 use hyper::StatusCode;
 use std::sync::Arc;
@@ -33,7 +34,7 @@ pub(super) enum Target<'a> {
 
 impl<'a> Target<'a> {
     /// Reads a path. Those of branches lie behind the endpoint of the config.
-    pub(super) fn of(path: &'a str, shared: &Shared) -> Self {
+    pub(crate) fn of(path: &'a str, shared: &Shared) -> Self {
         let endpoint = shared.endpoint.as_deref();
         let before = endpoint.unwrap_or_default().trim_end_matches('/');
         let Some(rest) = path.strip_prefix(before) else {
@@ -92,14 +93,14 @@ impl From<BranchesError> for Refusal {
 
 /// The way of a request's calls.
 #[derive(Clone, Debug)]
-pub(super) struct Route {
+pub(crate) struct Route {
     /// Answers its calls.
-    pub(super) dispatcher: Arc<Dispatcher>,
+    pub(crate) dispatcher: Arc<Dispatcher>,
 }
 
 impl Route {
     /// Returns the route to a target.
-    pub(super) async fn to(
+    pub(crate) async fn to(
         target: Target<'_>,
         caller: &Caller,
         shared: &Shared,

@@ -7,14 +7,16 @@
 use super::{
     connection::{self, End, Received, Transport},
     events::Unread,
-    incoming::Unfinished,
-    shared::{ACCEPT_PAUSE, Shared, SocketFile, admit, is_of_client, stopped},
 };
 use crate::{
     context::{caller::Caller, quota::threads_of_connection},
     protocol::{
         error::RpcError,
         response::{Outcome, Reply},
+    },
+    server::{
+        incoming::Unfinished,
+        shared::{ACCEPT_PAUSE, Shared, SocketFile, admit, is_of_client, stopped},
     },
 };
 use praline_net::limiter::{ConnectionLimiter, IdleSlot};
@@ -42,7 +44,7 @@ const BACKLOG: u32 = 4_096;
 
 /// Binds the file. An unused socket of a crashed process is replaced. A socket in use, or another kind of file, is an
 /// error.
-pub(super) fn bind(path: &Path) -> io::Result<(UnixListener, SocketFile)> {
+pub(crate) fn bind(path: &Path) -> io::Result<(UnixListener, SocketFile)> {
     if let Ok(metadata) = fs::symlink_metadata(path) {
         if !metadata.file_type().is_socket() {
             return Err(io::Error::new(
@@ -72,7 +74,7 @@ fn bind_private(path: &Path) -> io::Result<(UnixSocket, SocketFile)> {
 }
 
 /// Accepts connections until the server stops.
-pub(super) async fn accept(
+pub(crate) async fn accept(
     listener: UnixListener,
     shared: Arc<Shared>,
     connections: Arc<Semaphore>,

@@ -3,7 +3,8 @@
 //! `GET` with `Accept: text/html` at the RPC path returns `index.html`. The paths of other files contain a digest of
 //! all files, so browsers may cache them forever and never mix two versions.
 
-use super::{parts::Parts, shared::Shared, websocket};
+use super::parts::Parts;
+use crate::server::{shared::Shared, socket::websocket};
 use flate2::read::GzDecoder;
 use hyper::{
     HeaderMap, Method, Request, Response,
@@ -94,7 +95,7 @@ fn names(headers: &HeaderMap, header: &HeaderName, word: &str) -> bool {
 }
 
 /// Returns the response with a file.
-pub(super) fn answer(file: &'static File, headers: &HeaderMap) -> Response<Parts> {
+pub(crate) fn answer(file: &'static File, headers: &HeaderMap) -> Response<Parts> {
     let is_gzipped = names(headers, &header::ACCEPT_ENCODING, "gzip");
     let body = if is_gzipped {
         Bytes::from_static(file.gzipped)

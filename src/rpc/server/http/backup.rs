@@ -9,9 +9,11 @@
 use super::{
     client::{is_browser, is_own_name},
     parts::Parts,
-    shared::Shared,
 };
-use crate::context::{access::Access, caller::Caller};
+use crate::{
+    context::{access::Access, caller::Caller},
+    server::shared::Shared,
+};
 use http_body_util::Either;
 use hyper::{
     HeaderMap, Response, StatusCode,

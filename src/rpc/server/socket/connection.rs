@@ -7,13 +7,12 @@
 use super::{
     calls::Calls,
     events::{Events, Unread},
-    shared::EVICTION_TIME,
-    token,
 };
 use crate::{
     context::{caller::Caller, session::Session},
     endpoint::{chaos::SocketFault, dispatch::Dispatcher},
     protocol::response::Reply,
+    server::{http::token, shared::EVICTION_TIME},
 };
 use hyper::body::Bytes;
 use praline_net::limiter::IdleSlot;

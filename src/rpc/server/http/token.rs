@@ -40,7 +40,7 @@ impl Denied {
 }
 
 /// Removes the token from a request, and returns it. One in the path precedes the header, which may be a proxy's.
-pub(super) fn take<B>(request: &mut Request<B>) -> Option<String> {
+pub(crate) fn take<B>(request: &mut Request<B>) -> Option<String> {
     let header = request.headers_mut().remove(header::AUTHORIZATION);
     if let Some((secret, rest)) = split_path(request.uri()) {
         *request.uri_mut() = rest;
@@ -60,7 +60,7 @@ fn split_path(uri: &Uri) -> Option<(String, Uri)> {
 
 /// Finds a token as the cluster knows it now, so a creation or revocation at any node counts at once. `None`: the chain
 /// uses no tokens, and this is the credential of something else, as clients of a provider or a gateway send one.
-pub(super) async fn grant(secret: &str, context: &Context) -> Result<Option<Grant>, Denied> {
+pub(crate) async fn grant(secret: &str, context: &Context) -> Result<Option<Grant>, Denied> {
     let backend = &context.backend;
     if !secret.starts_with(PREFIX) && backend.local().tokens().is_empty() {
         return Ok(None);
@@ -74,7 +74,7 @@ pub(super) async fn grant(secret: &str, context: &Context) -> Result<Option<Gran
 }
 
 /// Waits until the token is revoked. Each poll checks it, so a connection begins no call after that.
-pub(super) async fn revoked(grant: Option<Arc<Grant>>) {
+pub(crate) async fn revoked(grant: Option<Arc<Grant>>) {
     let Some(grant) = grant else {
         return std::future::pending().await;
     };

@@ -1,0 +1,135 @@
+//! Reads the body of a `POST`, and passes it to an endpoint.
+
+use super::{
+    parts::Parts,
+    response::{JSON, TEXT, crowded, parts, plain, text, with_fault},
+    route::Route,
+};
+use crate::{
+    context::caller::Caller,
+    protocol::limits::Limits,
+    server::{
+        incoming::{self, Room, SPEED_INTERVAL},
+        shared::Link,
+    },
+};
+use http_body_util::{BodyExt as _, LengthLimitError, Limited};
+use hyper::{
+    Request, Response, StatusCode,
+    body::{Body as _, Bytes, Incoming},
+};
+use tokio::time::timeout;
+
+/// Responds to a JSON-RPC message.
+pub(super) async fn respond(
+    request: Request<Incoming>,
+    route: &Route,
+    caller: &Caller,
+    link: &Link,
+) -> Response<Parts> {
+    let (dispatcher, memory) = (&route.dispatcher, &caller.quota.incoming);
+    let limits = &dispatcher.context().limits;
+    let (body, _room) = match read_body(request.into_body(), memory, limits).await {
+        Ok(whole) => whole,
+        Err(response) => return response,
+    };
+    if !link.slot.activate() {
+        return crowded();
+    }
+    let response = match dispatcher.gate(&body).await {
+        Ok(()) => {
+            let reply = dispatcher.answer(&body, caller).await.unwrap_or_default();
+            let status = reply.status;
+            let parts = parts(reply, limits, caller);
+            with_fault(
+                plain(StatusCode::OK, Bytes::new(), Some(JSON)).map(|_| parts),
+                status,
+            )
+        }
+        Err(status) => with_fault(
+            text(StatusCode::OK, "Injected fault (cluster_rpcFault).\n"),
+            Some(status),
+        ),
+    };
+    link.slot.park();
+    response
+}
+
+/// The reason for a missing body.
+enum Unread {
+    TooLarge,
+    Broken,
+    /// The body was slow, and others needed its memory.
+    Evicted,
+}
+
+/// A complete body with its memory.
+type ReservedBody = (Vec<u8>, Room);
+
+/// Reads a complete body into `memory`, or returns the error response.
+async fn read_body(
+    body: Incoming,
+    memory: &incoming::Incoming,
+    limits: &Limits,
+) -> Result<ReservedBody, Response<Parts>> {
+    let limit = limits.request_bytes;
+    match timeout(limits.idle, receive(body, limit, memory)).await {
+        Ok(Ok(whole)) => Ok(whole),
+        Ok(Err(Unread::TooLarge)) => Err(plain(
+            StatusCode::PAYLOAD_TOO_LARGE,
+            Bytes::from(format!(
+                "The request is larger than {limit} bytes (`server.request_bytes_max`).\n"
+            )),
+            Some(TEXT),
+        )),
+        Ok(Err(Unread::Broken)) => Err(text(
+            StatusCode::BAD_REQUEST,
+            "The body could not be read.\n",
+        )),
+        Ok(Err(Unread::Evicted)) => Err(text(
+            StatusCode::SERVICE_UNAVAILABLE,
+            "Too many large requests are in progress (`server.incoming_bytes_max`); try again.\n",
+        )),
+        Err(_) => Err(text(
+            StatusCode::REQUEST_TIMEOUT,
+            "The body did not arrive in time (`server.idle_seconds`).\n",
+        )),
+    }
+}
+
+/// Reads a body, and waits for its memory.
+async fn receive(
+    body: Incoming,
+    limit: usize,
+    memory: &incoming::Incoming,
+) -> Result<ReservedBody, Unread> {
+    let declared = body.size_hint();
+    // The declared length is above the limit.
+    if declared.lower() > limit as u64 {
+        return Err(Unread::TooLarge);
+    }
+    let length = declared
+        .exact()
+        .and_then(|bytes| usize::try_from(bytes).ok());
+    let mut whole = memory.body(length.unwrap_or(limit));
+    let mut body = Limited::new(body, limit);
+    loop {
+        let frame = match timeout(SPEED_INTERVAL, body.frame()).await {
+            Ok(None) => return Ok(whole.finish()),
+            Ok(Some(frame)) => Some(frame.map_err(|error| {
+                if error.is::<LengthLimitError>() {
+                    Unread::TooLarge
+                } else {
+                    Unread::Broken
+                }
+            })?),
+            Err(_) => None,
+        };
+        if let Some(data) = frame.and_then(|frame| frame.into_data().ok()) {
+            whole.add(&data).await;
+        }
+        if !body.is_end_stream() && whole.is_overdue() {
+            return Err(Unread::Evicted);
+        }
+    }
+}

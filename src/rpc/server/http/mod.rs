@@ -1,0 +1,201 @@
+//! Answers HTTP requests like other dev nodes. `POST` to any path is JSON-RPC with any `Content-Type`. Each answer to a
+//! call has status 200, also an error. Pages of any origin may read it unless the config restricts them.
+
+mod admission;
+mod backup;
+mod beacon;
+mod call;
+pub(crate) mod client;
+mod cors;
+pub(crate) mod page;
+pub(crate) mod parts;
+mod pool;
+mod probes;
+mod response;
+pub(crate) mod route;
+pub(crate) mod token;
+
+use super::{
+    shared::{Link, Shared},
+    socket::websocket,
+};
+use crate::{
+    context::{access::Client, call::Call, caller::Caller},
+    protocol::response::{AnswerMemory, Reply},
+};
+use admission::{admit, deny, host_is_allowed, refusal};
+use backup::Answer;
+use http_body_util::Either;
+use hyper::{
+    Method, Request, Response, StatusCode,
+    body::{Bytes, Incoming},
+    header::{self, HeaderValue},
+};
+use parts::Parts;
+use praline_replica::faults::{EdgeFault, Faults};
+use probes::{HEALTH, METRICS, READY, metrics, ready};
+use response::{JSON, TEXT, crowded, parts, plain, text};
+use route::{Refusal, Route, Target};
+use std::{convert::Infallible, sync::Arc};
+
+/// Answers one HTTP request.
+pub(super) async fn respond(
+    mut request: Request<Incoming>,
+    shared: &Arc<Shared>,
+    link: &Arc<Link>,
+) -> Result<Response<Answer>, Infallible> {
+    let (caller, denied) = admit(&mut request, link, shared).await;
+    let (client, is_own_page) = (caller.client, caller.is_quiet);
+    let origin = request.headers().get(header::ORIGIN).cloned();
+    let preflight = *request.method() == Method::OPTIONS;
+    let wanted = request
+        .headers()
+        .get(header::ACCESS_CONTROL_REQUEST_HEADERS)
+        .cloned();
+    let is_backup = *request.method() == Method::GET
+        && is_path_of_backup(request.uri().path(), client, shared)
+        && !websocket::is_upgrade(&request)
+        && host_is_allowed(&request, &shared.hosts);
+    let mut response = if let Some(denied) = denied {
+        deny(&denied).map(Either::Left)
+    } else if is_backup {
+        match backup::respond(request.headers(), &caller, shared).await {
+            Ok(response) => {
+                // A running backup is not idle.
+                link.slot.activate();
+                response
+            }
+            Err((status, sentence)) => {
+                let line = Bytes::from(format!("{sentence}\n"));
+                plain(status, line, Some(TEXT)).map(Either::Left)
+            }
+        }
+    } else {
+        let response = route(request, caller, shared, link).await;
+        response.map(Either::Left)
+    };
+    let headers = response.headers_mut();
+    if cors::allow_origin(headers, origin, &shared.origins, is_own_page) && preflight {
+        cors::allow_preflight(headers, wanted);
+    }
+    Ok(response)
+}
+
+/// Returns whether the path is `/backup` behind the configured endpoint. Local clients may leave the endpoint out; for
+/// others it may be a secret.
+fn is_path_of_backup(path: &str, client: Client, shared: &Shared) -> bool {
+    path.strip_suffix("/backup").is_some_and(|before| {
+        let is_branch = !matches!(Target::of(path, shared), Target::Main | Target::Unknown);
+        if is_branch {
+            return false;
+        }
+        shared.endpoint.as_ref().is_none_or(|own| own == before)
+            || (before.is_empty() && client == Client::Local)
+    })
+}
+
+impl From<Refusal> for Response<Parts> {
+    fn from(Refusal { status, sentence }: Refusal) -> Self {
+        let sentence = praline_chain::tokens::hide(&sentence);
+        plain(status, format!("{sentence}\n").into(), Some(TEXT))
+    }
+}
+
+fn opens_websocket(request: &Request<Incoming>, shared: &Shared) -> bool {
+    shared.websockets && websocket::is_upgrade(request)
+}
+
+async fn route(
+    request: Request<Incoming>,
+    caller: Caller,
+    shared: &Arc<Shared>,
+    link: &Arc<Link>,
+) -> Response<Parts> {
+    let path = request.uri().path();
+    let target = Target::of(path, shared);
+    let is_chain = match target {
+        Target::Main => path == shared.rpc_path(),
+        Target::Branch(_) | Target::Chaos(_) | Target::Instance(_) => true,
+        Target::Command(..) | Target::Unknown => false,
+    };
+    let page = page::find(&request, is_chain, shared);
+    if let Some(response) = refusal(&request, &caller, page.is_some(), shared) {
+        return response;
+    }
+    if *request.method() == Method::OPTIONS && target != Target::Unknown {
+        return plain(StatusCode::OK, Bytes::new(), None);
+    }
+    if let Some(file) = page.filter(|_| !is_chain) {
+        return page::answer(file, request.headers());
+    }
+    let is_get = matches!(*request.method(), Method::GET | Method::HEAD);
+    let is_health = path == HEALTH || (shared.numbered_branches && path == pool::HEALTH);
+    if is_get && is_health && !websocket::is_upgrade(&request) {
+        return text(StatusCode::OK, "ok\n");
+    }
+    if let Target::Command(name, command) = target {
+        let (main, _cancel) = Call::new(shared.dispatcher.context(), "", &caller);
+        return match pool::command(&main, name, command).await {
+            Ok(json) => plain(StatusCode::OK, json.to_string().into(), Some(JSON)),
+            Err(refusal) => refusal.into(),
+        };
+    }
+    let route = match Route::to(target, &caller, shared).await {
+        Ok(route) => route,
+        Err(refusal) => return refusal.into(),
+    };
+    if let Some(file) = page {
+        return page::answer(file, request.headers());
+    }
+    match *request.method() {
+        Method::POST => call::respond(request, &route, &caller, link).await,
+        Method::GET if opens_websocket(&request, shared) => {
+            let edge = shared.dispatcher.faults().and_then(Faults::edge);
+            if edge == Some(EdgeFault::CloseWebSockets) {
+                let sentence = "Injected fault (cluster_rpcFault).\n";
+                return text(StatusCode::SERVICE_UNAVAILABLE, sentence);
+            }
+            if !link.slot.activate() {
+                return crowded();
+            }
+            websocket::upgrade(request, route, caller, shared, link)
+        }
+        Method::GET | Method::HEAD if request.uri().path() == READY => ready(shared),
+        Method::GET | Method::HEAD if request.uri().path() == METRICS => metrics(shared),
+        Method::GET | Method::HEAD if request.uri().path().starts_with(beacon::PREFIX) => {
+            answer_beacon(&request, &route, &caller).await
+        }
+        // Tools that wait for a server ask like this.
+        Method::HEAD if is_chain => text(StatusCode::OK, "ok\n"),
+        Method::GET | Method::HEAD => text(
+            StatusCode::BAD_REQUEST,
+            "This is a JSON-RPC endpoint: POST a request, or open a WebSocket.\n",
+        ),
+        _ => {
+            let mut response = text(StatusCode::METHOD_NOT_ALLOWED, "Use POST.\n");
+            let methods = HeaderValue::from_static("POST, GET, HEAD, OPTIONS");
+            response.headers_mut().insert(header::ALLOW, methods);
+            response
+        }
+    }
+}
+
+/// Answers a request for blobs. The answer may be large, so its memory is reserved until it is sent.
+async fn answer_beacon(
+    request: &Request<Incoming>,
+    route: &Route,
+    caller: &Caller,
+) -> Response<Parts> {
+    let context = route.dispatcher.context();
+    let (call, _cancel) = Call::new(context, "", caller);
+    let (status, json) = beacon::answer(request.uri(), &call).await;
+    let memory = AnswerMemory::new(&caller.quota.answers, usize::MAX);
+    if memory.take(json.len()).is_err() {
+        return text(
+            StatusCode::SERVICE_UNAVAILABLE,
+            "Too many answers are unread (`server.answer_bytes_max`); try again.\n",
+        );
+    }
+    let parts = parts(Reply::text(json).holding(memory), &context.limits, caller);
+    plain(status, Bytes::new(), Some(JSON)).map(|_| parts)
+}

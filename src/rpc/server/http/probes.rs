@@ -1,0 +1,44 @@
+//! Serves the paths for load balancers and Prometheus.
+
+use super::{
+    parts::Parts,
+    response::{plain, text},
+};
+use crate::{context::metrics::Metrics, server::shared::Shared};
+use hyper::{Response, StatusCode, header::HeaderValue};
+
+/// The path for load balancers.
+pub(super) const HEALTH: &str = "/healthz";
+
+/// The path for Prometheus.
+pub(super) const METRICS: &str = "/metrics";
+
+/// The path that says whether the node can serve.
+pub(super) const READY: &str = "/readyz";
+
+const OPENMETRICS: HeaderValue =
+    HeaderValue::from_static("application/openmetrics-text; version=1.0.0; charset=utf-8");
+
+/// The number of entries that a ready node may be behind.
+const READY_LAG_MAX: u64 = 100;
+
+/// Answers whether the node can serve reads and writes: it must have a leader and few entries to apply.
+pub(super) fn ready(shared: &Shared) -> Response<Parts> {
+    let status = shared.dispatcher.context().backend.status();
+    let lag = status.commit_index.saturating_sub(status.applied_index);
+    if status.leader.is_none() {
+        text(StatusCode::SERVICE_UNAVAILABLE, "no leader is known\n")
+    } else if lag > READY_LAG_MAX {
+        text(StatusCode::SERVICE_UNAVAILABLE, "catching up\n")
+    } else {
+        text(StatusCode::OK, "ready\n")
+    }
+}
+
+pub(super) fn metrics(shared: &Shared) -> Response<Parts> {
+    let metrics = shared.dispatcher.context().metrics.as_deref();
+    match metrics.map(Metrics::page) {
+        Some(Ok(page)) => plain(StatusCode::OK, page.into(), Some(OPENMETRICS)),
+        _ => text(StatusCode::NOT_FOUND, "This server keeps no metrics.\n"),
+    }
+}

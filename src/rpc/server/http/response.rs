@@ -1,0 +1,58 @@
+//! Builds HTTP responses.
+
+use super::parts::Parts;
+use crate::{
+    context::caller::Caller,
+    protocol::{limits::Limits, response::Reply},
+};
+use hyper::{
+    Response, StatusCode,
+    body::Bytes,
+    header::{self, HeaderValue},
+};
+
+pub(super) const JSON: HeaderValue = HeaderValue::from_static("application/json");
+
+pub(super) const TEXT: HeaderValue = HeaderValue::from_static("text/plain; charset=utf-8");
+
+pub(super) fn text(status: StatusCode, sentence: &'static str) -> Response<Parts> {
+    plain(status, Bytes::from_static(sentence.as_bytes()), Some(TEXT))
+}
+
+pub(super) fn plain(status: StatusCode, body: Bytes, kind: Option<HeaderValue>) -> Response<Parts> {
+    let mut response = Response::new(Parts::from(body));
+    *response.status_mut() = status;
+    if let Some(kind) = kind {
+        response.headers_mut().insert(header::CONTENT_TYPE, kind);
+    }
+    response
+}
+
+/// Returns the body with an answer. A client that reads it slowly must not keep the memory that others need.
+pub(super) fn parts(reply: Reply, limits: &Limits, caller: &Caller) -> Parts {
+    let parts: Parts = reply.into_pieces().map(Bytes::from_owner).collect();
+    parts.within(limits.send, &caller.quota.answers)
+}
+
+/// Returns the response for a client that was evicted while it sent its request.
+pub(super) fn crowded() -> Response<Parts> {
+    text(
+        StatusCode::SERVICE_UNAVAILABLE,
+        "There are too many connections (`server.connections_max`).\n",
+    )
+}
+
+/// Gives a response the status of an injected fault.
+pub(super) fn with_fault(mut response: Response<Parts>, status: Option<u16>) -> Response<Parts> {
+    if let Some(status) = status {
+        *response.status_mut() =
+            StatusCode::from_u16(status).unwrap_or(StatusCode::SERVICE_UNAVAILABLE);
+    }
+    if response.status() == StatusCode::TOO_MANY_REQUESTS {
+        let headers = response.headers_mut();
+        headers.insert(header::RETRY_AFTER, HeaderValue::from_static("1"));
+        let exposed = HeaderValue::from_name(header::RETRY_AFTER);
+        headers.insert(header::ACCESS_CONTROL_EXPOSE_HEADERS, exposed);
+    }
+    response
+}
