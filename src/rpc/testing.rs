@@ -102,6 +102,14 @@ pub(crate) fn block_with_fees(base_fee: u64, paid: &[(u128, u64)]) -> BlockRecor
     block
 }
 
+/// Returns JSON text with the default limits of a local caller.
+#[cfg(test)]
+pub(crate) fn input(text: &str) -> crate::protocol::params::Input<'_> {
+    use crate::protocol::{limits::Group, params::Budget};
+    static LIMITS: std::sync::LazyLock<Limits> = std::sync::LazyLock::new(Limits::default);
+    Box::leak(Box::new(Budget::new(&LIMITS, Group::Local))).input(text)
+}
+
 /// The time limit of writes. It suffices on a busy machine, and is short enough for tests that wait for it.
 const TIMEOUT_MS: u64 = 3000;
 

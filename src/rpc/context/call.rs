@@ -1,14 +1,10 @@
 //! Represents one call of a method, with its access to the node and its cancellation.
 
 use super::{
-    Context,
-    access::Access,
-    caller::Caller,
-    printer::ExecutionPrinter,
-    quota::{Group, Quota},
+    Context, access::Access, caller::Caller, printer::ExecutionPrinter, quota::Quota,
     work::CancelOnDrop,
 };
-use crate::protocol::{error::RpcError, format::Json};
+use crate::protocol::{error::RpcError, format::Json, limits::Group, params::Budget};
 use alloy::eips::{BlockId, BlockNumberOrTag};
 use praline_chain::{
     Chain, block::BlockRecord, cancel::CancelFlag, facts::MissingFacts, state::StateRead,
@@ -90,6 +86,11 @@ impl Call {
     /// Returns the clients with which this one has limits in common.
     pub(crate) fn group(&self) -> Group {
         self.caller.quota.group
+    }
+
+    /// Returns a budget for reading parameters within the caller's limits.
+    pub(crate) fn budget(&self) -> Budget<'_> {
+        self.caller.quota.budget()
     }
 
     /// Returns the memory that this client and others have in common.

@@ -3,12 +3,8 @@
 //! `server/client.rs` makes the caller of an HTTP request or a WebSocket. A client of the socket file and the program
 //! of a tab are local ones.
 
-use super::{
-    Context,
-    access::Client,
-    quota::{Group, Quota},
-    session::Session,
-};
+use super::{Context, access::Client, quota::Quota, session::Session};
+use crate::protocol::limits::Group;
 use praline_chain::tokens::{Role, Token};
 use praline_replica::api::Backend;
 use std::sync::Arc;

@@ -12,13 +12,12 @@ use super::{
     event_bus::EventBus,
     host::{Host, random_id},
     logs,
-    work::Group,
 };
 use crate::protocol::{
     block_size::{SHORT_BYTES, block_bytes},
     error::RpcError,
     format::{Json, log, write_data},
-    limits::{Limit, Limits},
+    limits::{Group, Limit, Limits},
     params::{FilterCriteria, FilterRange},
     response::too_large,
 };

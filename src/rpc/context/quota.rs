@@ -1,30 +1,21 @@
 //! Divides the server's memory and concurrency among three groups of callers, so that none of them can stop another.
 
-use crate::protocol::limits::Limits;
+use crate::protocol::{
+    error::RpcError,
+    limits::{Group, Limits},
+    params::Budget,
+};
 #[cfg(feature = "server")]
 use crate::server::Incoming;
 use praline_chain::limits::NodeLimits;
-use praline_types::ByteBudget;
+use praline_types::{ByteBudget, Reservation};
 use std::sync::Arc;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
+/// Lists of a call up to this size take nothing from the quota, so that large calls cannot block usual ones, bytes.
+const UNCOUNTED_LIST_BYTES: usize = 1 << 20;
 /// The memory for traces beside the largest one, bytes.
 const TRACES_FREE_BYTES: usize = 32 << 20;
-
-/// The callers that have a [`Quota`] in common.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Group {
-    /// The programs of this machine, and pages that it serves.
-    Local,
-    /// Other machines, and the clients of proxies.
-    Remote,
-    /// The pages of other sites, wherever the browser runs.
-    ForeignPages,
-}
-
-impl Group {
-    pub(crate) const ALL: [Self; 3] = [Self::Local, Self::Remote, Self::ForeignPages];
-}
 
 /// What the callers of a group have in common.
 #[derive(Debug)]
@@ -34,7 +25,7 @@ pub(crate) struct Quota {
     /// Those of its executions.
     pub(crate) node_limits: Arc<NodeLimits>,
     /// The memory for large lists in the parameters of calls in progress.
-    pub(crate) lists: ByteBudget,
+    lists: ByteBudget,
     /// The memory for large requests in progress.
     #[cfg(feature = "server")]
     pub(crate) incoming: Incoming,
@@ -75,6 +66,28 @@ impl Quota {
         }
     }
 
+    /// Returns the budget for the parameters of one call.
+    pub(crate) fn budget(&self) -> Budget<'_> {
+        Budget::new(&self.limits, self.group)
+    }
+
+    /// Reserves the memory of the lists that a call has read.
+    pub(crate) fn reserve_lists(
+        &self,
+        budget: &Budget<'_>,
+    ) -> Result<Option<Reservation>, RpcError> {
+        let bytes = budget.list_bytes();
+        if bytes <= UNCOUNTED_LIST_BYTES {
+            return Ok(None);
+        }
+        self.lists.reserve(bytes).map(Some).ok_or_else(|| {
+            RpcError::limit_exceeded(format!(
+                "the node is busy: the lists of all calls in progress may take {} bytes; ask again",
+                self.limits.list_bytes(self.group)
+            ))
+        })
+    }
+
     /// Waits for the permit of a message beside others of its connection. The first one (`is_first`) needs none, so
     /// every connection makes progress.
     pub(crate) async fn extra(&self, is_first: bool) -> Option<OwnedSemaphorePermit> {
@@ -93,4 +106,30 @@ impl Quota {
 /// Returns the permits of one connection for long work: half of the threads.
 pub(crate) fn threads_of_connection(limits: &Limits) -> Arc<Semaphore> {
     Arc::new(Semaphore::new((limits.evm_runs / 2).max(1)))
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    #[test]
+    fn large_lists_of_calls_in_progress_share_one_limit_and_small_ones_pass() {
+        let quota = Quota::new(Group::Remote, &Limits::default());
+        let read = |bytes| {
+            let budget = quota.budget();
+            budget
+                .count_list::<u8>(bytes)
+                .map_err(RpcError::invalid_params)?;
+            quota.reserve_lists(&budget)
+        };
+        assert_eq!(read(33 << 20).unwrap_err().code(), -32602);
+        let first = read(32 << 20).unwrap();
+        let busy = read(2 << 20).unwrap_err();
+        assert_eq!(busy.code(), -32005);
+        assert!(busy.message().contains("`server.list_bytes_max`"));
+        read(UNCOUNTED_LIST_BYTES).unwrap();
+        drop(first);
+        read(2 << 20).unwrap();
+    }
 }

@@ -9,7 +9,10 @@
 use super::{caller::Caller, quota::Quota};
 use crate::{
     Host,
-    protocol::{error::RpcError, limits::Limits},
+    protocol::{
+        error::RpcError,
+        limits::{Group, Limits},
+    },
 };
 use futures::{
     channel::oneshot,
@@ -18,8 +21,6 @@ use futures::{
 use praline_chain::cancel::CancelFlag;
 use std::{sync::Arc, time::Duration};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-
-pub(crate) use super::quota::Group;
 
 /// The permits of a server.
 #[derive(Debug)]

@@ -16,7 +16,7 @@ use crate::{
     protocol::{
         error::RpcError,
         jsonrpc::{self, Malformed, Message, Request},
-        params::Params,
+        params::{Budget, Params},
         response::{AnswerMemory, Outcome, Reply, too_large},
     },
 };
@@ -213,7 +213,7 @@ impl Dispatcher {
         // The calls of a batch are often ready at once, so without pauses a batch would keep the thread to its end. The
         // memory is taken before the pause, for it belongs to the first calls of a batch. No pause follows
         // `eth_subscribe`, whose answer must precede its first event.
-        if was_long && self.concurrency(Some(&request)) == Concurrency::Reads {
+        if was_long && self.concurrency(Some(&request), caller) == Concurrency::Reads {
             yield_now().await;
         }
         answered
@@ -265,7 +265,7 @@ impl Dispatcher {
         let mut reply = Reply::default();
         let mut waiting = jsonrpc::in_turn(requests, &self.context.limits).peekable();
         while let Some(first) = waiting.next() {
-            let concurrency = self.concurrency(first.as_ref().ok());
+            let concurrency = self.concurrency(first.as_ref().ok(), caller);
             let mut running = FuturesOrdered::new();
             running.push_back(start(first, None));
             loop {
@@ -273,8 +273,8 @@ impl Dispatcher {
                 while concurrency != Concurrency::Alone
                     && running.len() < CONCURRENT_CALLS
                     && let Some(permit) = caller.quota.try_extra()
-                    && let Some(next) =
-                        waiting.next_if(|next| self.concurrency(next.as_ref().ok()) == concurrency)
+                    && let Some(next) = waiting
+                        .next_if(|next| self.concurrency(next.as_ref().ok(), caller) == concurrency)
                 {
                     running.push_back(start(next, Some(permit)));
                 }
@@ -307,11 +307,15 @@ impl Dispatcher {
     }
 
     /// Returns which other calls of a batch may run concurrently. An invalid call does not affect reads.
-    fn concurrency(&self, request: Option<&Request<'_>>) -> Concurrency {
+    fn concurrency(&self, request: Option<&Request<'_>>, caller: &Caller) -> Concurrency {
         let method = request.and_then(|request| self.methods.get(&*request.method));
         match method.map_or(Concurrency::Reads, |method| method.concurrency) {
             // Its estimate must see the earlier transactions, and later ones must not take its nonce meanwhile.
-            Concurrency::Sends if request.is_some_and(lacks_gas) => Concurrency::Alone,
+            Concurrency::Sends
+                if request.is_some_and(|request| lacks_gas(request, &caller.quota.budget())) =>
+            {
+                Concurrency::Alone
+            }
             concurrency => concurrency,
         }
     }
@@ -438,13 +442,13 @@ impl Dispatcher {
 }
 
 /// Returns whether the first parameter is a transaction without a gas limit.
-fn lacks_gas(request: &Request<'_>) -> bool {
+fn lacks_gas(request: &Request<'_>, budget: &Budget<'_>) -> bool {
     #[derive(Deserialize)]
     struct Transaction {
         #[serde(alias = "gasLimit")]
         gas: Option<IgnoredAny>,
     }
-    let params = Params::parse(request.params).ok();
+    let params = Params::parse(request.params, budget).ok();
     let first = params.as_ref().and_then(|params| params.raw(0));
     let transaction = first.and_then(|json| serde_json::from_str::<Transaction>(json).ok());
     transaction.is_some_and(|transaction| transaction.gas.is_none())

@@ -52,7 +52,8 @@ pub(crate) async fn answer(method: &Method, call: Call, params: Option<&str>) ->
     }
     let is_short = params.is_none_or(|json| parsed_json_bytes(json.as_bytes()) <= PARSED_BYTES_MAX);
     // The method itself reports invalid parameters.
-    if let (Some(reach), Ok(parsed)) = (method.reach, Params::parse(params)) {
+    let budget = call.budget();
+    if let (Some(reach), Ok(parsed)) = (method.reach, Params::parse(params, &budget)) {
         let limit = call.limits.fork_search_bytes(call.group());
         let too_large = check_values(params.unwrap_or_default(), limit, "a search on a fork").err();
         let passed = match reach {
@@ -91,7 +92,7 @@ async fn earlier_transaction(
     call: &Call,
     params: &Params<'_>,
 ) -> Result<Option<Json>, RpcError> {
-    let Some(Ok(hash)) = params.raw(0).map(B256::read) else {
+    let Some(Ok(hash)) = params.input(0).map(B256::read) else {
         return Ok(None);
     };
     let view = call.view().await?;
@@ -115,8 +116,8 @@ async fn fee_history(
 ) -> Result<Option<Json>, RpcError> {
     let mut list = values(params);
     let (Some(Ok(count)), Some(Ok(newest))) = (
-        params.raw(0).map(u64::read),
-        params.raw(1).map(BlockNumberOrTag::read),
+        params.input(0).map(u64::read),
+        params.input(1).map(BlockNumberOrTag::read),
     ) else {
         return Ok(None);
     };

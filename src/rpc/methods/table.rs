@@ -8,7 +8,7 @@ use crate::{
     },
     protocol::{
         error::RpcError,
-        params::{Argument, Params, limited},
+        params::{Argument, Params},
     },
 };
 use futures::future::BoxFuture;
@@ -249,15 +249,16 @@ impl Method {
     /// Answers a call with the JSON text of its parameters.
     pub(crate) async fn answer(&self, call: Call, params: Option<&str>) -> Answer {
         let quota = Arc::clone(&call.caller.quota);
-        let (answering, _lists) = limited(&quota, || {
+        let (running, _lists) = {
+            let budget = quota.budget();
             let params = if self.takes_object {
-                Params::parse_or_object(params)?
+                Params::parse_or_object(params, &budget)?
             } else {
-                Params::parse(params)?
+                Params::parse(params, &budget)?
             };
-            (self.start)(call, &params)
-        })?;
-        answering.await
+            ((self.start)(call, &params)?, quota.reserve_lists(&budget)?)
+        };
+        running.await
     }
 }
 

@@ -2,7 +2,6 @@
 //! `docs/limits.md` are generated from it.
 
 use super::error::RpcError;
-use crate::context::quota::Group;
 use praline_chain::{
     limits::{Exceeded, NodeLimits},
     spec::{CALL_GAS_MIN, ChainSpec},
@@ -147,6 +146,21 @@ pub(crate) use table;
 /// The least default of concurrent runs: one each for pages of other sites, other machines and this machine. With two,
 /// one page would stop all clients of a container.
 const EVM_RUNS_MIN: usize = 3;
+
+/// The callers that share their limits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Group {
+    /// The programs of this machine, and pages that it serves.
+    Local,
+    /// Other machines, and the clients of proxies.
+    Remote,
+    /// The pages of other sites, wherever the browser runs.
+    ForeignPages,
+}
+
+impl Group {
+    pub(crate) const ALL: [Self; 3] = [Self::Local, Self::Remote, Self::ForeignPages];
+}
 
 /// The gas limit of a call, as geth's `--rpc.gascap` and ganache's `miner.callGasLimit`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -14,9 +14,10 @@ mod socket;
 
 use crate::{
     EmbeddedRpc, Listen, RpcConfig,
-    context::{Context, access::Client, caller::Caller, cluster_watch, quota::Group},
+    context::{Context, access::Client, caller::Caller, cluster_watch},
     endpoint::{branches::Branches, dispatch::Dispatcher},
     methods::status_json,
+    protocol::limits::Group,
 };
 use futures::future::join;
 use hyper::{server::conn::http1, service::service_fn};

@@ -4,10 +4,12 @@ use super::{RpcServer, Tokio, config::RpcConfig};
 use crate::{
     context::{
         Context, access::Policy, metrics::Metrics, printer::ExecutionPrinter, printing,
-        quota::Group, request_log::OnRequest,
+        request_log::OnRequest,
     },
     endpoint::branches::Branches,
-    method_names, server,
+    method_names,
+    protocol::limits::Group,
+    server,
 };
 use futures::{FutureExt as _, future::BoxFuture};
 use praline_replica::api::{Backend, ChainEvent};

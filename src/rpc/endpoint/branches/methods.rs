@@ -10,7 +10,7 @@ use crate::{
     protocol::{
         error::RpcError,
         format::Json,
-        params::{Argument, Fields, Number},
+        params::{Argument, Fields, Input, Number},
     },
 };
 use alloy::{eips::BlockId, primitives::hex};
@@ -36,7 +36,7 @@ struct BranchOptions {
 }
 
 impl Argument for BranchOptions {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         const KEYS: [&str; 4] = ["name", "from", "block", "ttl"];
         let fields = Fields::parse(json)?;
         // A misspelled `from` or `block` would give a test another chain than it expects.

@@ -7,7 +7,11 @@ pub(super) mod methods;
 use super::dispatch::Dispatcher;
 use crate::{
     context::{Context, event_bus::EventBus, printing},
-    protocol::{error::RpcError, limits::Limits, params::Argument},
+    protocol::{
+        error::RpcError,
+        limits::Limits,
+        params::{Argument, Input},
+    },
 };
 use parking_lot::Mutex;
 use praline_replica::{
@@ -30,7 +34,7 @@ const NAME_MAX: usize = 64;
 pub(crate) struct BranchName(pub(crate) String);
 
 impl Argument for BranchName {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         let name = String::read(json)?;
         let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
         if (1..=NAME_MAX).contains(&name.len()) && name.chars().all(is_plain) {

@@ -128,7 +128,8 @@ impl Provider {
 
     /// Answers `eth_getLogs` within the provider's limits.
     async fn search(&self, call: Call, params: Option<&str>, subject: &Subject) -> Answer {
-        let params = Params::parse(params)?;
+        let budget = call.budget();
+        let params = Params::parse(params, &budget)?;
         params.at_most(1)?;
         let mut criteria: FilterCriteria = params.required(0)?;
         let faults = self.script.lock().faults.clone();
@@ -228,7 +229,10 @@ async fn signed(call: &Call, params: Option<&str>) -> Option<SignedTransaction> 
         raw: Bytes,
     }
     let raw = if call.method == "eth_sendRawTransaction" {
-        Params::parse(params).ok()?.required(0).ok()?
+        Params::parse(params, &call.budget())
+            .ok()?
+            .required(0)
+            .ok()?
     } else {
         let sign = registry::all().find(|method| method.names.contains(&"eth_signTransaction"))?;
         let answer = answer_any(sign, call.clone(), params).await.ok()?;

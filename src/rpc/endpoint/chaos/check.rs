@@ -10,7 +10,7 @@ use crate::{
     protocol::{
         error::RpcError,
         format::Json,
-        params::{Argument, Fields, FilterCriteria, FilterRange},
+        params::{Argument, Fields, FilterCriteria, FilterRange, Input},
     },
 };
 use alloy::{
@@ -31,10 +31,10 @@ pub(crate) struct LogCheck {
 }
 
 impl Argument for LogCheck {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
         fields.only(&["filter", "seen"])?;
-        if let Some(filter) = fields.raw(&["filter"]) {
+        if let Some(filter) = fields.input(&["filter"]) {
             // A misspelt key would check other logs than the test means.
             let keys = ["address", "topics", "fromBlock", "toBlock", "blockHash"];
             let known = Fields::parse(filter).and_then(|filter| filter.only(&keys));

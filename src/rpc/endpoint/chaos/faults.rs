@@ -5,7 +5,7 @@ use crate::{
     endpoint::registry,
     protocol::{
         format::{Object, write_text},
-        params::{Argument, Fields, Number},
+        params::{Argument, Budget, Fields, Input, Number},
     },
 };
 use std::ops::RangeInclusive;
@@ -87,12 +87,12 @@ pub(super) struct Faults {
 
 impl Faults {
     /// Returns the faults of a profile.
-    pub(super) fn of_profile(profile: Profile) -> Result<Self, String> {
+    pub(super) fn of_profile(profile: Profile, budget: &Budget<'_>) -> Result<Self, String> {
         let faults = Self {
             profile: Some(profile),
             ..Self::default()
         };
-        faults.changed(&Fields::parse(json_of(profile))?, &[])
+        faults.changed(&Fields::parse(budget.input(json_of(profile)))?, &[])
     }
 
     /// Returns these faults with those of an object, in which `null` ends a fault. `others` are its further keys.
@@ -105,7 +105,7 @@ impl Faults {
             };
             if inner.is_empty() {
                 self.set(key, json)?;
-            } else if json == "null" {
+            } else if json.text == "null" {
                 for name in *inner {
                     self.set(&format!("{key}.{name}"), json)?;
                 }
@@ -120,21 +120,21 @@ impl Faults {
         Ok(self)
     }
 
-    fn set(&mut self, key: &str, json: &str) -> Result<(), String> {
+    fn set(&mut self, key: &str, json: Input<'_>) -> Result<(), String> {
         fn put<T: Default>(
             place: &mut T,
-            json: &str,
-            read: impl FnOnce(&str) -> Result<T, String>,
+            json: Input<'_>,
+            read: impl FnOnce(Input<'_>) -> Result<T, String>,
         ) -> Result<(), String> {
-            *place = if json == "null" {
+            *place = if json.text == "null" {
                 T::default()
             } else {
                 read(json)?
             };
             Ok(())
         }
-        let limit = |json: &str| within(json, 1..=u64::MAX).map(Some);
-        let milliseconds = |json: &str| within(json, 0..=LATENCY_MS_MAX);
+        let limit = |json: Input<'_>| within(json, 1..=u64::MAX).map(Some);
+        let milliseconds = |json: Input<'_>| within(json, 0..=LATENCY_MS_MAX);
         match key {
             "dialect" => put(&mut self.dialect, json, |it| word(it, Dialect::NAMES)),
             "methods" => put(&mut self.methods, json, method_names),
@@ -226,7 +226,7 @@ impl Faults {
 }
 
 /// Reads a probability; `true` is 1.
-fn probability(json: &str) -> Result<f64, String> {
+fn probability(json: Input<'_>) -> Result<f64, String> {
     let value = bool::read(json)
         .map(f64::from)
         .or_else(|_| f64::read(json))?;
@@ -236,7 +236,7 @@ fn probability(json: &str) -> Result<f64, String> {
     Ok(value)
 }
 
-fn within(json: &str, range: RangeInclusive<u64>) -> Result<u64, String> {
+fn within(json: Input<'_>, range: RangeInclusive<u64>) -> Result<u64, String> {
     match Number::<u64>::read(json)?.0 {
         value if value < *range.start() => Err(format!("{value} is less than {}", range.start())),
         value if value > *range.end() => Err(format!("{value} is more than {}", range.end())),
@@ -244,7 +244,7 @@ fn within(json: &str, range: RangeInclusive<u64>) -> Result<u64, String> {
     }
 }
 
-fn backends(json: &str) -> Result<Vec<u64>, String> {
+fn backends(json: Input<'_>) -> Result<Vec<u64>, String> {
     let backends: Vec<Number<u64>> = Vec::read(json)?;
     if backends.len() > BACKENDS_MAX || backends.iter().any(|it| it.0 > BLOCKS_MAX) {
         return Err(format!(
@@ -254,7 +254,7 @@ fn backends(json: &str) -> Result<Vec<u64>, String> {
     Ok(backends.into_iter().map(|it| it.0).collect())
 }
 
-fn method_names(json: &str) -> Result<Vec<&'static str>, String> {
+fn method_names(json: Input<'_>) -> Result<Vec<&'static str>, String> {
     let names: Vec<String> = Vec::read(json)?;
     let names = names.iter().map(|name| method_name(name));
     let mut names = names.collect::<Result<Vec<_>, _>>()?;
@@ -271,7 +271,7 @@ pub(super) fn method_name(name: &str) -> Result<&'static str, String> {
 }
 
 /// Reads one of some words.
-pub(super) fn word<T: Copy>(json: &str, words: &[(&str, T)]) -> Result<T, String> {
+pub(super) fn word<T: Copy>(json: Input<'_>, words: &[(&str, T)]) -> Result<T, String> {
     let word = String::read(json)?;
     let found = words.iter().find(|known| known.0 == word);
     found.map(|known| known.1).ok_or_else(|| {

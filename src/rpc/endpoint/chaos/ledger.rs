@@ -1,6 +1,6 @@
 //! Records the logs that a provider has given to its clients, and compares logs with those of the true chain.
 
-use crate::protocol::params::{Argument, Fields, LogFilter, Number};
+use crate::protocol::params::{Argument, Fields, Input, LogFilter, Number};
 use alloy::primitives::{Address, B256, Bytes, Log, U64};
 use praline_types::{ByteBudget, Reservation};
 use serde::{Deserialize, Serialize};
@@ -105,7 +105,7 @@ pub(super) struct Seen {
 }
 
 impl Argument for Seen {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
         let number =
             |names| Ok::<_, String>(fields.get::<Number<u64>>(names)?.map(|it| U64::from(it.0)));

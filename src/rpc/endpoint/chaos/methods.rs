@@ -11,7 +11,7 @@ use crate::{
     protocol::{
         error::RpcError,
         format::{Json, List, Object},
-        params::{Argument, Fields, Number},
+        params::{Argument, Fields, Input, Number},
     },
 };
 use praline_chain::command::Cheat;
@@ -97,7 +97,7 @@ async fn check(mut call: Call, name: String, logs: Option<LogCheck>) -> Answer {
 struct FinalityChange(Cheat);
 
 impl Argument for FinalityChange {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
         fields.only(&["slotsInAnEpoch", "halted"])?;
         let slots: Option<Number<u64>> = fields.get(&["slotsInAnEpoch"])?;

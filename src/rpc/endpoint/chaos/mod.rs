@@ -151,7 +151,9 @@ impl Providers {
                 "the chaos URL \"{name}\" exists; change it with chaos_set, or delete it first"
             )));
         }
-        let limit = chain.limits.chaos_urls(crate::context::quota::Group::Local);
+        let limit = chain
+            .limits
+            .chaos_urls(crate::protocol::limits::Group::Local);
         limit.check(by_name.len() + 1, "chaos URLs")?;
         let provider = Arc::new(Provider {
             name: name.clone(),

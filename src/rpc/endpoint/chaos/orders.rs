@@ -11,7 +11,7 @@ use crate::{
     endpoint::registry,
     protocol::{
         error::RpcError,
-        params::{Argument, Fields, Number},
+        params::{Argument, Fields, Input, Number},
     },
 };
 use alloy::primitives::hex;
@@ -33,12 +33,13 @@ pub(crate) struct Change {
 impl Change {
     const KEYS: [&str; 4] = ["profile", "seed", "name", "branch"];
 
-    fn read_with(json: &str, keys: &[&str]) -> Result<Self, String> {
+    fn read_with(json: Input<'_>, keys: &[&str]) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
         Faults::default().changed(&fields, keys)?;
-        let profile = match fields.raw(&["profile"]) {
+        let profile = match fields.input(&["profile"]) {
             Some(json) => {
-                let profile = word(json, Profile::NAMES).and_then(Faults::of_profile);
+                let profile = word(json, Profile::NAMES)
+                    .and_then(|profile| Faults::of_profile(profile, json.budget));
                 Some(profile.map_err(|problem| format!("profile: {problem}"))?)
             }
             None => fields
@@ -49,19 +50,21 @@ impl Change {
         Ok(Self {
             profile,
             seed: fields.get::<Number<u64>>(&["seed"])?.map(|it| it.0),
-            json: json.to_owned(),
+            json: json.text.to_owned(),
         })
     }
 
-    fn applied_to(&self, faults: Faults) -> Result<Faults, RpcError> {
+    fn applied_to(&self, faults: Faults, call: &Call) -> Result<Faults, RpcError> {
         let base = self.profile.clone().unwrap_or(faults);
-        let changed = Fields::parse(&self.json).and_then(|it| base.changed(&it, &Self::KEYS));
+        let budget = call.budget();
+        let changed =
+            Fields::parse(budget.input(&self.json)).and_then(|it| base.changed(&it, &Self::KEYS));
         changed.map_err(RpcError::invalid_params)
     }
 }
 
 impl Argument for Change {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         Self::read_with(json, &Self::KEYS[..2])
     }
 }
@@ -90,7 +93,7 @@ impl Default for Creation {
 }
 
 impl Argument for Creation {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         let change = Change::read_with(json, &Change::KEYS)?;
         let fields = Fields::parse(json)?;
         let name: Option<String> = fields.get(&["name"])?;
@@ -117,11 +120,11 @@ pub(crate) struct Order {
 }
 
 impl Argument for Order {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
         fields.only(&["fault", "method"])?;
         let fault = word(
-            fields.raw(&["fault"]).ok_or("fault is missing")?,
+            fields.input(&["fault"]).ok_or("fault is missing")?,
             Fault::NAMES,
         );
         let fault = fault.map_err(|problem| format!("fault: {problem}"))?;
@@ -175,7 +178,7 @@ impl Providers {
             Some(name) => Arc::clone(branches.get(name)?.context()),
             None => Arc::clone(&call.context),
         };
-        let faults = creation.change.applied_to(Faults::default())?;
+        let faults = creation.change.applied_to(Faults::default(), call)?;
         let has_reorgs = faults.reorg_rate > 0.0;
         if has_reorgs {
             allow_reorgs(call, chain).await?;
@@ -205,14 +208,14 @@ impl Provider {
     ) -> Result<(), RpcError> {
         // A depth alone also changes what the chain's reorgs do.
         let before = self.script.lock().faults.clone();
-        let after = change.applied_to(before.clone())?;
+        let after = change.applied_to(before.clone(), call)?;
         if after.reorg_rate > 0.0 && after.reorgs() != before.reorgs() {
             allow_reorgs(call, chain).await?;
             self.follow(chain);
         }
         self.catch_up(chain).await;
         let mut script = self.script.lock();
-        script.faults = change.applied_to(script.faults.clone())?;
+        script.faults = change.applied_to(script.faults.clone(), call)?;
         if let Some(seed) = change.seed {
             script.dice = Dice::new(seed);
         }

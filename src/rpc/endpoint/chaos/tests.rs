@@ -13,13 +13,14 @@ use crate::protocol::{
     format::Json,
     params::{Fields, LogFilter},
 };
+use crate::testing::input;
 use alloy::primitives::{Address, B256};
 use praline_types::ByteBudget;
 use serde_json::{Value, json};
 use std::time::Duration;
 
 fn changed(faults: Faults, change: &Value) -> Result<Faults, String> {
-    faults.changed(&Fields::parse(&change.to_string())?, &[])
+    faults.changed(&Fields::parse(input(&change.to_string()))?, &[])
 }
 
 fn script(faults: &Value, seed: u64) -> Script {
@@ -89,7 +90,7 @@ fn a_rate_limit_counts_the_calls_of_a_second() {
 #[test]
 fn every_profile_is_read_as_it_is_listed() {
     for (name, profile) in Profile::NAMES {
-        let faults = Faults::of_profile(*profile).unwrap();
+        let faults = Faults::of_profile(*profile, input("").budget).unwrap();
         let listed: Value =
             serde_json::from_slice(Json::object(|o| faults.write(o)).as_bytes()).unwrap();
         let again = changed(Faults::default(), &listed).unwrap();
@@ -102,7 +103,11 @@ fn every_profile_is_read_as_it_is_listed() {
 #[test]
 fn a_change_keeps_what_it_does_not_name_and_null_ends_a_fault() {
     let change = json!({"logs": {"maxRange": 5}, "rateLimit": null});
-    let faults = changed(Faults::of_profile(Profile::FreeTier).unwrap(), &change).unwrap();
+    let faults = changed(
+        Faults::of_profile(Profile::FreeTier, input("").budget).unwrap(),
+        &change,
+    )
+    .unwrap();
     assert_eq!(
         (faults.logs_range_max, faults.logs_max),
         (Some(5), Some(1000))

@@ -10,7 +10,7 @@ use crate::{
     protocol::{
         error::RpcError,
         format::{Json, List, Object, write_text},
-        params::{Argument, Fields},
+        params::{Argument, Fields, Input},
     },
 };
 use praline_replica::faults::{
@@ -99,8 +99,8 @@ async fn command_all(control: &Control, command: &FaultCommand) -> Report {
 struct Groups(Vec<Vec<String>>);
 
 impl Argument for Groups {
-    fn read(json: &str) -> Result<Self, String> {
-        serde_json::from_str(json)
+    fn read(json: Input<'_>) -> Result<Self, String> {
+        serde_json::from_str(json.text)
             .map(Self)
             .map_err(|_| r#"groups are lists of names: [["node1"], ["node2", "node3"]]"#.to_owned())
     }
@@ -135,7 +135,7 @@ struct Links {
 }
 
 impl Argument for Links {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
         Ok(Self {
             from: fields.get(&["from"])?,
@@ -225,7 +225,7 @@ enum ClientFault {
 }
 
 impl Argument for ClientFault {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
         fields
             .only(&["status", "hang", "closeWebSockets", "lagBlocks"])

@@ -11,7 +11,7 @@ use crate::{
         error::RpcError,
         format::{Json, List, Object},
         jsonrpc::string,
-        params::{Argument, Fields},
+        params::{Argument, Fields, Input},
     },
 };
 use alloy::primitives::hex;
@@ -95,8 +95,8 @@ pub(super) struct NewMember {
 }
 
 impl Argument for NewMember {
-    fn read(json: &str) -> Result<Self, String> {
-        match string(json) {
+    fn read(json: Input<'_>) -> Result<Self, String> {
+        match string(json.text) {
             Some(url) => from_enode(&url),
             None => from_object(json),
         }
@@ -146,8 +146,8 @@ pub(super) enum MemberKey {
 }
 
 impl Argument for MemberKey {
-    fn read(json: &str) -> Result<Self, String> {
-        match string(json) {
+    fn read(json: Input<'_>) -> Result<Self, String> {
+        match string(json.text) {
             Some(name) => Ok(Self::Name(name.into_owned())),
             None => MemberId::read(json).map(Self::Id),
         }
@@ -197,7 +197,7 @@ async fn transfer_leadership_to(call: Call, to: Option<MemberKey>) -> Answer {
     Ok(leader.map_or_else(Json::null, |leader| Json::text(&leader.member.name)))
 }
 
-fn from_object(json: &str) -> Result<NewMember, String> {
+fn from_object(json: Input<'_>) -> Result<NewMember, String> {
     if !json.starts_with('{') {
         return Err(OBJECT.to_owned());
     }

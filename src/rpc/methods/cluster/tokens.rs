@@ -9,7 +9,7 @@ use crate::{
     protocol::{
         error::RpcError,
         format::{Json, List, Object},
-        params::{Argument, Fields},
+        params::{Argument, Fields, Input},
     },
 };
 use praline_chain::{
@@ -31,7 +31,7 @@ struct NewToken {
 }
 
 impl Argument for NewToken {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
         let text = |key| {
             let value: Option<String> = fields.get(&[key])?;

@@ -17,7 +17,7 @@ use crate::{
     protocol::{
         error::{ErrorProfile, RpcError},
         format::{self, Json},
-        params::{Argument, CallRequest},
+        params::{Argument, CallRequest, Input},
     },
 };
 use alloy::{
@@ -44,7 +44,7 @@ enum HashOrCall {
 }
 
 impl Argument for HashOrCall {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         if json.starts_with('{') {
             Argument::read(json).map(|call| Self::Call(Box::new(call)))
         } else {

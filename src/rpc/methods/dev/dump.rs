@@ -206,7 +206,7 @@ mod tests {
         let dump = |maps| {
             refuse_dense(
                 &br#""0x1":{"0":0},"#.repeat(maps),
-                crate::Limits::default().dump_memory_bytes(crate::context::quota::Group::Remote),
+                crate::Limits::default().dump_memory_bytes(crate::protocol::limits::Group::Remote),
             )
         };
         assert!(dump(500_000).is_ok());
@@ -219,7 +219,7 @@ mod tests {
             dump_blocks: 20,
             ..crate::Limits::default()
         };
-        let most = limits.dump_blocks(crate::context::quota::Group::Remote);
+        let most = limits.dump_blocks(crate::protocol::limits::Group::Remote);
         assert!(refuse_long_history(0..20, most).is_ok());
         let refused = refuse_long_history(0..=20, most);
         assert!(

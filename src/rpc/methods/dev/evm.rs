@@ -10,7 +10,7 @@ use crate::{
     protocol::{
         error::RpcError,
         format::{self, BlockBody, Json, Object},
-        params::{Anything, Argument, Fields, Number, Seconds},
+        params::{Anything, Argument, Fields, Input, Number, Seconds},
         response::too_large,
     },
 };
@@ -50,7 +50,7 @@ struct MineOptions {
 }
 
 impl Argument for MineOptions {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         if !json.starts_with('{') {
             let timestamp = Some(Number::read(json)?.0);
             return Ok(Self {
@@ -203,7 +203,7 @@ struct Interval {
 }
 
 impl Argument for Interval {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         if !json.starts_with('[') {
             return Seconds::read(json).map(|Seconds(ms)| Self { ms });
         }

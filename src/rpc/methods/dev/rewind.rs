@@ -9,7 +9,7 @@ use crate::{
     protocol::{
         error::RpcError,
         format::Json,
-        params::{Argument, Fields, Number, count_list, json_kind},
+        params::{Argument, Fields, Input, Number, json_kind},
     },
 };
 use alloy::{primitives::Bytes, rpc::types::TransactionRequest};
@@ -33,19 +33,19 @@ pub(super) const METHODS: &[Method] = methods![
 struct Pairs(Vec<(ReorgTransaction, u64)>);
 
 impl Argument for Pairs {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         if !json.starts_with('[') {
             return Err(format!(
                 "{} where a list of [transaction, index of the block] is expected",
-                json_kind(json)
+                json_kind(json.text)
             ));
         }
-        let pairs: Vec<(&RawValue, &RawValue)> = serde_json::from_str(json)
+        let pairs: Vec<(&RawValue, &RawValue)> = serde_json::from_str(json.text)
             .map_err(|_| "each element must be [transaction, index of the block]".to_owned())?;
-        count_list::<TransactionRequest>(pairs.len())?;
+        json.budget.count_list::<TransactionRequest>(pairs.len())?;
         let pair = |(transaction, index): (&RawValue, &RawValue)| {
-            let index = Number::read(index.get())?.0;
-            Ok((transaction_of(transaction.get())?, index))
+            let index = Number::read(json.budget.input(index.get()))?.0;
+            Ok((transaction_of(json.budget.input(transaction.get()))?, index))
         };
         Ok(Self(
             pairs.into_iter().map(pair).collect::<Result<_, String>>()?,
@@ -54,7 +54,7 @@ impl Argument for Pairs {
 }
 
 /// Reads raw bytes or a transaction request.
-fn transaction_of(json: &str) -> Result<ReorgTransaction, String> {
+fn transaction_of(json: Input<'_>) -> Result<ReorgTransaction, String> {
     if json.starts_with('{') {
         let request = TransactionRequest::read(json)?;
         return Ok(ReorgTransaction::Unsigned(Box::new(request)));
@@ -71,7 +71,7 @@ struct Branch {
 }
 
 impl Argument for Branch {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         if !json.starts_with('{') {
             return Ok(Self {
                 depth: Number::read(json)?.0,
@@ -106,10 +106,10 @@ async fn rollback(call: Call, depth: Option<Number<u64>>) -> Answer {
 struct ResetOptions(Option<ForkTarget>);
 
 impl Argument for ResetOptions {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         let Some(forking) = Fields::parse(json)?
-            .raw(&["forking"])
-            .filter(|it| *it != "false")
+            .input(&["forking"])
+            .filter(|forking| forking.text != "false")
         else {
             return Ok(Self(None));
         };

@@ -5,7 +5,7 @@ use crate::{
     methods::table::{Method, methods},
     protocol::{
         format::Json,
-        params::{Argument, Number},
+        params::{Argument, Input, Number},
     },
 };
 use alloy::primitives::{Address, U256};
@@ -21,12 +21,13 @@ pub(super) const METHODS: &[Method] = methods![
 pub(super) struct Accounts(pub(super) Vec<Address>);
 
 impl Argument for Accounts {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         if !json.starts_with('[') {
             return Ok(Self(vec![Address::read(json)?]));
         }
         let accounts = Vec::<Address>::read(json)?;
-        crate::protocol::params::limit(crate::Limits::funded_accounts)
+        json.budget
+            .limit(crate::Limits::funded_accounts)
             .check(accounts.len(), "accounts")?;
         Ok(Self(accounts))
     }

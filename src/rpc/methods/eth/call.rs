@@ -43,7 +43,9 @@ impl FromParam for CallBlock {
 
     fn from_param(params: &Params<'_>, index: usize) -> Result<Self, RpcError> {
         let overrides = params.optional(index)?;
-        let fields = params.raw(index).and_then(|json| Fields::parse(json).ok());
+        let fields = params
+            .input(index)
+            .and_then(|json| Fields::parse(json).ok());
         for name in ["beaconRoot", "withdrawals"] {
             let fields = fields.as_ref();
             if fields.is_some_and(|fields| fields.raw(&[name]).is_some()) {

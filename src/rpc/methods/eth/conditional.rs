@@ -11,7 +11,7 @@ use crate::{
     protocol::{
         error::RpcError,
         format::Json,
-        params::{Argument, Fields, Number, Slot, Word},
+        params::{Argument, Fields, Input, Number, Slot, Word},
     },
 };
 use alloy::{
@@ -42,13 +42,13 @@ enum ExpectedStorage {
 }
 
 impl Argument for ExpectedStorage {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         if !json.starts_with('{') {
             return B256::read(json).map(Self::Root);
         }
         let fields = Fields::parse(json)?;
-        let slot = |(key, value): (&str, &str)| {
-            let Slot(slot) = Slot::read_key(key)?;
+        let slot = |(key, value): (&str, Input<'_>)| {
+            let Slot(slot) = Slot::read_key(key, json.budget)?;
             let Word(value) = Word::read(value)?;
             Ok((slot, value))
         };
@@ -59,16 +59,19 @@ impl Argument for ExpectedStorage {
 }
 
 impl Argument for Conditions {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
         let number = |name: &str| -> Result<Option<u64>, String> {
             let value: Option<Number<u64>> = fields.get(&[name])?;
             Ok(value.map(|value| value.0))
         };
         let mut accounts = Vec::new();
-        if let Some(known) = fields.raw(&["knownAccounts"]) {
+        if let Some(known) = fields.input(&["knownAccounts"]) {
             for (address, wanted) in Fields::parse(known)?.iter() {
-                accounts.push((Address::read_key(address)?, ExpectedStorage::read(wanted)?));
+                accounts.push((
+                    Address::read_key(address, json.budget)?,
+                    ExpectedStorage::read(wanted)?,
+                ));
             }
         }
         Ok(Self {

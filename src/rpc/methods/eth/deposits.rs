@@ -5,7 +5,7 @@ use crate::{
     methods::table::{FromParam, Parameter},
     protocol::{
         error::RpcError,
-        params::{Argument, Fields, Params},
+        params::{Argument, Fields, Input, Params},
     },
 };
 use alloy::{
@@ -35,7 +35,7 @@ struct DepositFields {
 }
 
 impl Argument for DepositFields {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
         Ok(Self {
             source_hash: fields.get(&["sourceHash"])?,

@@ -9,7 +9,7 @@ use crate::{
         format::{self, Json},
         jsonrpc,
         limits::CallGas,
-        params::{Anything, Argument, Message},
+        params::{Anything, Argument, Input, Message},
         response::too_large,
     },
 };
@@ -90,8 +90,8 @@ async fn ec_recover(_: Call, Message(message): Message, signature: Bytes) -> Ans
 struct TypedText(String);
 
 impl Argument for TypedText {
-    fn read(json: &str) -> Result<Self, String> {
-        let text = jsonrpc::string(json).unwrap_or(Cow::Borrowed(json));
+    fn read(json: Input<'_>) -> Result<Self, String> {
+        let text = jsonrpc::string(json.text).unwrap_or(Cow::Borrowed(json.text));
         Ok(Self(text.into_owned()))
     }
 }
@@ -100,9 +100,8 @@ async fn sign_typed_data(call: Call, address: Address, TypedText(text): TypedTex
     let account = account_of(&call, address).await;
     let quota = std::sync::Arc::clone(&call.caller.quota);
     call.run(move || {
-        let read =
-            || TypedData::read(&text).map_err(|problem| RpcError::invalid_argument(1, problem));
-        let (data, _) = crate::protocol::params::limited(&quota, read)?;
+        let data = TypedData::read(quota.budget().input(&text))
+            .map_err(|problem| RpcError::invalid_argument(1, problem))?;
         Ok(Json::data(account?.sign_typed_data(&data)?.as_bytes()))
     })
     .await

@@ -6,7 +6,7 @@ use crate::{
     protocol::{
         error::RpcError,
         format::{Json, Object, write_data},
-        params::{Argument, Fields, Params, ProofKey, Slot},
+        params::{Argument, Fields, Input, Params, ProofKey, Slot},
     },
 };
 use alloy::{
@@ -88,7 +88,7 @@ impl FromParam for StorageKey {
     const PARAMETER: Parameter = Slot::PARAMETER;
 
     fn from_param(params: &Params<'_>, index: usize) -> Result<Self, RpcError> {
-        let json = params.raw(index);
+        let json = params.input(index);
         let json = json.ok_or_else(|| RpcError::missing_argument(index))?;
         let slot = Slot::read(json).map_err(RpcError::invalid_params)?;
         Ok(Self(slot.0))
@@ -110,11 +110,11 @@ async fn storage_at(
 struct SlotsByAccount(Vec<(Address, Vec<Slot>)>);
 
 impl Argument for SlotsByAccount {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
-        let accounts = fields
-            .iter()
-            .map(|(address, slots)| Ok((Address::read_key(address)?, Vec::read(slots)?)));
+        let accounts = fields.iter().map(|(address, slots)| {
+            Ok((Address::read_key(address, json.budget)?, Vec::read(slots)?))
+        });
         accounts.collect::<Result<_, String>>().map(Self)
     }
 }

@@ -23,8 +23,8 @@ async fn subscribe(call: Call, topic: String, options: Option<Anything>) -> Answ
     let session = Arc::<Session>::from_call(call.clone()).await?;
     let topic = match topic.as_str() {
         "newHeads" => Topic::Heads,
-        "logs" => logs(options)?,
-        "newPendingTransactions" if read(options)? == Some(true) => Topic::Transactions,
+        "logs" => logs(&call, options)?,
+        "newPendingTransactions" if read(&call, options)? == Some(true) => Topic::Transactions,
         "newPendingTransactions" => Topic::TransactionHashes,
         "syncing" => Topic::Syncing,
         "cluster" => Topic::Cluster(call.cluster.subscription()),
@@ -44,14 +44,17 @@ async fn subscribe(call: Call, topic: String, options: Option<Anything>) -> Answ
 }
 
 /// Reads the options, whose type depends on the topic.
-fn read<T: Argument>(options: Option<Anything>) -> Result<Option<T>, RpcError> {
-    let options = options.map(|Anything(json)| T::read(&json)).transpose();
+fn read<T: Argument>(call: &Call, options: Option<Anything>) -> Result<Option<T>, RpcError> {
+    let budget = call.budget();
+    let options = options
+        .map(|Anything(json)| T::read(budget.input(&json)))
+        .transpose();
     options.map_err(|problem| RpcError::invalid_argument(1, problem))
 }
 
 /// Ignores a range of blocks, because only future logs matter. A single block is refused.
-fn logs(options: Option<Anything>) -> Result<Topic, RpcError> {
-    let criteria: FilterCriteria = read(options)?.unwrap_or_default();
+fn logs(call: &Call, options: Option<Anything>) -> Result<Topic, RpcError> {
+    let criteria: FilterCriteria = read(call, options)?.unwrap_or_default();
     if let FilterRange::Hash(_) = criteria.range {
         return Err(RpcError::invalid_argument(
             1,

@@ -96,8 +96,8 @@ pub(super) async fn search(
     match method.names[0] {
         "ots_searchTransactionsBefore" | "ots_searchTransactionsAfter" => {
             let (Some(Ok(Number(from))), Some(Ok(Number(size)))) = (
-                params.raw(1).map(Number::<u64>::read),
-                params.raw(2).map(Number::<u64>::read),
+                params.input(1).map(Number::<u64>::read),
+                params.input(2).map(Number::<u64>::read),
             ) else {
                 return Ok(None);
             };
@@ -108,15 +108,15 @@ pub(super) async fn search(
             }
         }
         "ots_getContractCreator" => {
-            let Some(Ok(address)) = params.raw(0).map(Address::read) else {
+            let Some(Ok(address)) = params.input(0).map(Address::read) else {
                 return Ok(None);
             };
             search.creator(address).await
         }
         "ots_getTransactionBySenderAndNonce" | "eth_getTransactionBySenderAndNonce" => {
             let (Some(Ok(sender)), Some(Ok(Number(nonce)))) = (
-                params.raw(0).map(Address::read),
-                params.raw(1).map(Number::<u64>::read),
+                params.input(0).map(Address::read),
+                params.input(1).map(Number::<u64>::read),
             ) else {
                 return Ok(None);
             };

@@ -46,7 +46,7 @@ impl Place {
     }
 
     fn read(self, params: &Params<'_>) -> Option<BlockId> {
-        let json = params.raw(self.index)?;
+        let json = params.input(self.index)?;
         match self.field {
             Some(field) => Fields::parse(json).ok()?.get(&[field]).ok()?,
             None => BlockId::read(json).ok(),
@@ -55,7 +55,7 @@ impl Place {
 
     /// Returns whether the state is one within the block, which needs the block's transactions.
     fn is_within(self, params: &Params<'_>) -> bool {
-        let context = params.raw(self.index).filter(|_| self.field.is_some());
+        let context = params.input(self.index).filter(|_| self.field.is_some());
         context
             .is_some_and(|json| StateContext::read(json).is_ok_and(|it| it.transactions.is_some()))
     }
@@ -155,7 +155,7 @@ mod tests {
                         .unwrap(),
                 )
                 .unwrap(),
-                Params::parse(Some(asked)).unwrap(),
+                Params::parse(Some(asked), crate::testing::input("").budget).unwrap(),
             );
             assert!(place.read(&params).is_some(), "{name}");
             assert_eq!(place.with_number(&params, 7).unwrap(), sent);

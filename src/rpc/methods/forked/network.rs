@@ -132,7 +132,7 @@ pub(crate) fn joined(first: Json, second: Json) -> Json {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::context::quota::Group;
+    use crate::protocol::limits::Group;
 
     #[test]
     fn the_facts_of_one_call_have_a_limit() {

@@ -48,7 +48,9 @@ pub(super) async fn filter(
     // Only the whole list can be cut.
     let mut cut = |name: &str| {
         let value = criteria.remove(name).filter(|value| !value.is_null());
-        value.map(|value| u64::read(&value.to_string())).transpose()
+        value
+            .map(|value| u64::read(call.budget().input(&value.to_string())))
+            .transpose()
     };
     // The method itself reports invalid parameters.
     let (Ok(after), Ok(count)) = (cut("after"), cut("count")) else {

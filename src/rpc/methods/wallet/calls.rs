@@ -12,7 +12,7 @@ use crate::{
     protocol::{
         error::{BatchError, RpcError},
         format::{Json, Object, write_data},
-        params::{Argument, Fields},
+        params::{Argument, Fields, Input},
     },
 };
 use alloy::{
@@ -57,7 +57,11 @@ struct BatchCall {
 
 /// Returns the name of a capability that is not optional.
 fn required_capability(fields: &Fields<'_>) -> Result<Option<String>, String> {
-    let capabilities = Fields::parse(fields.raw(&["capabilities"]).unwrap_or("{}"))?;
+    let capabilities = Fields::parse(
+        fields
+            .budget
+            .input(fields.raw(&["capabilities"]).unwrap_or("{}")),
+    )?;
     for (name, json) in capabilities.iter() {
         if !Fields::parse(json)?.flag("optional")? {
             return Ok(Some(name.chars().take(80).collect()));
@@ -67,7 +71,7 @@ fn required_capability(fields: &Fields<'_>) -> Result<Option<String>, String> {
 }
 
 impl Argument for Batch {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
         let id: Option<String> = fields.get(&["id"])?;
         if id
@@ -92,7 +96,7 @@ impl Argument for Batch {
 }
 
 impl Argument for BatchCall {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
         let request = TransactionRequest {
             to: Some(fields.get(&["to"])?.map_or(TxKind::Create, TxKind::Call)),

@@ -8,7 +8,7 @@ use crate::{
     protocol::{
         error::RpcError,
         format::{Json, List, Object, write_data},
-        params::{Anything, Argument, Fields, Number},
+        params::{Anything, Argument, Fields, Input, Number},
     },
 };
 use alloy::primitives::Address;
@@ -28,7 +28,7 @@ pub(super) const METHODS: &[Method] = methods![
 struct RequestedChain(u64);
 
 impl Argument for RequestedChain {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         Fields::parse(json)?.need("chainId").map(Self)
     }
 }
@@ -37,7 +37,7 @@ impl Argument for RequestedChain {
 struct ChainIds(Vec<Number<u64>>);
 
 impl Argument for ChainIds {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         Argument::read(json).map(Self)
     }
 }

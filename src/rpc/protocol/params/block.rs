@@ -1,6 +1,6 @@
 //! Reads block identifiers: numbers, tags, hashes and EIP-1898's objects.
 
-use super::{Argument, Fields};
+use super::{Argument, Fields, Input};
 use alloy::{
     eips::{BlockId, BlockNumberOrTag, RpcBlockHash},
     primitives::B256,
@@ -8,7 +8,7 @@ use alloy::{
 
 /// Reads a number, a tag, a hash, or EIP-1898's object.
 impl Argument for BlockId {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         if json.starts_with('{') {
             return block_object(json);
         }
@@ -20,7 +20,7 @@ impl Argument for BlockId {
     }
 }
 
-fn block_object(json: &str) -> Result<BlockId, String> {
+fn block_object(json: Input<'_>) -> Result<BlockId, String> {
     let fields = Fields::parse(json)?;
     let number: Option<BlockNumberOrTag> = fields.get(&["blockNumber"])?;
     let hash: Option<B256> = fields.get(&["blockHash"])?;

@@ -1,6 +1,6 @@
 //! Reads the parameters of `eth_callMany` and `eth_callBundle`.
 
-use super::{Argument, Fields, json_kind};
+use super::{Argument, Fields, Input, json_kind};
 use alloy::{
     eips::{BlockId, BlockNumberOrTag},
     primitives::{Address, Bytes, U256},
@@ -12,7 +12,7 @@ use praline_chain::evm::bundle::CallBundle;
 pub(crate) struct Bundles(pub(crate) Vec<CallBundle>);
 
 impl Argument for Bundles {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         if json.starts_with('{') {
             return CallBundle::read(json).map(|bundle| Self(vec![bundle]));
         }
@@ -21,7 +21,7 @@ impl Argument for Bundles {
 }
 
 impl Argument for CallBundle {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
         Ok(Self {
             calls: fields.need("transactions")?,
@@ -49,7 +49,7 @@ impl Default for StateContext {
 }
 
 impl Argument for StateContext {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
         let transactions = match fields.raw(&["transactionIndex"]) {
             None | Some("-1") => None,
@@ -82,9 +82,12 @@ pub(crate) struct BundleCall {
 }
 
 impl Argument for BundleCall {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         if !json.starts_with('{') {
-            return Err(format!("{} where a bundle is expected", json_kind(json)));
+            return Err(format!(
+                "{} where a bundle is expected",
+                json_kind(json.text)
+            ));
         }
         let fields = Fields::parse(json)?;
         Ok(Self {

@@ -1,6 +1,6 @@
 //! Reads filters for logs: the parameter of `eth_getLogs`, `eth_newFilter` and `eth_subscribe("logs")`.
 
-use super::{Argument, Fields, json_kind};
+use super::{Argument, Fields, Input, json_kind};
 use crate::protocol::{error::RpcError, limits::Limit};
 use alloy::{
     eips::BlockNumberOrTag,
@@ -115,7 +115,7 @@ impl Default for FilterCriteria {
 }
 
 impl Argument for FilterCriteria {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
         let hash: Option<B256> = fields.get(&["blockHash"])?;
         let from: Option<BlockNumberOrTag> = fields.get(&["fromBlock"])?;
@@ -131,13 +131,13 @@ impl Argument for FilterCriteria {
             None => FilterRange::Blocks { from, to },
         };
         let addresses = fields
-            .raw(&["address"])
+            .input(&["address"])
             .map(one_or_many)
             .transpose()
             .map_err(|problem| format!("address: {problem}"))?
             .unwrap_or_default();
         let topics = fields
-            .raw(&["topics"])
+            .input(&["topics"])
             .map(topics)
             .transpose()
             .map_err(|problem| format!("topics: {problem}"))?
@@ -149,7 +149,7 @@ impl Argument for FilterCriteria {
     }
 }
 
-fn one_or_many<T: Argument>(json: &str) -> Result<Vec<T>, String> {
+fn one_or_many<T: Argument>(json: Input<'_>) -> Result<Vec<T>, String> {
     match json.as_bytes().first() {
         Some(b'[') => Vec::<T>::read(json),
         _ => Ok(vec![T::read(json)?]),
@@ -161,12 +161,15 @@ fn one_or_many<T: Argument>(json: &str) -> Result<Vec<T>, String> {
 struct Alternative(Option<B256>);
 
 impl Argument for Alternative {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         match json.as_bytes().first() {
             Some(b'n') => Ok(Self(None)),
             Some(b'"') => B256::read(json).map(|topic| Self(Some(topic))),
             // Nested lists are refused, because their depth would be the client's choice.
-            _ => Err(format!("{} where a topic is expected", json_kind(json))),
+            _ => Err(format!(
+                "{} where a topic is expected",
+                json_kind(json.text)
+            )),
         }
     }
 }
@@ -176,7 +179,7 @@ impl Argument for Alternative {
 struct TopicChoice(Vec<B256>);
 
 impl Argument for TopicChoice {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         if !json.starts_with('[') {
             return Ok(Self(Alternative::read(json)?.0.into_iter().collect()));
         }
@@ -186,7 +189,7 @@ impl Argument for TopicChoice {
     }
 }
 
-fn topics(json: &str) -> Result<Vec<Vec<B256>>, String> {
+fn topics(json: Input<'_>) -> Result<Vec<Vec<B256>>, String> {
     let choices: Vec<TopicChoice> = Vec::read(json)?;
     if choices.len() > MAX_TOPICS {
         return Err(format!(

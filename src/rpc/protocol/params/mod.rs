@@ -5,9 +5,9 @@
 //! as absent, and cheats accept JSON numbers and decimal strings. The use of the parameters does not belong here.
 
 mod block;
+pub(crate) mod budget;
 mod bundle;
 mod filter;
-mod limited;
 mod object;
 mod payload;
 mod scalar;
@@ -16,9 +16,9 @@ mod trace;
 mod transaction;
 mod typed_data;
 
+pub(crate) use budget::{Budget, Input, check_parameters, check_values};
 pub(crate) use bundle::{BundleCall, Bundles, StateContext};
 pub(crate) use filter::{FilterCriteria, FilterRange, LogFilter};
-pub(crate) use limited::{check_parameters, check_values, count_list, limit, limited};
 pub(crate) use object::Fields;
 pub(crate) use scalar::{
     Anything, Argument, Message, Number, ProofKey, Seconds, Slot, Word, json_kind,
@@ -36,17 +36,21 @@ use serde_json::value::RawValue;
 const MAX_PARAMETERS: usize = 64;
 
 /// The parameters of a call, by position.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Params<'a> {
     values: Vec<&'a str>,
+    budget: &'a Budget<'a>,
 }
 
 impl<'a> Params<'a> {
     /// Reads the `params` member: an array, `null` or nothing. Trailing `null`s count as absent.
-    pub(crate) fn parse(json: Option<&'a str>) -> Result<Self, RpcError> {
+    pub(crate) fn parse(json: Option<&'a str>, budget: &'a Budget<'a>) -> Result<Self, RpcError> {
         let json = json.unwrap_or("null");
         if json == "null" || json == "[]" {
-            return Ok(Self::default());
+            return Ok(Self {
+                values: Vec::new(),
+                budget,
+            });
         }
         if !json.starts_with('[') {
             return Err(RpcError::invalid_params(format!(
@@ -61,16 +65,20 @@ impl<'a> Params<'a> {
         while values.last() == Some(&"null") {
             values.pop();
         }
-        Ok(Self { values })
+        Ok(Self { values, budget })
     }
 
     /// Does the same, but an object in place of the array is the first parameter.
-    pub(crate) fn parse_or_object(json: Option<&'a str>) -> Result<Self, RpcError> {
+    pub(crate) fn parse_or_object(
+        json: Option<&'a str>,
+        budget: &'a Budget<'a>,
+    ) -> Result<Self, RpcError> {
         match json {
             Some(object) if object.starts_with('{') => Ok(Self {
                 values: vec![object],
+                budget,
             }),
-            json => Self::parse(json),
+            json => Self::parse(json, budget),
         }
     }
 
@@ -89,12 +97,20 @@ impl<'a> Params<'a> {
 
     /// Returns the JSON text at a position; `None` if it is missing or `null`.
     pub(crate) fn raw(&self, index: usize) -> Option<&'a str> {
-        self.values.get(index).copied().filter(|v| *v != "null")
+        self.values
+            .get(index)
+            .copied()
+            .filter(|text| *text != "null")
+    }
+
+    /// Returns the value at a position; `None` if it is missing or `null`.
+    pub(crate) fn input(&self, index: usize) -> Option<Input<'a>> {
+        self.raw(index).map(|text| self.budget.input(text))
     }
 
     /// Reads an optional parameter.
     pub(crate) fn optional<T: Argument>(&self, index: usize) -> Result<Option<T>, RpcError> {
-        self.raw(index)
+        self.input(index)
             .map(|json| T::read(json).map_err(|problem| RpcError::invalid_argument(index, problem)))
             .transpose()
     }

@@ -1,27 +1,34 @@
 //! Reads the members of a JSON object.
 
-use super::{Argument, json_kind};
+use super::{Argument, Budget, Input, json_kind};
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;
 
 /// The members of an object by name. Unknown ones are ignored, as in all nodes.
 #[derive(Debug)]
-pub(crate) struct Fields<'a>(BTreeMap<String, &'a RawValue>);
+pub(crate) struct Fields<'a> {
+    members: BTreeMap<String, &'a RawValue>,
+    pub(crate) budget: &'a Budget<'a>,
+}
 
 impl<'a> Fields<'a> {
     /// Reads an object from JSON text.
-    pub(crate) fn parse(json: &'a str) -> Result<Self, String> {
+    pub(crate) fn parse(Input { text: json, budget }: Input<'a>) -> Result<Self, String> {
         if !json.starts_with('{') {
             return Err(format!("{} where an object is expected", json_kind(json)));
         }
         serde_json::from_str(json)
-            .map(Self)
+            .map(|members| Self { members, budget })
             .map_err(|_| "not a JSON object".to_owned())
     }
 
     /// Refuses members with other names, for an object in which a misspelt one would change the result unnoticed.
     pub(crate) fn only(&self, names: &[&str]) -> Result<(), String> {
-        match self.0.keys().find(|name| !names.contains(&name.as_str())) {
+        match self
+            .members
+            .keys()
+            .find(|name| !names.contains(&name.as_str()))
+        {
             Some(name) => Err(format!(
                 "unknown key \"{name:.80}\"; the keys are {}",
                 names.join(", ")
@@ -34,16 +41,25 @@ impl<'a> Fields<'a> {
     pub(crate) fn raw(&self, names: &[&str]) -> Option<&'a str> {
         names
             .iter()
-            .filter_map(|name| self.0.get(*name))
+            .filter_map(|name| self.members.get(*name))
             .map(|value| value.get())
             .find(|json| *json != "null")
+    }
+
+    /// Returns the same member, for a reader.
+    pub(crate) fn input(&self, names: &[&str]) -> Option<Input<'a>> {
+        self.raw(names).map(|text| self.budget.input(text))
     }
 
     /// Reads the first of `names` that exists and is not `null`. An error names the member.
     pub(crate) fn get<T: Argument>(&self, names: &[&str]) -> Result<Option<T>, String> {
         for name in names {
-            if let Some(value) = self.0.get(*name).filter(|value| value.get() != "null") {
-                return T::read(value.get())
+            if let Some(value) = self
+                .members
+                .get(*name)
+                .filter(|value| value.get() != "null")
+            {
+                return T::read(self.budget.input(value.get()))
                     .map(Some)
                     .map_err(|problem| format!("{name}: {problem}"));
             }
@@ -62,10 +78,10 @@ impl<'a> Fields<'a> {
         Ok(self.get(&[name])?.unwrap_or_default())
     }
 
-    /// Returns all members as JSON text, ordered by name.
-    pub(crate) fn iter(&self) -> impl Iterator<Item = (&str, &'a str)> {
-        self.0
+    /// Returns all members, ordered by name.
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (&str, Input<'a>)> {
+        self.members
             .iter()
-            .map(|(name, value)| (name.as_str(), value.get()))
+            .map(|(name, value)| (name.as_str(), self.budget.input(value.get())))
     }
 }

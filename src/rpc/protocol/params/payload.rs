@@ -1,11 +1,11 @@
 //! Reads a consensus layer's attributes for a new block (Engine API, `PayloadAttributes`).
 
-use super::{Argument, Fields};
+use super::{Argument, Fields, Input};
 use alloy::eips::eip4895::{Withdrawal, Withdrawals};
 use praline_chain::PayloadAttributes;
 
 impl Argument for PayloadAttributes {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
         let missing = |name: &str| format!("missing required field '{name}' for PayloadAttributes");
         let needed = |name: &str| fields.raw(&[name]).ok_or_else(|| missing(name));

@@ -1,5 +1,6 @@
 //! Reads single values: quantities, data, blocks and flags.
 
+use super::{Budget, Input};
 use crate::protocol::jsonrpc::string;
 use alloy::{
     eips::BlockNumberOrTag,
@@ -12,11 +13,11 @@ use std::borrow::Cow;
 /// A value that can be read from JSON text. The error describes the problem, without a full stop.
 pub(crate) trait Argument: Sized {
     /// Reads the value.
-    fn read(json: &str) -> Result<Self, String>;
+    fn read(json: Input<'_>) -> Result<Self, String>;
 
     /// Reads the name of a member of an object.
-    fn read_key(name: &str) -> Result<Self, String> {
-        Self::read(&format!("\"{name}\""))
+    fn read_key(name: &str, budget: &Budget<'_>) -> Result<Self, String> {
+        Self::read(budget.input(&format!("\"{name}\"")))
     }
 }
 
@@ -101,26 +102,26 @@ fn narrow<T: TryFrom<U256>>(value: U256, bits: u32) -> Result<T, String> {
 }
 
 impl Argument for U256 {
-    fn read(json: &str) -> Result<Self, String> {
-        quantity(json)
+    fn read(json: Input<'_>) -> Result<Self, String> {
+        quantity(json.text)
     }
 }
 
 impl Argument for u128 {
-    fn read(json: &str) -> Result<Self, String> {
-        narrow(quantity(json)?, 128)
+    fn read(json: Input<'_>) -> Result<Self, String> {
+        narrow(quantity(json.text)?, 128)
     }
 }
 
 impl Argument for u64 {
-    fn read(json: &str) -> Result<Self, String> {
-        narrow(quantity(json)?, 64)
+    fn read(json: Input<'_>) -> Result<Self, String> {
+        narrow(quantity(json.text)?, 64)
     }
 }
 
 impl Argument for u8 {
-    fn read(json: &str) -> Result<Self, String> {
-        narrow(quantity(json)?, 8)
+    fn read(json: Input<'_>) -> Result<Self, String> {
+        narrow(quantity(json.text)?, 8)
     }
 }
 
@@ -129,8 +130,8 @@ impl Argument for u8 {
 pub(crate) struct Number<T>(pub(crate) T);
 
 impl<T: TryFrom<U256>> Argument for Number<T> {
-    fn read(json: &str) -> Result<Self, String> {
-        let value = match string(json) {
+    fn read(json: Input<'_>) -> Result<Self, String> {
+        let value = match string(json.text) {
             Some(text) if !text.is_empty() && text.bytes().all(|b| b.is_ascii_digit()) => {
                 U256::from_str_radix(&text, 10).map_err(|_| "number > 256 bits".to_owned())?
             }
@@ -140,11 +141,11 @@ impl<T: TryFrom<U256>> Argument for Number<T> {
                     shown(&text)
                 ));
             }
-            _ => quantity(json)?,
+            _ => quantity(json.text)?,
         };
         T::try_from(value)
             .map(Self)
-            .map_err(|_| format!("{} is too large", shown(json)))
+            .map_err(|_| format!("{} is too large", shown(json.text)))
     }
 }
 
@@ -153,19 +154,19 @@ impl<T: TryFrom<U256>> Argument for Number<T> {
 pub(crate) struct Seconds(pub(crate) u64);
 
 impl Argument for Seconds {
-    fn read(json: &str) -> Result<Self, String> {
-        let text = string(json).unwrap_or(Cow::Borrowed(json));
+    fn read(json: Input<'_>) -> Result<Self, String> {
+        let text = string(json.text).unwrap_or(Cow::Borrowed(json.text));
         let Some((whole, fraction)) = text.split_once('.') else {
             let Number(seconds) = Number::<u64>::read(json)?;
             return Ok(Self(seconds.saturating_mul(1000)));
         };
         let is_digits = |part: &str| !part.is_empty() && part.bytes().all(|b| b.is_ascii_digit());
         if !is_digits(whole) || !is_digits(fraction) {
-            return Err(format!("{} is not a number of seconds", shown(json)));
+            return Err(format!("{} is not a number of seconds", shown(json.text)));
         }
         let whole: u64 = whole
             .parse()
-            .map_err(|_| format!("{} is too large", shown(json)))?;
+            .map_err(|_| format!("{} is too large", shown(json.text)))?;
         // Fractions of a millisecond are dropped.
         let digits = fraction.bytes().chain(std::iter::repeat(b'0')).take(3);
         let milliseconds = digits.fold(0, |sum, digit| sum * 10 + u64::from(digit - b'0'));
@@ -177,13 +178,13 @@ impl Argument for Seconds {
 
 /// Reads whole seconds, which may be negative: a JSON number, hex or decimal text.
 impl Argument for i128 {
-    fn read(json: &str) -> Result<Self, String> {
-        let text = string(json).unwrap_or(Cow::Borrowed(json));
+    fn read(json: Input<'_>) -> Result<Self, String> {
+        let text = string(json.text).unwrap_or(Cow::Borrowed(json.text));
         let (negative, digits) = match text.strip_prefix('-') {
             Some(digits) => (true, digits),
             None => (false, text.as_ref()),
         };
-        let problem = || format!("{} is not a number of seconds", shown(json));
+        let problem = || format!("{} is not a number of seconds", shown(json.text));
         let value = match digits.strip_prefix("0x") {
             Some(hex) => u64::from_str_radix(hex, 16).map_err(|_| problem())?,
             None => match digits.parse::<u64>() {
@@ -202,13 +203,13 @@ impl Argument for i128 {
 }
 
 impl Argument for bool {
-    fn read(json: &str) -> Result<Self, String> {
-        match json {
+    fn read(json: Input<'_>) -> Result<Self, String> {
+        match json.text {
             "true" => Ok(true),
             "false" => Ok(false),
             _ => Err(format!(
                 "{} where true or false is expected",
-                json_kind(json)
+                json_kind(json.text)
             )),
         }
     }
@@ -216,9 +217,9 @@ impl Argument for bool {
 
 /// Reads any JSON number.
 impl Argument for f64 {
-    fn read(json: &str) -> Result<Self, String> {
-        serde_json::from_str(json)
-            .map_err(|_| format!("{} where a number is expected", json_kind(json)))
+    fn read(json: Input<'_>) -> Result<Self, String> {
+        serde_json::from_str(json.text)
+            .map_err(|_| format!("{} where a number is expected", json_kind(json.text)))
     }
 }
 
@@ -227,14 +228,14 @@ impl Argument for f64 {
 pub(crate) struct Anything(pub(crate) String);
 
 impl Argument for Anything {
-    fn read(json: &str) -> Result<Self, String> {
-        Ok(Self(json.to_owned()))
+    fn read(json: Input<'_>) -> Result<Self, String> {
+        Ok(Self(json.text.to_owned()))
     }
 }
 
 impl Argument for String {
-    fn read(json: &str) -> Result<Self, String> {
-        Ok(expect_string(json, "a string")?.into_owned())
+    fn read(json: Input<'_>) -> Result<Self, String> {
+        Ok(expect_string(json.text, "a string")?.into_owned())
     }
 }
 
@@ -260,20 +261,20 @@ fn fixed<const N: usize>(json: &str, what: &str) -> Result<[u8; N], String> {
 }
 
 impl Argument for Address {
-    fn read(json: &str) -> Result<Self, String> {
-        fixed(json, "an address").map(Self::new)
+    fn read(json: Input<'_>) -> Result<Self, String> {
+        fixed(json.text, "an address").map(Self::new)
     }
 }
 
 impl Argument for B256 {
-    fn read(json: &str) -> Result<Self, String> {
-        fixed(json, "a 32-byte hash").map(Self::new)
+    fn read(json: Input<'_>) -> Result<Self, String> {
+        fixed(json.text, "a 32-byte hash").map(Self::new)
     }
 }
 
 impl Argument for Bytes {
-    fn read(json: &str) -> Result<Self, String> {
-        let text = expect_string(json, "hex data")?;
+    fn read(json: Input<'_>) -> Result<Self, String> {
+        let text = expect_string(json.text, "hex data")?;
         if text.is_empty() {
             return Ok(Self::new());
         }
@@ -294,11 +295,11 @@ impl Argument for Bytes {
 pub(crate) struct Message(pub(crate) Bytes);
 
 impl Argument for Message {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         if let Ok(bytes) = Bytes::read(json) {
             return Ok(Self(bytes));
         }
-        let text = expect_string(json, "a message")?;
+        let text = expect_string(json.text, "a message")?;
         Ok(Self(Bytes::copy_from_slice(text.as_bytes())))
     }
 }
@@ -308,11 +309,11 @@ impl Argument for Message {
 pub(crate) struct Slot(pub(crate) U256);
 
 impl Argument for Slot {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         if !json.starts_with('"') {
-            return whole_number(json).map(Self);
+            return whole_number(json.text).map(Self);
         }
-        let text = expect_string(json, "a storage key")?;
+        let text = expect_string(json.text, "a storage key")?;
         let digits = text
             .strip_prefix("0x")
             .or_else(|| text.strip_prefix("0X"))
@@ -345,7 +346,7 @@ pub(crate) struct ProofKey {
 }
 
 impl Argument for ProofKey {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         // The text has 64 digits, an optional `0x`, and two quotation marks.
         Slot::read(json).map(|slot| Self {
             slot: slot.0,
@@ -359,7 +360,7 @@ impl Argument for ProofKey {
 pub(crate) struct Word(pub(crate) B256);
 
 impl Argument for Word {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         Slot::read(json)
             .map(|slot| Self(B256::from(slot.0)))
             .map_err(|problem| problem.replace("storage key", "32-byte value"))
@@ -367,11 +368,11 @@ impl Argument for Word {
 }
 
 impl Argument for BlockNumberOrTag {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         if !json.starts_with('"') {
-            return narrow(quantity(json)?, 64).map(Self::Number);
+            return narrow(quantity(json.text)?, 64).map(Self::Number);
         }
-        let text = expect_string(json, "a block number or tag")?;
+        let text = expect_string(json.text, "a block number or tag")?;
         Ok(match text.as_ref() {
             "latest" => Self::Latest,
             "pending" => Self::Pending,
@@ -391,18 +392,24 @@ impl Argument for BlockNumberOrTag {
 
 /// Reads a list. An error names the position.
 impl<T: Argument> Argument for Vec<T> {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         if !json.starts_with('[') {
-            return Err(format!("{} where an array is expected", json_kind(json)));
+            return Err(format!(
+                "{} where an array is expected",
+                json_kind(json.text)
+            ));
         }
         let is_wrong = |_| "not a JSON array".to_owned();
         // Counting takes no memory.
-        let count = serde_json::from_str::<Vec<IgnoredAny>>(json).map_err(is_wrong)?;
-        super::count_list::<(T, &RawValue)>(count.len())?;
-        let values: Vec<&RawValue> = serde_json::from_str(json).map_err(is_wrong)?;
+        let count = serde_json::from_str::<Vec<IgnoredAny>>(json.text).map_err(is_wrong)?;
+        json.budget.count_list::<(T, &RawValue)>(count.len())?;
+        let values: Vec<&RawValue> = serde_json::from_str(json.text).map_err(is_wrong)?;
         let mut elements = Self::with_capacity(values.len());
         for (i, value) in values.into_iter().enumerate() {
-            elements.push(T::read(value.get()).map_err(|e| format!("element {i}: {e}"))?);
+            elements.push(
+                T::read(json.budget.input(value.get()))
+                    .map_err(|problem| format!("element {i}: {problem}"))?,
+            );
         }
         Ok(elements)
     }

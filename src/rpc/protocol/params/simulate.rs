@@ -1,6 +1,6 @@
 //! Reads the parameters of `eth_simulateV1`: blocks with overrides and calls, and the form of the answer.
 
-use super::{Argument, Fields, Word, transaction::check_slots};
+use super::{Argument, Fields, Input, Word, transaction::check_slots};
 use alloy::eips::eip4895::{Withdrawal, Withdrawals};
 use praline_chain::evm::simulate::{BlockStateCalls, HeaderOverrides, SimulateRequest};
 
@@ -14,10 +14,10 @@ pub(crate) struct Simulation {
 }
 
 impl Argument for Simulation {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
         let blocks: Vec<BlockStateCalls> = fields.get(&["blockStateCalls"])?.unwrap_or_default();
-        check_slots(blocks.iter().map(|block| &block.state))?;
+        check_slots(blocks.iter().map(|block| &block.state), json.budget)?;
         Ok(Self {
             request: SimulateRequest {
                 blocks,
@@ -30,7 +30,7 @@ impl Argument for Simulation {
 }
 
 impl Argument for BlockStateCalls {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
         Ok(Self {
             block: fields.get(&["blockOverrides"])?.unwrap_or_default(),
@@ -41,7 +41,7 @@ impl Argument for BlockStateCalls {
 }
 
 impl Argument for HeaderOverrides {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
         let word = |names: &[&str]| -> Result<_, String> {
             Ok(fields.get::<Word>(names)?.map(|word| word.0))
@@ -64,7 +64,7 @@ impl Argument for HeaderOverrides {
 }
 
 impl Argument for Withdrawal {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
         Ok(Self {
             index: fields.get(&["index"])?.unwrap_or_default(),

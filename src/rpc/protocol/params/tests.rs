@@ -1,5 +1,6 @@
 #![allow(clippy::unwrap_used)]
 use super::*;
+use crate::testing::input;
 use alloy::{
     eips::{BlockId, BlockNumberOrTag, RpcBlockHash},
     primitives::{
@@ -9,7 +10,7 @@ use alloy::{
 };
 
 fn message<T: Argument>(json: &str) -> String {
-    T::read(json)
+    T::read(input(json))
         .err()
         .unwrap_or_else(|| panic!("{json} was accepted"))
 }
@@ -24,7 +25,7 @@ fn quantities() {
         ("7", 7),
         ("1e3", 1000),
     ] {
-        assert_eq!(u64::read(json).unwrap(), value, "{json}");
+        assert_eq!(u64::read(input(json)).unwrap(), value, "{json}");
     }
     for (json, problem) in [
         (r#""""#, "empty hex string"),
@@ -44,7 +45,7 @@ fn quantities() {
         assert_eq!(message::<u64>(json), problem, "{json}");
     }
     assert_eq!(
-        U256::read(r#""0xffffffffffffffffffff""#).unwrap(),
+        U256::read(input(r#""0xffffffffffffffffffff""#)).unwrap(),
         U256::from(u128::MAX >> 48)
     );
     assert_eq!(
@@ -56,7 +57,7 @@ fn quantities() {
 #[test]
 fn cheats_take_decimal_text() {
     for json in [r#""3600""#, "3600", r#""0xe10""#] {
-        assert_eq!(Number::<u64>::read(json).unwrap().0, 3600, "{json}");
+        assert_eq!(Number::<u64>::read(input(json)).unwrap().0, 3600, "{json}");
     }
     assert_eq!(
         message::<Number<u64>>(r#""0x10000000000000000""#),
@@ -73,16 +74,16 @@ fn cheats_take_decimal_text() {
         ("3600.9", 3600),
         (r#""10""#, 10),
     ] {
-        assert_eq!(i128::read(json).unwrap(), seconds, "{json}");
+        assert_eq!(i128::read(input(json)).unwrap(), seconds, "{json}");
     }
-    assert!(i128::read(r#""soon""#).is_err());
+    assert!(i128::read(input(r#""soon""#)).is_err());
 }
 
 #[test]
 fn data_of_fixed_length() {
     let account = address!("f39fd6e51aad88f6f4ce6ab8827279cfffb92266");
     assert_eq!(
-        Address::read(r#""0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266""#).unwrap(),
+        Address::read(input(r#""0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266""#)).unwrap(),
         account
     );
     for (json, problem) in [
@@ -102,13 +103,16 @@ fn data_of_fixed_length() {
         message::<B256>(r#""0x12""#),
         "hex string has length 2, want 64 for a 32-byte hash"
     );
-    assert_eq!(Bytes::read(r#""0x""#).unwrap(), Bytes::new());
+    assert_eq!(Bytes::read(input(r#""0x""#)).unwrap(), Bytes::new());
     assert_eq!(message::<Bytes>(r#""0x123""#), "hex string of odd length");
     assert_eq!(
-        Message::read(r#""hello""#).unwrap().0,
+        Message::read(input(r#""hello""#)).unwrap().0,
         Bytes::from_static(b"hello")
     );
-    assert_eq!(Message::read(r#""0x1234""#).unwrap().0, bytes!("1234"));
+    assert_eq!(
+        Message::read(input(r#""0x1234""#)).unwrap().0,
+        bytes!("1234")
+    );
 }
 
 #[test]
@@ -120,7 +124,7 @@ fn storage_keys_are_short_or_full() {
         "1",
         &format!("\"0x{}1\"", "0".repeat(63)),
     ] {
-        assert_eq!(Slot::read(json).unwrap().0, U256::ONE, "{json}");
+        assert_eq!(Slot::read(input(json)).unwrap().0, U256::ONE, "{json}");
     }
     assert_eq!(
         message::<Slot>(r#""0xasdf""#),
@@ -129,13 +133,16 @@ fn storage_keys_are_short_or_full() {
     assert!(
         message::<Slot>(&format!("\"0x{}\"", "0".repeat(65))).starts_with("storage key too long")
     );
-    assert!(!ProofKey::read(r#""0x0""#).unwrap().full);
+    assert!(!ProofKey::read(input(r#""0x0""#)).unwrap().full);
     assert!(
-        ProofKey::read(&format!("\"0x{}\"", "0".repeat(64)))
+        ProofKey::read(input(&format!("\"0x{}\"", "0".repeat(64))))
             .unwrap()
             .full
     );
-    assert_eq!(Word::read(r#""0x1""#).unwrap().0, B256::from(U256::ONE));
+    assert_eq!(
+        Word::read(input(r#""0x1""#)).unwrap().0,
+        B256::from(U256::ONE)
+    );
 }
 
 #[test]
@@ -156,7 +163,7 @@ fn blocks() {
             BlockId::Hash(RpcBlockHash::from_hash(hash, Some(true))),
         ),
     ] {
-        assert_eq!(BlockId::read(&json).unwrap(), id, "{json}");
+        assert_eq!(BlockId::read(input(&json)).unwrap(), id, "{json}");
     }
     for (json, problem) in [
         (r#""2""#, r#"hex string without 0x prefix: "2"; 2 is "0x2""#),
@@ -176,7 +183,7 @@ fn blocks() {
 
 #[test]
 fn positions() {
-    let params = Params::parse(Some(r#"["0x1", null, true, null]"#)).unwrap();
+    let params = Params::parse(Some(r#"["0x1", null, true, null]"#), input("").budget).unwrap();
     assert_eq!(params.required::<u64>(0).unwrap(), 1);
     assert_eq!(params.optional::<u64>(1).unwrap(), None);
     assert!(params.required::<bool>(2).unwrap());
@@ -199,11 +206,11 @@ fn positions() {
             "invalid argument 0: a string where true or false is expected",
         ),
         (
-            Params::parse(Some(r#"{"a":1}"#)).unwrap_err(),
+            Params::parse(Some(r#"{"a":1}"#), input("").budget).unwrap_err(),
             "the parameters must be an array, not an object",
         ),
         (
-            Params::parse(Some(r#""x""#)).unwrap_err(),
+            Params::parse(Some(r#""x""#), input("").budget).unwrap_err(),
             "the parameters must be an array, not a string",
         ),
     ];
@@ -211,7 +218,7 @@ fn positions() {
         assert_eq!((error.code(), error.message()), (-32602, sentence));
     }
     for nothing in [None, Some("null"), Some("[]"), Some("[null]")] {
-        let params = Params::parse(nothing).unwrap();
+        let params = Params::parse(nothing, input("").budget).unwrap();
         assert_eq!(params.optional::<BlockId>(0).unwrap(), None);
     }
 }
@@ -221,7 +228,7 @@ fn transaction_requests() {
     let json = r#"{"from":"0xf39fd6e51aad88f6f4ce6ab8827279cfffb92266","to":"","gasLimit":21000,
         "data":"0x6000","value":"0x1","nonce":null,"accessList":[{"address":
         "0x0000000000000000000000000000000000000001","storageKeys":["0x1"]}],"unknown":{}}"#;
-    let request = TransactionRequest::read(json).unwrap();
+    let request = TransactionRequest::read(input(json)).unwrap();
     assert_eq!(request.to, Some(TxKind::Create));
     assert_eq!((request.gas, request.nonce), (Some(21000), None));
     assert_eq!(request.input.input(), Some(&bytes!("6000")));
@@ -251,7 +258,7 @@ fn transaction_requests() {
         message::<TransactionRequest>(short),
         "blobs: element 0 has 1 bytes, want 131072"
     );
-    let CallRequest(call) = CallRequest::read(short).unwrap();
+    let CallRequest(call) = CallRequest::read(input(short)).unwrap();
     assert!(call.sidecar.is_none());
 }
 
@@ -259,7 +266,7 @@ fn transaction_requests() {
 fn overrides() {
     let json = r#"{"0x0000000000000000000000000000000000000001":{"balance":"0x5","nonce":"0x2",
         "code":"0x00","stateDiff":{"0x1":"0x2"}}}"#;
-    let overrides = StateOverride::read(json).unwrap();
+    let overrides = StateOverride::read(input(json)).unwrap();
     let account = &overrides[&address!("0000000000000000000000000000000000000001")];
     let word = |value: u64| B256::from(U256::from(value));
     assert_eq!(
@@ -270,9 +277,7 @@ fn overrides() {
         account.state_diff,
         Some(B256HashMap::from_iter([(word(1), word(2))]))
     );
-    let block = BlockOverrides::read(
-        r#"{"number":"0x5","time":"0x6","feeRecipient":"0x0000000000000000000000000000000000000001","baseFeePerGas":"0x7"}"#,
-    )
+    let block = BlockOverrides::read(input(r#"{"number":"0x5","time":"0x6","feeRecipient":"0x0000000000000000000000000000000000000001","baseFeePerGas":"0x7"}"#))
     .unwrap();
     assert_eq!((block.number, block.time), (Some(U256::from(5)), Some(6)));
     assert_eq!(block.base_fee, Some(U256::from(7)));
@@ -309,11 +314,11 @@ fn filters_match_logs_and_blooms() {
         (format!(r#"{{"topics":["{a}","{c}"]}}"#), false),
     ];
     for (json, expected) in cases {
-        let filter = FilterCriteria::read(&json).unwrap().filter;
+        let filter = FilterCriteria::read(input(&json)).unwrap().filter;
         assert_eq!(filter.matches(&log), expected, "{json}");
         assert!(filter.may_match(&bloom) || !expected, "{json}");
     }
-    let elsewhere = FilterCriteria::read(&format!(r#"{{"address":"{there}"}}"#))
+    let elsewhere = FilterCriteria::read(input(&format!(r#"{{"address":"{there}"}}"#)))
         .unwrap()
         .filter;
     assert!(!elsewhere.may_match(&bloom));
@@ -322,7 +327,8 @@ fn filters_match_logs_and_blooms() {
 #[test]
 fn filter_ranges() {
     let hash = B256::repeat_byte(9);
-    let criteria = FilterCriteria::read(r#"{"fromBlock":"0x1","toBlock":"latest"}"#).unwrap();
+    let criteria =
+        FilterCriteria::read(input(r#"{"fromBlock":"0x1","toBlock":"latest"}"#)).unwrap();
     assert_eq!(
         criteria.range,
         FilterRange::Blocks {
@@ -330,7 +336,7 @@ fn filter_ranges() {
             to: Some(BlockNumberOrTag::Latest)
         }
     );
-    let criteria = FilterCriteria::read(&format!(r#"{{"blockHash":"{hash}"}}"#)).unwrap();
+    let criteria = FilterCriteria::read(input(&format!(r#"{{"blockHash":"{hash}"}}"#))).unwrap();
     assert_eq!(criteria.range, FilterRange::Hash(hash));
     assert!(
         message::<FilterCriteria>(&format!(r#"{{"blockHash":"{hash}","fromBlock":"0x1"}}"#))
@@ -350,7 +356,7 @@ fn filter_ranges() {
 fn parameters_with_millions_of_short_values_are_refused_before_they_take_memory() {
     let keys = "\"0x\",".repeat(4 << 20);
     let list = format!("[[{keys}\"0x\"]]");
-    let limit = limit(crate::Limits::parameter_bytes);
+    let limit = input("").budget.limit(crate::Limits::parameter_bytes);
     let error = check_parameters(&list, limit).unwrap_err();
     assert!(error.message().contains("too many values"), "{error:?}");
     // One long value takes no more than its text.

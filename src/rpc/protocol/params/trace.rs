@@ -1,7 +1,8 @@
 //! Reads the options of traces: geth's `TraceConfig` and `TraceCallConfig`, and Parity's trace types and
 //! `trace_filter`.
 
-use super::{Argument, Fields, json_kind, scalar::shown};
+use super::{Argument, Budget, Fields, Input, json_kind, scalar::shown};
+use crate::protocol::limits::Limits;
 use alloy::{
     eips::BlockNumberOrTag,
     primitives::Address,
@@ -55,7 +56,7 @@ impl Default for TraceConfig {
 }
 
 impl Argument for TraceConfig {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         read_config(&Fields::parse(json)?)
     }
 }
@@ -75,9 +76,9 @@ fn read_config(fields: &Fields<'_>) -> Result<TraceConfig, String> {
         }),
         Some(name) => {
             let config = fields.raw(&["tracerConfig"]);
-            let limit = super::limit(crate::Limits::tracer_option_bytes);
+            let limit = fields.budget.limit(Limits::tracer_option_bytes);
             super::check_values(config.unwrap_or_default(), limit, "tracerConfig")?;
-            named(name, config, &mut 0)?
+            named(name, config, fields.budget, &mut 0)?
         }
     };
     Ok(TraceConfig {
@@ -89,10 +90,17 @@ fn read_config(fields: &Fields<'_>) -> Result<TraceConfig, String> {
 }
 
 /// Returns the tracer with a name. Any other text is a script. `muxed` counts the tracers in `muxTracer`s.
-fn named(name: &str, config: Option<&str>, muxed: &mut usize) -> Result<TracerOptions, String> {
+fn named(
+    name: &str,
+    config: Option<&str>,
+    budget: &Budget<'_>,
+    muxed: &mut usize,
+) -> Result<TracerOptions, String> {
     let fields = || match config {
-        None => Fields::parse("{}"),
-        Some(json) => Fields::parse(json).map_err(|problem| format!("tracerConfig: {problem}")),
+        None => Fields::parse(budget.input("{}")),
+        Some(json) => {
+            Fields::parse(budget.input(json)).map_err(|problem| format!("tracerConfig: {problem}"))
+        }
     };
     let nested = |name: &str| fields()?.flag(name);
     Ok(match name {
@@ -124,10 +132,10 @@ fn named(name: &str, config: Option<&str>, muxed: &mut usize) -> Result<TracerOp
         "muxTracer" => {
             let mut tracers = Vec::new();
             for (name, config) in fields()?.iter() {
-                let config = Some(config).filter(|json| *json != "null");
+                let config = Some(config.text).filter(|json| *json != "null");
                 *muxed += 1;
-                super::limit(crate::Limits::tracers).check(*muxed, "tracers")?;
-                tracers.push((name.to_owned(), named(name, config, muxed)?));
+                budget.limit(Limits::tracers).check(*muxed, "tracers")?;
+                tracers.push((name.to_owned(), named(name, config, budget, muxed)?));
             }
             TracerOptions::Mux(tracers)
         }
@@ -156,7 +164,7 @@ pub(crate) struct TraceCallConfig {
 }
 
 impl Argument for TraceCallConfig {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
         Ok(Self {
             trace: read_config(&fields)?,
@@ -172,7 +180,7 @@ impl Argument for TraceCallConfig {
 pub(crate) struct TraceKinds(pub(crate) TraceTypes);
 
 impl Argument for TraceKinds {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         let names = Vec::<String>::read(json)?;
         let types = names.iter().map(|name| match name.as_str() {
             "trace" => Ok(TraceType::Trace),
@@ -192,13 +200,14 @@ impl Argument for TraceKinds {
 pub(crate) struct CallAndTypes(pub(crate) super::CallRequest, pub(crate) TraceKinds);
 
 impl Argument for CallAndTypes {
-    fn read(json: &str) -> Result<Self, String> {
-        let pair: Vec<&serde_json::value::RawValue> = serde_json::from_str(json).map_err(|_| {
-            format!(
-                "{} where a call and its kinds of traces are expected",
-                json_kind(json)
-            )
-        })?;
+    fn read(json: Input<'_>) -> Result<Self, String> {
+        let pair: Vec<&serde_json::value::RawValue> =
+            serde_json::from_str(json.text).map_err(|_| {
+                format!(
+                    "{} where a call and its kinds of traces are expected",
+                    json_kind(json.text)
+                )
+            })?;
         let [call, types] = pair.as_slice() else {
             return Err(format!(
                 "{} elements where a call and its kinds of traces are expected",
@@ -206,8 +215,8 @@ impl Argument for CallAndTypes {
             ));
         };
         Ok(Self(
-            Argument::read(call.get())?,
-            Argument::read(types.get())?,
+            Argument::read(json.budget.input(call.get()))?,
+            Argument::read(json.budget.input(types.get()))?,
         ))
     }
 }
@@ -224,7 +233,7 @@ pub(crate) struct TraceCriteria {
 }
 
 impl Argument for TraceCriteria {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
         let addresses =
             |name| -> Result<Vec<Address>, String> { Ok(fields.get(&[name])?.unwrap_or_default()) };

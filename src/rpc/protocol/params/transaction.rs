@@ -1,6 +1,7 @@
 //! Reads transaction requests and the overrides of calls.
 
-use super::{Argument, Fields, Number, Word};
+use super::{Argument, Budget, Fields, Input, Number, Word};
+use crate::protocol::limits::Limits;
 use alloy::{
     consensus::{
         BlobTransactionSidecar, BlobTransactionSidecarEip7594, BlobTransactionSidecarVariant,
@@ -24,14 +25,14 @@ use std::collections::BTreeMap;
 pub(crate) struct CallRequest(pub(crate) TransactionRequest);
 
 impl Argument for CallRequest {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         let request = without_blobs(&Fields::parse(json)?)?;
         Ok(Self(request))
     }
 }
 
 impl Argument for TransactionRequest {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
         Ok(Self {
             sidecar: sidecar(&fields)?,
@@ -81,7 +82,7 @@ fn recipient(fields: &Fields<'_>) -> Result<Option<TxKind>, String> {
 }
 
 impl Argument for AccessListItem {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
         let keys: Option<Vec<Word>> = fields.get(&["storageKeys"])?;
         Ok(Self {
@@ -96,13 +97,13 @@ impl Argument for AccessListItem {
 }
 
 impl Argument for AccessList {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         Vec::read(json).map(Self)
     }
 }
 
 impl Argument for SignedAuthorization {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
         let authorization = Authorization {
             chain_id: fields.need("chainId")?,
@@ -126,7 +127,7 @@ impl Argument for SignedAuthorization {
 }
 
 impl Argument for Bytes48 {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         let bytes = Bytes::read(json)?;
         Self::try_from(bytes.as_ref()).map_err(|_| format!("{} bytes, want 48", bytes.len()))
     }
@@ -138,7 +139,10 @@ fn sidecar(fields: &Fields<'_>) -> Result<Option<BlobTransactionSidecarVariant>,
     let Some(blobs) = fields.get::<Vec<Bytes>>(&["blobs"])? else {
         return Ok(None);
     };
-    super::limit(crate::Limits::blobs).check(blobs.len(), "blobs")?;
+    fields
+        .budget
+        .limit(Limits::blobs)
+        .check(blobs.len(), "blobs")?;
     let blobs = whole_blobs(&blobs)?;
     let commitments: Vec<Bytes48> = fields.get(&["commitments"])?.unwrap_or_default();
     let proofs: Vec<Bytes48> = fields.get(&["cellProofs", "proofs"])?.unwrap_or_default();
@@ -184,10 +188,10 @@ fn whole_blobs(given: &[Bytes]) -> Result<Vec<Blob>, String> {
 
 /// Reads the state overrides of `eth_call`: accounts by address (geth's form).
 impl Argument for StateOverride {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
         let accounts = fields.iter().map(|(name, account)| {
-            let address = Address::read_key(name)?;
+            let address = Address::read_key(name, json.budget)?;
             let account = AccountOverride::read(account);
             Ok((
                 address,
@@ -195,7 +199,7 @@ impl Argument for StateOverride {
             ))
         });
         let overrides = accounts.collect::<Result<Self, String>>()?;
-        check_slots([&overrides])?;
+        check_slots([&overrides], json.budget)?;
         Ok(overrides)
     }
 }
@@ -203,15 +207,18 @@ impl Argument for StateOverride {
 /// Refuses overrides with too many slots.
 pub(super) fn check_slots<'a>(
     overrides: impl IntoIterator<Item = &'a StateOverride>,
+    budget: &Budget<'_>,
 ) -> Result<(), String> {
     let accounts = overrides.into_iter().flat_map(|accounts| accounts.values());
     let maps = accounts.flat_map(|account| [&account.state, &account.state_diff]);
     let slots: usize = maps.flatten().map(B256HashMap::len).sum();
-    Ok(super::limit(crate::Limits::overridden_slots).check(slots, "overridden storage slots")?)
+    Ok(budget
+        .limit(Limits::overridden_slots)
+        .check(slots, "overridden storage slots")?)
 }
 
 impl Argument for AccountOverride {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
         Ok(Self {
             balance: fields.get(&["balance"])?,
@@ -226,18 +233,18 @@ impl Argument for AccountOverride {
 
 /// Reads storage: values by slot.
 impl Argument for B256HashMap<B256> {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
         let slots = fields
             .iter()
-            .map(|(slot, value)| Ok((Word::read_key(slot)?.0, Word::read(value)?.0)));
+            .map(|(slot, value)| Ok((Word::read_key(slot, json.budget)?.0, Word::read(value)?.0)));
         slots.collect()
     }
 }
 
 /// Reads the block overrides of `eth_call` (geth's form, and the names of execution-apis).
 impl Argument for BlockOverrides {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
         let random: Option<Word> = fields.get(&["prevRandao", "random"])?;
         Ok(Self {
@@ -257,11 +264,11 @@ impl Argument for BlockOverrides {
 
 /// Reads block hashes by number.
 impl Argument for BTreeMap<u64, B256> {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
-        let hashes = fields
-            .iter()
-            .map(|(number, hash)| Ok((Number::read_key(number)?.0, B256::read(hash)?)));
+        let hashes = fields.iter().map(|(number, hash)| {
+            Ok((Number::read_key(number, json.budget)?.0, B256::read(hash)?))
+        });
         hashes.collect()
     }
 }

@@ -6,7 +6,7 @@
 //!
 //! *Invariant.* No recursive code sees a client's data before [`Types::check`] has limited it.
 
-use super::{Argument, check_values, limit};
+use super::{Argument, Budget, Input, check_values};
 use crate::Limits;
 use alloy::{
     dyn_abi::{Eip712Types, PropertyDef, TypedData},
@@ -49,7 +49,7 @@ struct Size {
 
 impl Types {
     /// Refuses types that are too many, too deep or too large, and invalid names.
-    fn check(&self, primary: &str, objects: usize) -> Result<(), String> {
+    fn check(&self, primary: &str, objects: usize, budget: &Budget<'_>) -> Result<(), String> {
         for (name, members) in &self.0 {
             let mut seen = BTreeSet::new();
             // alloy would parse the brackets of a tuple recursively, and EIP-712 has no tuples.
@@ -63,8 +63,9 @@ impl Types {
             }
         }
         let mut known = HashMap::new();
-        let size = self.measure(primary, 0, &mut known)?;
-        limit(Limits::typed_data_type_bytes)
+        let size = self.measure(primary, 0, &mut known, budget)?;
+        budget
+            .limit(Limits::typed_data_type_bytes)
             .check(size.expanded, "bytes where each type is written out")?;
         let definitions: usize = known
             .keys()
@@ -72,7 +73,8 @@ impl Types {
             .sum();
         // A signature writes and hashes the definitions for each object.
         let hashed = definitions.saturating_mul(objects);
-        Ok(limit(Limits::typed_data_hashed_bytes)
+        Ok(budget
+            .limit(Limits::typed_data_hashed_bytes)
             .check(hashed, "bytes of definitions for all objects")?)
     }
 
@@ -82,6 +84,7 @@ impl Types {
         name: &'a str,
         level: usize,
         known: &mut HashMap<&'a str, Option<Size>>,
+        budget: &Budget<'_>,
     ) -> Result<Size, String> {
         let Some(members) = self.0.get(name) else {
             return Ok(Size::default());
@@ -91,7 +94,9 @@ impl Types {
             Some(None) => return Err(format!("types: circular dependency: {}", brief(name))),
             None => {}
         }
-        limit(Limits::typed_data_types).check(known.len() + 1, "types in one message")?;
+        budget
+            .limit(Limits::typed_data_types)
+            .check(known.len() + 1, "types in one message")?;
         let too_deep = || Err(format!("types: more than {MAX_DEPTH} in one another"));
         if level > MAX_DEPTH {
             return too_deep();
@@ -106,7 +111,7 @@ impl Types {
                 Some((root, rest)) => (root, 1 + rest.matches('[').count()),
                 None => (member.kind.as_str(), 0),
             };
-            let inner = self.measure(root, level + 1, known)?;
+            let inner = self.measure(root, level + 1, known, budget)?;
             size.depth = size.depth.max(1 + dimensions + inner.depth);
             size.expanded = size.expanded.saturating_add(inner.expanded);
         }
@@ -133,14 +138,20 @@ const EXPECTED: &str =
     "not typed data: an object with types, primaryType, domain and message is expected";
 
 impl Argument for TypedData {
-    fn read(json: &str) -> Result<Self, String> {
+    fn read(json: Input<'_>) -> Result<Self, String> {
         if !json.trim_start().starts_with('{') {
             return Err(EXPECTED.to_owned());
         }
-        check_values(json, limit(Limits::typed_data_bytes), "typed data")?;
-        let written: Written = serde_json::from_str(json).map_err(|_| EXPECTED.to_owned())?;
+        check_values(
+            json.text,
+            json.budget.limit(Limits::typed_data_bytes),
+            "typed data",
+        )?;
+        let written: Written = serde_json::from_str(json.text).map_err(|_| EXPECTED.to_owned())?;
         let objects = json.matches('{').count();
-        written.types.check(&written.primary_type, objects)?;
+        written
+            .types
+            .check(&written.primary_type, objects, json.budget)?;
         let mut types = BTreeMap::new();
         for (name, members) in written.types.0 {
             let members = members

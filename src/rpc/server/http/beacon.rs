@@ -65,7 +65,7 @@ async fn genesis(call: &Call) -> Result<Json, Refusal> {
 
 /// Returns the blobs of a block in order, or those with the hashes in the query.
 async fn blobs(call: &Call, id: &str, query: &str) -> Result<Json, Refusal> {
-    let id = block_id(id)?;
+    let id = block_id(call, id)?;
     let wanted = versioned_hashes(query)?;
     let view = call.view().await.map_err(|error| unavailable(&error))?;
     let block = view.block(id).map_err(|error| unavailable(&error.into()))?;
@@ -104,7 +104,7 @@ fn write_blobs(out: &mut Vec<u8>, block: &BlockRecord, wanted: Option<&[B256]>) 
 }
 
 /// Reads a slot (the block's number), a root (its hash) or a name.
-fn block_id(text: &str) -> Result<BlockId, Refusal> {
+fn block_id(call: &Call, text: &str) -> Result<BlockId, Refusal> {
     let refuse = || (StatusCode::BAD_REQUEST, format!("Invalid block ID: {text}"));
     Ok(match text {
         "head" | "latest" => BlockId::latest(),
@@ -112,7 +112,7 @@ fn block_id(text: &str) -> Result<BlockId, Refusal> {
         "justified" | "safe" => BlockId::safe(),
         "genesis" | "earliest" => BlockId::Number(BlockNumberOrTag::Earliest),
         _ if text.starts_with("0x") => {
-            BlockId::read(&format!("\"{text}\"")).map_err(|_| refuse())?
+            BlockId::read(call.budget().input(&format!("\"{text}\""))).map_err(|_| refuse())?
         }
         _ => BlockId::from(text.parse::<u64>().map_err(|_| refuse())?),
     })

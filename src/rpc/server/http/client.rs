@@ -9,8 +9,8 @@ use crate::{
     context::{
         access::Client,
         caller::{Caller, Grant},
-        quota::Group,
     },
+    protocol::limits::Group,
     server::shared::{Link, Shared},
 };
 use hyper::{

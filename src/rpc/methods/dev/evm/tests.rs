@@ -1,5 +1,6 @@
 #![allow(clippy::unwrap_used)]
 use super::*;
+use crate::testing::input;
 
 #[test]
 fn evm_mine_takes_a_timestamp_or_options() {
@@ -16,7 +17,7 @@ fn evm_mine_takes_a_timestamp_or_options() {
         ),
         (r#"{"timestamp":null}"#, options(None, None)),
     ] {
-        assert_eq!(MineOptions::read(json).unwrap(), expected, "{json}");
+        assert_eq!(MineOptions::read(input(json)).unwrap(), expected, "{json}");
     }
-    assert!(MineOptions::read(r#"{"blocks":"many"}"#).is_err());
+    assert!(MineOptions::read(input(r#"{"blocks":"many"}"#)).is_err());
 }

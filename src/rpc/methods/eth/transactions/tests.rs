@@ -1,10 +1,6 @@
 #![allow(clippy::unwrap_used)]
 use super::*;
-use crate::{
-    Limits,
-    context::{caller::Caller, work::Group},
-    testing::context,
-};
+use crate::{Limits, context::caller::Caller, protocol::limits::Group, testing::context};
 use futures::future::join_all;
 
 fn transfer(gas: Option<u64>) -> Write {

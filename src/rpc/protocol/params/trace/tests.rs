@@ -1,6 +1,7 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
+use crate::testing::input;
 
 #[test]
 fn durations_have_the_format_of_go() {
@@ -24,13 +25,14 @@ fn durations_have_the_format_of_go() {
 
 #[test]
 fn null_options_are_no_options() {
-    let config = TraceConfig::read(
+    let config = TraceConfig::read(input(
         r#"{"tracer": null, "timeout": null, "tracerConfig": null, "enableMemory": null, "limit": null}"#,
-    );
+    ));
     let config = config.unwrap();
     assert_eq!(config.tracer, TraceConfig::default().tracer);
     assert_eq!(config.timeout, None);
-    let named = TraceConfig::read(r#"{"tracer": "callTracer", "tracerConfig": null}"#).unwrap();
+    let named =
+        TraceConfig::read(input(r#"{"tracer": "callTracer", "tracerConfig": null}"#)).unwrap();
     assert_eq!(
         named.tracer,
         TracerOptions::Call(CallTracerOptions::default())
@@ -39,7 +41,9 @@ fn null_options_are_no_options() {
 
 #[test]
 fn an_unknown_tracer_name_is_a_script() {
-    let script = TraceConfig::read(r#"{"tracer": "{result: 1}", "tracerConfig": {"a": 1}}"#);
+    let script = TraceConfig::read(input(
+        r#"{"tracer": "{result: 1}", "tracerConfig": {"a": 1}}"#,
+    ));
     assert_eq!(
         script.unwrap().tracer,
         TracerOptions::JavaScript {
@@ -66,7 +70,11 @@ fn bad_options_are_named() {
             "withLog: a string where true or false is expected",
         ),
     ] {
-        assert_eq!(TraceConfig::read(json).unwrap_err(), problem, "{json}");
+        assert_eq!(
+            TraceConfig::read(input(json)).unwrap_err(),
+            problem,
+            "{json}"
+        );
     }
     let nested = r#"{"muxTracer": "#.repeat(65);
     let deep = format!(
@@ -74,11 +82,11 @@ fn bad_options_are_named() {
         "}".repeat(65)
     );
     assert_eq!(
-        TraceConfig::read(&deep).unwrap_err(),
+        TraceConfig::read(input(&deep)).unwrap_err(),
         "too many tracers: 65, and the limit is 64 (`server.tracers_max`)"
     );
     assert_eq!(
-        TraceKinds::read(r#"["all"]"#).unwrap_err(),
+        TraceKinds::read(input(r#"["all"]"#)).unwrap_err(),
         r#""all" is not a kind of trace; choose from "trace", "vmTrace", "stateDiff""#
     );
 }
@@ -90,7 +98,7 @@ fn options_that_would_take_much_memory_are_refused() {
     for (count, is_refused) in [(10, false), (100, true)] {
         let lists = vec![nested.as_str(); count].join(",");
         let config = format!(r#"{{"tracer": "{{result: 1}}", "tracerConfig": [{lists}]}}"#);
-        let refusal = TraceConfig::read(&config).err();
+        let refusal = TraceConfig::read(input(&config)).err();
         assert_eq!(refusal.is_some(), is_refused, "{count}: {refusal:?}");
     }
 }

@@ -1,6 +1,7 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
+use crate::testing::input;
 use serde_json::{Value, json};
 
 fn data(types: &Value, message: &Value) -> String {
@@ -8,7 +9,7 @@ fn data(types: &Value, message: &Value) -> String {
 }
 
 fn refusal(types: &Value, message: &Value) -> String {
-    TypedData::read(&data(types, message)).unwrap_err()
+    TypedData::read(input(&data(types, message))).unwrap_err()
 }
 
 /// `levels` types, each with these members of the next one's type.
@@ -38,7 +39,7 @@ fn data_of_honest_clients_is_as_alloy_reads_it() {
     let order = json!({"offer": [item, item], "asked": item});
     let message = json!({"tree": [[order, order], [order, order]], "note": "{{{"});
     let text = data(&types, &message);
-    let ours = TypedData::read(&text).unwrap();
+    let ours = TypedData::read(input(&text)).unwrap();
     let theirs: TypedData = serde_json::from_str(&text).unwrap();
     assert_eq!(ours, theirs);
     ours.eip712_signing_hash().unwrap();
@@ -82,7 +83,7 @@ fn many_values_of_large_types_are_refused() {
 fn a_text_within_the_text_is_not_looked_into() {
     let inner = data(&chain(1, &["a"]), &json!({"a": {}}));
     for text in [json!(inner), json!([inner]), json!(7)] {
-        assert!(TypedData::read(&text.to_string()).is_err());
+        assert!(TypedData::read(input(&text.to_string())).is_err());
     }
 }
 
@@ -92,6 +93,6 @@ fn data_that_would_take_much_memory_is_refused() {
     let nested = format!("{}{}", "[".repeat(100), "]".repeat(100));
     let lists = vec![nested.as_str(); 2_000].join(",");
     let json = format!(r#"{{"types":{{}},"primaryType":"A","domain":{{}},"message":[{lists}]}}"#);
-    let refusal = TypedData::read(&json).unwrap_err();
+    let refusal = TypedData::read(input(&json)).unwrap_err();
     assert!(refusal.contains("too many values"), "{refusal}");
 }

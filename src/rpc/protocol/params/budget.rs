@@ -1,0 +1,98 @@
+//! Carries the limits of a caller to the readers of its parameters.
+
+use crate::protocol::{
+    error::RpcError,
+    limits::{Group, Limit, Limits},
+};
+use praline_types::parsed_json_bytes;
+use std::{
+    fmt,
+    ops::Deref,
+    sync::atomic::{AtomicUsize, Ordering},
+};
+
+/// The most memory that a byte of JSON takes.
+const BYTES_PER_BYTE: usize = 512;
+
+/// The limits for the parameters of one call, and the memory that their lists take so far.
+#[derive(Debug)]
+pub(crate) struct Budget<'a> {
+    limits: &'a Limits,
+    group: Group,
+    list_bytes: AtomicUsize,
+}
+
+impl<'a> Budget<'a> {
+    pub(crate) fn new(limits: &'a Limits, group: Group) -> Self {
+        Self {
+            limits,
+            group,
+            list_bytes: AtomicUsize::new(0),
+        }
+    }
+
+    /// Returns JSON text that is read within this budget.
+    pub(crate) fn input(&'a self, text: &'a str) -> Input<'a> {
+        Input { text, budget: self }
+    }
+
+    /// Returns the caller's limit in a row of the table.
+    pub(crate) fn limit(&self, row: fn(&Limits, Group) -> Limit) -> Limit {
+        row(self.limits, self.group)
+    }
+
+    /// Counts the memory of a list before it is built. An empty element may take hundreds of times its text.
+    pub(crate) fn count_list<T>(&self, length: usize) -> Result<(), String> {
+        let bytes = self
+            .list_bytes()
+            .saturating_add(length.saturating_mul(size_of::<T>()));
+        self.list_bytes.store(bytes, Ordering::Relaxed);
+        Ok(self
+            .limit(Limits::list_bytes)
+            .check(bytes, "bytes of memory in lists")?)
+    }
+
+    /// Returns the memory of the lists that were read.
+    pub(crate) fn list_bytes(&self) -> usize {
+        self.list_bytes.load(Ordering::Relaxed)
+    }
+}
+
+/// The JSON text of a parameter or of a part of one, with the budget of its call.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Input<'a> {
+    pub(crate) text: &'a str,
+    pub(crate) budget: &'a Budget<'a>,
+}
+
+impl Deref for Input<'_> {
+    type Target = str;
+
+    fn deref(&self) -> &str {
+        self.text
+    }
+}
+
+impl fmt::Display for Input<'_> {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.text.fmt(formatter)
+    }
+}
+
+/// Refuses JSON that takes more memory than the limit as a tree of values.
+pub(crate) fn check_values(json: &str, limit: Limit, what: &str) -> Result<(), String> {
+    if parsed_json_bytes(json.as_bytes()) <= limit.value {
+        return Ok(());
+    }
+    Err(format!(
+        "too many values in {what}: the limit in bytes of memory is {limit}"
+    ))
+}
+
+/// Refuses parameters that would take too much memory.
+pub(crate) fn check_parameters(json: &str, limit: Limit) -> Result<(), RpcError> {
+    if json.len() <= limit.value / BYTES_PER_BYTE {
+        return Ok(());
+    }
+    check_values(json, limit, "the parameters").map_err(RpcError::invalid_params)
+}
