@@ -3,7 +3,7 @@
 use crate::{
     Limits,
     context::caller::Caller,
-    endpoint::{dispatch::Dispatcher, registry},
+    endpoint::{Endpoint, registry},
     testing::context,
 };
 use praline_replica::testing::TestCluster;
@@ -17,7 +17,7 @@ const INTERNAL_ERROR: &[u8] = br#""code":-32603"#;
 
 struct Server {
     runtime: Runtime,
-    dispatcher: Dispatcher,
+    endpoint: Endpoint,
     _cluster: TestCluster,
     answered: u32,
 }
@@ -32,16 +32,16 @@ fn start() -> Option<Server> {
         .enable_all()
         .build()
         .ok()?;
-    let (cluster, dispatcher) = runtime.block_on(async {
+    let (cluster, endpoint) = runtime.block_on(async {
         let (cluster, context) = context(Limits {
             batch_calls: 4,
             ..Limits::default()
         });
-        (cluster, Dispatcher::new(context))
+        (cluster, Endpoint::new(context))
     });
     Some(Server {
         runtime,
-        dispatcher,
+        endpoint,
         _cluster: cluster,
         answered: 0,
     })
@@ -70,8 +70,8 @@ pub fn body(data: &[u8]) {
         server.answered += 1;
         let answer = server.runtime.block_on(
             server
-                .dispatcher
-                .answer(message, &Caller::local(server.dispatcher.context())),
+                .endpoint
+                .dispatch(message, &Caller::local(server.endpoint.context())),
         );
         let is_internal = answer.is_some_and(|answer| {
             answer

@@ -30,9 +30,9 @@ mod server;
 mod testing;
 
 pub use context::{
-    ClusterIdentity, Restart, RestartMember,
     access::Anonymous,
     host::Host,
+    node::{ClusterIdentity, Restart, RestartMember},
     printer::{Print, Traces, Trees},
     request_log::{OnRequest, RequestLog},
 };

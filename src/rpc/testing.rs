@@ -2,9 +2,11 @@
 #![allow(clippy::unwrap_used)]
 #![cfg_attr(not(test), allow(dead_code))] // the fuzz targets need some of it
 
+use crate::context::{node::Node, printer::ExecutionPrinter};
 use crate::{
     Allowed, Limits, Listen, Print, RpcConfig, RpcServer,
     context::Context,
+    endpoint::urls::Urls,
     server::{IsLocal, Tokio},
 };
 use alloy::{
@@ -113,19 +115,20 @@ pub(crate) fn input(text: &str) -> crate::protocol::params::Input<'_> {
 /// The time limit of writes. It suffices on a busy machine, and is short enough for tests that wait for it.
 const TIMEOUT_MS: u64 = 3000;
 
-/// Returns a context, and its cluster, which must outlive it.
+/// Returns a context of a node without URLs, and its cluster, which must outlive it.
 pub(crate) fn context(limits: Limits) -> (TestCluster, Arc<Context>) {
+    let (cluster, urls) = urls(limits);
+    (cluster, Arc::clone(urls.main.context()))
+}
+
+/// Returns the URLs of a node, and its cluster, which must outlive them.
+pub(crate) fn urls(limits: Limits) -> (TestCluster, Arc<Urls>) {
     let cluster = TestCluster::new(&spec(Hardfork::LATEST), TIMEOUT_MS);
     let backend = Arc::new(cluster.node(1).clone());
     let events = broadcast::channel(16).0;
-    let context = Context::new(
-        backend,
-        events,
-        limits,
-        Arc::new(|_: &str| {}),
-        Arc::new(Tokio::default()),
-    );
-    (cluster, Arc::new(context))
+    let node = Node::new(limits, Arc::new(Tokio::default()));
+    let main = |node| Context::new(node, backend, events.into(), ExecutionPrinter::default());
+    (cluster, Urls::new(node, main))
 }
 
 /// Three nodes of a chain with their servers. The log is a list in memory.

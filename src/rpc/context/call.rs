@@ -16,8 +16,8 @@ use std::{
 };
 use tokio::sync::SemaphorePermit;
 
-/// The answer of a method.
-pub(crate) type Answer = Result<Json, RpcError>;
+/// The result of a method.
+pub(crate) type RpcResult = Result<Json, RpcError>;
 
 /// A call of a method, with access to the [`Context`].
 #[derive(Clone, Debug)]
@@ -73,14 +73,14 @@ impl Call {
             },
             context: Arc::clone(context),
             behind: 0,
-            cancel: CancelFlag::within(&context.workers.quota(Group::Local).node_limits),
+            cancel: CancelFlag::within(&context.node.workers.quota(Group::Local).node_limits),
             missing: None,
         }
     }
 
     /// Refuses the call if its client lacks an authority for one use of the method, which the error names.
     pub(crate) fn check_access_for(&self, what: &str, access: Access) -> Result<(), RpcError> {
-        self.policy.check(what, access, &self.caller)
+        self.node.policy.check(what, access, &self.caller)
     }
 
     /// Returns the clients with which this one has limits in common.
@@ -113,8 +113,8 @@ impl Call {
         };
         let server = self.caller.server_url.as_deref();
         let server = server.map_or_else(configured, str::to_owned);
-        let endpoint = self.endpoint.as_deref().unwrap_or_default();
-        format!("{server}{}{path}", endpoint.trim_end_matches('/'))
+        let main = self.node.path.as_deref().unwrap_or_default();
+        format!("{server}{}{path}", main.trim_end_matches('/'))
     }
 
     /// Returns the printer for executions of this call.
@@ -166,7 +166,10 @@ impl Call {
         &self,
         work: impl FnOnce() -> Result<T, RpcError> + Send + 'static,
     ) -> Result<T, RpcError> {
-        self.workers.run(&self.caller, &self.cancel, work).await
+        self.node
+            .workers
+            .run(&self.caller, &self.cancel, work)
+            .await
     }
 
     /// Runs work as [`Self::run`] does if it `is_long`, and otherwise on this thread, because a change of threads takes

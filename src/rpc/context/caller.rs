@@ -32,7 +32,7 @@ pub(crate) struct Caller {
 impl Caller {
     /// Returns a program on this machine.
     pub(crate) fn local(context: &Context) -> Self {
-        let quota = context.workers.quota(Group::Local);
+        let quota = context.node.workers.quota(Group::Local);
         Self {
             client: Client::Local,
             grant: None,

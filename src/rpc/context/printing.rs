@@ -41,15 +41,15 @@ pub(crate) fn sent(context: &Arc<Context>, hash: B256) {
     let printer = &context.printer;
     if printer.console.is_some() && printer.console_callers.sent(hash) {
         let printing = print_console(Arc::clone(context), hash);
-        context.host.spawn(Box::pin(printing));
+        context.node.host.spawn(Box::pin(printing));
     }
     if printer.stack_traces.is_some() && printer.failed.sent(hash) {
         let printing = print_stack_trace(Arc::clone(context), hash);
-        context.host.spawn(Box::pin(printing));
+        context.node.host.spawn(Box::pin(printing));
     }
     if printer.traces.is_some() && printer.mined.sent(hash) {
         let printing = print_traces(Arc::clone(context), hash);
-        context.host.spawn(Box::pin(printing));
+        context.node.host.spawn(Box::pin(printing));
     }
 }
 
@@ -82,7 +82,7 @@ pub(crate) fn happened(context: &Arc<Context>, event: &ChainEvent) {
     };
     if is_printed {
         let printing = print(Arc::clone(context), event.clone());
-        context.host.spawn(Box::pin(printing));
+        context.node.host.spawn(Box::pin(printing));
     }
 }
 

@@ -5,8 +5,6 @@ use crate::protocol::{
     limits::{Group, Limits},
     params::Budget,
 };
-#[cfg(feature = "server")]
-use crate::server::Incoming;
 use praline_chain::limits::NodeLimits;
 use praline_types::{ByteBudget, Reservation};
 use std::sync::Arc;
@@ -26,11 +24,8 @@ pub(crate) struct Quota {
     pub(crate) node_limits: Arc<NodeLimits>,
     /// The memory for large lists in the parameters of calls in progress.
     lists: ByteBudget,
-    /// The memory for large requests in progress.
-    #[cfg(feature = "server")]
-    pub(crate) incoming: Incoming,
-    /// The memory for unread answers.
-    pub(crate) answers: ByteBudget,
+    /// The memory for unread responses.
+    pub(crate) responses: ByteBudget,
     /// The memory for running traces.
     pub(crate) traces: ByteBudget,
     /// The memory for events that subscribers have not read, without their blocks.
@@ -53,9 +48,7 @@ impl Quota {
             limits: limits.clone(),
             node_limits: Arc::new(limits.of_node()),
             lists: ByteBudget::new(limits.list_bytes(group).value),
-            #[cfg(feature = "server")]
-            incoming: Incoming::new(limits.incoming_bytes(group).value.max(limits.request_bytes)),
-            answers: ByteBudget::new(limits.answer_bytes.max(limits.response_bytes)),
+            responses: ByteBudget::new(limits.answer_bytes.max(limits.response_bytes)),
             // The largest trace, as records and as text.
             traces: ByteBudget::new(2 * limits.response_bytes + TRACES_FREE_BYTES),
             events: ByteBudget::new(limits.filter_bytes),

@@ -1,12 +1,14 @@
 //! Answers JSON-RPC without a server, for a program with a member of its own, such as a browser tab.
 
-use super::dispatch::Dispatcher;
+use super::Endpoint;
 use crate::{
     Host,
     context::{
         Context,
         caller::Caller,
         cluster_watch::{ClusterStates, PERIOD},
+        node::Node,
+        printer::ExecutionPrinter,
         session::{Session, Subscription},
     },
     methods::status_json,
@@ -23,7 +25,7 @@ use tokio::sync::broadcast::{Receiver, Sender, error::RecvError};
 /// Answers the messages of its own program, with subscriptions.
 #[derive(Debug)]
 pub struct EmbeddedRpc {
-    dispatcher: Arc<Dispatcher>,
+    endpoint: Arc<Endpoint>,
     caller: Caller,
     session: Arc<Session>,
 }
@@ -49,19 +51,22 @@ impl EmbeddedRpc {
         host: Arc<dyn Host>,
         faults: Option<Arc<Control>>,
     ) -> Self {
-        let mut context = Context::new(backend, events, limits, Arc::new(|_: &str| {}), host);
-        context.faults = faults;
+        let node = Node {
+            faults,
+            ..Node::new(limits, host)
+        };
+        let context = Context::new(node, backend, events.into(), ExecutionPrinter::default());
         let caller = Caller::local(&context);
-        Self::of(Arc::new(Dispatcher::new(Arc::new(context))), caller)
+        Self::of(Arc::new(Endpoint::new(Arc::new(context))), caller)
     }
 
-    pub(crate) fn of(dispatcher: Arc<Dispatcher>, caller: Caller) -> Self {
-        let context = dispatcher.context();
-        let subscriptions = context.limits.subscriptions_per_connection;
-        let session = Arc::new(Session::new(subscriptions, Arc::clone(&context.host)));
+    pub(crate) fn of(endpoint: Arc<Endpoint>, caller: Caller) -> Self {
+        let context = endpoint.context();
+        let subscriptions = context.node.limits.subscriptions_per_connection;
+        let session = Arc::new(Session::new(subscriptions, Arc::clone(&context.node.host)));
         Self {
             caller: caller.with_session(&session),
-            dispatcher,
+            endpoint,
             session,
         }
     }
@@ -69,18 +74,18 @@ impl EmbeddedRpc {
     /// Returns the same methods, with subscriptions of their own.
     #[must_use]
     pub fn connection(&self) -> Self {
-        Self::of(Arc::clone(&self.dispatcher), self.caller.clone())
+        Self::of(Arc::clone(&self.endpoint), self.caller.clone())
     }
 
     /// Answers a call or a batch; `None`: it has only notifications.
     pub async fn answer(&self, message: &[u8]) -> Option<Vec<u8>> {
-        let reply = self.dispatcher.answer_client(message, &self.caller).await;
+        let reply = self.endpoint.handle(message, &self.caller).await;
         reply.map(Reply::into_text)
     }
 
     /// Returns the messages of subscriptions from now on.
     pub fn notifications(&self) -> Notifications {
-        let context = self.dispatcher.context();
+        let context = self.endpoint.context();
         Notifications {
             events: context.events.subscribe(),
             states: context.cluster.states(),
@@ -95,7 +100,7 @@ impl Notifications {
     /// Waits for the next messages; `None`: the member has stopped.
     pub async fn next(&mut self) -> Option<Vec<Vec<u8>>> {
         loop {
-            let tick = self.context.host.sleep(PERIOD);
+            let tick = self.context.node.host.sleep(PERIOD);
             let event = match select(pin!(self.events.recv()), tick).await {
                 Either::Left((event, _)) => Some(event),
                 Either::Right(_) => None,
@@ -178,7 +183,7 @@ mod tests {
         let subscribe = br#"{"id":1,"method":"eth_subscribe","params":["newHeads"]}"#;
         let answer = rpc.answer(subscribe).await.unwrap();
         let answer: serde_json::Value = serde_json::from_slice(&answer).unwrap();
-        let events = rpc.dispatcher.context().events.clone();
+        let events = rpc.endpoint.context().events.clone();
         events.send(ChainEvent::Replaced);
         let messages = notifications.next().await.unwrap();
         let message: serde_json::Value = serde_json::from_slice(&messages[0]).unwrap();

@@ -2,7 +2,7 @@
 
 use super::{branches, chaos};
 use crate::{
-    context::call::{Answer, Call},
+    context::call::{Call, RpcResult},
     methods::{
         self,
         table::{Method, methods},
@@ -29,7 +29,7 @@ pub(crate) fn by_name() -> HashMap<&'static str, &'static Method> {
 }
 
 /// Returns the namespaces, each with the version `1.0`, as geth does.
-async fn modules(_: Call) -> Answer {
+async fn modules(_: Call) -> RpcResult {
     let namespaces: BTreeSet<&str> = all()
         .flat_map(|method| method.names)
         .filter_map(|name| name.split('_').next())

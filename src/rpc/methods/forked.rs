@@ -22,7 +22,7 @@ use super::table::{Concurrency, Method, Reach};
 use crate::{
     context::{
         access::Access,
-        call::{Answer, Call},
+        call::{Call, RpcResult},
     },
     protocol::{
         error::RpcError,
@@ -46,7 +46,7 @@ fn changes_nothing(method: &Method) -> bool {
 }
 
 /// Answers a call on a fork.
-pub(crate) async fn answer(method: &Method, call: Call, params: Option<&str>) -> Answer {
+async fn run_on_fork(method: &Method, call: Call, params: Option<&str>) -> RpcResult {
     if !changes_nothing(method) {
         return method.answer(call, params).await;
     }
@@ -54,7 +54,7 @@ pub(crate) async fn answer(method: &Method, call: Call, params: Option<&str>) ->
     // The method itself reports invalid parameters.
     let budget = call.budget();
     if let (Some(reach), Ok(parsed)) = (method.reach, Params::parse(params, &budget)) {
-        let limit = call.limits.fork_search_bytes(call.group());
+        let limit = call.node.limits.fork_search_bytes(call.group());
         let too_large = check_values(params.unwrap_or_default(), limit, "a search on a fork").err();
         let passed = match reach {
             Reach::Own => None,
@@ -129,7 +129,7 @@ async fn fee_history(
         BlockNumberOrTag::Earliest => 0,
         tag => view.number_of(tag),
     };
-    let count = count.min(call.limits.fee_history_blocks);
+    let count = count.min(call.node.limits.fee_history_blocks);
     let oldest = newest.saturating_add(1).saturating_sub(count);
     if count == 0 || oldest > fork.number || newest > view.chain().head().header.number + 1 {
         return Ok(None);
@@ -177,17 +177,17 @@ async fn fee_history(
 }
 
 /// Answers a call, with the help of the live network on a fork.
-pub(crate) async fn answer_any(method: &Method, call: Call, params: Option<&str>) -> Answer {
+pub(crate) async fn run(method: &Method, call: Call, params: Option<&str>) -> RpcResult {
     let is_fork = |call: &Call| call.backend.local().fork().is_some();
     if is_fork(&call) || !changes_nothing(method) {
-        return answer(method, call, params).await;
+        return run_on_fork(method, call, params).await;
     }
     let context = Arc::clone(&call.context);
     let again = call.clone();
     let result = method.answer(call, params).await;
     // This read may have revealed the fork to this node.
     if result.is_err() && context.backend.local().fork().is_some() {
-        return answer(method, again, params).await;
+        return run_on_fork(method, again, params).await;
     }
     result
 }

@@ -3,7 +3,7 @@
 use crate::{
     context::{
         access::Access,
-        call::{Answer, Call},
+        call::{Call, RpcResult},
         session::Session,
     },
     protocol::{
@@ -30,7 +30,7 @@ use std::{any::type_name, sync::Arc};
 /// The arguments of the function are the parameters, so the row does not repeat them:
 ///
 /// ```text
-/// async fn balance(call: Call, address: Address, block: Option<BlockId>) -> Answer
+/// async fn balance(call: Call, address: Address, block: Option<BlockId>) -> RpcResult
 /// ```
 macro_rules! methods {
     ($($($word:ident)+ $($name:literal)|+ => $function:expr;)*) => {
@@ -97,7 +97,7 @@ pub(crate) struct Method {
 }
 
 /// Reads the parameters and calls the function.
-type Start = fn(Call, &Params<'_>) -> Result<BoxFuture<'static, Answer>, RpcError>;
+type Start = fn(Call, &Params<'_>) -> Result<BoxFuture<'static, RpcResult>, RpcError>;
 
 /// The words of a row. Later words change the effect of earlier ones.
 impl Method {
@@ -247,7 +247,7 @@ impl Method {
 
 impl Method {
     /// Answers a call with the JSON text of its parameters.
-    pub(crate) async fn answer(&self, call: Call, params: Option<&str>) -> Answer {
+    pub(crate) async fn answer(&self, call: Call, params: Option<&str>) -> RpcResult {
         let quota = Arc::clone(&call.caller.quota);
         let (running, _lists) = {
             let budget = quota.budget();
@@ -354,7 +354,7 @@ impl FromCall for Arc<Session> {
 /// A function that implements a method. `A` are the types of its arguments.
 #[diagnostic::on_unimplemented(
     message = "this function cannot answer a method",
-    note = "it must look like `async fn balance(call: Call, address: Address, block: Option<BlockId>) -> Answer`: \
+    note = "it must look like `async fn balance(call: Call, address: Address, block: Option<BlockId>) -> RpcResult`: \
             first a type with `FromCall`, then types with `Argument`, or an `Option` of one"
 )]
 pub(crate) trait Handler<A>: Copy {
@@ -362,8 +362,11 @@ pub(crate) trait Handler<A>: Copy {
     const PARAMETERS: &'static [Parameter];
 
     /// Reads the parameters and calls the function.
-    fn start(self, call: Call, params: &Params<'_>)
-    -> Result<BoxFuture<'static, Answer>, RpcError>;
+    fn start(
+        self,
+        call: Call,
+        params: &Params<'_>,
+    ) -> Result<BoxFuture<'static, RpcResult>, RpcError>;
 }
 
 /// Returns the parameters of a function.
@@ -376,7 +379,7 @@ pub(crate) fn start<A, H: Handler<A>>(
     function: H,
     call: Call,
     params: &Params<'_>,
-) -> Result<BoxFuture<'static, Answer>, RpcError> {
+) -> Result<BoxFuture<'static, RpcResult>, RpcError> {
     function.start(call, params)
 }
 
@@ -386,7 +389,7 @@ macro_rules! handler {
         impl<F, C, R, $($type),*> Handler<(C, $($type,)*)> for F
         where
             F: Fn(C, $($type),*) -> R + Copy + Send + 'static,
-            R: Future<Output = Answer> + Send + 'static,
+            R: Future<Output = RpcResult> + Send + 'static,
             C: FromCall,
             $($type: FromParam,)*
         {
@@ -396,7 +399,7 @@ macro_rules! handler {
                 self,
                 call: Call,
                 params: &Params<'_>,
-            ) -> Result<BoxFuture<'static, Answer>, RpcError> {
+            ) -> Result<BoxFuture<'static, RpcResult>, RpcError> {
                 params.at_most(<Self as Handler<(C, $($type,)*)>>::PARAMETERS.len())?;
                 $(let $name = $type::from_param(params, $index)?;)*
                 Ok(Box::pin(async move {

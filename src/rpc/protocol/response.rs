@@ -39,7 +39,7 @@ fn busy(budget: &ByteBudget) -> RpcError {
 
 /// The memory for the answers to one message.
 #[derive(Debug)]
-pub(crate) struct AnswerMemory<'a> {
+pub(crate) struct ResponseMemory<'a> {
     /// The budget of all unsent answers.
     budget: &'a ByteBudget,
     /// The limit for this message, bytes.
@@ -53,7 +53,7 @@ struct Used {
     counted: Option<Reservation>,
 }
 
-impl<'a> AnswerMemory<'a> {
+impl<'a> ResponseMemory<'a> {
     /// Creates the room for up to `limit` bytes.
     pub(crate) fn new(budget: &'a ByteBudget, limit: usize) -> Self {
         Self {
@@ -99,16 +99,16 @@ impl<'a> AnswerMemory<'a> {
     }
 }
 
-/// The outcome of a call as JSON: the member `result` or `error` of its response.
+/// The payload of a call as JSON: the member `result` or `error` of its response.
 #[derive(Debug)]
-pub(crate) struct Outcome {
+pub(crate) struct ResponsePayload {
     member: &'static str,
     json: Vec<u8>,
     /// See [`RpcError::status`].
     status: Option<u16>,
 }
 
-impl From<Result<Vec<u8>, RpcError>> for Outcome {
+impl From<Result<Vec<u8>, RpcError>> for ResponsePayload {
     fn from(result: Result<Vec<u8>, RpcError>) -> Self {
         match result {
             Ok(json) => Self {
@@ -125,13 +125,13 @@ impl From<Result<Vec<u8>, RpcError>> for Outcome {
     }
 }
 
-impl Outcome {
+impl ResponsePayload {
     /// Returns the result or the error as JSON.
     pub(crate) fn json(&self) -> Cow<'_, str> {
         String::from_utf8_lossy(&self.json)
     }
 
-    /// Returns whether a refusal would take as much memory. The outcomes of most writes are this short.
+    /// Returns whether a refusal would take as much memory. The payloads of most writes are this short.
     pub(crate) fn is_short(&self) -> bool {
         self.response_bytes("") <= SHORT_BYTES
     }
@@ -154,12 +154,12 @@ pub(crate) struct Reply {
 
 impl Reply {
     /// Creates the answer to a single call.
-    pub(crate) fn to_call(id: &str, outcome: Outcome) -> Self {
+    pub(crate) fn to_call(id: &str, payload: ResponsePayload) -> Self {
         let mut reply = Self {
-            status: outcome.status,
+            status: payload.status,
             ..Self::default()
         };
-        reply.add(id, outcome);
+        reply.add(id, payload);
         reply
     }
 
@@ -178,16 +178,16 @@ impl Reply {
     }
 
     /// Adds the response to a call.
-    pub(crate) fn add(&mut self, id: &str, outcome: Outcome) {
+    pub(crate) fn add(&mut self, id: &str, payload: ResponsePayload) {
         self.write(HEAD);
         self.write(id.as_bytes());
         self.write(b",\"");
-        self.write(outcome.member.as_bytes());
+        self.write(payload.member.as_bytes());
         self.write(b"\":");
-        if outcome.json.len() < PIECE_BYTES {
-            self.write(&outcome.json);
+        if payload.json.len() < PIECE_BYTES {
+            self.write(&payload.json);
         } else {
-            self.pieces.push(outcome.json);
+            self.pieces.push(payload.json);
         }
         self.write(b"}");
     }
@@ -207,7 +207,7 @@ impl Reply {
     }
 
     /// Keeps the reserved memory until the texts are sent.
-    pub(crate) fn holding(mut self, memory: AnswerMemory<'_>) -> Self {
+    pub(crate) fn holding(mut self, memory: ResponseMemory<'_>) -> Self {
         let used = memory.used.into_inner();
         self.counted = used.counted;
         self
@@ -246,14 +246,14 @@ mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
 
-    fn long_result(byte: u8) -> Outcome {
-        Outcome::from(Ok(vec![byte; 2 * PIECE_BYTES]))
+    fn long_result(byte: u8) -> ResponsePayload {
+        ResponsePayload::from(Ok(vec![byte; 2 * PIECE_BYTES]))
     }
 
     #[test]
     fn large_answers_are_counted_until_they_are_sent() {
         let budget = ByteBudget::new(1_000_000);
-        let memory = AnswerMemory::new(&budget, usize::MAX);
+        let memory = ResponseMemory::new(&budget, usize::MAX);
         memory.take(UNCOUNTED).unwrap();
         memory.take(900_000).unwrap();
         assert_eq!(memory.take(900_000).unwrap_err().code(), -32005);
@@ -261,12 +261,12 @@ mod tests {
         reply.add("2", long_result(b' '));
         let mut pieces: Vec<_> = reply.holding(memory).into_pieces().collect();
         let is_full = || {
-            AnswerMemory::new(&budget, usize::MAX)
+            ResponseMemory::new(&budget, usize::MAX)
                 .take(900_000)
                 .is_err()
         };
         assert!(is_full());
-        AnswerMemory::new(&budget, usize::MAX)
+        ResponseMemory::new(&budget, usize::MAX)
             .take(UNCOUNTED)
             .unwrap();
         pieces.truncate(1);
@@ -279,10 +279,10 @@ mod tests {
     fn short_results_share_a_piece_and_long_ones_are_moved() {
         let mut reply = Reply::default();
         reply.write(b"[");
-        reply.add("-7", Outcome::from(Ok(b"null".to_vec())));
+        reply.add("-7", ResponsePayload::from(Ok(b"null".to_vec())));
         reply.write(b",");
         let error = RpcError::invalid_request("empty batch");
-        reply.add("null", Outcome::from(Err(error)));
+        reply.add("null", ResponsePayload::from(Err(error)));
         assert_eq!(reply.pieces.len(), 1);
         let long = long_result(b'1');
         let (place, length) = (long.json.as_ptr(), long.json.len());
@@ -302,8 +302,8 @@ mod tests {
 
     #[test]
     fn the_length_of_a_response_is_known_before_it_is_written() {
-        let outcome = Outcome::from(Ok(b"[1,2]".to_vec()));
-        let bytes = outcome.response_bytes("12");
-        assert_eq!(Reply::to_call("12", outcome).into_text().len(), bytes);
+        let payload = ResponsePayload::from(Ok(b"[1,2]".to_vec()));
+        let bytes = payload.response_bytes("12");
+        assert_eq!(Reply::to_call("12", payload).into_text().len(), bytes);
     }
 }

@@ -14,9 +14,8 @@ mod socket;
 
 use crate::{
     EmbeddedRpc, Listen, RpcConfig,
-    context::{Context, access::Client, caller::Caller, cluster_watch},
-    endpoint::{branches::Branches, dispatch::Dispatcher},
-    methods::status_json,
+    context::{access::Client, caller::Caller, cluster_watch},
+    endpoint::urls::Urls,
     protocol::limits::Group,
 };
 use futures::future::join;
@@ -54,7 +53,7 @@ const HEAD_BYTES_MIN: usize = 8 << 10;
 #[derive(Debug)]
 pub struct RpcServer {
     local_addr: SocketAddr,
-    context: Arc<Context>,
+    urls: Arc<Urls>,
     stop: watch::Sender<bool>,
     accepting: Vec<JoinHandle<()>>,
     connections: Arc<Semaphore>,
@@ -62,8 +61,6 @@ pub struct RpcServer {
     file_connections: Arc<Semaphore>,
     max_connections: u32,
     _file: Option<SocketFile>,
-    /// The branches, which end with the server.
-    _branches: Arc<Branches>,
 }
 
 impl RpcServer {
@@ -74,15 +71,15 @@ impl RpcServer {
 
     /// Returns its methods for another server, whose clients count as other machines.
     pub fn embedded(&self) -> EmbeddedRpc {
-        let dispatcher = Dispatcher::new(Arc::clone(&self.context));
-        let quota = self.context.workers.quota(Group::Remote);
+        let main = &self.urls.main;
+        let quota = main.node().workers.quota(Group::Remote);
         let caller = Caller {
             client: Client::Remote,
             threads: Arc::clone(&quota.threads),
             quota: Arc::clone(quota),
-            ..Caller::local(&self.context)
+            ..Caller::local(main.context())
         };
-        EmbeddedRpc::of(Arc::new(dispatcher), caller)
+        EmbeddedRpc::of(Arc::clone(main), caller)
     }
 
     /// Stops accepting connections. Running calls are answered within a time limit.
@@ -131,18 +128,16 @@ impl Drop for RpcServer {
 pub(crate) use host::Tokio;
 pub(super) use http::client::is_local;
 pub use http::page::{File as PageFile, page_files};
-pub(crate) use incoming::Incoming;
 pub(super) use shared::IsLocal;
 
 /// Binds the addresses and starts to accept.
 pub(super) async fn start(
     config: RpcConfig,
-    context: Arc<Context>,
-    branches: Arc<Branches>,
+    urls: Arc<Urls>,
     is_local: IsLocal,
 ) -> io::Result<RpcServer> {
     let (stop, stopped) = watch::channel(false);
-    let shared = Shared::new(&config, &context, is_local, stopped.clone());
+    let shared = Shared::new(&config, &urls, is_local, stopped.clone());
     let listener = match config.listen {
         Listen::Address(address) => TcpListener::bind(address).await?,
         Listen::Bound(listener) => from_bound(listener)?,
@@ -152,13 +147,19 @@ pub(super) async fn start(
     let listeners: Vec<TcpListener> = std::iter::once(Ok(listener))
         .chain(more)
         .collect::<io::Result<_>>()?;
-    let max_connections = u32::try_from(context.limits.connections)
+    let max_connections = u32::try_from(config.limits.connections)
         .unwrap_or(u32::MAX)
         .max(1);
     let connections = Arc::new(Semaphore::new(max_connections as usize));
     let file_connections = Arc::new(Semaphore::new(max_connections as usize));
-    tokio::spawn(watch_cluster(Arc::clone(&context), stopped.clone()));
-    tokio::spawn(tick_filters(Arc::clone(&context), stopped));
+    let status = repeat(
+        cluster_watch::PERIOD,
+        Urls::publish_status,
+        Arc::clone(&urls),
+        stopped.clone(),
+    );
+    tokio::spawn(status);
+    tokio::spawn(repeat(FILTER_TICK, Urls::tick, Arc::clone(&urls), stopped));
     let (ipc, file) = start_ipc(config.ipc.as_deref(), &shared, &file_connections)?.unzip();
     let accepting = listeners.into_iter().map(|listener| {
         let (shared, connections) = (Arc::clone(&shared), Arc::clone(&connections));
@@ -166,14 +167,13 @@ pub(super) async fn start(
     });
     Ok(RpcServer {
         local_addr,
-        context,
+        urls,
         stop,
         accepting: accepting.chain(ipc).collect(),
         connections,
         file_connections,
         max_connections,
         _file: file,
-        _branches: branches,
     })
 }
 
@@ -222,34 +222,19 @@ fn start_ipc(
     }
 }
 
-/// Visits the main chain and its branches.
-fn each_chain(main: &Context, visit: impl Fn(&Context)) {
-    visit(main);
-    if let Ok(branches) = main.branches() {
-        branches.map(|_, _, branch| visit(branch));
-    }
-}
-
-async fn watch_cluster(context: Arc<Context>, mut stop: watch::Receiver<bool>) {
-    let mut ticks = tokio::time::interval(cluster_watch::PERIOD);
+/// Does some work once in each period, until the server stops.
+async fn repeat(
+    period: Duration,
+    work: fn(&Urls),
+    urls: Arc<Urls>,
+    mut stop: watch::Receiver<bool>,
+) {
+    let mut ticks = tokio::time::interval(period);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         tokio::select! {
             () = stopped(&mut stop) => return,
-            _ = ticks.tick() => each_chain(&context, |chain| chain.cluster.update(|| status_json(chain))),
-        }
-    }
-}
-
-async fn tick_filters(context: Arc<Context>, mut stop: watch::Receiver<bool>) {
-    let mut ticks = tokio::time::interval(FILTER_TICK);
-    loop {
-        tokio::select! {
-            () = stopped(&mut stop) => return,
-            _ = ticks.tick() => each_chain(&context, |chain| chain.filters.tick()),
-        }
-        if let Ok(branches) = context.branches() {
-            branches.expire(context.host.uptime());
+            _ = ticks.tick() => work(&urls),
         }
     }
 }
@@ -317,8 +302,8 @@ where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
 {
     let mut stop = shared.stop.clone();
-    let context = Arc::clone(shared.dispatcher.context());
-    let limits = &context.limits;
+    let node = Arc::clone(&shared.main().node);
+    let limits = &node.limits;
     let link = Arc::new(link);
     let stream = TimeLimitedWrites::new(stream, limits.send);
     let own = Arc::clone(&link);

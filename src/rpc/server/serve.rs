@@ -3,10 +3,10 @@
 use super::{RpcServer, Tokio, config::RpcConfig};
 use crate::{
     context::{
-        Context, access::Policy, metrics::Metrics, printer::ExecutionPrinter, printing,
+        Context, access::Policy, metrics::Metrics, node::Node, printer::ExecutionPrinter, printing,
         request_log::OnRequest,
     },
-    endpoint::branches::Branches,
+    endpoint::urls::Urls,
     method_names,
     protocol::limits::Group,
     server,
@@ -42,46 +42,47 @@ pub(crate) async fn serve_where(
     on_request: OnRequest,
     is_local: server::IsLocal,
 ) -> io::Result<RpcServer> {
-    let mut context = Context::new(
-        backend,
-        events,
-        config.limits.clone(),
-        on_request,
-        Arc::new(Tokio::default()),
-    );
-    context.faults.clone_from(&config.faults);
-    context.policy = Policy {
-        cheats: config.cheats,
-        remote_admin: config.remote_admin,
-        anonymous: config.anonymous,
-    };
-    context.identity = config.identity;
     let limit = config.limits.artifact_bytes(Group::Local);
-    let artifacts = config
+    let named = config
         .artifacts
         .take()
         .map(|dir| Artifacts::new(dir, limit));
-    context.artifacts = artifacts.or_else(|| {
+    let artifacts = named.or_else(|| {
         config.like.filter(|like| like.persona().finds_artifacts)?;
         Artifacts::of_hardhat_project(&std::env::current_dir().ok()?, limit)
     });
-    context.restart = config.restart.take();
     let collectors = std::mem::take(&mut config.collectors);
-    let metrics = Metrics::new(method_names(), Arc::clone(&context.backend), collectors);
-    context.metrics = Some(Arc::new(metrics));
-    context.printer = ExecutionPrinter::new(config.console.clone(), config.traces.clone());
-    context.printer.stack_traces =
-        (config.stack_traces.take()).filter(|_| context.artifacts.is_some());
-    context.like = config.like;
-    context.errors = config.errors;
-    context.failures = config.failures;
-    context.endpoint.clone_from(&config.endpoint);
-    let branches = Arc::new(Branches::new(&config.limits));
-    context.branches = Arc::downgrade(&branches);
-    let context = Arc::new(context);
+    let node = Node {
+        policy: Policy {
+            cheats: config.cheats,
+            remote_admin: config.remote_admin,
+            anonymous: config.anonymous,
+        },
+        like: config.like,
+        errors: config.errors,
+        failures: config.failures,
+        path: config.endpoint.clone(),
+        identity: config.identity,
+        on_request,
+        metrics: Some(Metrics::new(
+            method_names(),
+            Arc::clone(&backend),
+            collectors,
+        )),
+        artifacts,
+        faults: config.faults.clone(),
+        restart: config.restart.take(),
+        ..Node::new(config.limits.clone(), Arc::new(Tokio::default()))
+    };
+    let mut printer = ExecutionPrinter::new(config.console.clone(), config.traces.clone());
+    printer.stack_traces = (config.stack_traces.take()).filter(|_| node.artifacts.is_some());
+    let urls = Urls::new(node, |node| {
+        Context::new(node, backend, events.into(), printer)
+    });
+    let context = urls.main.context();
     if context.printer.is_active() {
         let events = context.events.subscribe();
-        tokio::spawn(printing::follow(Arc::downgrade(&context), events));
+        tokio::spawn(printing::follow(Arc::downgrade(context), events));
     }
-    server::start(config, context, branches, is_local).await
+    server::start(config, urls, is_local).await
 }

@@ -1,9 +1,11 @@
 //! Holds the state of the server that its connections share, and the state of each connection.
 
+use super::incoming::Incoming;
 use crate::{
     Allowed, RpcConfig,
-    context::{Context, quota::threads_of_connection},
-    endpoint::dispatch::Dispatcher,
+    context::{Context, caller::Caller, quota::threads_of_connection},
+    endpoint::urls::Urls,
+    protocol::limits::Group,
 };
 use praline_net::limiter::{ConnectionLimiter, IdleSlot};
 use std::{io, net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
@@ -23,7 +25,9 @@ pub(crate) type IsLocal = fn(SocketAddr, Option<SocketAddr>) -> bool;
 /// The state that connections share.
 #[derive(Debug)]
 pub(super) struct Shared {
-    pub(super) dispatcher: Arc<Dispatcher>,
+    pub(super) urls: Arc<Urls>,
+    /// The memory for large requests in progress, in the order of [`Group`].
+    incoming: [Incoming; 3],
     pub(super) origins: Allowed,
     pub(super) hosts: Allowed,
     pub(super) is_local: IsLocal,
@@ -48,12 +52,16 @@ impl Shared {
     /// Creates the state for a server with this config.
     pub(super) fn new(
         config: &RpcConfig,
-        context: &Arc<Context>,
+        urls: &Arc<Urls>,
         is_local: IsLocal,
         stop: watch::Receiver<bool>,
     ) -> Arc<Self> {
+        let limits = &urls.main.node().limits;
+        let incoming =
+            |group| Incoming::new(limits.incoming_bytes(group).value.max(limits.request_bytes));
         Arc::new(Self {
-            dispatcher: Arc::new(Dispatcher::new(Arc::clone(context))),
+            urls: Arc::clone(urls),
+            incoming: Group::ALL.map(incoming),
             origins: config.origins.clone(),
             hosts: config.hosts.clone(),
             is_local,
@@ -64,9 +72,19 @@ impl Shared {
             stop,
             local_idle: ConnectionLimiter::default(),
             remote_idle: ConnectionLimiter::default(),
-            remote_permits: Arc::new(Semaphore::new((context.limits.connections / 2).max(1))),
-            backups: Arc::new(Semaphore::new(context.limits.backups)),
+            remote_permits: Arc::new(Semaphore::new((limits.connections / 2).max(1))),
+            backups: Arc::new(Semaphore::new(limits.backups)),
         })
+    }
+
+    /// Returns the context of the main chain.
+    pub(super) fn main(&self) -> &Arc<Context> {
+        self.urls.main.context()
+    }
+
+    /// Returns the memory that a caller's group has for large requests.
+    pub(super) fn incoming(&self, caller: &Caller) -> &Incoming {
+        &self.incoming[caller.quota.group as usize]
     }
 
     /// Returns the path in the server's URL.
@@ -110,7 +128,7 @@ impl Link {
         Self {
             is_local,
             slot: idle.register(),
-            threads: threads_of_connection(&shared.dispatcher.context().limits),
+            threads: threads_of_connection(&shared.main().node.limits),
             _permits: (permit, remote_permit),
         }
     }

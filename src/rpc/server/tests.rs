@@ -3,7 +3,7 @@
 
 use super::http::client;
 use super::*;
-use crate::{Limits, testing::context};
+use crate::{Limits, testing::urls};
 use allocation_counter::measure;
 use futures::StreamExt as _;
 use praline_replica::testing::TestCluster;
@@ -95,10 +95,10 @@ fn serve_here<S>(runtime: &Runtime, stream: S) -> (TestCluster, watch::Sender<bo
 where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
 {
-    let (cluster, context) = runtime.block_on(async { context(Limits::default()) });
+    let (cluster, urls) = runtime.block_on(async { urls(Limits::default()) });
     let (stop, stopped) = watch::channel(false);
     let config = RpcConfig::new(Listen::Address(([127, 0, 0, 1], 0).into()));
-    let shared = Shared::new(&config, &context, client::is_local, stopped);
+    let shared = Shared::new(&config, &urls, client::is_local, stopped);
     let permit = Arc::new(Semaphore::new(1)).try_acquire_owned().unwrap();
     let link = Link::new(&shared, permit, None);
     runtime.spawn(serve_http(stream, shared, link));
@@ -166,21 +166,19 @@ fn an_open_websocket_keeps_no_memory_of_a_large_message() {
 /// Programs that use a published port of Docker come from another machine, too.
 #[tokio::test]
 async fn pages_of_other_sites_leave_memory_for_large_requests_to_other_machines() {
-    let (_cluster, context) = context(Limits::default());
+    let (_cluster, urls) = urls(Limits::default());
     let (_stop, stopped) = watch::channel(false);
     let config = RpcConfig::new(Listen::Address(([127, 0, 0, 1], 0).into()));
-    let shared = Shared::new(&config, &context, client::is_local, stopped);
+    let shared = Shared::new(&config, &urls, client::is_local, stopped);
     let permit = || Arc::new(Semaphore::new(1)).try_acquire_owned().unwrap();
     let link = Link::new(&shared, permit(), Some(permit()));
     let mut of_page = hyper::HeaderMap::new();
     of_page.insert("origin", "https://other.example".parse().unwrap());
     let message = |headers: &hyper::HeaderMap| {
-        client::caller(headers, None, &link, &shared)
-            .quota
-            .incoming
-            .message()
+        let caller = client::caller(headers, None, &link, &shared);
+        shared.incoming(&caller).message()
     };
-    let whole = context.limits.incoming_bytes / 2;
+    let whole = urls.main.node().limits.incoming_bytes / 2;
     let mut first = message(&of_page);
     assert!(first.add(whole));
     assert!(!message(&of_page).add(whole));

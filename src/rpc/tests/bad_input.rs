@@ -10,7 +10,7 @@ mod noise;
 use crate::{
     Limits,
     context::caller::Caller,
-    endpoint::{dispatch::Dispatcher, registry},
+    endpoint::{Endpoint, registry},
     testing::context,
 };
 use kinds::{ADDRESS, HASH, Kind, signature_of};
@@ -32,7 +32,7 @@ const INTERNAL_ERROR: i64 = -32603;
 /// The methods over a chain of their own.
 struct Server {
     _cluster: TestCluster,
-    dispatcher: Dispatcher,
+    endpoint: Endpoint,
 }
 
 impl Server {
@@ -40,7 +40,7 @@ impl Server {
         let (cluster, context) = context(Limits::default());
         Self {
             _cluster: cluster,
-            dispatcher: Dispatcher::new(context),
+            endpoint: Endpoint::new(context),
         }
     }
 
@@ -48,8 +48,8 @@ impl Server {
     async fn answer(&self, method: &str, params: &str) -> Value {
         let call = format!(r#"{{"jsonrpc":"2.0","id":1,"method":"{method}","params":{params}}}"#);
         let answer = self
-            .dispatcher
-            .answer(call.as_bytes(), &Caller::local(self.dispatcher.context()))
+            .endpoint
+            .dispatch(call.as_bytes(), &Caller::local(self.endpoint.context()))
             .await;
         serde_json::from_slice(&answer.unwrap().into_text()).unwrap()
     }
@@ -308,13 +308,14 @@ async fn survive(server: &Server, method: &str, params: &[u8]) {
     message.extend_from_slice(params);
     message.push(b'}');
     let answer = server
-        .dispatcher
-        .answer(&message, &Caller::local(server.dispatcher.context()))
+        .endpoint
+        .dispatch(&message, &Caller::local(server.endpoint.context()))
         .await
         .unwrap()
         .into_text();
     let told = || format!("{method} {}", String::from_utf8_lossy(params));
-    let answer: Answer = serde_json::from_slice(&answer).unwrap_or_else(|_| panic!("{}", told()));
+    let answer: RpcResult =
+        serde_json::from_slice(&answer).unwrap_or_else(|_| panic!("{}", told()));
     let Some(error) = answer.error else {
         return;
     };
@@ -333,7 +334,7 @@ async fn survive(server: &Server, method: &str, params: &[u8]) {
 
 /// An answer whose result is ignored: it may repeat numbers that no type here can hold.
 #[derive(serde::Deserialize)]
-struct Answer {
+struct RpcResult {
     error: Option<Fault>,
 }
 

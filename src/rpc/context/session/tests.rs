@@ -1,9 +1,6 @@
 #![allow(clippy::unwrap_used)]
 use super::*;
-use crate::{
-    Limits, context::caller::Caller, endpoint::dispatch::Dispatcher, server::Tokio,
-    testing::context,
-};
+use crate::{Limits, context::caller::Caller, endpoint::Endpoint, server::Tokio, testing::context};
 use alloy::primitives::Address;
 use praline_types::ByteBudget;
 use serde_json::json;
@@ -44,11 +41,11 @@ async fn subscriptions_of_all_connections_share_the_memory_for_criteria() {
         ..Limits::default()
     };
     let (_cluster, context) = context(limits);
-    let dispatcher = Dispatcher::new(context);
+    let endpoint = Endpoint::new(context);
     let [first, second] = [(); 2].map(|()| Arc::new(Session::new(2, Arc::new(Tokio::default()))));
     let subscribe = async |session: &Arc<Session>| {
-        let caller = Caller::local(dispatcher.context()).with_session(session);
-        let reply = dispatcher.answer(call.as_bytes(), &caller).await;
+        let caller = Caller::local(endpoint.context()).with_session(session);
+        let reply = endpoint.dispatch(call.as_bytes(), &caller).await;
         String::from_utf8(reply.unwrap().into_text()).unwrap()
     };
     assert!(subscribe(&first).await.contains("result"));

@@ -1,11 +1,12 @@
 //! `branch_*`: copies of a chain, each at a URL of its own, in the memory of this node.
 
-use super::{BranchName, Origin, PREFIX};
+use super::{BranchName, BranchesError, Origin, PREFIX};
 use crate::{
     context::{
-        call::{Answer, Call, is_pending},
+        call::{Call, RpcResult, is_pending},
         host::random,
     },
+    endpoint::urls::Urls,
     methods::table::{Method, methods},
     protocol::{
         error::RpcError,
@@ -16,7 +17,7 @@ use crate::{
 use alloy::{eips::BlockId, primitives::hex};
 use praline_replica::branch::BranchPoint;
 use serde_json::json;
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 pub(crate) const METHODS: &[Method] = methods![
     cheat "branch_create" => create;
@@ -52,11 +53,15 @@ impl Argument for BranchOptions {
     }
 }
 
+fn urls(call: &Call) -> Result<Arc<Urls>, BranchesError> {
+    Urls::of(&call.node).ok_or(BranchesError::NoServer)
+}
+
 /// Makes a branch. Its parent is the chain at whose URL the call arrives, unless `from` names another.
-async fn create(call: Call, options: Option<BranchOptions>) -> Answer {
-    let (branches, options) = (call.branches()?, options.unwrap_or_default());
+async fn create(call: Call, options: Option<BranchOptions>) -> RpcResult {
+    let (urls, options) = (urls(&call)?, options.unwrap_or_default());
     let parent = match options.from {
-        Some(BranchName(from)) => branches.get(&from)?.context().clone(),
+        Some(BranchName(from)) => urls.branches.get(&from)?.context().clone(),
         None => call.context.clone(),
     };
     let mut point = parent.backend.branch_point().await?;
@@ -65,7 +70,7 @@ async fn create(call: Call, options: Option<BranchOptions>) -> Answer {
     }
     let name = match options.name {
         Some(BranchName(name)) => name,
-        None => hex::encode(random::<8>(&*call.host)?),
+        None => hex::encode(random::<8>(&*call.node.host)?),
     };
     let ttl = options
         .ttl
@@ -73,9 +78,9 @@ async fn create(call: Call, options: Option<BranchOptions>) -> Answer {
     let origin = Origin {
         point,
         parent: parent.branch.clone(),
-        ttl: Some(ttl.unwrap_or(call.limits.branch_idle)).filter(|ttl| !ttl.is_zero()),
+        ttl: Some(ttl.unwrap_or(call.node.limits.branch_idle)).filter(|ttl| !ttl.is_zero()),
     };
-    branches.create(&call, &name, origin)?;
+    urls.branches.create(&call, &name, origin)?;
     let url = call.url_of(&format!("{PREFIX}{name}"));
     Ok(Json::raw(json!({ "name": name, "url": url }).to_string()))
 }
@@ -99,19 +104,19 @@ async fn at_block(head: BranchPoint, id: BlockId) -> Result<BranchPoint, RpcErro
 }
 
 /// Makes a branch what it was at its beginning.
-async fn reset(call: Call, name: BranchName) -> Answer {
-    call.branches()?.reset(&call, &name.0)?;
+async fn reset(call: Call, name: BranchName) -> RpcResult {
+    urls(&call)?.branches.reset(&call, &name.0)?;
     Ok(Json::bool(true))
 }
 
 /// Removes a branch, and returns whether it existed. The cleanup of a test may come after its expiry.
-async fn delete(call: Call, name: BranchName) -> Answer {
-    Ok(Json::bool(call.branches()?.delete(&name.0)))
+async fn delete(call: Call, name: BranchName) -> RpcResult {
+    Ok(Json::bool(urls(&call)?.branches.delete(&name.0)))
 }
 
-async fn list(call: Call) -> Answer {
+async fn list(call: Call) -> RpcResult {
     let prefix = call.url_of(PREFIX);
-    let branches = call.branches()?.map(|name, origin, context| {
+    let branches = urls(&call)?.branches.map(|name, origin, context| {
         json!({
             "name": name,
             "url": format!("{prefix}{name}"),

@@ -4,9 +4,9 @@
 
 pub(super) mod methods;
 
-use super::dispatch::Dispatcher;
 use crate::{
     context::{Context, event_bus::EventBus, printing},
+    endpoint::Endpoint,
     protocol::{
         error::RpcError,
         limits::Limits,
@@ -96,21 +96,21 @@ pub(crate) struct Origin {
 #[derive(Debug)]
 struct Branch {
     origin: Origin,
-    dispatcher: Arc<Dispatcher>,
+    endpoint: Arc<Endpoint>,
     /// The last time at which a client used it.
     used: Duration,
 }
 
 impl Drop for Branch {
     fn drop(&mut self) {
-        self.dispatcher.context().close();
+        self.endpoint.context().close();
     }
 }
 
 impl Branch {
-    /// Returns whether the branch has been idle for its time. A request or a socket holds its dispatcher.
+    /// Returns whether the branch has been idle for its time. A request or a socket holds its endpoint.
     fn has_expired(&mut self, now: Duration) -> bool {
-        if Arc::strong_count(&self.dispatcher) > 1 {
+        if Arc::strong_count(&self.endpoint) > 1 {
             self.used = now;
         }
         let idle = now.saturating_sub(self.used);
@@ -118,7 +118,7 @@ impl Branch {
     }
 }
 
-/// The branches of a node. The server owns them, and contexts have weak references.
+/// The branches of a node.
 #[derive(Debug)]
 pub(crate) struct Branches {
     by_name: Mutex<BTreeMap<String, Branch>>,
@@ -136,22 +136,22 @@ impl Branches {
         }
     }
 
-    /// Returns the dispatcher of a branch, which does not expire while somebody holds it.
-    pub(crate) fn get(&self, name: &str) -> Result<Arc<Dispatcher>, BranchesError> {
+    /// Returns the endpoint of a branch, which does not expire while it is held.
+    pub(crate) fn get(&self, name: &str) -> Result<Arc<Endpoint>, BranchesError> {
         let mut by_name = self.by_name.lock();
         let branch = by_name.get_mut(name).ok_or_else(|| unknown(name))?;
-        branch.used = branch.dispatcher.context().host.uptime();
-        Ok(Arc::clone(&branch.dispatcher))
+        branch.used = branch.endpoint.node().host.uptime();
+        Ok(Arc::clone(&branch.endpoint))
     }
 
-    /// Adds a branch. `node` is any context of this node.
+    /// Adds a branch. `chain` is any chain of this node.
     pub(crate) fn create(
         &self,
-        node: &Context,
+        chain: &Context,
         name: &str,
         origin: Origin,
     ) -> Result<(), BranchesError> {
-        let branch = self.start(node, name, origin)?;
+        let branch = self.start(chain, name, origin)?;
         let mut by_name = self.by_name.lock();
         if by_name.contains_key(name) {
             return Err(BranchesError::Exists(name.to_owned()));
@@ -164,10 +164,10 @@ impl Branches {
     }
 
     /// Replaces a branch by a new one with its origin.
-    pub(crate) fn reset(&self, node: &Context, name: &str) -> Result<(), BranchesError> {
+    pub(crate) fn reset(&self, chain: &Context, name: &str) -> Result<(), BranchesError> {
         let mut by_name = self.by_name.lock();
         let branch = by_name.get_mut(name).ok_or_else(|| unknown(name))?;
-        let fresh = self.start(node, name, branch.origin.clone())?;
+        let fresh = self.start(chain, name, branch.origin.clone())?;
         let old = std::mem::replace(branch, fresh);
         // Its memory is freed without the lock.
         drop(by_name);
@@ -195,11 +195,11 @@ impl Branches {
         let by_name = self.by_name.lock();
         let branches = by_name.iter();
         branches
-            .map(|(name, branch)| read(name, &branch.origin, branch.dispatcher.context()))
+            .map(|(name, branch)| read(name, &branch.origin, branch.endpoint.context()))
             .collect()
     }
 
-    fn start(&self, node: &Context, name: &str, origin: Origin) -> Result<Branch, BranchError> {
+    fn start(&self, chain: &Context, name: &str, origin: Origin) -> Result<Branch, BranchError> {
         let (events, printed) = (
             EventBus::default(),
             Arc::<OnceLock<Weak<Context>>>::default(),
@@ -214,12 +214,12 @@ impl Branches {
             }
         };
         let backend = Arc::new(origin.point.start(Box::new(sink), &self.memory)?);
-        let context = Arc::new(node.for_branch(name, backend, events));
+        let context = Arc::new(chain.for_branch(name, backend, events));
         printed.get_or_init(|| Arc::downgrade(&context));
         Ok(Branch {
             origin,
-            used: node.host.uptime(),
-            dispatcher: Arc::new(Dispatcher::new(context)),
+            used: chain.node.host.uptime(),
+            endpoint: Arc::new(Endpoint::new(context)),
         })
     }
 }

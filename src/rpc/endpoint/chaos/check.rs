@@ -5,7 +5,7 @@ use super::{
     ledger::{Place, Seen, Served},
 };
 use crate::{
-    context::call::{Answer, Call},
+    context::call::{Call, RpcResult},
     methods::find_logs,
     protocol::{
         error::RpcError,
@@ -65,7 +65,7 @@ struct Kept<T> {
 }
 
 /// Checks the logs of a provider. `call` reads the provider's true chain.
-pub(crate) async fn check(call: Call, provider: &Provider, check: LogCheck) -> Answer {
+pub(crate) async fn check(call: Call, provider: &Provider, check: LogCheck) -> RpcResult {
     let LogCheck { mut criteria, seen } = check;
     let view = call.view().await?;
     let mut blocks = 0..=u64::MAX;
@@ -82,7 +82,7 @@ pub(crate) async fn check(call: Call, provider: &Provider, check: LogCheck) -> A
     }
     let served = provider.ledger.lock().matching(&criteria.filter);
     let truth = find_logs(call.clone(), criteria).await?;
-    let limit = call.limits.response_bytes;
+    let limit = call.node.limits.response_bytes;
     call.run(move || {
         let truth = Truth {
             logs: &truth,
@@ -132,7 +132,7 @@ struct Truth<'a> {
 }
 
 impl Truth<'_> {
-    fn compare<T: Serialize>(&self, kept: Vec<Kept<T>>, limit: usize) -> Answer {
+    fn compare<T: Serialize>(&self, kept: Vec<Kept<T>>, limit: usize) -> RpcResult {
         let defect = |error: serde_json::Error| RpcError::internal(error.to_string());
         let mut report = Report {
             missing: Vec::new(),

@@ -63,7 +63,7 @@ impl Provider {
             calls,
             known: chain.backend.local().head().header.number,
         };
-        chain.host.spawn(Box::pin(task.run()));
+        chain.node.host.spawn(Box::pin(task.run()));
         *follower = Some(Follower {
             chain: weak,
             waiting,

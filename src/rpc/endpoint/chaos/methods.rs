@@ -1,12 +1,12 @@
 //! `chaos_*`: URLs of a provider that misbehaves (see [`crate::endpoint::chaos`]), and finality that lags.
 
-use super::{Change, Creation, LogCheck, Order, Provider};
+use super::{Change, Creation, LogCheck, Order, Provider, unknown};
 use crate::{
     context::{
         Context,
-        call::{Answer, Call},
+        call::{Call, RpcResult},
     },
-    endpoint::chaos,
+    endpoint::{chaos, urls::Urls},
     methods::table::{Method, methods},
     protocol::{
         error::RpcError,
@@ -33,60 +33,67 @@ fn describe(o: &mut Object<'_>, provider: &Provider, base: &str) {
     provider.describe(o);
 }
 
+/// Finds a provider, with the URLs of its node.
+fn provider(call: &Call, name: &str) -> Result<(Arc<Provider>, Arc<Urls>), RpcError> {
+    let urls = Urls::of(&call.node).ok_or_else(|| unknown(name))?;
+    Ok((urls.providers.get(name)?, urls))
+}
+
 /// Finds a provider and its chain.
 fn find(call: &Call, name: &str) -> Result<(Arc<Provider>, Arc<Context>), RpcError> {
-    let provider = call.providers.get(name)?;
-    let chain = provider.chain(call)?;
+    let (provider, urls) = provider(call, name)?;
+    let chain = Arc::clone(urls.chain(provider.branch.as_deref())?.context());
     Ok((provider, chain))
 }
 
-async fn create(call: Call, creation: Option<Creation>) -> Answer {
-    let provider = call
-        .providers
-        .create(&call, creation.unwrap_or_default())
-        .await?;
+async fn create(call: Call, creation: Option<Creation>) -> RpcResult {
+    let provider = Provider::create(&call, creation.unwrap_or_default()).await?;
     let base = call.url_of(chaos::PREFIX);
     Ok(Json::object(|o| describe(o, &provider, &base)))
 }
 
-async fn set(call: Call, name: String, change: Change) -> Answer {
+async fn set(call: Call, name: String, change: Change) -> RpcResult {
     let (provider, chain) = find(&call, &name)?;
     provider.change(&call, &chain, &change).await?;
     let base = call.url_of(chaos::PREFIX);
     Ok(Json::object(|o| describe(o, &provider, &base)))
 }
 
-async fn next(call: Call, name: String, order: Order) -> Answer {
+async fn next(call: Call, name: String, order: Order) -> RpcResult {
     let (provider, chain) = find(&call, &name)?;
     provider.order(&call, &chain, order).await?;
     Ok(Json::bool(true))
 }
 
-async fn delete(call: Call, name: String) -> Answer {
-    Ok(Json::bool(call.providers.delete(&name)))
+async fn delete(call: Call, name: String) -> RpcResult {
+    let urls = Urls::of(&call.node);
+    Ok(Json::bool(
+        urls.is_some_and(|urls| urls.providers.delete(&name)),
+    ))
 }
 
-async fn list(call: Call) -> Answer {
+async fn list(call: Call) -> RpcResult {
     let base = call.url_of(chaos::PREFIX);
+    let providers = Urls::of(&call.node).map(|urls| urls.providers.all());
     Ok(Json::build(|out| {
         List::write(out, |list| {
-            for provider in call.providers.all() {
+            for provider in providers.unwrap_or_default() {
                 Object::write(list.next(), |o| describe(o, &provider, &base));
             }
         });
     }))
 }
 
-async fn journal(call: Call, name: String) -> Answer {
-    let provider = call.providers.get(&name)?;
+async fn journal(call: Call, name: String) -> RpcResult {
+    let (provider, _) = provider(&call, &name)?;
     // The journal outlasts its branch.
-    if let Ok(chain) = provider.chain(&call) {
+    if let Ok((_, chain)) = find(&call, &name) {
         provider.catch_up(&chain).await;
     }
     Ok(provider.journal())
 }
 
-async fn check(mut call: Call, name: String, logs: Option<LogCheck>) -> Answer {
+async fn check(mut call: Call, name: String, logs: Option<LogCheck>) -> RpcResult {
     let (provider, chain) = find(&call, &name)?;
     provider.catch_up(&chain).await;
     call.context = chain;
@@ -108,7 +115,7 @@ impl Argument for FinalityChange {
     }
 }
 
-async fn set_finality(call: Call, FinalityChange(cheat): FinalityChange) -> Answer {
+async fn set_finality(call: Call, FinalityChange(cheat): FinalityChange) -> RpcResult {
     call.cheat(cheat).await?;
     let chain = call.chain().await?;
     let finality = chain.settings().finality;

@@ -4,7 +4,7 @@
 //! words, faults     what a provider does wrong
 //! dialect           how it words a refusal
 //! dice, script      what happens to each call, socket and block: pure, from a seed
-//! answer, follow    do that to calls, and to the chain
+//! layer, follow     do that to calls, and to the chain
 //! journal, ledger   what was done, and which logs were served
 //! check             compares logs with the true chain
 //! ```
@@ -12,13 +12,13 @@
 //! *Invariants.* A provider lives in the memory of one node. Only its reorgs and delayed transactions change the chain,
 //! as ordinary writes. A request to the plain URL passes none of this code.
 
-mod answer;
 mod check;
 mod dialect;
 mod dice;
 mod faults;
 mod follow;
 mod journal;
+mod layer;
 mod ledger;
 pub(super) mod methods;
 mod orders;
@@ -28,8 +28,8 @@ mod tests;
 mod words;
 
 pub(crate) use check::{LogCheck, check};
+pub(crate) use layer::ChaosLayer;
 pub(crate) use orders::{Change, Creation, Order};
-pub(crate) use script::SocketFault;
 pub use words::{Dialect, Fault, PastHead, Profile};
 
 use crate::{
@@ -44,10 +44,7 @@ use ledger::Ledger;
 use parking_lot::Mutex;
 use praline_types::ByteBudget;
 use script::Script;
-use std::{
-    collections::BTreeMap,
-    sync::{Arc, Weak},
-};
+use std::{collections::BTreeMap, sync::Arc};
 use tokio::sync::watch;
 
 /// The path of a provider's URL, before its name.
@@ -69,8 +66,6 @@ pub(crate) struct Provider {
     pub(crate) name: String,
     /// The branch that it serves; `None`: the main chain.
     pub(crate) branch: Option<String>,
-    /// The chain that it was made for. A branch becomes another one at each reset.
-    first_chain: Weak<Context>,
     script: Mutex<Script>,
     ledger: Mutex<Ledger>,
     held: Mutex<Vec<Held>>,
@@ -80,17 +75,6 @@ pub(crate) struct Provider {
 }
 
 impl Provider {
-    /// Returns the chain that it serves. `node` is any chain of its node.
-    pub(crate) fn chain(&self, node: &Context) -> Result<Arc<Context>, RpcError> {
-        match &self.branch {
-            Some(name) => Ok(Arc::clone(node.branches()?.get(name)?.context())),
-            None => self
-                .first_chain
-                .upgrade()
-                .ok_or_else(|| RpcError::server("the node is stopping")),
-        }
-    }
-
     /// Waits until the provider is deleted.
     pub(crate) async fn deleted(&self) {
         // The sender lives as long as `self`.
@@ -142,7 +126,7 @@ impl Providers {
     fn add(
         &self,
         name: String,
-        chain: &Arc<Context>,
+        chain: &Context,
         script: Script,
     ) -> Result<Arc<Provider>, RpcError> {
         let mut by_name = self.by_name.lock();
@@ -152,13 +136,13 @@ impl Providers {
             )));
         }
         let limit = chain
+            .node
             .limits
             .chaos_urls(crate::protocol::limits::Group::Local);
         limit.check(by_name.len() + 1, "chaos URLs")?;
         let provider = Arc::new(Provider {
             name: name.clone(),
             branch: chain.branch.clone(),
-            first_chain: Arc::downgrade(chain),
             script: Mutex::new(script),
             ledger: Mutex::new(Ledger::new(self.memory.clone())),
             held: Mutex::default(),
@@ -172,11 +156,11 @@ impl Providers {
 
     /// Finds a provider.
     pub(crate) fn get(&self, name: &str) -> Result<Arc<Provider>, RpcError> {
-        self.by_name.lock().get(name).cloned().ok_or_else(|| {
-            RpcError::server(format!(
-                "this node has no chaos URL \"{name:.80}\"; each lives on the node that made it, until that node stops"
-            ))
-        })
+        self.by_name
+            .lock()
+            .get(name)
+            .cloned()
+            .ok_or_else(|| unknown(name))
     }
 
     /// Deletes a provider with its delayed transactions, and ends its sockets. Returns whether it existed.
@@ -193,4 +177,10 @@ impl Providers {
     pub(crate) fn all(&self) -> Vec<Arc<Provider>> {
         self.by_name.lock().values().cloned().collect()
     }
+}
+
+fn unknown(name: &str) -> RpcError {
+    RpcError::server(format!(
+        "this node has no chaos URL \"{name:.80}\"; each lives on the node that made it, until that node stops"
+    ))
 }

@@ -1,14 +1,14 @@
 //! Reads and carries out the orders of a test: a new provider, other faults, one certain fault.
 
 use super::{
-    Fault, Profile, Provider, Providers,
+    Fault, Profile, Provider,
     dice::Dice,
     faults::{Faults, method_name, word},
     script::{Kind, Script},
 };
 use crate::{
     context::{Context, access::Access, call::Call, host::random},
-    endpoint::registry,
+    endpoint::{registry, urls::Urls},
     protocol::{
         error::RpcError,
         params::{Argument, Fields, Input, Number},
@@ -164,18 +164,13 @@ async fn allow_reorgs(call: &Call, chain: &Context) -> Result<(), RpcError> {
     Ok(())
 }
 
-impl Providers {
+impl Provider {
     /// Creates a provider of the chain at whose URL the call has arrived, unless it names a branch.
-    pub(crate) async fn create(
-        &self,
-        call: &Call,
-        creation: Creation,
-    ) -> Result<Arc<Provider>, RpcError> {
-        let branches = call.branches();
-        let branches =
-            branches.map_err(|_| RpcError::server("this node has no server, and so no URLs"))?;
+    pub(crate) async fn create(call: &Call, creation: Creation) -> Result<Arc<Self>, RpcError> {
+        let urls = Urls::of(&call.node)
+            .ok_or_else(|| RpcError::server("this node has no server, and so no URLs"))?;
         let chain = &match &creation.branch {
-            Some(name) => Arc::clone(branches.get(name)?.context()),
+            Some(name) => Arc::clone(urls.branches.get(name)?.context()),
             None => Arc::clone(&call.context),
         };
         let faults = creation.change.applied_to(Faults::default(), call)?;
@@ -184,21 +179,19 @@ impl Providers {
             allow_reorgs(call, chain).await?;
         }
         // Four bytes are exact as a number of JavaScript.
-        let drawn = u32::from_be_bytes(random(&*call.host)?);
+        let drawn = u32::from_be_bytes(random(&*call.node.host)?);
         let seed = creation.change.seed.unwrap_or(drawn.into());
         let name = match creation.name {
             Some(name) => name,
-            None => hex::encode(random::<6>(&*call.host)?),
+            None => hex::encode(random::<6>(&*call.node.host)?),
         };
-        let provider = self.add(name, chain, Script::new(faults, seed))?;
+        let provider = urls.providers.add(name, chain, Script::new(faults, seed))?;
         if has_reorgs {
             provider.follow(chain);
         }
         Ok(provider)
     }
-}
 
-impl Provider {
     /// Changes the faults. A seed starts its draws from the beginning.
     pub(crate) async fn change(
         self: &Arc<Self>,

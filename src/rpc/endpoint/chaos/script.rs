@@ -10,6 +10,7 @@ use super::{
 };
 use crate::{
     context::access::Access,
+    endpoint::layer::SocketFault,
     methods::table::{Concurrency, Method},
     protocol::error::RpcError,
 };
@@ -92,14 +93,6 @@ pub(super) enum Fate {
     },
     /// Its transaction is sent, and the client gets an error.
     FailsAfterAccept,
-}
-
-/// What happens to a socket with subscriptions.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum SocketFault {
-    /// Its subscriptions end without a word, and it goes on answering calls.
-    Mute,
-    Close,
 }
 
 /// A reorg that is due.

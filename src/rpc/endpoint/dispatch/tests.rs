@@ -1,7 +1,7 @@
 #![allow(clippy::unwrap_used)]
 use super::*;
 use crate::{
-    Limits, context::call::Answer, methods::table::methods, protocol::format::Json,
+    Limits, context::call::RpcResult, methods::table::methods, protocol::format::Json,
     testing::context,
 };
 use allocation_counter::measure;
@@ -11,23 +11,19 @@ use std::{
     time::Instant,
 };
 
-/// Returns a dispatcher with one more method.
-fn serving(
-    limits: Limits,
-    name: &'static str,
-    method: &'static Method,
-) -> (TestCluster, Dispatcher) {
+/// Returns an endpoint with one more method.
+fn serving(limits: Limits, name: &'static str, method: &'static Method) -> (TestCluster, Endpoint) {
     let (cluster, context) = context(limits);
-    let mut dispatcher = Dispatcher::new(context);
-    let mut methods = dispatcher.methods.clone();
+    let mut endpoint = Endpoint::new(context);
+    let mut methods = endpoint.methods.clone();
     methods.insert(name, method);
-    dispatcher.methods = Box::leak(Box::new(methods));
-    (cluster, dispatcher)
+    endpoint.methods = Box::leak(Box::new(methods));
+    (cluster, endpoint)
 }
 
-async fn answer(dispatcher: &Dispatcher, message: &str) -> String {
-    let answer = dispatcher
-        .answer(message.as_bytes(), &Caller::local(dispatcher.context()))
+async fn answer(endpoint: &Endpoint, message: &str) -> String {
+    let answer = endpoint
+        .dispatch(message.as_bytes(), &Caller::local(endpoint.context()))
         .await
         .unwrap();
     String::from_utf8(answer.into_text()).unwrap()
@@ -36,7 +32,7 @@ async fn answer(dispatcher: &Dispatcher, message: &str) -> String {
 #[tokio::test]
 async fn ids_are_returned_unchanged() {
     let (_cluster, context) = context(Limits::default());
-    let dispatcher = Dispatcher::new(context);
+    let endpoint = Endpoint::new(context);
     for id in [
         "null",
         "-7",
@@ -47,11 +43,11 @@ async fn ids_are_returned_unchanged() {
     ] {
         let message = format!(r#"{{"jsonrpc":"2.0","id":{id},"method":"eth_chainId"}}"#);
         let expected = format!(r#"{{"jsonrpc":"2.0","id":{id},"result":"0x7a69"}}"#);
-        assert_eq!(answer(&dispatcher, &message).await, expected);
+        assert_eq!(answer(&endpoint, &message).await, expected);
     }
 }
 
-async fn panicking(_: Call) -> Answer {
+async fn panicking(_: Call) -> RpcResult {
     assert_eq!(1, 2, "on purpose");
     Err(RpcError::internal("it did not panic"))
 }
@@ -60,10 +56,10 @@ static PANICS: &[Method] = methods![read "test_panic" => panicking;];
 
 #[tokio::test]
 async fn a_panic_fails_its_own_call_alone() {
-    let (_cluster, dispatcher) = serving(Limits::default(), "test_panic", &PANICS[0]);
+    let (_cluster, endpoint) = serving(Limits::default(), "test_panic", &PANICS[0]);
     let batch = r#"[{"id":1,"method":"test_panic"},{"id":2,"method":"net_listening"}]"#;
     assert_eq!(
-        answer(&dispatcher, batch).await,
+        answer(&endpoint, batch).await,
         r#"[{"jsonrpc":"2.0","id":1,"error":{"code":-32603,"message":"the method failed inside the node"}},{"jsonrpc":"2.0","id":2,"result":true}]"#
     );
 }
@@ -73,7 +69,7 @@ static RUNNING: AtomicUsize = AtomicUsize::new(0);
 /// The most that ever ran.
 static MOST: AtomicUsize = AtomicUsize::new(0);
 
-async fn counted(_: Call) -> Answer {
+async fn counted(_: Call) -> RpcResult {
     let running = RUNNING.fetch_add(1, Ordering::SeqCst) + 1;
     MOST.fetch_max(running, Ordering::SeqCst);
     tokio::task::yield_now().await;
@@ -89,10 +85,10 @@ async fn batches_share_a_limit_of_concurrent_calls_and_all_make_progress() {
         extra_calls: 3,
         ..Limits::default()
     };
-    let (_cluster, dispatcher) = serving(limits, "test_counted", &COUNTED[0]);
+    let (_cluster, endpoint) = serving(limits, "test_counted", &COUNTED[0]);
     let calls = vec![r#"{"id":1,"method":"test_counted"}"#; 50].join(",");
     let batch = format!("[{calls}]");
-    let batches = (0..4).map(|_| answer(&dispatcher, &batch));
+    let batches = (0..4).map(|_| answer(&endpoint, &batch));
     for answers in future::join_all(batches).await {
         assert_eq!(answers.matches(r#""result":true"#).count(), 50);
     }
@@ -100,7 +96,7 @@ async fn batches_share_a_limit_of_concurrent_calls_and_all_make_progress() {
     assert_eq!(MOST.load(Ordering::SeqCst), 7);
 }
 
-async fn heavy(_: Call) -> Answer {
+async fn heavy(_: Call) -> RpcResult {
     let begun = Instant::now();
     while begun.elapsed() <= VERY_SHORT {
         std::hint::spin_loop();
@@ -113,10 +109,10 @@ static HEAVY: &[Method] = methods![read "test_heavy" => heavy;];
 /// Without pauses, batches of reads that are ready at once would block the server's threads for minutes.
 #[tokio::test]
 async fn other_tasks_run_between_the_heavy_calls_of_a_batch() {
-    let (_cluster, dispatcher) = serving(Limits::default(), "test_heavy", &HEAVY[0]);
+    let (_cluster, endpoint) = serving(Limits::default(), "test_heavy", &HEAVY[0]);
     let calls = vec![r#"{"id":1,"method":"test_heavy"}"#; 50].join(",");
     let batch = format!("[{calls}]");
-    let mut answering = Box::pin(answer(&dispatcher, &batch));
+    let mut answering = Box::pin(answer(&endpoint, &batch));
     let mut pauses = 0;
     let answers = loop {
         match answering.as_mut().now_or_never() {
@@ -129,7 +125,7 @@ async fn other_tasks_run_between_the_heavy_calls_of_a_batch() {
     assert!(pauses >= 25, "{pauses}");
 }
 
-async fn waiting(_: Call) -> Answer {
+async fn waiting(_: Call) -> RpcResult {
     future::pending().await
 }
 
@@ -138,11 +134,11 @@ static WAITING: &[Method] = methods![send "test_waiting" => waiting;];
 /// A page can let thousands of batches wait.
 #[tokio::test]
 async fn calls_behind_one_that_waits_take_little_memory() {
-    let (_cluster, dispatcher) = serving(Limits::default(), "test_waiting", &WAITING[0]);
+    let (_cluster, endpoint) = serving(Limits::default(), "test_waiting", &WAITING[0]);
     let more = ",1".repeat(7_900);
     let batch = format!(r#"[{{"id":1,"method":"test_waiting"}}{more}]"#);
-    let caller = Caller::local(dispatcher.context());
-    let mut answering = Box::pin(dispatcher.answer(batch.as_bytes(), &caller));
+    let caller = Caller::local(endpoint.context());
+    let mut answering = Box::pin(endpoint.dispatch(batch.as_bytes(), &caller));
     let used = measure(|| assert!(answering.as_mut().now_or_never().is_none()));
     // 16 bytes for each call.
     assert!(used.bytes_current < 200_000, "{used:?}");
@@ -155,9 +151,9 @@ async fn an_answer_beyond_the_limit_is_an_error_that_names_it() {
         ..Limits::default()
     };
     let (_cluster, context) = context(limits);
-    let dispatcher = Dispatcher::new(context);
+    let endpoint = Endpoint::new(context);
     assert_eq!(
-        answer(&dispatcher, r#"{"id":-1,"method":"eth_accounts"}"#).await,
+        answer(&endpoint, r#"{"id":-1,"method":"eth_accounts"}"#).await,
         r#"{"jsonrpc":"2.0","id":-1,"error":{"code":-32000,"message":"response too large: more than 64 bytes (`server.response_bytes_max`); ask for less at once"}}"#
     );
 }
@@ -169,7 +165,7 @@ async fn a_batch_that_grows_too_large_keeps_its_ids() {
         ..Limits::default()
     };
     let (_cluster, context) = context(limits);
-    let dispatcher = Dispatcher::new(context);
+    let endpoint = Endpoint::new(context);
     let mut calls: Vec<_> = (1..=5)
         .map(|id| {
             format!(r#"{{"id":{id},"method":"eth_getBlockByNumber","params":["0x0",false]}}"#)
@@ -177,7 +173,7 @@ async fn a_batch_that_grows_too_large_keeps_its_ids() {
         .collect();
     // The outcome of a write must not be replaced by a refusal, which is no shorter.
     calls.extend(vec![r#"{"id":6,"method":"evm_snapshot"}"#.to_owned(); 75]);
-    let answers = answer(&dispatcher, &format!("[{}]", calls.join(","))).await;
+    let answers = answer(&endpoint, &format!("[{}]", calls.join(","))).await;
     let answers: Vec<serde_json::Value> = serde_json::from_str(&answers).unwrap();
     assert!(answers[..5].iter().any(|it| it["result"].is_object()));
     assert!(answers[5..].iter().all(|it| it["result"].is_string()));
@@ -192,16 +188,16 @@ async fn calls_behind_the_limit_of_a_batch_are_not_read() {
         ..Limits::default()
     };
     let (_cluster, context) = context(limits);
-    let dispatcher = Dispatcher::new(context);
+    let endpoint = Endpoint::new(context);
     for (batch, sentence) in [
         ("[1,1,1,nonsense", "batch too large: more than 2 calls"),
         ("[]", "empty batch"),
     ] {
-        let answer = answer(&dispatcher, batch).await;
+        let answer = answer(&endpoint, batch).await;
         assert!(answer.contains(sentence), "{answer}");
     }
-    assert!(answer(&dispatcher, "[1,1] 1").await.contains("-32700"));
-    assert!(answer(&dispatcher, "[1,").await.contains("-32700"));
+    assert!(answer(&endpoint, "[1,1] 1").await.contains("-32700"));
+    assert!(answer(&endpoint, "[1,").await.contains("-32700"));
 }
 
 #[tokio::test]
@@ -211,26 +207,20 @@ async fn a_batch_ends_with_its_time() {
         ..Limits::default()
     };
     let (_cluster, context) = context(limits);
-    let dispatcher = Dispatcher::new(context);
+    let endpoint = Endpoint::new(context);
     let calls = vec![r#"{"id":7,"method":"eth_chainId"}"#; 2_000];
-    let answers = answer(&dispatcher, &format!("[{}]", calls.join(","))).await;
+    let answers = answer(&endpoint, &format!("[{}]", calls.join(","))).await;
     let answers: Vec<serde_json::Value> = serde_json::from_str(&answers).unwrap();
     assert_eq!(answers.len(), 2_000);
     assert_eq!(answers[1_999]["id"], 7);
     assert_eq!(answers[1_999]["error"]["code"], -32000);
 }
 
-#[test]
-fn names_of_clients_do_not_reach_a_terminal_raw() {
-    assert_eq!(printable("eth_\u{1b}[2J\nx"), "eth_?[2J?x");
-    assert_eq!(printable(&"x".repeat(1000)).len(), MAX_SHOWN_NAME);
-}
-
 #[tokio::test]
 async fn a_long_id_is_not_repeated() {
     let (_cluster, context) = context(Limits::default());
     let call = format!(r#"{{"id":"{}","method":"eth_chainId"}}"#, "a".repeat(2000));
-    let refusal = answer(&Dispatcher::new(context), &call).await;
+    let refusal = answer(&Endpoint::new(context), &call).await;
     assert!(
         refusal.contains("-32600") && refusal.len() < 200,
         "{refusal}"
@@ -240,20 +230,20 @@ async fn a_long_id_is_not_repeated() {
 #[tokio::test]
 async fn a_batch_without_memory_for_its_refusals_is_refused_as_a_whole() {
     let (_cluster, context) = context(Limits::default());
-    let budget = Caller::local(&context).quota.answers.clone();
+    let budget = Caller::local(&context).quota.responses.clone();
     let _unread = budget.reserve(budget.limit()).unwrap();
-    let dispatcher = Dispatcher::new(context);
+    let endpoint = Endpoint::new(context);
     let batch = |count| {
         format!(
             "[{}]",
             vec![r#"{"id":1,"method":"eth_chainId"}"#; count].join(",")
         )
     };
-    let refusal = answer(&dispatcher, &batch(10_000)).await;
+    let refusal = answer(&endpoint, &batch(10_000)).await;
     assert!(
         refusal.contains("-32005") && refusal.len() < 256,
         "{refusal}"
     );
-    let answers = answer(&dispatcher, &batch(100)).await;
+    let answers = answer(&endpoint, &batch(100)).await;
     assert_eq!(answers.matches("0x7a69").count(), 100);
 }

@@ -2,7 +2,7 @@
 //! because the project may be private.
 
 use crate::{
-    context::call::{Answer, Call},
+    context::call::{Call, RpcResult},
     methods::table::{Method, methods},
     protocol::{
         error::RpcError,
@@ -24,8 +24,8 @@ impl From<ArtifactError> for RpcError {
 }
 
 /// Lists artifacts as `[{path, modified}]`, with `modified` in Unix milliseconds; empty without a directory.
-async fn list(call: Call) -> Answer {
-    let listed = match call.artifacts.clone() {
+async fn list(call: Call) -> RpcResult {
+    let listed = match call.node.artifacts.clone() {
         Some(artifacts) => call.run(move || Ok(artifacts.list())).await?,
         None => Vec::new(),
     };
@@ -33,13 +33,13 @@ async fn list(call: Call) -> Answer {
 }
 
 /// Returns an artifact as `{path, name, source, abi, bytecode, storageLayout}`.
-async fn artifact(call: Call, path: String) -> Answer {
+async fn artifact(call: Call, path: String) -> RpcResult {
     read(&call, path, Artifacts::read, format::solidity::artifact).await
 }
 
 /// Returns solc's source maps of the creation code and the runtime code, with their sources: `{creation, runtime,
 /// sources: {number: {path, text}}}`.
-async fn sources(call: Call, path: String) -> Answer {
+async fn sources(call: Call, path: String) -> RpcResult {
     read(&call, path, Artifacts::sources, format::solidity::sources).await
 }
 
@@ -48,8 +48,8 @@ async fn read<T: 'static>(
     path: String,
     read: fn(&Artifacts, &str) -> Result<T, ArtifactError>,
     write: fn(&T) -> Json,
-) -> Answer {
-    let artifacts = call.artifacts.clone().ok_or_else(|| {
+) -> RpcResult {
+    let artifacts = call.node.artifacts.clone().ok_or_else(|| {
         RpcError::server("this node has no artifacts; start it with `--artifacts DIR`")
     })?;
     call.run(move || Ok(write(&read(&artifacts, &path)?))).await

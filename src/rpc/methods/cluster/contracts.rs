@@ -1,7 +1,7 @@
 //! `cluster_contracts`: all contracts, including those created by contracts.
 
 use crate::{
-    context::call::{Answer, Call},
+    context::call::{Call, RpcResult},
     methods::{
         debug::{
             ots::block_of_code,
@@ -43,7 +43,7 @@ struct Contract {
 
 /// Lists contracts as `{contracts: [{address, codeHash, block, transaction, creator}], next}`, in a stable order.
 /// `next` is the value of `after` for the following page; `null` at the end.
-async fn contracts(call: Call, after: Option<Address>, count: Option<u64>) -> Answer {
+async fn contracts(call: Call, after: Option<Address>, count: Option<u64>) -> RpcResult {
     let count = count.and_then(|count| usize::try_from(count).ok());
     let count = count.unwrap_or(PAGE).clamp(1, PAGE);
     run_traced(&call, None, move |view, limits, _| {

@@ -1,7 +1,7 @@
 //! `cluster_devKeys`: the private keys that the node prints at its start, for programs on its machine.
 
 use crate::{
-    context::call::Answer,
+    context::call::RpcResult,
     methods::table::{Method, methods},
     protocol::format::{Json, List, Object},
 };
@@ -13,7 +13,7 @@ pub(super) const METHODS: &[Method] = methods![
 ];
 
 /// Returns the dev accounts as `[{address, privateKey}]`, in order.
-async fn dev_keys(chain: Arc<Chain>) -> Answer {
+async fn dev_keys(chain: Arc<Chain>) -> RpcResult {
     Ok(Json::build(|out| {
         List::write(out, |list| {
             // The config may no longer have the key of a first account.

@@ -5,7 +5,7 @@
 //! answers are faulty.
 
 use crate::{
-    context::call::{Answer, Call},
+    context::call::{Call, RpcResult},
     methods::table::{FromCall, Method, methods},
     protocol::{
         error::RpcError,
@@ -34,7 +34,7 @@ pub(super) const METHODS: &[Method] = methods![
 /// The members' faults, where the cluster was started with `--allow-faults`.
 impl FromCall for Arc<Control> {
     async fn from_call(call: Call) -> Result<Self, RpcError> {
-        call.faults.clone().ok_or_else(|| {
+        call.node.faults.clone().ok_or_else(|| {
             RpcError::server("faults are off on this node; start its cluster with `--allow-faults`")
         })
     }
@@ -80,7 +80,7 @@ pub(super) fn answer(report: &Report) -> Json {
 }
 
 /// Sends a command to one member, which must carry it out.
-async fn command_one(control: &Control, name: String, command: FaultCommand) -> Answer {
+async fn command_one(control: &Control, name: String, command: FaultCommand) -> RpcResult {
     let id = control.member(&name).map_err(|error| invalid(0, &error))?;
     let report = control.send(vec![(id, command)]).await;
     if report.applied.is_empty() {
@@ -107,7 +107,11 @@ impl Argument for Groups {
 }
 
 /// Cuts the connections between groups. Members in no group form one more group.
-async fn partition(control: Arc<Control>, Groups(groups): Groups, seconds: Option<f64>) -> Answer {
+async fn partition(
+    control: Arc<Control>,
+    Groups(groups): Groups,
+    seconds: Option<f64>,
+) -> RpcResult {
     let limit_ms = limit(1, seconds)?;
     let cuts = control
         .partition(&groups)
@@ -119,7 +123,7 @@ async fn partition(control: Arc<Control>, Groups(groups): Groups, seconds: Optio
 }
 
 /// Ends all faults on all members.
-async fn heal(control: Arc<Control>) -> Answer {
+async fn heal(control: Arc<Control>) -> RpcResult {
     Ok(answer(&command_all(&control, &FaultCommand::Heal).await))
 }
 
@@ -169,7 +173,7 @@ impl Links {
 }
 
 /// Delays messages between members, in milliseconds.
-async fn delay(control: Arc<Control>, delay_ms: u64, links: Option<Links>) -> Answer {
+async fn delay(control: Arc<Control>, delay_ms: u64, links: Option<Links>) -> RpcResult {
     let links = links.unwrap_or_default();
     let jitter_ms = links.jitter_ms;
     for (index, ms) in [(0, delay_ms), (1, jitter_ms)] {
@@ -187,7 +191,7 @@ async fn delay(control: Arc<Control>, delay_ms: u64, links: Option<Links>) -> An
 }
 
 /// Drops messages between members with a probability.
-async fn lose(control: Arc<Control>, probability: f64, links: Option<Links>) -> Answer {
+async fn lose(control: Arc<Control>, probability: f64, links: Option<Links>) -> RpcResult {
     if !(0.0..=1.0).contains(&probability) {
         return Err(invalid(
             0,
@@ -205,16 +209,16 @@ async fn lose(control: Arc<Control>, probability: f64, links: Option<Links>) -> 
     Ok(answer(&control.send(commands).await))
 }
 
-async fn pause(control: Arc<Control>, name: String, seconds: Option<f64>) -> Answer {
+async fn pause(control: Arc<Control>, name: String, seconds: Option<f64>) -> RpcResult {
     let limit_ms = limit(1, seconds)?;
     command_one(&control, name, FaultCommand::Pause { limit_ms }).await
 }
 
-async fn resume(control: Arc<Control>, name: String) -> Answer {
+async fn resume(control: Arc<Control>, name: String) -> RpcResult {
     command_one(&control, name, FaultCommand::Resume).await
 }
 
-async fn kill(control: Arc<Control>, name: String) -> Answer {
+async fn kill(control: Arc<Control>, name: String) -> RpcResult {
     command_one(&control, name, FaultCommand::Kill).await
 }
 
@@ -258,7 +262,7 @@ async fn rpc_fault(
     name: String,
     fault: ClientFault,
     seconds: Option<f64>,
-) -> Answer {
+) -> RpcResult {
     let limit_ms = limit(2, seconds)?;
     let command = match fault {
         ClientFault::Edge(fault) => FaultCommand::Edge { fault, limit_ms },
@@ -268,7 +272,7 @@ async fn rpc_fault(
 }
 
 /// Lists the faults of all reachable members: `[{node, fault, …, millisecondsLeft}]`.
-async fn list(control: Arc<Control>) -> Answer {
+async fn list(control: Arc<Control>) -> RpcResult {
     let report = command_all(&control, &FaultCommand::List).await;
     Ok(Json::build(|out| {
         List::write(out, |list| {

@@ -1,7 +1,7 @@
 //! `cluster_importBlocks`: imports blocks into a running chain.
 
 use crate::{
-    context::call::{Answer, Call},
+    context::call::{Call, RpcResult},
     methods::table::{Method, methods},
     protocol::{error::RpcError, format::Json},
 };
@@ -16,7 +16,7 @@ pub(super) const METHODS: &[Method] = methods![
 
 /// Imports RLP blocks in the format of `geth export`. Known blocks are skipped. The first invalid block ends the
 /// import, and earlier ones stay.
-async fn import(call: Call, bytes: Bytes) -> Answer {
+async fn import(call: Call, bytes: Bytes) -> RpcResult {
     let decode = move || {
         let mut rest = &bytes[..];
         let mut blocks = Vec::new();

@@ -5,7 +5,7 @@
 
 use super::status::{leader_of, member_fields};
 use crate::{
-    context::call::{Answer, Call},
+    context::call::{Call, RpcResult},
     methods::table::{Method, methods},
     protocol::{
         error::RpcError,
@@ -53,7 +53,7 @@ impl From<MembershipError> for RpcError {
 }
 
 /// Lists all members in this node's log.
-async fn members(status: ClusterStatus) -> Answer {
+async fn members(status: ClusterStatus) -> RpcResult {
     Ok(Json::build(|out| {
         List::write(out, |list| {
             for member in &status.members {
@@ -65,8 +65,8 @@ async fn members(status: ClusterStatus) -> Answer {
 
 /// Returns the digests that a new machine's config must match. They are not secret. `true` adds the rules and the
 /// accounts that the chain began with.
-async fn identity(call: Call, with_rules: Option<bool>) -> Answer {
-    let Some(identity) = call.identity else {
+async fn identity(call: Call, with_rules: Option<bool>) -> RpcResult {
+    let Some(identity) = call.node.identity else {
         return Err(RpcError::server("this server belongs to no cluster"));
     };
     let chain = call.backend.local();
@@ -126,7 +126,7 @@ pub(super) async fn add(
 }
 
 /// Adds a learner, or with `true` a voter, and returns the member with its id.
-async fn add_member(call: Call, new: NewMember, voter: Option<bool>) -> Answer {
+async fn add_member(call: Call, new: NewMember, voter: Option<bool>) -> RpcResult {
     let voter = voter.unwrap_or_default();
     let (id, member) = add(&call, new, voter).await?;
     Ok(Json::object(|o| {
@@ -171,7 +171,7 @@ impl MemberKey {
 }
 
 /// Promotes a learner that has the whole log.
-pub(super) async fn promote_member(call: Call, member: MemberKey) -> Answer {
+pub(super) async fn promote_member(call: Call, member: MemberKey) -> RpcResult {
     let name = member.name(&call.backend.status())?;
     let change = MemberChange::Promote(name);
     call.backend.change_members(change).await?;
@@ -179,7 +179,7 @@ pub(super) async fn promote_member(call: Call, member: MemberKey) -> Answer {
 }
 
 /// Removes a member, whose key loses its access.
-pub(super) async fn remove_member(call: Call, member: MemberKey) -> Answer {
+pub(super) async fn remove_member(call: Call, member: MemberKey) -> RpcResult {
     let name = member.name(&call.backend.status())?;
     let change = MemberChange::Remove(name);
     call.backend.change_members(change).await?;
@@ -187,7 +187,7 @@ pub(super) async fn remove_member(call: Call, member: MemberKey) -> Answer {
 }
 
 /// Transfers the leadership to a member, or to any one without a parameter. Returns the new leader.
-async fn transfer_leadership_to(call: Call, to: Option<MemberKey>) -> Answer {
+async fn transfer_leadership_to(call: Call, to: Option<MemberKey>) -> RpcResult {
     let to = to.map(|to| to.name(&call.backend.status())).transpose()?;
     let change = MemberChange::Transfer(to);
     let leader = call.backend.change_members(change).await?;

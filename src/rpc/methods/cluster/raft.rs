@@ -5,7 +5,7 @@ use super::{
     status::leader_of,
 };
 use crate::{
-    context::call::{Answer, Call},
+    context::call::{Call, RpcResult},
     methods::table::{Method, methods},
     protocol::{
         error::RpcError,
@@ -36,18 +36,18 @@ fn role_name(role: Option<Role>) -> &'static str {
     }
 }
 
-async fn role(status: ClusterStatus) -> Answer {
+async fn role(status: ClusterStatus) -> RpcResult {
     Ok(Json::text(role_name(status.leader.map(|_| status.role))))
 }
 
 /// Returns the leader's public key, which is its node id in `GoQuorum`.
-async fn leader(status: ClusterStatus) -> Answer {
+async fn leader(status: ClusterStatus) -> RpcResult {
     let leader =
         leader_of(&status).ok_or_else(|| RpcError::server("no leader is currently elected"))?;
     Ok(Json::text(&leader.member.public_key.to_string()))
 }
 
-async fn cluster(status: ClusterStatus) -> Answer {
+async fn cluster(status: ClusterStatus) -> RpcResult {
     Ok(Json::build(|out| {
         List::write(out, |list| {
             for member in &status.members {
@@ -69,7 +69,7 @@ async fn cluster(status: ClusterStatus) -> Answer {
 }
 
 /// Returns the id of the member with a key or an enode; without one, that of this node.
-async fn raft_id(status: ClusterStatus, key: Option<String>) -> Answer {
+async fn raft_id(status: ClusterStatus, key: Option<String>) -> RpcResult {
     let Some(text) = key else {
         return Ok(Json::number(status.node));
     };
@@ -82,16 +82,16 @@ async fn raft_id(status: ClusterStatus, key: Option<String>) -> Answer {
 }
 
 /// Adds a voter, and returns its id.
-async fn add_peer(call: Call, member: NewMember) -> Answer {
+async fn add_peer(call: Call, member: NewMember) -> RpcResult {
     Ok(Json::number(add(&call, member, true).await?.0))
 }
 
 /// Adds a learner, and returns its id.
-async fn add_learner(call: Call, member: NewMember) -> Answer {
+async fn add_learner(call: Call, member: NewMember) -> RpcResult {
     Ok(Json::number(add(&call, member, false).await?.0))
 }
 
-async fn remove_peer(call: Call, member: MemberKey) -> Answer {
+async fn remove_peer(call: Call, member: MemberKey) -> RpcResult {
     remove_member(call, member).await?;
     Ok(Json::null())
 }

@@ -2,7 +2,7 @@
 
 use super::faults::answer;
 use crate::{
-    context::call::{Answer, Call},
+    context::call::{Call, RpcResult},
     methods::table::{FromCall as _, Method, methods},
     protocol::error::RpcError,
 };
@@ -14,11 +14,11 @@ pub(super) const METHODS: &[Method] = methods![
 ];
 
 /// Restarts a member with its data, and returns when it accepts requests.
-async fn restart(call: Call, name: String) -> Answer {
+async fn restart(call: Call, name: String) -> RpcResult {
     let control = Arc::<Control>::from_call(call.clone()).await?;
     let known = control.member(&name);
     known.map_err(|error| RpcError::invalid_argument(0, error.to_string()))?;
-    let Some(restart) = &call.restart else {
+    let Some(restart) = &call.node.restart else {
         return Err(RpcError::server(format!(
             "{name} is a process of its own; start it again as it was started"
         )));

@@ -1,7 +1,7 @@
 //! `cluster_settings`: all settings by cheats. They belong to the chain and are equal on all nodes.
 
 use crate::{
-    context::call::{Answer, Call},
+    context::call::{Call, RpcResult},
     methods::table::{Method, methods},
     protocol::format::{Json, Object, write_data},
 };
@@ -11,7 +11,7 @@ pub(super) const METHODS: &[Method] = methods![
     read "cluster_settings" => settings;
 ];
 
-async fn settings(call: Call) -> Answer {
+async fn settings(call: Call) -> RpcResult {
     let chain = call.chain().await?;
     let now_ms = call.backend.now_ms();
     let settings = chain.settings();

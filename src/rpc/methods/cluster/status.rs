@@ -5,7 +5,7 @@
 use crate::{
     context::{
         Context,
-        call::{Answer, Call, is_pending},
+        call::{Call, RpcResult, is_pending},
     },
     methods::{
         dev::outcome::unexpected,
@@ -53,7 +53,7 @@ fn name_or_null(o: &mut Object<'_>, name: &str, member: Option<&MemberStatus>) {
 }
 
 /// Returns the cluster's state by this node's log, without a message to others. So it works during any outage.
-async fn status(call: Call) -> Answer {
+async fn status(call: Call) -> RpcResult {
     Ok(status_json(&call))
 }
 
@@ -82,12 +82,12 @@ pub(crate) fn status_json(context: &Context) -> Json {
             Some(reason) => o.text("reason", reason),
             None => o.null("reason"),
         }
-        super::faults::own(o, "faults", context.faults.as_deref());
+        super::faults::own(o, "faults", context.node.faults.as_deref());
     })
 }
 
 /// Returns whether this node votes. A late or new node first recovers the log from the leader.
-async fn votes(status: ClusterStatus) -> Answer {
+async fn votes(status: ClusterStatus) -> RpcResult {
     Ok(Json::bool(status.votes))
 }
 
@@ -109,13 +109,13 @@ pub(super) fn member_fields(o: &mut Object<'_>, status: &MemberStatus) {
 }
 
 /// Returns the leader's name; `null` if it is not known.
-async fn leader(status: ClusterStatus) -> Answer {
+async fn leader(status: ClusterStatus) -> RpcResult {
     let leader = leader_of(&status);
     Ok(leader.map_or_else(Json::null, |leader| Json::text(&leader.member.name)))
 }
 
 /// Stores any JSON value under a key, and returns the new entry as `cluster_get` does.
-async fn push(call: Call, key: String, value: Option<Anything>) -> Answer {
+async fn push(call: Call, key: String, value: Option<Anything>) -> RpcResult {
     let write = Write::KvPut {
         key: key.clone(),
         value: value.map_or_else(|| "null".to_owned(), |value| value.0),
@@ -127,7 +127,7 @@ async fn push(call: Call, key: String, value: Option<Anything>) -> Answer {
 }
 
 /// Returns the value under a key; `null` if there is none.
-async fn get(call: Call, key: String) -> Answer {
+async fn get(call: Call, key: String) -> RpcResult {
     let chain = call.chain().await?;
     let committed = call.backend.status().commit_index;
     let Some(note) = chain.kv_entry(&key) else {
@@ -141,15 +141,15 @@ async fn get(call: Call, key: String) -> Answer {
 }
 
 /// Returns the last entry that changed the chain.
-async fn info(call: Call) -> Answer {
+async fn info(call: Call) -> RpcResult {
     let chain = call.chain().await?;
     let committed = call.backend.status().commit_index;
     Ok(entry(chain.last_entry(), committed))
 }
 
 /// Returns all values that the cluster has read of the live network, in the format for `--fork-facts`.
-async fn fork_facts(call: Call) -> Answer {
-    let (chain, limit) = (call.chain().await?, call.limits.response_bytes);
+async fn fork_facts(call: Call) -> RpcResult {
+    let (chain, limit) = (call.chain().await?, call.node.limits.response_bytes);
     call.run(move || {
         let record = chain.fork_record().ok_or_else(|| {
             RpcError::server("this chain forks no live network; start it with `--fork-url`")
@@ -160,7 +160,7 @@ async fn fork_facts(call: Call) -> Answer {
 }
 
 /// Returns the signatures of a quorum for a block (number, tag or hash); `null` if there is no such block.
-async fn certificate(call: Call, block: Option<BlockId>) -> Answer {
+async fn certificate(call: Call, block: Option<BlockId>) -> RpcResult {
     let id = block.unwrap_or_default();
     if is_pending(id) {
         return Err(RpcError::invalid_params(

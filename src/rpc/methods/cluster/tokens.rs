@@ -2,7 +2,7 @@
 
 use crate::{
     context::{
-        call::{Answer, Call},
+        call::{Call, RpcResult},
         host::random,
     },
     methods::table::{Method, methods},
@@ -57,10 +57,10 @@ fn refuse_branch(call: &Call) -> Result<(), RpcError> {
 }
 
 /// Returns `{name, role, token}`. Only the token's hash leaves this node, so no later call can show it.
-async fn create(call: Call, NewToken { name, role }: NewToken) -> Answer {
+async fn create(call: Call, NewToken { name, role }: NewToken) -> RpcResult {
     refuse_branch(&call)?;
     tokens::check_name(&name).map_err(RpcError::invalid_params)?;
-    let secret = tokens::secret(random(&*call.host)?);
+    let secret = tokens::secret(random(&*call.node.host)?);
     let token = Token::new(name.clone(), role, &secret);
     call.write(Write::Token(TokenChange::Create(token))).await?;
     Ok(Json::object(|o| {
@@ -71,7 +71,7 @@ async fn create(call: Call, NewToken { name, role }: NewToken) -> Answer {
 }
 
 /// Returns `[{name, role}]`, sorted by name.
-async fn list(call: Call) -> Answer {
+async fn list(call: Call) -> RpcResult {
     refuse_branch(&call)?;
     let chain = call.chain().await?;
     Ok(Json::build(|out| {
@@ -86,7 +86,7 @@ async fn list(call: Call) -> Answer {
     }))
 }
 
-async fn revoke(call: Call, name: String) -> Answer {
+async fn revoke(call: Call, name: String) -> RpcResult {
     refuse_branch(&call)?;
     tokens::check_name(&name).map_err(RpcError::invalid_params)?;
     call.write(Write::Token(TokenChange::Revoke(name))).await?;

@@ -5,7 +5,7 @@
 
 use super::trace::{run_traced, trace_mined, with_block};
 use crate::{
-    context::call::{Answer, Call},
+    context::call::{Call, RpcResult},
     methods::{
         eth::transactions::block_of_nonce,
         table::{Method, methods},
@@ -54,11 +54,11 @@ pub(super) const METHODS: &[Method] = methods![
 /// The newest level of Otterscan's API.
 const API_LEVEL: u64 = 8;
 
-async fn api_level(_: Call) -> Answer {
+async fn api_level(_: Call) -> RpcResult {
     Ok(Json::number(API_LEVEL))
 }
 
-async fn has_code(call: Call, address: Address, block: Option<BlockId>) -> Answer {
+async fn has_code(call: Call, address: Address, block: Option<BlockId>) -> RpcResult {
     let read = move |state: &dyn StateRead| has_code_in(state, address);
     Ok(Json::bool(call.read_state(block, read).await?))
 }
@@ -69,7 +69,7 @@ fn has_code_in(state: &dyn StateRead, address: Address) -> Result<bool, RpcError
 }
 
 /// Shows a block without its transactions, with its rewards and the total fees (including burnt ones).
-async fn block_details<B: Argument + Into<BlockId>>(call: Call, block: B) -> Answer {
+async fn block_details<B: Argument + Into<BlockId>>(call: Call, block: B) -> RpcResult {
     let block = call.existing_block(block).await?;
     let (author, ommers) = rewards_of(&call, &block);
     let fees = block.transactions.iter().zip(&block.receipts);
@@ -114,7 +114,7 @@ async fn block_transactions(
     block: BlockNumberOrTag,
     Number(page): Number<u64>,
     Number(size): Number<u64>,
-) -> Answer {
+) -> RpcResult {
     let block = call.existing_block(block).await?;
     let count = block.transactions.len() as u64;
     let end = count.saturating_sub(page.saturating_mul(size));
@@ -140,7 +140,7 @@ async fn transaction_by_sender_and_nonce(
     call: Call,
     sender: Address,
     Number(nonce): Number<u64>,
-) -> Answer {
+) -> RpcResult {
     call.run_on_view(move |view| {
         let ours = |tx: &&Arc<SignedTransaction>| tx.sender == sender && tx.nonce() == nonce;
         let block = block_of_nonce(view, sender, nonce)?;
@@ -151,12 +151,12 @@ async fn transaction_by_sender_and_nonce(
     .await
 }
 
-async fn transaction_error(call: Call, hash: B256) -> Answer {
+async fn transaction_error(call: Call, hash: B256) -> RpcResult {
     let error = trace_mined(&call, None, hash, otterscan::error).await?;
     Ok(Json::data(error))
 }
 
-async fn internal_operations(call: Call, hash: B256) -> Answer {
+async fn internal_operations(call: Call, hash: B256) -> RpcResult {
     let operations = trace_mined(&call, None, hash, otterscan::internal_operations).await?;
     Ok(Json::build(|out| {
         List::write(out, |list| {
@@ -172,14 +172,14 @@ async fn internal_operations(call: Call, hash: B256) -> Answer {
     }))
 }
 
-async fn trace_transaction(call: Call, hash: B256) -> Answer {
+async fn trace_transaction(call: Call, hash: B256) -> RpcResult {
     let frames = trace_mined(&call, None, hash, otterscan::frames).await?;
     Ok(Json::raw(frames))
 }
 
 /// Returns the creator of an existing contract, with the transaction. `null` means that the account is no contract, or
 /// that a cheat or the genesis block created it.
-async fn contract_creator(call: Call, address: Address) -> Answer {
+async fn contract_creator(call: Call, address: Address) -> RpcResult {
     run_traced(&call, None, move |view, limits, _| {
         let Some(block) = block_of_code(view, address)? else {
             return Ok(Json::null());
@@ -311,7 +311,7 @@ async fn search_before(
     address: Address,
     Number(from): Number<u64>,
     Number(page_size): Number<usize>,
-) -> Answer {
+) -> RpcResult {
     let search = Search { address, page_size };
     run_traced(&call, None, move |view, limits, server| {
         let head = view.chain().head().header.number;
@@ -330,7 +330,7 @@ async fn search_after(
     address: Address,
     Number(from): Number<u64>,
     Number(page_size): Number<usize>,
-) -> Answer {
+) -> RpcResult {
     let search = Search { address, page_size };
     run_traced(&call, None, move |view, limits, server| {
         let head = view.chain().head().header.number;

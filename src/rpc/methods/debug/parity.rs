@@ -6,7 +6,7 @@
 
 use super::trace::{find_block, run_traced, trace_mined, with_block};
 use crate::{
-    context::call::{Answer, Call},
+    context::call::{Call, RpcResult},
     methods::{
         eth::{call::with_context, transactions::Signed},
         table::{Method, methods},
@@ -53,7 +53,7 @@ pub(super) const METHODS: &[Method] = methods![
 ];
 
 /// Serializes a result to at most `limit` bytes.
-fn answer(result: &impl Serialize, limit: usize) -> Answer {
+fn answer(result: &impl Serialize, limit: usize) -> RpcResult {
     Json::of(result, limit).map_err(|problem| {
         if problem.is_io() {
             too_large(limit)
@@ -78,14 +78,14 @@ fn frames_of_block(
     })
 }
 
-async fn block(call: Call, block: BlockId) -> Answer {
+async fn block(call: Call, block: BlockId) -> RpcResult {
     run_traced(&call, None, move |view, limits, _| {
         answer(&frames_of_block(view, block, limits)?, limits.bytes)
     })
     .await
 }
 
-async fn transaction(call: Call, hash: B256) -> Answer {
+async fn transaction(call: Call, hash: B256) -> RpcResult {
     trace_mined(&call, None, hash, |block, index, limits| {
         let frames = parity::transaction_traces(block, index, limits)?;
         answer(&frames, limits.bytes)
@@ -94,7 +94,7 @@ async fn transaction(call: Call, hash: B256) -> Answer {
 }
 
 /// Returns the frame with an index in the transaction's list. More than one index gives `null`, as in Erigon and reth.
-async fn get(call: Call, hash: B256, indexes: Vec<u64>) -> Answer {
+async fn get(call: Call, hash: B256, indexes: Vec<u64>) -> RpcResult {
     trace_mined(&call, None, hash, move |block, index, limits| {
         let frames = parity::transaction_traces(block, index, limits)?;
         let frame = match indexes.as_slice() {
@@ -106,7 +106,7 @@ async fn get(call: Call, hash: B256, indexes: Vec<u64>) -> Answer {
     .await
 }
 
-async fn filter(call: Call, criteria: TraceCriteria) -> Answer {
+async fn filter(call: Call, criteria: TraceCriteria) -> RpcResult {
     run_traced(&call, None, move |view, limits, server| {
         let tag = |tag: Option<BlockNumberOrTag>, or| view.number_of(tag.unwrap_or(or));
         let first = tag(criteria.from, BlockNumberOrTag::Earliest);
@@ -165,7 +165,7 @@ async fn traced_calls(
     id: Option<BlockId>,
     calls: Vec<(TracedCall, parity::TraceTypes)>,
     single: bool,
-) -> Answer {
+) -> RpcResult {
     let (traced, console) = run_traced(call, None, move |view, limits, server| {
         let at = view.block_and_state(id.unwrap_or_default())?;
         let (header, state) = (&at.block.header, at.state.as_ref());
@@ -193,7 +193,7 @@ async fn call(
     id: Option<BlockId>,
     state: Option<StateOverride>,
     block: Option<BlockOverrides>,
-) -> Answer {
+) -> RpcResult {
     let asked = TracedCall {
         request,
         state,
@@ -209,8 +209,9 @@ fn plain(request: TransactionRequest) -> TracedCall {
     }
 }
 
-async fn call_many(call: Call, calls: Vec<CallAndTypes>, id: Option<BlockId>) -> Answer {
-    call.limits
+async fn call_many(call: Call, calls: Vec<CallAndTypes>, id: Option<BlockId>) -> RpcResult {
+    call.node
+        .limits
         .bundle_calls(call.group())
         .check(calls.len(), "calls")?;
     let calls = calls
@@ -225,7 +226,7 @@ async fn raw_transaction(
     Signed(transaction): Signed,
     TraceKinds(kinds): TraceKinds,
     id: Option<BlockId>,
-) -> Answer {
+) -> RpcResult {
     if transaction.is_deposit() {
         return Err(
             praline_chain::transaction::TransactionError::TypeNotSupported(transaction.type_byte())
@@ -243,7 +244,7 @@ fn request_of(transaction: &SignedTransaction) -> TransactionRequest {
     request
 }
 
-async fn replay_transaction(call: Call, hash: B256, TraceKinds(kinds): TraceKinds) -> Answer {
+async fn replay_transaction(call: Call, hash: B256, TraceKinds(kinds): TraceKinds) -> RpcResult {
     trace_mined(&call, None, hash, move |block, index, limits| {
         let results = parity::replay_transaction(block, index, &kinds, limits)?;
         answer(&results, limits.bytes)
@@ -251,7 +252,7 @@ async fn replay_transaction(call: Call, hash: B256, TraceKinds(kinds): TraceKind
     .await
 }
 
-async fn replay_block(call: Call, block: BlockId, TraceKinds(kinds): TraceKinds) -> Answer {
+async fn replay_block(call: Call, block: BlockId, TraceKinds(kinds): TraceKinds) -> RpcResult {
     run_traced(&call, None, move |view, limits, _| {
         let block = find_block(view, block)?;
         let results = with_block(view, &block, |traced| {
@@ -263,7 +264,7 @@ async fn replay_block(call: Call, block: BlockId, TraceKinds(kinds): TraceKinds)
 }
 
 /// Returns the gas by instruction (reth).
-async fn transaction_opcode_gas(call: Call, hash: B256) -> Answer {
+async fn transaction_opcode_gas(call: Call, hash: B256) -> RpcResult {
     trace_mined(&call, None, hash, |block, index, limits| {
         answer(
             &opcode_gas::transaction(block, index, limits)?,
@@ -274,7 +275,7 @@ async fn transaction_opcode_gas(call: Call, hash: B256) -> Answer {
 }
 
 /// Does the same for all transactions of a block.
-async fn block_opcode_gas(call: Call, block: BlockId) -> Answer {
+async fn block_opcode_gas(call: Call, block: BlockId) -> RpcResult {
     run_traced(&call, None, move |view, limits, _| {
         let block = find_block(view, block)?;
         let transactions = match view.state_before(&block)? {

@@ -1,7 +1,7 @@
 //! `debug_getRaw*`: consensus encodings (RLP, EIP-2718).
 
 use crate::{
-    context::call::{Answer, Call},
+    context::call::{Call, RpcResult},
     methods::table::{Method, methods},
     protocol::{block_size::is_large, error::RpcError, format::Json},
 };
@@ -31,18 +31,18 @@ async fn sealed_block(call: &Call, id: BlockId) -> Result<Arc<BlockRecord>, RpcE
     )))
 }
 
-async fn raw_block(call: Call, block: BlockId) -> Answer {
+async fn raw_block(call: Call, block: BlockId) -> RpcResult {
     let block = sealed_block(&call, block).await?;
     call.run_if(is_large(&block), move || Ok(Json::data(block.to_rlp())))
         .await
 }
 
-async fn raw_header(call: Call, block: BlockId) -> Answer {
+async fn raw_header(call: Call, block: BlockId) -> RpcResult {
     let block = sealed_block(&call, block).await?;
     Ok(Json::data(alloy_rlp::encode(&block.header)))
 }
 
-async fn raw_receipts(call: Call, block: BlockId) -> Answer {
+async fn raw_receipts(call: Call, block: BlockId) -> RpcResult {
     let block = call.existing_block(block).await?;
     call.run_if(is_large(&block), move || {
         let pairs = block.transactions.iter().zip(&block.receipts);
@@ -54,13 +54,13 @@ async fn raw_receipts(call: Call, block: BlockId) -> Answer {
 }
 
 /// Returns no bytes for an unknown transaction, as geth does. `eth_getRawTransactionByHash` differs.
-async fn raw_transaction(view: View, hash: B256) -> Answer {
+async fn raw_transaction(view: View, hash: B256) -> RpcResult {
     let raw = crate::methods::eth::transactions::raw(&view, hash)?;
     Ok(Json::data(raw.unwrap_or_default()))
 }
 
 /// Encodes the transactions of a block, in order.
-async fn raw_transactions(call: Call, block: BlockId) -> Answer {
+async fn raw_transactions(call: Call, block: BlockId) -> RpcResult {
     let block = call.existing_block(block).await?;
     call.run_if(is_large(&block), move || {
         let transactions = block.transactions.iter();
@@ -70,6 +70,6 @@ async fn raw_transactions(call: Call, block: BlockId) -> Answer {
 }
 
 /// Returns no blocks: a node stops at an invalid block and never stores it.
-async fn bad_blocks(_: Call) -> Answer {
+async fn bad_blocks(_: Call) -> RpcResult {
     Ok(Json::data_list::<B256>([]))
 }

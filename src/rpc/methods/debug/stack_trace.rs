@@ -6,7 +6,7 @@
 use super::trace::{find_transaction, run_traced, with_block};
 use crate::{
     context::{
-        call::{Answer, Call},
+        call::{Call, RpcResult},
         failed_calls::FailedCall,
     },
     methods::{
@@ -56,7 +56,7 @@ impl Argument for HashOrCall {
 /// Returns `{kind, message, text, frames, data}`, or `null` for a success. The block is that of a call.
 ///
 /// A fork fetches facts, but never forwards this call, because the upstream node lacks the artifacts.
-async fn stack_trace(call: Call, run: HashOrCall, block: Option<BlockId>) -> Answer {
+async fn stack_trace(call: Call, run: HashOrCall, block: Option<BlockId>) -> RpcResult {
     let trace = match run {
         HashOrCall::Hash(hash) => {
             with_facts(&call, None, |call| async move {
@@ -80,15 +80,15 @@ async fn stack_trace(call: Call, run: HashOrCall, block: Option<BlockId>) -> Ans
 }
 
 /// Lists the newest failed calls and estimates of this node, the newest first.
-async fn failed_calls(call: Call) -> Answer {
+async fn failed_calls(call: Call) -> RpcResult {
     Ok(call.context.printer.failed_calls.json())
 }
 
 /// Returns `{file, line, excerpt}` or `null` for each program counter in a code or init code.
-async fn source_lines(call: Call, code: Bytes, is_creation: bool, counters: Vec<u64>) -> Answer {
-    let limit = call.limits.source_positions(call.group());
+async fn source_lines(call: Call, code: Bytes, is_creation: bool, counters: Vec<u64>) -> RpcResult {
+    let limit = call.node.limits.source_positions(call.group());
     limit.check(counters.len(), "instructions")?;
-    let artifacts = call.artifacts.clone();
+    let artifacts = call.node.artifacts.clone();
     let find = move || {
         Ok(locate(
             &project(artifacts.as_ref()),
@@ -109,7 +109,7 @@ pub(crate) async fn of_transaction(
     call: &Call,
     hash: B256,
 ) -> Result<Option<StackTrace>, RpcError> {
-    let artifacts = call.artifacts.clone();
+    let artifacts = call.node.artifacts.clone();
     run_traced(call, None, move |view, limits, _| {
         let (record, index) = find_transaction(view, hash)?;
         let frame = with_block(view, &record, |block| {
@@ -125,7 +125,7 @@ async fn of_call(
     traced: Arc<TracedCall>,
     id: BlockId,
 ) -> Result<Option<StackTrace>, RpcError> {
-    let artifacts = call.artifacts.clone();
+    let artifacts = call.node.artifacts.clone();
     run_traced(call, None, move |view, limits, server| {
         let frame = at(view, id, server.call_gas, |context| {
             Ok(failed_run::of_call(context, &traced, limits)?)
@@ -143,7 +143,10 @@ pub(crate) async fn report_call(
     id: BlockId,
     error: RpcError,
 ) -> RpcError {
-    let Some(data) = error.failure_data().filter(|_| call.artifacts.is_some()) else {
+    let Some(data) = error
+        .failure_data()
+        .filter(|_| call.node.artifacts.is_some())
+    else {
         return error;
     };
     // The chain may have changed between the two runs.
@@ -173,12 +176,12 @@ pub(crate) fn estimated_call(call: &Call, write: &Write) -> Option<Arc<TracedCal
         request: (**request).clone(),
         ..TracedCall::default()
     };
-    (call.artifacts.is_some() && request.gas.is_none()).then(|| Arc::new(traced()))
+    (call.node.artifacts.is_some() && request.gas.is_none()).then(|| Arc::new(traced()))
 }
 
 /// Adds the cause to the error of a mined transaction, if the error profile shows it.
 pub(crate) async fn with_cause(call: &Call, hash: B256, error: RpcError) -> RpcError {
-    if call.errors != ErrorProfile::Hardhat || call.artifacts.is_none() {
+    if call.node.errors != ErrorProfile::Hardhat || call.node.artifacts.is_none() {
         return error;
     }
     match of_transaction(call, hash).await {

@@ -3,7 +3,7 @@
 
 use super::trace::{find_block, run_traced, with_block};
 use crate::{
-    context::call::{Answer, Call, is_pending},
+    context::call::{Call, RpcResult, is_pending},
     methods::{
         eth::call::block_hash_in,
         table::{Method, methods},
@@ -43,7 +43,7 @@ pub(super) const METHODS: &[Method] = methods![
 ];
 
 /// Returns balance, nonce and code after the transaction with an index, as reth does; `null` without an account.
-async fn account_info_at(call: Call, block: BlockId, index: u64, address: Address) -> Answer {
+async fn account_info_at(call: Call, block: BlockId, index: u64, address: Address) -> RpcResult {
     run_traced(&call, None, move |view, limits, _| {
         let block = find_block(view, block)?;
         let account = with_block(view, &block, |block| {
@@ -68,13 +68,14 @@ async fn storage_range_at(
     address: Address,
     first: Bytes,
     Number(limit): Number<u64>,
-) -> Answer {
+) -> RpcResult {
     if first.len() > 32 {
         let problem = format!("{} bytes, a key has at most 32", first.len());
         return Err(RpcError::invalid_argument(3, problem));
     }
     let first = B256::right_padding_from(&first);
-    let limit = usize::try_from(limit.min(call.limits.storage_page_slots)).unwrap_or(usize::MAX);
+    let limit =
+        usize::try_from(limit.min(call.node.limits.storage_page_slots)).unwrap_or(usize::MAX);
     run_traced(&call, None, move |view, limits, _| {
         let block = find_block(view, block)?;
         let Some(before) = view.whole_state_before(&block)? else {
@@ -108,11 +109,11 @@ async fn storage_range_at(
 }
 
 /// Returns the code with a hash; `null` if no account ever had it. The block does not matter.
-async fn code_by_hash(chain: Arc<Chain>, hash: B256, _block: Option<BlockId>) -> Answer {
+async fn code_by_hash(chain: Arc<Chain>, hash: B256, _block: Option<BlockId>) -> RpcResult {
     code(&chain, hash)
 }
 
-fn code(chain: &Chain, hash: B256) -> Answer {
+fn code(chain: &Chain, hash: B256) -> RpcResult {
     let state = chain.state();
     if !state.has_code(&hash) {
         return Ok(Json::null());
@@ -125,7 +126,7 @@ fn code(chain: &Chain, hash: B256) -> Answer {
 const CODE_PREFIX: u8 = b'c';
 
 /// Returns a code by its raw key, as anvil does: `c` and the hash, in hex or as bytes. There are no other raw keys.
-async fn db_get(chain: Arc<Chain>, key: String) -> Answer {
+async fn db_get(chain: Arc<Chain>, key: String) -> RpcResult {
     let bytes = match key.strip_prefix("0x") {
         Some(digits) => hex::decode(digits)
             .map_err(|_| RpcError::invalid_argument(0, "not an even number of hex digits"))?,
@@ -140,7 +141,11 @@ async fn db_get(chain: Arc<Chain>, key: String) -> Answer {
 }
 
 /// Lists the accounts that changed in a block, or after it up to a second block.
-async fn modified<B: Argument + Into<BlockId>>(call: Call, first: B, second: Option<B>) -> Answer {
+async fn modified<B: Argument + Into<BlockId>>(
+    call: Call,
+    first: B,
+    second: Option<B>,
+) -> RpcResult {
     let (first, second) = (first.into(), second.map(Into::into));
     call.run_on_view(move |view| {
         let first = mined(view, first)?;
@@ -173,7 +178,7 @@ fn mined(view: &View, id: BlockId) -> Result<Arc<BlockRecord>, RpcError> {
 }
 
 /// Returns the trie nodes, codes, keys and headers for executing a block without a state.
-async fn execution_witness(call: Call, block: BlockId) -> Answer {
+async fn execution_witness(call: Call, block: BlockId) -> RpcResult {
     call.run_on_view(move |view| {
         let block = mined(view, block)?;
         if block.range.is_some() {
@@ -222,6 +227,6 @@ fn list(o: &mut Object<'_>, name: &str, values: &[Bytes]) {
 }
 
 /// Does nothing, because the allocator decides by itself.
-async fn free_memory(_: Call) -> Answer {
+async fn free_memory(_: Call) -> RpcResult {
     Ok(Json::null())
 }

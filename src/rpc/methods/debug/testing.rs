@@ -2,7 +2,7 @@
 
 use super::trace::recover_all;
 use crate::{
-    context::call::{Answer, Call},
+    context::call::{Call, RpcResult},
     methods::table::{Method, methods},
     protocol::{
         error::RpcError,
@@ -36,7 +36,7 @@ async fn build_block(
     mut attributes: PayloadAttributes,
     raw: Option<Vec<Bytes>>,
     extra_data: Option<Bytes>,
-) -> Answer {
+) -> RpcResult {
     attributes.extra_data = extra_data.unwrap_or_default();
     if attributes.extra_data.len() > MAX_EXTRA_DATA {
         return Err(RpcError::invalid_argument(
@@ -47,7 +47,7 @@ async fn build_block(
             ),
         ));
     }
-    let limit = call.limits.block_transactions(call.group());
+    let limit = call.node.limits.block_transactions(call.group());
     limit.check(raw.as_ref().map_or(0, Vec::len), "transactions")?;
     let view = call.view().await?;
     let chain = view.chain();
@@ -64,7 +64,7 @@ async fn build_block(
     call.run(move || build(&view, &attributes, raw)).await
 }
 
-fn build(view: &View, attributes: &PayloadAttributes, raw: Option<Vec<Bytes>>) -> Answer {
+fn build(view: &View, attributes: &PayloadAttributes, raw: Option<Vec<Bytes>>) -> RpcResult {
     let decode = |raw: Bytes| SignedTransaction::decode_network(&raw);
     let transactions = raw.map(|raw| recover_all(view, raw, decode)).transpose()?;
     let payload = view

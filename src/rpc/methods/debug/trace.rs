@@ -5,7 +5,7 @@
 
 use crate::{
     context::{
-        call::{Answer, Call, is_pending},
+        call::{Call, RpcResult, is_pending},
         host::Host,
     },
     methods::{
@@ -93,7 +93,7 @@ pub(crate) async fn run_traced<T: Send + 'static>(
     timeout: Option<Duration>,
     run: impl FnOnce(&View, TraceLimits<'_>, &Limits) -> Result<T, RpcError> + Send + 'static,
 ) -> Result<T, RpcError> {
-    let (host, mut limits) = (Arc::clone(&call.host), call.limits.clone());
+    let (host, mut limits) = (Arc::clone(&call.node.host), call.node.limits.clone());
     limits.call_gas = limits.call_gas.of(call.group());
     let budget = call.memory().traces.clone();
     call.run_on_view(move |view| {
@@ -191,10 +191,10 @@ pub(crate) fn find_transaction(
         .ok_or_else(|| RpcError::unknown_transaction(hash))
 }
 
-async fn trace_transaction(call: Call, hash: B256, config: Option<TraceConfig>) -> Answer {
+async fn trace_transaction(call: Call, hash: B256, config: Option<TraceConfig>) -> RpcResult {
     let config = config
         .unwrap_or_default()
-        .in_form(call.persona().struct_logs);
+        .in_form(call.node.persona().struct_logs);
     trace_mined(
         &call,
         timeout(&config)?,
@@ -210,11 +210,11 @@ async fn trace_block<B: Argument + Into<BlockId>>(
     call: Call,
     block: B,
     config: Option<TraceConfig>,
-) -> Answer {
+) -> RpcResult {
     let id = block.into();
     let config = config
         .unwrap_or_default()
-        .in_form(call.persona().struct_logs);
+        .in_form(call.node.persona().struct_logs);
     run_traced(&call, timeout(&config)?, move |view, limits, _| {
         let traced = |block: &TracedBlock<'_>| {
             Ok(trace::trace_block(block, &config.tracer, limits).map(Json::raw)?)
@@ -233,11 +233,11 @@ async fn trace_block<B: Argument + Into<BlockId>>(
     .await
 }
 
-async fn trace_raw_block(call: Call, bytes: Bytes, config: Option<TraceConfig>) -> Answer {
-    let limit = call.limits.block_transactions(call.group());
+async fn trace_raw_block(call: Call, bytes: Bytes, config: Option<TraceConfig>) -> RpcResult {
+    let limit = call.node.limits.block_transactions(call.group());
     let config = config
         .unwrap_or_default()
-        .in_form(call.persona().struct_logs);
+        .in_form(call.node.persona().struct_logs);
     run_traced(&call, timeout(&config)?, move |view, limits, server| {
         let traced = |block: &TracedBlock<'_>| {
             Ok(trace::trace_block(block, &config.tracer, limits).map(Json::raw)?)
@@ -343,9 +343,9 @@ async fn trace_call(
     CallRequest(request): CallRequest,
     block: Option<BlockId>,
     config: Option<TraceCallConfig>,
-) -> Answer {
+) -> RpcResult {
     let (id, mut config) = (block.unwrap_or_default(), config.unwrap_or_default());
-    config.trace = config.trace.in_form(call.persona().struct_logs);
+    config.trace = config.trace.in_form(call.node.persona().struct_logs);
     if is_pending(id) {
         return Err(RpcError::server(
             "tracing on top of pending is not supported",

@@ -2,7 +2,7 @@
 
 use super::outcome::{flag, unexpected};
 use crate::{
-    context::call::{Answer, Call},
+    context::call::{Call, RpcResult},
     methods::{
         eth::{fees::suggested_price, web3},
         table::{Method, methods},
@@ -52,7 +52,7 @@ pub(super) const METHODS: &[Method] = methods![
 
 impl Call {
     /// Performs a cheat and returns the answer of the node whose method name was used.
-    pub(super) async fn done(&self, cheat: Cheat) -> Answer {
+    pub(super) async fn done(&self, cheat: Cheat) -> RpcResult {
         self.cheat(cheat).await?;
         Ok(self.nothing())
     }
@@ -74,7 +74,7 @@ async fn mine(
     call: Call,
     count: Option<Number<u64>>,
     interval_seconds: Option<Number<u64>>,
-) -> Answer {
+) -> RpcResult {
     let count = count.map_or(1, |count| count.0);
     let interval_seconds = interval_seconds.map(|seconds| seconds.0);
     call.mine(count, interval_seconds, None).await?;
@@ -85,19 +85,23 @@ pub(super) async fn set_balance(
     call: Call,
     address: Address,
     Number(balance): Number<U256>,
-) -> Answer {
+) -> RpcResult {
     call.done(Cheat::SetBalance { address, balance }).await
 }
 
-async fn add_balance(call: Call, address: Address, Number(amount): Number<U256>) -> Answer {
+async fn add_balance(call: Call, address: Address, Number(amount): Number<U256>) -> RpcResult {
     call.done(Cheat::AddBalance { address, amount }).await
 }
 
-pub(super) async fn set_code(call: Call, address: Address, code: Bytes) -> Answer {
+pub(super) async fn set_code(call: Call, address: Address, code: Bytes) -> RpcResult {
     call.done(Cheat::SetCode { address, code }).await
 }
 
-pub(super) async fn set_nonce(call: Call, address: Address, Number(nonce): Number<u64>) -> Answer {
+pub(super) async fn set_nonce(
+    call: Call,
+    address: Address,
+    Number(nonce): Number<u64>,
+) -> RpcResult {
     call.done(Cheat::SetNonce { address, nonce }).await
 }
 
@@ -107,7 +111,7 @@ pub(super) async fn set_storage_at(
     address: Address,
     Slot(slot): Slot,
     Word(value): Word,
-) -> Answer {
+) -> RpcResult {
     let value = value.into();
     let cheat = Cheat::SetStorageAt {
         address,
@@ -120,7 +124,7 @@ pub(super) async fn set_storage_at(
 
 /// anvil lists the account in `eth_accounts`, where ethers' `getSigner` looks for it. Hardhat does not, and its suites
 /// count that list.
-async fn impersonate(call: Call, address: Address) -> Answer {
+async fn impersonate(call: Call, address: Address) -> RpcResult {
     let cheat = if call.method.starts_with("hardhat_") {
         Cheat::Impersonate { address }
     } else {
@@ -129,48 +133,48 @@ async fn impersonate(call: Call, address: Address) -> Answer {
     call.done(cheat).await
 }
 
-async fn stop_impersonating(call: Call, address: Address) -> Answer {
+async fn stop_impersonating(call: Call, address: Address) -> RpcResult {
     call.done(Cheat::StopImpersonating { address }).await
 }
 
-async fn auto_impersonate(call: Call, enabled: bool) -> Answer {
+async fn auto_impersonate(call: Call, enabled: bool) -> RpcResult {
     call.done(Cheat::AutoImpersonate { enabled }).await
 }
 
-async fn set_coinbase(call: Call, address: Address) -> Answer {
+async fn set_coinbase(call: Call, address: Address) -> RpcResult {
     call.done(Cheat::SetCoinbase { address }).await
 }
 
-async fn set_next_base_fee(call: Call, Number(base_fee): Number<u64>) -> Answer {
+async fn set_next_base_fee(call: Call, Number(base_fee): Number<u64>) -> RpcResult {
     call.done(Cheat::SetNextBlockBaseFee { base_fee }).await
 }
 
-async fn set_prev_randao(call: Call, Word(value): Word) -> Answer {
+async fn set_prev_randao(call: Call, Word(value): Word) -> RpcResult {
     call.done(Cheat::SetNextPrevRandao { value }).await
 }
 
-async fn set_min_gas_price(call: Call, Number(price): Number<u128>) -> Answer {
+async fn set_min_gas_price(call: Call, Number(price): Number<u128>) -> RpcResult {
     call.done(Cheat::SetMinGasPrice { price }).await
 }
 
-async fn set_chain_id(call: Call, Number(chain_id): Number<u64>) -> Answer {
+async fn set_chain_id(call: Call, Number(chain_id): Number<u64>) -> RpcResult {
     call.done(Cheat::SetChainId { chain_id }).await
 }
 
-async fn set_timestamp_interval(call: Call, Number(seconds): Number<u64>) -> Answer {
+async fn set_timestamp_interval(call: Call, Number(seconds): Number<u64>) -> RpcResult {
     let seconds = Some(seconds);
     call.done(Cheat::SetBlockTimestampInterval { seconds })
         .await
 }
 
 /// Returns whether there was an interval.
-async fn remove_timestamp_interval(call: Call) -> Answer {
+async fn remove_timestamp_interval(call: Call) -> RpcResult {
     let cheat = Cheat::SetBlockTimestampInterval { seconds: None };
     flag(call.cheat(cheat).await?)
 }
 
 /// Drops a transaction. anvil returns the hash, or `null` for an unknown transaction; Hardhat returns `true` or `false`.
-async fn drop_transaction(call: Call, hash: B256) -> Answer {
+async fn drop_transaction(call: Call, hash: B256) -> RpcResult {
     match call.cheat(Cheat::DropTransaction { hash }).await? {
         Outcome::Removed(removed) if call.method.starts_with("hardhat_") => {
             Ok(Json::bool(removed.is_some()))
@@ -180,31 +184,31 @@ async fn drop_transaction(call: Call, hash: B256) -> Answer {
     }
 }
 
-async fn drop_all(call: Call) -> Answer {
+async fn drop_all(call: Call) -> RpcResult {
     call.done(Cheat::DropAllTransactions).await
 }
 
-async fn drop_transactions_of(call: Call, address: Address) -> Answer {
+async fn drop_transactions_of(call: Call, address: Address) -> RpcResult {
     call.done(Cheat::DropTransactionsOf { address }).await
 }
 
 /// Does nothing, so that helper libraries run. Logging is configured at the start.
-async fn set_logging(call: Call, _enabled: bool) -> Answer {
+async fn set_logging(call: Call, _enabled: bool) -> RpcResult {
     Ok(call.nothing())
 }
 
 /// Assigns a signature (65 bytes) to an address, for `ecrecover` and authorizations (EIP-7702).
-async fn impersonate_signature(call: Call, signature: Bytes, address: Address) -> Answer {
+async fn impersonate_signature(call: Call, signature: Bytes, address: Address) -> RpcResult {
     call.done(Cheat::ImpersonateSigner { signature, address })
         .await
 }
 
-async fn automine(chain: Arc<Chain>) -> Answer {
+async fn automine(chain: Arc<Chain>) -> RpcResult {
     Ok(Json::bool(chain.settings().automine))
 }
 
 /// Returns the seconds between blocks; `null` without interval mining.
-async fn interval_mining(chain: Arc<Chain>) -> Answer {
+async fn interval_mining(chain: Arc<Chain>) -> RpcResult {
     Ok(match chain.settings().interval_mining_ms {
         0 => Json::null(),
         whole if whole % 1000 == 0 => Json::number(whole / 1000),
@@ -214,16 +218,16 @@ async fn interval_mining(chain: Arc<Chain>) -> Answer {
 }
 
 /// Returns the real time of the newest block, Unix seconds; 0 if this chain did not build it.
-async fn last_block_wall_time(chain: Arc<Chain>) -> Answer {
+async fn last_block_wall_time(chain: Arc<Chain>) -> RpcResult {
     Ok(Json::number(chain.head().built_at_ms / 1000))
 }
 
 /// Returns Unix seconds as a JSON number.
-async fn genesis_time(chain: Arc<Chain>) -> Answer {
+async fn genesis_time(chain: Arc<Chain>) -> RpcResult {
     Ok(Json::number(chain.spec().genesis.timestamp))
 }
 
-async fn node_info(call: Call) -> Answer {
+async fn node_info(call: Call) -> RpcResult {
     let chain = call.chain().await?;
     let head = chain.head();
     Ok(Json::object(|o| {
@@ -275,7 +279,7 @@ fn instance_id(call: &Call, chain: &Chain) -> B256 {
 }
 
 /// Returns the members of anvil and Hardhat together.
-async fn metadata(call: Call) -> Answer {
+async fn metadata(call: Call) -> RpcResult {
     let chain = call.chain().await?;
     let head = chain.head();
     Ok(Json::object(|o| {

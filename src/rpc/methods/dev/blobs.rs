@@ -1,7 +1,7 @@
 //! `anvil_getBlob*`: the blobs of mined transactions (EIP-4844). The chain keeps all of them.
 
 use crate::{
-    context::call::{Answer, Call},
+    context::call::{Call, RpcResult},
     methods::table::{Method, methods},
     protocol::format::Json,
 };
@@ -14,7 +14,7 @@ pub(super) const METHODS: &[Method] = methods![
 ];
 
 /// Finds a blob by its versioned hash; `null` if no mined transaction has it.
-async fn by_hash(call: Call, hash: B256) -> Answer {
+async fn by_hash(call: Call, hash: B256) -> RpcResult {
     call.chain().await?;
     let carrier = call.backend.archive().blob_carrier(hash)?;
     let sidecar = carrier.and_then(|transaction| transaction.sidecar.clone());
@@ -25,7 +25,7 @@ async fn by_hash(call: Call, hash: B256) -> Answer {
 }
 
 /// Lists the blobs of a transaction; `null` if it is not mined or has none.
-async fn by_transaction(view: View, hash: B256) -> Answer {
+async fn by_transaction(view: View, hash: B256) -> RpcResult {
     let found = view.transaction(hash)?;
     let transaction = found.and_then(|(block, index)| block.transactions.get(index).cloned());
     let Some(sidecar) = transaction.and_then(|transaction| transaction.sidecar.clone()) else {

@@ -1,7 +1,7 @@
 //! `anvil_dumpState` and `anvil_loadState`: the chain in anvil's JSON format, compressed (RFC 1952) and in hex.
 
 use crate::{
-    context::call::{Answer, Call},
+    context::call::{Call, RpcResult},
     methods::table::{Method, methods},
     protocol::{
         error::RpcError,
@@ -41,10 +41,10 @@ const VALUE_BYTES: usize = 200;
 const TRIES: usize = 3;
 
 /// Creates a dump; `true` adds the state after every block.
-async fn dump_state(call: Call, historical: Option<bool>) -> Answer {
+async fn dump_state(call: Call, historical: Option<bool>) -> RpcResult {
     let historical = historical.unwrap_or_default();
-    let limit = call.limits.response_bytes;
-    let blocks_max = call.limits.dump_blocks(call.group());
+    let limit = call.node.limits.response_bytes;
+    let blocks_max = call.node.limits.dump_blocks(call.group());
     for _ in 0..TRIES {
         let chain = call.chain().await?;
         let archive = Arc::clone(call.backend.archive());
@@ -111,10 +111,10 @@ impl<W: io::Write> io::Write for Cancellable<W> {
 }
 
 /// Loads compressed or plain JSON in hex.
-async fn load_state(call: Call, bytes: Bytes) -> Answer {
+async fn load_state(call: Call, bytes: Bytes) -> RpcResult {
     let (text, memory) = (
-        call.limits.dump_bytes(call.group()),
-        call.limits.dump_memory_bytes(call.group()),
+        call.node.limits.dump_bytes(call.group()),
+        call.node.limits.dump_memory_bytes(call.group()),
     );
     let work = move || {
         let json = decompressed(&bytes, text)?;

@@ -6,7 +6,7 @@
 
 use super::tenderly::Accounts;
 use crate::{
-    context::call::{Answer, Call},
+    context::call::{Call, RpcResult},
     methods::{
         eth::call::with_context,
         forked::with_facts,
@@ -46,7 +46,7 @@ async fn deal(
     account: Address,
     token: Address,
     Number(balance): Number<U256>,
-) -> Answer {
+) -> RpcResult {
     let input = balanceOfCall { account }.abi_encode();
     write(&call, token, input.into(), balance, "balance").await
 }
@@ -57,7 +57,7 @@ async fn deal_as_tenderly(
     token: Address,
     Accounts(accounts): Accounts,
     Number(balance): Number<U256>,
-) -> Answer {
+) -> RpcResult {
     for account in accounts {
         deal(call.clone(), account, token, Number(balance)).await?;
     }
@@ -70,14 +70,14 @@ async fn set_allowance(
     spender: Address,
     token: Address,
     Number(allowance): Number<U256>,
-) -> Answer {
+) -> RpcResult {
     let input = allowanceCall { owner, spender }.abi_encode();
     write(&call, token, input.into(), allowance, "allowance").await
 }
 
 /// Writes the slot that the token reads for `input`.
-async fn write(call: &Call, token: Address, input: Bytes, value: U256, what: &str) -> Answer {
-    let call_gas = call.limits.call_gas.of(call.group());
+async fn write(call: &Call, token: Address, input: Bytes, value: U256, what: &str) -> RpcResult {
+    let call_gas = call.node.limits.call_gas.of(call.group());
     let hint = json!({ "to": token, "data": input }).to_string();
     let find = move |view: &View| {
         let chain = view.chain();

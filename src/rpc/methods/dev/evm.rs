@@ -5,7 +5,7 @@ use super::{
     outcome::{flag, unexpected},
 };
 use crate::{
-    context::call::{Answer, Call},
+    context::call::{Call, RpcResult},
     methods::table::{Method, methods},
     protocol::{
         error::RpcError,
@@ -90,7 +90,13 @@ impl Call {
     ) -> Result<Option<Outcome>, RpcError> {
         let write = match count {
             0 => return Ok(None),
-            _ if count <= self.limits.real_blocks.min(praline_replica::MINE_COUNT_MAX) => {
+            _ if count
+                <= self
+                    .node
+                    .limits
+                    .real_blocks
+                    .min(praline_replica::MINE_COUNT_MAX) =>
+            {
                 Write::Mine {
                     count,
                     interval_seconds,
@@ -108,19 +114,19 @@ impl Call {
 }
 
 /// Returns `"0x0"` in all cases, as ganache and anvil do.
-async fn mine(call: Call, options: Option<MineOptions>) -> Answer {
+async fn mine(call: Call, options: Option<MineOptions>) -> RpcResult {
     mine_blocks(&call, options).await?;
     Ok(Json::text("0x0"))
 }
 
 /// Mines, and returns the complete blocks.
-async fn mine_detailed(call: Call, options: Option<MineOptions>) -> Answer {
+async fn mine_detailed(call: Call, options: Option<MineOptions>) -> RpcResult {
     let (first, last) = match mine_blocks(&call, options).await? {
         Some(Outcome::Mined { first, last }) => (first, last),
         Some(outcome) => return Err(unexpected(&outcome)),
         None => return Ok(Json::data_list::<[u8; 0]>([])),
     };
-    let limit = call.limits.response_bytes;
+    let limit = call.node.limits.response_bytes;
     call.run_on_view(move |view| {
         let mut out = vec![b'['];
         for number in first..=last {
@@ -142,9 +148,10 @@ async fn mine_detailed(call: Call, options: Option<MineOptions>) -> Answer {
     .await
 }
 
-async fn snapshot(call: Call) -> Answer {
+async fn snapshot(call: Call) -> RpcResult {
     let count = call.backend.local().snapshot_count();
-    call.limits
+    call.node
+        .limits
         .snapshots(call.group())
         .check(count + 1, "snapshots")?;
     let cheat = if count < praline_chain::SNAPSHOTS_MAX {
@@ -159,11 +166,11 @@ async fn snapshot(call: Call) -> Answer {
 }
 
 /// Returns `false` for an unknown id.
-async fn revert(call: Call, Number(id): Number<u64>) -> Answer {
+async fn revert(call: Call, Number(id): Number<u64>) -> RpcResult {
     flag(call.cheat(Cheat::Revert { id }).await?)
 }
 
-fn seconds(outcome: Outcome) -> Answer {
+fn seconds(outcome: Outcome) -> RpcResult {
     match outcome {
         Outcome::Seconds(seconds) => Ok(Json::number(seconds)),
         outcome => Err(unexpected(&outcome)),
@@ -171,14 +178,14 @@ fn seconds(outcome: Outcome) -> Answer {
 }
 
 /// Returns the total offset of the chain's clock as a JSON number.
-async fn increase_time(call: Call, more: i128) -> Answer {
+async fn increase_time(call: Call, more: i128) -> RpcResult {
     seconds(call.cheat(Cheat::IncreaseTime { seconds: more }).await?)
 }
 
 /// The value from which a time is in milliseconds, as in ganache. In seconds it would be in the year 5138.
 const MILLISECONDS_FROM: u64 = 100_000_000_000;
 
-async fn set_time(call: Call, Number(time): Number<u64>) -> Answer {
+async fn set_time(call: Call, Number(time): Number<u64>) -> RpcResult {
     let timestamp = if time >= MILLISECONDS_FROM {
         time / 1000
     } else {
@@ -188,11 +195,11 @@ async fn set_time(call: Call, Number(time): Number<u64>) -> Answer {
     seconds(call.cheat(Cheat::SetTime { timestamp, now_ms }).await?)
 }
 
-async fn set_next_timestamp(call: Call, Number(timestamp): Number<u64>) -> Answer {
+async fn set_next_timestamp(call: Call, Number(timestamp): Number<u64>) -> RpcResult {
     call.done(Cheat::SetNextBlockTimestamp { timestamp }).await
 }
 
-async fn set_automine(call: Call, enabled: bool) -> Answer {
+async fn set_automine(call: Call, enabled: bool) -> RpcResult {
     call.done(Cheat::SetAutomine { enabled }).await
 }
 
@@ -215,42 +222,42 @@ impl Argument for Interval {
     }
 }
 
-async fn set_interval_mining(call: Call, interval: Interval) -> Answer {
+async fn set_interval_mining(call: Call, interval: Interval) -> RpcResult {
     let interval_ms = interval.ms;
     call.done(Cheat::SetIntervalMining { interval_ms }).await
 }
 
 /// Performs a cheat for which all nodes return `true`.
-async fn accepted(call: &Call, cheat: Cheat) -> Answer {
+async fn accepted(call: &Call, cheat: Cheat) -> RpcResult {
     call.cheat(cheat).await?;
     Ok(Json::bool(true))
 }
 
-async fn set_block_gas_limit(call: Call, Number(gas_limit): Number<u64>) -> Answer {
+async fn set_block_gas_limit(call: Call, Number(gas_limit): Number<u64>) -> RpcResult {
     accepted(&call, Cheat::SetBlockGasLimit { gas_limit }).await
 }
 
 /// Enables automine (ganache). The number of threads has no effect.
-async fn miner_start(call: Call, _threads: Option<Anything>) -> Answer {
+async fn miner_start(call: Call, _threads: Option<Anything>) -> RpcResult {
     accepted(&call, Cheat::SetAutomine { enabled: true }).await
 }
 
 /// Disables automine and interval mining until `miner_start`.
-async fn miner_stop(call: Call) -> Answer {
+async fn miner_stop(call: Call) -> RpcResult {
     call.cheat(Cheat::SetAutomine { enabled: false }).await?;
     accepted(&call, Cheat::SetIntervalMining { interval_ms: 0 }).await
 }
 
-async fn miner_set_gas_price(call: Call, Number(price): Number<u128>) -> Answer {
+async fn miner_set_gas_price(call: Call, Number(price): Number<u128>) -> RpcResult {
     accepted(&call, Cheat::SetMinGasPrice { price }).await
 }
 
 /// Sets the extra data of later blocks.
-async fn miner_set_extra(call: Call, data: Bytes) -> Answer {
+async fn miner_set_extra(call: Call, data: Bytes) -> RpcResult {
     accepted(&call, Cheat::SetExtraData { data }).await
 }
 
-async fn miner_set_etherbase(call: Call, address: Address) -> Answer {
+async fn miner_set_etherbase(call: Call, address: Address) -> RpcResult {
     accepted(&call, Cheat::SetCoinbase { address }).await
 }
 

@@ -1,7 +1,7 @@
 //! Converts the outcomes of cheats to answers.
 
 use crate::{
-    context::call::Answer,
+    context::call::RpcResult,
     protocol::{error::RpcError, format::Json},
 };
 use praline_chain::command::Outcome;
@@ -12,7 +12,7 @@ pub(crate) fn unexpected(outcome: &Outcome) -> RpcError {
 }
 
 /// Returns the flag of an outcome.
-pub(crate) fn flag(outcome: Outcome) -> Answer {
+pub(crate) fn flag(outcome: Outcome) -> RpcResult {
     match outcome {
         Outcome::Flag(flag) => Ok(Json::bool(flag)),
         outcome => Err(unexpected(&outcome)),

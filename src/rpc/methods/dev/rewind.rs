@@ -3,7 +3,7 @@
 use crate::{
     context::{
         access::Access,
-        call::{Answer, Call},
+        call::{Call, RpcResult},
     },
     methods::table::{Method, methods},
     protocol::{
@@ -87,7 +87,7 @@ impl Argument for Branch {
     }
 }
 
-async fn reorg(call: Call, branch: Branch, transactions: Option<Pairs>) -> Answer {
+async fn reorg(call: Call, branch: Branch, transactions: Option<Pairs>) -> RpcResult {
     let write = Write::Reorg {
         depth: branch.depth,
         transactions: branch.transactions.or(transactions).unwrap_or_default().0,
@@ -97,7 +97,7 @@ async fn reorg(call: Call, branch: Branch, transactions: Option<Pairs>) -> Answe
 }
 
 /// Removes the last blocks; one block without a depth.
-async fn rollback(call: Call, depth: Option<Number<u64>>) -> Answer {
+async fn rollback(call: Call, depth: Option<Number<u64>>) -> RpcResult {
     let depth = depth.map_or(1, |depth| depth.0);
     call.done(Cheat::Rollback { depth }).await
 }
@@ -126,7 +126,7 @@ impl Argument for ResetOptions {
 }
 
 /// Reverts to the genesis block, or creates a new fork.
-async fn reset(call: Call, options: Option<ResetOptions>) -> Answer {
+async fn reset(call: Call, options: Option<ResetOptions>) -> RpcResult {
     let Some(target) = options.and_then(|options| options.0) else {
         return call.done(Cheat::Reset).await;
     };
@@ -156,7 +156,7 @@ fn check_url(call: &Call, what: &str) -> Result<(), RpcError> {
 }
 
 /// Changes the URL of the live network.
-async fn set_rpc_url(call: Call, url: String) -> Answer {
+async fn set_rpc_url(call: Call, url: String) -> RpcResult {
     check_url(&call, "anvil_setRpcUrl")?;
     call.backend.set_upstream_url(url).await?;
     Ok(Json::null())

@@ -1,7 +1,7 @@
 //! Tenderly's cheats whose parameters differ from anvil's. The others are aliases in `anvil` and `erc20`.
 
 use crate::{
-    context::call::{Answer, Call},
+    context::call::{Call, RpcResult},
     methods::table::{Method, methods},
     protocol::{
         format::Json,
@@ -33,7 +33,7 @@ impl Argument for Accounts {
     }
 }
 
-async fn set_balance(call: Call, accounts: Accounts, Number(balance): Number<U256>) -> Answer {
+async fn set_balance(call: Call, accounts: Accounts, Number(balance): Number<U256>) -> RpcResult {
     change_all(&call, accounts, |address| Cheat::SetBalance {
         address,
         balance,
@@ -41,7 +41,7 @@ async fn set_balance(call: Call, accounts: Accounts, Number(balance): Number<U25
     .await
 }
 
-async fn add_balance(call: Call, accounts: Accounts, Number(amount): Number<U256>) -> Answer {
+async fn add_balance(call: Call, accounts: Accounts, Number(amount): Number<U256>) -> RpcResult {
     change_all(&call, accounts, |address| Cheat::AddBalance {
         address,
         amount,
@@ -50,7 +50,11 @@ async fn add_balance(call: Call, accounts: Accounts, Number(amount): Number<U256
 }
 
 /// Changes the accounts in one entry, so that an error changes none of them.
-async fn change_all(call: &Call, accounts: Accounts, cheat: impl Fn(Address) -> Cheat) -> Answer {
+async fn change_all(
+    call: &Call,
+    accounts: Accounts,
+    cheat: impl Fn(Address) -> Cheat,
+) -> RpcResult {
     let cheats = accounts.0.into_iter().map(cheat).collect();
     call.backend
         .write_extension(Extension::AccountCheats(cheats))
@@ -59,7 +63,7 @@ async fn change_all(call: &Call, accounts: Accounts, cheat: impl Fn(Address) -> 
 }
 
 /// Mines blocks, and returns the hash of the newest one.
-async fn increase_blocks(call: Call, Number(count): Number<u64>) -> Answer {
+async fn increase_blocks(call: Call, Number(count): Number<u64>) -> RpcResult {
     call.mine(count, None, None).await?;
     Ok(Json::data(call.chain().await?.head().hash))
 }

@@ -2,7 +2,7 @@
 //! of anvil and geth.
 
 use crate::{
-    context::call::{Answer, Call},
+    context::call::{Call, RpcResult},
     methods::table::{Method, methods},
     protocol::{
         error::RpcError,
@@ -43,7 +43,7 @@ async fn rlp_of(call: &Call, id: BlockId) -> Result<Option<Bytes>, RpcError> {
     }
 }
 
-async fn list<B: Argument + Into<BlockId>>(call: Call, block: B) -> Answer {
+async fn list<B: Argument + Into<BlockId>>(call: Call, block: B) -> RpcResult {
     let Some(rlp) = rlp_of(&call, block.into()).await? else {
         return Ok(Json::null());
     };
@@ -63,13 +63,13 @@ async fn list<B: Argument + Into<BlockId>>(call: Call, block: B) -> Answer {
     .await
 }
 
-async fn raw_list_or_null(call: Call, block: BlockId) -> Answer {
+async fn raw_list_or_null(call: Call, block: BlockId) -> RpcResult {
     Ok(rlp_of(&call, block)
         .await?
         .map_or_else(Json::null, Json::data))
 }
 
-async fn raw_list(call: Call, block: BlockId) -> Answer {
+async fn raw_list(call: Call, block: BlockId) -> RpcResult {
     let list = rlp_of(&call, block).await?.map(Json::data);
     list.ok_or_else(|| RpcError::server("block access list not available for pre-Amsterdam blocks"))
 }

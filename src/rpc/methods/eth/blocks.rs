@@ -3,7 +3,7 @@
 use crate::{
     context::{
         Context,
-        call::{Answer, Call, is_pending},
+        call::{Call, RpcResult, is_pending},
     },
     methods::table::{Method, methods},
     protocol::{
@@ -43,49 +43,49 @@ pub(super) const METHODS: &[Method] = methods![
     read body "eth_getUncleByBlockHashAndIndex" => uncle::<B256>;
 ];
 
-async fn chain_id(chain: Arc<Chain>) -> Answer {
+async fn chain_id(chain: Arc<Chain>) -> RpcResult {
     Ok(Json::quantity(chain.settings().chain_id))
 }
 
-async fn block_number(chain: Arc<Chain>) -> Answer {
+async fn block_number(chain: Arc<Chain>) -> RpcResult {
     Ok(Json::quantity(chain.head().header.number))
 }
 
-async fn coinbase(chain: Arc<Chain>) -> Answer {
+async fn coinbase(chain: Arc<Chain>) -> RpcResult {
     Ok(Json::data(chain.settings().coinbase))
 }
 
 /// Returns `false`: the node answers only when it is up to date, and there is no proof of work.
-async fn returns_false(_: Call) -> Answer {
+async fn returns_false(_: Call) -> RpcResult {
     Ok(Json::bool(false))
 }
 
-async fn hashrate(_: Call) -> Answer {
+async fn hashrate(_: Call) -> RpcResult {
     Ok(Json::quantity(0_u64))
 }
 
 /// Returns ganache's answer, because there is no proof of work.
-async fn work(_: Call) -> Answer {
+async fn work(_: Call) -> RpcResult {
     Ok(Json::data_list::<B256>([]))
 }
 
 /// Returns ganache's answer, because proofs of work have no effect.
-async fn submit_work(_: Call, _nonce: Bytes, _sealed: Bytes, _mix_hash: Bytes) -> Answer {
+async fn submit_work(_: Call, _nonce: Bytes, _sealed: Bytes, _mix_hash: Bytes) -> RpcResult {
     Ok(Json::bool(false))
 }
 
 /// Returns ganache's answer, because the hash rate has no effect.
-async fn submit_hashrate(_: Call, _rate: U256, _miner: Bytes) -> Answer {
+async fn submit_hashrate(_: Call, _rate: U256, _miner: Bytes) -> RpcResult {
     Ok(Json::bool(false))
 }
 
 /// Returns eth/68, the newest protocol with pooled blob transactions.
-async fn protocol_version(_: Call) -> Answer {
+async fn protocol_version(_: Call) -> RpcResult {
     Ok(Json::quantity(68_u64))
 }
 
 /// Shows a block; `null` if it does not exist.
-async fn show(call: &Call, id: BlockId, show: impl FnOnce(&BlockRecord) -> Json) -> Answer {
+async fn show(call: &Call, id: BlockId, show: impl FnOnce(&BlockRecord) -> Json) -> RpcResult {
     let block = call.block(id).await?;
     Ok(block.map_or_else(Json::null, |block| show(&block)))
 }
@@ -94,15 +94,15 @@ async fn show(call: &Call, id: BlockId, show: impl FnOnce(&BlockRecord) -> Json)
 async fn show_whole(
     call: &Call,
     id: BlockId,
-    show: impl FnOnce(&BlockRecord) -> Answer + Send + 'static,
-) -> Answer {
+    show: impl FnOnce(&BlockRecord) -> RpcResult + Send + 'static,
+) -> RpcResult {
     let Some(block) = call.block(id).await? else {
         return Ok(Json::null());
     };
     call.run_if(is_large(&block), move || show(&block)).await
 }
 
-async fn block<B: Argument + Into<BlockId>>(call: Call, block: B, full: Option<bool>) -> Answer {
+async fn block<B: Argument + Into<BlockId>>(call: Call, block: B, full: Option<bool>) -> RpcResult {
     let id = block.into();
     if full == Some(true) {
         let context = Arc::clone(&call.context);
@@ -131,7 +131,7 @@ fn in_network(context: &Context, block: &BlockRecord, shown: Json) -> Json {
     format::with_l1_block(shown, family, block.header.number)
 }
 
-async fn header<B: Argument + Into<BlockId>>(call: Call, block: B) -> Answer {
+async fn header<B: Argument + Into<BlockId>>(call: Call, block: B) -> RpcResult {
     let id = block.into();
     show(&call, id, |b| {
         let header = format::header(&b.header, (!is_pending(id)).then_some(&b.hash));
@@ -140,17 +140,17 @@ async fn header<B: Argument + Into<BlockId>>(call: Call, block: B) -> Answer {
     .await
 }
 
-async fn transaction_count<B: Argument + Into<BlockId>>(call: Call, block: B) -> Answer {
+async fn transaction_count<B: Argument + Into<BlockId>>(call: Call, block: B) -> RpcResult {
     show(&call, block.into(), |b| {
         Json::quantity(b.transactions.len())
     })
     .await
 }
 
-async fn receipts(call: Call, block: BlockId) -> Answer {
+async fn receipts(call: Call, block: BlockId) -> RpcResult {
     let context = Arc::clone(&call.context);
     show_whole(&call, block, move |b| {
-        let limit = context.limits.response_bytes;
+        let limit = context.node.limits.response_bytes;
         if format::receipts_bytes(&b.receipts) > limit {
             return Err(too_large(limit));
         }
@@ -160,12 +160,12 @@ async fn receipts(call: Call, block: BlockId) -> Answer {
     .await
 }
 
-async fn uncle_count<B: Argument + Into<BlockId>>(call: Call, block: B) -> Answer {
+async fn uncle_count<B: Argument + Into<BlockId>>(call: Call, block: B) -> RpcResult {
     show(&call, block.into(), |b| Json::quantity(b.ommers.len())).await
 }
 
 /// Shows an ommer as a block without transactions.
-async fn uncle<B: Argument + Into<BlockId>>(call: Call, block: B, index: u64) -> Answer {
+async fn uncle<B: Argument + Into<BlockId>>(call: Call, block: B, index: u64) -> RpcResult {
     show(&call, block.into(), |block| {
         let index = usize::try_from(index).unwrap_or(usize::MAX);
         let Some(header) = block.ommers.get(index) else {

@@ -4,7 +4,7 @@
 
 use super::call::with_context;
 use crate::{
-    context::call::{Answer, Call},
+    context::call::{Call, RpcResult},
     methods::{
         debug::trace::{refuse_gas_above, run_traced, with_block},
         table::{Method, methods},
@@ -37,13 +37,14 @@ async fn many(
     Bundles(bundles): Bundles,
     place: Option<StateContext>,
     state: Option<StateOverride>,
-) -> Answer {
+) -> RpcResult {
     let place = place.unwrap_or_default();
     if bundles.is_empty() {
         return Err(RpcError::invalid_params("bundles are empty."));
     }
     let count: usize = bundles.iter().map(|bundle| bundle.calls.len()).sum();
-    call.limits
+    call.node
+        .limits
         .bundle_calls(call.group())
         .check(count.max(bundles.len()), "calls")?;
     run_traced(&call, None, move |view, limits, server| {
@@ -77,14 +78,15 @@ async fn many(
 }
 
 /// Runs signed transactions in a hypothetical block.
-async fn bundle(call: Call, asked: BundleCall) -> Answer {
+async fn bundle(call: Call, asked: BundleCall) -> RpcResult {
     if asked.transactions.is_empty() {
         return Err(RpcError::invalid_params("bundle missing txs"));
     }
     if asked.block_number == 0 {
         return Err(RpcError::invalid_params("bundle missing blockNumber"));
     }
-    call.limits
+    call.node
+        .limits
         .bundle_calls(call.group())
         .check(asked.transactions.len(), "calls")?;
     run_traced(&call, None, move |view, limits, server| {

@@ -1,7 +1,7 @@
 //! Calls that change nothing: `eth_call`, `eth_estimateGas`, `eth_createAccessList`.
 
 use crate::{
-    context::call::{Answer, Call},
+    context::call::{Call, RpcResult},
     methods::{
         debug::stack_trace::report_call,
         table::{FromParam, Method, Parameter, methods},
@@ -118,7 +118,7 @@ async fn run_at<T: Send + 'static>(
     id: BlockId,
     run: impl FnOnce(&CallContext<'_>) -> Result<T, RpcError> + Send + 'static,
 ) -> Result<T, RpcError> {
-    let call_gas = call.limits.call_gas.of(call.group());
+    let call_gas = call.node.limits.call_gas.of(call.group());
     call.run_on_view(move |view| at(view, id, call_gas, run))
         .await
 }
@@ -139,7 +139,7 @@ async fn run_briefly(
     let result = at(
         &view,
         id,
-        call.limits.call_gas.of(call.group()),
+        call.node.limits.call_gas.of(call.group()),
         |context| Ok(call::call_briefly(context, request, state)),
     )?;
     Ok(result.transpose()?)
@@ -151,7 +151,7 @@ async fn eth_call(
     id: Option<BlockId>,
     state: Option<StateOverride>,
     CallBlock(block): CallBlock,
-) -> Answer {
+) -> RpcResult {
     let asked = Arc::new(TracedCall {
         request,
         state,
@@ -164,7 +164,7 @@ async fn eth_call(
     }
 }
 
-async fn run_call(call: &Call, asked: Arc<TracedCall>, id: BlockId) -> Answer {
+async fn run_call(call: &Call, asked: Arc<TracedCall>, id: BlockId) -> RpcResult {
     let (state, block) = (asked.state.as_ref(), asked.block.as_ref());
     if let Some(result) = run_briefly(call, id, &asked.request, state, block).await? {
         return Ok(Json::data(result.output));
@@ -194,7 +194,7 @@ async fn estimate_gas(
     id: Option<BlockId>,
     state: Option<StateOverride>,
     CallBlock(block): CallBlock,
-) -> Answer {
+) -> RpcResult {
     let asked = Arc::new(TracedCall {
         request,
         state,
@@ -207,9 +207,9 @@ async fn estimate_gas(
     }
 }
 
-async fn estimate(call: &Call, asked: Arc<TracedCall>, id: BlockId) -> Answer {
-    let precision = call.persona().estimates;
-    let wants_failure = call.errors == ErrorProfile::Ganache;
+async fn estimate(call: &Call, asked: Arc<TracedCall>, id: BlockId) -> RpcResult {
+    let precision = call.node.persona().estimates;
+    let wants_failure = call.node.errors == ErrorProfile::Ganache;
     let console = call.printer().wants_console();
     let (estimated, failure) = run_at(call, id, move |context| {
         let (request, state, block) = (&asked.request, asked.state.as_ref(), asked.block.as_ref());
@@ -236,7 +236,7 @@ async fn create_access_list(
     id: Option<BlockId>,
     state: Option<StateOverride>,
     _block: CallBlock,
-) -> Answer {
+) -> RpcResult {
     run_at(&call, id.unwrap_or_default(), move |context| {
         let (list, gas, error) = call::create_access_list(context, &request, state.as_ref())?;
         Ok(Json::object(|o| {

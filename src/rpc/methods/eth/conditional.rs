@@ -3,7 +3,7 @@
 
 use super::transactions::{Signed, submit};
 use crate::{
-    context::call::{Answer, Call},
+    context::call::{Call, RpcResult},
     methods::{
         forked::with_facts,
         table::{Method, methods},
@@ -132,9 +132,9 @@ async fn send_conditional(
     call: Call,
     Signed(transaction): Signed,
     conditions: Option<Conditions>,
-) -> Answer {
+) -> RpcResult {
     let conditions = conditions.unwrap_or_default();
-    let limit = call.limits.condition_slots(call.group());
+    let limit = call.node.limits.condition_slots(call.group());
     limit.check(conditions.slots(), "slots in knownAccounts")?;
     let check = |call: Call| {
         let conditions = &conditions;
@@ -155,7 +155,7 @@ async fn resend(
     request: TransactionRequest,
     price: Option<u128>,
     gas: Option<u64>,
-) -> Answer {
+) -> RpcResult {
     let Some(nonce) = request.nonce else {
         // This is geth's text.
         return Err(RpcError::invalid_params(

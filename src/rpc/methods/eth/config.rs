@@ -1,7 +1,7 @@
 //! The capabilities of the chain and the node: EIP-7910's `eth_config`, and `eth_capabilities`.
 
 use crate::{
-    context::call::Answer,
+    context::call::RpcResult,
     methods::table::{Method, methods},
     protocol::format::{Json, Object},
 };
@@ -13,7 +13,7 @@ pub(super) const METHODS: &[Method] = methods![
     read "eth_capabilities" => capabilities;
 ];
 
-async fn config(chain: Arc<Chain>) -> Answer {
+async fn config(chain: Arc<Chain>) -> RpcResult {
     let configs = chain.fork_configs();
     Ok(Json::object(|o| {
         o.object("current", |o| fork(o, &configs.current));
@@ -51,7 +51,7 @@ fn fork(o: &mut Object<'_>, config: &ForkConfig) {
 }
 
 /// Returns that the node keeps all data from the first block on.
-async fn capabilities(chain: Arc<Chain>) -> Answer {
+async fn capabilities(chain: Arc<Chain>) -> RpcResult {
     let oldest = chain.spec().genesis.number;
     Ok(Json::object(|o| {
         o.object("head", |o| {

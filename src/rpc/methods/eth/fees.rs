@@ -1,7 +1,7 @@
 //! Fees: suggestions for transactions, and the history (geth's `eth_feeHistory`).
 
 use crate::{
-    context::call::{Answer, Call},
+    context::call::{Call, RpcResult},
     methods::table::{Method, methods},
     protocol::{
         error::RpcError,
@@ -35,19 +35,19 @@ pub(crate) fn suggested_price(chain: &Chain) -> u128 {
     price.max(chain.settings().min_gas_price)
 }
 
-async fn gas_price(chain: Arc<Chain>) -> Answer {
+async fn gas_price(chain: Arc<Chain>) -> RpcResult {
     Ok(Json::quantity(suggested_price(&chain)))
 }
 
-async fn priority_fee(chain: Arc<Chain>) -> Answer {
+async fn priority_fee(chain: Arc<Chain>) -> RpcResult {
     Ok(Json::quantity(chain.suggested_tip()))
 }
 
-async fn base_fee(chain: Arc<Chain>) -> Answer {
+async fn base_fee(chain: Arc<Chain>) -> RpcResult {
     Ok(Json::quantity(chain.next_base_fee()))
 }
 
-async fn blob_base_fee(chain: Arc<Chain>) -> Answer {
+async fn blob_base_fee(chain: Arc<Chain>) -> RpcResult {
     Ok(Json::quantity(
         chain.next_blob_base_fee().unwrap_or_default(),
     ))
@@ -58,12 +58,12 @@ async fn fee_history(
     count: u64,
     newest: BlockNumberOrTag,
     percentiles: Option<Vec<f64>>,
-) -> Answer {
+) -> RpcResult {
     let percentiles = percentiles.unwrap_or_default();
-    let limit = call.limits.percentiles(call.group());
+    let limit = call.node.limits.percentiles(call.group());
     limit.check(percentiles.len(), "percentiles")?;
     check_percentiles(&percentiles)?;
-    let count = count.min(call.limits.fee_history_blocks);
+    let count = count.min(call.node.limits.fee_history_blocks);
     if count == 0 {
         return Ok(Json::object(|o| {
             o.quantity("oldestBlock", 0_u64);
@@ -103,7 +103,7 @@ struct Line {
     rewards: Vec<u128>,
 }
 
-fn history(view: &View, count: u64, newest: BlockNumberOrTag, percentiles: &[f64]) -> Answer {
+fn history(view: &View, count: u64, newest: BlockNumberOrTag, percentiles: &[f64]) -> RpcResult {
     let head = view.chain().head().header.number;
     let last = match newest {
         BlockNumberOrTag::Number(number) if number > head => {

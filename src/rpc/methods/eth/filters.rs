@@ -3,7 +3,7 @@
 use crate::{
     context::{
         Context,
-        call::{Answer, Call},
+        call::{Call, RpcResult},
         filters::FilterKind,
         logs::{Search, Step},
     },
@@ -34,10 +34,10 @@ pub(super) const METHODS: &[Method] = methods![
 ];
 
 /// Finds logs, on a fork also those of the live network.
-pub(crate) async fn find(call: Call, criteria: FilterCriteria) -> Answer {
+pub(crate) async fn find(call: Call, criteria: FilterCriteria) -> RpcResult {
     criteria
         .filter
-        .check(call.limits.log_alternatives(call.group()))?;
+        .check(call.node.limits.log_alternatives(call.group()))?;
     let view = call.view().await?;
     let Some(Earlier {
         logs,
@@ -54,9 +54,9 @@ pub(crate) async fn find(call: Call, criteria: FilterCriteria) -> Answer {
 }
 
 /// Finds logs of the chain. Many or large blocks are searched step by step on a thread that may be blocked.
-async fn find_own(call: Call, view: View, criteria: FilterCriteria) -> Answer {
-    let max_bytes = call.limits.response_bytes;
-    let mut search = Search::new(view, criteria, max_bytes, &call.memory().answers)?;
+async fn find_own(call: Call, view: View, criteria: FilterCriteria) -> RpcResult {
+    let max_bytes = call.node.limits.response_bytes;
+    let mut search = Search::new(view, criteria, max_bytes, &call.memory().responses)?;
     loop {
         let is_long = search.is_long();
         match call.run_if(is_long, move || search.step()).await? {
@@ -67,30 +67,30 @@ async fn find_own(call: Call, view: View, criteria: FilterCriteria) -> Answer {
 }
 
 /// Creates a filter. The read before it excludes the events of earlier acknowledged writes.
-async fn create(call: &Call, kind: FilterKind) -> Answer {
+async fn create(call: &Call, kind: FilterKind) -> RpcResult {
     call.chain().await?;
     Ok(Json::text(&call.filters.create(kind, call.group())?))
 }
 
-async fn new_filter(call: Call, criteria: Option<FilterCriteria>) -> Answer {
+async fn new_filter(call: Call, criteria: Option<FilterCriteria>) -> RpcResult {
     let criteria = criteria.unwrap_or_default();
     criteria
         .filter
-        .check(call.limits.log_alternatives(call.group()))?;
+        .check(call.node.limits.log_alternatives(call.group()))?;
     create(&call, FilterKind::Logs(criteria)).await
 }
 
-async fn new_block_filter(call: Call) -> Answer {
+async fn new_block_filter(call: Call) -> RpcResult {
     create(&call, FilterKind::Blocks).await
 }
 
 /// Creates a filter for pending transactions. geth accepts a flag for full transactions here, which client libraries do not send.
-async fn new_transaction_filter(call: Call, _full: Option<Anything>) -> Answer {
+async fn new_transaction_filter(call: Call, _full: Option<Anything>) -> RpcResult {
     create(&call, FilterKind::Transactions).await
 }
 
 /// Returns the changes since the last request, up to everything acknowledged before this one.
-async fn filter_changes(call: Call, id: String) -> Answer {
+async fn filter_changes(call: Call, id: String) -> RpcResult {
     call.chain().await?;
     let (is_long, context) = (call.filters.is_long(&id), Arc::clone(&call.context));
     call.run_if(is_long, move || context.filters.changes(&id))
@@ -107,11 +107,11 @@ pub(crate) fn remove_drained_filter(context: &Context, request: &Request<'_>) {
     }
 }
 
-async fn filter_logs(call: Call, id: String) -> Answer {
+async fn filter_logs(call: Call, id: String) -> RpcResult {
     let criteria = call.filters.criteria(&id)?;
     find(call, criteria).await
 }
 
-async fn uninstall_filter(call: Call, id: String) -> Answer {
+async fn uninstall_filter(call: Call, id: String) -> RpcResult {
     Ok(Json::bool(call.filters.remove(&id)))
 }

@@ -1,7 +1,7 @@
 //! `net_*`: the network of the cluster.
 
 use crate::{
-    context::call::{Answer, Call},
+    context::call::{Call, RpcResult},
     methods::table::{Method, methods},
     protocol::format::Json,
 };
@@ -16,7 +16,7 @@ pub(super) const METHODS: &[Method] = methods![
 ];
 
 /// Returns the network id as decimal text. If it is the chain id, `anvil_setChainId` changes it, too.
-async fn version(chain: Arc<Chain>) -> Answer {
+async fn version(chain: Arc<Chain>) -> RpcResult {
     let spec = chain.spec();
     let id = if spec.network_id == spec.chain_id {
         chain.settings().chain_id
@@ -26,12 +26,12 @@ async fn version(chain: Arc<Chain>) -> Answer {
     Ok(Json::text(&id.to_string()))
 }
 
-async fn listening(_: Call) -> Answer {
+async fn listening(_: Call) -> RpcResult {
     Ok(Json::bool(true))
 }
 
 /// Returns the number of connected members.
-async fn peer_count(status: ClusterStatus) -> Answer {
+async fn peer_count(status: ClusterStatus) -> RpcResult {
     let peers = status
         .members
         .iter()

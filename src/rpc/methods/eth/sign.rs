@@ -2,7 +2,7 @@
 
 use super::{call, transactions::with_blob_proofs};
 use crate::{
-    context::call::{Answer, Call},
+    context::call::{Call, RpcResult},
     methods::table::{Method, methods},
     protocol::{
         error::RpcError,
@@ -60,7 +60,7 @@ async fn sign(
     address: Address,
     Message(message): Message,
     _passphrase: Option<Anything>,
-) -> Answer {
+) -> RpcResult {
     let account = account_of(&call, address).await?;
     Ok(Json::data(account.sign_message(&message)?.as_bytes()))
 }
@@ -71,12 +71,12 @@ async fn personal_sign(
     message: Message,
     address: Address,
     passphrase: Option<Anything>,
-) -> Answer {
+) -> RpcResult {
     sign(call, address, message, passphrase).await
 }
 
 /// Returns the address that signed a message.
-async fn ec_recover(_: Call, Message(message): Message, signature: Bytes) -> Answer {
+async fn ec_recover(_: Call, Message(message): Message, signature: Bytes) -> RpcResult {
     let signature = Signature::try_from(signature.as_ref())
         .map_err(|_| RpcError::invalid_argument(1, "a signature has 65 bytes"))?;
     let signer = signature
@@ -96,7 +96,7 @@ impl Argument for TypedText {
     }
 }
 
-async fn sign_typed_data(call: Call, address: Address, TypedText(text): TypedText) -> Answer {
+async fn sign_typed_data(call: Call, address: Address, TypedText(text): TypedText) -> RpcResult {
     let account = account_of(&call, address).await;
     let quota = std::sync::Arc::clone(&call.caller.quota);
     call.run(move || {
@@ -114,12 +114,12 @@ async fn complete(
 ) -> Result<(Arc<Chain>, Address, TypedTransaction), RpcError> {
     // The answer has the transaction twice, and in hex.
     let listed = request.access_list.as_ref().map_or(0, AccessList::size);
-    let limit = call.limits.response_bytes;
+    let limit = call.node.limits.response_bytes;
     if listed > limit / 4 {
         return Err(too_large(limit));
     }
     let request = with_blob_proofs(call, request).await?;
-    let call_gas = call.limits.call_gas.of(call.group());
+    let call_gas = call.node.limits.call_gas.of(call.group());
     call.run_on_view(move |view| complete_at(view, request, call_gas))
         .await
 }
@@ -170,7 +170,7 @@ async fn sign_transaction(
     call: Call,
     request: TransactionRequest,
     _passphrase: Option<Anything>,
-) -> Answer {
+) -> RpcResult {
     let (chain, sender, transaction) = complete(&call, request).await?;
     let account = account(&chain, sender, call.backend.now_ms())?;
     let signed = account.sign_transaction(transaction)?;
@@ -193,7 +193,7 @@ fn signing_payload(transaction: &TypedTransaction) -> Vec<u8> {
 }
 
 /// Returns `{raw, tx}` of the unsigned transaction. The sender needs no key.
-async fn fill_transaction(call: Call, request: TransactionRequest) -> Answer {
+async fn fill_transaction(call: Call, request: TransactionRequest) -> RpcResult {
     let (_, sender, transaction) = complete(&call, request).await?;
     Ok(Json::object(|o| {
         o.data("raw", signing_payload(&transaction));

@@ -2,7 +2,7 @@
 
 use super::call::block_hash_in;
 use crate::{
-    context::call::{Answer, Call},
+    context::call::{Call, RpcResult},
     methods::{
         debug::trace::run_traced,
         table::{Method, methods},
@@ -22,8 +22,8 @@ pub(super) const METHODS: &[Method] = methods![
     read state "eth_simulateV1" => simulate_v1;
 ];
 
-async fn simulate_v1(call: Call, asked: Simulation, block: Option<BlockId>) -> Answer {
-    let call_gas = call.limits.call_gas.of(call.group());
+async fn simulate_v1(call: Call, asked: Simulation, block: Option<BlockId>) -> RpcResult {
+    let call_gas = call.node.limits.call_gas.of(call.group());
     run_traced(&call, None, move |view, limits, _| {
         let (base, state) = view.block_and_base(block.unwrap_or_default())?;
         let chain = view.chain();

@@ -1,7 +1,7 @@
 //! Accounts and state: balances, nonces, code, storage and proofs.
 
 use crate::{
-    context::call::{Answer, Call, is_pending},
+    context::call::{Call, RpcResult, is_pending},
     methods::table::{FromParam, Method, Parameter, methods},
     protocol::{
         error::RpcError,
@@ -41,7 +41,7 @@ const NO_ACCOUNT: AccountInfo = AccountInfo {
 };
 
 /// Lists the accounts whose keys the node has, then those of `anvil_impersonateAccount`.
-async fn accounts(chain: Arc<Chain>) -> Answer {
+async fn accounts(chain: Arc<Chain>) -> RpcResult {
     let known = chain.accounts();
     let listed = chain.settings().listed.iter();
     let impersonated = listed.filter(|address| !known.contains(address));
@@ -52,13 +52,13 @@ fn info(state: &dyn StateRead, address: Address) -> Result<AccountInfo, RpcError
     Ok(state.account(address)?.unwrap_or(NO_ACCOUNT))
 }
 
-async fn balance(call: Call, address: Address, block: Option<BlockId>) -> Answer {
+async fn balance(call: Call, address: Address, block: Option<BlockId>) -> RpcResult {
     let read = move |state: &dyn StateRead| Ok(info(state, address)?.balance);
     Ok(Json::quantity(call.read_state(block, read).await?))
 }
 
 /// Returns the next nonce. With `pending`, transactions of the pool without a gap count.
-async fn transaction_count(call: Call, address: Address, block: Option<BlockId>) -> Answer {
+async fn transaction_count(call: Call, address: Address, block: Option<BlockId>) -> RpcResult {
     if block.is_some_and(is_pending) {
         let chain = call.chain().await?;
         let mined = info(chain.state(), address)?.nonce;
@@ -76,7 +76,7 @@ fn code_of(state: &dyn StateRead, address: Address) -> Result<Bytes, RpcError> {
     Ok(state.code(hash)?.original_bytes())
 }
 
-async fn code(call: Call, address: Address, block: Option<BlockId>) -> Answer {
+async fn code(call: Call, address: Address, block: Option<BlockId>) -> RpcResult {
     let read = move |state: &dyn StateRead| code_of(state, address);
     Ok(Json::data(call.read_state(block, read).await?))
 }
@@ -100,7 +100,7 @@ async fn storage_at(
     address: Address,
     StorageKey(slot): StorageKey,
     block: Option<BlockId>,
-) -> Answer {
+) -> RpcResult {
     let read = move |state: &dyn StateRead| Ok(state.storage(address, slot)?);
     let value = call.read_state(block, read).await?;
     Ok(Json::data(B256::from(value)))
@@ -123,10 +123,10 @@ async fn storage_values(
     call: Call,
     SlotsByAccount(wanted): SlotsByAccount,
     block: Option<BlockId>,
-) -> Answer {
+) -> RpcResult {
     match wanted.iter().map(|(_, slots)| slots.len()).sum() {
         0 => return Err(RpcError::invalid_params("empty request")),
-        count => call.limits.slots(call.group()).check(count, "slots")?,
+        count => call.node.limits.slots(call.group()).check(count, "slots")?,
     }
     call.read_state(block, move |state| {
         let mut accounts = Vec::new();
@@ -153,9 +153,12 @@ async fn proof(
     address: Address,
     keys: Option<Vec<ProofKey>>,
     block: Option<BlockId>,
-) -> Answer {
+) -> RpcResult {
     let keys = keys.unwrap_or_default();
-    call.limits.slots(call.group()).check(keys.len(), "slots")?;
+    call.node
+        .limits
+        .slots(call.group())
+        .check(keys.len(), "slots")?;
     let slots: Vec<U256> = keys.iter().map(|key| key.slot).collect();
     let proof = prove(&call, block, address, slots).await?;
     let account = proof.account.unwrap_or(NO_ACCOUNT);
@@ -257,7 +260,7 @@ fn prove_known(
 }
 
 /// Implements geth's and anvil's `eth_getAccount`.
-async fn account(call: Call, address: Address, block: Option<BlockId>) -> Answer {
+async fn account(call: Call, address: Address, block: Option<BlockId>) -> RpcResult {
     let read = move |view: &View| {
         let (_, state) = view.block_and_base(block.unwrap_or_default())?;
         Ok((state.account(address)?, state.storage_root(address)))
@@ -274,7 +277,7 @@ async fn account(call: Call, address: Address, block: Option<BlockId>) -> Answer
 }
 
 /// Returns balance, nonce and code together.
-async fn account_info(call: Call, address: Address, block: Option<BlockId>) -> Answer {
+async fn account_info(call: Call, address: Address, block: Option<BlockId>) -> RpcResult {
     let read = move |state: &dyn StateRead| Ok((info(state, address)?, code_of(state, address)?));
     let (account, code) = call.read_state(block, read).await?;
     Ok(Json::object(|o| {

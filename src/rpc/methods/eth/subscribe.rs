@@ -2,7 +2,7 @@
 
 use crate::{
     context::{
-        call::{Answer, Call},
+        call::{Call, RpcResult},
         session::{Session, Topic},
     },
     methods::table::{FromCall as _, Method, methods},
@@ -19,7 +19,7 @@ pub(super) const METHODS: &[Method] = methods![
     read alone "eth_unsubscribe" => unsubscribe;
 ];
 
-async fn subscribe(call: Call, topic: String, options: Option<Anything>) -> Answer {
+async fn subscribe(call: Call, topic: String, options: Option<Anything>) -> RpcResult {
     let session = Arc::<Session>::from_call(call.clone()).await?;
     let topic = match topic.as_str() {
         "newHeads" => Topic::Heads,
@@ -37,7 +37,7 @@ async fn subscribe(call: Call, topic: String, options: Option<Anything>) -> Answ
         }
     };
     if let Topic::Logs(filter) = &topic {
-        filter.check(call.limits.log_alternatives(call.group()))?;
+        filter.check(call.node.limits.log_alternatives(call.group()))?;
     }
     let reservation = call.filters.reserve(topic.bytes(), call.group())?;
     Ok(Json::text(&session.subscribe(topic, reservation)?))
@@ -64,6 +64,6 @@ fn logs(call: &Call, options: Option<Anything>) -> Result<Topic, RpcError> {
     Ok(Topic::Logs(Arc::unwrap_or_clone(criteria.filter)))
 }
 
-async fn unsubscribe(session: Arc<Session>, id: String) -> Answer {
+async fn unsubscribe(session: Arc<Session>, id: String) -> RpcResult {
     Ok(Json::bool(session.unsubscribe(&id)))
 }

@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{
     context::{
-        call::{Answer, Call, is_pending},
+        call::{Call, RpcResult, is_pending},
         printing,
     },
     methods::{
@@ -192,7 +192,7 @@ pub(crate) async fn submit(call: &Call, write: Write) -> Result<B256, RpcError> 
 
 /// Writes a transaction. If its estimate fails, anvil sends it with all the gas of a block.
 async fn write_transaction(call: &Call, write: Write) -> Result<Outcome, RpcError> {
-    if !call.persona().sends_failing {
+    if !call.node.persona().sends_failing {
         return call.write(write).await;
     }
     let mut again = write.clone();
@@ -210,18 +210,18 @@ async fn write_transaction(call: &Call, write: Write) -> Result<Outcome, RpcErro
 }
 
 /// Sends a transaction and returns its hash, or an error if the config requires one for a failed transaction.
-async fn submitted(call: &Call, write: Write) -> Answer {
+async fn submitted(call: &Call, write: Write) -> RpcResult {
     let hash = submit(call, write).await?;
-    if call.failures != Failures::InReceipts
+    if call.node.failures != Failures::InReceipts
         && let Some(failure) = printing::failure_of(call, hash).await?
     {
-        let error = RpcError::failed_transaction(hash, &failure, call.failures);
+        let error = RpcError::failed_transaction(hash, &failure, call.node.failures);
         return Err(stack_trace::with_cause(call, hash, error).await);
     }
     Ok(Json::data(hash))
 }
 
-async fn send_raw(call: Call, Signed(transaction): Signed) -> Answer {
+async fn send_raw(call: Call, Signed(transaction): Signed) -> RpcResult {
     submitted(&call, Write::Transaction(transaction)).await
 }
 
@@ -234,7 +234,7 @@ async fn write_of(call: &Call, sent: Sent) -> Result<Write, RpcError> {
     Ok(Write::Unsigned(Box::new(request)))
 }
 
-async fn send(call: Call, sent: Sent) -> Answer {
+async fn send(call: Call, sent: Sent) -> RpcResult {
     submitted(&call, write_of(&call, sent).await?).await
 }
 
@@ -243,7 +243,7 @@ async fn personal_send(
     call: Call,
     request: TransactionRequest,
     passphrase: Option<String>,
-) -> Answer {
+) -> RpcResult {
     let write = Write::Permitted {
         request: Box::new(with_blob_proofs(&call, request).await?),
         permission: Permission::Passphrase(passphrase_hash(&passphrase.unwrap_or_default())),
@@ -252,7 +252,7 @@ async fn personal_send(
 }
 
 /// Sends a transaction of any account without prior impersonation (anvil).
-async fn send_unsigned(call: Call, request: TransactionRequest) -> Answer {
+async fn send_unsigned(call: Call, request: TransactionRequest) -> RpcResult {
     let write = Write::Permitted {
         request: Box::new(with_blob_proofs(&call, request).await?),
         permission: Permission::Impersonation,
@@ -260,12 +260,16 @@ async fn send_unsigned(call: Call, request: TransactionRequest) -> Answer {
     submitted(&call, write).await
 }
 
-async fn send_raw_sync(call: Call, Signed(transaction): Signed, timeout_ms: Option<u64>) -> Answer {
+async fn send_raw_sync(
+    call: Call,
+    Signed(transaction): Signed,
+    timeout_ms: Option<u64>,
+) -> RpcResult {
     let hash = submit(&call, Write::Transaction(transaction)).await?;
     sync_receipt(&call, hash, timeout_ms).await
 }
 
-async fn send_sync(call: Call, sent: Sent, timeout_ms: Option<u64>) -> Answer {
+async fn send_sync(call: Call, sent: Sent, timeout_ms: Option<u64>) -> RpcResult {
     let hash = submit(&call, write_of(&call, sent).await?).await?;
     sync_receipt(&call, hash, timeout_ms).await
 }
@@ -274,10 +278,10 @@ async fn send_sync(call: Call, sent: Sent, timeout_ms: Option<u64>) -> Answer {
 const SYNC_TIMEOUT_MS: u64 = 20_000;
 
 /// Waits for the receipt (EIP-7966). With automine it exists at once.
-async fn sync_receipt(call: &Call, hash: B256, timeout_ms: Option<u64>) -> Answer {
+async fn sync_receipt(call: &Call, hash: B256, timeout_ms: Option<u64>) -> RpcResult {
     let timeout_ms = timeout_ms.unwrap_or(SYNC_TIMEOUT_MS);
-    let timeout_ms = timeout_ms.min(call.limits.sync.as_secs() * 1_000);
-    let mut deadline = call.host.sleep(Duration::from_millis(timeout_ms));
+    let timeout_ms = timeout_ms.min(call.node.limits.sync.as_secs() * 1_000);
+    let mut deadline = call.node.host.sleep(Duration::from_millis(timeout_ms));
     let mut blocks = new_blocks(call);
     loop {
         if let Some(receipt) = find_receipt(call, hash).await? {
@@ -297,7 +301,7 @@ async fn sync_receipt(call: &Call, hash: B256, timeout_ms: Option<u64>) -> Answe
 fn new_blocks(call: &Call) -> watch::Receiver<()> {
     let (sender, blocks) = watch::channel(());
     let mut events = call.events.subscribe();
-    call.host.spawn(Box::pin(async move {
+    call.node.host.spawn(Box::pin(async move {
         while let Either::Left((event, _)) =
             select(pin!(events.recv()), pin!(sender.closed())).await
         {
@@ -323,7 +327,7 @@ async fn find_receipt(call: &Call, hash: B256) -> Result<Option<Json>, RpcError>
     };
     let blobs = view.chain().spec().rules(&block.header).blobs;
     let record = block.receipts.get(index);
-    let limit = call.limits.response_bytes;
+    let limit = call.node.limits.response_bytes;
     if record.is_some_and(|it| format::receipts_bytes(std::slice::from_ref(it)) > limit) {
         return Err(too_large(limit));
     }
@@ -332,7 +336,7 @@ async fn find_receipt(call: &Call, hash: B256) -> Result<Option<Json>, RpcError>
     call.run_if(is_long, write).await
 }
 
-async fn receipt(call: Call, hash: B256) -> Answer {
+async fn receipt(call: Call, hash: B256) -> RpcResult {
     Ok(find_receipt(&call, hash).await?.unwrap_or_else(Json::null))
 }
 
@@ -352,7 +356,7 @@ fn waiting(tx: &SignedTransaction) -> Json {
     Json::build(|out| format::transaction(out, tx, None, None))
 }
 
-async fn by_hash(view: View, hash: B256) -> Answer {
+async fn by_hash(view: View, hash: B256) -> RpcResult {
     if let Some((block, index)) = view.transaction(hash)? {
         return Ok(mined(&block, index, false));
     }
@@ -360,14 +364,14 @@ async fn by_hash(view: View, hash: B256) -> Answer {
     Ok(waiting_one.map_or_else(Json::null, |tx| waiting(tx)))
 }
 
-async fn at<B: Argument + Into<BlockId>>(call: Call, block: B, index: u64) -> Answer {
+async fn at<B: Argument + Into<BlockId>>(call: Call, block: B, index: u64) -> RpcResult {
     let (id, index) = (block.into(), usize::try_from(index).unwrap_or(usize::MAX));
     let block = call.block(id).await?;
     Ok(block.map_or_else(Json::null, |block| mined(&block, index, is_pending(id))))
 }
 
 /// Finds a sender's transaction with a nonce, in the pool or in a block.
-async fn by_sender_and_nonce(call: Call, sender: Address, nonce: u64) -> Answer {
+async fn by_sender_and_nonce(call: Call, sender: Address, nonce: u64) -> RpcResult {
     let view = call.view().await?;
     let ours = move |tx: &SignedTransaction| tx.sender == sender && tx.nonce() == nonce;
     if let Some(tx) = view.chain().pool().by_nonce(sender, nonce) {
@@ -419,11 +423,11 @@ pub(crate) fn raw(view: &View, hash: B256) -> Result<Option<Bytes>, RpcError> {
     Ok(waiting.map(|tx| tx.encode_2718()))
 }
 
-async fn raw_by_hash(view: View, hash: B256) -> Answer {
+async fn raw_by_hash(view: View, hash: B256) -> RpcResult {
     Ok(raw(&view, hash)?.map_or_else(Json::null, Json::data))
 }
 
-async fn raw_at<B: Argument + Into<BlockId>>(call: Call, block: B, index: u64) -> Answer {
+async fn raw_at<B: Argument + Into<BlockId>>(call: Call, block: B, index: u64) -> RpcResult {
     let index = usize::try_from(index).unwrap_or(usize::MAX);
     let block = call.block(block).await?;
     let tx = block
@@ -433,7 +437,7 @@ async fn raw_at<B: Argument + Into<BlockId>>(call: Call, block: B, index: u64) -
 }
 
 /// Lists all transactions of the pool (Hardhat).
-async fn pending(call: Call) -> Answer {
+async fn pending(call: Call) -> RpcResult {
     txpool::show(call, |chain| {
         Ok(Json::build(|out| {
             List::write(out, |list| {

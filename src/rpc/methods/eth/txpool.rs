@@ -1,7 +1,7 @@
 //! `txpool_*`: the transactions in the pool.
 
 use crate::{
-    context::call::{Answer, Call},
+    context::call::{Call, RpcResult},
     methods::table::{Method, methods},
     protocol::{
         error::RpcError,
@@ -29,7 +29,7 @@ const TRANSACTION_BYTES: usize = 400;
 /// The least growth of an access list in an answer.
 const LIST_GROWTH: usize = 3;
 
-async fn status(chain: Arc<Chain>) -> Answer {
+async fn status(chain: Arc<Chain>) -> RpcResult {
     let pending = chain.pool().pending_len();
     Ok(Json::object(|o| {
         o.quantity("pending", pending);
@@ -59,7 +59,7 @@ fn in_full(out: &mut Vec<u8>, transaction: &SignedTransaction) {
     format::transaction(out, transaction, None, None);
 }
 
-async fn content(call: Call) -> Answer {
+async fn content(call: Call) -> RpcResult {
     show(call, |chain| {
         let (pending, queued) = (chain.pending()?, chain.queued()?);
         Ok(Json::object(|o| {
@@ -73,9 +73,9 @@ async fn content(call: Call) -> Answer {
 /// Shows all transactions of the pool, unless the answer would be too large.
 pub(super) async fn show(
     call: Call,
-    write: impl FnOnce(&Chain) -> Answer + Send + 'static,
-) -> Answer {
-    let (chain, limit) = (call.chain().await?, call.limits.response_bytes);
+    write: impl FnOnce(&Chain) -> RpcResult + Send + 'static,
+) -> RpcResult {
+    let (chain, limit) = (call.chain().await?, call.node.limits.response_bytes);
     check_size(chain.pool().iter(), limit)?;
     call.run(move || write(&chain)).await
 }
@@ -96,13 +96,16 @@ fn check_size<'t>(
     Ok(())
 }
 
-async fn content_from(call: Call, sender: Address) -> Answer {
+async fn content_from(call: Call, sender: Address) -> RpcResult {
     let chain = call.chain().await?;
-    check_size(chain.pool().of_sender(sender), call.limits.response_bytes)?;
+    check_size(
+        chain.pool().of_sender(sender),
+        call.node.limits.response_bytes,
+    )?;
     call.run(move || content_of(&chain, sender)).await
 }
 
-fn content_of(chain: &Chain, sender: Address) -> Answer {
+fn content_of(chain: &Chain, sender: Address) -> RpcResult {
     let next = chain.pool().next_nonce(sender, chain.nonce(sender)?);
     let of_sender = |waits: bool| {
         let pool = chain.pool().of_sender(sender);
@@ -134,7 +137,7 @@ fn summary(out: &mut Vec<u8>, transaction: &SignedTransaction) {
     format::write_text(out, &text);
 }
 
-async fn inspect(call: Call) -> Answer {
+async fn inspect(call: Call) -> RpcResult {
     let chain = call.chain().await?;
     call.run(move || {
         let (pending, queued) = (chain.pending()?, chain.queued()?);

@@ -1,7 +1,7 @@
 //! `web3_*`: the identity of the node.
 
 use crate::{
-    context::call::{Answer, Call},
+    context::call::{Call, RpcResult},
     methods::table::{Method, methods},
     protocol::format::Json,
 };
@@ -16,17 +16,17 @@ pub(super) const METHODS: &[Method] = methods![
 pub(crate) fn version(call: &Call) -> String {
     format!(
         "{}/praline/v{}/{}-{}/rust",
-        call.persona().client,
+        call.node.persona().client,
         env!("CARGO_PKG_VERSION"),
         std::env::consts::OS,
         std::env::consts::ARCH
     )
 }
 
-async fn client_version(call: Call) -> Answer {
+async fn client_version(call: Call) -> RpcResult {
     Ok(Json::text(&version(&call)))
 }
 
-async fn sha3(_: Call, data: Bytes) -> Answer {
+async fn sha3(_: Call, data: Bytes) -> RpcResult {
     Ok(Json::data(keccak256(data)))
 }

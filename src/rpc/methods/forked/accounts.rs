@@ -3,7 +3,7 @@
 
 use super::network::{fork_of, hex, is_before, pass, values, with_facts};
 use crate::{
-    context::call::{Answer, Call},
+    context::call::{Call, RpcResult},
     methods::table::Method,
     protocol::{
         error::RpcError,
@@ -70,7 +70,7 @@ impl Page {
         later > 0
     }
 
-    fn answer(&self) -> Answer {
+    fn answer(&self) -> RpcResult {
         let json = serde_json::to_string(self);
         let json = json.map_err(|error| RpcError::internal(error.to_string()))?;
         Ok(Json::raw(json))
@@ -135,14 +135,14 @@ struct Search<'a> {
 
 impl Search<'_> {
     /// Searches the blocks after the fork block.
-    async fn own(&self, params: &Value) -> Answer {
+    async fn own(&self, params: &Value) -> RpcResult {
         let params = params.to_string();
         let answer = |call: Call| self.method.answer(call, Some(&params));
         with_facts(self.call, None, answer).await
     }
 
     /// Searches the blocks up to the fork block.
-    async fn earlier(&self, params: &Value) -> Answer {
+    async fn earlier(&self, params: &Value) -> RpcResult {
         let name = self.method.names[0];
         let answer = pass(self.call, name, params.to_string()).await;
         answer.map_err(|error| {
@@ -199,7 +199,7 @@ impl Search<'_> {
             return earlier.answer().map(Some);
         }
         let missing = size.saturating_sub(earlier.txs.len() as u64);
-        let _counted = count_unfinished(&self.call.memory().answers, bytes)?;
+        let _counted = count_unfinished(&self.call.memory().responses, bytes)?;
         let own = self.own(&json!([address, fork, missing.max(1)])).await?;
         let mut page = Page::read(own)?;
         if missing == 0 {
@@ -275,7 +275,7 @@ impl Search<'_> {
             hex(fork.number)
         };
         let earlier = self.earlier(&json!([first, border])).await?;
-        let _counted = count_unfinished(&self.call.memory().answers, earlier.as_bytes().len())?;
+        let _counted = count_unfinished(&self.call.memory().responses, earlier.as_bytes().len())?;
         let later = self.own(&json!([border, second])).await?;
         let mut changed = BTreeMap::new();
         for list in [earlier, later] {

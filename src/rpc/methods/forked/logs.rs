@@ -95,7 +95,7 @@ async fn within(
     filter: &LogFilter,
     range: (u64, u64),
 ) -> Result<(Json, Option<Reservation>), RpcError> {
-    let named = call.limits.fork_log_requests(call.group());
+    let named = call.node.limits.fork_log_requests(call.group());
     let limit = named.value as u64;
     let (mut found, mut bytes) = (Json::raw("[]"), 0);
     let mut counted: Option<Reservation> = None;
@@ -114,11 +114,11 @@ async fn within(
         match ask(call, &filter).await {
             Ok(logs) if logs.as_bytes().starts_with(b"[") => {
                 bytes += logs.as_bytes().len();
-                if bytes > call.limits.response_bytes {
-                    return Err(too_large(call.limits.response_bytes));
+                if bytes > call.node.limits.response_bytes {
+                    return Err(too_large(call.node.limits.response_bytes));
                 }
                 drop(counted.take());
-                counted = Some(count_unfinished(&call.memory().answers, bytes)?);
+                counted = Some(count_unfinished(&call.memory().responses, bytes)?);
                 found = joined(found, logs);
                 if to == last {
                     return Ok((found, counted));

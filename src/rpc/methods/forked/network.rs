@@ -38,7 +38,7 @@ pub(crate) async fn with_facts<T, F: Future<Output = Result<T, RpcError>>>(
         }
         last.clone_from(&keys);
         facts += keys.len();
-        check_facts(facts, call.limits.fork_facts(call.group()))?;
+        check_facts(facts, call.node.limits.fork_facts(call.group()))?;
         let _turn = call.upstream_turn().await;
         call.backend.fetch_facts(keys, hint.take()).await?;
     }

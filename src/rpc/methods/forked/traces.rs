@@ -3,7 +3,7 @@
 
 use super::network::{fork_of, hex, pass, values};
 use crate::{
-    context::call::{Answer, Call},
+    context::call::{Call, RpcResult},
     methods::table::Method,
     protocol::{
         error::RpcError,
@@ -62,11 +62,11 @@ pub(super) async fn filter(
     let bytes = earlier.as_bytes().len();
     let mut all = traces(earlier)?;
     if to > fork.number {
-        let _counted = count_unfinished(&call.memory().answers, bytes)?;
+        let _counted = count_unfinished(&call.memory().responses, bytes)?;
         criteria.insert("fromBlock".to_owned(), hex(fork.number + 1));
         criteria.insert("toBlock".to_owned(), hex(to));
         let own = json!([criteria]).to_string();
-        let later: Answer = method.answer(call.clone(), Some(&own)).await;
+        let later: RpcResult = method.answer(call.clone(), Some(&own)).await;
         all.extend(traces(later?)?);
     }
     let found = all

@@ -4,7 +4,7 @@
 //! after a restart or a revert. An id that the app chooses leads to the hashes through the log's key-value store.
 
 use crate::{
-    context::call::{Answer, Call},
+    context::call::{Call, RpcResult},
     methods::{
         eth::transactions::submit,
         table::{Method, methods},
@@ -133,7 +133,7 @@ impl Batch {
 }
 
 /// Sends the calls in order. The error of the first one is that of the batch; a later one ends the batch.
-async fn send_calls(call: Call, batch: Batch) -> Answer {
+async fn send_calls(call: Call, batch: Batch) -> RpcResult {
     let chain = call.chain().await?;
     batch.check(chain.settings().chain_id)?;
     let from = batch.from.or_else(|| chain.accounts().into_iter().next());
@@ -179,12 +179,12 @@ async fn store(call: &Call, key: String, hashes: &[B256]) -> Result<(), RpcError
     call.write(Write::KvPut { key, value }).await.map(drop)
 }
 
-async fn status(call: Call, id: String) -> Answer {
+async fn status(call: Call, id: String) -> RpcResult {
     call.run_on_view(move |view| status_in(view, &id)).await
 }
 
 /// Shows nothing, because the node has no window; an unknown id is an error.
-async fn show_status(call: Call, id: String) -> Answer {
+async fn show_status(call: Call, id: String) -> RpcResult {
     status(call, id).await.map(|_| Json::null())
 }
 

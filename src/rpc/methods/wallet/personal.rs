@@ -5,7 +5,7 @@
 
 use crate::{
     context::{
-        call::{Answer, Call},
+        call::{Call, RpcResult},
         host::{Host, random},
     },
     methods::{
@@ -55,7 +55,7 @@ fn new_key(host: &dyn Host) -> Result<DevAccount, RpcError> {
     ))
 }
 
-async fn put(call: &Call, account: DevAccount, passphrase: Option<String>) -> Answer {
+async fn put(call: &Call, account: DevAccount, passphrase: Option<String>) -> RpcResult {
     let cheat = Cheat::AddAccount {
         address: account.address,
         key: Some(account.key),
@@ -66,18 +66,18 @@ async fn put(call: &Call, account: DevAccount, passphrase: Option<String>) -> An
 }
 
 /// Creates a key with a locked account and returns the address.
-async fn new_account(call: Call, passphrase: Option<String>) -> Answer {
-    put(&call, new_key(&*call.host)?, passphrase).await
+async fn new_account(call: Call, passphrase: Option<String>) -> RpcResult {
+    put(&call, new_key(&*call.node.host)?, passphrase).await
 }
 
 /// Imports a key with a locked account and returns the address. An existing account stays unchanged.
-async fn import_key(call: Call, Word(key): Word, passphrase: Option<String>) -> Answer {
+async fn import_key(call: Call, Word(key): Word, passphrase: Option<String>) -> RpcResult {
     let account = DevAccount::from_key(key)
         .map_err(|error| RpcError::invalid_argument(0, error.to_string()))?;
     put(&call, account, passphrase).await
 }
 
-async fn lock(call: Call, address: Address) -> Answer {
+async fn lock(call: Call, address: Address) -> RpcResult {
     flag(call.cheat(Cheat::LockAccount { address }).await?)
 }
 
@@ -87,7 +87,7 @@ async fn unlock(
     address: Address,
     passphrase: Option<String>,
     seconds: Option<Number<u64>>,
-) -> Answer {
+) -> RpcResult {
     let until_ms = match seconds.map_or(UNLOCK_SECONDS, |seconds| seconds.0) {
         0 => FOREVER,
         seconds => {
@@ -105,7 +105,7 @@ async fn unlock(
 
 /// Adds an address without a key. Once unlocked, it sends like an impersonated account. Returns `false` for an existing
 /// one.
-async fn add(call: Call, address: Address, passphrase: Option<String>) -> Answer {
+async fn add(call: Call, address: Address, passphrase: Option<String>) -> RpcResult {
     let cheat = Cheat::AddAccount {
         address,
         key: None,
@@ -115,7 +115,7 @@ async fn add(call: Call, address: Address, passphrase: Option<String>) -> Answer
 }
 
 /// Removes an account. Returns `false` if there is none.
-async fn remove(call: Call, address: Address, passphrase: Option<String>) -> Answer {
+async fn remove(call: Call, address: Address, passphrase: Option<String>) -> RpcResult {
     let passphrase = hash(passphrase);
     let cheat = Cheat::RemoveAccount {
         address,

@@ -3,7 +3,7 @@
 //! Sources: EIP-3326 and EIP-3085 (chains), EIP-2255 (permissions), EIP-5792 (capabilities), EIP-747 (tokens).
 
 use crate::{
-    context::call::{Answer, Call},
+    context::call::{Call, RpcResult},
     methods::table::{Method, methods},
     protocol::{
         error::RpcError,
@@ -43,7 +43,7 @@ impl Argument for ChainIds {
 }
 
 /// Accepts the chain of this node, and refuses every other one.
-async fn switch_chain(chain: Arc<Chain>, RequestedChain(requested): RequestedChain) -> Answer {
+async fn switch_chain(chain: Arc<Chain>, RequestedChain(requested): RequestedChain) -> RpcResult {
     let own = chain.settings().chain_id;
     if requested != own {
         return Err(RpcError::unknown_chain(requested, own));
@@ -52,7 +52,7 @@ async fn switch_chain(chain: Arc<Chain>, RequestedChain(requested): RequestedCha
 }
 
 /// Returns the permissions of a dapp: it can use all accounts.
-async fn permissions(chain: Arc<Chain>) -> Answer {
+async fn permissions(chain: Arc<Chain>) -> RpcResult {
     let accounts = chain.accounts();
     Ok(Json::build(|out| {
         List::write(out, |list| {
@@ -73,17 +73,17 @@ async fn permissions(chain: Arc<Chain>) -> Answer {
     }))
 }
 
-async fn request_permissions(chain: Arc<Chain>, _wanted: Anything) -> Answer {
+async fn request_permissions(chain: Arc<Chain>, _wanted: Anything) -> RpcResult {
     permissions(chain).await
 }
 
 /// Does nothing, because the accounts stay unlocked.
-async fn revoke_permissions(_: Call, _given: Anything) -> Answer {
+async fn revoke_permissions(_: Call, _given: Anything) -> RpcResult {
     Ok(Json::null())
 }
 
 /// Returns that atomic batches of calls are not supported. Other chains than the node's are left out.
-async fn capabilities(chain: Arc<Chain>, _: Address, chains: Option<ChainIds>) -> Answer {
+async fn capabilities(chain: Arc<Chain>, _: Address, chains: Option<ChainIds>) -> RpcResult {
     let id = chain.settings().chain_id;
     Ok(Json::object(|o| {
         if chains.is_none_or(|ChainIds(ids)| ids.is_empty() || ids.iter().any(|it| it.0 == id)) {
@@ -95,6 +95,6 @@ async fn capabilities(chain: Arc<Chain>, _: Address, chains: Option<ChainIds>) -
 }
 
 /// Returns `false`: the node has no list of tokens.
-async fn watch_asset(_: Call, _token: Anything) -> Answer {
+async fn watch_asset(_: Call, _token: Anything) -> RpcResult {
     Ok(Json::bool(false))
 }

@@ -15,7 +15,7 @@ use crate::{
     context::{access::Client, caller::Caller},
     protocol::{
         error::RpcError,
-        response::{Outcome, Reply},
+        response::{Reply, ResponsePayload},
     },
     server::{
         shared::{Link, Shared},
@@ -35,7 +35,7 @@ pub(super) async fn admit(
     link: &Link,
     shared: &Shared,
 ) -> (Caller, Option<Denied>) {
-    let context = shared.dispatcher.context();
+    let context = shared.main();
     // The page at `/t/TOKEN` finds its scripts at `/t/page/…`.
     let is_asset = shared.page && page::asset(request.uri().path()).is_some();
     let is_in_path = request.uri().path().starts_with(token::PATH);
@@ -59,7 +59,7 @@ pub(super) async fn admit(
         // The URL of a new branch must work for the client that asks for it.
         *url = [&**url, token::PATH, &secret].concat().into();
     }
-    let is_missing = !is_public && context.policy.role_of(&caller).is_none();
+    let is_missing = !is_public && context.node.policy.role_of(&caller).is_none();
     (caller, denied.or(is_missing.then_some(Denied::Missing)))
 }
 
@@ -69,7 +69,7 @@ pub(super) fn deny(denied: &Denied) -> Response<Parts> {
         Denied::Missing | Denied::Unknown => RpcError::unauthorized(denied.to_string()),
         Denied::Unconfirmed => RpcError::limit_exceeded(denied.to_string()),
     };
-    let body = Reply::to_call("null", Outcome::from(Err(error))).into_text();
+    let body = Reply::to_call("null", ResponsePayload::from(Err(error))).into_text();
     let mut response = plain(denied.status(), body.into(), Some(JSON));
     let scheme = HeaderValue::from_static("Bearer");
     response

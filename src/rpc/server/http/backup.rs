@@ -35,7 +35,7 @@ const WAITING_MAX: usize = 4;
 const OCTETS: HeaderValue = HeaderValue::from_static("application/octet-stream");
 
 /// The body of an answer.
-pub(super) type Answer = Either<Parts, Pieces>;
+pub(super) type ResponseBody = Either<Parts, Pieces>;
 
 /// A stream of chunks. Dropping it stops the reading.
 #[derive(Debug)]
@@ -62,12 +62,12 @@ pub(super) async fn respond(
     headers: &HeaderMap,
     caller: &Caller,
     shared: &Arc<Shared>,
-) -> Result<Response<Answer>, (StatusCode, String)> {
+) -> Result<Response<ResponseBody>, (StatusCode, String)> {
     let host = headers.get(header::HOST);
     let host = host.and_then(|host| host.to_str().ok()).unwrap_or_default();
     // A page with a rebound name sends no `Origin` here.
     let is_named = is_own_name(host, &shared.hosts);
-    let policy = shared.dispatcher.context().policy;
+    let policy = shared.main().node.policy;
     // A page that may read the answer is known by its `Origin` or that name. An image at a plain http address has
     // neither: its page reads nothing but would start a backup, and cannot change the `User-Agent` of this request.
     let has_token = caller.grant.is_some();
@@ -87,12 +87,12 @@ pub(super) async fn respond(
             "Other backups of this node are running (`server.backups_max`); try again later.";
         return Err((StatusCode::SERVICE_UNAVAILABLE, sentence.to_owned()));
     };
-    let context = shared.dispatcher.context();
+    let context = shared.main();
     // The read covers everything acknowledged before.
     let chain = context.backend.read().await;
     let chain = chain.map_err(|error| (StatusCode::SERVICE_UNAVAILABLE, error.to_string()))?;
     let archive = Arc::clone(context.backend.archive());
-    let limit = context.limits.send;
+    let limit = context.node.limits.send;
     let made =
         tokio::task::spawn_blocking(move || backup::backup(&archive, chain.configured_spec()))
             .await;

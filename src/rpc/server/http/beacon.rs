@@ -70,7 +70,7 @@ async fn blobs(call: &Call, id: &str, query: &str) -> Result<Json, Refusal> {
     let view = call.view().await.map_err(|error| unavailable(&error))?;
     let block = view.block(id).map_err(|error| unavailable(&error.into()))?;
     let block = block.ok_or_else(|| (StatusCode::NOT_FOUND, "Block not found".to_owned()))?;
-    let limit = call.limits.response_bytes;
+    let limit = call.node.limits.response_bytes;
     let json = Json::object(|o| {
         o.bool("execution_optimistic", false);
         o.bool(

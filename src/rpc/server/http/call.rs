@@ -3,14 +3,14 @@
 use super::{
     parts::Parts,
     response::{JSON, TEXT, crowded, parts, plain, text, with_fault},
-    route::Route,
 };
 use crate::{
     context::caller::Caller,
+    endpoint::Endpoint,
     protocol::limits::Limits,
     server::{
         incoming::{self, Room, SPEED_INTERVAL},
-        shared::Link,
+        shared::{Link, Shared},
     },
 };
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
@@ -23,12 +23,12 @@ use tokio::time::timeout;
 /// Responds to a JSON-RPC message.
 pub(super) async fn respond(
     request: Request<Incoming>,
-    route: &Route,
+    endpoint: &Endpoint,
     caller: &Caller,
+    shared: &Shared,
     link: &Link,
 ) -> Response<Parts> {
-    let (dispatcher, memory) = (&route.dispatcher, &caller.quota.incoming);
-    let limits = &dispatcher.context().limits;
+    let (limits, memory) = (&endpoint.node().limits, shared.incoming(caller));
     let (body, _room) = match read_body(request.into_body(), memory, limits).await {
         Ok(whole) => whole,
         Err(response) => return response,
@@ -36,9 +36,9 @@ pub(super) async fn respond(
     if !link.slot.activate() {
         return crowded();
     }
-    let response = match dispatcher.gate(&body).await {
+    let response = match endpoint.admit(&body).await {
         Ok(()) => {
-            let reply = dispatcher.answer(&body, caller).await.unwrap_or_default();
+            let reply = endpoint.dispatch(&body, caller).await.unwrap_or_default();
             let status = reply.status;
             let parts = parts(reply, limits, caller);
             with_fault(
@@ -46,10 +46,7 @@ pub(super) async fn respond(
                 status,
             )
         }
-        Err(status) => with_fault(
-            text(StatusCode::OK, "Injected fault (cluster_rpcFault).\n"),
-            Some(status),
-        ),
+        Err(rejected) => rejected.into(),
     };
     link.slot.park();
     response

@@ -39,7 +39,7 @@ pub(crate) fn caller(
     link: &Link,
     shared: &Shared,
 ) -> Caller {
-    let context = shared.dispatcher.context();
+    let context = shared.main();
     let is_own_page = is_own_page(headers, &shared.hosts, || {
         let members = context.backend.status().members.into_iter();
         members.map(|member| member.member.rpc_address).collect()
@@ -54,7 +54,7 @@ pub(crate) fn caller(
     } else {
         Group::Remote
     };
-    let quota = context.workers.quota(group);
+    let quota = context.node.workers.quota(group);
     let threads = match group {
         Group::ForeignPages => &quota.threads,
         Group::Local | Group::Remote => &link.threads,

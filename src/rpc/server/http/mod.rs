@@ -12,7 +12,7 @@ pub(crate) mod parts;
 mod pool;
 mod probes;
 mod response;
-pub(crate) mod route;
+mod route;
 pub(crate) mod token;
 
 use super::{
@@ -21,10 +21,11 @@ use super::{
 };
 use crate::{
     context::{access::Client, call::Call, caller::Caller},
-    protocol::response::{AnswerMemory, Reply},
+    endpoint::Endpoint,
+    protocol::response::{Reply, ResponseMemory},
 };
 use admission::{admit, deny, host_is_allowed, refusal};
-use backup::Answer;
+use backup::ResponseBody;
 use http_body_util::Either;
 use hyper::{
     Method, Request, Response, StatusCode,
@@ -32,10 +33,9 @@ use hyper::{
     header::{self, HeaderValue},
 };
 use parts::Parts;
-use praline_replica::faults::{EdgeFault, Faults};
 use probes::{HEALTH, METRICS, READY, metrics, ready};
 use response::{JSON, TEXT, crowded, parts, plain, text};
-use route::{Refusal, Route, Target};
+use route::{Refusal, Target};
 use std::{convert::Infallible, sync::Arc};
 
 /// Answers one HTTP request.
@@ -43,7 +43,7 @@ pub(super) async fn respond(
     mut request: Request<Incoming>,
     shared: &Arc<Shared>,
     link: &Arc<Link>,
-) -> Result<Response<Answer>, Infallible> {
+) -> Result<Response<ResponseBody>, Infallible> {
     let (caller, denied) = admit(&mut request, link, shared).await;
     let (client, is_own_page) = (caller.client, caller.is_quiet);
     let origin = request.headers().get(header::ORIGIN).cloned();
@@ -134,36 +134,34 @@ async fn route(
         return text(StatusCode::OK, "ok\n");
     }
     if let Target::Command(name, command) = target {
-        let (main, _cancel) = Call::new(shared.dispatcher.context(), "", &caller);
-        return match pool::command(&main, name, command).await {
+        let (main, _cancel) = Call::new(shared.main(), "", &caller);
+        return match pool::command(&main, &shared.urls.branches, name, command).await {
             Ok(json) => plain(StatusCode::OK, json.to_string().into(), Some(JSON)),
             Err(refusal) => refusal.into(),
         };
     }
-    let route = match Route::to(target, &caller, shared).await {
-        Ok(route) => route,
+    let endpoint = match route::endpoint(target, &caller, shared).await {
+        Ok(endpoint) => endpoint,
         Err(refusal) => return refusal.into(),
     };
     if let Some(file) = page {
         return page::answer(file, request.headers());
     }
     match *request.method() {
-        Method::POST => call::respond(request, &route, &caller, link).await,
+        Method::POST => call::respond(request, &endpoint, &caller, shared, link).await,
         Method::GET if opens_websocket(&request, shared) => {
-            let edge = shared.dispatcher.faults().and_then(Faults::edge);
-            if edge == Some(EdgeFault::CloseWebSockets) {
-                let sentence = "Injected fault (cluster_rpcFault).\n";
-                return text(StatusCode::SERVICE_UNAVAILABLE, sentence);
+            if let Err(rejected) = endpoint.admit_websocket() {
+                return rejected.into();
             }
             if !link.slot.activate() {
                 return crowded();
             }
-            websocket::upgrade(request, route, caller, shared, link)
+            websocket::upgrade(request, endpoint, caller, shared, link)
         }
         Method::GET | Method::HEAD if request.uri().path() == READY => ready(shared),
         Method::GET | Method::HEAD if request.uri().path() == METRICS => metrics(shared),
         Method::GET | Method::HEAD if request.uri().path().starts_with(beacon::PREFIX) => {
-            answer_beacon(&request, &route, &caller).await
+            serve_beacon(&request, &endpoint, &caller).await
         }
         // Tools that wait for a server ask like this.
         Method::HEAD if is_chain => text(StatusCode::OK, "ok\n"),
@@ -181,21 +179,25 @@ async fn route(
 }
 
 /// Answers a request for blobs. The answer may be large, so its memory is reserved until it is sent.
-async fn answer_beacon(
+async fn serve_beacon(
     request: &Request<Incoming>,
-    route: &Route,
+    endpoint: &Endpoint,
     caller: &Caller,
 ) -> Response<Parts> {
-    let context = route.dispatcher.context();
+    let context = endpoint.context();
     let (call, _cancel) = Call::new(context, "", caller);
     let (status, json) = beacon::answer(request.uri(), &call).await;
-    let memory = AnswerMemory::new(&caller.quota.answers, usize::MAX);
+    let memory = ResponseMemory::new(&caller.quota.responses, usize::MAX);
     if memory.take(json.len()).is_err() {
         return text(
             StatusCode::SERVICE_UNAVAILABLE,
             "Too many answers are unread (`server.answer_bytes_max`); try again.\n",
         );
     }
-    let parts = parts(Reply::text(json).holding(memory), &context.limits, caller);
+    let parts = parts(
+        Reply::text(json).holding(memory),
+        &context.node.limits,
+        caller,
+    );
     plain(status, Bytes::new(), Some(JSON)).map(|_| parts)
 }

@@ -6,8 +6,8 @@ use super::route::Refusal;
 use crate::{
     context::{access::Access, call::Call},
     endpoint::{
-        branches::{BranchesError, Origin},
-        dispatch::Dispatcher,
+        Endpoint,
+        branches::{Branches, BranchesError, Origin},
     },
 };
 use hyper::StatusCode;
@@ -28,10 +28,13 @@ pub(super) fn instance_of(path: &str) -> Option<(&str, &str)> {
 }
 
 /// Returns an instance, which is made if there is none. `main`: the client's call at the main chain.
-pub(super) async fn started(main: &Call, name: &str) -> Result<Arc<Dispatcher>, Refusal> {
-    let branches = main.branches()?;
-    if let Ok(dispatcher) = branches.get(name) {
-        return Ok(dispatcher);
+pub(super) async fn started(
+    main: &Call,
+    branches: &Branches,
+    name: &str,
+) -> Result<Arc<Endpoint>, Refusal> {
+    if let Ok(endpoint) = branches.get(name) {
+        return Ok(endpoint);
     }
     check_right(main)?;
     let point = main.backend.branch_point().await;
@@ -48,7 +51,12 @@ pub(super) async fn started(main: &Call, name: &str) -> Result<Arc<Dispatcher>, 
 }
 
 /// Runs a command such as `/restart`, and returns the body of its response.
-pub(super) async fn command(main: &Call, name: &str, command: &str) -> Result<Value, Refusal> {
+pub(super) async fn command(
+    main: &Call,
+    branches: &Branches,
+    name: &str,
+    command: &str,
+) -> Result<Value, Refusal> {
     let (stops, starts) = match command {
         "/start" => (false, true),
         "/stop" | "/destroy" => (true, false),
@@ -59,12 +67,12 @@ pub(super) async fn command(main: &Call, name: &str, command: &str) -> Result<Va
     };
     check_right(main)?;
     if stops {
-        main.branches()?.delete(name);
+        branches.delete(name);
     }
     if !starts {
         return Ok(json!({}));
     }
-    started(main, name).await?;
+    started(main, branches, name).await?;
     Ok(json!({ "url": main.url_of(&format!("/{name}")) }))
 }
 

@@ -24,7 +24,7 @@ const READY_LAG_MAX: u64 = 100;
 
 /// Answers whether the node can serve reads and writes: it must have a leader and few entries to apply.
 pub(super) fn ready(shared: &Shared) -> Response<Parts> {
-    let status = shared.dispatcher.context().backend.status();
+    let status = shared.main().backend.status();
     let lag = status.commit_index.saturating_sub(status.applied_index);
     if status.leader.is_none() {
         text(StatusCode::SERVICE_UNAVAILABLE, "no leader is known\n")
@@ -36,7 +36,7 @@ pub(super) fn ready(shared: &Shared) -> Response<Parts> {
 }
 
 pub(super) fn metrics(shared: &Shared) -> Response<Parts> {
-    let metrics = shared.dispatcher.context().metrics.as_deref();
+    let metrics = shared.main().node.metrics.as_ref();
     match metrics.map(Metrics::page) {
         Some(Ok(page)) => plain(StatusCode::OK, page.into(), Some(OPENMETRICS)),
         _ => text(StatusCode::NOT_FOUND, "This server keeps no metrics.\n"),

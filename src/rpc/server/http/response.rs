@@ -3,6 +3,7 @@
 use super::parts::Parts;
 use crate::{
     context::caller::Caller,
+    endpoint::layer::Rejected,
     protocol::{limits::Limits, response::Reply},
 };
 use hyper::{
@@ -31,7 +32,7 @@ pub(super) fn plain(status: StatusCode, body: Bytes, kind: Option<HeaderValue>) 
 /// Returns the body with an answer. A client that reads it slowly must not keep the memory that others need.
 pub(super) fn parts(reply: Reply, limits: &Limits, caller: &Caller) -> Parts {
     let parts: Parts = reply.into_pieces().map(Bytes::from_owner).collect();
-    parts.within(limits.send, &caller.quota.answers)
+    parts.within(limits.send, &caller.quota.responses)
 }
 
 /// Returns the response for a client that was evicted while it sent its request.
@@ -55,4 +56,11 @@ pub(super) fn with_fault(mut response: Response<Parts>, status: Option<u16>) -> 
         headers.insert(header::ACCESS_CONTROL_EXPOSE_HEADERS, exposed);
     }
     response
+}
+
+impl From<Rejected> for Response<Parts> {
+    fn from(Rejected { status, source }: Rejected) -> Self {
+        let body = format!("Injected fault ({source}).\n");
+        with_fault(plain(StatusCode::OK, body.into(), Some(TEXT)), Some(status))
+    }
 }

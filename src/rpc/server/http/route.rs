@@ -6,9 +6,9 @@ use super::pool;
 use crate::{
     context::{call::Call, caller::Caller},
     endpoint::{
+        Endpoint,
         branches::{self, BranchesError},
         chaos,
-        dispatch::Dispatcher,
     },
     server::shared::Shared,
 };
@@ -91,38 +91,27 @@ impl From<BranchesError> for Refusal {
     }
 }
 
-/// The way of a request's calls.
-#[derive(Clone, Debug)]
-pub(crate) struct Route {
-    /// Answers its calls.
-    pub(crate) dispatcher: Arc<Dispatcher>,
-}
-
-impl Route {
-    /// Returns the route to a target.
-    pub(crate) async fn to(
-        target: Target<'_>,
-        caller: &Caller,
-        shared: &Shared,
-    ) -> Result<Self, Refusal> {
-        let main = shared.dispatcher.context();
-        let dispatcher = match target {
-            Target::Main => Arc::clone(&shared.dispatcher),
-            Target::Branch(name) => main.branches()?.get(name)?,
-            Target::Chaos(name) => {
-                let provider = main.providers.get(name).map_err(|error| Refusal {
-                    status: StatusCode::NOT_FOUND,
-                    sentence: error.message().to_owned(),
-                })?;
-                let honest = match &provider.branch {
-                    Some(branch) => main.branches()?.get(branch)?,
-                    None => Arc::clone(&shared.dispatcher),
-                };
-                Arc::new(honest.behind(provider))
-            }
-            Target::Instance(name) => pool::started(&Call::new(main, "", caller).0, name).await?,
-            Target::Command(..) | Target::Unknown => return Err(Refusal::no_resource()),
-        };
-        Ok(Self { dispatcher })
+/// Returns the endpoint of a target.
+pub(super) async fn endpoint(
+    target: Target<'_>,
+    caller: &Caller,
+    shared: &Shared,
+) -> Result<Arc<Endpoint>, Refusal> {
+    let urls = &shared.urls;
+    match target {
+        Target::Main => Ok(Arc::clone(&urls.main)),
+        Target::Branch(name) => Ok(urls.branches.get(name)?),
+        Target::Chaos(name) => {
+            let provider = urls.providers.get(name).map_err(|error| Refusal {
+                status: StatusCode::NOT_FOUND,
+                sentence: error.message().to_owned(),
+            })?;
+            Ok(urls.chaos(provider)?)
+        }
+        Target::Instance(name) => {
+            let (main, _cancel) = Call::new(shared.main(), "", caller);
+            pool::started(&main, &urls.branches, name).await
+        }
+        Target::Command(..) | Target::Unknown => Err(Refusal::no_resource()),
     }
 }

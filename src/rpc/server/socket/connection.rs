@@ -10,7 +10,10 @@ use super::{
 };
 use crate::{
     context::{caller::Caller, session::Session},
-    endpoint::{chaos::SocketFault, dispatch::Dispatcher},
+    endpoint::{
+        Endpoint,
+        layer::{Closed, SocketFault},
+    },
     protocol::response::Reply,
     server::{http::token, shared::EVICTION_TIME},
 };
@@ -60,12 +63,8 @@ pub(super) enum End {
     Gone,
     #[error("the node is stopping")]
     Stopping,
-    #[error("the branch was deleted or reset")]
-    BranchEnded,
-    #[error("the chaos URL was deleted")]
-    ChaosEnded,
-    #[error("injected fault")]
-    Injected,
+    #[error(transparent)]
+    Closed(Closed),
     #[error("there are too many connections (`server.connections_max`)")]
     Crowded,
     #[error("the request is larger than {0} bytes (`server.request_bytes_max`)")]
@@ -91,12 +90,12 @@ impl From<Unread> for End {
 /// Serves a connection until its client leaves, or `ended` gives another reason.
 pub(super) async fn serve(
     transport: impl Transport,
-    dispatcher: &Dispatcher,
+    endpoint: &Endpoint,
     caller: Caller,
     slot: &IdleSlot,
     ended: impl Future<Output = End>,
 ) {
-    let Some((transport, end)) = exchange(transport, dispatcher, caller, slot, ended).await else {
+    let Some((transport, end)) = exchange(transport, endpoint, caller, slot, ended).await else {
         return;
     };
     // Another client may wait for this connection's permit.
@@ -112,14 +111,14 @@ pub(super) async fn serve(
 /// Returns the reason for the end, if the client can still be told.
 async fn exchange<T: Transport>(
     mut transport: T,
-    dispatcher: &Dispatcher,
+    endpoint: &Endpoint,
     caller: Caller,
     slot: &IdleSlot,
     ended: impl Future<Output = End>,
 ) -> Option<(T, End)> {
-    let context = dispatcher.context();
-    let limits = &context.limits;
-    let host = Arc::clone(&context.host);
+    let context = endpoint.context();
+    let limits = &context.node.limits;
+    let host = Arc::clone(&context.node.host);
     let session = Arc::new(Session::new(limits.subscriptions_per_connection, host));
     let caller = &caller.with_session(&session);
     let queue = context.events.subscribe();
@@ -150,7 +149,7 @@ async fn exchange<T: Transport>(
             () = slot.evicted() => Err(End::Crowded),
             permit = caller.quota.extra(is_first), if next.is_some() => {
                 if let Some(received) = next.take() {
-                    calls.push(answer(dispatcher, received, caller), permit);
+                    calls.push(answer(endpoint, received, caller), permit);
                 }
                 Ok(())
             }
@@ -162,7 +161,7 @@ async fn exchange<T: Transport>(
                 let messages = session.cluster_messages(&state).into_iter();
                 calls.during(send_all(&mut transport, &mut events, messages)).await
             }
-            event = events.next() => calls.during(notify(&mut transport, dispatcher, &session, &mut events, event)).await,
+            event = events.next() => calls.during(notify(&mut transport, endpoint, &session, &mut events, event)).await,
             received = transport.receive(), if can_read => match received {
                 Ok(Some(_)) if !slot.activate() => Err(End::Crowded),
                 Ok(received) => {
@@ -185,18 +184,14 @@ async fn exchange<T: Transport>(
 }
 
 /// Answers a message, which keeps its memory until then.
-async fn answer(
-    dispatcher: &Dispatcher,
-    (text, _memory): Received,
-    caller: &Caller,
-) -> Option<Reply> {
-    dispatcher.answer_client(&text, caller).await
+async fn answer(endpoint: &Endpoint, (text, _memory): Received, caller: &Caller) -> Option<Reply> {
+    endpoint.handle(&text, caller).await
 }
 
 /// Sends the messages of all subscriptions for an event.
 async fn notify(
     to: &mut impl Transport,
-    dispatcher: &Dispatcher,
+    endpoint: &Endpoint,
     session: &Session,
     events: &mut Events,
     event: Result<ChainEvent, RecvError>,
@@ -208,19 +203,14 @@ async fn notify(
         Ok(ChainEvent::Replaced) => Err(End::Skipped),
         Err(RecvError::Lagged(_)) => Err(End::Lagged),
         Ok(event) => {
-            let provider = dispatcher.provider();
-            match provider.and_then(|it| it.socket_fault(&event)) {
-                Some(SocketFault::Close) => return Err(End::Injected),
+            match endpoint.event(&event) {
+                Some(SocketFault::Close) => return Err(End::Closed(Closed::Injected)),
                 Some(SocketFault::Mute) => session.mute(),
                 None => {}
             }
             for subscription in session.subscriptions().iter() {
-                let messages = subscription.messages(&event, dispatcher.context());
-                let recorded = messages.inspect(|message| {
-                    if let Some(provider) = provider {
-                        provider.notified(message);
-                    }
-                });
+                let messages = subscription.messages(&event, endpoint.context());
+                let recorded = messages.inspect(|message| endpoint.notified(message));
                 send_all(to, events, recorded).await?;
                 // Matching a block with many logs takes time, even without a result.
                 tokio::task::yield_now().await;

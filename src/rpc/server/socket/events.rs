@@ -10,7 +10,7 @@ use crate::{
     protocol::{
         block_size::block_bytes,
         limits::Limits,
-        response::{AnswerMemory, Reply},
+        response::{Reply, ResponseMemory},
     },
 };
 use praline_replica::api::ChainEvent;
@@ -80,7 +80,7 @@ impl Events {
 
     /// Reserves the memory of a notification until it is sent. One log may have megabytes.
     pub(super) fn counted(&self, text: Vec<u8>) -> Result<Reply, Unread> {
-        let memory = AnswerMemory::new(&self.budget, usize::MAX);
+        let memory = ResponseMemory::new(&self.budget, usize::MAX);
         memory.take(text.len()).map_err(|_| Unread)?;
         Ok(Reply::text(text).holding(memory))
     }

@@ -12,7 +12,7 @@ use crate::{
     context::{caller::Caller, quota::threads_of_connection},
     protocol::{
         error::RpcError,
-        response::{Outcome, Reply},
+        response::{Reply, ResponsePayload},
     },
     server::{
         incoming::Unfinished,
@@ -110,15 +110,15 @@ async fn serve(
     slot: IdleSlot,
     _permit: OwnedSemaphorePermit,
 ) {
-    let context = shared.dispatcher.context();
+    let context = shared.main();
     // The file's permissions exclude other users.
     let caller = Caller {
-        threads: threads_of_connection(&context.limits),
+        threads: threads_of_connection(&context.node.limits),
         ..Caller::local(context)
     };
     let values = Values::new(
-        context.limits.request_bytes,
-        caller.quota.incoming.message(),
+        context.node.limits.request_bytes,
+        shared.incoming(&caller).message(),
     );
     let mut stop = shared.stop.clone();
     let ended = async {
@@ -127,7 +127,7 @@ async fn serve(
     };
     connection::serve(
         Socket { stream, values },
-        &shared.dispatcher,
+        &shared.urls.main,
         caller,
         &slot,
         ended,
@@ -164,7 +164,7 @@ impl Transport for Socket {
     /// A refused message gets an error without an id. The protocol has no words for other ends.
     async fn close(mut self, end: &End) -> impl AsyncRead + Send + Unpin {
         if matches!(end, End::TooLarge(_) | End::Busy) {
-            let refusal = Outcome::from(Err(RpcError::invalid_request(end.to_string())));
+            let refusal = ResponsePayload::from(Err(RpcError::invalid_request(end.to_string())));
             let _ = self.send(Reply::to_call("null", refusal)).await;
         }
         let _ = self.stream.shutdown().await;

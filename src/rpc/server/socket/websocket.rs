@@ -6,9 +6,10 @@ use super::{
 };
 use crate::{
     context::caller::Caller,
+    endpoint::Endpoint,
     protocol::response::Reply,
     server::{
-        http::{parts::Parts, route::Route},
+        http::parts::Parts,
         incoming::Counted,
         shared::{Link, Shared, stopped},
     },
@@ -70,7 +71,7 @@ pub(crate) fn is_upgrade(request: &Request<Incoming>) -> bool {
 /// Accepts a WebSocket, and serves it after the HTTP response.
 pub(crate) fn upgrade(
     mut request: Request<Incoming>,
-    route: Route,
+    endpoint: Arc<Endpoint>,
     caller: Caller,
     shared: &Arc<Shared>,
     link: &Arc<Link>,
@@ -89,7 +90,7 @@ pub(crate) fn upgrade(
     let upgraded = hyper::upgrade::on(&mut request);
     tokio::spawn(serve(
         upgraded,
-        route,
+        endpoint,
         caller,
         Arc::clone(shared),
         Arc::clone(link),
@@ -115,7 +116,7 @@ fn config(limit: usize) -> WebSocketConfig {
 
 async fn serve(
     upgraded: OnUpgrade,
-    route: Route,
+    endpoint: Arc<Endpoint>,
     caller: Caller,
     shared: Arc<Shared>,
     link: Arc<Link>,
@@ -123,35 +124,20 @@ async fn serve(
     let Ok(upgraded) = upgraded.await else {
         return;
     };
-    let dispatcher = &route.dispatcher;
-    let config = config(dispatcher.context().limits.request_bytes);
-    let io = Counted::new(TokioIo::new(upgraded), &caller.quota.incoming);
+    let config = config(endpoint.node().limits.request_bytes);
+    let io = Counted::new(TokioIo::new(upgraded), shared.incoming(&caller));
     let socket = Socket {
         stream: WebSocketStream::from_raw_socket(io, Role::Server, Some(config)).await,
         is_alive: true,
-    };
-    let closed_by_fault = async {
-        match dispatcher.faults() {
-            Some(faults) => faults.websockets_closed().await,
-            None => std::future::pending().await,
-        }
-    };
-    let deleted = async {
-        match dispatcher.provider() {
-            Some(provider) => provider.deleted().await,
-            None => std::future::pending().await,
-        }
     };
     let mut stop = shared.stop.clone();
     let ended = async {
         tokio::select! {
             () = stopped(&mut stop) => End::Stopping,
-            () = dispatcher.context().closed() => End::BranchEnded,
-            () = deleted => End::ChaosEnded,
-            () = closed_by_fault => End::Injected,
+            closed = endpoint.closed() => End::Closed(closed),
         }
     };
-    connection::serve(socket, dispatcher, caller, &link.slot, ended).await;
+    connection::serve(socket, &endpoint, caller, &link.slot, ended).await;
 }
 
 impl Transport for Socket {
@@ -223,9 +209,7 @@ impl Transport for Socket {
 
     async fn close(mut self, end: &End) -> impl AsyncRead + Send + Unpin {
         let code = match end {
-            End::Gone | End::Stopping | End::BranchEnded | End::ChaosEnded | End::Injected => {
-                CloseCode::Away
-            }
+            End::Gone | End::Stopping | End::Closed(_) => CloseCode::Away,
             End::TooLarge(_) => CloseCode::Size,
             End::Lagged | End::Revoked => CloseCode::Policy,
             End::Crowded | End::Busy | End::EventsUnread | End::Skipped => CloseCode::Again,

@@ -15,7 +15,7 @@ fn transfer(gas: Option<u64>) -> Write {
 async fn estimates_of_pages_wait_for_their_turn_in_order_and_delay_no_other_write() {
     let (_cluster, context) = context(Limits::default());
     let caller = Caller {
-        quota: std::sync::Arc::clone(context.workers.quota(Group::ForeignPages)),
+        quota: std::sync::Arc::clone(context.node.workers.quota(Group::ForeignPages)),
         ..Caller::local(&context)
     };
     let (page, _cancel) = Call::new(&context, "eth_sendTransaction", &caller);

@@ -1,7 +1,7 @@
-//! Answers the calls and sends the notifications of a provider, as its script says.
+//! The layer of a chaos URL: applies the faults that its script draws to calls and sockets.
 
 use super::{
-    PastHead, Provider, SocketFault,
+    PastHead, Provider,
     dialect::Refusal,
     dice::identity,
     is_exempt,
@@ -10,9 +10,12 @@ use super::{
     script::{Arrival, Fate, Kind},
 };
 use crate::{
-    context::call::{Answer, Call},
-    endpoint::registry,
-    methods::{self, forked::answer_any, table::Method},
+    context::call::{Call, RpcResult},
+    endpoint::{
+        layer::{Closed, Layer, Next, SocketFault},
+        registry,
+    },
+    methods,
     protocol::{
         error::RpcError,
         format::Json,
@@ -20,6 +23,7 @@ use crate::{
     },
 };
 use alloy::{eips::BlockNumberOrTag, primitives::Bytes};
+use futures::{FutureExt as _, future::BoxFuture};
 use praline_chain::transaction::SignedTransaction;
 use praline_replica::api::ChainEvent;
 use serde::Deserialize;
@@ -41,26 +45,56 @@ const WITH_ID: [&str; 4] = [
 /// Finds the logs in an answer.
 type ReadLogs = fn(&[u8]) -> Option<Vec<Served>>;
 
-impl Provider {
-    /// Refuses a batch with too many calls.
-    pub(crate) fn admit_batch(&self, calls: usize) -> Result<(), RpcError> {
-        let mut script = self.script.lock();
+/// Puts a provider in front of a chain.
+#[derive(Debug)]
+pub(crate) struct ChaosLayer(pub(crate) Arc<Provider>);
+
+impl Layer for ChaosLayer {
+    fn admit_batch(&self, calls: usize) -> Result<(), RpcError> {
+        let mut script = self.0.script.lock();
         match script.faults.batch_max {
             Some(max) if calls as u64 > max => Err(script.refuse(None, Refusal::Batch { max })),
             _ => Ok(()),
         }
     }
 
-    /// Answers a call.
-    pub(crate) async fn answer(
-        self: &Arc<Self>,
-        method: &Method,
-        mut call: Call,
-        params: Option<&str>,
-    ) -> Answer {
-        let name = call.method;
+    fn call<'a>(&'a self, call: Call, next: Next<'a>) -> BoxFuture<'a, RpcResult> {
+        self.0.respond(call, next).boxed()
+    }
+
+    fn event(&self, event: &ChainEvent) -> Option<SocketFault> {
+        match event {
+            ChainEvent::Block(block) => self.0.script.lock().socket(block.header.number),
+            _ => None,
+        }
+    }
+
+    /// Records the log in a notification, if it has one.
+    fn notified(&self, message: &[u8]) {
+        #[derive(Deserialize)]
+        struct Notification {
+            params: Event,
+        }
+        #[derive(Deserialize)]
+        struct Event {
+            result: Served,
+        }
+        if let Ok(Notification { params }) = serde_json::from_slice(message) {
+            self.0.ledger.lock().record([params.result], Source::Logs);
+        }
+    }
+
+    fn closed(&self) -> BoxFuture<'_, Closed> {
+        self.0.deleted().map(|()| Closed::ChaosEnded).boxed()
+    }
+}
+
+impl Provider {
+    /// Responds to a call, with the fault that the script draws for it.
+    async fn respond(self: &Arc<Self>, mut call: Call, next: Next<'_>) -> RpcResult {
+        let (name, Next { method, params, .. }) = (call.method, next);
         if is_exempt(name) {
-            return answer_any(method, call, params).await;
+            return next.run(call).await;
         }
         self.catch_up(&call.context).await;
         let text = params.filter(|it| *it != "null").unwrap_or("[]");
@@ -70,27 +104,27 @@ impl Provider {
             params: if method.has_secrets { "[…]" } else { text },
             identity: identity(name, if WITH_ID.contains(&name) { "" } else { text }),
         };
-        let plan = self.script.lock().call(arrival, call.host.uptime());
+        let plan = self.script.lock().call(arrival, call.node.host.uptime());
         if !plan.latency.is_zero() {
-            call.host.sleep(plan.latency).await;
+            call.node.host.sleep(plan.latency).await;
         }
         let subject = &plan.subject;
         let refusal = match plan.fate {
             Fate::Answered { behind } => {
                 call.behind = behind;
-                return self.serve(method, call, params, subject).await;
+                return self.serve(call, next, subject).await;
             }
-            Fate::Lost => return self.hold(method, call, params, subject, None).await,
+            Fate::Lost => return self.hold(call, next, subject, None).await,
             Fate::Held { blocks } => {
-                return self.hold(method, call, params, subject, Some(blocks)).await;
+                return self.hold(call, next, subject, Some(blocks)).await;
             }
             Fate::Refused(refusal) => refusal,
             Fate::Hangs => {
-                call.host.sleep(HANG_TIME).await;
+                call.node.host.sleep(HANG_TIME).await;
                 Refusal::Timeout
             }
             Fate::FailsAfterAccept => {
-                answer_any(method, call, params).await?;
+                next.run(call).await?;
                 let detail = "the transaction was accepted, and the client got an error";
                 self.note(Some(subject), "failAfterAccept", detail.to_owned());
                 Refusal::Unavailable
@@ -104,30 +138,24 @@ impl Provider {
     }
 
     /// Answers truly for the call's backend, and records the logs in the answer.
-    async fn serve(
-        &self,
-        method: &Method,
-        call: Call,
-        params: Option<&str>,
-        subject: &Subject,
-    ) -> Answer {
+    async fn serve(&self, call: Call, next: Next<'_>, subject: &Subject) -> RpcResult {
         let (read, source) = match call.method {
-            "eth_getLogs" => return self.search(call, params, subject).await,
+            "eth_getLogs" => return self.search(call, next.params, subject).await,
             "eth_getFilterLogs" | "eth_getFilterChanges" => (listed as ReadLogs, Source::Logs),
             "eth_getBlockReceipts" => (in_receipts as ReadLogs, Source::Receipt),
             "eth_getTransactionReceipt"
             | "eth_sendRawTransactionSync"
             | "eth_sendTransactionSync" => (in_receipt as ReadLogs, Source::Receipt),
-            _ => return answer_any(method, call, params).await,
+            _ => return next.run(call).await,
         };
-        let answer = answer_any(method, call.clone(), params).await?;
+        let answer = next.run(call.clone()).await?;
         let (answer, logs) = with_logs(&call, answer, read).await?;
         self.ledger.lock().record(logs, source);
         Ok(answer)
     }
 
     /// Answers `eth_getLogs` within the provider's limits.
-    async fn search(&self, call: Call, params: Option<&str>, subject: &Subject) -> Answer {
+    async fn search(&self, call: Call, params: Option<&str>, subject: &Subject) -> RpcResult {
         let budget = call.budget();
         let params = Params::parse(params, &budget)?;
         params.at_most(1)?;
@@ -180,15 +208,14 @@ impl Provider {
     /// Returns the hash of a transaction, and sends it after some blocks; `None`: never.
     async fn hold(
         self: &Arc<Self>,
-        method: &Method,
         call: Call,
-        params: Option<&str>,
+        next: Next<'_>,
         subject: &Subject,
         blocks: Option<u64>,
-    ) -> Answer {
+    ) -> RpcResult {
         // The method reports what is invalid. It also takes the transactions of senders without a key.
-        let Some(transaction) = signed(&call, params).await else {
-            return answer_any(method, call, params).await;
+        let Some(transaction) = signed(&call, next.params).await else {
+            return next.run(call).await;
         };
         let hash = *transaction.hash();
         match blocks {
@@ -196,29 +223,6 @@ impl Provider {
             None => self.note(Some(subject), "lose", format!("{hash} was dropped")),
         }
         Ok(Json::data(hash))
-    }
-
-    /// Decides on a socket with subscriptions, before it hears of an event.
-    pub(crate) fn socket_fault(&self, event: &ChainEvent) -> Option<SocketFault> {
-        match event {
-            ChainEvent::Block(block) => self.script.lock().socket(block.header.number),
-            _ => None,
-        }
-    }
-
-    /// Records the log in a notification, if it has one.
-    pub(crate) fn notified(&self, message: &[u8]) {
-        #[derive(Deserialize)]
-        struct Notification {
-            params: Event,
-        }
-        #[derive(Deserialize)]
-        struct Event {
-            result: Served,
-        }
-        if let Ok(Notification { params }) = serde_json::from_slice(message) {
-            self.ledger.lock().record([params.result], Source::Logs);
-        }
     }
 }
 
@@ -235,7 +239,9 @@ async fn signed(call: &Call, params: Option<&str>) -> Option<SignedTransaction> 
             .ok()?
     } else {
         let sign = registry::all().find(|method| method.names.contains(&"eth_signTransaction"))?;
-        let answer = answer_any(sign, call.clone(), params).await.ok()?;
+        let answer = methods::forked::run(sign, call.clone(), params)
+            .await
+            .ok()?;
         serde_json::from_slice::<Signed>(answer.as_bytes())
             .ok()?
             .raw

@@ -1,0 +1,95 @@
+//! Holds what all chains of a node share. It never changes after the start.
+
+use super::{access::Policy, host::Host, request_log::OnRequest, work::Workers};
+use crate::protocol::{
+    error::{ErrorProfile, Failures},
+    like::{self, Like, Persona},
+    limits::Limits,
+};
+use alloy::primitives::B256;
+use futures::future::BoxFuture;
+use praline_replica::faults::Control;
+use praline_solidity::Artifacts;
+use std::{
+    any::Any,
+    sync::{Arc, Weak},
+};
+
+/// Identifies a cluster in the config of a joining machine.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ClusterIdentity {
+    /// The digest of the settings that all members share.
+    pub cluster_id: B256,
+    /// The digest of the initial members.
+    pub founders: B256,
+    /// The timestamp of the genesis block, Unix seconds.
+    pub genesis_timestamp: u64,
+}
+
+/// Restarts a member of this process by name. The error is the reason for a refusal.
+#[derive(Clone, derive_more::Debug)]
+#[debug("Restart")]
+pub struct Restart(pub Arc<RestartMember>);
+
+/// The function in [`Restart`].
+pub type RestartMember = dyn Fn(String) -> BoxFuture<'static, Result<(), String>> + Send + Sync;
+
+/// The settings and resources of a node's server.
+#[derive(derive_more::Debug)]
+#[debug("Node(limits: {limits:?})")]
+pub(crate) struct Node {
+    pub(crate) limits: Limits,
+    /// The rights of clients.
+    pub(crate) policy: Policy,
+    pub(crate) like: Option<Like>,
+    pub(crate) errors: ErrorProfile,
+    pub(crate) failures: Failures,
+    /// The path of the main chain, if the config names one.
+    pub(crate) path: Option<String>,
+    pub(crate) identity: Option<ClusterIdentity>,
+    /// Time, randomness, tasks and threads.
+    pub(crate) host: Arc<dyn Host>,
+    /// The threads for long work, and the quotas of callers.
+    pub(crate) workers: Workers,
+    pub(crate) on_request: OnRequest,
+    /// The metrics of `GET /metrics`.
+    #[cfg(feature = "server")]
+    pub(crate) metrics: Option<super::metrics::Metrics>,
+    /// The compiler's artifacts, if the node has a directory of them.
+    pub(crate) artifacts: Option<Artifacts>,
+    /// Fault injection, if the node allows it.
+    pub(crate) faults: Option<Arc<Control>>,
+    /// Restarts killed members of this process.
+    pub(crate) restart: Option<Restart>,
+    /// The server's branches and chaos URLs. Their type belongs to the layer `endpoint`, which alone reads them.
+    pub(crate) urls: Option<Weak<dyn Any + Send + Sync>>,
+}
+
+impl Node {
+    /// Creates a node with default rights, and without optional parts.
+    pub(crate) fn new(limits: Limits, host: Arc<dyn Host>) -> Self {
+        Self {
+            workers: Workers::new(Arc::clone(&host), &limits),
+            limits,
+            host,
+            policy: Policy::default(),
+            like: None,
+            errors: ErrorProfile::default(),
+            failures: Failures::default(),
+            path: None,
+            identity: None,
+            on_request: Arc::new(|_: &str| {}),
+            #[cfg(feature = "server")]
+            metrics: None,
+            artifacts: None,
+            faults: None,
+            restart: None,
+            urls: None,
+        }
+    }
+
+    /// Returns what tools expect of this node.
+    pub(crate) fn persona(&self) -> &'static Persona {
+        self.like.map_or(&like::OWN, Like::persona)
+    }
+}

@@ -1,0 +1,170 @@
+//! Runs the calls of a batch.
+//!
+//! A batch has the effect of its calls in order, which users rely on (set a timestamp, then mine). Consecutive
+//! calls that cannot affect each other run concurrently.
+
+use super::{
+    Endpoint,
+    dispatch::{Entry, Response},
+};
+use crate::{
+    context::caller::Caller,
+    methods::table::Concurrency,
+    protocol::{
+        error::RpcError,
+        jsonrpc::{self, Malformed, Request},
+        limits::Limits,
+        params::{Budget, Params},
+        response::{Reply, ResponseMemory},
+    },
+};
+use futures::{
+    FutureExt as _, StreamExt as _,
+    future::{self, BoxFuture},
+    stream::FuturesOrdered,
+};
+use serde::{Deserialize, de::IgnoredAny};
+use serde_json::value::RawValue;
+use tokio::sync::OwnedSemaphorePermit;
+
+/// The number of concurrent calls of a batch.
+const CONCURRENT_CALLS: usize = 256;
+
+impl Endpoint {
+    /// Responds to a batch; `None` if it has only notifications.
+    pub(super) async fn dispatch_batch(
+        &self,
+        requests: Vec<&RawValue>,
+        caller: &Caller,
+    ) -> Option<Reply> {
+        let mut layers = self.layers.iter();
+        if let Err(error) = layers.try_for_each(|layer| layer.admit_batch(requests.len())) {
+            return Some(self.refuse_batch(&requests, error));
+        }
+        let (limits, budget) = (&self.context.node.limits, &caller.quota.responses);
+        let ids = requests.iter().map(|call| id_bytes(call, limits));
+        let memory = match ResponseMemory::for_batch(budget, limits.response_bytes, ids) {
+            Ok(memory) => memory,
+            Err(error) => return Some(Reply::to_call("null", self.refusal(error))),
+        };
+        let reply = self.run_batch(requests, caller, &memory).await?;
+        Some(reply.holding(memory))
+    }
+
+    async fn run_batch<'a>(
+        &'a self,
+        requests: Vec<&'a RawValue>,
+        caller: &'a Caller,
+        memory: &'a ResponseMemory<'a>,
+    ) -> Option<Reply> {
+        let end = self.context.node.host.uptime() + self.context.node.limits.run;
+        let start = |request: Entry<'a>,
+                     permit: Option<OwnedSemaphorePermit>|
+         -> BoxFuture<'a, Option<Response<'a>>> {
+            let is_late = self.context.node.host.uptime() > end;
+            let request = match request {
+                // A notification has no answer.
+                Ok(request) if is_late && request.id.is_none() => {
+                    return future::ready(None).boxed();
+                }
+                Ok(request) if is_late => Err(self.too_late(&request)),
+                request => request,
+            };
+            Box::pin(async move {
+                let _permit = permit;
+                self.dispatch_one(request, caller, memory).await
+            })
+        };
+        let mut reply = Reply::default();
+        let mut waiting = jsonrpc::in_turn(requests, &self.context.node.limits).peekable();
+        while let Some(first) = waiting.next() {
+            let concurrency = self.concurrency(first.as_ref().ok(), caller);
+            let mut running = FuturesOrdered::new();
+            running.push_back(start(first, None));
+            loop {
+                // Without a permit, the calls run one after another.
+                while concurrency != Concurrency::Alone
+                    && running.len() < CONCURRENT_CALLS
+                    && let Some(permit) = caller.quota.try_extra()
+                    && let Some(next) = waiting
+                        .next_if(|next| self.concurrency(next.as_ref().ok(), caller) == concurrency)
+                {
+                    running.push_back(start(next, Some(permit)));
+                }
+                match running.next().await {
+                    Some(Some((id, payload))) => {
+                        reply.write(if reply.is_empty() { b"[" } else { b"," });
+                        reply.add(id, payload);
+                    }
+                    Some(None) => {}
+                    None => break,
+                }
+            }
+        }
+        if reply.is_empty() {
+            return None;
+        }
+        reply.write(b"]");
+        Some(reply)
+    }
+
+    /// Refuses a batch as geth does: with a list of one error, which has the first id.
+    fn refuse_batch(&self, requests: &[&RawValue], error: RpcError) -> Reply {
+        let id = requests
+            .iter()
+            .find_map(|it| jsonrpc::entry(it, &self.context.node.limits).ok()?.id);
+        let mut reply = Reply::default();
+        reply.write(b"[");
+        reply.add(id.unwrap_or("null"), self.refusal(error));
+        reply.write(b"]");
+        reply
+    }
+
+    /// Refuses a call of a batch after the batch's time.
+    fn too_late<'a>(&self, request: &Request<'a>) -> Malformed<'a> {
+        let seconds = self.context.node.limits.run.as_secs();
+        Malformed {
+            id: request.id,
+            error: RpcError::server(format!(
+                "the earlier calls of this batch took {seconds} s (`server.run_seconds`); send fewer calls at once"
+            )),
+        }
+    }
+
+    /// Returns which other calls of a batch may run concurrently. An invalid call does not affect reads.
+    pub(super) fn concurrency(
+        &self,
+        request: Option<&Request<'_>>,
+        caller: &Caller,
+    ) -> Concurrency {
+        let method = request.and_then(|request| self.methods.get(&*request.method));
+        match method.map_or(Concurrency::Reads, |method| method.concurrency) {
+            // Its estimate must see the earlier transactions, and later ones must not take its nonce meanwhile.
+            Concurrency::Sends
+                if request.is_some_and(|request| lacks_gas(request, &caller.quota.budget())) =>
+            {
+                Concurrency::Alone
+            }
+            concurrency => concurrency,
+        }
+    }
+}
+
+/// Returns whether the first parameter is a transaction without a gas limit.
+fn lacks_gas(request: &Request<'_>, budget: &Budget<'_>) -> bool {
+    #[derive(Deserialize)]
+    struct Transaction {
+        #[serde(alias = "gasLimit")]
+        gas: Option<IgnoredAny>,
+    }
+    let params = Params::parse(request.params, budget).ok();
+    let first = params.as_ref().and_then(|params| params.raw(0));
+    let transaction = first.and_then(|json| serde_json::from_str::<Transaction>(json).ok());
+    transaction.is_some_and(|transaction| transaction.gas.is_none())
+}
+
+/// Returns the size of a call's id. The parsed call is dropped, because a batch may wait for long.
+fn id_bytes(call: &RawValue, limits: &Limits) -> usize {
+    let (Ok(Request { id, .. }) | Err(Malformed { id, .. })) = jsonrpc::entry(call, limits);
+    id.map_or(0, str::len)
+}

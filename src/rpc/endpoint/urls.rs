@@ -1,0 +1,69 @@
+//! Keeps the endpoints of a server: the main chain, its branches and its chaos URLs.
+
+use super::{
+    Endpoint,
+    branches::{Branches, BranchesError},
+    chaos::{ChaosLayer, Provider, Providers},
+};
+use crate::{
+    context::{Context, node::Node},
+    methods::status_json,
+};
+use std::sync::{Arc, Weak};
+
+/// All that a URL of a server can name. The server owns it, so branches and chaos URLs end with the server.
+#[derive(Debug)]
+pub(crate) struct Urls {
+    pub(crate) main: Arc<Endpoint>,
+    pub(crate) branches: Branches,
+    pub(crate) providers: Providers,
+}
+
+impl Urls {
+    /// Creates the URLs of a node. `main` makes the context of its main chain.
+    pub(crate) fn new(mut node: Node, main: impl FnOnce(Node) -> Context) -> Arc<Self> {
+        Arc::new_cyclic(|urls: &Weak<Self>| {
+            node.urls = Some(urls.clone());
+            Self {
+                branches: Branches::new(&node.limits),
+                providers: Providers::default(),
+                main: Arc::new(Endpoint::new(Arc::new(main(node)))),
+            }
+        })
+    }
+
+    /// Returns the URLs of a node; `None` if it has no server, as in a browser tab.
+    pub(crate) fn of(node: &Node) -> Option<Arc<Self>> {
+        node.urls.as_ref()?.upgrade()?.downcast().ok()
+    }
+
+    /// Returns the plain endpoint of a branch, or of the main chain.
+    pub(crate) fn chain(&self, branch: Option<&str>) -> Result<Arc<Endpoint>, BranchesError> {
+        match branch {
+            Some(name) => self.branches.get(name),
+            None => Ok(Arc::clone(&self.main)),
+        }
+    }
+
+    /// Returns the endpoint of a chaos URL. It is made for each request, because a reset replaces a branch.
+    pub(crate) fn chaos(&self, provider: Arc<Provider>) -> Result<Arc<Endpoint>, BranchesError> {
+        let plain = self.chain(provider.branch.as_deref())?;
+        Ok(Arc::new(plain.with_layer(Arc::new(ChaosLayer(provider)))))
+    }
+
+    /// Sends the cluster's status to its subscribers on all chains, if it has changed.
+    pub(crate) fn publish_status(&self) {
+        self.each_chain(|chain| chain.cluster.update(|| status_json(chain)));
+    }
+
+    /// Lets all filters take their events, and removes the filters and branches that have expired.
+    pub(crate) fn tick(&self) {
+        self.each_chain(|chain| chain.filters.tick());
+        self.branches.expire(self.main.node().host.uptime());
+    }
+
+    fn each_chain(&self, visit: impl Fn(&Context)) {
+        visit(self.main.context());
+        self.branches.map(|_, _, branch| visit(branch));
+    }
+}
