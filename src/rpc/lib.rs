@@ -1,21 +1,19 @@
-//! Implements JSON-RPC for one node: the methods, and a server for HTTP and WebSocket on one port.
+//! Implements JSON-RPC for one node: the methods, and a server for HTTP, WebSocket and IPC.
 //!
 //! ```text
-//! server/   sockets, HTTP, WebSocket          → dispatch: message in, answer out   (feature `server`)
-//! dispatch  envelopes, batches, panics        → methods/, by name
-//! methods/  one file a namespace, a table of names and functions (`method` defines its rows)
-//!           params (requests), format/ (answers), Backend and View (the chain)
-//! error     the only table of codes
+//! server/     sockets, HTTP, WebSocket, IPC (feature `server`)
+//! endpoint/   what a URL names: a chain and its layers; dispatch, branches, chaos URLs
+//! methods/    tables of names and functions, by namespace; forwarding on a fork
+//! context/    the node, a chain's context, a call and its caller; filters, subscriptions, printing
+//! protocol/   envelopes, parameters, formats, error codes, limits
 //! ```
 //!
-//! *Invariants.* No code here changes a chain: a method sends a `Write` to the `Backend` and waits. The crate uses
-//! neither the consensus nor the EVM's interpreter. All queues have limits (see [`Limits`]). Without the feature
-//! `server`, there is no runtime, clock, randomness or socket. A [`Host`] provides them, so that a browser tab can
-//! answer calls.
+//! *Invariants.* Imports go down only (`tests/layers.rs`). No code here changes a chain: a method sends a `Write` to the
+//! `Backend` and waits. The crate uses neither the consensus nor the EVM's interpreter. All queues have limits (see
+//! [`Limits`]). Without the feature `server`, there is no runtime, clock, randomness or socket. A [`Host`] provides
+//! them, so that a browser tab can serve calls.
 //!
-//! *jsonrpsee* provides the error object and its codes, and not the server. The server of jsonrpsee 0.26 treats calls
-//! with a negative or fractional id as notifications. It refuses requests without `Content-Type`, answers `GET /` with
-//! 405, drops the connection when a method panics, and answers a batched `eth_subscribe` twice.
+//! `docs/architecture.md` says why the server is not jsonrpsee's.
 
 // Some parts are used by the server only.
 #![cfg_attr(not(feature = "server"), allow(dead_code))]
@@ -33,8 +31,10 @@ pub use context::{
     access::Anonymous,
     host::Host,
     node::{ClusterIdentity, Restart, RestartMember},
-    printer::{Print, Traces, Trees},
-    request_log::{OnRequest, RequestLog},
+    report::{
+        printer::{Print, Traces, Trees},
+        request_log::{OnRequest, RequestLog},
+    },
 };
 pub use endpoint::{
     chaos,
@@ -57,7 +57,7 @@ pub use server::{
 
 /// Returns the names of all methods, with aliases.
 pub fn method_names() -> impl Iterator<Item = &'static str> {
-    endpoint::registry::all().flat_map(|method| method.names.iter().copied())
+    endpoint::registry::names()
 }
 
 #[cfg(any(test, feature = "fuzzing"))]

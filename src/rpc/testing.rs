@@ -2,7 +2,7 @@
 #![allow(clippy::unwrap_used)]
 #![cfg_attr(not(test), allow(dead_code))] // the fuzz targets need some of it
 
-use crate::context::{node::Node, printer::ExecutionPrinter};
+use crate::context::{node::Node, report::printer::ExecutionPrinter};
 use crate::{
     Allowed, Limits, Listen, Print, RpcConfig, RpcServer,
     context::Context,

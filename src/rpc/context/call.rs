@@ -1,7 +1,7 @@
 //! Represents one call of a method, with its access to the node and its cancellation.
 
 use super::{
-    Context, access::Access, caller::Caller, printer::ExecutionPrinter, quota::Quota,
+    Context, access::Access, caller::Caller, quota::Quota, report::printer::ExecutionPrinter,
     work::CancelOnDrop,
 };
 use crate::protocol::{error::RpcError, format::Json, limits::Group, params::Budget};

@@ -7,19 +7,16 @@ pub(crate) mod call;
 pub(crate) mod caller;
 pub(crate) mod cluster_watch;
 pub(crate) mod event_bus;
-pub(crate) mod failed_calls;
+pub(crate) mod execution;
+pub(crate) mod failures;
 pub(crate) mod filters;
 pub(crate) mod host;
 pub(crate) mod logs;
-#[cfg(feature = "server")]
-pub(crate) mod metrics;
 pub(crate) mod node;
-pub(crate) mod printer;
-pub(crate) mod printing;
 pub(crate) mod quota;
-pub(crate) mod request_log;
-mod seen;
+pub(crate) mod report;
 pub(crate) mod session;
+pub(crate) mod traces;
 pub(crate) mod work;
 
 use crate::protocol::error::RpcError;
@@ -32,7 +29,7 @@ use praline_chain::{
     command::{Cheat, Outcome, Write},
 };
 use praline_replica::api::Backend;
-use printer::ExecutionPrinter;
+use report::printer::ExecutionPrinter;
 use std::{sync::Arc, time::Duration};
 use tokio::sync::watch;
 

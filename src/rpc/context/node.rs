@@ -1,6 +1,6 @@
 //! Holds what all chains of a node share. It never changes after the start.
 
-use super::{access::Policy, host::Host, request_log::OnRequest, work::Workers};
+use super::{access::Policy, host::Host, report::request_log::OnRequest, work::Workers};
 use crate::protocol::{
     error::{ErrorProfile, Failures},
     like::{self, Like, Persona},
@@ -54,7 +54,7 @@ pub(crate) struct Node {
     pub(crate) on_request: OnRequest,
     /// The metrics of `GET /metrics`.
     #[cfg(feature = "server")]
-    pub(crate) metrics: Option<super::metrics::Metrics>,
+    pub(crate) metrics: Option<super::report::metrics::Metrics>,
     /// The compiler's artifacts, if the node has a directory of them.
     pub(crate) artifacts: Option<Artifacts>,
     /// Fault injection, if the node allows it.

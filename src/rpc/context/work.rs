@@ -8,7 +8,7 @@
 
 use super::{caller::Caller, quota::Quota};
 use crate::{
-    Host,
+    context::host::Host,
     protocol::{
         error::RpcError,
         limits::{Group, Limits},

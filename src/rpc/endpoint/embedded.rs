@@ -2,13 +2,13 @@
 
 use super::Endpoint;
 use crate::{
-    Host,
     context::{
         Context,
         caller::Caller,
         cluster_watch::{ClusterStates, PERIOD},
+        host::Host,
         node::Node,
-        printer::ExecutionPrinter,
+        report::printer::ExecutionPrinter,
         session::{Session, Subscription},
     },
     methods::status_json,

@@ -1,7 +1,8 @@
 //! Reports calls to the program's log, without their secrets.
 
 use crate::{
-    context::request_log::OnRequest, methods::table::Method, protocol::response::ResponsePayload,
+    context::report::request_log::OnRequest, methods::table::Method,
+    protocol::response::ResponsePayload,
 };
 use praline_chain::tokens::{PREFIX, hide};
 

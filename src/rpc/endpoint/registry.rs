@@ -22,6 +22,11 @@ pub(crate) fn all() -> impl Iterator<Item = &'static Method> {
     methods::all().chain(TABLES.iter().copied().flatten())
 }
 
+/// Returns the names of all methods, with aliases.
+pub(crate) fn names() -> impl Iterator<Item = &'static str> {
+    all().flat_map(|method| method.names.iter().copied())
+}
+
 /// Returns all methods by name, with aliases.
 pub(crate) fn by_name() -> HashMap<&'static str, &'static Method> {
     let names = |method: &'static Method| method.names.iter().map(move |name| (*name, method));
@@ -30,10 +35,7 @@ pub(crate) fn by_name() -> HashMap<&'static str, &'static Method> {
 
 /// Returns the namespaces, each with the version `1.0`, as geth does.
 async fn modules(_: Call) -> RpcResult {
-    let namespaces: BTreeSet<&str> = all()
-        .flat_map(|method| method.names)
-        .filter_map(|name| name.split('_').next())
-        .collect();
+    let namespaces: BTreeSet<&str> = names().filter_map(|name| name.split('_').next()).collect();
     Ok(Json::object(|o| {
         for namespace in namespaces {
             o.text(namespace, "1.0");

@@ -4,7 +4,7 @@
 //! Error codes, JSON text and sockets do not belong here.
 
 mod cluster;
-pub(crate) mod debug;
+mod debug;
 mod dev;
 mod eth;
 pub(crate) mod forked;
@@ -14,8 +14,6 @@ mod wallet;
 use table::Method;
 
 pub(crate) use cluster::status::status_json;
-#[cfg(feature = "server")]
-pub(crate) use debug::trace::Deadline;
 pub(crate) use eth::{
     filters::{find as find_logs, remove_drained_filter},
     transactions::submit,

@@ -1,9 +1,16 @@
 //! Defines the settings of a server, and the config section `[server]`. Each setting is a field.
 
 use crate::{
-    Anonymous, CallGas, ClusterIdentity, ErrorProfile, Failures, Like, Limits, Print, Restart,
-    Traces,
-    protocol::limits::{Amount, table},
+    context::{
+        access::Anonymous,
+        node::{ClusterIdentity, Restart},
+        report::printer::{Print, Traces},
+    },
+    protocol::{
+        error::{ErrorProfile, Failures},
+        like::Like,
+        limits::{Amount, CallGas, Limits, table},
+    },
 };
 use praline_replica::faults::Control;
 use prometheus_client::collector::Collector;

@@ -1,6 +1,6 @@
 //! Implements [`Host`] with tokio and the system.
 
-use crate::Host;
+use crate::context::host::Host;
 use futures::future::BoxFuture;
 use std::time::{Duration, Instant};
 use tokio::task::spawn_blocking;

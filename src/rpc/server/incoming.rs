@@ -3,7 +3,7 @@
 //!
 //! *Invariants.* Only bytes that have arrived take memory, not those that a client has announced. The programs of this
 //! machine, other machines and the pages of other sites have an [`Incoming`] each. So all large requests together take
-//! at most twice [`Limits::incoming_bytes`](crate::Limits), and one exempt body each.
+//! at most twice [`Limits::incoming_bytes`](crate::protocol::limits::Limits), and one exempt body each.
 
 use praline_types::{ByteBudget, Reservation};
 use std::{

@@ -13,10 +13,10 @@ mod shared;
 mod socket;
 
 use crate::{
-    EmbeddedRpc, Listen, RpcConfig,
     context::{access::Client, caller::Caller, cluster_watch},
-    endpoint::urls::Urls,
+    endpoint::{embedded::EmbeddedRpc, urls::Urls},
     protocol::limits::Group,
+    server::config::{Listen, RpcConfig},
 };
 use futures::future::join;
 use hyper::{server::conn::http1, service::service_fn};

@@ -1,7 +1,10 @@
 //! Determines why a mined transaction failed, for code that follows the chain without a client's request.
 
 use super::Tokio;
-use crate::{context::printing::reason_in, methods::Deadline, protocol::limits::Limits};
+use crate::{
+    context::{failures::reason_in, traces::Deadline},
+    protocol::limits::Limits,
+};
 use praline_chain::{
     block::BlockRecord, cancel::NEVER_CANCELLED, evm::trace::TraceLimits, view::View,
 };

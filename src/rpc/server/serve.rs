@@ -3,11 +3,12 @@
 use super::{RpcServer, Tokio, config::RpcConfig};
 use crate::{
     context::{
-        Context, access::Policy, metrics::Metrics, node::Node, printer::ExecutionPrinter, printing,
-        request_log::OnRequest,
+        Context,
+        access::Policy,
+        node::Node,
+        report::{metrics::Metrics, printer::ExecutionPrinter, printing, request_log::OnRequest},
     },
-    endpoint::urls::Urls,
-    method_names,
+    endpoint::{registry, urls::Urls},
     protocol::limits::Group,
     server,
 };
@@ -65,7 +66,7 @@ pub(crate) async fn serve_where(
         identity: config.identity,
         on_request,
         metrics: Some(Metrics::new(
-            method_names(),
+            registry::names(),
             Arc::clone(&backend),
             collectors,
         )),

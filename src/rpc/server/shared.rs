@@ -2,10 +2,10 @@
 
 use super::incoming::Incoming;
 use crate::{
-    Allowed, RpcConfig,
     context::{Context, caller::Caller, quota::threads_of_connection},
     endpoint::urls::Urls,
     protocol::limits::Group,
+    server::config::{Allowed, RpcConfig},
 };
 use praline_net::limiter::{ConnectionLimiter, IdleSlot};
 use std::{io, net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};

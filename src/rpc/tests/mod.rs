@@ -10,6 +10,7 @@ mod clients;
 mod cluster_view;
 mod fidelity;
 mod known_issues;
+mod layers;
 mod method_table;
 mod profiles;
 mod reads;

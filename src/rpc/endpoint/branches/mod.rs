@@ -5,7 +5,7 @@
 pub(super) mod methods;
 
 use crate::{
-    context::{Context, event_bus::EventBus, printing},
+    context::{Context, event_bus::EventBus, report::printing},
     endpoint::Endpoint,
     protocol::{
         error::RpcError,

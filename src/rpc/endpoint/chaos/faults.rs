@@ -265,8 +265,7 @@ fn method_names(json: Input<'_>) -> Result<Vec<&'static str>, String> {
 
 /// Refuses a name that no call has, because its fault would never happen.
 pub(super) fn method_name(name: &str) -> Result<&'static str, String> {
-    let mut names = registry::all().flat_map(|method| method.names.iter().copied());
-    let found = names.find(|known| *known == name && !super::is_exempt(known));
+    let found = registry::names().find(|known| *known == name && !super::is_exempt(known));
     found.ok_or_else(|| format!("\"{name:.80}\" is no method that can have faults"))
 }
 

@@ -1,12 +1,12 @@
 //! `cluster_contracts`: all contracts, including those created by contracts.
 
 use crate::{
-    context::call::{Call, RpcResult},
+    context::{
+        call::{Call, RpcResult},
+        traces::{run_traced, with_block},
+    },
     methods::{
-        debug::{
-            ots::block_of_code,
-            trace::{run_traced, with_block},
-        },
+        debug::ots::block_of_code,
         table::{Method, methods},
     },
     protocol::{

@@ -1,11 +1,13 @@
 //! `ots_*`: the methods of the block explorer Otterscan (API level 8: `docs/custom-jsonrpc.md`).
 //!
 //! There is no index of addresses. A search executes blocks again, at most
-//! [`Limits::trace_filter_blocks`](crate::Limits) in one request.
+//! [`Limits::trace_filter_blocks`](crate::protocol::limits::Limits) in one request.
 
-use super::trace::{run_traced, trace_mined, with_block};
 use crate::{
-    context::call::{Call, RpcResult},
+    context::{
+        call::{Call, RpcResult},
+        traces::{run_traced, trace_mined, with_block},
+    },
     methods::{
         eth::transactions::block_of_nonce,
         table::{Method, methods},

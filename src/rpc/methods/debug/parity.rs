@@ -1,14 +1,17 @@
 //! `trace_*`: Parity's traces, in the form of Erigon and reth.
 //!
 //! The limits are those of [`super::trace`], and `trace_filter` covers at most
-//! [`Limits::trace_filter_blocks`](crate::Limits) blocks. A missing block or transaction is an error, never an empty
+//! [`Limits::trace_filter_blocks`](crate::protocol::limits::Limits) blocks. A missing block or transaction is an error, never an empty
 //! result.
 
-use super::trace::{find_block, run_traced, trace_mined, with_block};
 use crate::{
-    context::call::{Call, RpcResult},
+    context::{
+        call::{Call, RpcResult},
+        execution::with_context,
+        traces::{find_block, run_traced, trace_mined, with_block},
+    },
     methods::{
-        eth::{call::with_context, transactions::Signed},
+        eth::transactions::Signed,
         table::{Method, methods},
     },
     protocol::{

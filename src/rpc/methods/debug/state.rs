@@ -1,13 +1,13 @@
 //! `debug_*` for the state: accounts and slots inside a block, codes by hash, changes between two blocks, and the
 //! witness for a stateless client.
 
-use super::trace::{find_block, run_traced, with_block};
 use crate::{
-    context::call::{Call, RpcResult, is_pending},
-    methods::{
-        eth::call::block_hash_in,
-        table::{Method, methods},
+    context::{
+        call::{Call, RpcResult, is_pending},
+        execution::block_hash_in,
+        traces::{find_block, run_traced, with_block},
     },
+    methods::table::{Method, methods},
     protocol::{
         error::RpcError,
         format::{Json, Object, write_data},

@@ -206,7 +206,8 @@ mod tests {
         let dump = |maps| {
             refuse_dense(
                 &br#""0x1":{"0":0},"#.repeat(maps),
-                crate::Limits::default().dump_memory_bytes(crate::protocol::limits::Group::Remote),
+                crate::protocol::limits::Limits::default()
+                    .dump_memory_bytes(crate::protocol::limits::Group::Remote),
             )
         };
         assert!(dump(500_000).is_ok());
@@ -215,9 +216,9 @@ mod tests {
 
     #[test]
     fn historical_states_of_a_long_chain_are_refused() {
-        let limits = crate::Limits {
+        let limits = crate::protocol::limits::Limits {
             dump_blocks: 20,
-            ..crate::Limits::default()
+            ..crate::protocol::limits::Limits::default()
         };
         let most = limits.dump_blocks(crate::protocol::limits::Group::Remote);
         assert!(refuse_long_history(0..20, most).is_ok());

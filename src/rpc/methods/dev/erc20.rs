@@ -6,9 +6,11 @@
 
 use super::tenderly::Accounts;
 use crate::{
-    context::call::{Call, RpcResult},
+    context::{
+        call::{Call, RpcResult},
+        execution::with_context,
+    },
     methods::{
-        eth::call::with_context,
         forked::with_facts,
         table::{Method, methods},
     },

@@ -27,7 +27,7 @@ impl Argument for Accounts {
         }
         let accounts = Vec::<Address>::read(json)?;
         json.budget
-            .limit(crate::Limits::funded_accounts)
+            .limit(crate::protocol::limits::Limits::funded_accounts)
             .check(accounts.len(), "accounts")?;
         Ok(Self(accounts))
     }

@@ -2,11 +2,14 @@
 //!
 //! The limits are those of [`crate::methods::debug::trace`].
 
-use super::call::with_context;
 use crate::{
-    context::call::{Call, RpcResult},
+    context::{
+        call::{Call, RpcResult},
+        execution::with_context,
+        traces::{run_traced, with_block},
+    },
     methods::{
-        debug::trace::{refuse_gas_above, run_traced, with_block},
+        debug::trace::refuse_gas_above,
         table::{Method, methods},
     },
     protocol::{

@@ -1,31 +1,25 @@
 //! Calls that change nothing: `eth_call`, `eth_estimateGas`, `eth_createAccessList`.
 
 use crate::{
-    context::call::{Call, RpcResult},
-    methods::{
-        debug::stack_trace::report_call,
-        table::{FromParam, Method, Parameter, methods},
+    context::{
+        call::{Call, RpcResult},
+        execution::at,
+        failures::report_call,
     },
+    methods::table::{FromParam, Method, Parameter, methods},
     protocol::{
         error::{ErrorProfile, RpcError},
         format::{Json, access_list},
-        limits::CallGas,
         params::{CallRequest, Fields, Params},
     },
 };
 use alloy::{
-    consensus::Header,
     eips::BlockId,
-    primitives::B256,
     rpc::types::{BlockOverrides, TransactionRequest, state::StateOverride},
 };
-use praline_chain::{
-    evm::{
-        call::{self, CallContext, CallError, CallResult},
-        trace::{TracedCall, failure::call_failure, tree::call_with_tree},
-    },
-    state::{StateError, StateRead},
-    view::View,
+use praline_chain::evm::{
+    call::{self, CallContext, CallError, CallResult},
+    trace::{TracedCall, failure::call_failure, tree::call_with_tree},
 };
 use std::sync::Arc;
 
@@ -56,60 +50,6 @@ impl FromParam for CallBlock {
         }
         Ok(Self(overrides))
     }
-}
-
-/// Returns the hash of a block for BLOCKHASH; zero if there is none.
-pub(crate) fn block_hash_in(view: &View, number: u64) -> Result<B256, StateError> {
-    let recent = view.chain().recent_hash(number);
-    if recent != B256::ZERO {
-        return Ok(recent);
-    }
-    let head = view.chain().head().header.number;
-    let block = view.archive().block_by_number(number)?;
-    let block = block.filter(|block| block.header.number <= head);
-    match block {
-        Some(block) => Ok(block.hash),
-        None => view.chain().ancestor_hash(number),
-    }
-}
-
-/// Calls `run` with the context of a call at a block.
-pub(crate) fn with_context<T>(
-    view: &View,
-    header: &Header,
-    state: &dyn StateRead,
-    call_gas: CallGas,
-    run: impl FnOnce(&CallContext<'_>) -> Result<T, RpcError>,
-) -> Result<T, RpcError> {
-    let chain = view.chain();
-    let block_hash = |number: u64| block_hash_in(view, number);
-    run(&CallContext {
-        spec: chain.spec(),
-        chain_id: chain.settings().chain_id,
-        header,
-        state,
-        block_hash: &block_hash,
-        signatures: &chain.settings().signatures,
-        min_gas_price: chain.settings().min_gas_price,
-        gas_cap: call_gas.cap(chain.spec(), header.gas_limit),
-        cancel: view.cancel_flag(),
-    })
-}
-
-/// Runs work at a block.
-pub(crate) fn at<T>(
-    view: &View,
-    id: BlockId,
-    call_gas: CallGas,
-    run: impl FnOnce(&CallContext<'_>) -> Result<T, RpcError>,
-) -> Result<T, RpcError> {
-    if id == BlockId::latest() {
-        let chain = view.chain();
-        return with_context(view, &chain.head().header, chain.state(), call_gas, run);
-    }
-    let at = view.block_and_state(id)?;
-    let state = at.state.as_ref();
-    with_context(view, &at.block.header, state, call_gas, run)
 }
 
 /// Does the same on a thread that may block.

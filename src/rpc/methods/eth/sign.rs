@@ -1,8 +1,11 @@
 //! Signs messages, typed data and transactions with the node's keys.
 
-use super::{call, transactions::with_blob_proofs};
+use super::transactions::with_blob_proofs;
 use crate::{
-    context::call::{Call, RpcResult},
+    context::{
+        call::{Call, RpcResult},
+        execution::with_context,
+    },
     methods::table::{Method, methods},
     protocol::{
         error::RpcError,
@@ -156,7 +159,7 @@ fn estimate(view: &View, request: &TransactionRequest, call_gas: CallGas) -> Res
         nonce: None,
         ..request.clone()
     };
-    call::with_context(
+    with_context(
         view,
         &at.block.header,
         at.state.as_ref(),

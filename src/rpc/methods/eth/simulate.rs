@@ -1,12 +1,12 @@
 //! `eth_simulateV1`: blocks of calls with overrides, on top of any block.
 
-use super::call::block_hash_in;
 use crate::{
-    context::call::{Call, RpcResult},
-    methods::{
-        debug::trace::run_traced,
-        table::{Method, methods},
+    context::{
+        call::{Call, RpcResult},
+        execution::block_hash_in,
+        traces::run_traced,
     },
+    methods::table::{Method, methods},
     protocol::{
         error,
         format::{self, BlockBody, Json, LogPlace, Object},

@@ -7,12 +7,10 @@ use super::{
 use crate::{
     context::{
         call::{Call, RpcResult, is_pending},
-        printing,
+        failures,
+        report::printing,
     },
-    methods::{
-        debug::stack_trace,
-        table::{FromParam, Method, Parameter, methods},
-    },
+    methods::table::{FromParam, Method, Parameter, methods},
     protocol::{
         error::{Failures, RpcError},
         format::{self, Json, List, Place},
@@ -172,10 +170,10 @@ pub(crate) async fn submit(call: &Call, write: Write) -> Result<B256, RpcError> 
     } else {
         None
     };
-    let estimated = stack_trace::estimated_call(call, &write);
+    let estimated = failures::estimated_call(call, &write);
     let outcome = match (write_transaction(call, write).await, estimated) {
         (Err(error), Some(asked)) => {
-            return Err(stack_trace::report_call(call, asked, BlockId::pending(), error).await);
+            return Err(failures::report_call(call, asked, BlockId::pending(), error).await);
         }
         (outcome, _) => outcome?,
     };
@@ -213,10 +211,10 @@ async fn write_transaction(call: &Call, write: Write) -> Result<Outcome, RpcErro
 async fn submitted(call: &Call, write: Write) -> RpcResult {
     let hash = submit(call, write).await?;
     if call.node.failures != Failures::InReceipts
-        && let Some(failure) = printing::failure_of(call, hash).await?
+        && let Some(failure) = failures::failure_of(call, hash).await?
     {
         let error = RpcError::failed_transaction(hash, &failure, call.node.failures);
-        return Err(stack_trace::with_cause(call, hash, error).await);
+        return Err(failures::with_cause(call, hash, error).await);
     }
     Ok(Json::data(hash))
 }

@@ -141,7 +141,7 @@ mod tests {
             (Group::Remote, 25_000),
             (Group::ForeignPages, 5_000),
         ] {
-            let of_group = crate::Limits::default().fork_facts(group);
+            let of_group = crate::protocol::limits::Limits::default().fork_facts(group);
             assert!(check_facts(limit, of_group).is_ok());
             let refused = check_facts(limit + 1, of_group);
             assert!(refused.is_err_and(|error| error.message().contains(&limit.to_string())));

@@ -7,7 +7,7 @@
 //! *Invariant.* No recursive code sees a client's data before [`Types::check`] has limited it.
 
 use super::{Argument, Budget, Input, check_values};
-use crate::Limits;
+use crate::protocol::limits::Limits;
 use alloy::{
     dyn_abi::{Eip712Types, PropertyDef, TypedData},
     sol_types::Eip712Domain,

@@ -11,13 +11,13 @@ use super::{
     token::{self, Denied},
 };
 use crate::{
-    Allowed,
     context::{access::Client, caller::Caller},
     protocol::{
         error::RpcError,
         response::{Reply, ResponsePayload},
     },
     server::{
+        config::Allowed,
         shared::{Link, Shared},
         socket::websocket,
     },

@@ -39,7 +39,7 @@ pub(super) type ResponseBody = Either<Parts, Pieces>;
 
 /// A stream of chunks. Dropping it stops the reading.
 #[derive(Debug)]
-pub(super) struct Pieces {
+pub(crate) struct Pieces {
     pieces: mpsc::Receiver<io::Result<Vec<u8>>>,
     _permit: OwnedSemaphorePermit,
 }

@@ -5,13 +5,15 @@
 //! extensions, and the pages of all members, do not count as web pages.
 
 use crate::{
-    Allowed,
     context::{
         access::Client,
         caller::{Caller, Grant},
     },
     protocol::limits::Group,
-    server::shared::{Link, Shared},
+    server::{
+        config::Allowed,
+        shared::{Link, Shared},
+    },
 };
 use hyper::{
     HeaderMap,

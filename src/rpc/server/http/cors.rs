@@ -1,6 +1,6 @@
 //! Adds the headers with which a page of another origin may read a response (CORS).
 
-use crate::Allowed;
+use crate::server::config::Allowed;
 use hyper::{
     HeaderMap,
     header::{self, HeaderName, HeaderValue},

@@ -4,7 +4,7 @@ use super::{
     parts::Parts,
     response::{plain, text},
 };
-use crate::{context::metrics::Metrics, server::shared::Shared};
+use crate::{context::report::metrics::Metrics, server::shared::Shared};
 use hyper::{Response, StatusCode, header::HeaderValue};
 
 /// The path for load balancers.

@@ -17,7 +17,7 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The reason for which a request is not admitted.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Denied {
+pub(crate) enum Denied {
     #[error(
         "this node needs a token: send `Authorization: Bearer TOKEN`, or use the path /t/TOKEN"
     )]

@@ -5,17 +5,12 @@
 //! executed again only if both conditions hold. Traces work the same way with the block's event. The formats of console
 //! calls and traces do not belong here.
 
-use super::{
+use super::printer::{Traces, headed};
+use crate::context::{
+    Context,
     call::Call,
-    printer::{Traces, headed},
-};
-use crate::{
-    context::Context,
-    methods::debug::{
-        stack_trace,
-        trace::{find_transaction, run_traced, trace_mined, with_block},
-    },
-    protocol::error::RpcError,
+    failures,
+    traces::{find_transaction, run_traced, trace_mined, with_block},
 };
 use alloy::primitives::B256;
 use praline_chain::{
@@ -23,7 +18,6 @@ use praline_chain::{
     evm::trace::{
         self, StructLogOptions, TracerOptions, console::transaction_lines, tree::transaction_tree,
     },
-    view::View,
 };
 use praline_replica::api::ChainEvent;
 use serde::Deserialize;
@@ -111,7 +105,7 @@ async fn print_traces_of(context: Arc<Context>, block: &BlockRecord) {
 }
 
 async fn print_stack_trace(context: Arc<Context>, hash: B256) {
-    match stack_trace::of_transaction(&Call::own(&context), hash).await {
+    match failures::of_transaction(&Call::own(&context), hash).await {
         Ok(Some(trace)) => context.printer.print_stack_trace(&trace),
         Ok(None) => {}
         Err(error) => {
@@ -164,38 +158,6 @@ async fn print_traces(context: Arc<Context>, hash: B256) {
         Ok(texts) => texts.iter().for_each(|text| (print.0)(text)),
         Err(error) => tracing::debug!(%hash, ?error, "cannot print the trace of a transaction"),
     }
-}
-
-/// Returns how a mined transaction failed; `None`: it succeeded or is not mined.
-pub(crate) async fn failure_of(
-    call: &Call,
-    hash: B256,
-) -> Result<Option<trace::failure::Failure>, RpcError> {
-    run_traced(call, None, move |view, limits, _| {
-        let Some((record, index)) = view.transaction(hash)? else {
-            return Ok(None);
-        };
-        if record.receipts[index].receipt.status() {
-            return Ok(None);
-        }
-        with_block(view, &record, |block| {
-            Ok(trace::failure::transaction_failure(block, index, limits)?)
-        })
-    })
-    .await
-}
-
-/// Returns the reason for a transaction's failure, in anvil's words.
-pub(crate) fn reason_in(
-    view: &View,
-    record: &BlockRecord,
-    index: usize,
-    limits: trace::TraceLimits<'_>,
-) -> Result<Option<String>, RpcError> {
-    with_block(view, record, |block| {
-        let failure = trace::failure::transaction_failure(block, index, limits)?;
-        Ok(failure.map(|failure| failure.anvil_message()))
-    })
 }
 
 /// An instruction of geth's struct logs.

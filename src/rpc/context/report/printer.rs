@@ -1,4 +1,4 @@
-//! Selects the printed parts of executions: Solidity's `console.log`, and traces. `methods::printing` prints those of
+//! Selects the printed parts of executions: Solidity's `console.log`, and traces. `printing` prints those of
 //! mined transactions.
 
 use super::{failed_calls::RecentFailures, seen::SeenTransactions};

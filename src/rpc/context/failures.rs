@@ -1,0 +1,140 @@
+//! Finds out why a call or a transaction failed. A second run does that, so that runs that succeed cost nothing.
+
+use super::{
+    call::Call,
+    execution::at,
+    report::failed_calls::FailedCall,
+    traces::{find_transaction, run_traced, with_block},
+};
+use crate::protocol::error::{ErrorProfile, RpcError};
+use alloy::{eips::BlockId, primitives::B256};
+use praline_chain::{
+    block::BlockRecord,
+    command::Write,
+    evm::trace::{self, TracedCall, failed_run},
+    view::View,
+};
+use praline_solidity::{Artifacts, Project, StackTrace, explain};
+use std::sync::Arc;
+
+pub(crate) fn project(artifacts: Option<&Artifacts>) -> Arc<Project> {
+    artifacts.map(Artifacts::project).unwrap_or_default()
+}
+
+/// Explains a mined transaction; `None`: it succeeded.
+pub(crate) async fn of_transaction(
+    call: &Call,
+    hash: B256,
+) -> Result<Option<StackTrace>, RpcError> {
+    let artifacts = call.node.artifacts.clone();
+    run_traced(call, None, move |view, limits, _| {
+        let (record, index) = find_transaction(view, hash)?;
+        let frame = with_block(view, &record, |block| {
+            Ok(failed_run::of_transaction(block, index, limits)?)
+        })?;
+        Ok(frame.map(|frame| explain(&frame, &project(artifacts.as_ref()))))
+    })
+    .await
+}
+
+pub(crate) async fn of_call(
+    call: &Call,
+    traced: Arc<TracedCall>,
+    id: BlockId,
+) -> Result<Option<StackTrace>, RpcError> {
+    let artifacts = call.node.artifacts.clone();
+    run_traced(call, None, move |view, limits, server| {
+        let frame = at(view, id, server.call_gas, |context| {
+            Ok(failed_run::of_call(context, &traced, limits)?)
+        })?;
+        Ok(frame.map(|frame| explain(&frame, &project(artifacts.as_ref()))))
+    })
+    .await
+}
+
+/// Prints and keeps the stack trace of a call that failed with `error`, if the node has artifacts. Returns the error
+/// with its cause.
+pub(crate) async fn report_call(
+    call: &Call,
+    traced: Arc<TracedCall>,
+    id: BlockId,
+    error: RpcError,
+) -> RpcError {
+    let Some(data) = error
+        .failure_data()
+        .filter(|_| call.node.artifacts.is_some())
+    else {
+        return error;
+    };
+    // The chain may have changed between the two runs.
+    let trace = of_call(call, Arc::clone(&traced), id).await.ok().flatten();
+    let Some(trace) = trace.filter(|trace| trace.data == data) else {
+        return error;
+    };
+    let request = &traced.request;
+    let failed = FailedCall {
+        method: call.method,
+        at_ms: call.backend.now_ms(),
+        from: request.from,
+        to: request.to.and_then(|to| to.to().copied()),
+        input: request.input.input().cloned().unwrap_or_default(),
+    };
+    call.printer().failed_calls.add(&failed, &trace);
+    call.printer().print_stack_trace(&trace);
+    error.explained(trace.cause)
+}
+
+/// Returns the call that estimates a write's gas, if the write has no gas limit and the node has artifacts.
+pub(crate) fn estimated_call(call: &Call, write: &Write) -> Option<Arc<TracedCall>> {
+    let (Write::Unsigned(request) | Write::Permitted { request, .. }) = write else {
+        return None;
+    };
+    let traced = || TracedCall {
+        request: (**request).clone(),
+        ..TracedCall::default()
+    };
+    (call.node.artifacts.is_some() && request.gas.is_none()).then(|| Arc::new(traced()))
+}
+
+/// Adds the cause to the error of a mined transaction, if the error profile shows it.
+pub(crate) async fn with_cause(call: &Call, hash: B256, error: RpcError) -> RpcError {
+    if call.node.errors != ErrorProfile::Hardhat || call.node.artifacts.is_none() {
+        return error;
+    }
+    match of_transaction(call, hash).await {
+        Ok(Some(trace)) => error.explained(trace.cause),
+        _ => error,
+    }
+}
+
+/// Returns how a mined transaction failed; `None`: it succeeded or is not mined.
+pub(crate) async fn failure_of(
+    call: &Call,
+    hash: B256,
+) -> Result<Option<trace::failure::Failure>, RpcError> {
+    run_traced(call, None, move |view, limits, _| {
+        let Some((record, index)) = view.transaction(hash)? else {
+            return Ok(None);
+        };
+        if record.receipts[index].receipt.status() {
+            return Ok(None);
+        }
+        with_block(view, &record, |block| {
+            Ok(trace::failure::transaction_failure(block, index, limits)?)
+        })
+    })
+    .await
+}
+
+/// Returns the reason for a transaction's failure, in anvil's words.
+pub(crate) fn reason_in(
+    view: &View,
+    record: &BlockRecord,
+    index: usize,
+    limits: trace::TraceLimits<'_>,
+) -> Result<Option<String>, RpcError> {
+    with_block(view, record, |block| {
+        let failure = trace::failure::transaction_failure(block, index, limits)?;
+        Ok(failure.map(|failure| failure.anvil_message()))
+    })
+}

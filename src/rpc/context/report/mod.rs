@@ -1,0 +1,9 @@
+//! What the node tells its operator about calls: printed lines, recent failures and metrics.
+
+pub(crate) mod failed_calls;
+#[cfg(feature = "server")]
+pub(crate) mod metrics;
+pub(crate) mod printer;
+pub(crate) mod printing;
+pub(crate) mod request_log;
+mod seen;
