@@ -160,7 +160,8 @@ impl StateMachine {
         })
     }
 
-    /// Encodes `(Some(log id), membership)`, followed by the cluster id. Version 0.1.0 neither writes nor reads the id.
+    /// Encodes `(Some(log id), membership)`, followed by the cluster id. Release 9bdc5ad neither writes nor reads the
+    /// id.
     fn record(&self, log_id: &LogId) -> io::Result<Vec<u8>> {
         let cluster = self.identity.settled();
         let mut record = Vec::with_capacity(self.membership_bytes.len() + 56);

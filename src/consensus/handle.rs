@@ -240,7 +240,7 @@ impl<RT: AsyncRuntime> Consensus<RT> {
         lost
     }
 
-    /// Returns the members that are known to run the first release, which announces no protocol version.
+    /// Returns the members that are known to run release 9bdc5ad, which announces no protocol version.
     pub async fn older_members(&self) -> Vec<MemberId> {
         self.members_before(1).await
     }

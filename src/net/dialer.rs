@@ -33,7 +33,7 @@ pub(super) struct Peer {
     retry: Notify,
     /// Whether the peer was removed from the cluster.
     removed: watch::Sender<bool>,
-    /// Whether its last greeting was that of version 0.1.0.
+    /// Whether its last greeting was that of release 9bdc5ad.
     is_older: AtomicBool,
 }
 

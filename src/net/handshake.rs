@@ -11,7 +11,7 @@
 //! greeting, version 2   "PRLN" 2, the cluster's id (none yet: the digest of the config)
 //! ```
 //!
-//! Version 2 is that of praline 0.1.0. If the peer responds with version 2, the dialer retries with that version.
+//! Version 2 is that of release 9bdc5ad. If the peer responds with version 2, the dialer retries with that version.
 //!
 //! Source: the Noise Protocol Framework (rev. 34), pattern XX; libp2p's noise specification for the signature of the
 //! static key by the identity key.
@@ -27,7 +27,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
 const PATTERN: &str = "Noise_XX_25519_ChaChaPoly_BLAKE2s";
 const MAGIC: [u8; 4] = *b"PRLN";
-/// The protocol version of praline 0.1.0.
+/// The protocol version of release 9bdc5ad.
 pub(super) const OLDER_VERSION: u8 = 2;
 /// The size of [`MAGIC`] and the version.
 const GREETING_HEAD_BYTES: usize = MAGIC.len() + 1;

@@ -42,7 +42,7 @@ struct Entry {
     form: Form,
 }
 
-/// The form of an entry. Its number is stored where version 0.1.0 had the flag `removed`, so new forms go to the end.
+/// The form of an entry. Its number is stored where release 9bdc5ad had the flag `removed`, so new forms go to the end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 enum Form {
     /// Key and passphrase are stored unchanged.

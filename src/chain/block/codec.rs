@@ -86,7 +86,7 @@ impl BlockRecord {
         decode_fields(rlp, from_dump, has_list, has_range).map_err(BlockCodecError::Rlp)
     }
 
-    /// Returns whether the bytes of [`BlockRecord::encode`] have a range, which version 0.1.0 cannot decode.
+    /// Returns whether the bytes of [`BlockRecord::encode`] have a range, which release 5780f8d cannot decode.
     pub fn has_range(bytes: &[u8]) -> bool {
         matches!(
             plain_format(bytes),
@@ -94,7 +94,7 @@ impl BlockRecord {
         )
     }
 
-    /// Returns whether the bytes of [`BlockRecord::encode`] have an access list, which version 0.1.0 cannot decode.
+    /// Returns whether the bytes of [`BlockRecord::encode`] have an access list, which release 5780f8d cannot decode.
     pub fn has_access_list(bytes: &[u8]) -> bool {
         matches!(
             plain_format(bytes),
@@ -102,7 +102,7 @@ impl BlockRecord {
         )
     }
 
-    /// Returns whether those bytes have parts of an L2, which version 0.1.0 cannot decode either.
+    /// Returns whether those bytes have parts of an L2, which release 5780f8d cannot decode either.
     pub fn is_of_l2(bytes: &[u8]) -> bool {
         plain_format(bytes) != bytes.first().copied()
     }

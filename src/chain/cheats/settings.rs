@@ -19,7 +19,7 @@ pub struct Settings {
     pub interval_mining_ms: u64,
     /// Whether the response to a transaction that is mined at once comes before or after its block.
     pub instamine: Instamine,
-    /// Seconds by which the chain's clock is ahead of real time. Version 0.1.0 stored an `i64`, which has the same
+    /// Seconds by which the chain's clock is ahead of real time. Release 9bdc5ad stored an `i64`, which has the same
     /// bytes in postcard.
     pub time_offset_seconds: i128,
     /// The timestamp of the next block, if a cheat set it.

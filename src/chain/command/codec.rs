@@ -1,8 +1,8 @@
 //! Encodes log entries: a format byte, then postcard. Ethereum's own objects inside are RLP.
 //!
-//! *Rule for changes.* New variants go to the end of an enum, new fields of an entry to the end of [`Trailer`]. Version
-//! 0.1.0 writes no trailer and ignores it, so members of both versions read each other's entries. An entry's digest
-//! covers all bytes.
+//! *Rule for changes.* New kinds of entries are variants of [`Extension`](super::Extension), and new fields of an entry
+//! go to the end of [`Trailer`]. Release 9bdc5ad writes no trailer and ignores it, so members of all versions read each
+//! other's entries. An entry's digest covers all bytes.
 
 use super::Entry;
 use crate::ChainPoint;
@@ -24,7 +24,7 @@ pub enum CodecError {
     Malformed(String),
 }
 
-/// Fields after an [`Entry`], which version 0.1.0 does not read.
+/// Fields after an [`Entry`], which release 9bdc5ad does not read.
 #[derive(Default, Serialize, Deserialize)]
 struct Trailer {
     applied: Option<ChainPoint>,
@@ -98,7 +98,7 @@ mod tests {
         };
         let new_bytes = new.encode().unwrap();
         assert_eq!(Entry::decode(&new_bytes).unwrap(), new);
-        // Version 0.1.0 reads up to the trailer.
+        // Release 9bdc5ad reads up to the trailer.
         let rest = new_bytes.strip_prefix(&old_bytes[..]).unwrap();
         assert!(!rest.is_empty());
         let (read, _): (Entry, _) = postcard::take_from_bytes(&new_bytes[1..]).unwrap();

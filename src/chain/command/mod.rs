@@ -47,7 +47,7 @@ pub enum Cheat {
     },
     /// `evm_increaseTime` → [`Outcome::Seconds`]: the whole offset.
     IncreaseTime {
-        /// Seconds to add to the offset of the chain's clock; may be negative. Version 0.1.0 had an `i64`, which has
+        /// Seconds to add to the offset of the chain's clock; may be negative. Release 9bdc5ad had an `i64`, which has
         /// the same bytes in postcard.
         seconds: i128,
     },
@@ -172,7 +172,7 @@ pub enum Cheat {
         /// The sender.
         address: Address,
     },
-    /// `anvil_rollback`. As an entry it is one of version 0.1.0, which also removed the cheats since the block that
+    /// `anvil_rollback`. As an entry it is one of release 9bdc5ad, which also removed the cheats since the block that
     /// stays; [`Body::Rewind`] replaces it.
     Rollback {
         /// The number of blocks to remove.
@@ -216,7 +216,7 @@ pub enum Cheat {
         /// Real time, in Unix milliseconds, at which the account is locked again; `u64::MAX`: never.
         until_ms: u64,
     },
-    /// `anvil_impersonateSignature` of version 0.1.0, for `ecrecover` only. [`Cheat::ImpersonateSigner`] replaces it.
+    /// `anvil_impersonateSignature` of release 9bdc5ad, for `ecrecover` only. [`Cheat::ImpersonateSigner`] replaces it.
     ImpersonateSignature {
         /// 65 bytes: r, s, v.
         signature: Bytes,
@@ -437,7 +437,7 @@ pub struct Entry {
     /// The change that the entry makes.
     pub body: Body,
     /// The newest entry that the leader had applied when it built this one. A member with another chain after that
-    /// entry stops, because it would skip this entry and all later ones. `None`: version 0.1.0 wrote the entry.
+    /// entry stops, because it would skip this entry and all later ones. `None`: release 9bdc5ad wrote the entry.
     #[serde(skip)]
     pub applied: Option<ChainPoint>,
 }
@@ -516,7 +516,7 @@ pub enum Body {
         /// The value.
         value: String,
     },
-    /// `anvil_reorg` of version 0.1.0: as [`Body::Rewind`], without the cheats since the block that stays.
+    /// `anvil_reorg` of release 9bdc5ad: as [`Body::Rewind`], without the cheats since the block that stays.
     Reorg {
         /// The number of blocks to remove.
         depth: u64,

@@ -13,7 +13,7 @@ use revm::{context::TxEnv, context_interface::either::Either, precompile::Precom
 
 /// The impersonated signatures (r, s, v; 65 bytes, v as 27 or 28), each with the address that `ecrecover` returns.
 ///
-/// Keys with `AUTHORIZATION_MAGIC` in front apply to authorizations; version 0.1.0 made no such entries.
+/// Keys with `AUTHORIZATION_MAGIC` in front apply to authorizations; release 9bdc5ad made no such entries.
 pub type Signatures = imbl::OrdMap<Bytes, Address>;
 
 /// The byte before an authorization in its signing hash (EIP-7702).

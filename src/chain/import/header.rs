@@ -147,7 +147,7 @@ fn fork_fields(
     )
 }
 
-/// Checks the fields of Amsterdam, which version 0.1.0 did not look at.
+/// Checks the fields of Amsterdam, which release 5780f8d did not look at.
 pub(super) fn amsterdam_fields(rules: &ForkRules, header: &Header) -> Result<(), BadBlock> {
     let (number, wanted) = (header.number, rules.is_active(Hardfork::Amsterdam));
     let has_list = header.block_access_list_hash.is_some();

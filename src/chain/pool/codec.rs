@@ -35,7 +35,7 @@ impl Pool {
         };
         // Writing into memory cannot fail. `decode` would reject the empty result.
         let mut bytes = postcard::to_extend(&stored, vec![FORMAT]).unwrap_or_default();
-        // Only a changed price bump follows, so that other pools keep the bytes that version 0.1.0 reads.
+        // Only a changed price bump follows, so that other pools keep the bytes that release 9bdc5ad reads.
         if let Some(percent) = self.changed_price_bump {
             bytes.extend(percent.to_be_bytes());
         }

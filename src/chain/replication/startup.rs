@@ -35,7 +35,7 @@ pub struct Startup {
     /// The digest of the last settings that a start has applied.
     pub settings: Option<B256>,
     /// The chain's version after it last began anew, by a reset or a fork; 0: never. A count would stay different on
-    /// members that applied some resets with version 0.1.0, which keeps no record of them.
+    /// members that applied some resets with release 5780f8d, which keeps no record of them.
     pub last_reset: u64,
 }
 

@@ -3,7 +3,7 @@
 //! *Invariant.* Either every acknowledged write is recovered, or opening fails. Only the last frame may be torn by a
 //! crash (see `frame`). Such a frame was never acknowledged, and is truncated. Any other invalid data is corruption.
 //!
-//! *A gap between segments* is allowed if no entry before it is needed. Versions up to 0.1.0 did not make each removal
+//! *A gap between segments* is allowed if no entry before it is needed. Release 9bdc5ad did not make each removal
 //! durable before the next one, so a power loss could bring an older segment back.
 
 use super::{

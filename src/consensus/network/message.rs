@@ -87,7 +87,7 @@ pub(crate) struct PeerStatus {
     pub(crate) voters: BTreeSet<MemberId>,
 }
 
-/// The status fields that versions after 0.1.0 append to [`Response::Status`]. This struct is frozen: new fields must
+/// The status fields that versions after 9bdc5ad append to [`Response::Status`]. This struct is frozen: new fields must
 /// follow it as a separate value.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Details {
@@ -105,7 +105,7 @@ pub(crate) struct Details {
 #[derive(Clone)]
 pub(crate) struct Probe {
     pub(crate) status: PeerStatus,
-    /// `None`: the member runs version 0.1.0.
+    /// `None`: the member runs release 9bdc5ad.
     pub(crate) details: Option<Details>,
     /// The voter sets in its log: one, or two in joint consensus. Encoded after [`Details`]. Empty if an older version
     /// sent only their union.

@@ -28,7 +28,7 @@ impl Protocols {
         let unknown = members.iter().filter(|id| version(id) < Some(protocol));
         join_all(unknown.map(async |id| {
             if let Some(probe) = Probe::request::<RT>(transport, *id).await {
-                // Version 0.1.0 announces none.
+                // Release 9bdc5ad announces none.
                 let announced = probe.details.map_or(0, |details| details.protocol);
                 self.0.lock().insert(*id, announced);
             }

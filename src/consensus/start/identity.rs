@@ -6,8 +6,8 @@
 //! accepts an entry, and keeps a second copy with the application's state. A new member adopts the id of the cluster
 //! that it joins.
 //!
-//! *Format.* The id is appended to each consensus request as 32 trailing bytes. Version 0.1.0 neither sends nor checks
-//! it. A cluster that 0.1.0 started keeps the digest of its config as id.
+//! *Format.* The id is appended to each consensus request as 32 trailing bytes. Release 9bdc5ad neither sends nor
+//! checks it. A cluster that 9bdc5ad started keeps the digest of its config as id.
 
 use crate::network::peers::{MessageKind, PeerError, PeerService, Transport};
 use alloy::primitives::{B256, Bytes, bytes::BytesMut};
@@ -41,7 +41,7 @@ pub trait ClusterRecord: Send + Sync + fmt::Debug + 'static {
     fn leave(&self);
     /// Returns a random id for a new cluster.
     fn draw(&self) -> ClusterId;
-    /// Returns the id that version 0.1.0 derives from the config.
+    /// Returns the id that release 9bdc5ad derives from the config.
     fn of_config(&self) -> ClusterId;
 }
 

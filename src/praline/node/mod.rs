@@ -45,5 +45,5 @@ pub(crate) use {
     nodes::{Event, Nodes, Requests},
     start::{Members, settings::continues_first_rules, start},
 };
-// The paths of version 0.1.0.
+// The paths of release 5780f8d.
 pub use crate::cli::foreground::{RunCluster, RunMember, StorageMode, run_cluster, run_member};

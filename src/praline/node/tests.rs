@@ -208,7 +208,7 @@ fn a_directory_without_its_members_key_gets_none_from_a_config() {
     let root = tempfile::tempdir().unwrap();
     let dir = NodeDir::open(root.path(), "node1").unwrap();
     dir.claim(&generate(1), None).unwrap();
-    // As version 0.1.0 wrote it.
+    // As release 9bdc5ad wrote it.
     let mut identity = dir.identity().unwrap().unwrap();
     assert!(identity.member_key.take().is_some());
     let text = serde_json::to_string(&identity).unwrap();

@@ -341,7 +341,7 @@ async fn each_part_of_a_single_nodes_directory_may_be_lost_alone() {
     }
 }
 
-/// Returns the directory of a single node of version 0.1.0, at block 5.
+/// Returns the directory of a single node of release 9bdc5ad, at block 5.
 fn old_single_node() -> tempfile::TempDir {
     let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cluster/golden/0.1.0");
     let dir = tempfile::tempdir().unwrap();

@@ -89,7 +89,7 @@ fn later(timestamp: u64) -> Result<u64, SimulateError> {
         })
 }
 
-/// Returns the refusal at a limit. Programs for version 0.1.0 match the variant without a field.
+/// Returns the refusal at a limit. Programs for release 5780f8d match the variant without a field.
 fn too_many_blocks(limit: crate::limits::Limit) -> SimulateError {
     if limit == crate::limits::DEFAULT.simulated_blocks {
         SimulateError::TooManyBlocks

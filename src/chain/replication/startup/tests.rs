@@ -130,7 +130,7 @@ fn a_member_without_a_record_of_old_resets_agrees_after_the_next_one() {
         node.chain.startup().last_reset
     };
     let [first, _] = nodes.each_mut().map(reset);
-    // As from a checkpoint of version 0.1.0.
+    // As from a checkpoint of release 5780f8d.
     nodes[1].chain.startup = Startup::default();
     let [second, upgraded] = nodes.each_mut().map(reset);
     assert!(0 < first && first < second);

@@ -158,7 +158,7 @@ async fn unused_segments_are_removed_without_a_gap_whenever_the_power_fails() {
     assert!(!dir.has_gaps(), "{:?}", dir.found);
 }
 
-/// Versions up to 0.1.0 could leave such a gap.
+/// Release 9bdc5ad could leave such a gap.
 #[tokio::test]
 async fn a_gap_among_purged_segments_is_not_corruption() {
     let path = tempfile::tempdir().unwrap();

@@ -91,10 +91,10 @@ pub struct Identity {
     /// See [`ClusterConfig::cluster_id`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub config_id: Option<B256>,
-    /// The public key of the directory's member. Version 0.1.0 does not store it.
+    /// The public key of the directory's member. Release 9bdc5ad does not store it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub member_key: Option<B256>,
-    /// See [`ClusterConfig::initial_members_digest`]. Version 0.1.0 does not store it.
+    /// See [`ClusterConfig::initial_members_digest`]. Release 9bdc5ad does not store it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub founders: Option<B256>,
     /// Whether the directory began with a backup.
@@ -157,7 +157,7 @@ impl Identity {
     }
 }
 
-/// Stores the key of a member that has started, if version 0.1.0 has left it out.
+/// Stores the key of a member that has started, if release 9bdc5ad has left it out.
 pub(crate) fn add_key(dir: &Path, key: PublicKey) -> Result<(), NodeError> {
     match Identity::read(dir)? {
         Some(found) if found.member_key.is_none() => Identity {

@@ -19,7 +19,7 @@ use std::{collections::BTreeMap, fs, io, path::Path};
 
 /// The file with the secret keys of all members, a line each.
 const KEYS_FILE: &str = "node.keys";
-/// The file in which version 0.1.0 stored the key of the directory's member.
+/// The file in which release 9bdc5ad stored the key of the directory's member.
 const OLD_KEY_FILE: &str = "node.key";
 
 type Secret = [u8; 32];
@@ -115,7 +115,7 @@ fn read_keys(dir: &Path) -> Result<Vec<Secret>, NodeError> {
     })
 }
 
-/// Reads the key that version 0.1.0 stored in a member's directory.
+/// Reads the key that release 9bdc5ad stored in a member's directory.
 fn read_old_key(dir: &Path, member: &str) -> Result<Option<Secret>, NodeError> {
     let path = dir.join(OLD_KEY_FILE);
     if !path.exists() {
