@@ -22,7 +22,7 @@ mkdir -p "$1"
 out=$(cd "$1" && pwd)
 built=${PRALINE_BUILT:+$(cd "$PRALINE_BUILT" && pwd)}
 cd "$(dirname "$0")/.."
-target_folder=${CARGO_TARGET_DIR:-$PWD/target}
+target_dir=${CARGO_TARGET_DIR:-$PWD/target}
 
 # Builds the binaries, and sets `built` to their directory.
 build() {
@@ -31,13 +31,13 @@ build() {
     [[ -n "${PRALINE_EMBED_TAB+set}" ]] || PRALINE_EMBED_TAB=$(scripts/browser.sh --build-tab)
     export PRALINE_EMBED_TAB
     host=$(rustc -vV | sed -n 's/^host: //p')
-    built="$target_folder/$host/${profile/#dev/debug}"
+    built="$target_dir/$host/${profile/#dev/debug}"
     if [[ $host == *-windows-* ]]; then
         # Without this, the binaries need Visual C++'s runtime library.
         RUSTFLAGS="-C target-feature=+crt-static" cargo build "${flags[@]}" --target "$host"
     elif [[ $host == *-linux-gnu ]]; then
         # Zig's linker has the symbols of every glibc, so the machine's own may be newer.
-        local zig="$target_folder/zigbuild" newest
+        local zig="$target_dir/zigbuild" newest
         [[ -x $zig/bin/cargo-zigbuild ]] || python3 -m venv "$zig"
         "$zig/bin/pip" install --quiet --disable-pip-version-check cargo-zigbuild==0.24.1 ziglang==0.15.2
         PATH="$zig/bin:$PATH" cargo zigbuild "${flags[@]}" --target "$host.$glibc"
@@ -63,14 +63,14 @@ binaries() {
 }
 
 archives() {
-    local folder system programs=()
-    for folder in "$out"/*-*64; do
-        system=${folder##*/}
+    local dir system programs=()
+    for dir in "$out"/*-*64; do
+        system=${dir##*/}
         # Artifacts of workflows lose their modes.
-        chmod +x "$folder"/praline*
-        cp LICENSE-* "$folder"
-        tar -czf "$out/praline-$system.tar.gz" -C "$folder" .
-        if [[ $system == win32-* ]]; then programs+=("$system=$folder/praline.exe"); else programs+=("$system=$folder/praline"); fi
+        chmod +x "$dir"/praline*
+        cp LICENSE-* "$dir"
+        tar -czf "$out/praline-$system.tar.gz" -C "$dir" .
+        if [[ $system == win32-* ]]; then programs+=("$system=$dir/praline.exe"); else programs+=("$system=$dir/praline"); fi
     done
     (cd "$out" && shasum -a 256 praline-*.tar.gz >SHA256SUMS)
     # The order is that of publishing: the main package depends on those of the systems.
