@@ -113,11 +113,11 @@ pub(super) enum Operation {
 pub(super) enum Fault {
     /// A process is killed, and restarts after this many milliseconds.
     Kill(MemberId, u64),
-    /// The power fails for so many milliseconds.
+    /// The power fails for this many milliseconds.
     PowerLoss(MemberId, u64),
     /// The power fails at the n-th disk operation from now.
     PowerLossAt(MemberId, u64),
-    /// A process freezes for so many milliseconds.
+    /// A process freezes for this many milliseconds.
     Freeze(MemberId, u64),
     /// Packets from one member to another are blocked for this many milliseconds.
     Cut(MemberId, MemberId, u64),
@@ -129,9 +129,9 @@ pub(super) enum Fault {
     Reset(MemberId, MemberId),
     /// One direction gets an extra delay in microseconds, for a duration in milliseconds.
     Slow(MemberId, MemberId, u64, u64),
-    /// The disk is full for so many milliseconds.
+    /// The disk is full for this many milliseconds.
     DiskFull(MemberId, u64),
-    /// Some reads fail for so many milliseconds.
+    /// Some reads fail for this many milliseconds.
     BadReads(MemberId, u64),
     /// Writes get an extra delay of up to this many microseconds, for a duration in milliseconds.
     SlowDisk(MemberId, u64, u64),
@@ -143,11 +143,11 @@ pub(super) enum Fault {
     LoseChain(MemberId, u64),
     /// The process restarts from a backup that is taken now.
     Restore(MemberId, u64),
-    /// The process runs with another cluster's disk for so many milliseconds.
+    /// The process runs with another cluster's disk for this many milliseconds.
     Foreign(MemberId, u64),
     /// The process restarts after a bit on its disk has flipped.
     BitFlip(MemberId, u64),
-    /// The wall clock jumps by so many milliseconds.
+    /// The wall clock jumps by this many milliseconds.
     Clock(MemberId, i64),
     /// This member takes this many milliseconds to apply the next entry.
     Work(MemberId, u64),
