@@ -1,7 +1,8 @@
 //! Tests that this program opens the data of earlier versions, returns the same results and continues the chain. Other
 //! tests upgrade a cluster node by node.
 //!
-//! `golden/VERSION/` holds archives, each made by that version's program and never changed afterwards:
+//! `golden/VERSION/` holds archives, each made by that version's program and never changed afterwards. The file `commit`
+//! names its sources: `0.1.0` is a build close to release 9bdc5ad, `0.2.0` an early build of that version, and `7da27606` its release.
 //!
 //! | archive | content |
 //! |---|---|
@@ -9,13 +10,13 @@
 //! | `methods` | three members' logs after every RPC method that writes, without `chain.redb`: the whole log is executed again |
 //! | `changed` | members 1, 2 and 4 after 4 was added and promoted and 3 removed; short logs behind checkpoints |
 //! | `alone` | `praline --nodes 1 --data-dir data` |
-//! | `fork` | a single node on a fork, between a snapshot and its revert; its facts file, dump and backup. 0.1.0 has none |
-//! | `tokens` | a single node with tokens, from 0.2.0 on; `golden::tokens::make` makes it |
+//! | `fork` | a single node on a fork, between a snapshot and its revert; its facts file, dump and backup. Not in `0.1.0` |
+//! | `tokens` | a single node with tokens, from `0.2.0` on |
 //!
-//! Each has `facts.json`, the results of its version. This makes them in a new folder with the file `commit`:
+//! Each has `facts.json`, the results of its version. This makes them in a new directory that has the file `commit`:
 //!
 //! ```sh
-//! PRALINE_GOLDEN=VERSION PRALINE_OLD=/path/to/praline cargo test --test cluster golden::make -- --ignored
+//! PRALINE_GOLDEN=VERSION PRALINE_OLD=/path/to/praline cargo test --test cluster -- --ignored golden::make golden::tokens::make
 //! ```
 //!
 //! The tests named `…upgraded…` need the same variable, which may list several programs as `PATH` does; without it they
@@ -45,8 +46,8 @@ const KEY: &str = "0x42424242424242424242424242424242424242424242424242424242424
 const RECIPIENT: &str = "0x00000000000000000000000000000000000000aa";
 const LOADED: &str = "0x00000000000000000000000000000000000010ad";
 const PAID: &str = "0x00000000000000000000000000000000bac00003";
-/// The versions whose data is kept.
-const VERSIONS: [&str; 3] = ["0.1.0", "5780f8d", "0.2.0"];
+/// The versions whose data is kept, oldest first.
+const VERSIONS: [&str; 4] = ["0.1.0", "5780f8d", "0.2.0", "7da27606"];
 
 fn archive(version: &str, name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -97,7 +98,7 @@ async fn facts(node: &Node) -> Value {
     for queue in ["pending", "queued"] {
         for of_sender in pool[queue].as_object().unwrap().values() {
             let transactions = of_sender.as_object().unwrap().values();
-            waiting.extend(transactions.map(|it| it["hash"].clone()));
+            waiting.extend(transactions.map(|transaction| transaction["hash"].clone()));
         }
     }
     let note = node.ask("cluster_get", json!(["key"])).await["value"].clone();
@@ -116,8 +117,8 @@ async fn common_facts(cluster: &Cluster) -> Value {
     first.expect("a node runs")
 }
 
-fn kept_facts(folder: &Path) -> Value {
-    serde_json::from_slice(&fs::read(folder.join("facts.json")).unwrap()).unwrap()
+fn kept_facts(dir: &Path) -> Value {
+    serde_json::from_slice(&fs::read(dir.join("facts.json")).unwrap()).unwrap()
 }
 
 /// Sends a payment, and checks it on all nodes.
@@ -136,7 +137,7 @@ async fn pay(cluster: &Cluster, from: &Value) {
 async fn imported_account(node: &Node) -> Value {
     let known = node.call("personal_importRawKey", json!([KEY, ""])).await;
     let address = "0x17c5185167401ed00cf5f5b2fc97d9bbfdb7d025";
-    assert!(known.is_err() || known.is_ok_and(|it| it == address));
+    assert!(known.is_err() || known.is_ok_and(|imported| imported == address));
     let unlock = json!([address, "", 0]);
     assert_eq!(node.ask("personal_unlockAccount", unlock).await, true);
     json!(address)
@@ -185,7 +186,11 @@ async fn changed_members_of_an_earlier_version_continue() {
     for version in VERSIONS {
         let cluster = Cluster::unpacked(&archive(version, "changed"));
         let kept = kept_facts(cluster.dir());
-        let names: Vec<_> = cluster.nodes.iter().map(|it| it.name.as_str()).collect();
+        let names: Vec<_> = cluster
+            .nodes
+            .iter()
+            .map(|node| node.name.as_str())
+            .collect();
         assert_eq!(names, ["node1", "node2", "node4"]);
         let cluster = cluster.started().await;
         assert_eq!(common_facts(&cluster).await, kept, "{version}");
@@ -197,9 +202,9 @@ async fn changed_members_of_an_earlier_version_continue() {
 #[tokio::test]
 async fn a_single_node_of_an_earlier_version_continues() {
     for version in VERSIONS {
-        let folder = unpack(&archive(version, "alone"));
-        let kept = kept_facts(folder.path());
-        let (program, node) = alone(&[], folder.path()).await;
+        let dir = unpack(&archive(version, "alone"));
+        let kept = kept_facts(dir.path());
+        let (program, node) = alone(&[], dir.path()).await;
         assert_eq!(facts(&node).await, kept, "{version}");
         node.ask("evm_mine", json!([])).await;
         drop(program);
@@ -292,7 +297,32 @@ async fn upgrade_node_by_node(old: &[String]) {
             sent.as_ref().is_err_and(refused),
             "{sent:?}"
         );
+        let is_one_entry = funds_all_or_none(&cluster, &cluster.nodes[node]).await;
+        assert_eq!(is_one_entry, node == 2, "after the upgrade of node {node}");
     }
+}
+
+/// Funds two accounts through an upgraded node, of which the second one overflows. Returns whether the first one stays
+/// as it was on all nodes. That needs an extension, which no earlier version can read.
+async fn funds_all_or_none(cluster: &Cluster, through: &Node) -> bool {
+    let (first, second) = (LOADED, "0x000000000000000000000000000000000000f011");
+    let both = json!([first, second]);
+    through
+        .ask("tenderly_setBalance", json!([both, "0x5"]))
+        .await;
+    let most = format!("0x{}", "f".repeat(64));
+    through.ask("anvil_setBalance", json!([second, most])).await;
+    let added = through
+        .call("tenderly_addBalance", json!([both, "0x1"]))
+        .await;
+    let error = added.unwrap_err().to_string();
+    assert!(error.contains("would overflow"), "{error}");
+    let balance = through.balance(first).await;
+    assert!([5, 6].contains(&balance), "{balance}");
+    for node in cluster.running() {
+        assert_eq!(node.balance(first).await, balance, "{}", node.name);
+    }
+    balance == 5
 }
 
 /// Sends payments of one wei to any available node until it is stopped. Returns the numbers of acknowledged payments
@@ -362,10 +392,10 @@ async fn upgrade_under_load(old: &[String]) {
     common_facts(&cluster).await;
 }
 
-/// Returns the names, contents and times of all files below a folder.
-fn snapshot(folder: &Path) -> Vec<(PathBuf, Vec<u8>, SystemTime)> {
+/// Returns the names, contents and times of all files below a directory.
+fn snapshot(dir: &Path) -> Vec<(PathBuf, Vec<u8>, SystemTime)> {
     let mut files = Vec::new();
-    for entry in fs::read_dir(folder).unwrap() {
+    for entry in fs::read_dir(dir).unwrap() {
         let path = entry.unwrap().path();
         if path.is_dir() {
             files.extend(snapshot(&path));
@@ -379,21 +409,21 @@ fn snapshot(folder: &Path) -> Vec<(PathBuf, Vec<u8>, SystemTime)> {
 }
 
 #[tokio::test]
-async fn a_folder_of_a_newer_version_is_refused_and_not_touched() {
-    let folder = unpack(&archive("0.1.0", "alone"));
-    let identity = folder.path().join("data/node1/cluster.json");
+async fn a_directory_of_a_newer_version_is_refused_and_not_touched() {
+    let dir = unpack(&archive("0.1.0", "alone"));
+    let identity = dir.path().join("data/node1/cluster.json");
     let text = fs::read_to_string(&identity).unwrap();
     let mut newer: Value = serde_json::from_str(&text).unwrap();
     newer["format"] = json!(99);
     newer["clusterId"] = json!({"in": "another form"});
     fs::write(&identity, newer.to_string()).unwrap();
-    // The folder of a member with a config has no key.
-    fs::remove_file(folder.path().join("data/node1/node.key")).unwrap();
-    let before = snapshot(folder.path());
+    // The directory of a member with a config has no key.
+    fs::remove_file(dir.path().join("data/node1/node.key")).unwrap();
+    let before = snapshot(dir.path());
     let start = ["--nodes", "1", "--data-dir", "data", "--port", "0"];
-    let ended = run(folder.path(), start).await;
+    let ended = run(dir.path(), start).await;
     assert_refused(&ended, 1, &["newer version", "format is 99"]);
-    assert_eq!(snapshot(folder.path()), before);
+    assert_eq!(snapshot(dir.path()), before);
 }
 
 #[tokio::test]
@@ -420,13 +450,13 @@ async fn join_other_version(old: &[String]) {
 }
 
 fn unpack(archive: &Path) -> tempfile::TempDir {
-    let folder = tempfile::tempdir().unwrap();
-    crate::harness::unpack(archive, folder.path());
-    folder
+    let dir = tempfile::tempdir().unwrap();
+    crate::harness::unpack(archive, dir.path());
+    dir
 }
 
-async fn ended(through: &[String], folder: &Path, args: &[&str]) -> Ended {
-    let ended = Program::start_through(through, folder, args, &[])
+async fn ended(through: &[String], dir: &Path, args: &[&str]) -> Ended {
+    let ended = Program::start_through(through, dir, args, &[])
         .ended()
         .await;
     assert!(ended.status.success(), "{args:?}: {}", ended.stderr);

@@ -16,8 +16,8 @@ use std::{fs, path::Path, process::Command};
 #[ignore = "makes the data that the other tests read"]
 async fn make() {
     let old = old_programs().pop().expect("PRALINE_OLD names the program");
-    let folder = tempfile::tempdir().unwrap();
-    let version = std::env::var("PRALINE_GOLDEN").expect("PRALINE_GOLDEN names the folder");
+    let dir = tempfile::tempdir().unwrap();
+    let version = std::env::var("PRALINE_GOLDEN").expect("PRALINE_GOLDEN names the directory");
 
     fork::make(&old, &version).await;
     let cluster = make_three(&old).await;
@@ -28,21 +28,27 @@ async fn make() {
     let cluster = make_changed(&old).await;
     pack(cluster, &version, "changed").await;
 
-    let (program, node) = alone(&old, folder.path()).await;
+    let (program, node) = alone(&old, dir.path()).await;
     node.ask("anvil_mine", json!(["0x5"])).await;
     let kept = facts(&node).await.to_string();
-    fs::write(folder.path().join("facts.json"), kept).unwrap();
+    fs::write(dir.path().join("facts.json"), kept).unwrap();
     program.signal("TERM");
     program.ended().await;
-    pack_folder(folder.path(), &archive(&version, "alone"));
+    pack_dir(dir.path(), &archive(&version, "alone"));
 }
 
-/// Returns the table of methods at the commit that a version's folder names.
+/// Returns the table of methods at the commit that a version's directory names.
 fn methods_of(version: &str) -> String {
     let commit = fs::read_to_string(archive(version, "").with_file_name("commit")).unwrap();
-    let table = format!("{}:tests/cluster/rpc/methods.txt", commit.trim());
-    let shown = Command::new("git").args(["show", &table]).output().unwrap();
-    assert!(shown.status.success(), "no {table}");
+    // Up to version 0.2.0, the table is one level higher.
+    let shown = ["rpc/methods.txt", "methods.txt"]
+        .into_iter()
+        .find_map(|path| {
+            let table = format!("{}:tests/cluster/{path}", commit.trim());
+            let shown = Command::new("git").args(["show", &table]).output().unwrap();
+            shown.status.success().then_some(shown)
+        });
+    let shown = shown.expect("the commit has a table of methods");
     String::from_utf8(shown.stdout).unwrap()
 }
 
@@ -100,26 +106,22 @@ async fn make_changed(old: &[String]) -> Cluster {
     mine(&cluster, 25).await;
 
     // The config of the initial members is packed, too, beside that of the current ones.
-    let folder = cluster.dir().to_owned();
-    let text = fs::read_to_string(folder.join("node4.toml")).unwrap();
+    let dir = cluster.dir().to_owned();
+    let text = fs::read_to_string(dir.join("node4.toml")).unwrap();
     let mut table: toml::Table = text.parse().unwrap();
     let members = table["member"].as_array_mut().unwrap();
-    members.retain(|it| it["name"].as_str() != Some("node3"));
+    members.retain(|member| member["name"].as_str() != Some("node3"));
     for (member, number) in members.iter_mut().zip(0..2) {
         let (secret, _) = crate::harness::identity(number);
         let member = member.as_table_mut().unwrap();
         member.insert("secret_key".to_owned(), secret.into());
     }
-    fs::rename(folder.join("cluster.toml"), folder.join("founders.toml")).unwrap();
-    fs::write(
-        folder.join("cluster.toml"),
-        toml::to_string(&table).unwrap(),
-    )
-    .unwrap();
+    fs::rename(dir.join("cluster.toml"), dir.join("founders.toml")).unwrap();
+    fs::write(dir.join("cluster.toml"), toml::to_string(&table).unwrap()).unwrap();
     cluster
 }
 
-/// Stops a cluster and packs its folder.
+/// Stops a cluster and packs its directory.
 async fn pack(mut cluster: Cluster, version: &str, name: &str) {
     let kept = common_facts(&cluster).await.to_string();
     fs::write(cluster.dir().join("facts.json"), kept).unwrap();
@@ -133,14 +135,14 @@ async fn pack(mut cluster: Cluster, version: &str, name: &str) {
             fs::remove_file(cluster.data(node).join("chain.redb")).unwrap();
         }
     }
-    pack_folder(cluster.dir(), &archive(version, name));
+    pack_dir(cluster.dir(), &archive(version, name));
 }
 
-pub(super) fn pack_folder(folder: &Path, archive: &Path) {
+pub(super) fn pack_dir(dir: &Path, archive: &Path) {
     fs::create_dir_all(archive.parent().unwrap()).unwrap();
     let packed = Command::new("tar")
         .arg("-C")
-        .arg(folder)
+        .arg(dir)
         .args(["--owner=0", "--group=0", "-cSzf"])
         .arg(archive)
         .arg(".")

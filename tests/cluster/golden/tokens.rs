@@ -1,6 +1,6 @@
 //! The archive `tokens`: a single node with a token of each role, and a revoked one.
 
-use super::{archive, kept_facts, make::pack_folder, old_programs, unpack};
+use super::{VERSIONS, archive, kept_facts, make::pack_dir, old_programs, unpack};
 use crate::harness::{alone, run};
 use serde_json::{Map, json};
 use std::fs;
@@ -11,12 +11,12 @@ const ROLES: [&str; 4] = ["admin", "cheat", "read", "send"];
 #[ignore = "makes the data that the other test reads"]
 async fn make() {
     let old = old_programs().pop().expect("PRALINE_OLD names the program");
-    let version = std::env::var("PRALINE_GOLDEN").expect("PRALINE_GOLDEN names the folder");
-    let folder = tempfile::tempdir().unwrap();
-    let (program, node) = alone(&old, folder.path()).await;
+    let version = std::env::var("PRALINE_GOLDEN").expect("PRALINE_GOLDEN names the directory");
+    let dir = tempfile::tempdir().unwrap();
+    let (program, node) = alone(&old, dir.path()).await;
     let mut secrets = Map::new();
     for (name, role) in ROLES
-        .map(|it| (it, it))
+        .map(|role| (role, role))
         .into_iter()
         .chain([("gone", "admin")])
     {
@@ -26,22 +26,25 @@ async fn make() {
         secrets.insert(name.to_owned(), made["token"].clone());
     }
     node.ask("cluster_revokeToken", json!(["gone"])).await;
-    fs::write(folder.path().join("facts.json"), json!(secrets).to_string()).unwrap();
+    fs::write(dir.path().join("facts.json"), json!(secrets).to_string()).unwrap();
     program.signal("TERM");
     program.ended().await;
-    pack_folder(folder.path(), &archive(&version, "tokens"));
+    pack_dir(dir.path(), &archive(&version, "tokens"));
 }
 
 #[tokio::test]
 async fn tokens_of_an_earlier_version_keep_their_roles() {
-    for has_checkpoint in [true, false] {
-        let folder = unpack(&archive("0.2.0", "tokens"));
-        let secrets = kept_facts(folder.path());
+    let cases = VERSIONS[2..]
+        .iter()
+        .flat_map(|version| [(version, true), (version, false)]);
+    for (version, has_checkpoint) in cases {
+        let dir = unpack(&archive(version, "tokens"));
+        let secrets = kept_facts(dir.path());
         if !has_checkpoint {
-            fs::remove_file(folder.path().join("data/node1/chain.redb")).unwrap();
+            fs::remove_file(dir.path().join("data/node1/chain.redb")).unwrap();
         }
-        let (_program, node) = alone(&[], folder.path()).await;
-        let listed = ROLES.map(|it| json!({"name": it, "role": it}));
+        let (_program, node) = alone(&[], dir.path()).await;
+        let listed = ROLES.map(|role| json!({"name": role, "role": role}));
         assert_eq!(node.ask("cluster_tokens", json!([])).await, json!(listed));
         // Each secret must still lead to its hash.
         for (name, expected) in [
@@ -52,7 +55,7 @@ async fn tokens_of_an_earlier_version_keep_their_roles() {
             ("gone", "401"),
         ] {
             let url = format!("http://{}/t/{}", node.rpc, secrets[name].as_str().unwrap());
-            let ended = run(folder.path(), ["token", "list", "--url", &url]).await;
+            let ended = run(dir.path(), ["token", "list", "--url", &url]).await;
             let printed = format!("{}{}", ended.stdout, ended.stderr);
             assert!(printed.contains(expected), "{name}: {printed}");
         }
