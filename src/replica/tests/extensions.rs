@@ -95,6 +95,11 @@ async fn only_an_extension_changes_the_bytes_of_an_entry() {
     };
     let bytes = extended.encode().unwrap();
     assert_eq!(Envelope::decode(&bytes).unwrap(), extended);
+    // These bytes are in logs: the format, the variant, the number of cheats, then each with its address and wei.
+    let (address, zeros) = ("ee".repeat(20), "00".repeat(31));
+    let extension = format!("0300020814{address}20{zeros}050914{address}20{zeros}02");
+    let entry = extended.entry.encode().unwrap();
+    assert_eq!(hex::encode(&bytes), extension + &hex::encode(entry));
     // Version 0.2.0 decodes with this function. It must stop, and not apply the body alone.
     assert!(matches!(Entry::decode(&bytes), Err(CodecError::Format(3))));
 }
