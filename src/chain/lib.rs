@@ -228,3 +228,5 @@ impl Chain {
         self.position
     }
 }
+
+praline_types::feature_gate!(if_test_utils, "test-utils");

@@ -25,17 +25,15 @@
 pub mod api;
 pub mod chaos;
 mod cluster;
+#[rustfmt::skip] // a list of names, which would be several times as long
+mod compat;
 
 pub use cluster::{Branch, Builder, Cluster, Error, Node};
 pub use jsonrpsee;
 pub use praline_chain::accounts::DevAccount;
 
 #[doc(hidden)]
-pub use {
-    praline_chain as chain, praline_consensus as consensus, praline_net as net,
-    praline_replica as replica, praline_replica::faults, praline_rpc as rpc,
-    praline_types as types,
-};
+pub use compat::{chain, consensus, net, replica, replica::faults, rpc, types};
 
 #[doc(hidden)]
 pub mod browser;

@@ -43,3 +43,6 @@ pub use producer::mine::MINE_COUNT_MAX;
 pub use shared::EventSink;
 pub use start::{Prepared, Reads, Replica, ReplicaConfig, prepare};
 pub use transfer::{backup, import, load, snapshot::StartError};
+
+praline_types::feature_gate!(if_fuzzing, "fuzzing");
+praline_types::feature_gate!(if_test_utils, "test-utils");

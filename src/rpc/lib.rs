@@ -67,3 +67,5 @@ pub use fuzz::body as fuzz_body;
 
 #[cfg(test)]
 mod tests;
+
+praline_types::feature_gate!(if_fuzzing, "fuzzing");

@@ -6,6 +6,7 @@
 mod address;
 mod budget;
 pub mod failpoint;
+mod feature_gate;
 mod json;
 mod log;
 mod member;

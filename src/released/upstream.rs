@@ -1,0 +1,10 @@
+// The public paths and shapes of `praline_upstream` at 7da27606. Written by generate.py.
+
+const _: () = {
+    use praline_upstream::{BadUrl, CacheUse, Client, Options, UpstreamUrl};
+    variants!(BadUrl: Scheme, Host);
+    variants!(CacheUse: None, OfRemotes(_), OfAll(_));
+    items!(Client: new);
+    fields!(Options: { headers, retries, backoff, timeout, compute_units, request_interval, cache, choices });
+    items!(UpstreamUrl: with_user split_block);
+};
