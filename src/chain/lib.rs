@@ -59,7 +59,7 @@ pub use command::{ForkBase, ForkPoint, LiveNetwork};
 pub use dump::load;
 pub use fork::{
     DevAccountsOnFork, Fork, ForkChoices, ForkRecord, LiveAnswers, LiveError, RulesSource, facts,
-    hardfork_at,
+    genesis_parts, hardfork_at,
 };
 pub use rejection::Rejection;
 pub use replication::{

@@ -4,7 +4,7 @@
 use crate::fork::source::UpstreamError;
 use alloy::primitives::{B256, B512, Bytes};
 use praline_chain::{
-    ForkPoint, Rejection,
+    ForkBase, ForkPoint, Rejection,
     command::{Command, Extension, Write},
     facts::{FactKey, Facts},
 };
@@ -101,7 +101,7 @@ pub(super) enum Response {
     Applied(Option<LogIndex>),
 }
 
-/// A request of a member without a URL. It may hold a URL with a key, so it is never printed.
+/// A request of a member without a working URL. It may hold a URL with a key, so it is never printed.
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) enum UpstreamQuery {
     /// Reads values at a block.
@@ -112,6 +112,8 @@ pub(super) enum UpstreamQuery {
     Call(ForkPoint, String, String),
     /// Sets another URL, which must lead to the same network.
     SetUrl(String),
+    /// Finds a block of the same network for a new fork; `None`: the newest one. Versions up to 0.2.0 refuse it.
+    Base(ForkPoint, Option<String>),
 }
 
 /// The response to an [`UpstreamQuery`].
@@ -121,6 +123,7 @@ pub(super) enum UpstreamResponse {
     AccessList(Vec<FactKey>),
     Call(String),
     SetUrl,
+    Base(Box<ForkBase>),
 }
 
 /// The result of a write at the leader.

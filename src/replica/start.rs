@@ -172,6 +172,10 @@ impl Prepared {
             responses: network
                 .map(|fetcher| fetcher.responses.clone())
                 .unwrap_or_default(),
+            last_server: network
+                .map(|fetcher| fetcher.last_server.clone())
+                .unwrap_or_default(),
+            environment: environment.clone(),
             fetches: Fetches::default(),
             pooled: Pooled::default(),
         };

@@ -65,7 +65,7 @@ fn spec_at(hardfork: Hardfork) -> Arc<ChainSpec> {
     let balance = U256::from(10_u64).pow(U256::from(24));
     let genesis_s = executor::START_MS / 1000 - 1000;
     let mut spec = ChainSpec::dev(hardfork, genesis_s, accounts, balance);
-    spec.genesis.system_contracts = hardfork > Hardfork::Shanghai;
+    spec.dev.create2_deployer = hardfork > Hardfork::Shanghai;
     spec.genesis.alloc.extend([contracts::factory()]);
     Arc::new(spec)
 }

@@ -5,9 +5,11 @@
 // Each test is one long scenario.
 #![allow(clippy::too_many_lines)]
 
+mod accounts;
 mod anvil;
 mod boundary;
 mod chaos;
+mod dead_urls;
 mod failures;
 mod proxy;
 mod purity;

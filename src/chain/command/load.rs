@@ -8,6 +8,8 @@ use serde::{Deserialize, Serialize};
 pub const PART_BYTES: usize = 4 << 20;
 /// The largest step in bytes, which must fit into a log entry.
 pub const STEP_BYTES_MAX: usize = 11 << 20;
+/// The number of slots in one change of an account.
+pub(crate) const SLOTS_PER_CHANGE: usize = 16_384;
 
 /// A part of a dump: consecutive steps.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

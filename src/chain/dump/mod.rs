@@ -219,6 +219,20 @@ impl Dump {
         self.praline.as_ref()?.fork.as_ref()
     }
 
+    /// Returns whether the dump shows that its chain is no fork: by Praline's record, or else by a genesis block.
+    pub fn is_standalone(&self) -> bool {
+        let is_genesis = |first: &Header| first.parent_hash.is_zero();
+        match &self.praline {
+            Some(extension) => extension.fork.is_none(),
+            None => self.first_header().is_some_and(is_genesis),
+        }
+    }
+
+    /// Returns whether the dump has an account.
+    pub(crate) fn lists(&self, address: Address) -> bool {
+        self.accounts.contains_key(&address)
+    }
+
     /// Returns the header of the dumped chain's first block, if the dump contains blocks.
     pub fn first_header(&self) -> Option<&Header> {
         let chain = self.canonical(None);

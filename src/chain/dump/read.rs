@@ -6,6 +6,9 @@
 //!
 //! An account of the dump replaces the current one. On a fork, the slots that it does not list are the upstream
 //! network's.
+//!
+//! Blocks that begin before a fork's block cannot be a part of that fork. As in anvil, such a dump brings only its
+//! accounts.
 
 use super::{
     BlockEnv, Dump, DumpError, HistoricalState,
@@ -15,7 +18,7 @@ use super::{
 };
 use crate::{
     Chain,
-    command::load::{AccountChange, LoadStep},
+    command::load::{AccountChange, LoadStep, SLOTS_PER_CHANGE},
     state::State,
 };
 use alloy::primitives::{Address, B256, Bytes, U256};
@@ -24,8 +27,6 @@ use std::collections::{BTreeMap, HashMap};
 
 /// The number of aliases in one step.
 const ALIASES_PER_STEP: usize = 16_384;
-/// The number of slots in one change of an account.
-const SLOTS_PER_CHANGE: usize = 16_384;
 /// The approximate size of a step with changes of accounts.
 const STEP_BYTES: usize = 1 << 20;
 
@@ -63,6 +64,12 @@ impl Dump {
 
     fn plan(&self, fork: Option<&Chain>) -> Result<Vec<LoadStep>, DumpError> {
         let chain = self.canonical(fork.and_then(Chain::fork).map(|fork| &*fork.base));
+        if let Some(fork) = fork.filter(|_| self.fork().is_none())
+            && let Some((first, last)) = chain.keys().next().zip(chain.keys().next_back())
+            && *first < fork.spec().genesis.number
+        {
+            return Ok(self.accounts_for(fork, *last));
+        }
         let mined: Mined<'_> = self
             .transactions
             .iter()
@@ -110,6 +117,19 @@ impl Dump {
             plan.add(LoadStep::IncreaseTo { timestamp });
         }
         Ok(plan.steps)
+    }
+
+    /// Returns the steps that put the accounts on a fork, which keeps its blocks, clock and settings. Contracts may
+    /// have stored block numbers, so a fork that is below the dump's `height` skips to it.
+    fn accounts_for(&self, fork: &Chain, height: u64) -> Vec<LoadStep> {
+        let mut plan = StepBuilder::new(Some(fork.state()));
+        plan.add_final_state(self);
+        plan.add(LoadStep::Resume {
+            number: height,
+            timestamp: 0,
+            base_fee: None,
+        });
+        plan.steps
     }
 
     /// Returns the step that takes the place of the blocks in a dump without any.

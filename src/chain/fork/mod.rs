@@ -5,10 +5,13 @@
 //! network's, with these exceptions: dev accounts get their balance, and those whose keys are public lose a delegation
 //! (EIP-7702), because sweeper bots set one on most networks.
 //!
+//! The accounts of a genesis file follow in further entries (see `genesis`).
+//!
 //! *Invariant.* The entry holds all that an empty block needs, so that mining alone never needs the network.
 
 mod base;
 pub mod facts;
+mod genesis;
 mod network;
 mod replay;
 #[cfg(test)]
@@ -33,6 +36,7 @@ use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, sync::Arc};
 
 pub use base::{ForkChoices, LiveAnswers, LiveError};
+pub use genesis::genesis_parts;
 pub use network::{RulesSource, hardfork_at};
 
 /// The origin of a forked chain.
@@ -178,6 +182,7 @@ impl Chain {
         let spec = self.configured_spec();
         let mut keys = BTreeSet::new();
         let funded = spec.genesis.alloc.keys().copied();
+        let funded = funded.chain(genesis::omitted_dev_accounts(spec));
         keys.extend(funded.map(FactKey::Account));
         keys.insert(FactKey::Account(spec.genesis.coinbase));
         // The contracts that system calls before the transactions write (EIP-2935, EIP-4788).
@@ -194,16 +199,20 @@ impl Chain {
         keys.into_iter().collect()
     }
 
-    /// Returns the facts that the first block after `base` still lacks.
+    /// Returns the facts that the accounts of a genesis file and the first block after `base` still lack.
     pub fn missing_of(&self, base: &Arc<ForkBase>) -> Vec<FactKey> {
         let mut next = self.clone();
         next.version += 1;
         next.fork_from(base, 0, &mut StateChanges::default());
         let timestamp = next.head.header.timestamp.saturating_add(1);
-        match next.build_block(&Pool::default(), timestamp) {
+        let mut missing = match next.build_block(&Pool::default(), timestamp) {
             Err(crate::evm::execute::ExecutionError::MissingFacts(keys)) => keys,
             _ => Vec::new(),
-        }
+        };
+        // Reading these first keeps a failure of the upstream node from leaving a fork without the file's accounts.
+        let parts = genesis_parts(&next, None).unwrap_or_default();
+        missing.extend(next.missing_for_load(parts.iter().map(|part| &**part)));
+        missing
     }
 
     /// Checks facts on the leader before they are proposed.

@@ -214,7 +214,7 @@ fn find(config: &ClusterConfig, member: MemberId) -> Result<&MemberConfig, NodeE
 
 type StartFailure = Box<dyn std::error::Error + Send + Sync>;
 
-/// Returns the function that publishes changes of the chain. A divergence is stored in `directory`.
+/// Returns the function that publishes changes of the chain. A divergence is stored in `dir`.
 fn event_sink(
     events: &broadcast::Sender<ChainEvent>,
     shown: &ShownEvents,

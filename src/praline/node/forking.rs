@@ -20,17 +20,17 @@ use crate::{
 use alloy::primitives::{B256, keccak256};
 use facts_file::AnvilCache;
 use praline_chain::{
-    Chain, ForkRecord,
+    Chain, ForkBase, ForkRecord,
     command::Write,
     dump::Dump,
     facts::{FactKey, Facts},
 };
 use praline_replica::{
     api::{Backend, WriteError},
-    load::{add_facts, is_taken},
-    upstream::{ForkTarget, Upstream},
+    load::{add_facts, complete_fork, is_taken},
+    upstream::{ForkTarget, Upstream, UpstreamError, with_first_facts},
 };
-use std::{collections::BTreeSet, io, iter, path::Path, sync::Arc};
+use std::{borrow::Cow, collections::BTreeSet, io, iter, path::Path, sync::Arc};
 
 /// What a new chain forks.
 #[derive(Debug)]
@@ -45,6 +45,14 @@ enum Source<'a> {
     Record(&'a ForkRecord),
     /// The block of anvil's cache.
     Anvil(&'a AnvilCache),
+}
+
+/// A fork that has been read from the upstream node or a file, and is not in the log yet.
+#[derive(Debug)]
+pub(super) struct PreparedFork<'a> {
+    record: Cow<'a, ForkRecord>,
+    /// Whether the record is that of the dump, which has all blocks of the fork.
+    is_dumped: bool,
 }
 
 /// Makes the client for the upstream network, which may have no URL yet.
@@ -79,52 +87,101 @@ fn choose<'a>(
     }
 }
 
-/// Makes a claimed chain the fork that the flags and the dump ask for, if any.
-pub(super) async fn begin(
+/// Returns whether [`prepare`] sends requests to the upstream node.
+pub(super) fn reads_upstream(
     config: &ClusterConfig,
     file: Option<&FactsFile>,
     dump: Option<&Dump>,
+) -> bool {
+    let source = choose(config, file, dump);
+    matches!(source, Source::Network | Source::Anvil(_)) && !config.fork.urls.is_empty()
+}
+
+/// Reads the fork that the flags and the dump ask for, if any. The chain is not changed.
+pub(super) async fn prepare<'a>(
+    config: &ClusterConfig,
+    file: Option<&'a FactsFile>,
+    dump: Option<&'a Dump>,
+    backend: &dyn Backend,
+    printer: &Printer,
+) -> Result<Option<PreparedFork<'a>>, NodeError> {
+    let _notice = Notice::start(printer, format!("Forking {}", host(config)));
+    let source = choose(config, file, dump);
+    let record = match source {
+        Source::None => return Ok(None),
+        Source::Network => {
+            let target = target(config, dump, backend).await;
+            let base = read_base(config, target, backend).await?;
+            let added = Vec::new();
+            Cow::Owned(ForkRecord { base, added })
+        }
+        Source::Dumped(record) | Source::Record(record) => Cow::Borrowed(record),
+        Source::Anvil(cache) => Cow::Owned(record_of_anvil_cache(cache, config, backend).await?),
+    };
+    let is_dumped = matches!(source, Source::Dumped(_));
+    Ok(Some(PreparedFork { record, is_dumped }))
+}
+
+/// Reads the block of a fork and its first facts through this member's own URL.
+async fn read_base(
+    config: &ClusterConfig,
+    target: ForkTarget,
+    backend: &dyn Backend,
+) -> Result<ForkBase, NodeError> {
+    let reading = async {
+        let upstream = backend.upstream().ok_or(UpstreamError::NoUrl)?;
+        let base = upstream.base(target).await?;
+        with_first_facts(&backend.local(), base, |at, keys| upstream.facts(at, keys)).await
+    };
+    let base = reading
+        .await
+        .map_err(|error| failed(config, &error.into()))?;
+    Ok(Arc::unwrap_or_clone(base))
+}
+
+/// Makes a claimed chain the prepared fork, if there is one. `dump` is loaded afterwards.
+pub(super) async fn begin(
+    config: &ClusterConfig,
+    fork: Option<&PreparedFork<'_>>,
+    (file, dump): (Option<&FactsFile>, Option<&Dump>),
     backend: &dyn Backend,
     printer: &Printer,
 ) -> Result<(), NodeError> {
-    let source = choose(config, file, dump);
-    if matches!(source, Source::None) {
-        if !config.fork.urls.is_empty() {
-            printer.warning(
-                "the dumped chain was reset and is no fork, and it continues; remove the dump, or call `anvil_reset` with `forking`",
-            );
-        } else if let Some(record) = dump.and_then(Dump::fork) {
-            printer.warning(&format!(
-                "the dump is of a fork of block {}, and this chain is none: values that the fork had not read are zero \
-                 here; add `--fork-url` to read them",
-                record.base.header.number
-            ));
-        }
+    let Some(fork) = fork else {
+        warn_without_fork(config, dump, printer);
         return Ok(());
-    }
-    let _notice = Notice::start(printer, format!("Forking {}", host(config)));
+    };
+    let _notice = Notice::start(printer, "Writing the fork to the log".to_owned());
     loop {
-        let begun = match source {
-            Source::None => Ok(()),
-            Source::Network => backend.fork(target(config, dump, backend).await).await,
-            Source::Dumped(record) => begin_with(record, backend, false).await,
-            Source::Record(record) => begin_with(record, backend, true).await,
-            Source::Anvil(cache) => begin_with_anvil_cache(cache, config, backend).await?,
-        };
-        match begun {
+        match fork.write(dump, backend).await {
             Ok(()) => break,
             // Retrying is safe, because this start holds the claim.
             Err(WriteError::Unavailable(_)) => tokio::time::sleep(RETRY_PAUSE).await,
             Err(error) => return Err(failed(config, &error)),
         }
     }
-    match source {
-        Source::Dumped(_) => resume(config, file, backend, printer).await,
-        _ => Ok(()),
+    if fork.is_dumped {
+        resume(config, file, backend, printer).await?;
+    }
+    Ok(())
+}
+
+/// Warns if the flags or the dump name a fork, and the new chain is none.
+fn warn_without_fork(config: &ClusterConfig, dump: Option<&Dump>, printer: &Printer) {
+    if !config.fork.urls.is_empty() {
+        printer.warning(
+            "the dumped chain was reset and is no fork, and it continues; remove the dump, or call `anvil_reset` with `forking`",
+        );
+    } else if let Some(record) = dump.and_then(Dump::fork) {
+        printer.warning(&format!(
+            "the dump is of a fork of block {}, and this chain is none: values that the fork had not read are zero \
+             here; add `--fork-url` to read them",
+            record.base.header.number
+        ));
     }
 }
 
-/// Returns the fork of the flags, at the block of the dump if they pin none.
+/// Returns the fork of the flags, at the block of a fork's dump if they pin none.
 async fn target(config: &ClusterConfig, dump: Option<&Dump>, backend: &dyn Backend) -> ForkTarget {
     let target = &config.fork.target;
     let is_fixed = |block: &String| block.starts_with(|first: char| first.is_ascii_digit());
@@ -133,7 +190,7 @@ async fn target(config: &ClusterConfig, dump: Option<&Dump>, backend: &dyn Backe
         block: Some(number.to_string()),
         ..target.clone()
     };
-    let Some(dump) = dump.filter(|_| !is_pinned) else {
+    let Some(dump) = dump.filter(|dump| !is_pinned && !dump.is_standalone()) else {
         return target.clone();
     };
     if let Some(record) = dump.fork() {
@@ -299,54 +356,42 @@ pub(super) fn put_record(
     Ok(())
 }
 
-/// Starts a fork with the facts of an earlier one. With `replays`, it executes the upstream block of the record, if
-/// any.
-async fn begin_with(
-    record: &ForkRecord,
-    backend: &dyn Backend,
-    replays: bool,
-) -> Result<(), WriteError> {
-    let (base, only_new) = (Arc::new(record.base.clone()), true);
-    backend.write(Write::Fork { base, only_new }).await?;
-    add_facts(backend, record).await?;
-    if replays && record.base.replay.is_some() {
-        backend.write(Write::Replay).await?;
+impl PreparedFork<'_> {
+    /// Writes the fork, its facts, the accounts of a genesis file, and the block of `--fork-transaction-hash`.
+    async fn write(&self, dump: Option<&Dump>, backend: &dyn Backend) -> Result<(), WriteError> {
+        let (base, only_new) = (Arc::new(self.record.base.clone()), true);
+        backend.write(Write::Fork { base, only_new }).await?;
+        complete_fork(backend, &self.record, dump).await?;
+        if !self.is_dumped && self.record.base.replay.is_some() {
+            backend.write(Write::Replay).await?;
+        }
+        Ok(())
     }
-    Ok(())
 }
 
-/// Begins a fork with anvil's cache: at its block of the network, or without the network.
-async fn begin_with_anvil_cache(
+/// Returns the fork of anvil's cache: at its block of the network, or without the network.
+async fn record_of_anvil_cache(
     cache: &AnvilCache,
     config: &ClusterConfig,
     backend: &dyn Backend,
-) -> Result<Result<(), WriteError>, NodeError> {
+) -> Result<ForkRecord, NodeError> {
     let refuse = |reason| bad_file(config, reason);
     if config.fork.urls.is_empty() {
         let (new, _) = Chain::genesis(config.rules());
-        let record = cache.record(&config.fork, &new).map_err(refuse)?;
-        return Ok(begin_with(&record, backend, true).await);
+        return cache.record(&config.fork, &new).map_err(refuse);
     }
     let (number, timestamp) = cache.block();
     let target = ForkTarget {
         block: Some(number.to_string()),
         ..config.fork.target.clone()
     };
-    if let Err(error) = backend.fork(target).await {
-        return Ok(Err(error));
-    }
-    let chain = backend.local();
-    let fork = chain.fork().map(|fork| &fork.base);
-    let Some(base) = fork.filter(|base| base.header.timestamp == timestamp) else {
+    let base = read_base(config, target, backend).await?;
+    if base.header.timestamp != timestamp {
         let reason = format!("block {number} of the network is not that of this file");
         return Err(refuse(reason));
-    };
-    for facts in cache.facts(base.hash) {
-        if let Err(error) = backend.write(Write::Facts(Arc::new(facts))).await {
-            return Ok(Err(error));
-        }
     }
-    Ok(Ok(()))
+    let added = cache.facts(base.hash);
+    Ok(ForkRecord { base, added })
 }
 
 #[cfg(test)]

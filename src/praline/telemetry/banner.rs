@@ -198,7 +198,9 @@ impl Banner<'_> {
         section(out, style, "Available Accounts");
         for (index, account) in spec.accounts.iter().enumerate() {
             let funded = spec.genesis.alloc.get(&account.address);
-            let balance = format_ether(funded.map_or(U256::ZERO, |account| account.balance));
+            let on_fork = || self.fork.as_ref()?.0.default_dev_balance();
+            let balance = funded.map(|account| account.balance).or_else(on_fork);
+            let balance = format_ether(balance.unwrap_or(U256::ZERO));
             let balance = balance.trim_end_matches('0').trim_end_matches('.');
             let balance = if balance.is_empty() { "0" } else { balance };
             let _ = writeln!(out, "({index}) {} ({balance} ETH)", account.address);

@@ -1,15 +1,17 @@
 //! Fetches state from the upstream network of a fork.
 //!
-//! Fetched values go into the log, so that all members, restarts and replays share one request. A member without an
-//! upstream connection proxies through its peers.
+//! Fetched values go into the log, so that all members, restarts and replays share one request. A member without a
+//! working URL proxies through its peers.
 
+mod failover;
 mod fetches;
 mod pooled;
 mod responses;
 
-use super::source::{ForkTarget, Upstream, UpstreamError};
+use super::source::{ForkTarget, Upstream, UpstreamError, with_first_facts};
 use crate::{
     api::WriteError,
+    environment::Environment,
     log::ReplicatedLog,
     message::{self, UpstreamQuery, UpstreamResponse},
     shared::Shared,
@@ -29,6 +31,7 @@ use std::{
     time::Duration,
 };
 
+pub(crate) use failover::LastServer;
 pub(crate) use fetches::Fetches;
 pub(crate) use pooled::Pooled;
 
@@ -42,6 +45,8 @@ pub(crate) struct Fetcher {
     pub(crate) log: Arc<dyn ReplicatedLog>,
     pub(crate) shared: Arc<Shared>,
     pub(crate) responses: Arc<ResponseCache>,
+    pub(crate) last_server: Arc<LastServer>,
+    pub(crate) environment: Arc<dyn Environment>,
     pub(crate) fetches: Fetches,
     pub(crate) pooled: Pooled,
 }
@@ -85,7 +90,20 @@ impl Fetcher {
                 own.set_url(url, self.fork_point()).await?;
                 UpstreamResponse::SetUrl
             }
+            UpstreamQuery::Base(at, block) => {
+                // Any forwarded call checks that this member's URL leads to the network of the fork.
+                own.call(at, "eth_chainId".to_owned(), "[]".to_owned())
+                    .await?;
+                self.own_base(block).await?
+            }
         })
+    }
+
+    /// Finds a block for a new fork with this member's own connection.
+    async fn own_base(&self, block: Option<String>) -> Result<UpstreamResponse, UpstreamError> {
+        let own = self.own().ok_or(UpstreamError::NoUrl)?;
+        let base = own.base(block_target(block)).await?;
+        Ok(UpstreamResponse::Base(Box::new(base)))
     }
 
     /// Returns the block from which this node's chain forks, if it does.
@@ -116,42 +134,13 @@ impl Fetcher {
             .collect()
     }
 
-    /// Queries the upstream network, through another member if this one has no URL.
-    async fn query(&self, query: UpstreamQuery) -> Result<UpstreamResponse, UpstreamError> {
-        let mut failure = UpstreamError::NoUrl;
-        if self.own().is_some() {
-            match self.serve(query.clone()).await {
-                Err(error @ UpstreamError::Failed(_)) => failure = error,
-                response => return response,
-            }
-        }
-        let request = message::encode(&message::Request::Upstream(query));
-        let request = request.map_err(|error| UpstreamError::Failed(error.to_string()))?;
-        for id in self.others() {
-            let response = self.log.call(id, request.clone(), MEMBER_LIMIT).await;
-            let Ok(Ok((message::Response::Upstream(response), data))) =
-                response.map(|response| message::decode_with(&response))
-            else {
-                continue;
-            };
-            match response {
-                Err(UpstreamError::NoUrl) => {}
-                Err(error @ UpstreamError::Failed(_)) => failure = error,
-                response => return response.map_err(|error| error.with_data(data)),
-            }
-        }
-        Err(failure)
-    }
-
     async fn facts(&self, at: ForkPoint, keys: Vec<FactKey>) -> Result<Facts, UpstreamError> {
         if keys.is_empty() {
             return Ok(Facts::default());
         }
-        match self.query(UpstreamQuery::Facts(at, keys)).await? {
+        match self.query(at, UpstreamQuery::Facts(at, keys)).await? {
             UpstreamResponse::Facts(facts) => Ok(facts),
-            _ => Err(UpstreamError::Failed(
-                "a member answered another request".to_owned(),
-            )),
+            _ => Err(unexpected_response()),
         }
     }
 
@@ -167,7 +156,10 @@ impl Fetcher {
             return Ok(response);
         }
         let (method, params) = query.clone();
-        match self.query(UpstreamQuery::Call(at, method, params)).await? {
+        match self
+            .query(at, UpstreamQuery::Call(at, method, params))
+            .await?
+        {
             UpstreamResponse::Call(json) => {
                 // A lagging server returns `null` for data that exists, so `null` is not cached.
                 if json != "null" {
@@ -175,9 +167,7 @@ impl Fetcher {
                 }
                 Ok(json)
             }
-            _ => Err(UpstreamError::Failed(
-                "a member answered another request".to_owned(),
-            )),
+            _ => Err(unexpected_response()),
         }
     }
 
@@ -193,7 +183,7 @@ impl Fetcher {
         let hint = async {
             let query = call.map(|call| UpstreamQuery::AccessList(at, call));
             match query {
-                Some(query) => self.query(query).await.ok(),
+                Some(query) => self.query(at, query).await.ok(),
                 None => None,
             }
         };
@@ -216,12 +206,26 @@ impl Fetcher {
 
     /// Prepares a fork: finds the block and reads the facts for its first blocks.
     pub(crate) async fn base(&self, target: ForkTarget) -> Result<Arc<ForkBase>, UpstreamError> {
+        let chain = self.shared.head();
+        // Any member can read another block of the same network.
+        if let Some(at) = self
+            .fork_point()
+            .filter(|_| target == block_target(target.block.clone()))
+        {
+            let response = self
+                .query(at, UpstreamQuery::Base(at, target.block))
+                .await?;
+            let UpstreamResponse::Base(base) = response else {
+                return Err(unexpected_response());
+            };
+            return with_first_facts(&chain, *base, |at, keys| self.facts(at, keys)).await;
+        }
         let own = self.own.get().ok_or(UpstreamError::NoUrl)?;
         let has_url = target.url.is_some();
         let base = own.base(target).await?;
         // The guard also restores the URL if the client disconnects before the facts are read.
         let mut undo = UndoOnDrop(has_url.then(|| (&**own, base.point())));
-        let found = self.with_facts(&**own, base).await?;
+        let found = with_first_facts(&chain, base, |at, keys| own.facts(at, keys)).await?;
         undo.0 = None;
         Ok(found)
     }
@@ -232,32 +236,18 @@ impl Fetcher {
             own.undo_base(at);
         }
     }
+}
 
-    /// Adds the facts for the first blocks of a fork.
-    async fn with_facts(
-        &self,
-        own: &dyn Upstream,
-        mut base: ForkBase,
-    ) -> Result<Arc<ForkBase>, UpstreamError> {
-        const ROUNDS_MAX: usize = 8;
-        let chain = self.shared.head();
-        let mut keys = chain.first_facts();
-        keys.extend(base.family().first_facts());
-        for _ in 0..ROUNDS_MAX {
-            let read = own.facts(base.point(), keys).await?;
-            base.add_first_facts(read);
-            let found = Arc::new(base);
-            keys = chain.missing_of(&found);
-            if keys.is_empty() {
-                return Ok(found);
-            }
-            base = Arc::unwrap_or_clone(found);
-        }
-        Err(UpstreamError::Failed(format!(
-            "an empty block after {} would read more than a fork can begin with; choose an earlier block",
-            base.header.number
-        )))
+/// Returns the target that names only a block.
+fn block_target(block: Option<String>) -> ForkTarget {
+    ForkTarget {
+        block,
+        ..ForkTarget::default()
     }
+}
+
+fn unexpected_response() -> UpstreamError {
+    UpstreamError::Failed("a member answered another request".to_owned())
 }
 
 /// Adds the accounts of slots, and removes known keys.

@@ -11,6 +11,7 @@ use praline_chain::{
 use serde::{Deserialize, Serialize};
 use std::{fmt, time::Duration};
 
+pub use super::base::with_first_facts;
 pub use portion::Portion;
 
 /// The error of a request to the upstream network. It names the host, and never a key in the URL.

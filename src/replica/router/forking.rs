@@ -3,10 +3,13 @@
 use super::{Attempts, Router};
 use crate::{api::WriteError, fork::source::ForkTarget};
 use futures::channel::oneshot;
-use praline_chain::{Rejection, command::Write};
+use praline_chain::{Rejection, command::Write, genesis_parts};
 
 /// The suffix of a replay's error message.
 const FORKED: &str = "the chain has forked before the transaction's block, so fork again";
+/// The suffix of the error message if the accounts of a genesis file were not loaded.
+const WITHOUT_GENESIS: &str =
+    "the chain has forked without all accounts of the genesis file, so fork again";
 
 impl Router {
     /// Replaces the chain with a fork.
@@ -28,8 +31,11 @@ impl Router {
             if forked.is_err() && has_url && router.fetcher.fork_point() != Some(point) {
                 router.fetcher.undo_base(point);
             }
+            if forked.is_ok() {
+                forked = router.load_genesis_file().await;
+            }
             if forked.is_ok() && has_replay {
-                forked = router.replay().await;
+                forked = router.write_after_fork(Write::Replay, FORKED).await;
             }
             // The start of a node applies its config by itself.
             if forked.is_ok() && !only_new {
@@ -58,14 +64,24 @@ impl Router {
         forked
     }
 
-    /// Executes the beginning of the upstream network's next block. The fork has happened, so no error may say that
+    /// Puts the accounts of the genesis file, if there is one, on a new fork.
+    async fn load_genesis_file(&self) -> Result<(), WriteError> {
+        let parts = genesis_parts(&self.shared.head(), None)?;
+        for part in parts {
+            self.write_after_fork(Write::Load(part), WITHOUT_GENESIS)
+                .await?;
+        }
+        Ok(())
+    }
+
+    /// Commits a write that follows a fork. The fork has happened, so an error ends with `note` instead of saying that
     /// nothing was changed.
-    async fn replay(&self) -> Result<(), WriteError> {
-        match self.write_with_note(Write::Replay.into(), FORKED).await {
+    async fn write_after_fork(&self, write: Write, note: &str) -> Result<(), WriteError> {
+        match self.write_with_note(write.into(), note).await {
             Ok(_) => Ok(()),
             Err(noted @ WriteError::Rejected(Rejection::Upstream { .. })) => Err(noted),
             Err(WriteError::Rejected(reason)) => {
-                Err(Rejection::InvalidValue(format!("{reason}; {FORKED}")).into())
+                Err(Rejection::InvalidValue(format!("{reason}; {note}")).into())
             }
             Err(WriteError::Unavailable(_)) => Err(self.unknown_outcome()),
         }

@@ -5,6 +5,7 @@ use praline_chain::{
     Chain, ForkRecord, Rejection,
     command::{Outcome, Write},
     dump::{Dump, DumpError},
+    genesis_parts,
     load::{LoadPart, LoadStep, STEP_BYTES_MAX, parts},
     startup::taken,
 };
@@ -76,10 +77,25 @@ pub async fn load_dump(backend: &dyn Backend, dump: &Dump) -> Result<(), LoadErr
         only_new: false,
     };
     backend.write(fork).await?;
-    match load_with(backend, dump, Write::Load).await {
+    let loading = async {
+        complete_fork(backend, record, Some(dump)).await?;
+        load_with(backend, dump, Write::Load).await
+    };
+    match loading.await {
         Err(LoadError::Write(error)) => Err(interrupted(error, "its fork").into()),
         loaded => loaded,
     }
+}
+
+/// Completes a fork that has just begun from `record`: adds its facts, and the accounts of the genesis file, if there
+/// is one. `dump` is loaded afterwards.
+pub async fn complete_fork(
+    backend: &dyn Backend,
+    record: &ForkRecord,
+    dump: Option<&Dump>,
+) -> Result<(), WriteError> {
+    add_facts(backend, record).await?;
+    load(backend, &genesis_parts(&backend.local(), dump)?).await
 }
 
 /// Returns whether a start's write was refused because the start has no claim on the chain.

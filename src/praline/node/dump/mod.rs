@@ -138,7 +138,7 @@ impl From<&FilesConfig> for DumpFiles {
 }
 
 impl DumpFiles {
-    /// Returns the files of a config. `directory` is that of the first member, which has the records of dumps; they are
+    /// Returns the files of a config. `dir` is that of the first member, which has the records of dumps; they are
     /// removed with its chain.
     pub(super) fn of(config: &ClusterConfig, dir: Option<&Path>) -> Self {
         Self {

@@ -39,7 +39,11 @@ fn record(block: u8, accounts: &[u8]) -> ForkRecord {
 /// Starts a cluster whose chain is a fork with these facts.
 async fn forked(record: &ForkRecord) -> TestCluster {
     let cluster = TestCluster::new(&spec(Hardfork::LATEST), 30_000);
-    begin_with(record, cluster.node(1), true).await.unwrap();
+    let fork = PreparedFork {
+        record: Cow::Borrowed(record),
+        is_dumped: false,
+    };
+    fork.write(None, cluster.node(1)).await.unwrap();
     cluster
 }
 

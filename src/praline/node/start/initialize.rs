@@ -3,6 +3,11 @@
 //! One member of the cluster claims the chain in the log, initializes it and releases the claim (see
 //! [`praline_chain::startup`]). Members with such flags wait for it. On a chain that is not new, the flags only add the
 //! facts of `--fork-facts`, and a file of blocks that no start has imported yet.
+//!
+//! A member reads the upstream node before it claims the chain, so a URL that fails or hangs blocks no other member
+//! (see `failover`).
+
+mod failover;
 
 use crate::{
     config::ClusterConfig,
@@ -10,7 +15,7 @@ use crate::{
         DumpFileError, DumpFiles, NodeError,
         dir::survey::DirSurvey,
         dump::{RETRY_PAUSE, ReadDump, wait_for_chain},
-        forking::{self, FactsFile},
+        forking::{self, FactsFile, PreparedFork},
         offline::chain_file::{digest_of, import_file},
     },
     telemetry::{Notice, Printer},
@@ -18,7 +23,7 @@ use crate::{
 use praline_chain::{
     Chain,
     command::{StartStep, Write},
-    startup::Filling,
+    startup::{Claim, Filling},
 };
 use praline_replica::{
     api::{Backend, WriteError},
@@ -26,8 +31,8 @@ use praline_replica::{
 };
 use std::{path::PathBuf, sync::Arc, time::Duration};
 
-/// The time for which a member without a readable dump waits for a running cluster. It is limited, because the dump may
-/// be unreadable for all members.
+/// The time for which a member waits for the others if its own dump or URL is unusable. It is limited, because theirs
+/// may be unusable, too.
 const JOIN_LIMIT: Duration = Duration::from_secs(10);
 
 /// The data that the flags name for a new chain.
@@ -90,8 +95,7 @@ impl InitialData {
         dumps: &DumpFiles,
         printer: &Printer,
     ) -> Result<(), NodeError> {
-        let is_asked = self.path.is_some() || self.asks_for_fork(config);
-        if !is_asked && config.files.import_chain.is_none() {
+        if !self.replaces_chain(config) && config.files.import_chain.is_none() {
             return Ok(());
         }
         let initializer = Initializer {
@@ -104,20 +108,49 @@ impl InitialData {
             if let Some(Err(_)) = self.dump {
                 return self.join_without_dump(initializer).await;
             }
-            let Some(chain) = self.wait_for_turn(initializer).await? else {
+            if self.wait_for_turn(initializer).await?.is_none() {
                 return self.continue_chain(initializer).await;
+            }
+            let (None, Some(path)) = (&self.dump, &self.path) else {
+                break;
             };
-            if let (None, Some(path)) = (&self.dump, &self.path) {
-                self.dump = Some(ReadDump::read(path.clone(), printer).await);
-                continue;
+            self.dump = Some(ReadDump::read(path.clone(), printer).await);
+        }
+        match self.try_initialize(initializer).await {
+            Ok(true) => return Ok(()),
+            Ok(false) => {}
+            Err(error) => self.leave_to_others(initializer, error).await?,
+        }
+        self.continue_chain(initializer).await
+    }
+
+    /// Prepares the fork, claims the chain and initializes it. Returns `false` if another member or a client was first.
+    async fn try_initialize(&self, initializer: Initializer<'_>) -> Result<bool, NodeError> {
+        let Initializer {
+            config,
+            backend,
+            printer,
+            ..
+        } = initializer;
+        let (facts, dump) = (self.facts.as_ref(), self.dump().map(|read| &read.dump));
+        let preparing = forking::prepare(config, facts, dump, backend, printer);
+        let fork = if forking::reads_upstream(config, facts, dump) {
+            match self.while_new(initializer, preparing).await? {
+                Some(prepared) => prepared?,
+                None => return Ok(false),
             }
+        } else {
+            preparing.await?
+        };
+        while let Some(chain) = self.wait_for_turn(initializer).await? {
             // An interrupted import continues after its last block.
-            let resumes = !is_asked && chain.startup().filling != Filling::Unclaimed;
-            if !initializer.claim(&chain, !resumes).await? {
+            let resets =
+                self.replaces_chain(config) || chain.startup().filling == Filling::Unclaimed;
+            if !initializer.claim(&chain, resets).await? {
                 continue;
             }
-            match self.initialize_claimed(initializer).await {
-                Ok(()) => return initializer.record(StartStep::Finish).await.map(drop),
+            match self.initialize_claimed(initializer, fork.as_ref()).await {
+                Ok(()) => return initializer.record(StartStep::Finish).await.map(|_| true),
                 Err(NodeError::Taken) => {}
                 Err(error) => {
                     // Without this, other members would wait until the claim is stalled.
@@ -126,6 +159,17 @@ impl InitialData {
                 }
             }
         }
+        Ok(false)
+    }
+
+    /// Returns the dump, if it was read.
+    fn dump(&self) -> Option<&ReadDump> {
+        self.dump.as_ref()?.as_ref().ok()
+    }
+
+    /// Returns whether the flags name a dump or a fork.
+    fn replaces_chain(&self, config: &ClusterConfig) -> bool {
+        self.path.is_some() || self.asks_for_fork(config)
     }
 
     fn asks_for_fork(&self, config: &ClusterConfig) -> bool {
@@ -146,15 +190,11 @@ impl InitialData {
             if !chain.is_new() || (has_blocks && !self.is_first_start) {
                 return Ok(None);
             }
-            let status = backend.status();
-            let claim = chain.startup().claim().filter(|claim| {
-                let is_own = self.has_all_members || claim.member == status.node;
-                !is_own && !claim.is_stalled(backend.now_ms())
-            });
-            let Some(claim) = claim else {
+            let Some(claim) = self.foreign_claim(backend, &chain) else {
                 return Ok(Some(chain));
             };
             notice.get_or_insert_with(|| {
+                let status = backend.status();
                 let member = status
                     .members
                     .iter()
@@ -169,16 +209,28 @@ impl InitialData {
         }
     }
 
-    async fn initialize_claimed(&self, initializer: Initializer<'_>) -> Result<(), NodeError> {
+    /// Returns the claim of another member, unless it is stalled.
+    fn foreign_claim(&self, backend: &dyn Backend, chain: &Chain) -> Option<Claim> {
+        chain.startup().claim().filter(|claim| {
+            let is_own = self.has_all_members || claim.member == backend.status().node;
+            !is_own && !claim.is_stalled(backend.now_ms())
+        })
+    }
+
+    async fn initialize_claimed(
+        &self,
+        initializer: Initializer<'_>,
+        fork: Option<&PreparedFork<'_>>,
+    ) -> Result<(), NodeError> {
         let Initializer {
             config,
             backend,
             printer,
             ..
         } = initializer;
-        let dump = self.dump.as_ref().and_then(|read| read.as_ref().ok());
-        let (facts, dumped) = (self.facts.as_ref(), dump.map(|read| &read.dump));
-        forking::begin(config, facts, dumped, backend, printer).await?;
+        let dump = self.dump();
+        let files = (self.facts.as_ref(), dump.map(|read| &read.dump));
+        forking::begin(config, fork, files, backend, printer).await?;
         initializer.import().await?;
         if let Some(dump) = dump {
             initializer.dumps.load_into(backend, dump, printer).await?;
@@ -224,8 +276,8 @@ impl InitialData {
         let joining = async {
             while let Some(chain) = self.wait_for_turn(initializer).await? {
                 // Mark the chain as abandoned, so that the next start loads the repaired file despite interval mining.
-                if chain.version() == 0 && initializer.claim(&chain, false).await? {
-                    initializer.record(StartStep::Abandon).await?;
+                if chain.version() == 0 {
+                    initializer.mark_abandoned(&chain).await?;
                 }
                 // A chain with blocks and no claim existed before this start.
                 if chain.version() > 0 && chain.startup().filling == Filling::Unclaimed {
@@ -256,6 +308,14 @@ impl Initializer<'_> {
             resets,
         })
         .await
+    }
+
+    /// Claims the chain as it was read and releases it at once, without changing its blocks.
+    async fn mark_abandoned(self, chain: &Chain) -> Result<(), NodeError> {
+        if self.claim(chain, false).await? {
+            self.record(StartStep::Abandon).await?;
+        }
+        Ok(())
     }
 
     /// Writes a step when there is a leader. Returns `false` if another write prevents it.

@@ -415,7 +415,7 @@ fn account_changes(
 }
 
 impl Changes {
-    /// Sends the changes when there is a leader, and stores the config in `directories` for the next start.
+    /// Sends the changes when there is a leader, and stores the config in `dirs` for the next start.
     pub(super) async fn apply(self, replica: Replica, dirs: Vec<PathBuf>, printer: Printer) {
         let Self { change, stored } = self;
         let is_due = replica.local().startup().settings != Some(change.digest);

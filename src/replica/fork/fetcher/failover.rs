@@ -1,0 +1,104 @@
+//! Sends an upstream query to the members in turn, until one of them has a URL that works.
+//!
+//! The member that has served the last query of this fork comes first, then this member, then the others. A member
+//! that is not known to work gets [`HEDGE_DELAY`] before the next one is asked, too. So a URL that hangs delays one
+//! query, not each query by all its timeouts.
+
+use super::{Fetcher, MEMBER_LIMIT};
+use crate::{
+    fork::source::UpstreamError,
+    message::{self, UpstreamQuery, UpstreamResponse},
+};
+use futures::{
+    FutureExt as _, StreamExt as _,
+    future::{Either, pending, select},
+    stream::FuturesUnordered,
+};
+use parking_lot::Mutex;
+use praline_chain::ForkPoint;
+use praline_types::MemberId;
+use std::time::Duration;
+
+/// The time after which a query also goes to the next member.
+const HEDGE_DELAY: Duration = Duration::from_secs(3);
+
+/// The member whose URL has last served a fork.
+#[derive(Debug, Default)]
+pub(crate) struct LastServer(Mutex<Option<(ForkPoint, MemberId)>>);
+
+impl LastServer {
+    fn of(&self, at: ForkPoint) -> Option<MemberId> {
+        let last = *self.0.lock();
+        last.filter(|(fork, _)| *fork == at).map(|(_, id)| id)
+    }
+}
+
+impl Fetcher {
+    /// Queries the upstream network of the fork at `at`, through another member if this one has no URL that works.
+    pub(super) async fn query(
+        &self,
+        at: ForkPoint,
+        query: UpstreamQuery,
+    ) -> Result<UpstreamResponse, UpstreamError> {
+        let last_server = self.last_server.of(at);
+        let own = self.own().map(|_| self.log.id());
+        let mut members: Vec<MemberId> = own.into_iter().chain(self.others()).collect();
+        // The own URL may lead to another network, which a new fork is then meant to take.
+        if !matches!(query, UpstreamQuery::Base(..)) {
+            members.sort_by_key(|id| Some(*id) != last_server);
+        }
+        let mut members = members.into_iter();
+        let (mut running, mut failure) = (FuturesUnordered::new(), UpstreamError::NoUrl);
+        loop {
+            let next = members.next();
+            running.extend(next.map(|id| self.ask(id, &query).map(move |result| (id, result))));
+            let hedge = if members.len() > 0 && next != last_server {
+                self.environment.sleep(HEDGE_DELAY)
+            } else {
+                pending().boxed()
+            };
+            let (id, result) = match select(running.next(), hedge).await {
+                Either::Left((Some(finished), _)) => finished,
+                Either::Left((None, _)) => return Err(failure),
+                Either::Right(_) => continue,
+            };
+            match result {
+                Err(UpstreamError::NoUrl) => {}
+                Err(error @ UpstreamError::Failed(_)) => failure = error,
+                // A forwarded call may revert, but a server that refuses to read state does not work.
+                Err(error) if matches!(query, UpstreamQuery::Facts(..)) => failure = error,
+                // Neither shows that the URL serves this fork: a failure gives an empty access list.
+                Ok(response @ (UpstreamResponse::AccessList(_) | UpstreamResponse::Base(_))) => {
+                    return Ok(response);
+                }
+                result => {
+                    *self.last_server.0.lock() = Some((at, id));
+                    return result;
+                }
+            }
+        }
+    }
+
+    /// Sends a query to one member. One that does not respond counts as having no URL.
+    async fn ask(
+        &self,
+        id: MemberId,
+        query: &UpstreamQuery,
+    ) -> Result<UpstreamResponse, UpstreamError> {
+        if id == self.log.id() {
+            return match query.clone() {
+                UpstreamQuery::Base(_, block) => self.own_base(block).await,
+                query => self.serve(query).await,
+            };
+        }
+        let request = message::encode(&message::Request::Upstream(query.clone()));
+        let request = request.map_err(|error| UpstreamError::Failed(error.to_string()))?;
+        let response = self.log.call(id, request, MEMBER_LIMIT).await;
+        match response.map(|response| message::decode_with(&response)) {
+            Ok(Ok((message::Response::Upstream(result), data))) => {
+                result.map_err(|error| error.with_data(data))
+            }
+            _ => Err(UpstreamError::NoUrl),
+        }
+    }
+}
