@@ -49,7 +49,7 @@ pub(in crate::node) struct InitialSpec<'a> {
     text: String,
     /// The config's digest; `None` if it is lost.
     digest: Option<B256>,
-    /// The accounts; `None` if version 0.1.0 made the directory.
+    /// The accounts; `None` if release 9bdc5ad made the directory.
     accounts: Option<Vec<Address>>,
     /// The settings of the last start; `None`: the first ones.
     last: Option<&'a StoredSettings>,
