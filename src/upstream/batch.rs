@@ -126,6 +126,7 @@ fn by_status(http: &HttpResponse, rpc_error: Option<Fault>) -> Fault {
     let check = |kind, what| Fault::new(kind, format!("{status}; check {what}"));
     let fault = match (code, rpc_error) {
         (401, _) => check(Kind::Denied, "the key in the URL or the headers"),
+        (407, _) => check(Kind::Denied, "the user and password in the proxy's URL"),
         (402 | 403, _) if !is_limit => check(Kind::Lasting, "the key in the URL or the headers"),
         (300..=399 | 404 | 405, None) => check(Kind::Lasting, "the URL's path"),
         (429, _) => Fault::new(Kind::Limit, status),

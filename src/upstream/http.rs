@@ -3,16 +3,18 @@
 //! *Invariant.* The URL's user and the config's headers go to the URL's own scheme, host and port alone, also after a
 //! redirect.
 
-use super::{secrets::headers, url::UpstreamUrl};
+use super::{proxy::Route, secrets::headers, url::UpstreamUrl};
 use alloy::primitives::bytes::Bytes;
+use flate2::read::MultiGzDecoder;
 use reqwest::{
     Client, RequestBuilder, Response, StatusCode, Url,
-    header::{self, HeaderMap},
+    header::{self, HeaderMap, HeaderValue},
     redirect::Policy,
 };
 use std::{
     env,
     error::Error,
+    io::Read as _,
     sync::{Arc, LazyLock, OnceLock},
     time::Duration,
 };
@@ -38,6 +40,8 @@ pub(crate) enum TransportError {
     Request,
     #[error("the connection was cut during the response")]
     Cut,
+    #[error("the response is not valid gzip")]
+    Gzip,
     /// A retry cannot succeed.
     #[error("upstream response exceeds {RESPONSE_BYTES_MAX} bytes; narrow the request")]
     TooLarge,
@@ -83,6 +87,12 @@ impl HttpResponse {
             }
             body.extend_from_slice(&chunk);
         }
+        let encoding = response.headers().get(header::CONTENT_ENCODING);
+        if encoding.is_some_and(|name| name.as_bytes().eq_ignore_ascii_case(b"gzip"))
+            && !body.is_empty()
+        {
+            body = decompressed(&body)?;
+        }
         Ok(Self {
             status: response.status(),
             retry_after: seconds.map(Duration::from_secs),
@@ -91,11 +101,23 @@ impl HttpResponse {
     }
 }
 
+/// Decodes all members of a gzip body (RFC 1952, 2.2). reqwest's decoder refuses a second one.
+fn decompressed(gzip: &[u8]) -> Result<Vec<u8>, TransportError> {
+    let mut body = Vec::new();
+    let mut decoder = MultiGzDecoder::new(gzip).take(RESPONSE_BYTES_MAX as u64 + 1);
+    match decoder.read_to_end(&mut body) {
+        Ok(length) if length > RESPONSE_BYTES_MAX => Err(TransportError::TooLarge),
+        Ok(_) => Ok(body),
+        Err(_) => Err(TransportError::Gzip),
+    }
+}
+
 /// The connections to a server.
 #[derive(derive_more::Debug)]
 #[debug("Http({url})")]
 pub(crate) struct Http {
     url: UpstreamUrl,
+    pub(crate) route: Route,
     /// The headers with keys; `None`: one is malformed.
     headers: Option<HeaderMap>,
     /// Made at the first request, because it reads the system's certificates.
@@ -106,6 +128,7 @@ impl Http {
     pub(crate) fn new(url: &UpstreamUrl, lines: &[String]) -> Self {
         Self {
             url: url.clone(),
+            route: Route::of(url),
             headers: headers(url, lines),
             client: OnceLock::new(),
         }
@@ -131,7 +154,7 @@ impl Http {
         &self,
         request: impl Fn(&Client, Url) -> RequestBuilder,
     ) -> Result<Response, TransportError> {
-        let client = self.client.get_or_init(|| client(&self.url)).clone()?;
+        let client = self.client.get_or_init(|| client(&self.route)).clone()?;
         let keys = self.headers.as_ref().ok_or(TransportError::Request)?;
         let first = Url::parse(&self.url.for_http()).map_err(|_| TransportError::Request)?;
         let (mut url, mut redirects) = (first.clone(), 0);
@@ -158,14 +181,16 @@ fn redirected(response: &Response, from: &Url) -> Option<Url> {
     (next.scheme() == "https" || next.scheme() == from.scheme()).then_some(next)
 }
 
-fn client(url: &UpstreamUrl) -> Result<Client, TransportError> {
+fn client(route: &Route) -> Result<Client, TransportError> {
+    let accepted = (header::ACCEPT_ENCODING, HeaderValue::from_static("gzip"));
     let builder = Client::builder()
+        .no_gzip()
+        .default_headers(HeaderMap::from_iter([accepted]))
         .user_agent(concat!("praline/", env!("CARGO_PKG_VERSION")))
         .redirect(Policy::none())
         .pool_max_idle_per_host(IDLE_MAX)
         .tls_backend_preconfigured(TLS.clone().map_err(TransportError::Connect)?);
-    // A proxy would resolve a loopback address to its own machine.
-    let builder = if url.is_local() {
+    let builder = if *route == Route::Direct {
         builder.no_proxy()
     } else {
         builder

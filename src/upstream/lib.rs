@@ -3,7 +3,7 @@
 //! ```text
 //! lib     the replica's requests           → start: the block with which a fork begins
 //!                                          → cache: values of earlier runs → state: keys → calls → facts
-//! rpc     sizes of batches, attempts       → batch, fault: one request → http, websocket
+//! rpc     sizes of batches, attempts       → batch, fault: one request → http, websocket, proxy
 //! ```
 //!
 //! *Invariants.* State is read by the hash of its block, so that a reorganisation of the upstream network mixes
@@ -17,6 +17,7 @@ mod cache;
 mod fault;
 mod http;
 mod pace;
+mod proxy;
 mod rpc;
 mod secrets;
 mod start;

@@ -391,7 +391,15 @@ impl Endpoint {
                 Err(Fault::new(Kind::Slow, reason))
             }
         };
-        all.unwrap_or_else(|fault| vec![Err(fault); open.len()])
+        let mut replies = all.unwrap_or_else(|fault| vec![Err(fault); open.len()]);
+        if let Some(proxy) = self.http.route.proxy() {
+            // Only an error of JSON-RPC is certain to come from the server.
+            let faults = replies.iter_mut().filter_map(|reply| reply.as_mut().err());
+            for fault in faults.filter(|fault| fault.error.is_none()) {
+                fault.reason = format!("through the proxy {proxy}: {}", fault.reason);
+            }
+        }
+        replies
     }
 }
 

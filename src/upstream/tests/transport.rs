@@ -34,10 +34,8 @@ async fn fixed(head: String, body: Vec<u8>) -> (String, Arc<Mutex<Vec<String>>>)
 #[tokio::test]
 async fn a_redirect_is_followed_without_the_keys_and_gzip_is_read() {
     for status in [301, 302, 307, 308] {
-        let mut gzip = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
-        gzip.write_all(br#"{"id":0,"result":"0x1"}"#).unwrap();
         let head = "200 x\r\ncontent-encoding: gzip".to_owned();
-        let (second, after) = fixed(head, gzip.finish().unwrap()).await;
+        let (second, after) = fixed(head, gzip(br#"{"id":0,"result":"0x1"}"#)).await;
         let (first, before) = fixed(
             format!("{status} x\r\nlocation: {second}/moved"),
             Vec::new(),
@@ -63,5 +61,36 @@ async fn a_redirect_is_followed_without_the_keys_and_gzip_is_read() {
             !after.contains("canary") && !after.contains("authorization"),
             "{after}"
         );
+    }
+}
+
+fn gzip(bytes: &[u8]) -> Vec<u8> {
+    let mut gzip = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+    gzip.write_all(bytes).unwrap();
+    gzip.finish().unwrap()
+}
+
+#[tokio::test]
+async fn all_members_of_gzip_are_read_up_to_the_limit() {
+    let two = [gzip(br#"{"id":0,"res"#), gzip(br#"ult":"0x1"}"#)].concat();
+    for (body, failure) in [
+        (two.clone(), None),
+        (two[..two.len() - 3].to_vec(), Some("not valid gzip")),
+        (
+            gzip(&vec![b' '; 1 << 20]).repeat(65),
+            Some("narrow the request"),
+        ),
+    ] {
+        let (url, seen) = fixed("200 x\r\ncontent-encoding: gzip".to_owned(), body).await;
+        let options = Options {
+            retries: 0,
+            ..Options::default()
+        };
+        let client = Client::new(vec![url.parse().unwrap()], options);
+        match (read(&client, 1).await, failure) {
+            (Err(error), Some(words)) => assert!(error.to_string().contains(words), "{error}"),
+            (values, failure) => assert_eq!((values, failure), (Ok(vec![1]), None)),
+        }
+        assert!(seen.lock().unwrap()[0].contains("accept-encoding: gzip"));
     }
 }

@@ -1,6 +1,7 @@
 //! Tests the flags that select an upstream network, its block and the options of requests.
 
 mod networks;
+mod proxies;
 
 use super::{proxy::Delivery, *};
 
