@@ -19,7 +19,7 @@ pub use range::EmptyRange;
 pub(crate) use record::StateVersion;
 pub use record::{BlockRecord, ReceiptRecord};
 pub(crate) use rlp::encode_block;
-pub(crate) use slot::next_slot;
+pub(crate) use slot::{beacon_slot, next_slot};
 
 /// The largest RLP of a block in bytes, from Osaka on (EIP-7934).
 pub const BLOCK_RLP_BYTES_MAX: usize = (10 << 20) - (2 << 20);

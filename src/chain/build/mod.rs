@@ -347,7 +347,7 @@ pub(crate) fn is_first_london(rules: &ForkRules, parent: &Header) -> bool {
 
 /// Returns the base fee of the block after `parent`, from London on (EIP-1559).
 pub(crate) fn expected_base_fee(parent: &Header, spec: &ChainSpec) -> u64 {
-    let next = spec.forks.family.next_base_fee(parent);
+    let next = spec.forks.l2().next_base_fee(parent);
     next.unwrap_or(spec.genesis.base_fee)
 }
 

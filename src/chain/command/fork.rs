@@ -3,7 +3,7 @@
 use crate::{
     block::ImportedBlock,
     fork::{RulesSource, facts::Facts},
-    l2::Family,
+    l2::{Details, Family, L2Rules},
     spec::{ChainSpec, ForkSchedule, GenesisSpec, Hardfork},
     wire,
 };
@@ -39,6 +39,8 @@ pub struct ForkBase {
     /// Values at the block that are known from the start.
     pub facts: Arc<Facts>,
     /// The block as the upstream network shows it, with the hashes of its transactions: JSON.
+    ///
+    /// On an L2 it begins with the member `pralineRules`, which [`Self::block_json`] leaves out.
     pub shown: String,
     /// Whether dev accounts keep the delegations (EIP-7702) that they have on the upstream network.
     #[serde(default)]
@@ -94,7 +96,16 @@ enum WireRest {
         Option<Arc<ImportedBlock>>,
         #[serde(with = "wire::json")] Arc<LiveNetwork>,
     ),
+    /// The same for a fork with [`Details`]. Version 0.2.0 would execute it without them, so it must fail to decode it.
+    NetworkWithDetails(
+        Option<Arc<ImportedBlock>>,
+        #[serde(with = "wire::json")] Arc<LiveNetwork>,
+    ),
 }
+
+/// The start of [`ForkBase::shown`] if it holds [`Details`]. They are kept there because `ForkBase` and its parts are
+/// released types, which cannot get a field.
+const DETAILS_PREFIX: &str = r#"{"pralineRules":"#;
 
 impl Serialize for ForkBase {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
@@ -114,6 +125,9 @@ impl Serialize for ForkBase {
             rest: match (base.replay, base.network) {
                 (None, None) => WireRest::Nothing,
                 (Some(replay), None) => WireRest::Replay(replay),
+                (replay, Some(network)) if self.has_l2_details() => {
+                    WireRest::NetworkWithDetails(replay, network)
+                }
                 (replay, Some(network)) => WireRest::Network(replay, network),
             },
         };
@@ -130,7 +144,9 @@ impl<'de> Deserialize<'de> for ForkBase {
         let (replay, network) = match wire.rest {
             WireRest::Nothing => (None, None),
             WireRest::Replay(replay) => (Some(replay), None),
-            WireRest::Network(replay, network) => (replay, Some(network)),
+            WireRest::Network(replay, network) | WireRest::NetworkWithDetails(replay, network) => {
+                (replay, Some(network))
+            }
         };
         Ok(Self {
             header: wire.header,
@@ -148,6 +164,39 @@ impl<'de> Deserialize<'de> for ForkBase {
 }
 
 impl ForkBase {
+    /// Returns the block's JSON from the upstream node.
+    pub fn block_json(&self) -> String {
+        match self.split_details() {
+            Some((_, members)) => format!("{{{members}"),
+            None => self.shown.clone(),
+        }
+    }
+
+    /// Returns whether the fork has rules of an L2 that version 0.2.0 lacks.
+    pub(crate) fn has_l2_details(&self) -> bool {
+        self.details().is_some()
+    }
+
+    pub(crate) fn details(&self) -> Option<Details> {
+        self.split_details().map(|(details, _)| details)
+    }
+
+    pub(crate) fn set_details(&mut self, details: Details) {
+        let block = self.block_json();
+        if let Some(members) = block.trim_start().strip_prefix('{') {
+            self.shown = format!("{DETAILS_PREFIX}{},{members}", serde_json::json!(details));
+        }
+    }
+
+    /// Returns the details, and the block's JSON after its opening brace.
+    fn split_details(&self) -> Option<(Details, &str)> {
+        let text = self.shown.strip_prefix(DETAILS_PREFIX);
+        let text = text.filter(|_| !self.family().is_ethereum())?;
+        let mut values = serde_json::Deserializer::from_str(text).into_iter();
+        let details = values.next()?.ok()?;
+        Some((details, text[values.byte_offset()..].strip_prefix(',')?))
+    }
+
     /// Returns the kind of network.
     pub fn family(&self) -> Family {
         self.network
@@ -198,7 +247,12 @@ impl ForkBase {
         let header = &self.header;
         let network_id = self.network.as_ref().and_then(|network| network.network_id);
         let mut forks = ForkSchedule::at_genesis(self.hardfork);
-        forks.family = self.family();
+        let (family, details) = (self.family(), self.details());
+        forks.set_l2(L2Rules { family, details });
+        let coinbase = match details {
+            Some(details) if configured.genesis.coinbase.is_zero() => details.coinbase(),
+            _ => configured.genesis.coinbase,
+        };
         let mut dev = configured.dev.clone();
         // Clients of the OP Stack read the parameters of the base fee there.
         if forks.family.has_deposits() && dev.extra_data.is_empty() && header.extra_data.len() <= 32
@@ -214,6 +268,7 @@ impl ForkBase {
                 number: header.number,
                 timestamp: header.timestamp,
                 gas_limit: self.gas_limit,
+                coinbase,
                 difficulty: header.difficulty,
                 mix_hash: header.mix_hash,
                 parent_hash: header.parent_hash,

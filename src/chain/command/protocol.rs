@@ -166,7 +166,9 @@ fn of_cheat(cheat: &Cheat) -> Requirement {
 }
 
 fn of_fork(base: &ForkBase) -> Requirement {
-    if base.hardfork >= Hardfork::Amsterdam {
+    if base.has_l2_details() {
+        since(3, "fork the OP Stack or Arbitrum with all their rules")
+    } else if base.hardfork >= Hardfork::Amsterdam {
         since(2, "fork a network with the rules of amsterdam")
     } else if base.network.is_some() {
         since(2, "fork with this network's rules or these settings")

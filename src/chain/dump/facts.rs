@@ -3,8 +3,10 @@
 use crate::ForkRecord;
 use serde::Serialize;
 
-/// The number of the format that this version writes. A file without a number has format 1.
-pub const FACTS_FORMAT: u32 = 2;
+/// The newest format, which a fork with the rules of an L2 needs. A file without a number has format 1.
+pub const FACTS_FORMAT: u32 = 3;
+/// The format of other forks, which version 0.2.0 reads, too.
+const PLAIN_FORMAT: u32 = 2;
 
 /// A fork's record as a file has it. It is read as a [`ForkRecord`].
 #[derive(Debug, Serialize)]
@@ -17,7 +19,11 @@ pub struct FactsFile<'a> {
 impl<'a> From<&'a ForkRecord> for FactsFile<'a> {
     fn from(record: &'a ForkRecord) -> Self {
         Self {
-            format: FACTS_FORMAT,
+            format: if record.base.has_l2_details() {
+                FACTS_FORMAT
+            } else {
+                PLAIN_FORMAT
+            },
             record,
         }
     }

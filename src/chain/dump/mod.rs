@@ -12,7 +12,7 @@
 //! | `earliest_next_timestamp` | the time of the next block, if a cheat has moved it |
 //! | `hash` of a block | its hash, which other networks compute differently |
 //! | `range` of a block | the empty blocks before it, which are not listed |
-//! | `praline.format` | [`FORMAT`], or 3 with a `range`; a dump without it has format 1, or is anvil's |
+//! | `praline.format` | [`FORMAT`], 3 with a `range`, 4 for a fork of an L2; a dump without it has format 1, or is anvil's |
 //! | `praline.marks`, `marks` of an old state | see `marks` |
 //! | `praline.fork` | the block from which the chain forks, with all facts, so that a load needs no network |
 //! | `praline.fork_flags` | a digest of the fork flags of the run that wrote the file |
@@ -50,6 +50,8 @@ pub use write::{Options, write, write_with};
 pub const FORMAT: u32 = 2;
 /// The same for a chain with a range of empty blocks, which a reader of format 2 would lose.
 const FORMAT_WITH_RANGES: u32 = 3;
+/// The same for a fork with rules of an L2 that a reader of format 3 would ignore.
+const FORMAT_WITH_L2_DETAILS: u32 = 4;
 
 /// A dump that cannot be written or read.
 #[derive(Debug, thiserror::Error)]
@@ -106,9 +108,9 @@ struct Extension {
 
 fn known_format<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u32, D::Error> {
     match u32::deserialize(deserializer)? {
-        format @ ..=FORMAT_WITH_RANGES => Ok(format),
+        format @ ..=FORMAT_WITH_L2_DETAILS => Ok(format),
         format => Err(de::Error::custom(format!(
-            "it has format {format}, and this version reads up to {FORMAT_WITH_RANGES}; use the newer version of praline that wrote it"
+            "it has format {format}, and this version reads up to {FORMAT_WITH_L2_DETAILS}; use the newer version of praline that wrote it"
         ))),
     }
 }

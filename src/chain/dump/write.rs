@@ -2,7 +2,7 @@
 //! that they do not share.
 
 use super::{
-    DumpError, Extension, FORMAT, FORMAT_WITH_RANGES, bytecode,
+    DumpError, Extension, FORMAT, FORMAT_WITH_L2_DETAILS, FORMAT_WITH_RANGES, bytecode,
     marks::{Listing, Origin},
     records::{Block, Mined},
 };
@@ -116,6 +116,9 @@ fn write_all(
         out.write_all(b"null")?;
     }
     out.write_all(b",\"praline\":")?;
+    if chain.fork().is_some_and(|fork| fork.base.has_l2_details()) {
+        format = FORMAT_WITH_L2_DETAILS;
+    }
     let extension = Extension {
         format,
         marks: listing.marks,

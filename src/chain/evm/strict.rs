@@ -17,7 +17,7 @@ use super::{
     time_limit::TimeLimitInspector,
 };
 use crate::{
-    l2::{Family, L2Receipt},
+    l2::{L2Receipt, L2Rules},
     spec::{ChainSpec, ForkRules, Hardfork},
     state::{State, StateRead as _},
     transaction::SignedTransaction,
@@ -182,7 +182,7 @@ pub(super) struct StrictRules {
     is_strict: bool,
     /// Whether SSTORE has the gas cost of EIP-1283.
     has_net_gas: bool,
-    family: Family,
+    l2: L2Rules,
 }
 
 impl StrictRules {
@@ -191,7 +191,7 @@ impl StrictRules {
         Self {
             is_strict,
             has_net_gas: is_strict && has_net_gas(spec, rules),
-            family: rules.family,
+            l2: spec.forks.l2(),
         }
     }
 }
@@ -205,7 +205,7 @@ pub(super) struct BlockEvm<'a, 'w> {
     /// disables that. Contracts see the one of `inner`.
     block: BlockEnv,
     is_strict: bool,
-    family: Family,
+    l2: L2Rules,
     /// The next transaction as it was signed, which alloy-evm's executor does not pass on.
     pub(super) signed: Option<Arc<SignedTransaction>>,
     /// The fields that an L2 adds to the receipt of the last transaction.
@@ -214,7 +214,7 @@ pub(super) struct BlockEvm<'a, 'w> {
 
 impl<'a, 'w> BlockEvm<'a, 'w> {
     pub(super) fn new(inner: InnerEvm<'a, 'w>, rules: StrictRules) -> Self {
-        let mut inner = rules.family.prepare(inner);
+        let mut inner = rules.l2.prepare(inner);
         if rules.has_net_gas {
             inner = with_net_gas(inner);
         }
@@ -228,7 +228,7 @@ impl<'a, 'w> BlockEvm<'a, 'w> {
             inner,
             block,
             is_strict: rules.is_strict,
-            family: rules.family,
+            l2: rules.l2,
             signed: None,
             l2_receipt: None,
         }
@@ -238,7 +238,7 @@ impl<'a, 'w> BlockEvm<'a, 'w> {
         let Some(signed) = &self.signed else {
             return self.inner.transact_raw(tx);
         };
-        let (outcome, receipt) = self.family.transact(&mut self.inner, signed, tx)?;
+        let (outcome, receipt) = self.l2.transact(&mut self.inner, signed, tx)?;
         self.l2_receipt = receipt;
         Ok(outcome)
     }

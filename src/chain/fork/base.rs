@@ -5,9 +5,9 @@
 
 use super::{RulesSource, facts::Facts, network::UpstreamBlock};
 use crate::{
-    block::ImportedBlock,
+    block::{ImportedBlock, beacon_slot},
     command::{ForkBase, LiveNetwork},
-    l2::{DEPOSIT_TYPE, Deposit, Family, FamilyName},
+    l2::{DEPOSIT_TYPE, Deposit, Details, Family, FamilyName},
     spec::Hardfork,
     state::AccountInfo,
     transaction::{Envelope, SignedTransaction},
@@ -17,8 +17,9 @@ use alloy::{
     eips::{
         eip4895::Withdrawals, eip7685::EMPTY_REQUESTS_HASH, eip7928::EMPTY_BLOCK_ACCESS_LIST_HASH,
     },
-    primitives::{Address, B64, B256, KECCAK256_EMPTY, U64, U256, keccak256},
+    primitives::{Address, B64, B256, Bytes, KECCAK256_EMPTY, U64, U256, keccak256},
 };
+use op_alloy_consensus::{POST_EXEC_TX_TYPE_ID, PostExecPayload};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::sync::Arc;
@@ -126,7 +127,7 @@ impl ForkBase {
         if let (Family::Optimism(rules), Some(named)) = (&mut family, choices.base_fee) {
             rules.min_base_fee = rules.min_base_fee.min(named);
         }
-        let warnings = [block.warning(family), choices.unapplied.clone()];
+        let warnings = [block.warning(family, source), choices.unapplied.clone()];
         let mut network = LiveNetwork {
             chain_id: responses.chain_id,
             family,
@@ -137,12 +138,13 @@ impl ForkBase {
             aliases: Vec::new(),
         };
         let replay = responses.next.map(|next| network.replayed(next, hardfork));
-        let mut header = completed(header, hardfork, family);
+        let details = Details::of_upstream(family, responses.chain_id, &header);
+        let mut header = completed(header, hardfork, &network);
         header.base_fee_per_gas = header
             .base_fee_per_gas
             .map(|fee| choices.base_fee.unwrap_or(fee));
         let own_limit = Some(header.gas_limit).filter(|limit| *limit > 0);
-        Ok(Self {
+        let mut base = Self {
             hash,
             chain_id: choices.chain_id.unwrap_or(responses.chain_id),
             hardfork,
@@ -156,7 +158,11 @@ impl ForkBase {
             replay: replay.transpose()?.map(Arc::new),
             network: Some(Arc::new(network)),
             header,
-        })
+        };
+        if let Some(details) = details {
+            base.set_details(details);
+        }
+        Ok(base)
     }
 
     /// Adds first facts. A mock of the network may lack the family's predeploy, which is then added.
@@ -173,6 +179,10 @@ impl ForkBase {
                 ..info.unwrap_or_default()
             });
             read.codes.push(code);
+        }
+        if let Some(Details::Arbitrum(mut fees)) = self.details() {
+            fees.read_floor(&read);
+            self.set_details(Details::Arbitrum(fees));
         }
         Arc::make_mut(&mut self.facts).extend(read);
     }
@@ -224,7 +234,16 @@ impl LiveNetwork {
                 "{skipped} of the transactions before {last} have types that are not emulated, and were left out: the state lacks their changes"
             ));
         }
-        let mut header = completed(header, hardfork, self.family);
+        let refunded = refunded(json, transactions.len() + skipped);
+        if refunded > 0 {
+            self.warnings.push(format!(
+                "{refunded} of the transactions up to {last} got a gas refund from the sequencer (`opGasRefund`), which is not emulated: they pay for more gas here"
+            ));
+        }
+        let has_slot = header.slot_number.is_some();
+        let mut header = completed(header, hardfork, self);
+        // Without a beacon chain the slot follows from the parent's, when the block is executed.
+        header.slot_number = header.slot_number.filter(|slot| has_slot || *slot > 0);
         // No block of a fork has the root zero; see `Chain::beacon_root`.
         if header.parent_beacon_block_root == Some(B256::ZERO) {
             header.parent_beacon_block_root = Some(keccak256(header.parent_hash));
@@ -236,6 +255,20 @@ impl LiveNetwork {
             header,
         })
     }
+}
+
+/// Counts the refunds that a block's post-execution transaction (Lagoon) gives to its first `count` transactions.
+fn refunded(block: &Value, count: usize) -> usize {
+    let last = block["transactions"].as_array().and_then(|all| all.last());
+    let post_exec = last.filter(|last| {
+        U64::deserialize(&last["type"]).is_ok_and(|kind| kind == U64::from(POST_EXEC_TX_TYPE_ID))
+    });
+    let input = post_exec.and_then(|json| Bytes::deserialize(&json["input"]).ok());
+    let payload = input.and_then(|input| PostExecPayload::from_rlp_bytes(&input).ok());
+    let refunds = payload
+        .into_iter()
+        .flat_map(|payload| payload.gas_refund_entries);
+    refunds.filter(|refund| refund.index < count as u64).count()
 }
 
 fn read_transaction(json: &Value, kind: u8) -> Result<SignedTransaction, String> {
@@ -282,7 +315,7 @@ fn read_header(json: &Value) -> Result<Header, serde_json::Error> {
 
 /// Adds the fields that the hardfork requires. RLP identifies optional fields by position, so there must be no gap
 /// before the last one: Avalanche has fields of Cancun without those of Shanghai.
-fn completed(mut header: Header, hardfork: Hardfork, family: Family) -> Header {
+fn completed(mut header: Header, hardfork: Hardfork, network: &LiveNetwork) -> Header {
     fn fill<T>(field: &mut Option<T>, empty: T, is_active: bool, is_followed: &mut bool) {
         if is_active || *is_followed {
             field.get_or_insert(empty);
@@ -291,7 +324,8 @@ fn completed(mut header: Header, hardfork: Hardfork, family: Family) -> Header {
     }
     let (from, later) = (|fork| hardfork >= fork, &mut false);
     let (amsterdam, cancun) = (from(Hardfork::Amsterdam), from(Hardfork::Cancun));
-    fill(&mut header.slot_number, 0, amsterdam, later);
+    let slot = beacon_slot(network.chain_id, header.timestamp).unwrap_or(0);
+    fill(&mut header.slot_number, slot, amsterdam, later);
     fill(
         &mut header.block_access_list_hash,
         EMPTY_BLOCK_ACCESS_LIST_HASH,
@@ -329,7 +363,7 @@ fn completed(mut header: Header, hardfork: Hardfork, family: Family) -> Header {
         header.mix_hash = std::mem::replace(&mut header.difficulty, U256::ZERO).into();
     }
     // From Jovian on, `blobGasUsed` is the DA footprint, and the base fee follows the larger of it and `gasUsed`.
-    if let (Family::Optimism(_), Some(data_gas)) = (family, &mut header.blob_gas_used) {
+    if let (Family::Optimism(_), Some(data_gas)) = (network.family, &mut header.blob_gas_used) {
         header.gas_used = header.gas_used.max(std::mem::take(data_gas));
     }
     header

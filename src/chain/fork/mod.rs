@@ -24,7 +24,7 @@ use crate::{
     cheats::{rewind::HASHES, settings::Settings, snapshot::Snapshots, time::offset},
     command::{ForkBase, ForkPoint},
     pool::Pool,
-    spec::ChainSpec,
+    spec::{ChainSpec, GenesisSpec},
     state::{AccountInfo, State, StateError, StateOverlay, StateRead as _},
 };
 use alloy::{
@@ -173,6 +173,28 @@ impl Chain {
         let last_upstream = base.header.number + u64::from(base.replay.is_some());
         let chosen = base.network.as_ref()?.base_fee;
         chosen.filter(|_| self.head.header.number == last_upstream)
+    }
+
+    /// Returns the gas that stands for a whole block with this gas limit in calls, estimates and defaults.
+    ///
+    /// A user who sets a huge limit wants that much gas. An upstream network's huge limit is only a placeholder, such
+    /// as Arbitrum's 2^50, so the chain's own limit or the default one replaces it.
+    pub fn usable_gas_limit(&self, block_gas_limit: u64) -> u64 {
+        /// The lowest limit that counts as a placeholder. A run with less gas ends within seconds.
+        const PLACEHOLDER_MIN: u64 = 1_000_000_000;
+        let Some(fork) = &self.fork else {
+            return block_gas_limit;
+        };
+        let is_placeholder = |limit: &u64| {
+            let replayed = fork.base.replay.iter().map(|block| &block.header);
+            let mut upstream = replayed.chain([&fork.base.header]);
+            *limit >= PLACEHOLDER_MIN
+                && *limit != fork.configured.genesis.gas_limit
+                && upstream.any(|header| header.gas_limit == *limit)
+        };
+        let mut limits = [block_gas_limit, self.settings.block_gas_limit].into_iter();
+        let usable = limits.find(|limit| !is_placeholder(limit));
+        usable.unwrap_or_else(|| GenesisSpec::gas_limit_at(fork.base.hardfork))
     }
 
     /// Returns the facts that a fork of this chain needs from the start.

@@ -4,13 +4,10 @@
 //! bound of the hardfork, and the exact hardfork only on a dev chain.
 
 use crate::{
-    l2::{ArbitrumRules, Family, FamilyName, OpRules},
+    l2::{ArbitrumRules, Family, FamilyName, OpHardfork, OpRules, SEQUENCER_FEE_VAULT},
     spec::Hardfork,
 };
-use alloy::{
-    consensus::Header,
-    primitives::{Address, U64, address},
-};
+use alloy::{consensus::Header, primitives::U64};
 use alloy_hardforks::EthereumHardfork;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -19,27 +16,6 @@ use std::fmt;
 /// The chain ids of anvil and Hardhat, and of ganache and geth.
 const DEV_CHAINS: [u64; 2] = [31_337, 1_337];
 const BASE: [u64; 2] = [8_453, 84_532];
-/// OP Mainnet, Unichain, World Chain, Ink, Soneium, Zora, Mode and Lisk, each with its test network.
-const OP_STACK: [u64; 16] = [
-    10,
-    11_155_420,
-    130,
-    1_301,
-    480,
-    4_801,
-    57_073,
-    763_373,
-    1_868,
-    1_946,
-    7_777_777,
-    999_999_999,
-    34_443,
-    919,
-    1_135,
-    4_202,
-];
-/// The beneficiary of the blocks of all networks of the OP Stack.
-const SEQUENCER_FEE_VAULT: Address = address!("4200000000000000000000000000000000000011");
 /// Mantle and Celo with their test networks, which come from the OP Stack and have fees of their own.
 const OWN_FEES: [u64; 4] = [5_000, 5_003, 42_220, 11_142_220];
 const ARBITRUM: [u64; 3] = [42_161, 42_170, 421_614];
@@ -101,8 +77,7 @@ impl UpstreamBlock<'_> {
     pub(super) fn family(&self, named: Option<FamilyName>) -> Family {
         let (id, header) = (&self.chain_id, self.header);
         let l1_number = U64::deserialize(&self.json["l1BlockNumber"]).ok();
-        let is_op =
-            OP_STACK.contains(id) || BASE.contains(id) || header.beneficiary == SEQUENCER_FEE_VAULT;
+        let is_op = OpHardfork::has_dates(*id) || header.beneficiary == SEQUENCER_FEE_VAULT;
         let found = if is_op && !OWN_FEES.contains(id) {
             FamilyName::Optimism
         } else if ARBITRUM.contains(id) || l1_number.is_some() {
@@ -123,21 +98,26 @@ impl UpstreamBlock<'_> {
     /// Returns the newest hardfork that any source shows. `config`: the network's response to `eth_config`.
     pub(super) fn hardfork(&self, family: Family, config: &Value) -> (Hardfork, RulesSource) {
         let shown = by_fields(self.header);
-        let scheduled = self.scheduled().map(|fork| (fork, RulesSource::Schedule));
+        let (id, is_dev_chain) = (self.chain_id, DEV_CHAINS.contains(&self.chain_id));
+        let of_upgrade = match family {
+            Family::Optimism(_) if !is_dev_chain => {
+                Some(OpHardfork::at(id, self.header).ethereum())
+            }
+            Family::Arbitrum(rules) => rules.hardfork(),
+            // The headers of Prague and of later hardforks before Amsterdam have the same fields.
+            _ => Some(shown).filter(|fork| is_dev_chain && *fork != Hardfork::Prague),
+        };
+        let scheduled = self
+            .scheduled()
+            .or(of_upgrade.filter(|_| OpHardfork::has_dates(id)));
+        let scheduled = scheduled.map(|fork| (fork, RulesSource::Schedule));
         let configured = configured(config, self.header.timestamp, family);
         let configured = configured.map(|fork| (fork, RulesSource::Config));
-        let old = match family {
-            Family::Optimism(rules) => rules.old_hardfork(self.header),
-            Family::Arbitrum(rules) => rules.old_hardfork(),
-            Family::Ethereum => DEV_CHAINS.contains(&self.chain_id).then_some(shown),
-        };
-        // The headers of Prague and of later hardforks before Amsterdam have the same fields.
-        let old = old.filter(|fork| *fork != Hardfork::Prague || !family.is_ethereum());
         let known = match (scheduled, configured) {
             (Some(first), Some(second)) if second.0 > first.0 => Some(second),
             (first, second) => first.or(second),
         };
-        let known = known.or(old.map(|fork| (fork, RulesSource::Header)));
+        let known = known.or(of_upgrade.map(|fork| (fork, RulesSource::Header)));
         match known.unwrap_or((Hardfork::LATEST, RulesSource::Newest)) {
             // `by_fields` returns Berlin for all older headers, too, so Berlin overrides nothing.
             (known, _) if shown > known.max(Hardfork::Berlin) => (shown, RulesSource::Header),
@@ -164,7 +144,7 @@ impl UpstreamBlock<'_> {
     }
 
     /// Returns a warning about the parts of the network that are not emulated.
-    pub(super) fn warning(&self, family: Family) -> Option<String> {
+    pub(super) fn warning(&self, family: Family, source: RulesSource) -> Option<String> {
         let id = &self.chain_id;
         let fields = self.json.as_object().into_iter().flatten();
         let is_new = |name: &&str| !KNOWN_FIELDS.split(' ').any(|known| known == *name);
@@ -185,11 +165,17 @@ impl UpstreamBlock<'_> {
         } else if ZKSYNC.contains(id) || !self.json["l1BatchNumber"].is_null() {
             "zkSync's virtual machine is not emulated: contracts that were compiled for it fail or give wrong results"
         } else if matches!(family, Family::Arbitrum(_)) {
-            "Arbitrum's Stylus contracts, its gas for L1 and its precompiles beside ArbSys's block numbers are not emulated: calls of them fail, and transactions use less gas than there"
+            "Arbitrum's Stylus contracts, its gas for L1 and its precompiles other than ArbSys's block numbers and version are not emulated: calls of them fail, and transactions use less gas than there"
         } else if BASE.contains(id) {
             "Base's native tokens (B20) and its other precompiles are not emulated: calls of them fail or return nothing"
         } else if OWN_FEES.contains(id) {
             "this network's own fees and types of transactions are not emulated: the fork has Ethereum's"
+        } else if family.has_deposits()
+            && source == RulesSource::Header
+            && !DEV_CHAINS.contains(id)
+            && OpHardfork::may_be_newer(*id, self.header)
+        {
+            "the date of Karst on this network is unknown, so the fork has the rules that its header shows; if the network has Osaka, add `--hardfork osaka`"
         } else {
             return None;
         };

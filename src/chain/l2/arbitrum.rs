@@ -3,22 +3,25 @@
 //! In Arbitrum's state, the code of each precompile is the opcode INVALID. The precompiles are emulated in the handler
 //! of this opcode, so a cheat can replace one by setting its code.
 
-use crate::spec::Hardfork;
+use crate::{
+    fork::facts::{FactKey, Facts},
+    spec::Hardfork,
+};
 use alloy::{
     consensus::Header,
-    primitives::{Address, Bytes, U256, keccak256},
+    primitives::{Address, Bytes, U256, address, keccak256, uint},
 };
 use alloy_evm::{
     Database,
     eth::{EthEvm, EthEvmContext},
 };
 use revm::{
-    bytecode::opcode::{BLOCKHASH, DIFFICULTY, INVALID, NUMBER},
+    bytecode::opcode::{BLOBBASEFEE, BLOCKHASH, DIFFICULTY, INVALID, NUMBER},
     interpreter::{
         Host as _, Instruction, InstructionContext, InstructionExecResult, InstructionResult,
         InterpreterAction, interpreter::EthInterpreter, interpreter_types::LoopControl as _,
     },
-    primitives::BLOCK_HASH_HISTORY,
+    primitives::{BLOCK_HASH_HISTORY, hardfork::SpecId},
 };
 use serde::{Deserialize, Serialize};
 
@@ -27,6 +30,78 @@ pub(super) const ARB_SYS: Address = Address::with_last_byte(0x64);
 pub(super) const STUB: Bytes = Bytes::from_static(&[INVALID]);
 /// The gas of a function of `ArbSys`.
 const CALL_GAS: u64 = 803;
+/// The beneficiary of the sequencer's blocks.
+pub(super) const SEQUENCER: Address = address!("a4b000000000000000000073657175656e636572");
+/// The account whose storage is the state of `ArbOS`, and the slot of `minBaseFeeWei` in it.
+pub(super) const ARB_OS_STATE: Address = address!("a4b05fffffffffffffffffffffffffffffffffff");
+pub(super) const MIN_BASE_FEE_SLOT: U256 =
+    uint!(0xe54de2a4cdacc0a0059d2b6e16348103df8c4aff409c31e40ec73d11926c8203_U256);
+/// `arbOSVersion` adds this number, because the versions before Nitro went up to it.
+const NITRO_VERSION_OFFSET: u64 = 55;
+
+pub(super) fn first_facts() -> Vec<FactKey> {
+    let mut keys = [ARB_SYS, SEQUENCER, ARB_OS_STATE]
+        .map(FactKey::Account)
+        .to_vec();
+    keys.push(FactKey::Slot(ARB_OS_STATE, MIN_BASE_FEE_SLOT));
+    keys
+}
+
+/// Returns the four numbers in a header's `mixHash`, last one first: flags, the version of `ArbOS`, the L1 block
+/// number, and the count of messages to L1. All are zero for a mock of the network, whose `mixHash` is random.
+fn header_info(header: &Header) -> [u64; 4] {
+    match U256::from_be_bytes(header.mix_hash.0).into_limbs() {
+        info @ [_, 0..=0xffff, _, _] => info,
+        _ => [0; 4],
+    }
+}
+
+/// The settings of fees that a chain's owner controls.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct ArbitrumFees {
+    /// Whether transactions pay their tips.
+    pub(super) collects_tips: bool,
+    /// The floor of the base fee, wei.
+    pub(super) min_base_fee: u64,
+}
+
+impl ArbitrumFees {
+    /// Returns Arbitrum One's settings at a version of `ArbOS`; 0: the newest floor.
+    pub(super) fn of_version(version: u64) -> Self {
+        Self {
+            collects_tips: version == 9,
+            min_base_fee: match version {
+                1..20 => 100_000_000,
+                20..51 => 10_000_000,
+                _ => 20_000_000,
+            },
+        }
+    }
+
+    /// Returns the settings that an upstream header shows.
+    pub(super) fn of(header: &Header) -> Self {
+        /// The lowest bit of byte 25 of `mixHash`.
+        const COLLECTS_TIPS: u64 = 1 << 48;
+        let [flags, version, ..] = header_info(header);
+        let mut fees = Self::of_version(version);
+        fees.collects_tips |= flags & COLLECTS_TIPS != 0;
+        fees
+    }
+
+    /// Takes the floor from the network's own state. A mock of the network has zero there.
+    pub(crate) fn read_floor(&mut self, facts: &Facts) {
+        let is_floor =
+            |slot: &&(Address, U256, U256)| (slot.0, slot.1) == (ARB_OS_STATE, MIN_BASE_FEE_SLOT);
+        if let Some((_, _, floor)) = facts
+            .slots
+            .iter()
+            .find(is_floor)
+            .filter(|slot| !slot.2.is_zero())
+        {
+            self.min_base_fee = floor.saturating_to();
+        }
+    }
+}
 
 /// The rules of a network of Arbitrum. The L1 block number grows by one with each local block.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,14 +117,9 @@ pub struct ArbitrumRules {
 }
 
 impl ArbitrumRules {
-    /// Returns the rules that an upstream header shows. Its `mixHash` packs four numbers, of which the first three are
-    /// the count of messages to L1, the L1 block number and the version.
+    /// Returns the rules that an upstream header shows.
     pub(crate) fn of(header: &Header, l1_number: Option<u64>) -> Self {
-        let (version, l1_block) = match U256::from_be_bytes(header.mix_hash.0).into_limbs() {
-            // The fourth number is zero, except on a mock of the network.
-            [0, version, l1_block, _] => (version, l1_block),
-            _ => (0, 0),
-        };
+        let [_, version, l1_block, _] = header_info(header);
         Self {
             version,
             number: header.number,
@@ -60,15 +130,43 @@ impl ArbitrumRules {
         }
     }
 
-    /// Returns the hardfork of a version that is known to be older than the newest one.
-    pub(crate) fn old_hardfork(self) -> Option<Hardfork> {
+    /// Returns the Ethereum hardfork whose EVM the version has, if the version is known.
+    pub(crate) fn hardfork(self) -> Option<Hardfork> {
         match self.version {
+            0 => None,
             1..11 => Some(Hardfork::Paris),
             11..20 => Some(Hardfork::Shanghai),
             20..40 => Some(Hardfork::Cancun),
             40..50 => Some(Hardfork::Prague),
-            _ => None,
+            50.. => Some(Hardfork::Osaka),
         }
+    }
+
+    /// Returns the version. If it is unknown, returns the first one that Arbitrum One ran with this EVM.
+    fn version_at(self, spec: SpecId) -> u64 {
+        let firsts = [
+            (SpecId::OSAKA, 51),
+            (SpecId::PRAGUE, 40),
+            (SpecId::CANCUN, 20),
+            (SpecId::SHANGHAI, 11),
+        ];
+        let first = firsts.into_iter().find(|(evm, _)| spec.is_enabled_in(*evm));
+        match self.version {
+            0 => first.map_or(6, |(_, version)| version),
+            known => known,
+        }
+    }
+
+    /// Returns the addresses of the precompiles that the version has.
+    pub(super) fn precompiles(self) -> impl Iterator<Item = Address> {
+        let newest = match self.version {
+            1..30 => 0x70,
+            30..41 => 0x72,
+            41..60 => 0x73,
+            _ => 0x74,
+        };
+        let lasts = (0x64..=0x69).chain(0x6b..=newest).chain([0xff]);
+        lasts.map(Address::with_last_byte)
     }
 
     pub(super) fn has_p256(self) -> bool {
@@ -86,21 +184,37 @@ impl ArbitrumRules {
 
 type Run<'a, D> = InstructionContext<'a, EthEvmContext<D>, EthInterpreter>;
 
-/// Replaces the opcodes that differ. Handlers are function pointers and capture nothing, so the L1 block number is
-/// passed in the block's difficulty, which no opcode exposes here.
+/// Replaces the opcodes that differ. `has_details`: whether the chain has [`super::Details`].
+///
+/// Handlers are function pointers and capture nothing. So they get their values in the block's difficulty, which no
+/// opcode exposes here: the L1 block number in the lowest limb, and the result of `arbOSVersion` or zero in the next.
 pub(super) fn with_instructions<D: Database, I, P>(
     rules: ArbitrumRules,
+    has_details: bool,
     evm: EthEvm<D, I, P>,
 ) -> EthEvm<D, I, P> {
     let mut evm = evm.into_inner();
+    let version = has_details.then(|| NITRO_VERSION_OFFSET + rules.version_at(evm.ctx.cfg.spec));
     let block = &mut evm.ctx.block;
-    block.difficulty = U256::from(rules.l1_block(block.number.saturating_to()));
+    let l1_number = rules.l1_block(block.number.saturating_to());
+    block.difficulty = U256::from_limbs([l1_number, version.unwrap_or(0), 0, 0]);
     let table = evm.instruction.instruction_table_mut();
     table[usize::from(NUMBER)] = Instruction::new(number);
     table[usize::from(BLOCKHASH)] = Instruction::new(block_hash);
     table[usize::from(DIFFICULTY)] = Instruction::new(difficulty);
     table[usize::from(INVALID)] = Instruction::new(precompile);
+    if has_details {
+        table[usize::from(BLOBBASEFEE)] = Instruction::new(unsupported);
+    }
     EthEvm::new(evm, false)
+}
+
+fn l1_number(difficulty: U256) -> U256 {
+    U256::from(difficulty.as_limbs()[0])
+}
+
+fn unsupported<D: Database>(_: Run<'_, D>) -> InstructionExecResult {
+    Err(InstructionResult::OpcodeNotFound)
 }
 
 fn push<D: Database>(run: Run<'_, D>, value: U256) -> InstructionExecResult {
@@ -110,8 +224,8 @@ fn push<D: Database>(run: Run<'_, D>, value: U256) -> InstructionExecResult {
 }
 
 fn number<D: Database>(run: Run<'_, D>) -> InstructionExecResult {
-    let l1_number = run.host.block.difficulty;
-    push(run, l1_number)
+    let number = l1_number(run.host.block.difficulty);
+    push(run, number)
 }
 
 fn difficulty<D: Database>(run: Run<'_, D>) -> InstructionExecResult {
@@ -126,7 +240,7 @@ fn is_recent(number: U256, current: U256) -> bool {
 /// Returns a synthetic hash for a recent L1 block, as the network does.
 fn block_hash<D: Database>(run: Run<'_, D>) -> InstructionExecResult {
     let number = run.interpreter.stack.pop()?;
-    let is_known = is_recent(number, run.host.block.difficulty);
+    let is_known = is_recent(number, l1_number(run.host.block.difficulty));
     let hash = is_known.then(|| keccak256(number.to_be_bytes::<32>()));
     push(run, hash.unwrap_or_default().into())
 }
@@ -144,10 +258,13 @@ fn precompile<D: Database>(run: Run<'_, D>) -> InstructionExecResult {
     let input = interpreter.input.input.bytes(host);
     let is = |function: &str| address == ARB_SYS && input.starts_with(&keccak256(function)[..4]);
     let (current, argument) = (host.block.number, input.get(4..36).map(U256::from_be_slice));
+    let version = host.block.difficulty.as_limbs()[1];
     let returned = if is("arbBlockNumber()") {
         Ok(current)
     } else if is("arbChainID()") {
         Ok(U256::from(host.cfg.chain_id))
+    } else if version > 0 && is("arbOSVersion()") {
+        Ok(U256::from(version))
     } else if is("arbBlockHash(uint256)") {
         match argument {
             Some(number) if is_recent(number, current) => {

@@ -37,7 +37,8 @@ pub struct L1Prices {
     pub blob_base_fee: U256,
     /// The scalar of L1's blob base fee.
     pub blob_base_fee_scalar: u32,
-    /// The fixed L1 gas of each transaction; before Ecotone.
+    /// The fixed L1 gas of each transaction; before Ecotone. From Jovian on this field holds
+    /// `daFootprintGasScalar`, because stored receipts have no other place for it.
     pub overhead: U256,
     /// The operator's price of gas; from Isthmus on.
     pub operator_scalar: u32,
@@ -88,6 +89,17 @@ impl L1Prices {
             operator_scalar: bits(operator, 64) as u32,
             operator_constant: bits(operator, 0),
         })
+    }
+
+    /// Adds `daFootprintGasScalar`, from Jovian on.
+    pub(super) fn read_da_scalar<E>(
+        &mut self,
+        storage: impl FnOnce(U256) -> Result<U256, E>,
+    ) -> Result<(), E> {
+        if self.upgrade >= OpUpgrade::Jovian {
+            self.overhead = U256::from(bits(storage(U256::from(OPERATOR))?, 96) as u16);
+        }
+        Ok(())
     }
 
     /// Returns the fee of an encoded transaction.
@@ -143,6 +155,16 @@ impl L1Prices {
 }
 
 impl L1Fee {
+    /// Returns `daFootprintGasScalar` and the transaction's DA footprint: its estimated size on L1 times that scalar.
+    /// Only a chain with [`super::L2Rules::has_da_footprint`] has them.
+    pub fn da_footprint(&self) -> (U256, U256) {
+        let (scalar, size) = (
+            self.prices.overhead,
+            self.gas / U256::from(NON_ZERO_BYTE_COST),
+        );
+        (scalar, size.saturating_mul(scalar))
+    }
+
     /// Returns the sum of this fee and the operator's for some gas, wei.
     pub(super) fn total(&self, gas: u64) -> U256 {
         self.fee.saturating_add(self.prices.operator_fee(gas))

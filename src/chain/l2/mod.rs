@@ -1,15 +1,18 @@
 //! Emulates the differences of the OP Stack and Arbitrum from Ethereum, as far as contracts and clients see them.
 //!
-//! *Invariant.* The rest of the crate uses them only through [`Family`], a part of each block's rules. With
-//! [`Family::Ethereum`] each of its functions does nothing, or what Ethereum does.
+//! *Invariant.* The rest of the crate uses them only through [`L2Rules`] and its [`Family`], which are a part of the
+//! chain spec. With [`Family::Ethereum`] each of their functions does nothing, or what Ethereum does.
 //!
-//! Sources: the OP Stack's specification (execution engine and deposits, from Bedrock to Jovian), and Arbitrum's
+//! Sources: the OP Stack's specification (execution engine and deposits, from Bedrock to Lagoon), and Arbitrum's
 //! documentation of its differences from Ethereum.
 
 mod arbitrum;
 mod deposit;
+mod input_limits;
 mod l1_fee;
 mod optimism;
+mod rules;
+mod schedule;
 #[cfg(test)]
 mod tests;
 
@@ -17,6 +20,9 @@ pub use arbitrum::ArbitrumRules;
 pub use deposit::{DEPOSIT_TYPE, Deposit, encode_receipt, receipts_root, transactions_root};
 pub use l1_fee::{L1Fee, L1Prices};
 pub use optimism::{OpRules, OpUpgrade};
+pub use rules::L2Rules;
+
+pub(crate) use {optimism::SEQUENCER_FEE_VAULT, rules::Details, schedule::OpHardfork};
 
 use crate::{
     Chain, Rejection, fork::facts::FactKey, pool::Pool, state::StateRead as _,
@@ -27,19 +33,9 @@ use alloy::{
     eips::eip1559::BaseFeeParams,
     primitives::{Address, Bytes},
 };
-use alloy_evm::{
-    Database, Evm as _,
-    eth::{EthEvm, EthEvmContext},
-    precompiles::{DynPrecompile, PrecompileInput, PrecompilesMap},
-};
-use revm::{
-    Inspector,
-    context::{
-        TxEnv,
-        result::{EVMError, ResultAndState},
-    },
-    precompile::secp256r1::P256VERIFY,
-};
+use arbitrum::ArbitrumFees;
+use input_limits::InputLimits;
+use revm::context::result::{EVMError, ResultAndState};
 use serde::{Deserialize, Serialize};
 use std::{str::FromStr, sync::Arc};
 
@@ -117,7 +113,8 @@ impl Family {
         matches!(self, Self::Optimism(_))
     }
 
-    /// Returns the base fee of the block after `parent`; `None` if `parent` has no base fee.
+    /// Returns the base fee of the block after `parent`; `None` if `parent` has no base fee. Chains use
+    /// [`L2Rules::next_base_fee`], which adds Arbitrum's floor.
     pub fn next_base_fee(self, parent: &Header) -> Option<u64> {
         match self {
             Self::Optimism(rules) => rules.next_base_fee(parent),
@@ -138,61 +135,13 @@ impl Family {
         match self {
             Self::Ethereum => Vec::new(),
             Self::Optimism(_) => optimism::first_facts(),
-            Self::Arbitrum(_) => vec![FactKey::Account(arbitrum::ARB_SYS)],
+            Self::Arbitrum(_) => arbitrum::first_facts(),
         }
     }
 
     /// Returns a contract that the rules need, with its code.
     pub fn predeploy(self) -> Option<(Address, Bytes)> {
         matches!(self, Self::Arbitrum(_)).then_some((arbitrum::ARB_SYS, arbitrum::STUB))
-    }
-
-    /// Installs the family's opcodes and precompiles in a new EVM. The caller must enable the inspector afterwards.
-    pub(crate) fn prepare<D: Database, I>(
-        self,
-        mut evm: EthEvm<D, I, PrecompilesMap>,
-    ) -> EthEvm<D, I, PrecompilesMap>
-    where
-        I: Inspector<EthEvmContext<D>>,
-    {
-        self.add_precompiles(evm.precompiles_mut());
-        match self {
-            Self::Arbitrum(rules) => arbitrum::with_instructions(rules, evm),
-            _ => evm,
-        }
-    }
-
-    /// Adds P256VERIFY (RIP-7212), which both families activated before Ethereum did in Osaka.
-    pub(crate) fn add_precompiles(self, precompiles: &mut PrecompilesMap) {
-        let has_p256 = match self {
-            Self::Ethereum => false,
-            Self::Optimism(rules) => rules.upgrade >= OpUpgrade::Fjord,
-            Self::Arbitrum(rules) => rules.has_p256(),
-        };
-        if has_p256 && precompiles.get(P256VERIFY.address()).is_none() {
-            let verify = |input: PrecompileInput<'_>| {
-                P256VERIFY.execute(input.data, input.gas, input.reservoir)
-            };
-            let verify = DynPrecompile::new(P256VERIFY.id().clone(), verify);
-            precompiles.apply_precompile(P256VERIFY.address(), |_| Some(verify));
-        }
-    }
-
-    /// Executes a signed transaction; `run` is its EVM environment. Calls pay no fees and bypass this function.
-    pub(crate) fn transact<D: Database, I>(
-        self,
-        evm: &mut EthEvm<D, I, PrecompilesMap>,
-        signed: &SignedTransaction,
-        run: TxEnv,
-    ) -> TransactResult<D::Error>
-    where
-        I: Inspector<EthEvmContext<D>>,
-    {
-        if let Self::Optimism(rules) = self {
-            return optimism::transact(rules, evm, signed, run);
-        }
-        let l1_block = self.l1_block(evm.block().number.saturating_to());
-        Ok((evm.transact_raw(run)?, l1_block.map(L2Receipt::Arbitrum)))
     }
 
     /// Rejects transaction types that the network does not support.

@@ -1,7 +1,7 @@
 //! The OP Stack: its base fee, and the fees and deposits around a run of the EVM.
 
-use super::{L1Prices, L2Receipt, TransactResult, l1_fee::SLOTS};
-use crate::{fork::facts::FactKey, spec::Hardfork, transaction::SignedTransaction};
+use super::{Deposit, L1Prices, L2Receipt, OpHardfork, TransactResult, l1_fee::SLOTS};
+use crate::{fork::facts::FactKey, transaction::SignedTransaction};
 use alloy::{
     consensus::Header,
     eips::eip1559::BaseFeeParams,
@@ -27,15 +27,14 @@ use revm::{
 use serde::{Deserialize, Serialize};
 
 pub(super) const L1_BLOCK: Address = address!("4200000000000000000000000000000000000015");
+/// The beneficiary of the blocks of all networks of the OP Stack.
+pub(crate) const SEQUENCER_FEE_VAULT: Address =
+    address!("4200000000000000000000000000000000000011");
 const BASE_FEE_VAULT: Address = address!("4200000000000000000000000000000000000019");
 const L1_FEE_VAULT: Address = address!("420000000000000000000000000000000000001a");
 const OPERATOR_FEE_VAULT: Address = address!("420000000000000000000000000000000000001b");
 
-/// The times of Fjord, which no header shows: on OP Sepolia and Base Sepolia, and on the main networks.
-const FJORD_ON_SEPOLIA: u64 = 1_716_998_400;
-const FJORD: u64 = 1_720_627_201;
-/// The time of Jovian on the main networks. Later upgrades have brought Osaka, and no header shows them.
-const JOVIAN: u64 = 1_764_691_201;
+const SYSTEM_DEPOSIT: &str = "system deposits fail since Regolith; leave out `isSystemTx`";
 
 /// The upgrades that have changed fees.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -78,24 +77,13 @@ impl OpRules {
     pub(crate) fn of(chain_id: u64, header: &Header) -> Self {
         let jovian = decode_jovian_extra_data(&header.extra_data).ok();
         let holocene = decode_holocene_extra_data(&header.extra_data).ok();
-        let fjord = if [11_155_420, 84_532].contains(&chain_id) {
-            FJORD_ON_SEPOLIA
-        } else {
-            FJORD
+        // From Isthmus on a header shows the fee formulas. The dates complete one with fewer fields, such as that from
+        // anvil's cache.
+        let active = match OpHardfork::shown_by(header) {
+            shown if shown >= OpHardfork::Isthmus => shown,
+            _ => OpHardfork::at(chain_id, header),
         };
-        let upgrade = if jovian.is_some() {
-            OpUpgrade::Jovian
-        } else if header.requests_hash.is_some() {
-            OpUpgrade::Isthmus
-        } else if holocene.is_some() || header.timestamp >= fjord {
-            OpUpgrade::Fjord
-        } else if header.parent_beacon_block_root.is_some() {
-            OpUpgrade::Ecotone
-        } else {
-            OpUpgrade::Bedrock
-        };
-        let usual = Self::default();
-        let is_canyon = upgrade > OpUpgrade::Bedrock || header.withdrawals_root.is_some();
+        let (usual, is_canyon) = (Self::default(), active >= OpHardfork::Canyon);
         let named = jovian.map(|params| (params.0, params.1)).or(holocene);
         let (elasticity, denominator) = named
             .filter(|params| params.0 > 0 && params.1 > 0)
@@ -104,21 +92,10 @@ impl OpRules {
                 if is_canyon { usual.denominator } else { 50 },
             ));
         Self {
-            upgrade,
+            upgrade: active.fees(),
             denominator,
             elasticity,
             min_base_fee: jovian.map_or(0, |params| params.2),
-        }
-    }
-
-    /// Returns the hardfork of a block that is known to be older than the newest one.
-    pub(crate) fn old_hardfork(self, header: &Header) -> Option<Hardfork> {
-        match self.upgrade {
-            _ if header.timestamp >= JOVIAN => None,
-            OpUpgrade::Jovian => None,
-            OpUpgrade::Isthmus => Some(Hardfork::Prague),
-            OpUpgrade::Ecotone | OpUpgrade::Fjord => Some(Hardfork::Cancun),
-            OpUpgrade::Bedrock => Some(Hardfork::Paris),
         }
     }
 
@@ -130,7 +107,13 @@ impl OpRules {
 }
 
 pub(super) fn first_facts() -> Vec<FactKey> {
-    let accounts = [L1_BLOCK, BASE_FEE_VAULT, L1_FEE_VAULT, OPERATOR_FEE_VAULT];
+    let accounts = [
+        L1_BLOCK,
+        SEQUENCER_FEE_VAULT,
+        BASE_FEE_VAULT,
+        L1_FEE_VAULT,
+        OPERATOR_FEE_VAULT,
+    ];
     let slots = SLOTS.map(|slot| FactKey::Slot(L1_BLOCK, U256::from(slot)));
     accounts
         .map(FactKey::Account)
@@ -140,17 +123,30 @@ pub(super) fn first_facts() -> Vec<FactKey> {
 }
 
 /// Runs a transaction. The sender pays the L1 fee and the operator's fee for all its gas first, and nothing is burnt.
+/// `has_details`: whether the chain has [`super::Details`].
 pub(super) fn transact<D: Database, I: Inspector<EthEvmContext<D>>>(
     rules: OpRules,
+    has_details: bool,
     evm: &mut EthEvm<D, I, PrecompilesMap>,
     signed: &SignedTransaction,
     run: TxEnv,
 ) -> TransactResult<D::Error> {
     if let Some(deposit) = signed.deposit() {
-        return Ok((run_deposit(evm, run, U256::from(deposit.mint))?, None));
+        let outcome = if has_details && deposit.is_system_transaction {
+            // This is the only reason for a halt that carries a message.
+            let reason = HaltReason::PrecompileErrorWithContext(SYSTEM_DEPOSIT.to_owned());
+            failed_deposit(evm.db_mut(), &deposit, run.gas_limit, reason)?
+        } else {
+            run_deposit(evm, run, &deposit)?
+        };
+        return Ok((outcome, None));
     }
     let (sender, database) = (run.caller, evm.db_mut());
-    let prices = L1Prices::read(rules.upgrade, |slot| database.storage(L1_BLOCK, slot))?;
+    let mut storage = |slot| database.storage(L1_BLOCK, slot);
+    let mut prices = L1Prices::read(rules.upgrade, &mut storage)?;
+    if has_details {
+        prices.read_da_scalar(storage)?;
+    }
     let fee = prices.fee(&signed.encode_2718());
     let prepaid = fee.total(run.gas_limit);
     let balance = database
@@ -186,13 +182,14 @@ pub(super) fn transact<D: Database, I: Inspector<EthEvmContext<D>>>(
     Ok((outcome, Some(L2Receipt::Optimism(fee))))
 }
 
-/// Runs a deposit, whose gas was bought on L1. It is never invalid: it fails, uses all its gas, and still mints.
+/// Runs a deposit, whose gas was bought on L1. It is never invalid: it fails instead.
 fn run_deposit<D: Database, I: Inspector<EthEvmContext<D>>>(
     evm: &mut EthEvm<D, I, PrecompilesMap>,
     run: TxEnv,
-    mint: U256,
+    deposit: &Deposit,
 ) -> Result<ResultAndState, EVMError<D::Error>> {
-    let (sender, gas, context) = (run.caller, run.gas_limit, evm.ctx_mut());
+    let (sender, mint, context) = (run.caller, U256::from(deposit.mint), evm.ctx_mut());
+    let gas = run.gas_limit;
     context
         .journaled_state
         .load_account_mut(sender)?
@@ -219,8 +216,18 @@ fn run_deposit<D: Database, I: Inspector<EthEvmContext<D>>>(
     };
     // Clears the journal, which would otherwise cache the sender's stale account.
     evm.ctx_mut().journaled_state.finalize();
+    Ok(failed_deposit(evm.db_mut(), deposit, gas, reason)?)
+}
+
+/// Returns the result of a deposit that cannot run. It uses all its gas, takes a nonce, and still mints.
+fn failed_deposit<D: Database>(
+    database: &mut D,
+    deposit: &Deposit,
+    gas: u64,
+    reason: HaltReason,
+) -> Result<ResultAndState, D::Error> {
     let mut state = EvmState::default();
-    let account = credit(&mut state, evm.db_mut(), sender, mint)?;
+    let account = credit(&mut state, database, deposit.from, U256::from(deposit.mint))?;
     account.info.nonce = account.info.nonce.saturating_add(1);
     let result = ExecutionResult::Halt {
         reason,

@@ -1,5 +1,6 @@
 //! The rules of other networks: which ones an upstream block gets, and what they do.
 
+mod details;
 mod execution;
 mod networks;
 

@@ -8,7 +8,7 @@
 //! for blob schedules.
 
 use super::Hardfork;
-use crate::l2::Family;
+use crate::l2::{ArbitrumRules, Details, Family, L2Rules, OpRules};
 use alloy::{
     eips::eip7840::BlobParams,
     primitives::{Address, U256},
@@ -20,6 +20,7 @@ use std::collections::BTreeMap;
 
 /// The forks of a chain with their activation.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "StoredSchedule", into = "StoredSchedule")]
 pub struct ForkSchedule {
     /// The block number (up to Gray Glacier) or the timestamp (from Shanghai on) of each fork's activation. Paris is
     /// not listed.
@@ -35,9 +36,80 @@ pub struct ForkSchedule {
     blobs: BTreeMap<Hardfork, BlobSchedule>,
     /// The contract whose deposits become requests of the block (EIP-6110), if there is one.
     pub deposit_contract: Option<Address>,
-    /// The kind of network. Ethereum is left out, so that the chain spec keeps its digest.
-    #[serde(default, skip_serializing_if = "Family::is_ethereum")]
+    /// The kind of network.
     pub family: Family,
+    /// The network's further rules; `None` on chains that began before version 0.3.0.
+    details: Option<Details>,
+}
+
+/// A [`ForkSchedule`] in `rules.json` and in the config's digest, which depends on the order of fields and variants.
+#[derive(Serialize, Deserialize)]
+struct StoredSchedule {
+    activations: BTreeMap<Hardfork, u64>,
+    terminal_total_difficulty: Option<U256>,
+    dao_fork_block: Option<u64>,
+    merge_netsplit_block: Option<u64>,
+    blobs: BTreeMap<Hardfork, BlobSchedule>,
+    deposit_contract: Option<Address>,
+    /// Ethereum is left out, so that its chains keep their digest.
+    #[serde(default, skip_serializing_if = "StoredFamily::is_ethereum")]
+    family: StoredFamily,
+}
+
+/// A [`Family`] with its details. Version 0.2.0 would ignore a new field, but it refuses an unknown variant.
+#[derive(Default, Serialize, Deserialize)]
+enum StoredFamily {
+    #[default]
+    Ethereum,
+    Optimism(OpRules),
+    Arbitrum(ArbitrumRules),
+    WithDetails(Family, Details),
+}
+
+impl StoredFamily {
+    fn is_ethereum(&self) -> bool {
+        matches!(self, Self::Ethereum)
+    }
+}
+
+impl From<ForkSchedule> for StoredSchedule {
+    fn from(schedule: ForkSchedule) -> Self {
+        Self {
+            activations: schedule.activations,
+            terminal_total_difficulty: schedule.terminal_total_difficulty,
+            dao_fork_block: schedule.dao_fork_block,
+            merge_netsplit_block: schedule.merge_netsplit_block,
+            blobs: schedule.blobs,
+            deposit_contract: schedule.deposit_contract,
+            family: match (schedule.family, schedule.details) {
+                (Family::Ethereum, _) => StoredFamily::Ethereum,
+                (family, Some(details)) => StoredFamily::WithDetails(family, details),
+                (Family::Optimism(rules), None) => StoredFamily::Optimism(rules),
+                (Family::Arbitrum(rules), None) => StoredFamily::Arbitrum(rules),
+            },
+        }
+    }
+}
+
+impl From<StoredSchedule> for ForkSchedule {
+    fn from(stored: StoredSchedule) -> Self {
+        let (family, details) = match stored.family {
+            StoredFamily::Ethereum => (Family::Ethereum, None),
+            StoredFamily::Optimism(rules) => (Family::Optimism(rules), None),
+            StoredFamily::Arbitrum(rules) => (Family::Arbitrum(rules), None),
+            StoredFamily::WithDetails(family, details) => (family, Some(details)),
+        };
+        Self {
+            activations: stored.activations,
+            terminal_total_difficulty: stored.terminal_total_difficulty,
+            dao_fork_block: stored.dao_fork_block,
+            merge_netsplit_block: stored.merge_netsplit_block,
+            blobs: stored.blobs,
+            deposit_contract: stored.deposit_contract,
+            family,
+            details,
+        }
+    }
 }
 
 /// An entry of a blob schedule (EIP-7840).
@@ -86,10 +158,29 @@ impl ForkSchedule {
     /// Returns the same schedule with Amsterdam in the place of its draft: the one that a config of it gives today.
     pub fn without_draft(&self) -> Self {
         let mut schedule = self.clone();
+        // A chain of version 0.2.0 has no details, and continues with the same config.
+        schedule.details = None;
         if let Some(at) = schedule.activations.remove(&Hardfork::AmsterdamDraft) {
             schedule.activate(Hardfork::Amsterdam, at);
         }
         schedule
+    }
+
+    /// Returns the rules that apply on top of the hardfork.
+    pub fn l2(&self) -> L2Rules {
+        L2Rules {
+            family: self.family,
+            details: self.details.filter(|_| !self.family.is_ethereum()),
+        }
+    }
+
+    pub(crate) fn set_l2(&mut self, rules: L2Rules) {
+        (self.family, self.details) = (rules.family, rules.details);
+    }
+
+    /// Gives a new chain that is no fork all rules of a kind of network.
+    pub fn set_family(&mut self, family: Family) {
+        (self.family, self.details) = (family, Details::of_dev_chain(family));
     }
 
     /// Sets the blob schedule of a fork.

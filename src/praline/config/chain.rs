@@ -54,7 +54,7 @@ pub(super) fn resolve(file: &File, origins: &Provenance<'_>) -> Result<Resolved,
         Some(file) if section.hardfork.is_none() => file.forks,
         _ => ForkSchedule::at_genesis(fork),
     };
-    forks.family = section.network.map(Family::from).unwrap_or_default();
+    forks.set_family(section.network.map(Family::from).unwrap_or_default());
     if let Some((address, code)) = forks.family.predeploy() {
         let account = GenesisAccount {
             code,

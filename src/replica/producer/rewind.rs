@@ -349,7 +349,8 @@ fn completed(
     if request.gas.is_none() {
         let pending = &PendingBlock::default();
         let estimated = estimate(branch, &request, now_ms, Estimator { pending, cancel });
-        request.gas = Some(estimated.unwrap_or(branch.settings().block_gas_limit));
+        let whole_block = branch.usable_gas_limit(branch.settings().block_gas_limit);
+        request.gas = Some(estimated.unwrap_or(whole_block));
     }
     Ok(request)
 }

@@ -355,7 +355,7 @@ pub(super) fn sign(
     let defaults = Defaults {
         chain_id: chain.settings().chain_id,
         nonce: pool.next_nonce(sender, chain.nonce(sender)?),
-        gas: chain.settings().block_gas_limit,
+        gas: chain.usable_gas_limit(chain.settings().block_gas_limit),
         base_fee: chain.next_base_fee(),
         tip: chain.suggested_tip(),
         blob_base_fee: chain.next_blob_base_fee().unwrap_or_default(),

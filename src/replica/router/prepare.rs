@@ -229,7 +229,7 @@ pub(crate) fn estimate(
         Some(pending.state(chain, timestamp, cancel)?)
     };
     let block_hash = |number| chain.ancestor_hash(number);
-    let gas_limit = chain.settings().block_gas_limit;
+    let gas_limit = chain.usable_gas_limit(chain.settings().block_gas_limit);
     let context = CallContext {
         spec: chain.spec(),
         chain_id: chain.settings().chain_id,

@@ -41,7 +41,7 @@ pub(crate) fn with_context<T>(
         block_hash: &block_hash,
         signatures: &chain.settings().signatures,
         min_gas_price: chain.settings().min_gas_price,
-        gas_cap: call_gas.cap(chain.spec(), header.gas_limit),
+        gas_cap: call_gas.cap(chain, header.gas_limit),
         cancel: view.cancel_flag(),
     })
 }

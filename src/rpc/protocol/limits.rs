@@ -3,8 +3,9 @@
 
 use super::error::RpcError;
 use praline_chain::{
+    Chain,
     limits::{Exceeded, NodeLimits},
-    spec::{CALL_GAS_MIN, ChainSpec},
+    spec::CALL_GAS_MIN,
 };
 use std::{
     num::{NonZeroU32, NonZeroU64},
@@ -191,7 +192,8 @@ impl CallGas {
     }
 
     /// Returns the limit at a block with this gas limit.
-    pub(crate) fn cap(self, spec: &ChainSpec, block_gas_limit: u64) -> u64 {
+    pub(crate) fn cap(self, chain: &Chain, block_gas_limit: u64) -> u64 {
+        let (spec, block_gas_limit) = (chain.spec(), chain.usable_gas_limit(block_gas_limit));
         if self.is_fixed {
             self.least
         } else if self.takes_any_block {

@@ -77,8 +77,8 @@ pub fn call_bundle(
         initcode_size: environment.cfg_env.max_initcode_size(),
     };
     let database = StateDatabase::new(context.state, context.block_hash, context.cancel);
-    let family = context.spec.forks.family;
-    let evm = family.prepare(EthEvmBuilder::new(database, environment).build());
+    let l2 = context.spec.forks.l2();
+    let evm = l2.prepare(EthEvmBuilder::new(database, environment).build());
     let mut evm = cancellable(evm, false);
     let balance = |database: &mut StateDatabase<'_>| -> Result<U256, TraceError> {
         let account = database.basic(author);
@@ -93,7 +93,7 @@ pub fn call_bundle(
         let envelope = &transaction.envelope;
         hasher.update(envelope.hash());
         let run = TxEnv::from_recovered_tx(envelope, transaction.sender);
-        let outcome = family.transact(&mut evm, transaction, run.clone());
+        let outcome = l2.transact(&mut evm, transaction, run.clone());
         let (outcome, _) = outcome.map_err(|error| failed(error, &run, bounds))?;
         if limits.stopwatch.is_over() {
             return Err(TraceError::Timeout);
@@ -102,7 +102,7 @@ pub fn call_bundle(
         limits.check_state(evm.db_mut())?;
         let now = balance(evm.db_mut())?;
         let gas_used = outcome.result.tx_gas_used();
-        let tip = envelope.effective_tip_per_gas(base_fee).unwrap_or_default();
+        let tip = l2.tip(envelope, base_fee);
         let outcome = match outcome.result {
             ExecutionResult::Success { output, .. } => Ok(output.into_data()),
             ExecutionResult::Revert { output, .. } => Err((revert_reason(&output), output)),

@@ -305,9 +305,10 @@ impl<'a> CallExecutor<'a> {
             let spec = self.environment.cfg_env.spec;
             builder = builder.precompiles(overrides::precompiles(spec, &self.moved_precompiles));
         }
-        let mut evm = prepare(self.spec.forks.family.prepare(builder.build()));
+        let l2 = self.spec.forks.l2();
+        let mut evm = prepare(l2.prepare(builder.build()));
         ecrecover::impersonate(evm.precompiles_mut(), &self.signatures);
-        let outcome = evm.transact_raw(transaction);
+        let outcome = evm.transact_raw(l2.priced(transaction, self.environment.block_env.basefee));
         let evm = evm.into_inner();
         self.database = evm.ctx.journaled_state.database;
         let outcome = outcome.map_err(|error| self.error(error))?;

@@ -169,7 +169,7 @@ impl Simulation<'_> {
         match wanted {
             Some(fee) => fee.saturating_to(),
             None if self.request.validation => {
-                let next = self.context.spec.forks.family.next_base_fee(parent);
+                let next = self.context.spec.forks.l2().next_base_fee(parent);
                 next.unwrap_or(INITIAL_BASE_FEE)
             }
             None => 0,
@@ -288,7 +288,10 @@ impl Simulation<'_> {
         };
         let evm = EthEvmBuilder::new(database, block.environment.clone()).build();
         // The request may have replaced the contracts' code.
-        let result = run(&mut cancellable(block.rules.family.prepare(evm), false));
+        let result = run(&mut cancellable(
+            self.context.spec.forks.l2().prepare(evm),
+            false,
+        ));
         if cancel.is_cancelled() {
             return Err(TraceError::Timeout.into());
         }

@@ -144,18 +144,22 @@ impl Simulation<'_> {
         let evm = EthEvmBuilder::new(database, block.environment.clone())
             .inspector(recorder)
             .build();
-        let mut evm = cancellable(block.rules.family.prepare(evm), true)
+        let l2 = self.context.spec.forks.l2();
+        let mut evm = cancellable(l2.prepare(evm), true)
             .into_inner()
             .with_precompiles(PlacedPrecompiles::new(
                 block.environment.cfg_env.spec,
                 &block.moved,
                 self.context.signatures,
-                block.rules.family,
+                l2,
             ));
         let free_blobs = !validation && call.blob_fee_cap() == 0;
         // With validation, `precheck` has found the call's nonce equal to the sender's.
         let nonce = unchecked_nonce(sender_nonce);
-        match evm.inspect_tx(call.environment(nonce, free_blobs)) {
+        match evm.inspect_tx(l2.priced(
+            call.environment(nonce, free_blobs),
+            block.environment.block_env.basefee,
+        )) {
             Ok(outcome) => {
                 evm.ctx.journaled_state.database.commit(outcome.state);
                 evm.ctx.journaled_state.database.end_step();

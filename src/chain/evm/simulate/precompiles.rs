@@ -7,7 +7,7 @@ use crate::evm::{
     call::overrides::{self, MovedPrecompiles},
     ecrecover::{self, Signatures},
 };
-use crate::l2::Family;
+use crate::l2::L2Rules;
 use alloy::primitives::map::AddressSet;
 use alloy_evm::precompiles::PrecompilesMap;
 use revm::{
@@ -30,11 +30,11 @@ impl PlacedPrecompiles {
         spec: SpecId,
         moved: &MovedPrecompiles,
         signatures: &Signatures,
-        family: Family,
+        l2: L2Rules,
     ) -> Self {
         let mut placed = overrides::precompiles(spec, moved);
         ecrecover::impersonate(&mut placed, signatures);
-        family.add_precompiles(&mut placed);
+        l2.add_precompiles(&mut placed);
         let fork = Precompiles::new(PrecompileSpecId::from_spec_id(spec));
         Self {
             placed,

@@ -18,7 +18,7 @@ use super::{
 };
 use crate::{
     block::ReceiptRecord,
-    l2::Family,
+    l2::L2Rules,
     spec::{ForkRules, Hardfork},
     transaction::SignedTransaction,
 };
@@ -50,7 +50,7 @@ pub(super) struct Replay<'a> {
     environment: EvmEnv<SpecId>,
     database: StateDatabase<'a>,
     signatures: Signatures,
-    family: Family,
+    l2: L2Rules,
     /// The receipts from the next transaction on.
     receipts: &'a [ReceiptRecord],
     /// Whether the block has EIP-1283 if it was imported.
@@ -74,7 +74,7 @@ impl<'a> Replay<'a> {
             environment,
             database,
             signatures: block.signatures.clone(),
-            family: rules.family,
+            l2: block.spec.forks.l2(),
             receipts: block.receipts,
             may_have_net_gas: strict::has_net_gas(block.spec, &rules),
             logs: 0,
@@ -91,7 +91,7 @@ impl<'a> Replay<'a> {
         let root = block.header.parent_beacon_block_root;
         database.overwrite(root.is_some_and(|root| !root.is_zero()));
         let evm = EthEvmBuilder::new(database, self.environment.clone()).build();
-        let mut evm = self.family.prepare(evm);
+        let mut evm = self.l2.prepare(evm);
         let outcome = SystemCaller::new(rules).apply_pre_execution_changes(block.header, &mut evm);
         self.database = evm.into_inner().ctx.journaled_state.database;
         self.database.overwrite(false);
@@ -240,7 +240,7 @@ impl<'a> Replay<'a> {
         let fresh = self.database.fresh();
         let database = std::mem::replace(&mut self.database, fresh);
         let evm = EthEvmBuilder::new(database, environment).inspector(inspector);
-        let mut evm = self.family.prepare(evm.build());
+        let mut evm = self.l2.prepare(evm.build());
         if has_net_gas {
             evm = strict::with_net_gas(evm);
         }
@@ -250,7 +250,7 @@ impl<'a> Replay<'a> {
         change(&mut run);
         let signed = transaction.envelope.authorization_list();
         ecrecover::impersonate_authorities(&mut run, signed, &self.signatures);
-        let outcome = self.family.transact(&mut evm, transaction, run);
+        let outcome = self.l2.transact(&mut evm, transaction, run);
         let outcome = outcome.map(|(outcome, _)| outcome);
         let evm = evm.into_inner();
         self.database = evm.ctx.journaled_state.database;

@@ -22,7 +22,6 @@ use crate::{
     },
 };
 use alloy::{
-    consensus::Transaction as _,
     eips::{BlockId, BlockNumberOrTag},
     primitives::{Address, B256, KECCAK256_EMPTY, U256},
 };
@@ -74,11 +73,10 @@ fn has_code_in(state: &dyn StateRead, address: Address) -> Result<bool, RpcError
 async fn block_details<B: Argument + Into<BlockId>>(call: Call, block: B) -> RpcResult {
     let block = call.existing_block(block).await?;
     let (author, ommers) = rewards_of(&call, &block);
+    let l2 = call.backend.local().spec().forks.l2();
     let fees = block.transactions.iter().zip(&block.receipts);
     let fees = fees.map(|(tx, receipt)| {
-        let price = tx
-            .envelope
-            .effective_gas_price(block.header.base_fee_per_gas);
+        let price = l2.gas_price(&tx.envelope, block.header.base_fee_per_gas);
         U256::from(price) * U256::from(receipt.gas_used)
     });
     let fees: U256 = fees.sum();
@@ -124,14 +122,14 @@ async fn block_transactions(
     let bound = |index: u64| usize::try_from(index).unwrap_or(usize::MAX);
     let page: TransactionPage = bound(start)..bound(end);
     let chain = call.backend.local();
-    let blobs = chain.spec().rules(&block.header).blobs;
+    let pricing = format::Pricing::of(chain.spec(), &block);
     Ok(Json::object(|o| {
         o.object("fullblock", |o| {
             format::slim_block_fields(o, &block, Some(&page));
         });
         o.list("receipts", |list| {
             for index in page {
-                format::slim_receipt(list.next(), &block, index, blobs);
+                format::slim_receipt(list.next(), &block, index, pricing);
             }
         });
     }))
@@ -298,8 +296,8 @@ fn page(view: &View, mut found: Vec<Found>, is_first: bool, is_last: bool) -> Js
         });
         o.list("receipts", |list| {
             for (block, index) in all() {
-                let blobs = view.chain().spec().rules(&block.header).blobs;
-                format::slim_receipt(list.next(), block, index, blobs);
+                let pricing = format::Pricing::of(view.chain().spec(), block);
+                format::slim_receipt(list.next(), block, index, pricing);
             }
         });
         o.bool("firstPage", is_first);

@@ -121,9 +121,7 @@ async fn trace_raw_block(call: Call, bytes: Bytes, config: Option<TraceConfig>) 
             .block(BlockId::from(parent))?
             .ok_or_else(|| RpcError::server(format!("block {parent} not found")))?;
         let state = view.block_and_state(BlockId::from(at.hash))?.state;
-        let most = server
-            .call_gas
-            .cap(view.chain().spec(), at.header.gas_limit);
+        let most = server.call_gas.cap(view.chain(), at.header.gas_limit);
         let mut transactions = block.body.transactions.iter();
         transactions.try_for_each(|it| refuse_gas_above(most, it))?;
         let record = external_block(view, block, hash)?;

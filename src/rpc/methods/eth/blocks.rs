@@ -155,7 +155,7 @@ async fn receipts(call: Call, block: BlockId) -> RpcResult {
             return Err(too_large(limit));
         }
         let chain = context.backend.local();
-        Ok(format::receipts(b, chain.spec().rules(&b.header).blobs))
+        Ok(format::receipts(b, format::Pricing::of(chain.spec(), b)))
     })
     .await
 }

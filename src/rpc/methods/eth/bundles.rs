@@ -103,7 +103,7 @@ async fn bundle(call: Call, asked: BundleCall) -> RpcResult {
         header.number = asked.block_number;
         let usual_time = header.timestamp.saturating_add(SECONDS_A_BLOCK);
         header.timestamp = asked.timestamp.unwrap_or(usual_time);
-        let most = server.call_gas.cap(view.chain().spec(), header.gas_limit);
+        let most = server.call_gas.cap(view.chain(), header.gas_limit);
         header.gas_limit = asked.gas_limit.map_or(most, |limit| limit.min(most));
         let mut envelopes = transactions.iter().map(|it| &it.envelope);
         envelopes.try_for_each(|it| refuse_gas_above(most, it))?;

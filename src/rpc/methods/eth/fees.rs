@@ -8,11 +8,11 @@ use crate::{
         format::{Json, List, Quantity, write_quantity},
     },
 };
-use alloy::{
-    consensus::Transaction as _,
-    eips::{BlockId, BlockNumberOrTag, eip7840::BlobParams},
+use alloy::eips::{BlockId, BlockNumberOrTag};
+use praline_chain::{
+    Chain, block::BlockRecord, l2::L2Rules, spec::ChainSpec, transaction::fill::suggested_tip,
+    view::View,
 };
-use praline_chain::{Chain, block::BlockRecord, transaction::fill::suggested_tip, view::View};
 use std::{cmp::Ordering, sync::Arc};
 
 pub(super) const METHODS: &[Method] = methods![
@@ -134,8 +134,7 @@ fn history(view: &View, count: u64, newest: BlockNumberOrTag, percentiles: &[f64
     let mut newest_block = None;
     for number in oldest..=last {
         let block = block(number)?;
-        let blobs = view.chain().spec().rules(&block.header).blobs;
-        let mut line = line(&block, blobs, percentiles);
+        let mut line = line(&block, view.chain().spec(), percentiles);
         for reward in &mut line.rewards {
             *reward = least.max(*reward);
         }
@@ -148,8 +147,7 @@ fn history(view: &View, count: u64, newest: BlockNumberOrTag, percentiles: &[f64
     let next = match last.cmp(&head) {
         Ordering::Less => {
             let next = block(last + 1)?;
-            let blobs = view.chain().spec().rules(&next.header).blobs;
-            let next = line(&next, blobs, &[]);
+            let next = line(&next, view.chain().spec(), &[]);
             (next.base_fee, next.blob_base_fee)
         }
         Ordering::Equal => {
@@ -159,25 +157,24 @@ fn history(view: &View, count: u64, newest: BlockNumberOrTag, percentiles: &[f64
                 chain.next_blob_base_fee().unwrap_or_default(),
             )
         }
-        Ordering::Greater => fees_after(
-            &newest_block,
-            view.chain().spec().rules(&newest_block.header),
-        ),
+        Ordering::Greater => fees_after(&newest_block, view.chain().spec()),
     };
     Ok(write_history(oldest, &lines, next, !percentiles.is_empty()))
 }
 
 /// Returns the fees after a block that is not in the chain yet.
-fn fees_after(block: &BlockRecord, rules: praline_chain::spec::ForkRules) -> (u128, u128) {
-    let base = rules.family.next_base_fee(&block.header);
-    let blob = rules
+fn fees_after(block: &BlockRecord, spec: &ChainSpec) -> (u128, u128) {
+    let base = spec.forks.l2().next_base_fee(&block.header);
+    let blob = spec
+        .rules(&block.header)
         .blobs
         .and_then(|params| block.header.next_block_blob_fee(params));
     (base.unwrap_or_default().into(), blob.unwrap_or_default())
 }
 
-fn line(block: &BlockRecord, blobs: Option<BlobParams>, percentiles: &[f64]) -> Line {
+fn line(block: &BlockRecord, spec: &ChainSpec, percentiles: &[f64]) -> Line {
     let header = &block.header;
+    let blobs = spec.rules(header).blobs;
     let max_blob_gas = blobs.map_or(0, |params| params.max_blob_gas_per_block());
     Line {
         base_fee: header.base_fee_per_gas.unwrap_or_default().into(),
@@ -186,7 +183,7 @@ fn line(block: &BlockRecord, blobs: Option<BlobParams>, percentiles: &[f64]) -> 
             .unwrap_or_default(),
         gas_used_ratio: ratio(header.gas_used, header.gas_limit),
         blob_gas_used_ratio: ratio(header.blob_gas_used.unwrap_or_default(), max_blob_gas),
-        rewards: rewards(block, percentiles),
+        rewards: rewards(block, spec.forks.l2(), percentiles),
     }
 }
 
@@ -199,16 +196,13 @@ fn ratio(used: u64, limit: u64) -> f64 {
 }
 
 /// Returns the effective tips at percentiles of the block's gas. Each transaction has the weight of its used gas.
-fn rewards(block: &BlockRecord, percentiles: &[f64]) -> Vec<u128> {
+fn rewards(block: &BlockRecord, l2: L2Rules, percentiles: &[f64]) -> Vec<u128> {
     let base_fee = block.header.base_fee_per_gas.unwrap_or_default();
     let mut tips: Vec<(u128, u64)> = block
         .transactions
         .iter()
         .zip(&block.receipts)
-        .map(|(tx, receipt)| {
-            let tip = tx.envelope.effective_tip_per_gas(base_fee).unwrap_or(0);
-            (tip, receipt.gas_used)
-        })
+        .map(|(tx, receipt)| (l2.tip(&tx.envelope, base_fee), receipt.gas_used))
         .collect();
     tips.sort_by_key(|(tip, _)| *tip);
     // From Amsterdam on the header has another number (EIP-7778, EIP-8037).

@@ -32,7 +32,7 @@ async fn simulate_v1(call: Call, asked: Simulation, block: Option<BlockId>) -> R
             .blocks
             .iter()
             .filter_map(|it| it.block.gas_limit);
-        let gas_limit = overridden.fold(base.header.gas_limit, u64::max);
+        let gas_limit = overridden.fold(chain.usable_gas_limit(base.header.gas_limit), u64::max);
         let context = SimulateContext {
             spec: chain.spec(),
             chain_id: chain.settings().chain_id,
@@ -41,7 +41,7 @@ async fn simulate_v1(call: Call, asked: Simulation, block: Option<BlockId>) -> R
             state,
             block_hash: &|number| block_hash_in(view, number),
             signatures: &chain.settings().signatures,
-            gas_cap: call_gas.cap(chain.spec(), gas_limit),
+            gas_cap: call_gas.cap(chain, gas_limit),
             first_gas_cap: call_gas.least,
             cancel: view.cancel_flag(),
             limits,

@@ -200,7 +200,8 @@ async fn write_transaction(call: &Call, write: Write) -> Result<Outcome, RpcErro
         {
             let chain = call.chain().await?;
             let caps = chain.spec().gas_caps(&next_rules(call).await?);
-            request.gas = Some(chain.settings().block_gas_limit.min(caps.transaction));
+            let whole_block = chain.usable_gas_limit(chain.settings().block_gas_limit);
+            request.gas = Some(whole_block.min(caps.transaction));
             call.write(again).await
         }
         (written, _) => written,
@@ -323,14 +324,14 @@ async fn find_receipt(call: &Call, hash: B256) -> Result<Option<Json>, RpcError>
     let Some((block, index)) = view.transaction(hash)? else {
         return Ok(None);
     };
-    let blobs = view.chain().spec().rules(&block.header).blobs;
+    let pricing = format::Pricing::of(view.chain().spec(), &block);
     let record = block.receipts.get(index);
     let limit = call.node.limits.response_bytes;
     if record.is_some_and(|it| format::receipts_bytes(std::slice::from_ref(it)) > limit) {
         return Err(too_large(limit));
     }
     let is_long = record.is_some_and(|record| record.receipt.logs().len() > SHORT_LOGS);
-    let write = move || Ok(Some(format::receipt(&block, index, blobs)));
+    let write = move || Ok(Some(format::receipt(&block, index, pricing)));
     call.run_if(is_long, write).await
 }
 

@@ -109,7 +109,7 @@ pub(super) async fn earlier(
     }
     let wants_bodies = params.raw(1) == Some("true");
     if number == fork.number && name.starts_with("eth_getBlockBy") && !wants_bodies {
-        let fork = view.chain().fork().map(|fork| fork.base.shown.clone());
+        let fork = view.chain().fork().map(|fork| fork.base.block_json());
         return Ok(fork.map(Json::raw));
     }
     let list = match place.with_number(params, number) {

@@ -4,7 +4,7 @@ use super::json::{Json, Object};
 use alloy::primitives::utils::format_units;
 use praline_chain::{
     block::ReceiptRecord,
-    l2::{Family, L1Fee, L2Receipt, OpUpgrade},
+    l2::{Family, L1Fee, L2Receipt, L2Rules, OpUpgrade},
     transaction::SignedTransaction,
 };
 
@@ -38,13 +38,21 @@ pub(super) fn receipt_fields(
     o: &mut Object<'_>,
     transaction: &SignedTransaction,
     record: &ReceiptRecord,
+    rules: L2Rules,
 ) {
     if transaction.is_deposit() {
         o.quantity("depositNonce", transaction.nonce());
         o.quantity("depositReceiptVersion", 1_u64);
     }
     match record.l2.as_deref() {
-        Some(L2Receipt::Optimism(fee)) => fee_fields(o, fee),
+        Some(L2Receipt::Optimism(fee)) => {
+            fee_fields(o, fee);
+            if rules.has_da_footprint() {
+                let (scalar, footprint) = fee.da_footprint();
+                o.quantity("daFootprintGasScalar", scalar);
+                o.quantity("blobGasUsed", footprint);
+            }
+        }
         Some(L2Receipt::Arbitrum(l1_block)) => {
             o.quantity("l1BlockNumber", *l1_block);
             o.quantity("gasUsedForL1", 0_u64);

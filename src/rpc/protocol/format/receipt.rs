@@ -11,7 +11,27 @@ use alloy::{
     consensus::{Eip658Value, ReceiptEnvelope, Transaction as _, TxReceipt as _},
     eips::eip7840::BlobParams,
 };
-use praline_chain::block::{BlockRecord, ReceiptRecord};
+use praline_chain::{
+    block::{BlockRecord, ReceiptRecord},
+    l2::L2Rules,
+    spec::ChainSpec,
+};
+
+/// The rules of a block on which the prices in its receipts depend.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Pricing {
+    pub(super) blobs: Option<BlobParams>,
+    pub(super) l2: L2Rules,
+}
+
+impl Pricing {
+    pub(crate) fn of(spec: &ChainSpec, block: &BlockRecord) -> Self {
+        Self {
+            blobs: spec.rules(&block.header).blobs,
+            l2: spec.forks.l2(),
+        }
+    }
+}
 
 /// Returns the size of receipts as text, approximately: that of their logs.
 pub(crate) fn receipts_bytes(receipts: &[ReceiptRecord]) -> usize {
@@ -21,29 +41,24 @@ pub(crate) fn receipts_bytes(receipts: &[ReceiptRecord]) -> usize {
 }
 
 /// Writes the receipt of the transaction at `index`; `null` if there is none.
-pub(crate) fn receipt(block: &BlockRecord, index: usize, blobs: Option<BlobParams>) -> Json {
-    Json::build(|out| write_receipt(out, block, index, blobs))
+pub(crate) fn receipt(block: &BlockRecord, index: usize, pricing: Pricing) -> Json {
+    Json::build(|out| write_receipt(out, block, index, pricing))
 }
 
 /// Writes the receipts of a block.
-pub(crate) fn receipts(block: &BlockRecord, blobs: Option<BlobParams>) -> Json {
+pub(crate) fn receipts(block: &BlockRecord, pricing: Pricing) -> Json {
     Json::build(|out| {
         List::write(out, |list| {
             for index in 0..block.receipts.len() {
-                write_receipt(list.next(), block, index, blobs);
+                write_receipt(list.next(), block, index, pricing);
             }
         });
     })
 }
 
 /// Appends a receipt without its logs and with the block's time (Otterscan).
-pub(crate) fn slim_receipt(
-    out: &mut Vec<u8>,
-    block: &BlockRecord,
-    index: usize,
-    blobs: Option<BlobParams>,
-) {
-    write_with(out, block, index, blobs, Logs::Left);
+pub(crate) fn slim_receipt(out: &mut Vec<u8>, block: &BlockRecord, index: usize, pricing: Pricing) {
+    write_with(out, block, index, pricing, Logs::Left);
 }
 
 /// Whether logs are shown.
@@ -54,17 +69,11 @@ enum Logs {
     Left,
 }
 
-fn write_receipt(out: &mut Vec<u8>, block: &BlockRecord, index: usize, blobs: Option<BlobParams>) {
-    write_with(out, block, index, blobs, Logs::Shown);
+fn write_receipt(out: &mut Vec<u8>, block: &BlockRecord, index: usize, pricing: Pricing) {
+    write_with(out, block, index, pricing, Logs::Shown);
 }
 
-fn write_with(
-    out: &mut Vec<u8>,
-    block: &BlockRecord,
-    index: usize,
-    blobs: Option<BlobParams>,
-    logs: Logs,
-) {
+fn write_with(out: &mut Vec<u8>, block: &BlockRecord, index: usize, pricing: Pricing, logs: Logs) {
     let (Some(record), Some(tx)) = (block.receipts.get(index), block.transactions.get(index))
     else {
         out.extend_from_slice(b"null");
@@ -85,7 +94,7 @@ fn write_with(
         o.quantity("gasUsed", record.gas_used);
         o.quantity(
             "effectiveGasPrice",
-            envelope.effective_gas_price(header.base_fee_per_gas),
+            pricing.l2.gas_price(envelope, header.base_fee_per_gas),
         );
         o.data_or_null("contractAddress", record.contract_address);
         match logs {
@@ -96,10 +105,10 @@ fn write_with(
                 o.quantity("timestamp", header.timestamp);
             }
         }
-        l2::receipt_fields(o, tx, record);
+        l2::receipt_fields(o, tx, record, pricing.l2);
         if let Some(gas) = envelope.blob_gas_used() {
             o.quantity("blobGasUsed", gas);
-            if let (Some(params), Some(excess)) = (blobs, header.excess_blob_gas) {
+            if let (Some(params), Some(excess)) = (pricing.blobs, header.excess_blob_gas) {
                 o.quantity("blobGasPrice", params.calc_blob_fee(excess));
             }
         }

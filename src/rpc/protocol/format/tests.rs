@@ -288,7 +288,13 @@ fn signatures_and_prices_of_each_type() {
 #[test]
 fn receipts_read_back_as_they_were() {
     let record = record();
-    let json = receipts(&record, Some(BlobParams::prague()));
+    let json = receipts(
+        &record,
+        Pricing {
+            blobs: Some(BlobParams::prague()),
+            ..Pricing::default()
+        },
+    );
     let read: Vec<alloy::rpc::types::TransactionReceipt> =
         serde_json::from_slice(json.as_bytes()).unwrap();
     for (index, (read, original)) in read.iter().zip(&record.receipts).enumerate() {
@@ -315,7 +321,10 @@ fn receipts_read_back_as_they_were() {
         (&json!("0x0"), &json!("0x1"))
     );
     assert_eq!(json[3]["effectiveGasPrice"], json!("0x9"));
-    assert_eq!(value(&receipt(&record, 99, None)), Value::Null);
+    assert_eq!(
+        value(&receipt(&record, 99, Pricing::default())),
+        Value::Null
+    );
 }
 
 #[test]
@@ -330,7 +339,7 @@ fn a_receipt_of_before_byzantium_has_a_root() {
             logs: vec![],
         },
     );
-    let json = value(&receipt(&record, 0, None));
+    let json = value(&receipt(&record, 0, Pricing::default()));
     assert_eq!(json["root"], json!(root));
     assert!(json.get("status").is_none());
 }

@@ -152,6 +152,128 @@ async fn a_fork_of_arbitrum_has_both_numbers() {
 }
 
 #[tokio::test]
+async fn a_fork_of_arbitrum_drops_tips_and_gives_calls_the_usual_gas() {
+    let dir = tempfile::tempdir().unwrap();
+    let flags = [
+        "--ephemeral",
+        "--chain-id",
+        "42161",
+        "--gas-limit",
+        "1125899906842624",
+    ];
+    let (network, network_port) = program(dir.path(), "1", &flags).await;
+    let url = format!("http://127.0.0.1:{network_port}");
+    let flags = ["--ephemeral", "--fork-url", &url, "--like", "anvil"];
+    let (forked, port) = program(dir.path(), "1", &flags).await;
+    let mut node = Chain::at(port).await;
+    // Returns the result of an expression.
+    let code = |expression: &str| format!("0x{expression}5f5260205ff3");
+    let gas = node.call("eth_call", json!([{"data": code("5a")}])).await;
+    assert!((49_000_000..50_000_000).contains(&quantity(&gas)), "{gas}");
+    // GASPRICE - BASEFEE.
+    let tip = json!({"from": FIRST, "data": code("483a03"), "gas": "0x30000", "gasPrice": "0x174876e800"});
+    assert_eq!(node.call("eth_call", json!([tip])).await, word(0));
+    let simulation = json!([{"blockStateCalls": [{"calls": [tip]}], "validation": true}]);
+    let simulated = node.call("eth_simulateV1", simulation).await;
+    assert_eq!(simulated[0]["calls"][0]["returnData"], word(0));
+    let paid = node.send(tip).await["effectiveGasPrice"].clone();
+    let history = node
+        .call("eth_feeHistory", json!(["0x1", "latest", [50]]))
+        .await;
+    assert_eq!(
+        (&history["baseFeePerGas"][0], &history["reward"]),
+        (&paid, &json!([["0x0"]]))
+    );
+    // Like anvil, the node sends a transaction whose estimate fails with the gas of a whole block.
+    let hash = node
+        .call(
+            "eth_sendTransaction",
+            json!([{"from": FIRST, "data": "0xfe"}]),
+        )
+        .await;
+    assert_eq!(
+        quantity(&receipt(&mut node, &hash).await["gasUsed"]),
+        30_000_000
+    );
+    let block = node
+        .call("eth_getBlockByNumber", json!(["0x0", false]))
+        .await;
+    assert_eq!(
+        block,
+        Chain::at(network_port)
+            .await
+            .call("eth_getBlockByNumber", json!(["0x0", false]))
+            .await
+    );
+    stop(forked).await;
+    stop(network).await;
+}
+
+#[tokio::test]
+async fn a_fork_of_op_mainnet_under_jovian_has_its_evm_vault_and_receipts() {
+    let dir = tempfile::tempdir().unwrap();
+    let flags = [
+        "--ephemeral",
+        "--chain-id",
+        "10",
+        "--timestamp",
+        "1773000000",
+    ];
+    let (network, network_port) = program(dir.path(), "1", &flags).await;
+    let mut origin = Chain::at(network_port).await;
+    origin
+        .call(
+            "miner_setExtra",
+            json!(["0x01000000fa000000060000000000000000"]),
+        )
+        .await;
+    origin
+        .call("anvil_setCode", json!([L1_BLOCK, "0x00"]))
+        .await;
+    origin
+        .call(
+            "anvil_setStorageAt",
+            json!([L1_BLOCK, "0x8", word(400 << 96)]),
+        )
+        .await;
+    origin.call("evm_mine", json!([])).await;
+    let url = format!("http://127.0.0.1:{network_port}");
+    let flags = ["--ephemeral", "--fork-url", &url, "--state", "dump.json"];
+    let mut receipts: Vec<Value> = Vec::new();
+    // The second run continues the dump of the first.
+    for _ in 0..2 {
+        let (forked, port) = program(dir.path(), "1", &flags).await;
+        let mut node = Chain::at(port).await;
+        // CLZ comes with Karst.
+        assert!(
+            node.error("eth_call", json!([{"data": "0x5f1e"}]))
+                .await
+                .contains("invalid opcode")
+        );
+        receipts.push(node.send(json!({"from": FIRST, "to": FUNDED})).await);
+        for sent in &receipts {
+            let kept = receipt(&mut node, &sent["transactionHash"]).await;
+            assert_eq!(
+                (
+                    quantity(&kept["daFootprintGasScalar"]),
+                    quantity(&kept["blobGasUsed"])
+                ),
+                (400, 40_000)
+            );
+        }
+        let block = node
+            .call("eth_getBlockByNumber", json!(["latest", false]))
+            .await;
+        assert_eq!(block["miner"], "0x4200000000000000000000000000000000000011");
+        stop(forked).await;
+    }
+    let dump: Value =
+        serde_json::from_slice(&std::fs::read(dir.path().join("dump.json")).unwrap()).unwrap();
+    assert_eq!(dump["praline"]["format"], 4);
+    stop(network).await;
+}
+
+#[tokio::test]
 async fn settings_hold_at_the_start_and_after_a_reset() {
     let dir = tempfile::tempdir().unwrap();
     let (network, network_port) = start_upstream(dir.path()).await;

@@ -16,11 +16,15 @@ fn a_tip_is_weighted_by_the_gas_of_its_transaction() {
     // Tips 1, 2 and 9 with 10 %, 80 % and 10 % of the block's gas, given in another order.
     let block = block_with_fees(100, &[(9, 10_000), (1, 10_000), (2, 80_000)]);
     assert_eq!(
-        rewards(&block, &[0.0, 10.0, 10.1, 50.0, 90.0, 91.0, 100.0]),
+        rewards(
+            &block,
+            L2Rules::default(),
+            &[0.0, 10.0, 10.1, 50.0, 90.0, 91.0, 100.0]
+        ),
         [1, 1, 2, 2, 2, 9, 9]
     );
     let empty = block_with_fees(100, &[]);
-    assert_eq!(rewards(&empty, &[10.0, 50.0]), [0, 0]);
+    assert_eq!(rewards(&empty, L2Rules::default(), &[10.0, 50.0]), [0, 0]);
 }
 
 #[test]
