@@ -2,8 +2,10 @@
 //! differs.
 //!
 //! *Invariant.* Both runs begin with the state that the transaction had on its chain, so a failure does not affect
-//! later transactions. Differences in gas alone, or in the logs of transfers (EIP-7708), do not count.
+//! later transactions. All changes of the state count, apart from the fee. Gas alone, and the logs of transfers
+//! (EIP-7708), do not.
 
+mod effects;
 mod frames;
 #[cfg(test)]
 mod tests;
@@ -31,9 +33,10 @@ use crate::{
 };
 use alloy::{
     consensus::{Header, Transaction as _},
-    primitives::{Address, B256, Bytes, Log, U256},
+    primitives::{Address, Bytes, Log, U256},
 };
 use alloy_evm::EvmEnv;
+use effects::{AccountEffect, Balances};
 use frames::Frames;
 use revm::{
     context::{
@@ -42,7 +45,7 @@ use revm::{
     },
     primitives::{eip7708::ETH_TRANSFER_LOG_ADDRESS, hardfork::SpecId},
 };
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// The two sets of rules.
 #[derive(Clone, Copy, Debug)]
@@ -220,10 +223,8 @@ struct Run {
     frames: Frames,
     output: Bytes,
     logs: Vec<Log>,
-    /// The slots that it changed.
-    slots: BTreeMap<(Address, U256), U256>,
-    /// The contracts that it made, with the hashes of their code, and those that it destroyed.
-    contracts: BTreeSet<(Address, Option<B256>)>,
+    /// The accounts that it changed.
+    effects: BTreeMap<Address, AccountEffect>,
 }
 
 impl Run {
@@ -246,11 +247,11 @@ impl Run {
                 run.tx_type = u8::from(spec.is_enabled_in(SpecId::BERLIN));
             }
         };
-        let (result, frames) = replay.transact_in(
+        let (result, (frames, balances)) = replay.transact_in(
             environment,
             transaction,
             &change,
-            Frames::default(),
+            (Frames::default(), Balances::default()),
             true,
             false,
         );
@@ -262,11 +263,13 @@ impl Run {
             frames,
             output: Bytes::new(),
             logs: Vec::new(),
-            slots: BTreeMap::new(),
-            contracts: BTreeSet::new(),
+            effects: BTreeMap::new(),
         };
         match result {
-            Ok(result) => run.record(result),
+            Ok(ResultAndState { result, state }) => {
+                run.effects = effects::effects(&state, &balances, replay.parts().1)?;
+                run.record(result);
+            }
             Err(EVMError::Transaction(reason)) => {
                 run.outcome.ending = Ending::Invalid(reason.to_string());
             }
@@ -275,7 +278,7 @@ impl Run {
         Ok(run)
     }
 
-    fn record(&mut self, ResultAndState { result, state }: ResultAndState) {
+    fn record(&mut self, result: ExecutionResult) {
         self.outcome.gas_used = result.tx_gas_used();
         match result {
             ExecutionResult::Success { output, logs, .. } => {
@@ -285,21 +288,11 @@ impl Run {
             }
             ExecutionResult::Revert { output, .. } => {
                 self.outcome.ending = Ending::Revert(describe_revert(&output));
+                self.output = output;
             }
             ExecutionResult::Halt { reason, .. } => {
                 self.outcome.ending = Ending::Halt(halt_message(&reason, LastStep::default()));
             }
-        }
-        for (address, account) in state {
-            if account.is_selfdestructed() {
-                self.contracts.insert((address, None));
-            } else if account.is_created() {
-                self.contracts
-                    .insert((address, Some(account.info.code_hash)));
-            }
-            let changed = account.changed_storage_slots();
-            self.slots
-                .extend(changed.map(|(slot, value)| ((address, *slot), value.present_value())));
         }
     }
 
@@ -336,10 +329,7 @@ fn compare(
         ("status", before.outcome.ending == after.outcome.ending),
         ("output", before.output == after.output),
         ("logs", before.logs == after.logs),
-        (
-            "state",
-            before.slots == after.slots && before.contracts == after.contracts,
-        ),
+        ("state", before.effects == after.effects),
     ];
     let part = parts.into_iter().find(|(_, is_same)| !is_same);
     Ok(part.map(|(part, _)| Change::Differs {

@@ -1,10 +1,17 @@
 #![allow(clippy::unwrap_used)]
 use super::*;
 use crate::{
+    accounts::DevAccount,
+    command::Cheat,
     testing::TestNode,
     tests::amsterdam::{CALLER, CONTRACT, WRITER, calling, node_with, send},
 };
-use alloy::primitives::{TxKind, hex};
+use alloy::{
+    consensus::TxEip7702,
+    eips::eip7702::Authorization,
+    primitives::{B256, TxKind, hex},
+    signers::{SignerSync as _, local::PrivateKeySigner},
+};
 
 /// Mines one block with a call of each gas limit, and rehearses it.
 fn changes(
@@ -159,6 +166,93 @@ fn a_transaction_of_eip_1559_runs_before_london_too() {
                 ..
             }]
         ),
+        "{found:?}"
+    );
+}
+
+/// Returns the part in which a call of `code`, with one wei, differs between two hardforks.
+fn differing_part(code: &[u8], before: Hardfork, after: Hardfork) -> Option<&'static str> {
+    let mut node = node_with(Hardfork::Osaka, &[(CONTRACT, code)]);
+    node.cheat(Cheat::SetBalance {
+        address: CONTRACT,
+        balance: U256::from(1_000_000),
+    });
+    match changes(&mut node, CONTRACT, &[2_000_000], Some(before), after)[..] {
+        [] => None,
+        [Change::Differs { part, .. }] => Some(part),
+        ref other => panic!("{other:?}"),
+    }
+}
+
+/// Leaves the gas that BALANCE of a cold account takes on the stack: 2,607, and from Amsterdam on 3,007.
+const MEASURE: [u8; 8] = hex!("5a 6077 31 50 5a 90 03");
+
+#[test]
+fn ether_that_depends_on_gas_is_a_change_and_the_fee_is_none() {
+    // Pays to the caller, to the block's beneficiary, and to a third account.
+    for recipient in [&hex!("33")[..], &hex!("41"), &hex!("6099")] {
+        let paying =
+            |amount: &[u8]| [&hex!("5f5f5f5f")[..], amount, recipient, &hex!("5af1")].concat();
+        let part = |code: Vec<u8>| differing_part(&code, Hardfork::Osaka, Hardfork::Amsterdam);
+        assert_eq!(part(paying(&MEASURE)), Some("state"));
+        assert_eq!(part(paying(&hex!("6005"))), None);
+    }
+}
+
+#[test]
+fn a_nonce_that_depends_on_gas_is_a_change() {
+    // Its creation fails in both runs: below 2,816 gas for lack of ether, and else by a revert, which raises the nonce.
+    let code = hex!("625f5ffd5f52 6003 601d");
+    let value = hex!("610b00 11 6080 1b f0");
+    let code = [&code[..], &MEASURE, &value].concat();
+    let part = differing_part(&code, Hardfork::Osaka, Hardfork::Amsterdam);
+    assert_eq!(part, Some("state"));
+}
+
+#[test]
+fn a_destroyed_contract_is_compared_by_what_remains_of_it() {
+    // CALLER SELFDESTRUCT removes the code until Cancun (EIP-6780).
+    let part = differing_part(&hex!("33ff"), Hardfork::Shanghai, Hardfork::Cancun);
+    assert_eq!(part, Some("state"));
+    // A new contract destroys itself. Its ether goes to its creator, or is burnt until Amsterdam (EIP-8246).
+    for (heir, part) in [(0x33, None), (0x30, Some("state"))] {
+        let code = [&[0x61, heir, 0xff][..], &hex!("5f52 6002 601e 6001 f0")].concat();
+        assert_eq!(
+            differing_part(&code, Hardfork::Osaka, Hardfork::Amsterdam),
+            part
+        );
+    }
+}
+
+#[test]
+fn a_delegation_that_gas_does_not_cover_is_a_change_of_a_failing_transaction() {
+    let mut node = node_with(Hardfork::Osaka, &[(CONTRACT, &hex!("5b5f56"))]);
+    let authority = DevAccount::from_key(B256::repeat_byte(9)).unwrap();
+    let authorization = Authorization {
+        chain_id: U256::ZERO,
+        address: CONTRACT,
+        nonce: 0,
+    };
+    let signer = PrivateKeySigner::from_bytes(&authority.key).unwrap();
+    let signature = signer.sign_hash_sync(&authorization.signature_hash());
+    let transaction = TxEip7702 {
+        chain_id: 31337,
+        gas_limit: 60_000,
+        max_fee_per_gas: 100_000_000_000,
+        to: CONTRACT,
+        authorization_list: vec![authorization.into_signed(signature.unwrap())],
+        ..TxEip7702::default()
+    };
+    let sent = node.chain.spec().accounts[0].sign_transaction(transaction.into());
+    let hash = node.mine(&[sent.unwrap().into()]);
+    let block = node.archive.block_by_hash(hash).unwrap().unwrap();
+    let comparison = Comparison {
+        before: None,
+        after: Hardfork::Amsterdam,
+    };
+    let found = rehearse(&node.view(), &block, comparison).unwrap();
+    assert!(
+        matches!(found[..], [(0, Change::Differs { part: "state", .. })]),
         "{found:?}"
     );
 }
