@@ -255,7 +255,7 @@ impl Chain {
             exceeding: Vec::new(),
             missing_facts: Vec::new(),
             timestamp_named: false,
-            imported: validation == ValidationMode::Ethereum,
+            imported: validation.is_import(),
             console_callers,
         })
     }

@@ -23,6 +23,24 @@ pub(crate) enum ValidationMode {
     DevChain,
     /// Uses the rules with which every client validates a block of another node.
     Ethereum,
+    /// The same with EIP-7610 under Amsterdam, too. Logs of version 0.2.0 may have blocks that were imported so.
+    EarlierImport,
+}
+
+impl ValidationMode {
+    /// Returns whether the block comes from another node.
+    pub(crate) fn is_import(self) -> bool {
+        self != Self::DevChain
+    }
+
+    /// Returns whether a creation at an address with storage collides (EIP-7610). Amsterdam has dropped this rule.
+    pub(super) fn has_storage_collisions(self, rules: &ForkRules) -> bool {
+        match self {
+            Self::DevChain => false,
+            Self::Ethereum => !rules.is_active(Hardfork::Amsterdam),
+            Self::EarlierImport => true,
+        }
+    }
 }
 
 /// Returns the environment for a block's transactions by [`ValidationMode::DevChain`].

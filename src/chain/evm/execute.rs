@@ -183,12 +183,12 @@ pub(crate) fn execute_recording(
     let database = OverlayDatabase {
         accesses,
         access_list: access_list.as_mut(),
-        tracks_occupied: input.validation == ValidationMode::Ethereum,
+        tracks_occupied: input.validation.has_storage_collisions(&rules),
         ..OverlayDatabase::new(overlay, input.block_hash, &rules, &NEVER_CANCELLED)
     };
     let environment = match input.validation {
         ValidationMode::DevChain => block_environment,
-        ValidationMode::Ethereum => strict_environment,
+        ValidationMode::Ethereum | ValidationMode::EarlierImport => strict_environment,
     };
     let mut environment = environment(input.spec, input.chain_id, input.header);
     let limits_memory = input.limit.is_some() && input.spec.dev.memory_bytes.is_none();
@@ -248,7 +248,7 @@ pub(crate) fn execute_recording(
 /// blocks may have any gas limit.
 fn finish_list(input: &BlockInput<'_>, list: AccessListBuilder) -> Result<Bytes, ExecutionError> {
     let most = input.header.gas_limit / ITEM_COST as u64;
-    if input.validation == ValidationMode::Ethereum && list.items() > most {
+    if input.validation.is_import() && list.items() > most {
         return Err(ExecutionError::Block(format!(
             "its access list has {} accounts and slots, and its gas limit allows {most}",
             list.items()

@@ -1,6 +1,6 @@
 //! Executes imported blocks by rules of Ethereum that revm and alloy-evm lack:
 //!
-//! - EIP-7610: creating a contract at an address with storage is a collision. revm checks only nonce and code.
+//! - EIP-7610, before Amsterdam: a creation at an address with storage collides. revm checks only nonce and code.
 //! - EIP-7002, 7251, 8282: a block is invalid if their contracts have no code. For alloy-evm it has no requests.
 //! - EIP-6110: a deposit's log has exactly one layout. alloy-evm accepts every log that decodes.
 //! - EIP-1283: the gas cost of SSTORE in Constantinople, on chains with a block between that fork and Petersburg. revm
@@ -187,7 +187,7 @@ pub(super) struct StrictRules {
 
 impl StrictRules {
     pub(super) fn new(validation: ValidationMode, spec: &ChainSpec, rules: &ForkRules) -> Self {
-        let is_strict = validation == ValidationMode::Ethereum;
+        let is_strict = validation.is_import();
         Self {
             is_strict,
             has_net_gas: is_strict && has_net_gas(spec, rules),

@@ -62,8 +62,12 @@ pub fn witness(
     };
     // A stored block does not say whether it was imported, but its state root shows which rules it had.
     replay(&input, block, before).or_else(|error| {
-        input.validation = ValidationMode::Ethereum;
-        replay(&input, block, before).map_err(|_| error)
+        let imported = [ValidationMode::Ethereum, ValidationMode::EarlierImport];
+        let witness = imported.into_iter().find_map(|validation| {
+            input.validation = validation;
+            replay(&input, block, before).ok()
+        });
+        witness.ok_or(error)
     })
 }
 

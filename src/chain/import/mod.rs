@@ -73,7 +73,7 @@ impl Chain {
             return Err(bad(number, "hardfork", wanted, got.to_owned()));
         }
         header::amsterdam_fields(&rules, header)?;
-        let built = self.import_block_within(block, limit)?;
+        let built = self.import_block_within(block, ValidationMode::Ethereum, limit)?;
         let receipts = built.block.receipts.iter();
         let logs = receipts.flat_map(|record| record.receipt.logs());
         check_prague(&rules, &built.state, logs)
@@ -81,14 +81,23 @@ impl Chain {
         Ok(built)
     }
 
-    /// Checks and executes an imported block on the head, without changing the chain.
+    /// Checks and executes an imported block on the head, without changing the chain. Under Amsterdam it accepts a
+    /// block with or without EIP-7610, because logs of version 0.2.0 have that rule.
     pub fn import_block(&self, block: &ImportedBlock) -> Result<BuiltBlock, BadBlock> {
-        self.import_block_within(block, None)
+        let import = |validation| self.import_block_within(block, validation, None);
+        let rules = self.next_rules(block.header.timestamp);
+        match import(ValidationMode::Ethereum) {
+            Err(error) if rules.is_active(Hardfork::Amsterdam) => {
+                import(ValidationMode::EarlierImport).map_err(|_| error)
+            }
+            imported => imported,
+        }
     }
 
     fn import_block_within(
         &self,
         block: &ImportedBlock,
+        validation: ValidationMode,
         limit: Option<TimeLimit<'_>>,
     ) -> Result<BuiltBlock, BadBlock> {
         let header = &block.header;
@@ -101,7 +110,7 @@ impl Chain {
             ommers: &block.ommers,
             withdrawals: block.withdrawals.clone(),
             transactions_root: Some(header.transactions_root),
-            validation: ValidationMode::Ethereum,
+            validation,
             limit,
         };
         let mut source = GivenTransactions(block.transactions.iter());

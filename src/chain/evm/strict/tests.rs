@@ -334,3 +334,41 @@ fn a_deposits_log_has_one_layout() {
     data.push(0);
     check(&data).unwrap_err();
 }
+
+#[test]
+fn amsterdam_creates_a_contract_over_storage_and_old_logs_keep_their_collision() {
+    let mut spec = (*spec(Hardfork::Amsterdam)).clone();
+    let sender = spec.accounts[0].clone();
+    let created = sender.address.create(0);
+    let with_storage = GenesisAccount {
+        balance: U256::ONE,
+        storage: [(B256::ZERO, B256::repeat_byte(1))].into_iter().collect(),
+        ..GenesisAccount::default()
+    };
+    spec.genesis.alloc.insert(created, with_storage);
+    let chain = Chain::genesis(Arc::new(spec)).0;
+    let sent = [transaction(&sender, 0, TxKind::Create, 0, bytes!("5f5ff3"))];
+    let build = |validation| {
+        let template = Template {
+            transactions_root: None,
+            withdrawals: Some(alloy::eips::eip4895::Withdrawals::default()),
+            header: chain.next_header(chain.head().header.timestamp + 1),
+            ommers: &[],
+            validation,
+            limit: None,
+        };
+        let built = chain.run_block(template, &mut GivenTransactions(sent.iter()));
+        built.unwrap()
+    };
+    let mined = build(ValidationMode::DevChain);
+    assert!(mined.block.receipts[0].receipt.is_success());
+    assert_eq!(mined.state.storage_of(created).count(), 0);
+    chain.import_new_block(&imported(&mined), None).unwrap();
+    chain.import_block(&imported(&mined)).unwrap();
+
+    let collided = build(ValidationMode::EarlierImport);
+    assert!(!collided.block.receipts[0].receipt.is_success());
+    assert!(chain.import_new_block(&imported(&collided), None).is_err());
+    let from_log = chain.import_block(&imported(&collided)).unwrap();
+    assert_eq!(from_log.block.hash, collided.block.hash);
+}
