@@ -8,12 +8,13 @@
 //! with stored requests, is left to the EVM.
 
 use super::overlay_database::{DatabaseError, OverlayDatabase};
+use crate::spec::genesis::consolidation_code;
 use alloy::{
     eips::{
         eip2935::{HISTORY_SERVE_WINDOW, HISTORY_STORAGE_ADDRESS, HISTORY_STORAGE_CODE},
         eip4788::{BEACON_ROOTS_ADDRESS, BEACON_ROOTS_CODE},
         eip7002::{WITHDRAWAL_REQUEST_PREDEPLOY_ADDRESS, WITHDRAWAL_REQUEST_PREDEPLOY_CODE},
-        eip7251::{CONSOLIDATION_REQUEST_PREDEPLOY_ADDRESS, CONSOLIDATION_REQUEST_PREDEPLOY_CODE},
+        eip7251::CONSOLIDATION_REQUEST_PREDEPLOY_ADDRESS,
         eip8282::{
             BUILDER_DEPOSIT_CONTRACT_ADDRESS, BUILDER_DEPOSIT_CONTRACT_CODE,
             BUILDER_EXIT_CONTRACT_ADDRESS, BUILDER_EXIT_CONTRACT_CODE,
@@ -34,7 +35,7 @@ const RING_LENGTH: U256 = U256::from_limbs([HISTORY_SERVE_WINDOW as u64, 0, 0, 0
 const QUEUE_SLOTS: u64 = 4;
 
 /// The contracts, each with the hash of its code.
-static CONTRACTS: LazyLock<[(Address, B256); 6]> = LazyLock::new(|| {
+static CONTRACTS: LazyLock<[(Address, B256); 7]> = LazyLock::new(|| {
     [
         (HISTORY_STORAGE_ADDRESS, keccak256(&HISTORY_STORAGE_CODE)),
         (BEACON_ROOTS_ADDRESS, keccak256(&BEACON_ROOTS_CODE)),
@@ -44,7 +45,7 @@ static CONTRACTS: LazyLock<[(Address, B256); 6]> = LazyLock::new(|| {
         ),
         (
             CONSOLIDATION_REQUEST_PREDEPLOY_ADDRESS,
-            keccak256(&CONSOLIDATION_REQUEST_PREDEPLOY_CODE),
+            keccak256(consolidation_code(false)),
         ),
         (
             BUILDER_DEPOSIT_CONTRACT_ADDRESS,
@@ -53,6 +54,10 @@ static CONTRACTS: LazyLock<[(Address, B256); 6]> = LazyLock::new(|| {
         (
             BUILDER_EXIT_CONTRACT_ADDRESS,
             keccak256(&BUILDER_EXIT_CONTRACT_CODE),
+        ),
+        (
+            CONSOLIDATION_REQUEST_PREDEPLOY_ADDRESS,
+            keccak256(consolidation_code(true)),
         ),
     ]
 });
@@ -69,10 +74,9 @@ pub(super) fn without_evm(
     if database.accesses.is_some() {
         return Ok(None);
     }
-    let known = CONTRACTS.iter().find(|(address, _)| *address == contract);
     let overlay = &mut *database.overlay;
     let account = overlay.read_account(contract)?;
-    if account.map(|account| account.code_hash) != known.map(|(_, code_hash)| *code_hash) {
+    if !account.is_some_and(|account| CONTRACTS.contains(&(contract, account.code_hash))) {
         return Ok(None);
     }
     match contract {

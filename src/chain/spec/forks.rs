@@ -40,6 +40,8 @@ pub struct ForkSchedule {
     pub family: Family,
     /// The network's further rules; `None` on chains that began before version 0.3.0.
     details: Option<Details>,
+    /// Whether the genesis block has the consolidation contract without padding.
+    exact_consolidation_code: bool,
 }
 
 /// A [`ForkSchedule`] in `rules.json` and in the config's digest, which depends on the order of fields and variants.
@@ -54,6 +56,9 @@ struct StoredSchedule {
     /// Ethereum is left out, so that its chains keep their digest.
     #[serde(default, skip_serializing_if = "StoredFamily::is_ethereum")]
     family: StoredFamily,
+    /// `false` is left out, so that chains of earlier versions keep their digest.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    exact_consolidation_code: bool,
 }
 
 /// A [`Family`] with its details. Version 0.2.0 would ignore a new field, but it refuses an unknown variant.
@@ -81,6 +86,7 @@ impl From<ForkSchedule> for StoredSchedule {
             merge_netsplit_block: schedule.merge_netsplit_block,
             blobs: schedule.blobs,
             deposit_contract: schedule.deposit_contract,
+            exact_consolidation_code: schedule.exact_consolidation_code,
             family: match (schedule.family, schedule.details) {
                 (Family::Ethereum, _) => StoredFamily::Ethereum,
                 (family, Some(details)) => StoredFamily::WithDetails(family, details),
@@ -108,6 +114,7 @@ impl From<StoredSchedule> for ForkSchedule {
             deposit_contract: stored.deposit_contract,
             family,
             details,
+            exact_consolidation_code: stored.exact_consolidation_code,
         }
     }
 }
@@ -155,11 +162,24 @@ impl ForkSchedule {
         self.activations.insert(fork, at);
     }
 
-    /// Returns the same schedule with Amsterdam in the place of its draft: the one that a config of it gives today.
+    /// Gives the genesis block exactly the code of EIP-7251. By default the code has two more zero bytes, which never
+    /// run, but are part of the genesis hash of existing chains.
+    pub fn use_exact_consolidation_code(&mut self) {
+        self.exact_consolidation_code = true;
+    }
+
+    /// Returns whether [`Self::use_exact_consolidation_code`] applies.
+    pub(super) fn has_exact_consolidation_code(&self) -> bool {
+        self.exact_consolidation_code
+    }
+
+    /// Returns the schedule that a config of this one gives: with Amsterdam in the place of its draft, and without the
+    /// choice of the consolidation code, which a start makes.
     pub fn without_draft(&self) -> Self {
         let mut schedule = self.clone();
         // A chain of version 0.2.0 has no details, and continues with the same config.
         schedule.details = None;
+        schedule.exact_consolidation_code = false;
         if let Some(at) = schedule.activations.remove(&Hardfork::AmsterdamDraft) {
             schedule.activate(Hardfork::Amsterdam, at);
         }

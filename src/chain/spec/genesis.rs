@@ -22,7 +22,7 @@ pub(crate) fn genesis(spec: &ChainSpec) -> (BlockRecord, State, StateDiff) {
     let mut overlay = StateOverlay::new(State::default());
     let rules = spec.genesis_rules();
     let added = if spec.genesis.system_contracts {
-        system_contracts(&rules, spec.dev.create2_deployer)
+        system_contracts(spec, &rules)
     } else {
         Vec::new()
     };
@@ -67,9 +67,17 @@ fn put(overlay: &mut StateOverlay, address: Address, account: &GenesisAccount) {
     }
 }
 
-fn system_contracts(rules: &ForkRules, create2_deployer: bool) -> Vec<(Address, Bytes)> {
+/// Returns the code of EIP-7251, exactly or with the two zero bytes that alloy-eips 2.5 has behind it.
+pub(crate) fn consolidation_code(is_exact: bool) -> Bytes {
+    const LENGTH: usize = 414;
+    let mut code = eip7251::CONSOLIDATION_REQUEST_PREDEPLOY_CODE.to_vec();
+    code.resize(if is_exact { LENGTH } else { LENGTH + 2 }, 0);
+    code.into()
+}
+
+fn system_contracts(spec: &ChainSpec, rules: &ForkRules) -> Vec<(Address, Bytes)> {
     let mut contracts = Vec::new();
-    if create2_deployer {
+    if spec.dev.create2_deployer {
         contracts.push((DETERMINISTIC_DEPLOYER, DETERMINISTIC_DEPLOYER_CODE));
     }
     if rules.is_active(Hardfork::Cancun) {
@@ -90,7 +98,7 @@ fn system_contracts(rules: &ForkRules, create2_deployer: bool) -> Vec<(Address, 
             ),
             (
                 eip7251::CONSOLIDATION_REQUEST_PREDEPLOY_ADDRESS,
-                eip7251::CONSOLIDATION_REQUEST_PREDEPLOY_CODE.clone(),
+                consolidation_code(spec.forks.has_exact_consolidation_code()),
             ),
         ]);
     }

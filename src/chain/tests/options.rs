@@ -102,3 +102,22 @@ fn the_first_state_has_the_given_accounts() {
             .is_impersonated(&Address::repeat_byte(7))
     );
 }
+
+#[test]
+fn the_consolidation_contract_has_the_code_of_its_eip_where_the_chain_spec_says_so() {
+    use alloy::eips::eip7251::CONSOLIDATION_REQUEST_PREDEPLOY_ADDRESS;
+    let code_hash = |spec: &crate::spec::ChainSpec| {
+        let stored = serde_json::to_string(spec).unwrap();
+        let chain = Chain::genesis(Arc::new(serde_json::from_str(&stored).unwrap())).0;
+        let address = CONSOLIDATION_REQUEST_PREDEPLOY_ADDRESS;
+        let account = chain.state().stored_account(address).unwrap();
+        account.code_hash.to_string()
+    };
+    let mut spec = (*spec(Hardfork::Prague)).clone();
+    let (padded, schedule) = (code_hash(&spec), spec.forks.clone());
+    assert!(padded.starts_with("0xaf54"), "{padded}");
+    spec.forks.use_exact_consolidation_code();
+    let exact = code_hash(&spec);
+    assert!(exact.starts_with("0x78c6"), "{exact}");
+    assert_eq!(spec.forks.without_draft(), schedule);
+}

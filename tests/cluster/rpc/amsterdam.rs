@@ -256,3 +256,42 @@ async fn the_rehearsal_lists_what_breaks_also_if_it_was_reverted() {
         assert_eq!(send(&node, again).await["status"], status);
     }
 }
+
+/// Returns the size of the consolidation contract, bytes. EIP-7251 has 414.
+async fn consolidation_size(node: &Node) -> usize {
+    let params = json!(["0x0000bbddc7ce488642fb579f8b00f3a590007251", "latest"]);
+    let code = node.ask("eth_getCode", params).await;
+    code.as_str().unwrap().len() / 2 - 1
+}
+
+#[tokio::test]
+async fn a_new_chain_has_the_exact_consolidation_contract_unless_its_config_fixes_its_genesis() {
+    let dirs = [(); 3].map(|()| tempfile::tempdir().unwrap());
+    let (program, node) = alone_with(&[], dirs[0].path(), &[]).await;
+    assert_eq!(consolidation_size(&node).await, 414);
+    let time = quantity(&node.head().await["timestamp"]).to_string();
+    send(&node, json!({"to": WRITER})).await;
+    let head = node.head().await["hash"].clone();
+    let (file, url) = (
+        dirs[0].path().join("chain.rlp"),
+        format!("http://{}", node.rpc),
+    );
+    let file = file.to_str().unwrap();
+    let ended = run(dirs[0].path(), ["export", file, "--url", &url]).await;
+    assert_eq!(ended.status.code(), Some(0), "{}", ended.stderr);
+    program.kill().await;
+
+    // The chain keeps its code by its stored chain spec, and without that by its digest.
+    for _ in 0..2 {
+        let (program, node) = alone_with(&[], dirs[0].path(), &[]).await;
+        assert_eq!(node.head().await["hash"], head);
+        program.kill().await;
+        fs::remove_file(dirs[0].path().join("data/node1/rules.json")).ok();
+    }
+
+    let flags = ["--timestamp", &time, "--import-chain", file];
+    let (_program, fixed) = alone_with(&[], dirs[1].path(), &flags[..2]).await;
+    assert_eq!(consolidation_size(&fixed).await, 416);
+    let (_program, imported) = alone_with(&[], dirs[2].path(), &flags).await;
+    assert_eq!(imported.head().await["hash"], head);
+}

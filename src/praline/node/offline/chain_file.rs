@@ -6,7 +6,10 @@ use crate::{
     node::dump::{RETRY_PAUSE, TRIES_MAX},
     telemetry::{Printer, Progress},
 };
-use alloy::primitives::{B256, Keccak256};
+use alloy::{
+    consensus::Header,
+    primitives::{B256, Keccak256},
+};
 use praline_chain::import::{DecodeError, ImportedBlock, RawBlock};
 use praline_replica::{
     api::Backend,
@@ -99,6 +102,14 @@ impl<R: Read> BlockReader<R> {
         self.input.read_exact(&mut block[start..])?;
         Ok(Some(block))
     }
+}
+
+/// Returns the header of a file's first block; `None` if the file does not begin with one.
+pub(in crate::node) fn first_header(path: &Path) -> Option<Header> {
+    let mut reader = BlockReader::new(File::open(path).ok()?);
+    let bytes = reader.next_block().ok()??;
+    let block = RawBlock::decode(&mut &bytes[..]).ok()?;
+    Some(block.recover().ok()?.header)
 }
 
 /// Consecutive blocks of a file.

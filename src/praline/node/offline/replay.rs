@@ -15,7 +15,10 @@ use crate::{
     node::{
         NodeError,
         dir::{data_dir::RULES_FILE, survey::DirSurvey},
-        start::settings::{InitialSpec, resume},
+        start::{
+            genesis,
+            settings::{InitialSpec, resume},
+        },
     },
     telemetry::{Printer, Progress},
 };
@@ -374,6 +377,8 @@ fn initial_spec(
     }
     if let Some(first) = first.filter(|first| first.spec(&config.chain).is_ok()) {
         resume(&mut config, &first)?;
+    } else {
+        genesis::settle_by_digest(&mut config, survey);
     }
     Ok((*config.rules()).clone())
 }

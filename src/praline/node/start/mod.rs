@@ -7,6 +7,7 @@
 //! *Invariants.* A start that the plan rejects marks no directory. No client is served before the chain is initialized.
 //! Signals, the banner and the end of the process are the caller's.
 
+pub(super) mod genesis;
 mod initialize;
 mod plan;
 pub(super) mod settings;
@@ -81,10 +82,13 @@ pub(crate) async fn start(
         }
     };
     let StartPlan {
-        config,
+        mut config,
         cluster,
         changes,
     } = plan;
+    if root.is_some() && config.resumed.is_none() && !surveys.iter().any(DirSurvey::is_used) {
+        genesis::settle_by_import(&mut config);
+    }
     for message in config.warnings() {
         printer.warning(&message);
     }

@@ -11,7 +11,10 @@
 //!
 //! *Invariant.* A start binds a directory to its config only when the member joins a cluster, or gets a backup.
 
-use super::settings::{Changes, InitialSpec, resume};
+use super::{
+    genesis,
+    settings::{Changes, InitialSpec, resume},
+};
 use crate::{
     config::ClusterConfig,
     node::{
@@ -85,6 +88,10 @@ pub(super) fn plan(
         resume(&mut config, &first)?;
     } else if let Some(first) = own.iter().find_map(InitialSpec::of) {
         changes = Some(resume(&mut config, &first)?);
+    } else if let Some(survey) = own.iter().find(|survey| survey.identity.is_some()) {
+        genesis::settle_by_digest(&mut config, survey);
+    } else if matches!(scope, Scope::All { .. }) && !own.iter().any(DirSurvey::is_used) {
+        genesis::settle_new(&mut config);
     }
     if let Some(half) = own
         .iter()
