@@ -11,6 +11,7 @@ use crate::{
     state::{AccountInfo, State, StateError, StateRead, hashed_address},
 };
 use alloy::{
+    consensus::Header,
     eips::{BlockId, BlockNumberOrTag},
     primitives::{Address, B256, U256},
 };
@@ -283,6 +284,18 @@ impl View {
     pub fn next_rules(&self) -> ForkRules {
         let timestamp = self.chain.next_timestamp(self.now_ms);
         self.chain.next_rules(timestamp)
+    }
+
+    /// Returns the header of the block that would be mined now, and the state that a new transaction finds in it.
+    pub fn next_transaction_base(&self) -> Result<(Header, State), ViewError> {
+        if !self.chain.pool().is_empty() {
+            let built = self.build_pending()?;
+            return Ok((built.block.header.clone(), built.state));
+        }
+        let timestamp = self.chain.next_timestamp(self.now_ms);
+        let header = self.chain.next_header(timestamp);
+        let state = self.chain.state_at_start_of(&header)?;
+        Ok((header, state))
     }
 
     /// Builds the block that would be mined now.

@@ -15,7 +15,7 @@ use alloy::{
 };
 use praline_chain::{
     block::{BlockRecord, ReceiptRecord},
-    spec::Hardfork,
+    spec::{ChainSpec, Hardfork},
     testing::spec,
     transaction::SignedTransaction,
 };
@@ -168,12 +168,25 @@ impl Servers {
         is_local: IsLocal,
         change: impl Fn(&mut RpcConfig, usize),
     ) -> Self {
+        Self::serving(&spec(Hardfork::LATEST), is_local, change).await
+    }
+
+    /// Starts the servers of another chain.
+    pub(crate) async fn of_chain(spec: &Arc<ChainSpec>) -> Self {
+        Self::serving(spec, crate::server::is_local, |_, _| {}).await
+    }
+
+    async fn serving(
+        spec: &Arc<ChainSpec>,
+        is_local: IsLocal,
+        change: impl Fn(&mut RpcConfig, usize),
+    ) -> Self {
         let events: Vec<_> = (0..3).map(|_| broadcast::channel(1024).0).collect();
         let senders = events.clone();
         let sink = move |node: u64, event: &ChainEvent| {
             let _ = senders[usize::try_from(node).unwrap() - 1].send(event.clone());
         };
-        let cluster = TestCluster::with_sink(&spec(Hardfork::LATEST), TIMEOUT_MS, sink);
+        let cluster = TestCluster::with_sink(spec, TIMEOUT_MS, sink);
         let requests: Arc<Mutex<Vec<String>>> = Arc::default();
         let console: Arc<Mutex<Vec<(usize, String)>>> = Arc::default();
         let mut servers = Vec::new();

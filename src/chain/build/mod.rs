@@ -32,6 +32,7 @@ use alloy::{
         eip7928::EMPTY_BLOCK_ACCESS_LIST_HASH,
     },
     primitives::{B256, U256, keccak256},
+    rpc::types::TransactionRequest,
 };
 use pool_transactions::PoolTransactions;
 use seal::seal;
@@ -320,6 +321,23 @@ impl Chain {
         } else {
             0
         }
+    }
+
+    /// Returns the configured gas price for an unsigned transaction that needs one and sets no fee, wei. `fork` is that
+    /// of the next block.
+    pub fn default_gas_price(&self, request: &TransactionRequest, fork: Hardfork) -> Option<u128> {
+        let is_open = request.fee_cap().is_none() && request.max_priority_fee_per_gas.is_none();
+        let is_old = match request.transaction_type {
+            Some(tx_type) => tx_type < 2,
+            None => fork < Hardfork::London,
+        };
+        let price = self.spec.dev.default_gas_price;
+        let price = price.filter(|_| is_open && is_old)?;
+        Some(
+            price
+                .max(self.next_base_fee().into())
+                .max(self.settings.min_gas_price),
+        )
     }
 
     /// Returns the suggested tip of a transaction for the next block, wei.

@@ -9,6 +9,7 @@
 //! - A failed read of the state aborts the run. It never counts as zero, nor as a failed transaction.
 
 mod block_access_list;
+mod block_start;
 pub mod bundle;
 pub mod call;
 mod cancel;

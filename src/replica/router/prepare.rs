@@ -19,7 +19,6 @@ use praline_chain::{
     facts::MissingFacts,
     pending::PendingBlock,
     pool::validate::{self, Rules},
-    spec::Hardfork,
     state::{StateError, StateRead},
     transaction::BlobError,
 };
@@ -185,33 +184,21 @@ fn complete(
             })?,
         });
     }
-    if let Some(price) = dev.default_gas_price
-        && has_open_gas_price(chain, request, now_ms)
-    {
-        let least = chain.settings().min_gas_price;
-        request.gas_price = Some(price.max(chain.next_base_fee().into()).max(least));
+    let fork = chain.next_rules(chain.next_timestamp(now_ms)).fork;
+    if let Some(price) = chain.default_gas_price(request, fork) {
+        request.gas_price = Some(price);
     }
     Ok(())
 }
 
 /// Returns whether the transaction does more than transfer value.
 fn runs_code(chain: &Chain, request: &TransactionRequest) -> Result<bool, StateError> {
-    let Some(to) = request.to.and_then(|to| to.to().copied()) else {
+    let to = request.to.and_then(|to| to.to().copied());
+    let Some(to) = to.filter(|_| request.authorization_list.is_none()) else {
         return Ok(true);
     };
     let account = chain.state().account(to)?;
     Ok(account.is_some_and(|account| account.code_hash != KECCAK256_EMPTY))
-}
-
-/// Returns whether the request needs a gas price and has none.
-fn has_open_gas_price(chain: &Chain, request: &TransactionRequest, now_ms: u64) -> bool {
-    let is_open = request.gas_price.is_none()
-        && request.max_fee_per_gas.is_none()
-        && request.max_priority_fee_per_gas.is_none();
-    let rules = chain.next_rules(chain.next_timestamp(now_ms));
-    let is_old = matches!(request.transaction_type, Some(0 | 1))
-        || (request.transaction_type.is_none() && !rules.is_active(Hardfork::London));
-    is_open && is_old
 }
 
 /// Estimates the gas of a transaction on the pending block, as anvil does.
@@ -223,8 +210,11 @@ pub(crate) fn estimate(
 ) -> Result<u64, Rejection> {
     let failed = |reason: String| Rejection::InvalidTransaction(reason);
     let timestamp = chain.next_timestamp(now_ms);
+    let header = chain.next_header(timestamp);
     let pending = if chain.pool().is_empty() {
-        None
+        // Only code can read what the block's system calls write.
+        let start = runs_code(chain, request)?.then(|| chain.state_at_start_of(&header));
+        start.transpose()?
     } else {
         Some(pending.state(chain, timestamp, cancel)?)
     };
@@ -233,7 +223,7 @@ pub(crate) fn estimate(
     let context = CallContext {
         spec: chain.spec(),
         chain_id: chain.settings().chain_id,
-        header: &chain.next_header(timestamp),
+        header: &header,
         state: pending.as_ref().unwrap_or(chain.state()),
         block_hash: &block_hash,
         signatures: &chain.settings().signatures,
@@ -242,12 +232,7 @@ pub(crate) fn estimate(
         gas_cap: chain.spec().whole_block_gas(gas_limit),
         cancel,
     };
-    // The leader assigns the nonce later.
-    let request = TransactionRequest {
-        nonce: None,
-        ..request.clone()
-    };
-    estimate_gas(&context, &request, None, None).map_err(|error| match error {
+    estimate_gas(&context, request, None, None).map_err(|error| match error {
         CallError::Reverted { reason, data } => Rejection::Reverted { reason, data },
         CallError::Rejected(rejection) => rejection,
         other => failed(other.to_string()),

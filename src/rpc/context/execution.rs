@@ -57,6 +57,10 @@ pub(crate) fn at<T>(
         let chain = view.chain();
         return with_context(view, &chain.head().header, chain.state(), call_gas, run);
     }
+    if id == BlockId::pending() {
+        let (header, state) = view.next_transaction_base()?;
+        return with_context(view, &header, &state, call_gas, run);
+    }
     let at = view.block_and_state(id)?;
     let state = at.state.as_ref();
     with_context(view, &at.block.header, state, call_gas, run)

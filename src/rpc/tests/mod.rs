@@ -12,6 +12,7 @@ mod fidelity;
 mod known_issues;
 mod layers;
 mod method_table;
+mod predictions;
 mod profiles;
 mod reads;
 mod server;

@@ -56,7 +56,10 @@ pub fn call_many(
             let block = bundle.block.as_ref();
             let mut executor =
                 CallExecutor::with_database(database, &context, call, overrides.take(), block)?;
-            let result = one(&mut executor, call, &context, limits);
+            if let Some(state) = state {
+                executor.keep_precompiles(state)?;
+            }
+            let result = run_call(&mut executor, call, &context, limits);
             database = executor.into_database();
             let (result, changes) = match result {
                 Ok((output, changes)) => (Ok(output), Some(changes)),
@@ -86,6 +89,7 @@ fn headers(first: &Header, count: usize) -> Vec<Header> {
         let mut header = header.clone();
         header.number = header.number.saturating_add(1);
         header.timestamp = header.timestamp.saturating_add(SECONDS_A_BLOCK);
+        header.slot_number = header.slot_number.map(|slot| slot.saturating_add(1));
         Some(header)
     };
     std::iter::successors(Some(first.clone()), next)
@@ -102,7 +106,7 @@ enum Failed {
     All(TraceError),
 }
 
-fn one(
+fn run_call(
     executor: &mut CallExecutor<'_>,
     call: &TransactionRequest,
     context: &CallContext<'_>,

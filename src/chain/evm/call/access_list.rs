@@ -15,7 +15,7 @@ pub fn create_access_list(
     state_overrides: Option<&StateOverride>,
 ) -> Result<(AccessList, u64, Option<String>), CallError> {
     let mut executor = CallExecutor::new(context, request, state_overrides, None)?;
-    executor.apply_default_price(context, request, None)?;
+    executor.imitate_transaction(context, request, None)?;
     let gas = context.gas_limit(request);
     // A legacy transaction has no list.
     executor.transaction.tx_type = executor.transaction.tx_type.max(1);

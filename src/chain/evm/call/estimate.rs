@@ -70,7 +70,7 @@ pub fn estimate_gas_to(
 ) -> WithConsole<Result<u64, CallError>> {
     let executor = CallExecutor::new(context, request, state_overrides, block_overrides);
     let executor = executor.and_then(|mut executor| {
-        executor.apply_default_price(context, request, block_overrides)?;
+        executor.imitate_transaction(context, request, block_overrides)?;
         Ok(executor)
     });
     WithConsole::record(executor, record_console, |executor| {
@@ -84,7 +84,7 @@ fn search(
     request: &TransactionRequest,
     executor: &mut CallExecutor<'_>,
 ) -> Result<u64, CallError> {
-    let rules = context.spec.rules(context.header);
+    let rules = executor.rules;
     let transaction = &executor.transaction;
     let least = transfer_gas(
         &rules,
@@ -167,7 +167,7 @@ fn highest_gas(
     let spec = context.spec;
     let asked = request.gas.filter(|gas| *gas >= least);
     let asked = asked.unwrap_or_else(|| spec.gas_in_block(executor.block_gas_limit()));
-    let mut highest = asked.min(spec.gas_caps(&spec.rules(context.header)).transaction);
+    let mut highest = asked.min(spec.gas_caps(&executor.rules).transaction);
     if executor.is_fee_credited() {
         return Ok(highest.min(context.gas_cap));
     }

@@ -16,7 +16,11 @@ use super::{
     reason::revert_reason,
     request::{self, Limits},
 };
-use crate::{limits::NodeLimits, spec::ChainSpec, transaction::fill};
+use crate::{
+    limits::NodeLimits,
+    spec::{ChainSpec, ForkRules},
+    transaction::fill,
+};
 use alloy::{
     eips::eip4844::DATA_GAS_PER_BLOB,
     primitives::{Address, U256},
@@ -47,7 +51,11 @@ pub(in crate::evm) struct CallExecutor<'a> {
     moved_precompiles: MovedPrecompiles,
     signatures: Signatures,
     spec: &'a ChainSpec,
+    /// The rules of the block, with its overridden number and time.
+    pub(in crate::evm) rules: ForkRules,
     limits: &'a NodeLimits,
+    /// The block's price of blob gas, if the call has it waived.
+    waived_blob_price: Option<u128>,
     /// The sender's own balance, if each run credits the sender with the fee.
     own_balance: Option<U256>,
     /// The gas of the last run, if that may have called the console.
@@ -80,10 +88,11 @@ impl<'a> CallExecutor<'a> {
         let mut transaction = request::transaction(request, context.chain_id)?;
         let signed = request.authorization_list.as_deref();
         ecrecover::impersonate_authorities(&mut transaction, signed, context.signatures);
+        let header = overrides::header_for_rules(context.spec, context.header, block_overrides);
         let mut environment = call_environment(
             context.spec,
             context.chain_id,
-            context.header,
+            &header,
             context.cancel.limits(),
         );
         environment.cfg_env.disable_nonce_check = true;
@@ -105,7 +114,9 @@ impl<'a> CallExecutor<'a> {
             moved_precompiles,
             signatures: context.signatures.clone(),
             spec: context.spec,
+            rules: context.spec.rules(&header),
             limits: context.cancel.limits(),
+            waived_blob_price: None,
             own_balance: None,
             console_run: None,
             cut_to: (request.gas > Some(context.gas_cap)).then_some(context.gas_cap),
@@ -129,13 +140,57 @@ impl<'a> CallExecutor<'a> {
             && !self.transaction.blob_hashes.is_empty()
             && let Some(blobs) = &mut block_env.blob_excess_gas_and_price
         {
-            blobs.blob_gasprice = 0;
+            self.waived_blob_price = Some(std::mem::take(&mut blobs.blob_gasprice));
         }
+    }
+
+    /// Moves and replaces the precompiles as these overrides do, which an earlier call has applied to the state.
+    pub(in crate::evm) fn keep_precompiles(
+        &mut self,
+        overrides: &StateOverride,
+    ) -> Result<(), CallError> {
+        let moved = overrides::moved_precompiles(overrides, self.environment.cfg_env.spec);
+        self.moved_precompiles = moved.map_err(CallError::InvalidOverride)?;
+        Ok(())
+    }
+
+    /// Makes the call run as its later transaction will: with that one's nonce and prices.
+    pub(super) fn imitate_transaction(
+        &mut self,
+        context: &CallContext<'a>,
+        request: &TransactionRequest,
+        overrides: Option<&BlockOverrides>,
+    ) -> Result<(), CallError> {
+        if let Some(nonce) = request.nonce {
+            self.advance_nonce(nonce)?;
+        }
+        let blobs = &mut self.environment.block_env.blob_excess_gas_and_price;
+        if let Some((blobs, price)) = blobs.as_mut().zip(self.waived_blob_price) {
+            blobs.blob_gasprice = price;
+            self.transaction.max_fee_per_blob_gas = price;
+        }
+        self.apply_default_price(context, request, overrides)
+    }
+
+    /// Gives the sender a future nonce, on which the address of a creation and its own authorizations depend. A used
+    /// nonce is ignored, as in geth.
+    fn advance_nonce(&mut self, nonce: u64) -> Result<(), CallError> {
+        let (caller, nonce) = (self.transaction.caller, request::unchecked_nonce(nonce));
+        if nonce > self.transaction.nonce {
+            let account = self.database.basic(caller).map_err(|error| error.0)?;
+            let info = AccountInfo {
+                nonce,
+                ..account.unwrap_or_default()
+            };
+            self.database.override_account(caller, info);
+            self.transaction.nonce = nonce;
+        }
+        Ok(())
     }
 
     /// Sets the missing price or tip of a call to that of its later transaction, so that contracts read the same
     /// GASPRICE and BASEFEE. Without a fee cap, the sender need not have the fee.
-    pub(super) fn apply_default_price(
+    fn apply_default_price(
         &mut self,
         context: &CallContext<'a>,
         request: &TransactionRequest,

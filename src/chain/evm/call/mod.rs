@@ -5,8 +5,9 @@
 //! - A call without a gas price pays no fee and reads a base fee of zero.
 //! - The sender must have the value and, at a given price, the fee.
 //!
-//! An estimate without a gas price differs, as in anvil and Hardhat: it runs with the price of the later transaction,
-//! and the sender is credited with the fee.
+//! Estimates and access lists differ, because they become part of a transaction. Without a gas price they run with the
+//! price of that transaction, as in anvil and Hardhat, and the sender is credited with the fee. With a future nonce they
+//! run as if the sender had reached it.
 //!
 //! Each request has one `executor::CallExecutor`, whose runs differ only in their gas.
 //!

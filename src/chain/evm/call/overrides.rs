@@ -2,7 +2,9 @@
 //! (geth's `internal/ethapi/override`).
 
 use super::{super::database::StateDatabase, CallError};
+use crate::spec::ChainSpec;
 use alloy::{
+    consensus::Header,
     primitives::{Address, U256},
     rpc::types::{
         BlockOverrides,
@@ -18,10 +20,29 @@ use revm::{
     primitives::hardfork::SpecId,
     state::AccountInfo as RevmAccountInfo,
 };
-use std::collections::BTreeMap;
+use std::{borrow::Cow, collections::BTreeMap};
 
 /// The new addresses of moved precompiles; `None` if an account override replaces the precompile.
 pub(in crate::evm) type MovedPrecompiles = BTreeMap<Address, Option<Address>>;
+
+/// Returns the header whose rules a call has. As in geth, a later number or time brings the hardforks up to there.
+pub(super) fn header_for_rules<'h>(
+    spec: &ChainSpec,
+    header: &'h Header,
+    overrides: Option<&BlockOverrides>,
+) -> Cow<'h, Header> {
+    let Some(overrides) = overrides else {
+        return Cow::Borrowed(header);
+    };
+    let mut later = header.clone();
+    let number = overrides.number.unwrap_or_default().saturating_to();
+    later.number = header.number.max(number);
+    later.timestamp = header.timestamp.max(overrides.time.unwrap_or_default());
+    if spec.rules(&later).blobs.is_some() {
+        later.excess_blob_gas.get_or_insert(0);
+    }
+    Cow::Owned(later)
+}
 
 /// Overrides fields of the block. The parent's beacon root is ignored: only `eth_simulateV1` uses it.
 pub(super) fn apply_block(

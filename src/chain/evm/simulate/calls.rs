@@ -18,6 +18,7 @@ use crate::{
             request::unchecked_nonce,
         },
         cancel::cancellable,
+        ecrecover::impersonate_authorities,
         overlay_database::{DatabaseError, OverlayDatabase},
     },
     spec::Hardfork,
@@ -156,10 +157,10 @@ impl Simulation<'_> {
         let free_blobs = !validation && call.blob_fee_cap() == 0;
         // With validation, `precheck` has found the call's nonce equal to the sender's.
         let nonce = unchecked_nonce(sender_nonce);
-        match evm.inspect_tx(l2.priced(
-            call.environment(nonce, free_blobs),
-            block.environment.block_env.basefee,
-        )) {
+        let mut transaction = call.environment(nonce, free_blobs);
+        let signed = call.request.authorization_list.as_deref();
+        impersonate_authorities(&mut transaction, signed, self.context.signatures);
+        match evm.inspect_tx(l2.priced(transaction, block.environment.block_env.basefee)) {
             Ok(outcome) => {
                 evm.ctx.journaled_state.database.commit(outcome.state);
                 evm.ctx.journaled_state.database.end_step();

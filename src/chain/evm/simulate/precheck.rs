@@ -133,7 +133,7 @@ pub(super) fn check(call: &Call<'_>, context: &CheckContext) -> Result<(), Viola
     if let Some(base_fee) = context.base_fee {
         check_fees(call, base_fee, context.validation)?;
     }
-    if call.tx_type() == 3 {
+    if call.run_type() == 3 {
         check_blobs(call, context)?;
     }
     let authorizations = call.request.authorization_list.as_ref();

@@ -14,7 +14,6 @@ use revm::{
     context::{Cfg, ContextTr},
     handler::PrecompileProvider,
     interpreter::{CallInputs, InterpreterResult},
-    precompile::{PrecompileSpecId, Precompiles},
     primitives::hardfork::SpecId,
 };
 
@@ -22,7 +21,7 @@ use revm::{
 #[derive(Debug)]
 pub(super) struct PlacedPrecompiles {
     placed: PrecompilesMap,
-    warm: &'static AddressSet,
+    warm: AddressSet,
 }
 
 impl PlacedPrecompiles {
@@ -35,10 +34,11 @@ impl PlacedPrecompiles {
         let mut placed = overrides::precompiles(spec, moved);
         ecrecover::impersonate(&mut placed, signatures);
         l2.add_precompiles(&mut placed);
-        let fork = Precompiles::new(PrecompileSpecId::from_spec_id(spec));
+        let mut unmoved = overrides::precompiles(spec, &MovedPrecompiles::new());
+        l2.add_precompiles(&mut unmoved);
         Self {
             placed,
-            warm: fork.addresses_set(),
+            warm: unmoved.addresses().copied().collect(),
         }
     }
 }
@@ -63,6 +63,6 @@ where
     }
 
     fn warm_addresses(&self) -> &AddressSet {
-        self.warm
+        &self.warm
     }
 }

@@ -70,9 +70,9 @@ impl<'a> Call<'a> {
             chain_id,
             london: base_fee.is_some(),
         };
-        if call.tx_type() >= 3 && call.kind().is_create() {
+        if call.run_type() >= 3 && call.kind().is_create() {
             return Err(SimulateError::InvalidCall(
-                if call.tx_type() == 3 {
+                if call.run_type() == 3 {
                     "missing \"to\" in blob transaction"
                 } else {
                     "EIP-7702 transaction cannot be used to create contract"
@@ -95,6 +95,19 @@ impl<'a> Call<'a> {
             3
         } else {
             2
+        }
+    }
+
+    /// Returns the type by which the call runs. As in geth, its lists count even if its block shows a legacy
+    /// transaction.
+    pub(super) fn run_type(&self) -> u8 {
+        let request = self.request;
+        if request.authorization_list.is_some() {
+            4
+        } else if request.blob_versioned_hashes.is_some() {
+            3
+        } else {
+            self.tx_type().max(request.access_list.is_some().into())
         }
     }
 
@@ -122,7 +135,7 @@ impl<'a> Call<'a> {
     /// Returns the transaction for the EVM. `free_blobs`: blobs cost nothing.
     pub(super) fn environment(&self, nonce: u64, free_blobs: bool) -> TxEnv {
         let request = self.request;
-        let tx_type = match self.tx_type() {
+        let tx_type = match self.run_type() {
             // revm charges for blobs only in transactions of type 3.
             3 if free_blobs => 2,
             other => other,

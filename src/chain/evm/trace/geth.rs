@@ -144,6 +144,7 @@ pub fn trace_call(
         console = recorder.into_lines();
     }
     let number = context.header.number;
+    let has_state_gas = executor.rules.has_state_gas();
     let (block, transaction, database) = executor.parts();
     let mut transaction = transaction.clone();
     transaction.gas_limit = gas;
@@ -151,7 +152,7 @@ pub fn trace_call(
         outcome: &outcome,
         transaction: &transaction,
         block,
-        has_state_gas: context.spec.rules(context.header).has_state_gas(),
+        has_state_gas,
         database,
         position: TransactionPosition {
             block_number: number,

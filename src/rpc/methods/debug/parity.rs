@@ -7,7 +7,7 @@
 use crate::{
     context::{
         call::{Call, RpcResult},
-        execution::with_context,
+        execution::at,
         traces::{find_block, run_traced, trace_mined, with_block},
     },
     methods::{
@@ -170,9 +170,7 @@ async fn traced_calls(
     single: bool,
 ) -> RpcResult {
     let (traced, console) = run_traced(call, None, move |view, limits, server| {
-        let at = view.block_and_state(id.unwrap_or_default())?;
-        let (header, state) = (&at.block.header, at.state.as_ref());
-        with_context(view, header, state, server.call_gas, |context| {
+        at(view, id.unwrap_or_default(), server.call_gas, |context| {
             let WithConsole {
                 result: results,
                 console,

@@ -5,7 +5,7 @@
 use crate::{
     context::{
         call::{Call, RpcResult},
-        execution::with_context,
+        execution::{at, with_context},
         traces::{run_traced, with_block},
     },
     methods::{
@@ -51,15 +51,16 @@ async fn many(
         .bundle_calls(call.group())
         .check(count.max(bundles.len()), "calls")?;
     run_traced(&call, None, move |view, limits, server| {
-        let at = view.block_and_state(place.block)?;
-        let (header, before) = (&at.block.header, at.state.as_ref());
-        with_context(view, header, before, server.call_gas, |context| {
+        at(view, place.block, server.call_gas, |context| {
             let results = match place.transactions {
                 None => call_many(context, &bundles, state.as_ref(), None, limits)?,
-                Some(count) => with_block(view, &at.block, |block| {
-                    let after = Some((block, count));
-                    Ok(call_many(context, &bundles, state.as_ref(), after, limits)?)
-                })?,
+                Some(count) => {
+                    let record = view.block_and_state(place.block)?.block;
+                    with_block(view, &record, |block| {
+                        let after = Some((block, count));
+                        Ok(call_many(context, &bundles, state.as_ref(), after, limits)?)
+                    })?
+                }
             };
             Ok(Json::build(|out| {
                 List::write(out, |list| {

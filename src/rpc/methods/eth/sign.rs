@@ -4,7 +4,7 @@ use super::transactions::with_blob_proofs;
 use crate::{
     context::{
         call::{Call, RpcResult},
-        execution::with_context,
+        execution::at,
     },
     methods::table::{Method, methods},
     protocol::{
@@ -19,7 +19,7 @@ use crate::{
 use alloy::{
     consensus::{SignableTransaction as _, TxEip4844Variant, TypedTransaction},
     dyn_abi::TypedData,
-    eips::{BlockId, BlockNumberOrTag},
+    eips::BlockId,
     primitives::{Address, Bytes, Signature, eip191_hash_message},
     rpc::types::{AccessList, TransactionRequest},
 };
@@ -136,36 +136,28 @@ fn complete_at(
     let first = chain.accounts().first().copied();
     let sender = request.from.or(first).unwrap_or_default();
     request.from = Some(sender);
+    let nonce = chain.pool().next_nonce(sender, chain.nonce(sender)?);
+    request.nonce.get_or_insert(nonce);
     let gas = match request.gas {
         Some(gas) => gas,
-        None => estimate(view, &request, call_gas)?,
+        None => at(view, BlockId::pending(), call_gas, |context| {
+            Ok(estimate_gas(context, &request, None, None)?)
+        })?,
     };
+    let fork = view.next_rules().fork;
+    if let Some(price) = chain.default_gas_price(&request, fork) {
+        request.gas_price = Some(price);
+    }
     let defaults = Defaults {
         chain_id: chain.settings().chain_id,
-        nonce: chain.pool().next_nonce(sender, chain.nonce(sender)?),
+        nonce,
         gas,
         base_fee: chain.next_base_fee(),
         tip: chain.suggested_tip(),
         blob_base_fee: chain.next_blob_base_fee().unwrap_or_default(),
-        fork: view.next_rules().fork,
+        fork,
     };
     Ok((Arc::clone(chain), sender, fill(request, &defaults)?))
-}
-
-fn estimate(view: &View, request: &TransactionRequest, call_gas: CallGas) -> Result<u64, RpcError> {
-    let at = view.block_and_state(BlockId::Number(BlockNumberOrTag::Pending))?;
-    // The nonce is the sender's choice, and may be a future one.
-    let request = TransactionRequest {
-        nonce: None,
-        ..request.clone()
-    };
-    with_context(
-        view,
-        &at.block.header,
-        at.state.as_ref(),
-        call_gas,
-        |context| Ok(estimate_gas(context, &request, None, None)?),
-    )
 }
 
 /// Returns `{raw, tx}`, as execution-apis and geth do.
