@@ -12,41 +12,47 @@ macro_rules! node_limits {
     ($then:ident { $($rows:tt)* }) => {
         $then! {
             $($rows)*
-            /// Accounts and slots that one call fetches from the live network of a fork.
+            /// Forks: Accounts and storage slots that one call fetches from upstream.
             fork_facts: usize, fork_facts_max: NonZeroU32 = $crate::facts::REQUEST_FACTS_MAX as u64, [1, 1, 5];
-            /// Blocks of `eth_simulateV1`, with those that fill gaps. As in geth, the code is -38026.
+            /// Calls, simulations and proofs: Blocks in `eth_simulateV1`, including those that fill gaps. As in geth,
+            /// the error is -38026.
             simulated_blocks: usize, simulated_blocks_max: NonZeroU32 = $crate::evm::simulate::MAX_BLOCKS, [1, 1, 1];
-            /// Runs for an access list. If it still changes, the last list is the answer.
+            /// Calls, simulations and proofs: Executions for `eth_createAccessList`. If the list still changes, the
+            /// last one is returned.
             access_list_runs: usize, access_list_runs_max: NonZeroU32 = 16, [1, 1, 1];
-            /// Bytes of EVM memory in a call or a simulation.
+            /// Calls, simulations and proofs: EVM memory of a call or a simulation.
             call_memory_bytes: usize, call_memory_bytes_max: NonZeroU32 = 64 << 20, [1, 1, 1];
-            /// Bytes of EVM memory in a transaction, unless `--memory-limit` makes it a rule of the chain.
+            /// Transactions and the pool: EVM memory of a transaction, unless `--memory-limit` makes it a part of the
+            /// chain spec.
             transaction_memory_bytes: usize, transaction_memory_bytes_max: NonZeroU32 = 256 << 20, [1, 1, 1];
-            /// Changes of values in a call or a transaction. Each takes about 100 bytes until the end.
+            /// Transactions and the pool: State changes in a call or a transaction. Each takes about 100 bytes until
+            /// the execution ends.
             changes: usize, changes_max: NonZeroU32 = 2 << 20, [1, 1, 1];
-            /// Bytes of a transaction's logs. A block with more takes no further transaction.
+            /// Transactions and the pool: Size of a transaction's logs. A block that has more takes no further
+            /// transaction.
             log_bytes: usize, log_bytes_max: NonZeroU32 = 64 << 20, [1, 1, 1];
-            /// Gas for one call of MODEXP, BLAKE2F, a pairing or an MSM in a transaction. No time limit interrupts these.
+            /// Transactions and the pool: Gas for one call of MODEXP, BLAKE2F, a pairing or an MSM in a transaction. No
+            /// timeout interrupts these precompiles.
             precompile_gas: usize, precompile_gas_max: NonZeroU64 = 1_000_000_000, [1, 1, 1];
-            /// Transactions in the pool.
+            /// Transactions and the pool: Transactions in the pool.
             pool_transactions: usize, pool_transactions_max: NonZeroU32 = $crate::pool::MAX_TRANSACTIONS as u64, [1, 1, 1];
-            /// Bytes of the transactions in the pool.
+            /// Transactions and the pool: Size of all transactions in the pool.
             pool_bytes: usize, pool_bytes_max: NonZeroU32 = 256 << 20, [1, 1, 1];
-            /// Bytes of the pools in all snapshots.
+            /// Mining and cheats: Size of the transaction pools in all snapshots of `evm_snapshot`.
             snapshot_pool_bytes: usize, snapshot_pool_bytes_max: NonZeroU32 = 256 << 20, [1, 1, 1];
-            /// Blocks that one reorg replaces.
+            /// Mining and cheats: Blocks that one reorg replaces.
             reorg_blocks: usize, reorg_blocks_max: NonZeroU32 = $crate::REORG_DEPTH_MAX, [1, 1, 1];
-            /// Accounts that were added with their keys.
+            /// Mining and cheats: Accounts that were added with their keys, as by `personal_importRawKey`.
             added_accounts: usize, added_accounts_max: NonZeroU32 = $crate::accounts::keyring::ADDED_MAX as u64, [1, 1, 1];
-            /// Impersonated signatures.
+            /// Mining and cheats: Signatures of `anvil_impersonateSignature`.
             signatures: usize, signatures_max: NonZeroU32 = 65_536, [1, 1, 1];
-            /// Tokens.
+            /// Tokens and stored values: Tokens of a cluster.
             tokens: usize, tokens_max: NonZeroU32 = $crate::tokens::TOKENS_MAX as u64, [1, 1, 1];
-            /// Keys of `cluster_push`.
+            /// Tokens and stored values: Keys of `cluster_push`.
             kv_entries: usize, kv_entries_max: NonZeroU32 = $crate::kv::KV_ENTRIES_MAX as u64, [1, 1, 1];
-            /// Bytes of one such key and its value.
+            /// Tokens and stored values: Size of one key of `cluster_push` with its value.
             kv_entry_bytes: usize, kv_entry_bytes_max: NonZeroU32 = $crate::kv::KV_ENTRY_BYTES_MAX as u64, [1, 1, 1];
-            /// Bytes of all of them.
+            /// Tokens and stored values: Size of all keys and values of `cluster_push`.
             kv_bytes: usize, kv_bytes_max: NonZeroU32 = $crate::kv::KV_BYTES_MAX as u64, [1, 1, 1];
         }
     };

@@ -1,5 +1,5 @@
 //! Defines the limits of the server in one table. The fields of [`Limits`], the config's keys and the table in
-//! `docs/limits.md` are generated from it.
+//! `docs/limits.md` are generated from it. A row's comment begins with its heading there.
 
 use super::error::RpcError;
 use praline_chain::{
@@ -20,123 +20,139 @@ pub(crate) use praline_chain::limits::Limit;
 macro_rules! table {
     ($then:ident) => {
         praline_chain::node_limits!($then {
-            /// Bytes of a request: an HTTP body, or a message of a WebSocket or the socket file.
+            /// Requests and responses: Size of a request: an HTTP body, or a WebSocket or IPC message.
             request_bytes: usize, request_bytes_max: NonZeroU32 = 50 << 20, [1, 1, 1];
-            /// Bytes of a response, or of all responses of a batch.
+            /// Requests and responses: Size of a response, or of all responses of a batch.
             response_bytes: usize, response_bytes_max: NonZeroU32 = 160 << 20, [1, 1, 1];
-            /// Calls in a batch.
+            /// Requests and responses: Calls in a batch.
             batch_calls: usize, batch_calls_max: NonZeroU32 = 10_000, [1, 1, 1];
-            /// Bytes of the head of an HTTP request, at least 8 KiB. A longer one gets status 431 without a text.
+            /// Requests and responses: Size of the HTTP headers of a request, at least 8 KiB.
             head_bytes: usize, head_bytes_max: NonZeroU32 = 64 << 10, [1, 1, 1];
-            /// Bytes of the id of a call.
+            /// Requests and responses: Size of a JSON-RPC id.
             id_bytes: usize, id_bytes_max: NonZeroU32 = 1 << 10, [1, 1, 1];
-            /// Bytes of memory for the parameters of a call. An object counts 512, a list 320, and each further value 80.
+            /// Requests and responses: Memory for the parsed parameters of a call. An object counts 512 bytes, a list
+            /// 320, and each further value 80.
             parameter_bytes: usize, parameter_bytes_max: NonZeroU32 = 256 << 20, [1, 1, 1];
-            /// Bytes of memory for the lists in them, and for all large lists of calls in progress.
+            /// Requests and responses: Memory for the lists in a call's parameters, and for all large lists of calls in
+            /// progress.
             list_bytes: usize, list_bytes_max: NonZeroU32 = 64 << 20, [1, 2, 2];
-            /// Overridden slots of a call.
+            /// Calls, simulations and proofs: Storage slots in the state overrides of a call.
             overridden_slots: usize, overridden_slots_max: NonZeroU32 = 200_000, [1, 1, 1];
-            /// Blobs of a transaction request.
+            /// Transactions and the pool: Blobs in a transaction request.
             blobs: usize, blobs_max: NonZeroU32 = 64, [1, 1, 1];
-            /// Slots in the conditions of a transaction.
+            /// Transactions and the pool: Storage slots in the conditions of `eth_sendRawTransactionConditional`.
             condition_slots: usize, condition_slots_max: NonZeroU32 = 1_000, [1, 1, 1];
-            /// Accounts in a `tenderly_` method.
+            /// Mining and cheats: Accounts in one call of a `tenderly_` method.
             funded_accounts: usize, funded_accounts_max: NonZeroU32 = 1_000, [1, 1, 1];
-            /// Tracers in a `muxTracer`, at all levels.
+            /// Traces and debugging: Tracers in a `muxTracer`, at all levels.
             tracers: usize, tracers_max: NonZeroU32 = 64, [1, 1, 1];
-            /// Bytes of memory for a tracer's options.
+            /// Traces and debugging: Memory for a tracer's options.
             tracer_option_bytes: usize, tracer_option_bytes_max: NonZeroU32 = 1 << 20, [1, 1, 1];
-            /// Bytes of memory for typed data (EIP-712).
+            /// Signing: Memory for the typed data (EIP-712) of `eth_signTypedData`.
             typed_data_bytes: usize, typed_data_bytes_max: NonZeroU32 = 32 << 20, [1, 1, 1];
-            /// Types in it.
+            /// Signing: Struct types in typed data (EIP-712).
             typed_data_types: usize, typed_data_types_max: NonZeroU32 = 64, [1, 1, 1];
-            /// Bytes of its types, written out at each use.
+            /// Signing: Size of the types of typed data (EIP-712), expanded at each use.
             typed_data_type_bytes: usize, typed_data_type_bytes_max: NonZeroU32 = 256 << 10, [1, 1, 1];
-            /// Bytes of its definitions, once for each object.
+            /// Signing: Size of the hashed type definitions of typed data (EIP-712), counted once for each object.
             typed_data_hashed_bytes: usize, typed_data_hashed_bytes_max: NonZeroU32 = 16 << 20, [1, 1, 1];
-            /// Slots in a page of `debug_storageRangeAt`. `nextKey` leads to the rest.
+            /// Traces and debugging: Storage slots in a page of `debug_storageRangeAt`. `nextKey` leads to the rest.
             storage_page_slots: u64, storage_page_slots_max: NonZeroU32 = 100_000, [1, 1, 1];
-            /// Addresses of a filter for logs, or alternatives of one topic.
+            /// Logs, filters and subscriptions: Addresses in `eth_getLogs` or a log filter, or alternatives of one
+            /// topic.
             log_alternatives: usize, log_alternatives_max: NonZeroU32 = 100_000, [1, 1, 1];
-            /// Slots in `eth_getProof` or `eth_getStorageValues`.
+            /// Calls, simulations and proofs: Storage slots in `eth_getProof` or `eth_getStorageValues`.
             slots: usize, slots_max: NonZeroU32 = 16_384, [1, 16, 16];
-            /// Calls in `eth_callMany`, `eth_callBundle` or `trace_callMany`.
+            /// Calls, simulations and proofs: Calls in `eth_callMany`, `eth_callBundle` or `trace_callMany`.
             bundle_calls: usize, bundle_calls_max: NonZeroU32 = 1_000, [1, 1, 1];
-            /// Transactions of a block in a request.
+            /// Calls, simulations and proofs: Transactions of a block that a request passes as a parameter.
             block_transactions: usize, block_transactions_max: NonZeroU32 = 50_000, [1, 1, 1];
-            /// Blocks in `trace_filter`, or with transactions in a search of Otterscan.
+            /// Traces and debugging: Blocks in `trace_filter`, or blocks with transactions in a search of Otterscan.
             trace_filter_blocks: u64, trace_filter_blocks_max: NonZeroU32 = 10_000, [1, 1, 1];
-            /// Blocks in `eth_feeHistory`. As in geth, a longer range is cut, and `oldestBlock` shows it.
+            /// Calls, simulations and proofs: Blocks in `eth_feeHistory`. As in geth, a longer range is cut, and
+            /// `oldestBlock` shows it.
             fee_history_blocks: u64, fee_history_blocks_max: NonZeroU32 = 1_024, [1, 1, 1];
-            /// Percentiles in `eth_feeHistory`.
+            /// Calls, simulations and proofs: Reward percentiles in `eth_feeHistory`.
             percentiles: usize, percentiles_max: NonZeroU32 = 1_010, [1, 10, 10];
-            /// Bytes of memory for the parameters of any other search on a fork.
+            /// Forks: Memory for the parameters of a search on a fork, other than one of logs.
             fork_search_bytes: usize, fork_search_bytes_max: NonZeroU32 = 16 << 20, [1, 16, 16];
-            /// Requests to the live network for one search of logs.
+            /// Forks: Upstream requests for one `eth_getLogs`.
             fork_log_requests: usize, fork_log_requests_max: NonZeroU32 = 10_000, [1, 1, 20];
-            /// Bytes of a decompressed dump for `anvil_loadState`. `--load-state` takes any.
+            /// Dumps: Size of a decompressed dump for `anvil_loadState`. `--load-state` has no limit.
             dump_bytes: usize, dump_bytes_max: NonZeroU32 = 1 << 30, [1, 8, 8];
-            /// Bytes of memory that loading it takes.
+            /// Dumps: Memory for loading a dump with `anvil_loadState`.
             dump_memory_bytes: usize, dump_memory_bytes_max: NonZeroU32 = 768 << 20, [0, 1, 1];
-            /// Blocks with historical states in `anvil_dumpState`.
+            /// Dumps: Blocks with historical states in `anvil_dumpState`.
             dump_blocks: usize, dump_blocks_max: NonZeroU32 = 20_000, [0, 1, 1];
-            /// Snapshots (`evm_snapshot`) that no revert has removed yet.
+            /// Mining and cheats: Snapshots of `evm_snapshot` that no revert has removed.
             snapshots: usize, snapshots_max: NonZeroU32 = 65_536, [1, 4, 4];
-            /// Blocks of one `anvil_mine` that are built one by one, up to the default. More become a range of empty blocks.
+            /// Mining and cheats: Blocks of one `anvil_mine` that are built one by one, up to the default. More become
+            /// a range of empty blocks.
             real_blocks: u64, real_blocks_max: NonZeroU32 = 1 << 20, [1, 1, 1];
-            /// Seconds for a call or a search, and for all traces of a request. No call of a batch begins later.
+            /// Calls, simulations and proofs: Timeout of `eth_call`, of a search, and of all traces of a request. No
+            /// call of a batch begins later.
             run: Duration, run_seconds: NonZeroU32 = 120, [1, 1, 1];
-            /// Seconds for a transaction's trace without a `timeout`.
+            /// Traces and debugging: Timeout of a transaction's trace, unless the request has a `timeout`.
             trace_transaction: Duration, trace_transaction_seconds: NonZeroU32 = 5, [1, 1, 1];
-            /// Seconds for which a `…Sync` method waits if it is asked to; otherwise 20.
+            /// Transactions and the pool: Longest timeout that a client may ask of `eth_sendRawTransactionSync` or
+            /// `eth_sendTransactionSync`; without one they wait 20 seconds.
             sync: Duration, sync_seconds: NonZeroU32 = 60, [1, 1, 1];
-            /// Bytes of an artifact, a source or a build file.
+            /// Traces and debugging: Size of an artifact, a source or a build file of `--artifacts`.
             artifact_bytes: usize, artifact_bytes_max: NonZeroU32 = praline_solidity::FILE_BYTES_MAX, [1, 1, 1];
-            /// Instructions in `cluster_sourceLines`.
+            /// Traces and debugging: Program counters in `cluster_sourceLines`.
             source_positions: usize, source_positions_max: NonZeroU32 = 1_000, [1, 1, 1];
-            /// Chaos URLs of a node.
+            /// Branches and chaos URLs: Chaos URLs of a node.
             chaos_urls: usize, chaos_urls_max: NonZeroU32 = 256, [1, 1, 1];
-            /// Branches of a node.
+            /// Branches and chaos URLs: Branches of a node.
             branches: usize, branches_max: u32 = 4_096, [1, 1, 1];
-            /// Bytes of the blocks and old values that all branches have added.
+            /// Branches and chaos URLs: Estimated size of the blocks and old values that all branches have added.
+            /// Beyond it, writes in branches fail, except reverts, rollbacks and resets.
             branch_bytes: usize, branch_bytes_max: u64 = 1 << 30, [1, 1, 1];
-            /// Seconds after which an unused branch is deleted, unless it has its own `ttl`; 0: never.
+            /// Branches and chaos URLs: Time after which an unused branch is deleted, unless it has its own `ttl`; 0:
+            /// never.
             branch_idle: Duration, branch_idle_seconds: u64 = 3_600, [1, 1, 1];
-            /// Filters of a node.
+            /// Logs, filters and subscriptions: Installed filters of a node.
             filters: usize, filters_max: u32 = 10_000, [1, 2, 4];
-            /// Unfetched changes of a filter. A filter with more is removed.
+            /// Logs, filters and subscriptions: Changes that `eth_getFilterChanges` has not fetched. A filter with more
+            /// is removed.
             filter_changes: usize, filter_changes_max: NonZeroU32 = 100_000, [1, 1, 1];
-            /// Seconds after which an unused filter is removed.
+            /// Logs, filters and subscriptions: Time after which an unused filter is removed.
             filter_idle: Duration, filter_idle_seconds: NonZeroU64 = 300, [1, 1, 1];
-            /// Bytes of the blocks that filters or subscribers have not read. Those that are further behind end.
+            /// Logs, filters and subscriptions: Memory for the blocks that filters or subscribers have not read. Those
+            /// that lag further end.
             filter_bytes: usize, filter_bytes_max: NonZeroU32 = 128 << 20, [1, 1, 1];
-            /// Bytes of the addresses and topics of all filters and subscriptions.
+            /// Logs, filters and subscriptions: Memory for the addresses and topics of all filters and subscriptions.
             criteria_bytes: usize, criteria_bytes_max: NonZeroU32 = 32 << 20, [1, 2, 4];
-            /// Subscriptions of a connection.
+            /// Logs, filters and subscriptions: Subscriptions of a connection.
             subscriptions_per_connection: usize, subscriptions_per_connection_max: u32 = 1_024, [1, 1, 1];
-            /// Connections, of which other machines may have half, and as many to the socket file. A further one replaces
-            /// the longest idle one, or waits.
+            /// Connections and concurrency: Open TCP connections, of which other machines may have half, and as many
+            /// IPC connections. A new one replaces the longest idle one, or is queued.
             connections: usize, connections_max: NonZeroU32 = 4_096, [1, 1, 1];
-            /// Concurrent calls of a WebSocket or a client of the socket file. Further ones wait.
+            /// Connections and concurrency: Concurrent calls of a WebSocket or IPC connection. The rest are queued.
             calls_per_connection: usize, calls_per_connection_max: NonZeroU32 = 256, [1, 1, 1];
-            /// Concurrent calls beside the first one of each connection and batch. Further ones wait.
+            /// Connections and concurrency: Concurrent calls beyond the first one of each connection and batch. The
+            /// rest are queued.
             extra_calls: usize, extra_calls_max: NonZeroU32 = 4_096, [1, 1, 4];
-            /// Concurrent EVM runs and searches; by default one for each core, if that is more. Further ones wait. A
-            /// connection has half of them, and one is kept for local programs.
+            /// Connections and concurrency: Concurrent EVM executions and searches; by default one for each core, if
+            /// that is more. The rest are queued. A connection gets half of them, and one is reserved for local
+            /// programs.
             evm_runs: usize, evm_runs_max: NonZeroU32 = $crate::protocol::limits::default_evm_runs(), [1, 1, 1];
-            /// Concurrent transactions without `gas`, or with blobs. Further ones wait.
+            /// Connections and concurrency: Concurrent transactions that need a gas estimate or have blobs. The rest
+            /// are queued.
             preparations: usize, preparations_max: NonZeroU32 = 4, [0, 1, 4];
-            /// Concurrent requests to the live network. Further ones wait.
+            /// Forks: Concurrent upstream requests. The rest are queued.
             fork_requests: usize, fork_requests_max: NonZeroU32 = 4, [0, 1, 1];
-            /// Concurrent backups.
+            /// Connections and concurrency: Concurrent backups.
             backups: usize, backups_max: NonZeroU32 = 2, [1, 1, 1];
-            /// Bytes of all large requests in progress. Further ones wait over HTTP, and end a WebSocket.
+            /// Requests and responses: Memory for all large requests in progress. The rest are queued over HTTP, and
+            /// close a WebSocket.
             incoming_bytes: usize, incoming_bytes_max: NonZeroU32 = 128 << 20, [1, 2, 2];
-            /// Bytes of all large responses that clients have not read yet.
+            /// Requests and responses: Memory for all large responses that clients have not read yet.
             answer_bytes: usize, answer_bytes_max: NonZeroU32 = 192 << 20, [1, 1, 1];
-            /// Seconds for the head and for the body of a request, and for an idle HTTP connection.
+            /// Connections and concurrency: Timeout for the headers and for the body of a request, and of an idle HTTP
+            /// connection.
             idle: Duration, idle_seconds: NonZeroU32 = 120, [1, 1, 1];
-            /// Seconds for which a response or an event may stay unread.
+            /// Connections and concurrency: Timeout for a client to read a response or an event.
             send: Duration, send_seconds: NonZeroU32 = 30, [1, 1, 1];
         });
     };

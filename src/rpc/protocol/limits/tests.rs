@@ -9,6 +9,21 @@ use std::{fs, path::Path};
 
 const BEGIN: &str = "<!-- limits table: begin -->";
 const END: &str = "<!-- limits table: end -->";
+/// The sections of the manual. The comment of each limit begins with one of them.
+const HEADINGS: [&str; 12] = [
+    "Requests and responses",
+    "Connections and concurrency",
+    "Calls, simulations and proofs",
+    "Transactions and the pool",
+    "Signing",
+    "Traces and debugging",
+    "Logs, filters and subscriptions",
+    "Mining and cheats",
+    "Dumps",
+    "Forks",
+    "Branches and chaos URLs",
+    "Tokens and stored values",
+];
 
 fn shown(limit: Limit) -> String {
     if limit.value == Limit::NONE {
@@ -17,12 +32,16 @@ fn shown(limit: Limit) -> String {
     if limit.key.ends_with("bytes_max") {
         return match limit.value >> 10 {
             kib @ ..1_024 => format!("{kib} KiB"),
+            kib if kib.is_multiple_of(1 << 20) => format!("{} GiB", kib >> 20),
             kib => format!("{} MiB", kib >> 10),
         };
     }
     let mut digits = limit.value.to_string();
     for at in (1..digits.len()).rev().skip(2).step_by(3) {
         digits.insert(at, ',');
+    }
+    if limit.key.ends_with("_seconds") {
+        digits.push_str(" s");
     }
     digits
 }
@@ -33,15 +52,28 @@ fn the_manual_lists_each_limit() {
         evm_runs: EVM_RUNS_MIN,
         ..Limits::default()
     };
-    let rows = limits.rows().into_iter().map(|(what, of_groups)| {
-        let (what, key) = (what.trim().trim_end_matches('.'), of_groups[0].key);
-        let values = of_groups.map(shown).join(" | ");
-        ["| ", what, " | `", key, "` | ", &values, " |\n"].concat()
-    });
-    let table = format!(
-        "{BEGIN}\n| limit | key | local | other machines | other sites |\n| --- | --- | --: | --: | --: |\n{}",
-        rows.collect::<String>()
-    );
+    let mut sections = HEADINGS.map(|heading| (heading, String::new()));
+    for (comment, of_groups) in limits.rows() {
+        let key = of_groups[0].key;
+        let (heading, what) = comment.trim().split_once(": ").unwrap_or_default();
+        let section = sections.iter_mut().find(|(known, _)| *known == heading);
+        let (_, rows) = section.unwrap_or_else(|| {
+            panic!("begin the comment of `{key}` with one of {HEADINGS:?} and a colon")
+        });
+        let values = of_groups.map(shown);
+        let values = if values.iter().all(|value| *value == values[0]) {
+            &values[..1]
+        } else {
+            &values[..]
+        };
+        let (what, values) = (what.trim_end_matches('.'), values.join(" / "));
+        rows.extend(["| ", what, " | `", key, "` | ", &values, " |\n"]);
+    }
+    let mut table = format!("{BEGIN}\n");
+    for (heading, rows) in &sections {
+        let titles = "\n\n| limit | key | default |\n| --- | --- | --: |\n";
+        table.extend(["## ", heading, titles, rows, "\n"]);
+    }
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/limits.md");
     let mut page = fs::read_to_string(&path).unwrap();
     let range = page.find(BEGIN).unwrap()..page.find(END).unwrap();
