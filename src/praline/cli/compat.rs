@@ -115,6 +115,20 @@ const TABLE: &[CompatFlag] = &[
     ),
 ];
 
+/// Returns the names of each flag, its effect in Markdown, and the reason.
+#[cfg(test)]
+pub(super) fn effects() -> impl Iterator<Item = (Vec<&'static str>, String, &'static str)> {
+    TABLE.iter().map(|flag| {
+        let (effect, reason) = match flag.verdict {
+            Action::Warn(reason) => ("a warning".to_owned(), reason),
+            Action::Refuse(reason) => ("an error".to_owned(), reason),
+            Action::Only(value, reason) => (format!("an error, unless it is `{value}`"), reason),
+            Action::Unless(value, reason) => (format!("a warning, unless it is `{value}`"), reason),
+        };
+        ([&[flag.name][..], flag.aliases].concat(), effect, reason)
+    })
+}
+
 /// The given flags with their values.
 #[derive(Clone, Debug, Default)]
 pub(super) struct CompatFlags {

@@ -284,3 +284,18 @@ fn plain(name: &str) -> String {
 pub(super) fn names() -> impl Iterator<Item = &'static str> {
     NAMES.iter().map(|(name, _)| *name)
 }
+
+/// Returns ganache's names that differ from ours, each with its translation in Markdown.
+#[cfg(test)]
+pub(super) fn meanings() -> impl Iterator<Item = (&'static str, String)> {
+    NAMES.iter().filter_map(|&(name, ours)| {
+        let meaning = match ours {
+            Value(flag) | Switch(flag) | Path(flag) | Host(flag) if flag == name => return None,
+            Value(flag) | Switch(flag) | Path(flag) | Host(flag) => format!("`--{flag}`"),
+            Off(flag) => format!("the opposite of `--{flag}`"),
+            Header(start) => format!("`--fork-header '{start}VALUE'`"),
+            Before(flag) => format!("`--{flag}=-VALUE`"),
+        };
+        Some((name, meaning))
+    })
+}

@@ -1,5 +1,6 @@
 #![allow(clippy::unwrap_used)]
 
+mod reference;
 mod settings;
 mod surface;
 
@@ -46,6 +47,9 @@ fn the_short_help_fits_one_screen() {
         "--nodes",
         "--port",
         "--block-time",
+        "--fork-url <URL>",
+        "--artifacts <DIR>",
+        "--like <NODE>",
         "status",
         "--data-dir mychain",
     ] {

@@ -1,4 +1,4 @@
-//! Defines the config file. `chain-config/cluster.toml` explains the keys to users.
+//! Defines the config file. The comments of `chain-config/cluster.toml` explain the keys to users, also in the manual.
 //!
 //! The types check single values. `resolve` checks combinations.
 

@@ -21,7 +21,7 @@ use clap::{
 use std::{ffi::OsString, path::PathBuf};
 
 #[cfg(test)]
-pub(super) use settings::{keys, variables};
+pub(super) use settings::{keys, variable_and_keys, variables};
 
 pub(super) use member::{
     AddFlags, ClusterArgs, ConfigFlags, MachineFlags, MemberCommand, MemberFlags, NameFlags,
@@ -46,8 +46,8 @@ Examples:
   praline --nodes 1 --detach                    in the background; praline instances stop NAME ends it
   cast block-number -r http://127.0.0.1:8546    any client, any port
 
-Every flag can be set by an environment variable, `--chain-id` by PRALINE_CHAIN_ID; a flag beats
-the variable, which beats the config. All keys of a config are explained in chain-config/cluster.toml.";
+Every flag has an environment variable, such as PRALINE_CHAIN_ID for `--chain-id`. A flag overrides
+its variable, which overrides the config. docs/options.md lists all flags, variables and config keys.";
 
 const NODE_EXAMPLES: &str = "\
 Examples:
@@ -60,10 +60,13 @@ The chain is set by the config alone, because all nodes must agree on it. Data i
 the node resumes where it stopped, also after SIGKILL.";
 
 /// The flags that `praline -h` shows.
-const COMMON: [&str; 14] = [
+const COMMON: [&str; 17] = [
     "nodes",
     "port",
     "help",
+    "like",
+    "fork-url",
+    "artifacts",
     "chain-id",
     "hardfork",
     "accounts",
@@ -85,6 +88,7 @@ Examples:
   praline                      three nodes of one chain at ports 8545, 8546 and 8547
   praline --nodes 1            a plain dev chain, as anvil and ganache run one
   praline --data-dir mychain   the chain survives restarts
+  praline --fork-url URL       continue mainnet, or any other network, from its newest block
 
 `praline --help` lists all commands and flags.";
 

@@ -1,4 +1,5 @@
-//! Defines the flags that set config keys, one row each. A new flag needs no other change here.
+//! Defines the flags that set config keys, one row each. A new flag needs no other change here;
+//! `PRALINE_REWRITE=1 cargo test -p praline --lib reference` adds it to the manual.
 //!
 //! A row has three columns:
 //!
@@ -368,6 +369,19 @@ pub(in crate::cli) fn settings(command: &str, matches: &ArgMatches) -> Result<Se
 #[cfg(test)]
 pub(in crate::cli) fn variables(command: &str) -> impl Iterator<Item = String> {
     flags_of(command).map(|flag| flag.variable_name())
+}
+
+/// Returns the variable of a command's flag and the keys that it sets; nothing for a flag without a row.
+#[cfg(test)]
+pub(in crate::cli) fn variable_and_keys(command: &str, name: &str) -> Vec<String> {
+    let Some(flag) = flags_of(command).find(|flag| flag.name() == name) else {
+        return Vec::new();
+    };
+    let keys = flag.keys.split(' ');
+    let keys = keys
+        .filter(|key| !key.starts_with(['-', '~']))
+        .map(str::to_owned);
+    [flag.variable_name()].into_iter().chain(keys).collect()
 }
 
 /// Returns all flags with the keys that they set or remove.

@@ -147,7 +147,7 @@ pub(in crate::cli) struct ExportFlags {
 
 #[derive(Debug, Subcommand)]
 pub(in crate::cli) enum ForkAction {
-    /// Write the values to a file for `--fork-facts`, which starts the same fork again, also with `--fork-offline`
+    /// Write a fork's fetched state to a file, from which `--fork-facts` starts the same fork, also offline
     Export(ForkExportFlags),
 }
 

@@ -43,15 +43,22 @@ fn keys_below(header: &str) -> Option<Vec<String>> {
     Some(keys.map(str::to_owned).collect())
 }
 
+/// Returns all keys of a config as `table.key`.
+pub(super) fn config_keys() -> BTreeSet<String> {
+    let mut names = BTreeSet::new();
+    for table in keys_below("").unwrap() {
+        let keys =
+            keys_below(&format!("[{table}]")).or_else(|| keys_below(&format!("[[{table}]]")));
+        names.extend(keys.unwrap().iter().map(|key| format!("{table}.{key}")));
+    }
+    names
+}
+
 fn offered(root: &Path) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     add_command(&flags::command(), "praline", &mut names);
     names.extend(ganache::names().map(|name| format!("flag praline --{name}")));
-    for table in keys_below("").unwrap() {
-        let keys =
-            keys_below(&format!("[{table}]")).or_else(|| keys_below(&format!("[[{table}]]")));
-        names.extend(keys.unwrap().iter().map(|key| format!("key {table}.{key}")));
-    }
+    names.extend(config_keys().iter().map(|key| format!("key {key}")));
     // A test of `praline-rpc` keeps this table equal to the methods.
     let page = fs::read_to_string(root.join("docs/rpc.md")).unwrap();
     for row in page.lines().filter(|line| line.starts_with("| `")) {

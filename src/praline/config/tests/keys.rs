@@ -5,7 +5,8 @@ use crate::config::ColorChoice;
 
 /// serde names all keys of a table in the error for an unknown key.
 #[test]
-fn every_key_is_explained_in_the_shipped_config() {
+fn every_key_is_explained_in_the_shipped_config_or_with_the_limits() {
+    let limits = include_str!("../../../../docs/limits.md");
     let mut count = 0;
     for table in [
         "cluster", "chain", "mining", "accounts", "fork", "server", "peers", "storage", "files",
@@ -25,8 +26,8 @@ fn every_key_is_explained_in_the_shipped_config() {
                     .starts_with(&format!("{key} = "))
             });
             assert!(
-                explained,
-                "`{key}` of `[{table}]` is not in chain-config/cluster.toml"
+                explained || limits.contains(&format!("| `{key}` |")),
+                "`{key}` of `[{table}]` is neither in chain-config/cluster.toml nor in docs/limits.md"
             );
             count += 1;
         }
