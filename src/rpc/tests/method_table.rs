@@ -1,7 +1,10 @@
-//! Tests the table of methods: those of ganache, anvil and Hardhat (`methods.tsv`) beside those of this program.
+//! Generates the manual's table of methods: those of ganache, anvil and Hardhat (`methods.tsv`) beside ours.
 //!
-//! The test fails if docs/rpc.md is outdated. `PRALINE_REWRITE=1 cargo test -p praline-rpc method_table` writes it.
+//! `PRALINE_REWRITE=1 cargo test -p praline-rpc method_table` writes docs/rpc.md, and the signatures in
+//! docs/methods.md.
 #![allow(clippy::unwrap_used)]
+
+mod own;
 
 use super::bad_input::kinds::signature;
 use crate::endpoint::registry;
@@ -76,6 +79,7 @@ fn parameters(method: &Method) -> String {
 /// The table with its markers.
 fn table() -> String {
     let (others, methods) = (others(), registry::by_name());
+    let own_parameters = own::parameters();
     let own: BTreeSet<&str> = method_names().collect();
     let names: BTreeSet<&str> = others.keys().copied().chain(own.iter().copied()).collect();
     let mut by_namespace: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
@@ -115,7 +119,11 @@ fn table() -> String {
             let ours = if own.contains(name) { "✓" } else { "" };
             let method = methods.get(name);
             let access = method.map_or("", |method| word(method.access));
-            let parameters = method.map_or_else(String::new, |method| parameters(method));
+            let parameters = match (own_parameters.get(name), method) {
+                (Some(names), _) => format!("[({names})](methods.md#{})", name.to_lowercase()),
+                (None, Some(method)) => parameters(method),
+                (None, None) => String::new(),
+            };
             writeln!(
                 out,
                 "| `{name}` | {parameters} | {} | {} | {} | {ours} | {access} |",
@@ -131,19 +139,19 @@ fn table() -> String {
 }
 
 #[test]
-fn the_readme_has_the_generated_one() {
+fn the_manual_has_the_generated_table() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/rpc.md");
-    let readme = fs::read_to_string(&path).unwrap();
-    let start = readme.find(BEGIN).unwrap();
-    let end = readme.find(END).unwrap() + END.len();
+    let page = fs::read_to_string(&path).unwrap();
+    let start = page.find(BEGIN).unwrap();
+    let end = page.find(END).unwrap() + END.len();
     let table = table();
     if std::env::var_os("PRALINE_REWRITE").is_some() {
-        let written = format!("{}{table}{}", &readme[..start], &readme[end..]);
+        let written = format!("{}{table}{}", &page[..start], &page[end..]);
         fs::write(&path, written).unwrap();
         return;
     }
     assert!(
-        readme[start..end] == table,
+        page[start..end] == table,
         "the table of methods is old; `PRALINE_REWRITE=1 cargo test -p praline-rpc method_table` writes the new one"
     );
 }

@@ -1,5 +1,8 @@
 //! Tests that the manual and the examples are true.
 
 mod examples;
+mod links;
 mod properties;
 mod readme;
+mod tools;
+mod transcripts;

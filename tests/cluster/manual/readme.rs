@@ -1,63 +1,30 @@
 //! Runs the commands and snippets of the manual as printed, in network namespaces, because they use the default ports.
 
-use crate::harness::program_under_test;
-use std::{fs, path::Path, process::Command};
+use super::tools::{client_tools, path_with, read};
+use crate::harness::skip;
+use std::process::Command;
 
-/// Joins the shell blocks of a section. The command before a comment with a value must print that value.
-fn script_of(readme: &str, section: &str) -> (String, usize) {
-    let start = readme.find(section).expect("the section is there");
-    let section = &readme[start + section.len()..];
-    let section = &section[..section.find("\n## ").unwrap_or(section.len())];
-    let mut script = String::new();
-    let mut checks = 0;
-    for block in section.split("```sh\n").skip(1) {
-        for line in block.split("```").next().unwrap_or_default().lines() {
-            let (command, wanted) = line.split_once("  # ").unwrap_or((line, ""));
-            if wanted.trim().is_empty() {
-                script.push_str(command);
-            } else {
-                let (command, wanted) = (command.trim(), wanted.trim());
-                script.extend(["expect '", wanted, "' \"$(", command, ")\""]);
-                checks += 1;
-            }
-            script.push('\n');
-        }
-    }
-    (script, checks)
-}
-
-/// Runs a shell script in an empty directory and a new network namespace, if this machine allows that.
-fn runs(script: &str) {
-    let tools = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/clients/node_modules/.bin");
+/// Runs a shell script in an empty directory and a new network namespace, and returns its output. `None`: this
+/// machine lacks namespaces or cast.
+fn runs(script: &str) -> Option<String> {
+    let tools = client_tools()?;
     let has_namespaces = Command::new("unshare")
         .args(["-rn", "ip", "link", "set", "lo", "up"])
         .status()
         .is_ok_and(|status| status.success());
-    let has_cast = tools.join("cast").exists();
-    assert!(
-        has_cast || std::env::var_os("CI").is_none_or(|value| value.is_empty()),
-        "cast is missing, and with `CI` set this test must run: `npm ci --prefix tests/clients`"
-    );
-    if !has_cast || !has_namespaces {
-        crate::harness::skip("needs cast (`npm ci --prefix tests/clients`) and network namespaces");
-        return;
+    if !has_namespaces {
+        skip("needs network namespaces");
+        return None;
     }
     let script = format!(
         "set -em\nip link set lo up\ntrap 'kill $(jobs -p) 2>/dev/null; wait' EXIT\n\
          expect() {{ [[ $2 == \"$1\" ]] || {{ echo \"wanted $1, got $2\"; exit 1; }}; }}\n{script}"
     );
     let dir = tempfile::tempdir().unwrap();
-    let program = program_under_test();
-    let path = std::env::join_paths(
-        [program.parent().unwrap(), &tools]
-            .into_iter()
-            .map(Path::to_owned)
-            .chain(std::env::split_paths(&std::env::var_os("PATH").unwrap())),
-    );
     let output = Command::new("unshare")
         .args(["-rn", "bash", "-c", &script])
         .current_dir(dir.path())
-        .env("PATH", path.unwrap())
+        .env("PATH", path_with(&tools))
         .env("TOOLS", tools.parent().unwrap())
         .output()
         .unwrap();
@@ -67,10 +34,7 @@ fn runs(script: &str) {
         String::from_utf8_lossy(&output.stdout),
         String::from_utf8_lossy(&output.stderr)
     );
-}
-
-fn read(path: &str) -> String {
-    fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(path)).unwrap()
+    Some(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
 /// Returns the first block of a language after some text.
@@ -83,9 +47,24 @@ fn block_after<'a>(text: &'a str, mark: &str, language: &str) -> &'a str {
 
 #[test]
 fn the_five_minutes_go_as_printed() {
-    let (commands, checks) = script_of(&read("README.md"), "## Five minutes with cast");
-    assert!(checks >= 5, "{commands}");
-    runs(&commands);
+    let (readme, section) = (read("README.md"), "## Five minutes with cast");
+    let commands = block_after(&readme, section, "sh");
+    let wanted = block_after(&readme, section, "text");
+    assert!(wanted.lines().count() >= 5, "{wanted}");
+    assert!(
+        !commands.contains('#'),
+        "zsh accepts no comments in a pasted block"
+    );
+    let Some(printed) = runs(commands) else {
+        return;
+    };
+    // Only the table of `praline status` comes first, and no banner.
+    let (status, rest) = printed.split_at(printed.len().saturating_sub(wanted.len()));
+    assert_eq!(rest, wanted, "{printed}");
+    assert!(
+        status.starts_with("NODE") && status.lines().count() < 10,
+        "{printed}"
+    );
 }
 
 #[test]
