@@ -5,8 +5,8 @@
 //!
 //! - *Keys*: `table.key` gets the flag's value (`true` for a switch), `table.key=text` gets this text, `-table.key` is
 //!   removed, and `~table.key` is removed from the config file alone.
-//! - *Flag*: a short form, the names (the help shows the first one), and `<VALUE>`. `[VALUE=text]` is optional, and `...`
-//!   marks a repeatable flag.
+//! - *Flag*: a short form, the names (the help shows the first one), and `<VALUE>`. `[VALUE=text]` is optional, and
+//!   `...` marks a repeatable flag.
 //! - *Help*: one line.
 //!
 //! The variable `PRALINE_CHAIN_ID` sets the same as `--chain-id`, and so on. Two flags that set the same key exclude
