@@ -14,8 +14,8 @@ use std::{
 
 pub(crate) use praline_chain::limits::Limit;
 
-/// Passes the rows to a macro. A row has a field, its key in `[server]`, and its default. The numbers in brackets divide
-/// the value for local programs, other machines and pages of other sites; 0 exempts a group. The rows of
+/// Passes the rows to a macro. A row has a field, its key in `[server]`, and its default. The numbers in brackets
+/// divide the value for local programs, other machines and pages of other sites; 0 exempts a group. The rows of
 /// [`NodeLimits`] follow these.
 macro_rules! table {
     ($then:ident) => {
@@ -186,7 +186,7 @@ pub struct CallGas {
     pub least: u64,
     /// Whether the limit stays below a larger block gas limit.
     pub is_fixed: bool,
-    /// Whether calls get all gas of a block, however large. Without this they end within seconds, so that nobody waits long.
+    /// Whether calls get all gas of a block, however large. Otherwise a cap makes them end within seconds.
     pub takes_any_block: bool,
 }
 
