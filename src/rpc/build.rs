@@ -1,4 +1,4 @@
-//! Compresses the page (`src/page`) into the program, as a table of files with a common digest.
+//! Compresses the web page (`src/page`) and embeds it in the binary, as a table of files with a shared digest.
 
 use flate2::{Compression, write::GzEncoder};
 use std::{
@@ -12,7 +12,7 @@ use std::{
     path::Path,
 };
 
-/// The served files by extension, with their types.
+/// The extensions of the served files, with their content types.
 const KINDS: [(&str, &str); 3] = [
     ("html", "text/html; charset=utf-8"),
     ("css", "text/css; charset=utf-8"),
@@ -51,13 +51,13 @@ fn main() -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// Reads the served files by their names in the folder.
+/// Reads the served files below `dir`, keyed by relative path.
 fn read(
-    folder: &Path,
+    dir: &Path,
     prefix: &str,
     files: &mut BTreeMap<String, String>,
 ) -> Result<(), Box<dyn Error>> {
-    for entry in fs::read_dir(folder)? {
+    for entry in fs::read_dir(dir)? {
         let path = entry?.path();
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         let name = format!("{prefix}{name}");

@@ -1,4 +1,4 @@
-//! Fuzzes the body of a request; see [`crate::fuzzing`].
+//! The fuzz target for request bodies.
 
 use crate::{
     Limits,
@@ -10,16 +10,16 @@ use praline_replica::testing::TestCluster;
 use std::cell::RefCell;
 use tokio::runtime::{Builder, Runtime};
 
-/// The number of bodies for one chain.
+/// The number of bodies after which the chain is recreated.
 const BODIES_PER_CHAIN: u32 = 1_000;
-/// The code of a defect, which no input may cause.
+/// The code of an internal error, which no input may cause.
 const INTERNAL_ERROR: &[u8] = br#""code":-32603"#;
 
 struct Server {
     runtime: Runtime,
     endpoint: Endpoint,
     _cluster: TestCluster,
-    answered: u32,
+    handled: u32,
 }
 
 thread_local! {
@@ -43,17 +43,18 @@ fn start() -> Option<Server> {
         runtime,
         endpoint,
         _cluster: cluster,
-        answered: 0,
+        handled: 0,
     })
 }
 
-/// Answers a body as JSON-RPC. A small first byte selects the parameters of the method in the second byte instead.
+/// Handles `data` as a JSON-RPC body. If the first byte is small, the second byte selects a method instead, and the
+/// rest is its parameters.
 #[allow(clippy::missing_panics_doc)]
 pub fn body(data: &[u8]) {
     let call;
     let message = match data {
         [first, method, params @ ..] if *first < 8 => {
-            let names: Vec<_> = registry::all().map(|one| one.names[0]).collect();
+            let names: Vec<_> = registry::all().map(|method| method.names[0]).collect();
             let index = usize::from(*first) * 256 + usize::from(*method);
             let name = names[index % names.len()];
             let head = format!(r#"{{"jsonrpc":"2.0","id":1,"method":"{name}","params":"#);
@@ -63,21 +64,23 @@ pub fn body(data: &[u8]) {
         _ => data,
     };
     SERVER.with_borrow_mut(|kept| {
-        let server = kept.take().filter(|it| it.answered < BODIES_PER_CHAIN);
+        let server = kept
+            .take()
+            .filter(|server| server.handled < BODIES_PER_CHAIN);
         let Some(mut server) = server.or_else(start) else {
             return;
         };
-        server.answered += 1;
-        let answer = server.runtime.block_on(
+        server.handled += 1;
+        let response = server.runtime.block_on(
             server
                 .endpoint
                 .dispatch(message, &Caller::local(server.endpoint.context())),
         );
-        let is_internal = answer.is_some_and(|answer| {
-            answer
+        let is_internal = response.is_some_and(|response| {
+            response
                 .into_text()
                 .windows(INTERNAL_ERROR.len())
-                .any(|it| it == INTERNAL_ERROR)
+                .any(|window| window == INTERNAL_ERROR)
         });
         assert!(!is_internal, "a defect of the node");
         *kept = Some(server);

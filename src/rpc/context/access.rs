@@ -1,26 +1,27 @@
-//! Defines which callers may call a method: each method needs an authority, and each caller has a role.
+//! Defines which callers may call a method: each method needs a permission, and each caller has a role.
 //!
-//! A token names the role. Without one, a program on the node's machine is an admin, and all others have the role of
-//! `--anonymous`. By default a dev chain is as open as anvil: all clients of the port can use its accounts. Members,
-//! leadership, faults, backups and private keys belong to programs that could also start the node. A web page is not
-//! such a program, because any site can send requests to a loopback address. `docs/security.md` has the whole table.
+//! A token determines the role. Without one, a program on the node's machine is an admin, and all other callers have
+//! the role set by `--anonymous`. By default a dev chain is as open as anvil: any client that reaches the port can use
+//! its accounts. Membership, leadership, faults, backups and private keys are reserved for programs that could also
+//! start the node. That excludes web pages, because any site can send requests to a loopback address.
+//! `docs/security.md` has the full table.
 
 use super::caller::Caller;
 use crate::protocol::error::RpcError;
 use praline_chain::tokens::Role;
 
-/// The authority that a method needs.
+/// The permission that a method needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Access {
-    /// Changes nothing that others see. Filters and subscriptions belong to their client.
+    /// Changes no shared state. Filters and subscriptions are private to their client.
     Read,
     /// Sends a transaction that its client has signed.
     Send,
-    /// Signs with an unlocked account, also to send the transaction.
+    /// Signs with an unlocked account, and may also send the transaction.
     Sign,
-    /// Changes the chain by other means than a transaction of its sender.
+    /// Changes the chain other than through a transaction signed by its sender.
     Cheat,
-    /// Changes the cluster, or takes a private key.
+    /// Changes the cluster, or imports a private key.
     Admin,
     /// Reads the contracts of `--artifacts`, without their sources.
     Names,
@@ -56,7 +57,7 @@ pub enum Anonymous {
     Cheat,
 }
 
-/// The authorities that a node's flags grant.
+/// The permissions that a node's flags grant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Policy {
     /// Whether cheats are allowed.
@@ -77,7 +78,7 @@ impl Default for Policy {
 }
 
 impl Policy {
-    /// Returns the role of a caller; `None`: it may do nothing.
+    /// Returns the role of a caller, or `None` if it has no access at all.
     pub(crate) fn role_of(self, caller: &Caller) -> Option<Role> {
         if let Some(grant) = &caller.grant {
             return Some(grant.role());
@@ -92,7 +93,7 @@ impl Policy {
         }
     }
 
-    /// Refuses a caller without the authority for `what`.
+    /// Refuses a caller without the permission for `what`.
     pub(crate) fn check(self, what: &str, access: Access, caller: &Caller) -> Result<(), RpcError> {
         let has_token = caller.grant.is_some();
         let is_local = caller.client == Client::Local && !has_token;
@@ -109,7 +110,7 @@ impl Policy {
         let reason = match access {
             _ if is_local => return Ok(()),
             Access::Secret => format!("{local}; call it there, without a token"),
-            // `--allow-remote-admin` trusts a network. A token would outlast that trust.
+            // `--allow-remote-admin` must not allow this: a token would stay valid after the flag is removed.
             Access::Tokens if !has_token => {
                 format!("{local}; call it there, or with a token of the role `admin`")
             }

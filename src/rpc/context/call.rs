@@ -24,15 +24,15 @@ pub(crate) type RpcResult = Result<Json, RpcError>;
 pub(crate) struct Call {
     /// The method's name in the request.
     pub(crate) method: &'static str,
-    /// Who has sent it.
+    /// The sender of the request.
     pub(crate) caller: Caller,
     /// The state that all calls share.
     pub(crate) context: Arc<Context>,
-    /// The blocks by which its reads are behind the chain, at a chaos URL.
+    /// How many blocks the call's reads lag behind the head. Set by a chaos URL.
     pub(crate) behind: u64,
-    /// Cancels the long work of this call.
+    /// Cancels the blocking work of this call.
     cancel: CancelFlag,
-    /// Collects unknown facts of a fork; see [`Self::collecting`].
+    /// Collects the upstream values that a fork has not fetched yet; see [`Self::collecting`].
     missing: Option<MissingFacts>,
 }
 
@@ -45,7 +45,7 @@ impl Deref for Call {
 }
 
 impl Call {
-    /// Creates a client's call. Dropping the guard cancels its long work.
+    /// Creates a client's call. Dropping the guard cancels its blocking work.
     pub(crate) fn new(
         context: &Arc<Context>,
         method: &'static str,
@@ -63,7 +63,7 @@ impl Call {
         (call, guard)
     }
 
-    /// Creates a call of the node itself, which is never cancelled.
+    /// Creates an internal call, made by the node itself. It is never cancelled.
     pub(crate) fn own(context: &Arc<Context>) -> Self {
         Self {
             method: "",
@@ -78,12 +78,12 @@ impl Call {
         }
     }
 
-    /// Refuses the call if its client lacks an authority for one use of the method, which the error names.
+    /// Checks a permission that only some uses of the method need. `what` names that use in the error.
     pub(crate) fn check_access_for(&self, what: &str, access: Access) -> Result<(), RpcError> {
         self.node.policy.check(what, access, &self.caller)
     }
 
-    /// Returns the clients with which this one has limits in common.
+    /// Returns the group of callers whose limits this call shares.
     pub(crate) fn group(&self) -> Group {
         self.caller.quota.group
     }
@@ -93,21 +93,24 @@ impl Call {
         self.caller.quota.budget()
     }
 
-    /// Returns the memory that this client and others have in common.
+    /// Returns the quota of the caller's group.
     pub(crate) fn memory(&self) -> &Quota {
         &self.caller.quota
     }
 
-    /// Waits until this call may ask the live network. The request keeps the permit until its answer.
+    /// Waits for a permit to query the upstream node. Hold it until the response arrives.
     pub(crate) async fn upstream_turn(&self) -> Option<SemaphorePermit<'_>> {
         self.caller.quota.upstream.acquire().await.ok()
     }
 
-    /// Returns the URL of a path such as `/branch/a`, as this call's client reaches it.
+    /// Returns the full URL of a path such as `/branch/a`, as seen by the client.
     pub(crate) fn url_of(&self, path: &str) -> String {
         let configured = || {
             let status = self.backend.status();
-            let own = status.members.into_iter().find(|it| it.id == status.node);
+            let own = status
+                .members
+                .into_iter()
+                .find(|member| member.id == status.node);
             let address = own.map(|own| own.member.rpc_address);
             format!("http://{}", address.unwrap_or_default())
         };
@@ -120,7 +123,10 @@ impl Call {
     /// Returns the printer for executions of this call.
     pub(crate) fn printer(&self) -> &ExecutionPrinter {
         static SILENT: LazyLock<ExecutionPrinter> = LazyLock::new(ExecutionPrinter::default);
-        let has_guesses = self.missing.as_ref().is_some_and(|it| !it.is_empty());
+        let has_guesses = self
+            .missing
+            .as_ref()
+            .is_some_and(|missing| !missing.is_empty());
         if self.caller.is_quiet || has_guesses {
             &SILENT
         } else {
@@ -128,7 +134,7 @@ impl Call {
         }
     }
 
-    /// Returns the same call for a run that collects unknown facts. If there are any, the answer must be dropped.
+    /// Returns a copy of this call that records missing facts. If it records any, its result must be discarded.
     pub(crate) fn collecting(&self, missing: &MissingFacts) -> Self {
         Self {
             missing: Some(missing.clone()),
@@ -136,7 +142,7 @@ impl Call {
         }
     }
 
-    /// Reads the chain, at least as new as everything acknowledged before.
+    /// Reads the chain. The result includes every write that was acknowledged before this call.
     pub(crate) async fn chain(&self) -> Result<Arc<Chain>, RpcError> {
         let mut chain = self.context.chain().await?;
         if self.behind > 0 {
@@ -148,7 +154,7 @@ impl Call {
         })
     }
 
-    /// Returns a consistent view of the newest chain and its history. The end of the call cancels work on it.
+    /// Returns a consistent view of the latest chain and its history. Work on it is cancelled when the call ends.
     pub(crate) async fn view(&self) -> Result<View, RpcError> {
         let chain = self.chain().await?;
         let archive = Arc::clone(self.backend.archive());
@@ -156,12 +162,12 @@ impl Call {
         Ok(view.cancelled_by(self.cancel.clone()))
     }
 
-    /// Returns the flag that ends work on this call.
+    /// Returns the flag that cancels this call's work.
     pub(crate) fn cancel_flag(&self) -> &CancelFlag {
         &self.cancel
     }
 
-    /// Runs long work (the EVM, a scan of many blocks) on a thread that may block.
+    /// Runs blocking work (the EVM, a scan of many blocks) on a blocking thread.
     pub(crate) async fn run<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> Result<T, RpcError> + Send + 'static,
@@ -172,8 +178,8 @@ impl Call {
             .await
     }
 
-    /// Runs work as [`Self::run`] does if it `is_long`, and otherwise on this thread, because a change of threads takes
-    /// longer than short work.
+    /// Like [`Self::run`] if `is_long`. Otherwise runs the work inline, because a thread switch would cost more than
+    /// the work.
     pub(crate) async fn run_if<T: Send + 'static>(
         &self,
         is_long: bool,
@@ -186,7 +192,7 @@ impl Call {
         }
     }
 
-    /// Does the same as [`Self::run`] with a [`Self::view`].
+    /// Like [`Self::run`], but passes a [`Self::view`] to the work.
     pub(crate) async fn run_on_view<T: Send + 'static>(
         &self,
         work: impl FnOnce(&View) -> Result<T, RpcError> + Send + 'static,
@@ -205,7 +211,7 @@ impl Call {
             .await
     }
 
-    /// Finds a block, or refuses the call.
+    /// Finds a block, or returns an error if it does not exist.
     pub(crate) async fn existing_block(
         &self,
         id: impl Into<BlockId>,
@@ -214,7 +220,7 @@ impl Call {
         block.ok_or_else(|| RpcError::server("header not found"))
     }
 
-    /// Reads the state after a block. Without an id this is the newest one.
+    /// Reads the state after a block, by default the latest one.
     pub(crate) async fn read_state<T: Send + 'static>(
         &self,
         id: Option<BlockId>,

@@ -1,7 +1,7 @@
 //! Describes who sends a request: its rights, its quota and its subscriptions.
 //!
-//! `server/client.rs` makes the caller of an HTTP request or a WebSocket. A client of the socket file and the program
-//! of a tab are local ones.
+//! `server/http/client.rs` builds the caller of an HTTP request or a WebSocket. IPC clients and the program in a
+//! browser tab are local callers.
 
 use super::{Context, access::Client, quota::Quota, session::Session};
 use crate::protocol::limits::Group;
@@ -15,22 +15,22 @@ use tokio::sync::Semaphore;
 pub(crate) struct Caller {
     /// Where the request comes from.
     pub(crate) client: Client,
-    /// Its token, which replaces the rights of its origin.
+    /// Its token, whose role overrides the rights of its origin.
     pub(crate) grant: Option<Arc<Grant>>,
-    /// Whether its calls are not printed, as the frequent ones of a member's page.
+    /// Whether its calls are left out of the log. Set for the node's own web page, which calls frequently.
     pub(crate) is_quiet: bool,
-    /// What it has in common with the other callers of its group.
+    /// The quota that it shares with the other callers of its group.
     pub(crate) quota: Arc<Quota>,
-    /// The threads for long work that its connection may use.
+    /// Its connection's permits for blocking threads.
     pub(crate) threads: Arc<Semaphore>,
     /// Its subscriptions, if its connection supports them.
     pub(crate) session: Option<Arc<Session>>,
-    /// The URL at which it reaches this node, without a path; `None`: it uses none.
+    /// The base URL through which it reaches this node, or `None` if its transport has no URL.
     pub(crate) server_url: Option<Arc<str>>,
 }
 
 impl Caller {
-    /// Returns a program on this machine.
+    /// Returns a caller with the rights of a local program.
     pub(crate) fn local(context: &Context) -> Self {
         let quota = context.node.workers.quota(Group::Local);
         Self {
@@ -53,17 +53,17 @@ impl Caller {
     }
 }
 
-/// A token that a caller has shown.
+/// A token that a caller has presented.
 #[derive(derive_more::Debug)]
 #[debug("Grant({})", token.name)]
 pub(crate) struct Grant {
     token: Token,
-    /// The member whose chain has the token. The caller may use another chain, such as a branch.
+    /// The backend whose chain stores the token. The caller may be using another chain, such as a branch.
     issuer: Arc<dyn Backend>,
 }
 
 impl Grant {
-    /// Finds the token with this secret in the chain that a member has applied.
+    /// Looks up a token by its secret in the member's locally applied chain.
     pub(crate) fn find(secret: &[u8], issuer: &Arc<dyn Backend>) -> Option<Self> {
         Some(Self {
             token: issuer.local().tokens().find(secret)?.clone(),

@@ -1,34 +1,34 @@
 //! Serves `eth_subscribe("cluster")`: sends the result of `cluster_status` whenever it changes.
 //!
-//! *Invariants.* The state is read only while there are subscriptions. A client gets the current state at once, and
-//! then at most one message a [`PERIOD`], always a newer state. States in between are skipped.
+//! *Invariants.* The state is polled only while there are subscriptions. A client gets the current state immediately,
+//! then at most one message per [`PERIOD`], each with a newer state. Intermediate states are skipped.
 
 use crate::protocol::format::Json;
 use std::{future::pending, sync::Arc, time::Duration};
 use tokio::sync::watch;
 
-/// The interval between reads of the state, and the shortest one between messages.
+/// The polling interval, which is also the minimum interval between messages.
 pub(crate) const PERIOD: Duration = Duration::from_millis(50);
 
 /// Watches the state of the cluster.
 #[derive(Debug, Default)]
 pub(crate) struct ClusterWatch {
     state: watch::Sender<Option<Arc<Json>>>,
-    /// Cloned by each subscription.
+    /// Each subscription holds a clone, so the reference count shows whether there are any.
     subscribed: Arc<()>,
 }
 
-/// The states for one connection.
+/// One connection's receiver of cluster states.
 #[derive(Debug)]
 pub(crate) struct ClusterStates(watch::Receiver<Option<Arc<Json>>>);
 
 impl ClusterWatch {
-    /// Counts a new subscription until the result is dropped.
+    /// Registers a subscription, which lasts until the returned value is dropped.
     pub(crate) fn subscription(&self) -> Arc<()> {
         Arc::clone(&self.subscribed)
     }
 
-    /// Returns the states for a connection that may subscribe.
+    /// Returns a receiver of states for a connection that supports subscriptions.
     pub(crate) fn states(&self) -> ClusterStates {
         ClusterStates(self.state.subscribe())
     }
@@ -51,7 +51,7 @@ impl ClusterStates {
     pub(crate) async fn next(&mut self) -> Arc<Json> {
         loop {
             if self.0.changed().await.is_err() {
-                // The server is gone, and the connection ends soon.
+                // The server has stopped, so the connection is about to close.
                 pending::<()>().await;
             }
             if let Some(state) = self.0.borrow_and_update().clone() {
@@ -68,7 +68,7 @@ impl ClusterStates {
         self.0.borrow_and_update().clone()
     }
 
-    /// Lets [`Self::next`] return the current state again.
+    /// Makes [`Self::next`] return the current state again.
     pub(crate) fn resend(&mut self) {
         self.0.mark_changed();
     }

@@ -4,13 +4,13 @@ use praline_replica::api::ChainEvent;
 use std::sync::{Arc, OnceLock};
 use tokio::sync::broadcast::{Receiver, Sender};
 
-/// The number of a branch's events that a subscriber may be behind: more than the transactions of a full block.
+/// How many events a branch's subscriber may lag behind. Exceeds the number of transactions in a full block.
 const BRANCH_EVENTS_MAX: usize = 4_096;
 
 /// The events of a chain. Clones share them.
 ///
-/// A channel takes all its memory at once, and most branches never have a subscriber. So the default makes its channel
-/// for the first one.
+/// A broadcast channel allocates its whole capacity up front, and most branches never have a subscriber. So a default
+/// bus creates its channel on the first subscription.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct EventBus(Arc<OnceLock<Sender<ChainEvent>>>);
 
@@ -21,7 +21,7 @@ impl From<Sender<ChainEvent>> for EventBus {
 }
 
 impl EventBus {
-    /// Returns the events from now on.
+    /// Subscribes to future events.
     pub(crate) fn subscribe(&self) -> Receiver<ChainEvent> {
         let channel = self.0.get_or_init(|| Sender::new(BRANCH_EVENTS_MAX));
         channel.subscribe()
@@ -30,7 +30,7 @@ impl EventBus {
     /// Passes an event to the subscribers.
     pub(crate) fn send(&self, event: ChainEvent) {
         if let Some(channel) = self.0.get() {
-            // There may be none.
+            // Sending fails if there are no subscribers, which is fine.
             let _ = channel.send(event);
         }
     }

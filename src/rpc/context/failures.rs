@@ -1,4 +1,4 @@
-//! Finds out why a call or a transaction failed. A second run does that, so that runs that succeed cost nothing.
+//! Finds out why a call or a transaction failed by executing it again, so successful executions pay no overhead.
 
 use super::{
     call::Call,
@@ -21,7 +21,7 @@ pub(crate) fn project(artifacts: Option<&Artifacts>) -> Arc<Project> {
     artifacts.map(Artifacts::project).unwrap_or_default()
 }
 
-/// Explains a mined transaction; `None`: it succeeded.
+/// Returns the stack trace of a mined transaction, or `None` if it succeeded.
 pub(crate) async fn of_transaction(
     call: &Call,
     hash: B256,
@@ -107,7 +107,7 @@ pub(crate) async fn with_cause(call: &Call, hash: B256, error: RpcError) -> RpcE
     }
 }
 
-/// Returns how a mined transaction failed; `None`: it succeeded or is not mined.
+/// Returns how a mined transaction failed; `None` if it succeeded or is not mined.
 pub(crate) async fn failure_of(
     call: &Call,
     hash: B256,
@@ -126,7 +126,7 @@ pub(crate) async fn failure_of(
     .await
 }
 
-/// Returns the reason for a transaction's failure, in anvil's words.
+/// Returns the reason for a transaction's failure, worded as in anvil.
 pub(crate) fn reason_in(
     view: &View,
     record: &BlockRecord,

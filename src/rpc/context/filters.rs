@@ -1,12 +1,12 @@
 //! Implements filters (`eth_newFilter` and related methods).
 //!
-//! A filter belongs to one node, as with all Ethereum nodes, and expires after some minutes without a request. All
-//! filters share one list of events, and each has its position there. So a new block costs the same with any number of
-//! filters. The matching happens on request, without the lock.
+//! As in other Ethereum clients, a filter is local to one node and expires after a few minutes without a poll. All
+//! filters share one event list, and each keeps a cursor into it, so the cost of a new block does not depend on the
+//! number of filters. Events are matched when a filter is polled, outside the lock.
 //!
-//! Each request first takes the chain's events, so the changes of acknowledged writes are always there. A periodic task
-//! also takes them, so that the queue does not overflow. The number of filters, the size of the list and the changes of
-//! an answer are limited. A filter that falls behind is removed, because a filter with a gap would mislead its client.
+//! Each request first drains the chain's event channel, so it sees the changes of all acknowledged writes. A periodic
+//! task drains it too, to prevent an overflow. The number of filters, the size of the list and the number of changes
+//! per response are limited. A filter that falls too far behind is removed, because a gap would mislead its client.
 
 use super::{
     event_bus::EventBus,
@@ -36,7 +36,7 @@ use tokio::sync::{
     broadcast::{Receiver, error::TryRecvError},
 };
 
-/// The size of an event beside its blocks, bytes.
+/// The size of an event without its blocks, in bytes.
 const EVENT_BYTES: usize = 128;
 
 /// The kind of a filter.
@@ -53,9 +53,9 @@ pub(crate) enum FilterKind {
 /// An event for filters.
 #[derive(Clone, Debug)]
 enum Event {
-    /// A new block. Only blocks with logs are complete.
+    /// A new block's hash. The block itself is kept only if it has logs.
     Block(B256, Option<Arc<BlockRecord>>),
-    /// Blocks that left the chain.
+    /// Blocks removed from the chain.
     Removed(Vec<Arc<BlockRecord>>),
     /// A new transaction.
     Transaction(B256),
@@ -71,22 +71,23 @@ struct StoredEvent {
 #[derive(Debug)]
 struct Filter {
     kind: Arc<FilterKind>,
-    /// The number of the next event for this filter.
+    /// The sequence number of the next event that this filter will read.
     next: u64,
     /// The time of the last request.
     used: Duration,
-    /// The memory of its criteria.
+    /// The memory reserved for its criteria.
     _reservation: Option<Reservation>,
     _permit: OwnedSemaphorePermit,
 }
 
-/// The filters that a group of clients may have.
+/// The filter quota of one group of clients.
 #[derive(Clone, Debug)]
 struct Room {
     count: Limit,
     criteria_bytes: Limit,
     permits: Arc<Semaphore>,
-    /// The memory of the criteria, also of subscriptions, so that they leave room for events.
+    /// The memory budget for the criteria of filters and subscriptions. It is separate, so that criteria cannot use up
+    /// the memory for events.
     criteria_budget: ByteBudget,
 }
 
@@ -111,7 +112,7 @@ impl Room {
     }
 }
 
-/// What events and requests need to know of all filters, so that neither looks at each of them.
+/// Aggregates over all filters, so that neither events nor requests have to iterate over them.
 #[derive(Debug, Default)]
 struct Census {
     /// The number of filters at each position in the list of events.
@@ -143,12 +144,12 @@ impl Census {
 
 #[derive(Debug, Default)]
 struct Inner {
-    /// Present while there are filters.
+    /// The chain's events. `None` while there are no filters.
     events: Option<Receiver<ChainEvent>>,
     filters: HashMap<String, Filter>,
     census: Census,
     stored: VecDeque<StoredEvent>,
-    /// The number of the oldest event in the list.
+    /// The sequence number of the oldest event in the list.
     first: u64,
 }
 
@@ -157,9 +158,9 @@ struct Inner {
 pub(crate) struct Filters {
     inner: Mutex<Inner>,
     events: EventBus,
-    /// The memory of the events.
+    /// The memory budget for events.
     budget: ByteBudget,
-    /// In the order of [`Group`].
+    /// Indexed by [`Group`].
     rooms: [Room; 3],
     max_changes: usize,
     max_bytes: usize,
@@ -182,7 +183,7 @@ impl Filters {
         }
     }
 
-    /// Creates an empty set for another chain of the node. All sets have the limits together.
+    /// Creates an empty set for another chain of the node. All sets share the same limits.
     pub(crate) fn beside(&self, events: EventBus) -> Self {
         Self {
             inner: Mutex::default(),
@@ -194,14 +195,14 @@ impl Filters {
         }
     }
 
-    /// Locks the state after taking new events.
+    /// Locks the state, and drains new events into it.
     fn current(&self) -> MutexGuard<'_, Inner> {
         let mut inner = self.inner.lock();
         inner.take_events(&self.budget);
         inner
     }
 
-    /// Takes new events, and removes expired filters and unused events. A periodic task calls this.
+    /// Drains new events, and removes expired filters and events that all filters have read. Called periodically.
     pub(crate) fn tick(&self) {
         let now = self.host.uptime();
         let mut inner = self.current();
@@ -255,7 +256,7 @@ impl Filters {
         true
     }
 
-    /// Returns whether [`Self::changes`] needs a thread of its own.
+    /// Returns whether [`Self::changes`] needs a blocking thread.
     pub(crate) fn is_long(&self, id: &str) -> bool {
         let inner = self.current();
         let Some(filter) = inner.filters.get(id) else {
@@ -288,7 +289,7 @@ impl Filters {
         };
         let changes = Changes::of(&kind, &events, (self.max_changes, self.max_bytes));
         changes.inspect_err(|_| {
-            // The filter has a gap now.
+            // The client never receives these changes, so the filter would have a gap.
             self.remove(id);
         })
     }
@@ -310,7 +311,7 @@ fn not_found() -> RpcError {
 }
 
 impl Inner {
-    /// Returns the number of the next event.
+    /// Returns the sequence number of the next event.
     fn end(&self) -> u64 {
         self.first + self.stored.len() as u64
     }
@@ -343,7 +344,7 @@ impl Inner {
                 (Event::Block(block.hash, has_logs.then_some(block)), bytes)
             }
             ChainEvent::Removed(mut blocks) => {
-                // Only filters for logs read them.
+                // Only log filters read removed blocks, so blocks without logs can be dropped.
                 blocks.retain(|block| !block.header.logs_bloom.is_zero());
                 let bytes = blocks.iter().map(|block| block_bytes(block)).sum();
                 (Event::Removed(blocks), bytes)
@@ -393,7 +394,7 @@ impl Inner {
         tracing::warn!(dropped, "removed filters that fell behind");
     }
 
-    /// Removes events that all filters have passed.
+    /// Removes the events that all filters have read.
     fn drop_read_events(&mut self) {
         let Some(oldest) = self.census.oldest() else {
             self.events = None;
@@ -407,7 +408,7 @@ impl Inner {
     }
 }
 
-/// The list in an answer.
+/// The list of changes in a response.
 struct Changes {
     out: Vec<u8>,
     count: usize,
@@ -416,7 +417,7 @@ struct Changes {
 }
 
 impl Changes {
-    /// Returns the changes that events mean for a filter.
+    /// Converts events to the changes of one filter.
     fn of(kind: &FilterKind, events: &[Event], limits: (usize, usize)) -> Result<Json, RpcError> {
         let mut changes = Self {
             out: vec![b'['],
@@ -457,7 +458,7 @@ impl Changes {
     fn add_logs(&mut self, criteria: &FilterCriteria, block: &BlockRecord, removed: bool) {
         if covers(criteria.range, block) {
             for (entry, place) in logs::matching(block, &criteria.filter, removed) {
-                // The rest of the block only needs to show that the limit is exceeded.
+                // The limit is already exceeded, so skip the remaining logs.
                 if self.out.len() > self.max_bytes {
                     return;
                 }

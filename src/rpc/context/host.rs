@@ -1,4 +1,4 @@
-//! Defines the methods' access to the machine: time, randomness, tasks, and threads for long work.
+//! Defines the methods' access to the machine: time, randomness, tasks, and threads for blocking work.
 
 use crate::protocol::error::RpcError;
 use alloy::primitives::hex;
@@ -7,7 +7,7 @@ use std::{fmt, time::Duration};
 
 /// Provides time, randomness, tasks and threads. A server uses tokio and the system, a browser tab has its own.
 pub trait Host: Send + Sync + fmt::Debug + 'static {
-    /// Returns the time since a fixed moment. It never goes back.
+    /// Returns the monotonic time since an arbitrary fixed point.
     fn uptime(&self) -> Duration;
     /// Fills `bytes` with cryptographically secure random numbers; returns `false` if the system has none.
     fn fill_random(&self, bytes: &mut [u8]) -> bool;
@@ -15,7 +15,7 @@ pub trait Host: Send + Sync + fmt::Debug + 'static {
     fn sleep(&self, duration: Duration) -> BoxFuture<'static, ()>;
     /// Spawns a task.
     fn spawn(&self, task: BoxFuture<'static, ()>);
-    /// Runs work on a thread that it may block. The call returns at once.
+    /// Runs work on a blocking thread, and returns immediately.
     fn spawn_blocking(&self, work: Box<dyn FnOnce() + Send>);
 }
 

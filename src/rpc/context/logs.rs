@@ -15,7 +15,7 @@ use praline_chain::{archive::Order, block::BlockRecord, history::History as _, v
 use praline_types::{ByteBudget, Reservation};
 use std::sync::Arc;
 
-/// The size of a range that needs no thread of its own.
+/// The largest range of blocks that is searched without a blocking thread.
 const SHORT_RANGE: u64 = 16;
 /// The number of blocks after which a search yields to other work.
 const STEP_BLOCKS: u64 = 4096;
@@ -79,18 +79,18 @@ impl Range {
     }
 }
 
-/// A search for logs, in steps that are short enough for other work in between.
+/// A log search, split into short steps so that other work can run in between.
 #[derive(Debug)]
 pub(crate) struct Search {
     view: View,
     filter: Arc<LogFilter>,
     range: Range,
-    /// The bytes of the blocks that may still be searched without a thread of their own; `None`: it needs one.
+    /// How many more bytes of blocks may be searched inline, or `None` if the search needs a blocking thread.
     short: Option<usize>,
-    /// The unfinished list of logs.
+    /// The JSON list of the logs found so far.
     found: Vec<u8>,
     max_bytes: usize,
-    /// Counts the list between two steps: many searches may be between two steps at the same time.
+    /// Accounts for the list's memory between steps, because many searches may be paused at once.
     budget: ByteBudget,
     counted: Option<Reservation>,
 }
@@ -117,12 +117,13 @@ impl Search {
         })
     }
 
-    /// Returns whether the next step needs a thread of its own.
+    /// Returns whether the next step needs a blocking thread.
     pub(crate) fn is_long(&self) -> bool {
         self.short.is_none()
     }
 
-    /// Searches some blocks, and returns the list after the last one. A short step ends before large blocks.
+    /// Searches the next blocks, and returns the list once the range is complete. An inline step stops before a large
+    /// block.
     pub(crate) fn step(mut self) -> Result<Step, RpcError> {
         let (from, to) = match self.range {
             Range::Hash(hash) => {
@@ -162,7 +163,7 @@ impl Search {
         self.pause()
     }
 
-    /// Returns whether this step may search a block.
+    /// Returns whether a block fits into this step's remaining budget.
     fn has_room_for(&mut self, block: &BlockRecord) -> bool {
         let Some(bytes) = self.short else {
             return true;
@@ -202,7 +203,7 @@ impl Search {
 pub(crate) enum Step {
     /// The list of logs.
     Done(Json),
-    /// Further blocks remain.
+    /// More blocks remain.
     More(Box<Search>),
 }
 

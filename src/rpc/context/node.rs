@@ -1,4 +1,4 @@
-//! Holds what all chains of a node share. It never changes after the start.
+//! The settings and resources shared by all chains of a node. Immutable after startup.
 
 use super::{access::Policy, host::Host, report::request_log::OnRequest, work::Workers};
 use crate::protocol::{
@@ -26,7 +26,7 @@ pub struct ClusterIdentity {
     pub genesis_timestamp: u64,
 }
 
-/// Restarts a member of this process by name. The error is the reason for a refusal.
+/// Restarts a member that runs in this process, by name. An error says why the restart was refused.
 #[derive(Clone, derive_more::Debug)]
 #[debug("Restart")]
 pub struct Restart(pub Arc<RestartMember>);
@@ -49,7 +49,7 @@ pub(crate) struct Node {
     pub(crate) identity: Option<ClusterIdentity>,
     /// Time, randomness, tasks and threads.
     pub(crate) host: Arc<dyn Host>,
-    /// The threads for long work, and the quotas of callers.
+    /// The threads for blocking work, and the quotas of callers.
     pub(crate) workers: Workers,
     pub(crate) on_request: OnRequest,
     /// The metrics of `GET /metrics`.
@@ -61,7 +61,8 @@ pub(crate) struct Node {
     pub(crate) faults: Option<Arc<Control>>,
     /// Restarts killed members of this process.
     pub(crate) restart: Option<Restart>,
-    /// The server's branches and chaos URLs. Their type belongs to the layer `endpoint`, which alone reads them.
+    /// The server's branches and chaos URLs. Type-erased, because the type belongs to the higher `endpoint` layer, the
+    /// only one that reads it.
     pub(crate) urls: Option<Weak<dyn Any + Send + Sync>>,
 }
 
@@ -88,7 +89,7 @@ impl Node {
         }
     }
 
-    /// Returns what tools expect of this node.
+    /// Returns the client that this node emulates (`--like`).
     pub(crate) fn persona(&self) -> &'static Persona {
         self.like.map_or(&like::OWN, Like::persona)
     }

@@ -1,4 +1,4 @@
-//! Divides the server's memory and concurrency among three groups of callers, so that none of them can stop another.
+//! Divides the server's memory and concurrency among three groups of callers, so that no group can starve another.
 
 use crate::protocol::{
     error::RpcError,
@@ -10,17 +10,18 @@ use praline_types::{ByteBudget, Reservation};
 use std::sync::Arc;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// Lists of a call up to this size take nothing from the quota, so that large calls cannot block usual ones, bytes.
+/// A call's parameter lists up to this many bytes are not charged to the quota, so large calls cannot block ordinary
+/// ones.
 const UNCOUNTED_LIST_BYTES: usize = 1 << 20;
-/// The memory for traces beside the largest one, bytes.
+/// The memory for traces on top of what the largest trace needs, in bytes.
 const TRACES_FREE_BYTES: usize = 32 << 20;
 
-/// What the callers of a group have in common.
+/// The resources shared by the callers of one group.
 #[derive(Debug)]
 pub(crate) struct Quota {
     pub(crate) group: Group,
     pub(crate) limits: Limits,
-    /// Those of its executions.
+    /// The limits for the group's EVM executions.
     pub(crate) node_limits: Arc<NodeLimits>,
     /// The memory for large lists in the parameters of calls in progress.
     lists: ByteBudget,
@@ -30,14 +31,15 @@ pub(crate) struct Quota {
     pub(crate) traces: ByteBudget,
     /// The memory for events that subscribers have not read, without their blocks.
     pub(crate) events: ByteBudget,
-    /// The threads of callers that count as one connection: the node itself, or all pages of other sites, because a
-    /// page can open many connections under many names.
+    /// The blocking-thread permits of callers that count as a single connection: the node itself, or all pages of other
+    /// sites (a page can open many connections, under many host names).
     pub(crate) threads: Arc<Semaphore>,
-    /// The requests to the live network, whose queue all groups share. One of them may be several batches.
+    /// Permits for upstream requests, because all groups share one upstream queue. A request may consist of several
+    /// batches.
     pub(crate) upstream: Semaphore,
-    /// The writes with a long preparation. The replica prepares those of all groups in one queue.
+    /// Permits for writes that are slow to prepare, because the replica prepares the writes of all groups in one queue.
     pub(crate) preparations: Semaphore,
-    /// The calls beside the first one of each connection and batch. Waiting calls take memory, too.
+    /// Permits for concurrent calls beyond the first of each connection and batch. Even a waiting call uses memory.
     extra_calls: Arc<Semaphore>,
 }
 
@@ -49,7 +51,7 @@ impl Quota {
             node_limits: Arc::new(limits.of_node()),
             lists: ByteBudget::new(limits.list_bytes(group).value),
             responses: ByteBudget::new(limits.answer_bytes.max(limits.response_bytes)),
-            // The largest trace, as records and as text.
+            // The largest trace is in memory twice: as records and as JSON text.
             traces: ByteBudget::new(2 * limits.response_bytes + TRACES_FREE_BYTES),
             events: ByteBudget::new(limits.filter_bytes),
             threads: threads_of_connection(limits),
@@ -64,7 +66,7 @@ impl Quota {
         Budget::new(&self.limits, self.group)
     }
 
-    /// Reserves the memory of the lists that a call has read.
+    /// Reserves memory for the parameter lists that a call has parsed.
     pub(crate) fn reserve_lists(
         &self,
         budget: &Budget<'_>,
@@ -81,8 +83,8 @@ impl Quota {
         })
     }
 
-    /// Waits for the permit of a message beside others of its connection. The first one (`is_first`) needs none, so
-    /// every connection makes progress.
+    /// Waits for a permit to run a message concurrently with others on its connection. The first message (`is_first`)
+    /// needs none, so every connection makes progress.
     pub(crate) async fn extra(&self, is_first: bool) -> Option<OwnedSemaphorePermit> {
         if is_first {
             return None;
@@ -90,13 +92,13 @@ impl Quota {
         Arc::clone(&self.extra_calls).acquire_owned().await.ok()
     }
 
-    /// Returns the permit of a call beside others of its batch, if there is one.
+    /// Tries to acquire a permit to run a call concurrently with others in its batch.
     pub(crate) fn try_extra(&self) -> Option<OwnedSemaphorePermit> {
         Arc::clone(&self.extra_calls).try_acquire_owned().ok()
     }
 }
 
-/// Returns the permits of one connection for long work: half of the threads.
+/// Returns one connection's permits for blocking work: half of the threads.
 pub(crate) fn threads_of_connection(limits: &Limits) -> Arc<Semaphore> {
     Arc::new(Semaphore::new((limits.evm_runs / 2).max(1)))
 }

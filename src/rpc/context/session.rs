@@ -23,7 +23,7 @@ use std::sync::Arc;
 pub(crate) enum Topic {
     /// New blocks.
     Heads,
-    /// New logs, and those of blocks that left the chain.
+    /// New logs, and the logs of removed blocks.
     Logs(LogFilter),
     /// Hashes of new transactions.
     TransactionHashes,
@@ -31,9 +31,9 @@ pub(crate) enum Topic {
     Transactions,
     /// The state of the cluster. [`ClusterWatch`](super::cluster_watch::ClusterWatch) counts these references.
     Cluster(Arc<()>),
-    /// Entries of the log that change the chain.
+    /// Raft log entries that change the chain.
     Entries,
-    /// The syncing state. It is always `false`, because a node answers only when it is up to date.
+    /// The syncing state. It is always `false`, because a node responds only when it is up to date.
     Syncing,
 }
 
@@ -42,7 +42,7 @@ pub(crate) enum Topic {
 pub(crate) struct Subscription {
     id: String,
     topic: Topic,
-    /// The memory of its criteria.
+    /// The memory reserved for its criteria.
     _reservation: Arc<Reservation>,
 }
 
@@ -107,15 +107,18 @@ impl Session {
         subscriptions.len() < before
     }
 
-    /// Ends the subscriptions that follow the chain, because events are lost. Returns a last message for each: `null`.
+    /// Ends all subscriptions to chain events, because events were lost. Returns a final `null` notification for each.
     pub(crate) fn end_with_gap(&self) -> Vec<Vec<u8>> {
         let mut subscriptions = self.subscriptions.lock();
-        let (kept, ended): (Vec<_>, Vec<_>) = subscriptions
-            .iter()
-            .cloned()
-            .partition(|one| matches!(one.topic, Topic::Cluster(_) | Topic::Syncing));
+        let (kept, ended): (Vec<_>, Vec<_>) =
+            subscriptions.iter().cloned().partition(|subscription| {
+                matches!(subscription.topic, Topic::Cluster(_) | Topic::Syncing)
+            });
         *subscriptions = Arc::new(kept);
-        ended.iter().map(|it| it.message(&Json::null())).collect()
+        ended
+            .iter()
+            .map(|subscription| subscription.message(&Json::null()))
+            .collect()
     }
 
     /// Ends all subscriptions without a message.
@@ -139,8 +142,12 @@ impl Session {
     /// Returns the messages for a new state of the cluster.
     pub(crate) fn cluster_messages(&self, state: &Json) -> Vec<Vec<u8>> {
         let subscriptions = self.subscriptions();
-        let wanting = subscriptions.iter().filter(|it| it.is_about_cluster());
-        wanting.map(|it| it.message(state)).collect()
+        let wanting = subscriptions
+            .iter()
+            .filter(|subscription| subscription.is_about_cluster());
+        wanting
+            .map(|subscription| subscription.message(state))
+            .collect()
     }
 
     /// Returns the current subscriptions.
@@ -189,7 +196,7 @@ impl Subscription {
         }
     }
 
-    /// Returns a message for each log. A transaction may have 60,000 of them, so each is written when it is sent.
+    /// Returns a message for each log. A transaction may have 60,000 logs, so the messages are serialized lazily.
     fn logs<'a>(
         &'a self,
         filter: &'a LogFilter,

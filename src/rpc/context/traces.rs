@@ -1,4 +1,4 @@
-//! Executes mined blocks again for traces, on a thread that may block, within limits of time and memory.
+//! Executes mined blocks again for traces, on a blocking thread, within limits of time and memory.
 
 use super::{call::Call, execution::with_context, host::Host};
 use crate::protocol::{
@@ -21,13 +21,13 @@ pub(crate) struct Deadline {
     host: Arc<dyn Host>,
     begun: Duration,
     restarted: Cell<Duration>,
-    one: Duration,
+    per_transaction: Duration,
     all: Duration,
     cancel: CancelFlag,
 }
 
 impl Deadline {
-    /// Creates the limits; `timeout` holds for each transaction. `cancel` also ends the time.
+    /// Starts the clock. `timeout` applies to each transaction, and `cancel` makes the deadline expire at once.
     pub(crate) fn new(
         host: Arc<dyn Host>,
         limits: &Limits,
@@ -39,7 +39,7 @@ impl Deadline {
             host,
             begun: now,
             restarted: Cell::new(now),
-            one: timeout.unwrap_or(limits.trace_transaction),
+            per_transaction: timeout.unwrap_or(limits.trace_transaction),
             all: limits.run,
             cancel,
         }
@@ -54,12 +54,12 @@ impl Stopwatch for Deadline {
     fn is_over(&self) -> bool {
         let now = self.host.uptime();
         self.cancel.is_cancelled()
-            || now.saturating_sub(self.restarted.get()) >= self.one
+            || now.saturating_sub(self.restarted.get()) >= self.per_transaction
             || now.saturating_sub(self.begun) >= self.all
     }
 }
 
-/// Runs traces on a thread that may block.
+/// Runs traces on a blocking thread.
 pub(crate) async fn run_traced<T: Send + 'static>(
     call: &Call,
     timeout: Option<Duration>,
@@ -70,7 +70,7 @@ pub(crate) async fn run_traced<T: Send + 'static>(
     let budget = call.memory().traces.clone();
     call.run_on_view(move |view| {
         let stopwatch = Deadline::new(host, &limits, timeout, view.cancel_flag().clone());
-        // Released when the answer is text.
+        // The reservation is released once the result is serialized.
         let memory = TraceMemory::new(budget);
         let trace_limits = TraceLimits {
             bytes: limits.response_bytes,
@@ -82,7 +82,7 @@ pub(crate) async fn run_traced<T: Send + 'static>(
     .await
 }
 
-/// Traces a mined transaction. `trace` gets the block, after its execution, and the index.
+/// Traces a mined transaction. `trace` receives the re-executed block and the transaction's index.
 pub(crate) async fn trace_mined<T: Send + 'static, E: Into<RpcError>>(
     call: &Call,
     timeout: Option<Duration>,
@@ -105,7 +105,7 @@ pub(crate) fn with_block<T>(
     run: impl FnOnce(&TracedBlock<'_>) -> Result<T, RpcError>,
 ) -> Result<T, RpcError> {
     let state = view.state_before(block)?.ok_or(TraceError::Genesis)?;
-    // The EVM would wrap this error in its own words.
+    // Check this first, because the EVM would wrap the error in its own message.
     if let Err(unknown @ StateError::Unknown(_)) = state.account(block.header.beneficiary) {
         return Err(unknown.into());
     }

@@ -1,10 +1,10 @@
-//! Runs long work for clients: EVM runs, searches and conversions. A limited number of threads runs it, so that the
-//! heartbeats of the consensus are never delayed.
+//! Runs blocking work for clients: EVM executions, searches and conversions. The number of threads is limited, so that
+//! Raft heartbeats are never delayed.
 //!
-//! *Invariants.* A permit belongs to the work and is released with its thread, also if the client leaves earlier. One
-//! connection has at most half of the permits. All pages of other sites together have at most half, because a page can
-//! open many connections, and under many names. Other machines and these pages together leave one permit to the programs
-//! of this machine. Work is cancelled when its client leaves or its time is over.
+//! *Invariants.* A permit is held until the work's thread finishes, even if the client disconnects earlier. One
+//! connection holds at most half of the permits. So do all pages of other sites together, because a page can open many
+//! connections, under many host names. Remote machines and those pages together always leave one permit for local
+//! programs. Work is cancelled when its client disconnects or its time limit expires.
 
 use super::{caller::Caller, quota::Quota};
 use crate::{
@@ -22,16 +22,16 @@ use praline_chain::cancel::CancelFlag;
 use std::{sync::Arc, time::Duration};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// The permits of a server.
+/// A server's permits for blocking threads.
 #[derive(Debug)]
 pub(crate) struct Workers {
     host: Arc<dyn Host>,
     permits: Arc<Semaphore>,
-    /// Limits the permits that other machines and the pages of other sites have together.
+    /// Caps the permits that remote machines and pages of other sites hold together.
     outside: Arc<Semaphore>,
-    /// The time limit of a piece of work.
+    /// The time limit for each job.
     limit: Duration,
-    /// In the order of [`Group`].
+    /// Indexed by [`Group`].
     quotas: [Arc<Quota>; 3],
 }
 
@@ -66,12 +66,12 @@ impl Workers {
         }
     }
 
-    /// Returns what the callers of a group have in common.
+    /// Returns the quota of a group.
     pub(crate) fn quota(&self, group: Group) -> &Arc<Quota> {
         &self.quotas[group as usize]
     }
 
-    /// Runs `work` on a thread that it may block, after acquiring the permits. After the time limit, `cancel` is set.
+    /// Acquires the permits, then runs `work` on a blocking thread. Sets `cancel` when the time limit expires.
     pub(crate) async fn run<T: Send + 'static>(
         &self,
         caller: &Caller,
@@ -84,14 +84,14 @@ impl Workers {
         result.await.map_err(|_| failed())?
     }
 
-    /// Does the part of [`Self::run`] that is the same for all methods, and so is compiled once.
+    /// The non-generic part of [`Self::run`], which is compiled only once.
     async fn run_boxed(
         &self,
         caller: &Caller,
         cancel: &CancelFlag,
         work: Box<dyn FnOnce() + Send>,
     ) -> Result<(), RpcError> {
-        let (answer, answered) = oneshot::channel();
+        let (sender, receiver) = oneshot::channel();
         let running = run(
             Arc::clone(&self.host),
             Arc::clone(&self.permits),
@@ -101,19 +101,19 @@ impl Workers {
             self.limit,
             work,
         );
-        // A separate task waits for the permits. In a future that is no longer polled, they would be lost for all
+        // Acquire the permits in a separate task. A future that is no longer polled would hold on to them and starve
         // others.
         let (task, handle) = abortable(async move {
-            // An error means that the client has hung up.
-            let _ = answer.send(running.await);
+            // An error means that the client has disconnected.
+            let _ = sender.send(running.await);
         });
         self.host.spawn(Box::pin(async move {
             let _ = task.await;
         }));
         let _guard = AbortOnDrop(handle);
-        match answered.await {
-            // The connection keeps its permit until the result is fetched, so a client that does not read gets no
-            // further ones.
+        match receiver.await {
+            // The connection's permit is held until the result is taken, so a client that does not read cannot start
+            // more work.
             Ok((result, _permit)) => result,
             Err(_) => Err(RpcError::internal("the server is stopping")),
         }
@@ -144,7 +144,7 @@ async fn run(
     let Ok(permit) = permits.acquire_owned().await else {
         return (stopping(), None);
     };
-    // The work may continue after its client has left.
+    // The work may outlive its client's connection.
     let own = Arc::new(own);
     let permits = (permit, outside, Arc::clone(&own));
     let (done, result) = oneshot::channel();
@@ -166,7 +166,7 @@ async fn run(
     (result, Some(own))
 }
 
-/// Runs a long computation while the other tasks of this thread continue between its pauses.
+/// Runs a long computation, and lets the other tasks of this thread run whenever it yields.
 #[cfg(feature = "server")]
 pub(crate) async fn aside<T>(work: impl Future<Output = T>) -> T {
     use tokio::{

@@ -1,7 +1,7 @@
 //! Runs the calls of a batch.
 //!
-//! A batch has the effect of its calls in order, which users rely on (set a timestamp, then mine). Consecutive
-//! calls that cannot affect each other run concurrently.
+//! A batch behaves as if its calls ran in order, which users rely on (set a timestamp, then mine). Consecutive calls
+//! that cannot affect each other run concurrently.
 
 use super::{
     Endpoint,
@@ -27,7 +27,7 @@ use serde::{Deserialize, de::IgnoredAny};
 use serde_json::value::RawValue;
 use tokio::sync::OwnedSemaphorePermit;
 
-/// The number of concurrent calls of a batch.
+/// The maximum number of concurrent calls in a batch.
 const CONCURRENT_CALLS: usize = 256;
 
 impl Endpoint {
@@ -63,7 +63,7 @@ impl Endpoint {
          -> BoxFuture<'a, Option<Response<'a>>> {
             let is_late = self.context.node.host.uptime() > end;
             let request = match request {
-                // A notification has no answer.
+                // A notification has no response.
                 Ok(request) if is_late && request.id.is_none() => {
                     return future::ready(None).boxed();
                 }
@@ -108,11 +108,11 @@ impl Endpoint {
         Some(reply)
     }
 
-    /// Refuses a batch as geth does: with a list of one error, which has the first id.
+    /// Rejects a batch as geth does: with a list of one error, which carries the first call's id.
     fn refuse_batch(&self, requests: &[&RawValue], error: RpcError) -> Reply {
         let id = requests
             .iter()
-            .find_map(|it| jsonrpc::entry(it, &self.context.node.limits).ok()?.id);
+            .find_map(|text| jsonrpc::entry(text, &self.context.node.limits).ok()?.id);
         let mut reply = Reply::default();
         reply.write(b"[");
         reply.add(id.unwrap_or("null"), self.refusal(error));
@@ -120,7 +120,7 @@ impl Endpoint {
         reply
     }
 
-    /// Refuses a call of a batch after the batch's time.
+    /// Rejects a call because its batch has exceeded the time limit.
     fn too_late<'a>(&self, request: &Request<'a>) -> Malformed<'a> {
         let seconds = self.context.node.limits.run.as_secs();
         Malformed {
@@ -131,7 +131,7 @@ impl Endpoint {
         }
     }
 
-    /// Returns which other calls of a batch may run concurrently. An invalid call does not affect reads.
+    /// Returns which other calls of a batch may run concurrently with this one. An invalid call counts as a read.
     pub(super) fn concurrency(
         &self,
         request: Option<&Request<'_>>,
@@ -139,7 +139,8 @@ impl Endpoint {
     ) -> Concurrency {
         let method = request.and_then(|request| self.methods.get(&*request.method));
         match method.map_or(Concurrency::Reads, |method| method.concurrency) {
-            // Its estimate must see the earlier transactions, and later ones must not take its nonce meanwhile.
+            // Its gas estimate must see the earlier transactions, and later ones must not take its nonce in the
+            // meantime.
             Concurrency::Sends
                 if request.is_some_and(|request| lacks_gas(request, &caller.quota.budget())) =>
             {
@@ -163,7 +164,7 @@ fn lacks_gas(request: &Request<'_>, budget: &Budget<'_>) -> bool {
     transaction.is_some_and(|transaction| transaction.gas.is_none())
 }
 
-/// Returns the size of a call's id. The parsed call is dropped, because a batch may wait for long.
+/// Returns the size of a call's id. The parsed call is not kept, because a batch may wait for a long time.
 fn id_bytes(call: &RawValue, limits: &Limits) -> usize {
     let (Ok(Request { id, .. }) | Err(Malformed { id, .. })) = jsonrpc::entry(call, limits);
     id.map_or(0, str::len)

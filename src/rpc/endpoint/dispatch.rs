@@ -29,7 +29,7 @@ use tracing::Instrument as _;
 /// The size above which a message is processed on another thread, so that its parsing delays no other connection.
 const LONG_MESSAGE: usize = 1024 * 1024;
 
-/// The time for which a call may delay the other tasks of its thread.
+/// How long a call may run before it must yield to the other tasks of its thread.
 const VERY_SHORT: Duration = Duration::from_micros(200);
 
 /// A call in a message.
@@ -39,7 +39,7 @@ pub(super) type Entry<'a> = Result<Request<'a>, Malformed<'a>>;
 pub(super) type Response<'a> = (&'a str, ResponsePayload);
 
 impl Endpoint {
-    /// Returns the payload of a call that was refused before its method.
+    /// Returns the payload of a call that was rejected before reaching its method.
     pub(super) fn refusal(&self, error: RpcError) -> ResponsePayload {
         ResponsePayload::from(Err(error.in_profile(self.context.node.errors)))
     }
@@ -67,7 +67,8 @@ impl Endpoint {
         }
     }
 
-    /// Answers a call, or refuses it without memory for the answer; `None` for a notification.
+    /// Runs a call and returns its response, or an error if there is no memory for it. Returns `None` for a
+    /// notification.
     pub(super) async fn dispatch_one<'a>(
         &self,
         request: Entry<'a>,
@@ -82,19 +83,19 @@ impl Endpoint {
             }
         };
         let (payload, was_long) = self.step_by_step(pin!(self.call(&request, caller))).await;
-        let answered = request
+        let response = request
             .id
             .map(|id| (id, self.counted(&request, payload, memory)));
-        // The calls of a batch are often ready at once, so without pauses a batch would keep the thread to its end. The
-        // memory is taken before the pause, for it belongs to the first calls of a batch. No pause follows
-        // `eth_subscribe`, whose answer must precede its first event.
+        // The calls of a batch are often ready immediately, so without yielding a batch would occupy the thread until
+        // it ends. Memory is reserved before the yield, so that earlier calls get it first. `eth_subscribe` never
+        // yields here, because its response must precede its first event.
         if was_long && self.concurrency(Some(&request), caller) == Concurrency::Reads {
             yield_now().await;
         }
-        answered
+        response
     }
 
-    /// Takes the memory of an answer, or replaces the answer by a refusal.
+    /// Reserves memory for a response, or replaces the response with an error.
     fn counted(
         &self,
         request: &Request<'_>,
@@ -156,8 +157,8 @@ impl Endpoint {
         payload
     }
 
-    /// Runs a call, and wakes its batch after each long step, so that other tasks of this thread can run. Returns
-    /// whether the last step was long, too.
+    /// Drives a call, and wakes its batch after each slow poll, so that other tasks of this thread can run. Also
+    /// returns whether the last poll was slow.
     async fn step_by_step<T>(&self, mut call: Pin<&mut impl Future<Output = T>>) -> (T, bool) {
         let host = &self.context.node.host;
         future::poll_fn(|context| {
@@ -165,7 +166,7 @@ impl Endpoint {
             let result = call.as_mut().poll(context);
             let was_long = host.uptime().saturating_sub(begun) > VERY_SHORT;
             if was_long && result.is_pending() {
-                // This tells the batch to pause before its other calls.
+                // A self-wake makes the batch yield before it polls its other calls.
                 context.waker().wake_by_ref();
             }
             result.map(|result| (result, was_long))
@@ -173,7 +174,7 @@ impl Endpoint {
         .await
     }
 
-    /// Runs a method. Its work ends when the client hangs up.
+    /// Runs a method. Its work is cancelled when the client disconnects.
     async fn run(
         &self,
         name: &'static str,

@@ -1,4 +1,4 @@
-//! Answers JSON-RPC without a server, for a program with a member of its own, such as a browser tab.
+//! Serves JSON-RPC without a server, for a program that embeds a member, such as a browser tab.
 
 use super::Endpoint;
 use crate::{
@@ -22,7 +22,7 @@ use praline_replica::{
 use std::{pin::pin, sync::Arc};
 use tokio::sync::broadcast::{Receiver, Sender, error::RecvError};
 
-/// Answers the messages of its own program, with subscriptions.
+/// Handles the JSON-RPC messages of the embedding program, including subscriptions.
 #[derive(Debug)]
 pub struct EmbeddedRpc {
     endpoint: Arc<Endpoint>,
@@ -37,7 +37,7 @@ pub struct Notifications {
     session: Arc<Session>,
     events: Receiver<ChainEvent>,
     states: ClusterStates,
-    /// The subscriptions that have had the state of the cluster.
+    /// The subscriptions that have already received the cluster's state.
     informed: Arc<Vec<Subscription>>,
 }
 
@@ -71,19 +71,19 @@ impl EmbeddedRpc {
         }
     }
 
-    /// Returns the same methods, with subscriptions of their own.
+    /// Returns a new connection to the same methods, with its own subscriptions.
     #[must_use]
     pub fn connection(&self) -> Self {
         Self::of(Arc::clone(&self.endpoint), self.caller.clone())
     }
 
-    /// Answers a call or a batch; `None`: it has only notifications.
+    /// Responds to a call or a batch. Returns `None` if it contains only notifications.
     pub async fn answer(&self, message: &[u8]) -> Option<Vec<u8>> {
         let reply = self.endpoint.handle(message, &self.caller).await;
         reply.map(Reply::into_text)
     }
 
-    /// Returns the messages of subscriptions from now on.
+    /// Returns a receiver of future subscription messages.
     pub fn notifications(&self) -> Notifications {
         let context = self.endpoint.context();
         Notifications {
@@ -97,7 +97,7 @@ impl EmbeddedRpc {
 }
 
 impl Notifications {
-    /// Waits for the next messages; `None`: the member has stopped.
+    /// Waits for the next messages. Returns `None` once the member has stopped.
     pub async fn next(&mut self) -> Option<Vec<Vec<u8>>> {
         loop {
             let tick = self.context.node.host.sleep(PERIOD);
@@ -123,13 +123,13 @@ impl Notifications {
         let subscriptions = self.session.subscriptions();
         let messages = subscriptions.iter();
         messages
-            .flat_map(|one| one.messages(event, &self.context))
+            .flat_map(|subscription| subscription.messages(event, &self.context))
             .collect()
     }
 
     fn cluster_messages(&mut self) -> Vec<Vec<u8>> {
         let subscriptions = self.session.subscriptions();
-        // A new subscription begins with the present state.
+        // A new subscription first gets the current state.
         if !Arc::ptr_eq(&self.informed, &subscriptions) {
             self.informed = subscriptions;
             self.states.resend();
@@ -167,9 +167,9 @@ mod tests {
     async fn a_program_calls_methods_without_a_socket() {
         let (_cluster, rpc) = rpc();
         let batch = br#"[{"id":1,"method":"evm_mine"},{"id":2,"method":"eth_blockNumber"}]"#;
-        let answer = rpc.answer(batch).await.unwrap();
+        let response = rpc.answer(batch).await.unwrap();
         assert_eq!(
-            String::from_utf8(answer).unwrap(),
+            String::from_utf8(response).unwrap(),
             r#"[{"jsonrpc":"2.0","id":1,"result":"0x0"},{"jsonrpc":"2.0","id":2,"result":"0x1"}]"#
         );
         let notification = br#"{"jsonrpc":"2.0","method":"evm_mine"}"#;
@@ -181,13 +181,13 @@ mod tests {
         let (_cluster, rpc) = rpc();
         let mut notifications = rpc.notifications();
         let subscribe = br#"{"id":1,"method":"eth_subscribe","params":["newHeads"]}"#;
-        let answer = rpc.answer(subscribe).await.unwrap();
-        let answer: serde_json::Value = serde_json::from_slice(&answer).unwrap();
+        let response = rpc.answer(subscribe).await.unwrap();
+        let response: serde_json::Value = serde_json::from_slice(&response).unwrap();
         let events = rpc.endpoint.context().events.clone();
         events.send(ChainEvent::Replaced);
         let messages = notifications.next().await.unwrap();
         let message: serde_json::Value = serde_json::from_slice(&messages[0]).unwrap();
-        assert_eq!(message["params"]["subscription"], answer["result"]);
+        assert_eq!(message["params"]["subscription"], response["result"]);
         assert_eq!(message["params"]["result"], serde_json::Value::Null);
         assert!(!rpc.session.is_subscribed());
     }
@@ -197,11 +197,11 @@ mod tests {
         let (_cluster, rpc) = rpc();
         let mut notifications = rpc.notifications();
         let subscribe = br#"{"id":1,"method":"eth_subscribe","params":["cluster"]}"#;
-        let answer = rpc.answer(subscribe).await.unwrap();
-        let answer: serde_json::Value = serde_json::from_slice(&answer).unwrap();
+        let response = rpc.answer(subscribe).await.unwrap();
+        let response: serde_json::Value = serde_json::from_slice(&response).unwrap();
         let messages = notifications.next().await.unwrap();
         let message: serde_json::Value = serde_json::from_slice(&messages[0]).unwrap();
-        assert_eq!(message["params"]["subscription"], answer["result"]);
+        assert_eq!(message["params"]["subscription"], response["result"]);
         assert!(
             message["params"]["result"]["members"].is_array(),
             "{message}"

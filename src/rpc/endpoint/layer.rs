@@ -1,4 +1,4 @@
-//! Defines the hooks at which a URL can differ from the plain one of its chain.
+//! Defines the middleware hooks through which a URL can behave differently from its chain's plain URL.
 
 use crate::{
     context::call::{Call, RpcResult},
@@ -12,7 +12,7 @@ use futures::{
 use praline_replica::api::ChainEvent;
 use std::{fmt::Debug, sync::Arc};
 
-/// Stands between the clients of an [`Endpoint`](super::Endpoint) and its methods. By default, each hook changes nothing.
+/// Middleware between the clients of an [`Endpoint`](super::Endpoint) and its methods. Each hook is a no-op by default.
 pub(crate) trait Layer: Debug + Send + Sync {
     /// May delay or reject a message of any transport, before it is parsed.
     fn admit<'a>(&'a self, _message: &'a [u8]) -> BoxFuture<'a, Result<(), Rejected>> {
@@ -29,7 +29,7 @@ pub(crate) trait Layer: Debug + Send + Sync {
         Ok(())
     }
 
-    /// Wraps a call whose caller has the right to it.
+    /// Wraps a call, after the caller's permission has been checked.
     fn call<'a>(&'a self, call: Call, next: Next<'a>) -> BoxFuture<'a, RpcResult> {
         next.run(call).boxed()
     }
@@ -76,7 +76,7 @@ pub(crate) enum Closed {
     Injected,
 }
 
-/// The rest of a call's way: the remaining layers, then its method.
+/// The rest of the middleware stack: the remaining layers, then the method.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Next<'a> {
     layers: &'a [Arc<dyn Layer>],

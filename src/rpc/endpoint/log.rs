@@ -9,10 +9,10 @@ use praline_chain::tokens::{PREFIX, hide};
 /// Replaces possible secrets in the log.
 const HIDDEN: &str = "[…]";
 
-/// The length to which an unknown method's name is shortened, characters.
+/// The length to which an unknown method's name is shortened, in characters.
 const MAX_SHOWN_NAME: usize = 80;
 
-/// Logs the payload of a call. An error may repeat a part of a secret.
+/// Logs the payload of a call. An error message may contain part of a secret.
 pub(super) fn completed(
     log: &OnRequest,
     method: &Method,

@@ -1,9 +1,9 @@
-//! What a URL names: a chain, and the layers in front of its methods.
+//! The target of a URL: a chain, and the layers (middleware) in front of its methods.
 //!
 //! ```text
 //! urls               the endpoints of a server: the main chain, branches/ and chaos/ URLs
 //! layer              the hooks; rpc_fault and chaos/ implement them
-//! dispatch, batch    a message in, its response out
+//! dispatch, batch    turn a message into its response
 //! registry           all methods by name
 //! ```
 //!
@@ -49,7 +49,7 @@ pub(crate) struct Endpoint {
     /// The outermost layer first.
     layers: Vec<Arc<dyn Layer>>,
     methods: &'static HashMap<&'static str, &'static Method>,
-    /// The endpoint to which this one adds a layer. A branch does not expire while its own endpoint is held.
+    /// The endpoint that this one wraps. Holding it keeps a branch from expiring.
     _base: Option<Arc<Self>>,
 }
 
@@ -90,7 +90,8 @@ impl Endpoint {
         Ok(())
     }
 
-    /// Admits and dispatches a message of a transport without statuses. A rejection becomes a busy provider's error.
+    /// Admits and dispatches a message from a transport without HTTP statuses. A rejection becomes the JSON-RPC error
+    /// of a busy provider.
     pub(crate) async fn handle(&self, message: &[u8], caller: &Caller) -> Option<Reply> {
         let Err(Rejected { source, .. }) = self.admit(message).await else {
             return self.dispatch(message, caller).await;
@@ -115,7 +116,7 @@ impl Endpoint {
         self.layers.iter().find_map(|layer| layer.event(event))
     }
 
-    /// Shows a notification to the layers.
+    /// Passes an outgoing notification to the layers.
     pub(crate) fn notified(&self, message: &[u8]) {
         for layer in &self.layers {
             layer.notified(message);

@@ -1,4 +1,4 @@
-//! Lists all methods: those of a chain, and those that create and end endpoints.
+//! Lists all methods: those of a chain, and those that create and delete endpoints.
 
 use super::{branches, chaos};
 use crate::{

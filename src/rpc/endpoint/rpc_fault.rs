@@ -29,7 +29,7 @@ impl RpcFault {
 impl Layer for RpcFault {
     fn admit<'a>(&'a self, message: &'a [u8]) -> BoxFuture<'a, Result<(), Rejected>> {
         Box::pin(async move {
-            // `cluster_*` passes, so that a test can end the fault.
+            // `cluster_*` is exempt, so that a test can end the fault.
             if !self.faults.hold_clients()
                 || jsonrpc::is_call_of(message, "cluster_", &self.node.limits)
             {

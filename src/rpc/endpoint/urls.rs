@@ -11,7 +11,7 @@ use crate::{
 };
 use std::sync::{Arc, Weak};
 
-/// All that a URL of a server can name. The server owns it, so branches and chaos URLs end with the server.
+/// All endpoints of a server. The server owns them, so branches and chaos URLs stop with it.
 #[derive(Debug)]
 pub(crate) struct Urls {
     pub(crate) main: Arc<Endpoint>,
@@ -45,7 +45,7 @@ impl Urls {
         }
     }
 
-    /// Returns the endpoint of a chaos URL. It is made for each request, because a reset replaces a branch.
+    /// Returns the endpoint of a chaos URL. It is built per request, because a reset replaces the underlying branch.
     pub(crate) fn chaos(&self, provider: Arc<Provider>) -> Result<Arc<Endpoint>, BranchesError> {
         let plain = self.chain(provider.branch.as_deref())?;
         Ok(Arc::new(plain.with_layer(Arc::new(ChaosLayer(provider)))))
@@ -56,7 +56,7 @@ impl Urls {
         self.each_chain(|chain| chain.cluster.update(|| status_json(chain)));
     }
 
-    /// Lets all filters take their events, and removes the filters and branches that have expired.
+    /// Drains new events into all filter sets, and removes expired filters and branches.
     pub(crate) fn tick(&self) {
         self.each_chain(|chain| chain.filters.tick());
         self.branches.expire(self.main.node().host.uptime());

@@ -1,5 +1,5 @@
-//! The methods, in one file for each namespace or concern. The table at the top of a file maps method names to
-//! functions; [`methods!`](table::methods) explains it.
+//! The methods, in one directory per group of namespaces. The table at the top of each file maps method names to
+//! functions; see [`methods!`](table::methods).
 //!
 //! Error codes, JSON text and sockets do not belong here.
 
@@ -11,15 +11,15 @@ pub(crate) mod forked;
 pub(crate) mod table;
 mod wallet;
 
-use table::Method;
-
 pub(crate) use cluster::status::status_json;
 pub(crate) use eth::{
     filters::{find as find_logs, remove_drained_filter},
     transactions::submit,
 };
 
-/// All tables. A constant would compile every method again in each crate that lists them.
+use table::Method;
+
+/// All tables. This is a `static`, because a `const` would compile every method again in each crate that lists them.
 static TABLES: &[&[&[Method]]] = &[
     cluster::TABLES,
     debug::TABLES,

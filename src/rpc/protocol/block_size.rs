@@ -1,8 +1,8 @@
-//! Estimates the memory of blocks, for limits and for the choice of a thread.
+//! Estimates the memory size of blocks, to enforce limits and to decide when to use a blocking thread.
 
 use praline_chain::block::BlockRecord;
 
-/// The size of the blocks that are searched or shown without a thread of their own, bytes.
+/// The total size of blocks that may be searched or formatted without a blocking thread, in bytes.
 pub(crate) const SHORT_BYTES: usize = 256 * 1024;
 
 /// Returns the approximate size of a block in memory.
@@ -10,12 +10,12 @@ pub(crate) fn block_bytes(block: &BlockRecord) -> usize {
     sizes(block).sum()
 }
 
-/// Returns whether work on all of a block needs a thread of its own.
+/// Returns whether work on all of a block needs a blocking thread.
 pub(crate) fn is_large(block: &BlockRecord) -> bool {
     left_after(block, SHORT_BYTES).is_none()
 }
 
-/// Returns what is left of `bytes` after a block; `None` if the block is larger, which a part of it already shows.
+/// Subtracts a block's size from `bytes`. Returns `None` as soon as the block turns out to be larger.
 pub(crate) fn left_after(block: &BlockRecord, bytes: usize) -> Option<usize> {
     sizes(block).try_fold(bytes, usize::checked_sub)
 }

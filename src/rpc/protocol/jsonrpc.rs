@@ -14,7 +14,7 @@ use std::{borrow::Cow, cell::Cell, fmt};
 /// A call, borrowed from its message.
 #[derive(Debug)]
 pub(crate) struct Request<'a> {
-    /// The id as JSON text; `None` for a notification, which gets no answer.
+    /// The id as JSON text; `None` for a notification, which gets no response.
     pub(crate) id: Option<&'a str>,
     /// The method's name.
     pub(crate) method: Cow<'a, str>,
@@ -36,12 +36,12 @@ pub(crate) struct Malformed<'a> {
 pub(crate) enum Message<'a> {
     /// One call.
     Single(Result<Request<'a>, Malformed<'a>>),
-    /// Several calls with a common answer. They may wait for minutes, and a short call takes many times the memory of
-    /// its text once it is read. So [`entry`] reads each one when its turn comes.
+    /// Several calls with one response. They may wait for minutes, and a parsed call needs many times the memory of its
+    /// text, so [`entry`] parses each one only when it is about to run.
     Batch(Vec<&'a RawValue>),
 }
 
-/// The members of a request, unchecked.
+/// The fields of a request, unchecked.
 #[derive(Deserialize)]
 struct Envelope<'a> {
     #[serde(borrow, default, deserialize_with = "present")]
@@ -54,7 +54,7 @@ struct Envelope<'a> {
     params: Option<&'a RawValue>,
 }
 
-/// Distinguishes `null` from a missing member.
+/// Distinguishes `null` from a missing field.
 fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<&'de RawValue>, D::Error> {
     <&RawValue>::deserialize(deserializer).map(Some)
 }
@@ -82,7 +82,8 @@ pub(crate) fn entry<'a>(text: &'a RawValue, limits: &Limits) -> Result<Request<'
     parse_request(text.get(), limits.id_bytes)
 }
 
-/// Reads each call of a batch when its turn comes. The box spares the compiler a closure in a future that must be `Send`.
+/// Parses the calls of a batch lazily. Boxing hides the closure, which the compiler cannot handle in a future that must
+/// be `Send`.
 pub(crate) fn in_turn<'a>(
     texts: Vec<&'a RawValue>,
     limits: &'a Limits,
@@ -156,13 +157,14 @@ fn parse_request(text: &str, id_max: usize) -> Result<Request<'_>, Malformed<'_>
             _ => syntax_error(&e),
         },
     })?;
-    // A notification names its version. A call without both was written by hand, and gets an answer.
+    // A notification must have `jsonrpc`. A call with neither `id` nor `jsonrpc` was probably typed by hand, so respond
+    // to it.
     let is_notification = envelope.id.is_none() && envelope.jsonrpc.is_some();
     let id = envelope.id.map_or("null", RawValue::get);
     let id = (!is_notification).then_some(id);
-    let invalid = |id, sentence: &str| Malformed {
+    let invalid = |id, message: &str| Malformed {
         id,
-        error: RpcError::invalid_request(sentence.to_owned()),
+        error: RpcError::invalid_request(message.to_owned()),
     };
     if id.is_some_and(|id| id.starts_with(['{', '[', 't', 'f'])) {
         return Err(invalid(
@@ -170,7 +172,7 @@ fn parse_request(text: &str, id_max: usize) -> Result<Request<'_>, Malformed<'_>
             "invalid request: the id must be a string, a number or null",
         ));
     }
-    // Each answer repeats the id, also one that is refused for its size.
+    // Every response echoes the id, even the error for an oversized response, so its length must be limited.
     if id.is_some_and(|id| id.len() > id_max) {
         return Err(invalid(
             None,

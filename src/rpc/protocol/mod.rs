@@ -1,6 +1,6 @@
 //! JSON-RPC as data: envelopes, parameters, formats, error codes and limits.
 //!
-//! *Invariant.* Nothing here has state, or reaches a node.
+//! *Invariant.* This layer is stateless and has no access to a node.
 
 pub(crate) mod block_size;
 pub(crate) mod error;

@@ -1,30 +1,30 @@
-//! Builds answers and limits their memory, so that clients that do not read cannot exhaust it. A long result moves from
-//! the method to the socket without a copy.
+//! Builds responses and limits their memory, so that clients that do not read cannot exhaust it. A large result moves
+//! from the method to the socket without being copied.
 
 use super::error::RpcError;
 use parking_lot::Mutex;
 use praline_types::{ByteBudget, Reservation};
 use std::{borrow::Cow, sync::Arc};
 
-/// The size up to which a message's answers are not counted. Most answers are smaller.
+/// The size up to which a message's responses are not counted. Most responses are smaller.
 const UNCOUNTED: usize = 64 * 1024;
-/// The size of a response with a refusal, without its id. A response up to this size is never refused.
+/// The size of an error response for lack of memory, without its id. A response up to this size is never rejected.
 const SHORT_BYTES: usize = 256;
 /// The size up to which short texts are combined.
 const PIECE_BYTES: usize = 64 * 1024;
-/// The capacity of the first piece. Most answers are a number or a hash.
+/// The capacity of the first piece. Most responses are a number or a hash.
 const FIRST_BYTES: usize = 128;
 /// The text before the id.
 const HEAD: &[u8] = br#"{"jsonrpc":"2.0","id":"#;
 
-/// Returns the error for an answer beyond the limit.
+/// Returns the error for a response beyond the limit.
 pub(crate) fn too_large(limit: usize) -> RpcError {
     RpcError::server(format!(
         "response too large: more than {limit} bytes (`server.response_bytes_max`); ask for less at once"
     ))
 }
 
-/// Counts an unfinished list while other work runs.
+/// Reserves memory for a partially built list while other work runs.
 pub(crate) fn count_unfinished(budget: &ByteBudget, bytes: usize) -> Result<Reservation, RpcError> {
     let counted = budget.reserve(bytes.saturating_sub(UNCOUNTED));
     counted.ok_or_else(|| busy(budget))
@@ -37,12 +37,12 @@ fn busy(budget: &ByteBudget) -> RpcError {
     ))
 }
 
-/// The memory for the answers to one message.
+/// The memory for the responses to one message.
 #[derive(Debug)]
 pub(crate) struct ResponseMemory<'a> {
-    /// The budget of all unsent answers.
+    /// The budget of all unsent responses.
     budget: &'a ByteBudget,
-    /// The limit for this message, bytes.
+    /// The limit for this message, in bytes.
     limit: usize,
     used: Mutex<Used>,
 }
@@ -54,7 +54,7 @@ struct Used {
 }
 
 impl<'a> ResponseMemory<'a> {
-    /// Creates the room for up to `limit` bytes.
+    /// Creates an allowance of up to `limit` bytes.
     pub(crate) fn new(budget: &'a ByteBudget, limit: usize) -> Self {
         Self {
             budget,
@@ -63,7 +63,8 @@ impl<'a> ResponseMemory<'a> {
         }
     }
 
-    /// Creates the room for a batch, with a short response for each call. A failure precedes all calls.
+    /// Creates the allowance for a batch, and reserves a short response for each call. If that fails, no call has run
+    /// yet.
     pub(crate) fn for_batch(
         budget: &'a ByteBudget,
         limit: usize,
@@ -75,7 +76,7 @@ impl<'a> ResponseMemory<'a> {
         Ok(memory)
     }
 
-    /// Reserves memory for an answer. On failure, the client gets the error instead.
+    /// Reserves memory for a response. On failure, the client gets the error instead.
     pub(crate) fn take(&self, bytes: usize) -> Result<(), RpcError> {
         let mut used = self.used.lock();
         let sum = used.bytes.saturating_add(bytes);
@@ -99,7 +100,7 @@ impl<'a> ResponseMemory<'a> {
     }
 }
 
-/// The payload of a call as JSON: the member `result` or `error` of its response.
+/// The payload of a call as JSON: the `result` or `error` field of its response.
 #[derive(Debug)]
 pub(crate) struct ResponsePayload {
     member: &'static str,
@@ -131,7 +132,7 @@ impl ResponsePayload {
         String::from_utf8_lossy(&self.json)
     }
 
-    /// Returns whether a refusal would take as much memory. The payloads of most writes are this short.
+    /// Returns whether an error in its place would use as much memory. The payloads of most writes are this short.
     pub(crate) fn is_short(&self) -> bool {
         self.response_bytes("") <= SHORT_BYTES
     }
@@ -143,17 +144,17 @@ impl ResponsePayload {
     }
 }
 
-/// The answer to a message.
+/// The response to a message.
 #[derive(Debug, Default)]
 pub(crate) struct Reply {
-    /// The status of HTTP for a single call, if it is not the usual one.
+    /// The HTTP status for a single call, if it is not 200.
     pub(crate) status: Option<u16>,
     pieces: Vec<Vec<u8>>,
     counted: Option<Reservation>,
 }
 
 impl Reply {
-    /// Creates the answer to a single call.
+    /// Creates the response to a single call.
     pub(crate) fn to_call(id: &str, payload: ResponsePayload) -> Self {
         let mut reply = Self {
             status: payload.status,
@@ -163,7 +164,7 @@ impl Reply {
         reply
     }
 
-    /// Creates an answer from a whole text.
+    /// Creates a response from a whole text.
     #[cfg(feature = "server")]
     pub(crate) fn text(text: Vec<u8>) -> Self {
         Self {
@@ -172,7 +173,7 @@ impl Reply {
         }
     }
 
-    /// Returns whether the answer has no text.
+    /// Returns whether the response has no text.
     pub(crate) fn is_empty(&self) -> bool {
         self.pieces.is_empty()
     }
@@ -228,7 +229,7 @@ impl Reply {
     }
 }
 
-/// A piece of an answer.
+/// A piece of a response.
 #[derive(Debug)]
 pub(crate) struct Piece {
     text: Vec<u8>,
@@ -251,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn large_answers_are_counted_until_they_are_sent() {
+    fn large_responses_are_counted_until_they_are_sent() {
         let budget = ByteBudget::new(1_000_000);
         let memory = ResponseMemory::new(&budget, usize::MAX);
         memory.take(UNCOUNTED).unwrap();

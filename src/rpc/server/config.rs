@@ -22,7 +22,7 @@ use std::{
     sync::Arc,
 };
 
-/// Names of this machine for itself and its containers.
+/// Host names by which this machine and its containers reach it.
 const LOCAL_NAMES: [&str; 2] = ["localhost", "host.docker.internal"];
 
 /// The address of the server.
@@ -50,57 +50,57 @@ pub enum Allowed {
 pub struct RpcConfig {
     /// The main address.
     pub listen: Listen,
-    /// Further bound sockets.
+    /// Additional bound sockets.
     pub more_listeners: Vec<std::net::TcpListener>,
-    /// The web pages that may read answers (CORS): values of `Origin`.
+    /// The web pages that may read responses (CORS): values of `Origin`.
     pub origins: Allowed,
-    /// The host names of the server, without port: values of `Host`. They protect against DNS rebinding. IP addresses
-    /// are always allowed.
+    /// The allowed values of `Host`, without the port, as protection against DNS rebinding. IP addresses are always
+    /// allowed.
     pub hosts: Allowed,
-    /// The only path that answers requests; `None`: any.
+    /// The only path at which requests are served, or `None` for any path.
     pub endpoint: Option<String>,
     /// Whether WebSocket connections are accepted.
     pub websockets: bool,
-    /// Whether browsers get the page of the cluster.
+    /// Whether the cluster's web page is served to browsers.
     pub page: bool,
     /// Whether paths such as `/1` are branches, as in prool's pool.
     pub numbered_branches: bool,
-    /// The folder of a compiler's artifacts.
+    /// The directory of a compiler's artifacts.
     pub artifacts: Option<PathBuf>,
     /// Restarts killed members of this process.
     pub restart: Option<Restart>,
-    /// The socket file for local clients.
+    /// The path of the IPC socket.
     pub ipc: Option<PathBuf>,
-    /// The node that this one stands in for.
+    /// The dev node that this one emulates.
     pub like: Option<Like>,
     /// The style of errors.
     pub errors: ErrorProfile,
-    /// The answer for a transaction that was mined and failed.
+    /// How a transaction that was mined but failed is reported to its sender.
     pub failures: Failures,
     /// Limits.
     pub limits: Limits,
-    /// Whether methods may change the chain by other means than transactions.
+    /// Whether methods may change the chain other than through transactions.
     pub cheats: bool,
     /// Whether other machines may change the cluster, take backups and import keys.
     pub remote_admin: bool,
     /// The role of callers without a token, except for programs on this machine.
     pub anonymous: Anonymous,
-    /// Further metrics for `GET /metrics`.
+    /// Additional metrics for `GET /metrics`.
     pub collectors: Vec<Box<dyn Collector>>,
-    /// The identity of the cluster; `None`: it is not published.
+    /// The identity of the cluster, or `None` if it is not published.
     pub identity: Option<ClusterIdentity>,
-    /// Fault injection; `None`: it is not allowed.
+    /// Fault injection, or `None` if it is not allowed.
     pub faults: Option<Arc<Control>>,
-    /// The receiver of contracts' `console.log`; `None` also saves the work.
+    /// The receiver of contracts' `console.log`. With `None`, the output is not collected at all.
     pub console: Option<Print>,
-    /// The printed executions; `None` also saves the work.
+    /// The settings for printed traces. With `None`, no traces are collected.
     pub traces: Option<Traces>,
-    /// The receiver of failures in Solidity's words, which need `artifacts`.
+    /// The receiver of Solidity stack traces, which need `artifacts`.
     pub stack_traces: Option<Print>,
 }
 
 impl RpcConfig {
-    /// Creates settings that allow all pages and names, as dev nodes do, with the default limits.
+    /// Creates settings with the default limits that allow all origins and host names, as other dev nodes do.
     pub fn new(listen: Listen) -> Self {
         Self {
             listen,
@@ -146,31 +146,31 @@ macro_rules! server_config {
             pub cors: bool,
             /// The allowed origins: `*`, or a list with commas.
             pub allow_origin: String,
-            /// The host names that pages may use, beside IP addresses and the names of this machine.
+            /// The host names that pages may use, in addition to IP addresses and the names of this machine.
             #[serde(deserialize_with = "names")]
             pub allowed_hosts: Option<Vec<String>>,
-            /// The only path that answers requests.
+            /// The only path at which requests are served.
             #[serde(deserialize_with = "endpoint")]
             pub rpc_endpoint: Option<String>,
             /// Whether WebSocket connections are accepted.
             pub websockets: bool,
-            /// Whether browsers get the page of the cluster.
+            /// Whether the cluster's web page is served to browsers.
             pub page: bool,
-            /// The socket file of the first member. The others have `-2`, `-3`, … before the extension.
+            /// The IPC socket path of the first member. The others have `-2`, `-3`, … before the extension.
             pub ipc: Option<PathBuf>,
-            /// The node that this one stands in for.
+            /// The dev node that this one emulates.
             pub like: Option<Like>,
             /// The style of errors.
             pub errors: ErrorProfile,
-            /// Whether a failed transaction is answered with ganache's error.
+            /// Whether a failed transaction returns ganache's error.
             pub vm_errors_on_rpc_response: bool,
-            /// Whether a failed transaction is answered with Hardhat's error.
+            /// Whether a failed transaction returns Hardhat's error.
             pub throw_on_transaction_failures: bool,
             /// The gas limit of calls; `None`: 50 million, or a larger block gas limit.
             pub call_gas_limit: Option<u64>,
             /// Whether paths such as `/1` are branches, as in prool's pool.
             pub branches: bool,
-            /// Whether clients may change the chain by other means than transactions.
+            /// Whether clients may change the chain other than through transactions.
             pub cheats: bool,
             /// Whether clients may inject faults (`cluster_partition` and related methods).
             pub allow_faults: bool,
@@ -228,7 +228,7 @@ impl ServerConfig {
     }
 
     /// Returns the host names that browsers may use. This protects against DNS rebinding, like geth's `--http.vhosts`.
-    /// A server for other machines has unknown names, so it accepts all unless the config lists them.
+    /// A server that listens for remote machines cannot know its names, so it accepts all unless the config lists them.
     pub fn names(&self, own: impl IntoIterator<Item = String>) -> Allowed {
         let is_open = self.host.iter().any(|host| !host.is_loopback());
         let named = self.allowed_hosts.as_deref();
@@ -284,7 +284,7 @@ pub fn parse_host(text: &str) -> Result<IpAddr, String> {
 
 fn hosts<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<IpAddr>, D::Error> {
     let text = String::deserialize(deserializer)?;
-    let hosts = text.split(',').map(|one| parse_host(one.trim()));
+    let hosts = text.split(',').map(|host| parse_host(host.trim()));
     hosts.collect::<Result<_, _>>().map_err(de::Error::custom)
 }
 
@@ -297,7 +297,7 @@ fn names<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Vec<String
     }
     Ok(Some(match Names::deserialize(deserializer)? {
         Names::List(names) => names,
-        Names::Text(text) => text.split(',').map(|it| it.trim().to_owned()).collect(),
+        Names::Text(text) => text.split(',').map(|name| name.trim().to_owned()).collect(),
     }))
 }
 

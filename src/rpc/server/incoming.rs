@@ -1,9 +1,9 @@
-//! Limits the memory of incoming requests. Large ones are counted while they arrive, and a slow one is dropped if
-//! others find no memory.
+//! Limits the memory of incoming requests. Large ones are charged as they arrive, and a slow one is dropped if others
+//! need its memory.
 //!
-//! *Invariants.* Only bytes that have arrived take memory, not those that a client has announced. The programs of this
-//! machine, other machines and the pages of other sites have an [`Incoming`] each. So all large requests together take
-//! at most twice [`Limits::incoming_bytes`](crate::protocol::limits::Limits), and one exempt body each.
+//! *Invariants.* Only received bytes are charged, not the declared length. Local programs, remote machines and pages of
+//! other sites each have their own [`Incoming`]. So all large requests together use at most twice
+//! [`Limits::incoming_bytes`](crate::protocol::limits::Limits), plus one exempt body per group.
 
 use praline_types::{ByteBudget, Reservation};
 use std::{
@@ -22,14 +22,14 @@ use tokio_tungstenite::tungstenite::protocol::frame::{FrameHeader, coding::OpCod
 
 /// The size up to which a request is not counted. Most requests are smaller.
 const UNCOUNTED: usize = 16 * 1024;
-/// The interval for the speed of an unfinished body.
+/// The interval over which the speed of an unfinished body is measured.
 pub(super) const SPEED_INTERVAL: Duration = Duration::from_secs(2);
-/// The least bytes of a body in this interval while others wait.
+/// The minimum number of bytes that a body must deliver per interval while others wait for memory.
 const SPEED_BYTES: usize = 2 * 1024 * 1024;
 /// The factor by which the memory of a body grows. Each step copies the body.
 const GROWTH: usize = 4;
-/// The longest duration of an unfinished WebSocket message while others wait, and the interval for the speed of a body
-/// that holds little memory.
+/// The time limit for an unfinished WebSocket message while others wait for memory. Also the interval over which the
+/// speed of a small body is measured.
 const TIME_MAX: Duration = Duration::from_secs(30);
 /// The interval between two attempts to reserve memory.
 const RETRY_INTERVAL: Duration = Duration::from_millis(10);
@@ -38,8 +38,8 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(10);
 #[derive(Debug)]
 pub(crate) struct Incoming {
     budget: ByteBudget,
-    /// The permit of the one body that is exempt from the budget. Otherwise unfinished bodies could take all
-    /// of it, and wait for each other.
+    /// The permit for one body to exceed the budget. Without it, unfinished bodies could use up the budget and
+    /// deadlock.
     exempt: Arc<Semaphore>,
 }
 
@@ -51,7 +51,7 @@ impl Incoming {
         }
     }
 
-    /// Starts to read a body of `length` bytes; without a declared length, this is the limit.
+    /// Starts to read a body. `length` is its declared length, or the size limit if it has none.
     pub(super) fn body(&self, length: usize) -> Body<'_> {
         Body {
             incoming: self,
@@ -78,7 +78,7 @@ impl Incoming {
     }
 }
 
-/// Reserves `more` bytes beside those that are `counted`; returns `false` if there is no memory for them.
+/// Adds `more` bytes to the reservation in `counted`. Returns `false` if there is no memory for them.
 fn grow(counted: &mut Option<Reservation>, budget: &ByteBudget, more: usize) -> bool {
     if let Some(counted) = counted {
         return counted.grow(more);
@@ -112,7 +112,7 @@ impl Body<'_> {
         if size > self.bytes.capacity() {
             let capacity = self.reserve(size).await;
             self.bytes.reserve_exact(capacity - self.bytes.len());
-            // The client was not slow while it had to wait.
+            // Time spent waiting for memory does not count against the client.
             self.restart_interval();
         }
         self.bytes.extend_from_slice(part);
@@ -125,7 +125,7 @@ impl Body<'_> {
         if grow(&mut self.room.counted, &incoming.budget, capacity - before) {
             return capacity;
         }
-        // A body waits once, for all of its rest. So freed memory always completes a body.
+        // Wait only once, for the whole rest of the body, so that freed memory always lets some body finish.
         let (counted, rest) = (&mut self.room.counted, self.length - before);
         let reserved = async {
             while !grow(counted, &incoming.budget, rest) {
@@ -147,7 +147,7 @@ impl Body<'_> {
     /// Returns whether the body is large and slow while others wait.
     pub(super) fn is_overdue(&mut self) -> bool {
         let (begun, size, refusals) = self.since;
-        // The exempt body stops all others, however small it is.
+        // The exempt body blocks all others, so it never counts as small.
         let is_small = self.bytes.capacity() < SPEED_BYTES && self.room.exempt.is_none();
         let interval = if is_small { TIME_MAX } else { SPEED_INTERVAL };
         if begun.elapsed() < interval {
@@ -206,19 +206,19 @@ impl Unfinished {
     }
 }
 
-/// The frames of a WebSocket client, up to the last byte that has arrived.
+/// Tracks the frame boundaries in a WebSocket client's byte stream.
 #[derive(Debug, Default)]
 struct Frames {
     /// The part of a frame's header that has arrived.
     header: Vec<u8>,
-    /// The missing bytes of the last frame's payload.
+    /// The number of payload bytes still expected for the current frame.
     missing: u64,
     /// Whether a message ends with this frame.
     ends_message: bool,
 }
 
 impl Frames {
-    /// Follows further bytes, and returns those behind the first message that ends in them.
+    /// Consumes more bytes. If a message ends within them, returns the bytes after the first such message.
     fn follow<'a>(&mut self, mut bytes: &'a [u8]) -> &'a [u8] {
         let mut behind = None;
         while let Some((first, rest)) = bytes.split_first() {
@@ -254,7 +254,7 @@ pub(super) struct Counted<S> {
     stream: S,
     pub(super) message: Unfinished,
     frames: Frames,
-    /// The bytes that have arrived behind a counted message. A new reader of the stream begins with them.
+    /// The bytes received after the end of a counted message. A new reader of the stream must start with them.
     pub(super) behind: Vec<u8>,
 }
 

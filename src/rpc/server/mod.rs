@@ -1,4 +1,5 @@
-//! Accepts a limited number of connections, and closes them at the end.
+//! The JSON-RPC server: listens for HTTP, WebSocket and IPC, limits the number of connections, and closes them on
+//! shutdown.
 //!
 //! The content of messages does not belong here.
 
@@ -12,18 +13,23 @@ pub(crate) mod serve;
 mod shared;
 mod socket;
 
+pub(crate) use host::Tokio;
+pub(super) use http::client::is_local;
+pub use http::page::{File as PageFile, page_files};
+pub(super) use shared::IsLocal;
+
 use crate::{
     context::{access::Client, caller::Caller, cluster_watch},
     endpoint::{embedded::EmbeddedRpc, urls::Urls},
     protocol::limits::Group,
-    server::config::{Listen, RpcConfig},
 };
+use config::{Listen, RpcConfig};
 use futures::future::join;
 use hyper::{server::conn::http1, service::service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use outgoing::TimeLimitedWrites;
 use praline_net::TaskGroup;
-use shared::{ACCEPT_PAUSE, EVICTION_TIME, Link, Shared, SocketFile, admit, is_of_client, stopped};
+use shared::{ACCEPT_PAUSE, EVICTION_TIME, IpcPath, Link, Shared, admit, is_of_client, stopped};
 use std::{
     io,
     net::SocketAddr,
@@ -42,11 +48,11 @@ use tokio::{
 
 /// The time for open connections to finish when the server stops.
 const STOP_GRACE: Duration = Duration::from_millis(500);
-/// The same time while clients wait for writes. Without an answer, a client may send its write again.
+/// The grace period while clients are waiting for writes. A client that gets no response may send its write again.
 const WRITES_GRACE: Duration = Duration::from_secs(5);
-/// The interval at which filters take events without requests.
+/// The interval at which filters drain events between polls.
 const FILTER_TICK: Duration = Duration::from_millis(200);
-/// The least limit on a request's head that hyper takes, bytes.
+/// The smallest limit on a request's head that hyper accepts, in bytes.
 const HEAD_BYTES_MIN: usize = 8 << 10;
 
 /// A running server. It stops when it is dropped.
@@ -57,10 +63,10 @@ pub struct RpcServer {
     stop: watch::Sender<bool>,
     accepting: Vec<JoinHandle<()>>,
     connections: Arc<Semaphore>,
-    /// The permits of the socket file, which clients of the addresses cannot take.
-    file_connections: Arc<Semaphore>,
+    /// The permits for IPC connections. They are separate, so that TCP clients cannot use them up.
+    ipc_connections: Arc<Semaphore>,
     max_connections: u32,
-    _file: Option<SocketFile>,
+    _file: Option<IpcPath>,
 }
 
 impl RpcServer {
@@ -69,7 +75,7 @@ impl RpcServer {
         self.local_addr
     }
 
-    /// Returns its methods for another server, whose clients count as other machines.
+    /// Returns the methods for use in another server, whose clients count as remote machines.
     pub fn embedded(&self) -> EmbeddedRpc {
         let main = &self.urls.main;
         let quota = main.node().workers.quota(Group::Remote);
@@ -82,23 +88,23 @@ impl RpcServer {
         EmbeddedRpc::of(Arc::clone(main), caller)
     }
 
-    /// Stops accepting connections. Running calls are answered within a time limit.
+    /// Stops accepting connections, and gives running calls a limited time to finish.
     pub async fn stop(self) {
         self.stop_after_writes(|| false).await;
     }
 
-    /// Does the same with a longer time limit while `has_writes` holds.
+    /// Like [`Self::stop`], but waits longer while `has_writes` returns `true`.
     pub async fn stop_after_writes(self, has_writes: impl Fn() -> bool) {
         self.stop.send_replace(true);
-        // The accepting tasks hold permits for their next connections.
+        // Stop the accept tasks first, because each holds a permit for its next connection.
         self.abort();
         let mut all = pin!(join(
             self.connections.acquire_many(self.max_connections),
-            self.file_connections.acquire_many(self.max_connections),
+            self.ipc_connections.acquire_many(self.max_connections),
         ));
         let start = Instant::now();
         loop {
-            // A write that ends meanwhile is answered in the same round.
+            // Check before waiting, so that a write that ends during this round still has time to send its response.
             let keeps_waiting = has_writes() && start.elapsed() < WRITES_GRACE;
             if timeout(STOP_GRACE, all.as_mut()).await.is_ok() {
                 return;
@@ -125,11 +131,6 @@ impl Drop for RpcServer {
     }
 }
 
-pub(crate) use host::Tokio;
-pub(super) use http::client::is_local;
-pub use http::page::{File as PageFile, page_files};
-pub(super) use shared::IsLocal;
-
 /// Binds the addresses and starts to accept.
 pub(super) async fn start(
     config: RpcConfig,
@@ -151,7 +152,7 @@ pub(super) async fn start(
         .unwrap_or(u32::MAX)
         .max(1);
     let connections = Arc::new(Semaphore::new(max_connections as usize));
-    let file_connections = Arc::new(Semaphore::new(max_connections as usize));
+    let ipc_connections = Arc::new(Semaphore::new(max_connections as usize));
     let status = repeat(
         cluster_watch::PERIOD,
         Urls::publish_status,
@@ -160,7 +161,7 @@ pub(super) async fn start(
     );
     tokio::spawn(status);
     tokio::spawn(repeat(FILTER_TICK, Urls::tick, Arc::clone(&urls), stopped));
-    let (ipc, file) = start_ipc(config.ipc.as_deref(), &shared, &file_connections)?.unzip();
+    let (ipc, file) = start_ipc(config.ipc.as_deref(), &shared, &ipc_connections)?.unzip();
     let accepting = listeners.into_iter().map(|listener| {
         let (shared, connections) = (Arc::clone(&shared), Arc::clone(&connections));
         tokio::spawn(accept(listener, shared, connections))
@@ -171,7 +172,7 @@ pub(super) async fn start(
         stop,
         accepting: accepting.chain(ipc).collect(),
         connections,
-        file_connections,
+        ipc_connections,
         max_connections,
         _file: file,
     })
@@ -183,13 +184,13 @@ fn from_bound(listener: std::net::TcpListener) -> io::Result<TcpListener> {
     TcpListener::from_std(listener)
 }
 
-/// Listens on the socket file, if there is one.
+/// Listens on the IPC socket, if there is one.
 #[cfg(unix)]
 fn start_ipc(
     path: Option<&Path>,
     shared: &Arc<Shared>,
     connections: &Arc<Semaphore>,
-) -> io::Result<Option<(JoinHandle<()>, SocketFile)>> {
+) -> io::Result<Option<(JoinHandle<()>, IpcPath)>> {
     let Some(path) = path else {
         return Ok(None);
     };
@@ -207,13 +208,13 @@ fn start_ipc(
     Ok(Some((accepting, file)))
 }
 
-/// Refuses a socket file, because the system has none.
+/// Rejects an IPC path, because this platform has no Unix sockets.
 #[cfg(not(unix))]
 fn start_ipc(
     path: Option<&Path>,
     _shared: &Arc<Shared>,
     _connections: &Arc<Semaphore>,
-) -> io::Result<Option<(JoinHandle<()>, SocketFile)>> {
+) -> io::Result<Option<(JoinHandle<()>, IpcPath)>> {
     match path {
         None => Ok(None),
         Some(_) => Err(io::Error::other(
@@ -222,7 +223,7 @@ fn start_ipc(
     }
 }
 
-/// Does some work once in each period, until the server stops.
+/// Runs `work` periodically until the server stops.
 async fn repeat(
     period: Duration,
     work: fn(&Urls),
@@ -255,7 +256,7 @@ async fn accept(listener: TcpListener, shared: Arc<Shared>, connections: Arc<Sem
                 continue;
             }
         };
-        // Otherwise an answer may wait up to 40 ms for the client's delayed acknowledgement (Nagle).
+        // Otherwise a response may wait up to 40 ms for the client's delayed acknowledgement (Nagle).
         let _ = stream.set_nodelay(true);
         if !(shared.is_local)(caller, stream.local_addr().ok()) {
             accept_remote(stream, &shared, &connections);
@@ -272,8 +273,8 @@ async fn accept(listener: TcpListener, shared: Arc<Shared>, connections: Arc<Sem
     }
 }
 
-/// Serves a connection of another machine, without delaying the next one. At their limit it replaces an idle one of
-/// them, or is closed.
+/// Serves a remote connection without blocking the accept loop. At the limit for remote connections, it replaces an
+/// idle one or is closed.
 fn accept_remote(stream: TcpStream, shared: &Arc<Shared>, connections: &Arc<Semaphore>) {
     let permits = Arc::clone(&shared.remote_permits);
     let free = Arc::clone(&permits).try_acquire_owned();
@@ -296,7 +297,7 @@ fn accept_remote(stream: TcpStream, shared: &Arc<Shared>, connections: &Arc<Sema
     });
 }
 
-/// Answers the requests of a connection until its end.
+/// Serves the requests of a connection until it closes.
 async fn serve_http<S>(stream: S, shared: Arc<Shared>, link: Link)
 where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,

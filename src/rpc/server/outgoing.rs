@@ -1,4 +1,4 @@
-//! Closes connections whose clients do not read their answers.
+//! Closes connections whose clients do not read their responses.
 
 use std::{
     io::{self, IoSlice},
@@ -11,13 +11,13 @@ use tokio::{
     time::{Sleep, sleep},
 };
 
-/// A stream that limits the time from a write that the client blocks to the next flush. Answers are written in pieces
-/// with a flush behind each.
+/// A stream that limits the time from a blocked write to the next flush. Responses are written in pieces, with a flush
+/// after each.
 #[derive(Debug)]
 pub(super) struct TimeLimitedWrites<S> {
     stream: S,
     limit: Duration,
-    /// The end of the time for the blocked write.
+    /// The deadline of the blocked write.
     blocked: Option<Pin<Box<Sleep>>>,
 }
 
@@ -30,7 +30,7 @@ impl<S> TimeLimitedWrites<S> {
         }
     }
 
-    /// Returns a write's result, or an error after the time.
+    /// Returns a write's result, or an error once the deadline has passed.
     fn in_time(
         &mut self,
         context: &mut Context<'_>,

@@ -20,8 +20,8 @@ use tokio::sync::broadcast;
 
 /// Starts a server in front of `backend`.
 ///
-/// `events` are the changes of the chain on this node. A write's events must precede its answer, so that a client finds
-/// them in its filters. `on_request` logs calls.
+/// `events` are the changes of the chain on this node. A write's events must be sent before its response, so that a
+/// client finds them in its filters. `on_request` logs calls.
 ///
 /// # Errors
 /// The address cannot be bound.
@@ -35,7 +35,7 @@ pub fn serve(
     serve_where(config, backend, events, on_request, server::is_local).boxed()
 }
 
-/// Does the same as [`serve`], with another test for local clients.
+/// Like [`serve`], but with a custom check for local clients.
 pub(crate) async fn serve_where(
     mut config: RpcConfig,
     backend: Arc<dyn Backend>,

@@ -14,9 +14,9 @@ use tokio::{
     time::timeout,
 };
 
-/// The pause after an error of `accept`, which is mostly a lack of file handles.
+/// The pause after an `accept` error, which usually means that file descriptors have run out.
 pub(super) const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
-/// The time in which an evicted connection should end. After it, the next one is evicted.
+/// How long to wait for an evicted connection to close before evicting the next one.
 pub(super) const EVICTION_TIME: Duration = Duration::from_secs(1);
 
 /// Determines from the addresses of both ends whether a client is on this machine.
@@ -26,14 +26,14 @@ pub(crate) type IsLocal = fn(SocketAddr, Option<SocketAddr>) -> bool;
 #[derive(Debug)]
 pub(super) struct Shared {
     pub(super) urls: Arc<Urls>,
-    /// The memory for large requests in progress, in the order of [`Group`].
+    /// The memory for large requests in progress, indexed by [`Group`].
     incoming: [Incoming; 3],
     pub(super) origins: Allowed,
     pub(super) hosts: Allowed,
     pub(super) is_local: IsLocal,
     pub(super) endpoint: Option<String>,
     pub(super) websockets: bool,
-    /// Whether browsers get the page.
+    /// Whether the web page is served.
     pub(super) page: bool,
     /// Whether paths such as `/1` are branches.
     pub(super) numbered_branches: bool,
@@ -42,7 +42,7 @@ pub(super) struct Shared {
     pub(super) local_idle: ConnectionLimiter,
     /// The idle connections of other machines.
     pub(super) remote_idle: ConnectionLimiter,
-    /// The connections that other machines may still open. Half of all are left to this machine.
+    /// The permits for remote connections. Half of all connections are reserved for local clients.
     pub(super) remote_permits: Arc<Semaphore>,
     /// The permits for backups.
     pub(super) backups: Arc<Semaphore>,
@@ -92,7 +92,7 @@ impl Shared {
         self.endpoint.as_deref().unwrap_or("/")
     }
 
-    /// Evicts the oldest idle connection of the side that has more, and returns whether there was one.
+    /// Evicts the oldest idle connection, local or remote, whichever kind has more. Returns whether there was one.
     pub(super) fn evict_oldest(&self) -> bool {
         let (local, remote) = (&self.local_idle, &self.remote_idle);
         std::cmp::max_by_key(local, remote, |idle| idle.idle_count()).evict_oldest()
@@ -106,14 +106,14 @@ pub(super) struct Link {
     pub(super) is_local: bool,
     /// Parked while the connection is idle.
     pub(super) slot: IdleSlot,
-    /// The threads for long work that the connection may use.
+    /// The connection's permits for blocking threads.
     pub(super) threads: Arc<Semaphore>,
-    /// Held until the connection ends, also as a WebSocket.
+    /// Held until the connection closes, even after an upgrade to a WebSocket.
     _permits: (OwnedSemaphorePermit, Option<OwnedSemaphorePermit>),
 }
 
 impl Link {
-    /// Registers a new connection. One of another machine has a second permit.
+    /// Registers a new connection. A remote one holds a second permit.
     pub(super) fn new(
         shared: &Shared,
         permit: OwnedSemaphorePermit,
@@ -134,20 +134,20 @@ impl Link {
     }
 }
 
-/// A bound socket file, which is removed on drop.
+/// The path of a bound IPC socket, which is unlinked on drop.
 #[derive(Debug)]
-pub(super) struct SocketFile(pub(super) PathBuf);
+pub(super) struct IpcPath(pub(super) PathBuf);
 
-impl Drop for SocketFile {
+impl Drop for IpcPath {
     fn drop(&mut self) {
-        // The file may be gone already.
+        // The file may have been removed already.
         let _ = std::fs::remove_file(&self.0);
     }
 }
 
 /// Waits until the server must stop.
 pub(super) async fn stopped(stop: &mut watch::Receiver<bool>) {
-    // An error means that the server is gone.
+    // An error means that the server was dropped.
     let _ = stop.wait_for(|stop| *stop).await;
 }
 
@@ -167,8 +167,8 @@ pub(super) async fn admit(
     }
 }
 
-/// Returns whether an error of `accept` concerns the new connection alone. Most others are a lack of file handles,
-/// which the end of an idle connection relieves.
+/// Returns whether an `accept` error affects only the new connection. Most other errors mean that file descriptors have
+/// run out, so closing an idle connection helps.
 pub(super) fn is_of_client(error: &io::Error) -> bool {
     use io::ErrorKind::{ConnectionAborted, ConnectionRefused, ConnectionReset};
     matches!(

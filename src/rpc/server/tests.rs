@@ -1,8 +1,7 @@
-//! Measures the server's cost of a request, in counts that are the same on every machine.
+//! Measures the server's cost per request, in counts that do not depend on the machine.
 #![allow(clippy::unwrap_used)]
 
-use super::http::client;
-use super::*;
+use super::{http::client, *};
 use crate::{Limits, testing::urls};
 use allocation_counter::measure;
 use futures::StreamExt as _;
@@ -24,7 +23,7 @@ const CALL: &[u8] =
     {\"jsonrpc\":\"2.0\",\"id\":1,\"method\":\"eth_chainId\",\"params\":[]}";
 const ROUNDS: usize = 100;
 
-/// A stream that counts what would be system calls of a socket.
+/// A stream that counts the reads and writes that would be system calls on a socket.
 struct Counted {
     stream: DuplexStream,
     reads: Arc<AtomicUsize>,
@@ -82,11 +81,11 @@ impl AsyncWrite for Counted {
 }
 
 async fn ask(client: &mut DuplexStream, times: usize) {
-    let mut answer = [0; 1024];
+    let mut response = [0; 1024];
     for _ in 0..times {
         client.write_all(CALL).await.unwrap();
-        let length = client.read(&mut answer).await.unwrap();
-        assert!(answer[..length].ends_with(br#""result":"0x7a69"}"#));
+        let length = client.read(&mut response).await.unwrap();
+        assert!(response[..length].ends_with(br#""result":"0x7a69"}"#));
     }
 }
 
@@ -140,7 +139,7 @@ fn frame(text: &str) -> Vec<u8> {
     frame
 }
 
-/// Some of the next messages have arrived when the buffer is released.
+/// Part of the next messages has already arrived when the buffer is released.
 #[test]
 fn an_open_websocket_keeps_no_memory_of_a_large_message() {
     let runtime = Builder::new_current_thread().enable_all().build().unwrap();
@@ -155,15 +154,15 @@ fn an_open_websocket_keeps_no_memory_of_a_large_message() {
         runtime.block_on(async {
             socket.get_mut().write_all(&sent).await.unwrap();
             for _ in 0..=200 {
-                let answer = socket.next().await.unwrap().unwrap();
-                assert!(answer.to_text().unwrap().contains("0x7a69"));
+                let response = socket.next().await.unwrap().unwrap();
+                assert!(response.to_text().unwrap().contains("0x7a69"));
             }
         });
     });
     assert!(used.bytes_current < 1_000_000, "{used:?}");
 }
 
-/// Programs that use a published port of Docker come from another machine, too.
+/// Programs that connect through a published Docker port also count as remote.
 #[tokio::test]
 async fn pages_of_other_sites_leave_memory_for_large_requests_to_other_machines() {
     let (_cluster, urls) = urls(Limits::default());

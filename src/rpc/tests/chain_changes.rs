@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 const CONTRACT: &str = "0x00000000000000000000000000000000000c0de0";
 /// A log with topic 0xaa.
 const LOGGER: &str = "0x602a60005260aa60206000a100";
-/// Answers any call with the slot keccak(first argument . 0), as Solidity lays out a first mapping, after a look at
-/// slot 7.
+/// Returns the slot keccak(first argument . 0) for any call, as Solidity lays out its first mapping. Reads slot 7
+/// first.
 const TOKEN: &str = "0x60075450600435 5f525f60205260405f20545f5260205ff3";
 
 async fn send(servers: &Servers, node: usize, to: &str, value: u64) -> Value {
@@ -53,12 +53,12 @@ async fn a_reorg_replaces_blocks_on_every_node() {
         [{"from": from, "to": CONTRACT, "value": "0x7"}, 0],
         [{"from": from, "to": EMPTY_ACCOUNT, "value": "0x7"}, 2]
     ]);
-    let answer = servers.call(2, "anvil_reorg", json!([3, pairs])).await;
-    assert_eq!(answer, Value::Null);
+    let response = servers.call(2, "anvil_reorg", json!([3, pairs])).await;
+    assert_eq!(response, Value::Null);
     let new = head(&servers).await;
     assert_eq!(new["number"], old["number"]);
     assert_ne!(new["hash"], old["hash"]);
-    // The logs of the lost branch come again, highest block first, and those of the new one follow.
+    // The logs of the replaced blocks come again, highest block first, followed by those of the new blocks.
     let changes = servers
         .call(3, "eth_getFilterChanges", json!([filter]))
         .await;
@@ -89,7 +89,7 @@ async fn a_reorg_replaces_blocks_on_every_node() {
     let options = json!({"depth": 1, "tx_block_pairs": []});
     servers.call(1, "anvil_reorg", options).await;
     assert_ne!(head(&servers).await["hash"], new["hash"]);
-    for (params, sentence) in [
+    for (params, expected) in [
         (
             json!([99]),
             "Reorg depth must not exceed current chain height: current height 4, depth 99",
@@ -103,7 +103,7 @@ async fn a_reorg_replaces_blocks_on_every_node() {
     ] {
         let (code, message) = servers.error(3, "anvil_reorg", params).await;
         assert_eq!(code, -32602);
-        assert!(message.contains(sentence), "{message}");
+        assert!(message.contains(expected), "{message}");
     }
 }
 
@@ -149,11 +149,11 @@ async fn a_rollback_and_a_reset_are_the_same_everywhere() {
     assert_eq!(servers.call(3, "hardhat_reset", json!([])).await, true);
     assert_eq!(head(&servers).await["number"], "0x0");
     assert_eq!(servers.call(2, "evm_revert", json!([id])).await, false);
-    // viem's `reset()` sends the second one, also to a chain that is no fork.
+    // viem's `reset()` sends the second form, even to a chain that is not a fork.
     for options in [json!({}), json!({"forking": {"blockNumber": null}})] {
         send(&servers, 2, EMPTY_ACCOUNT, 3).await;
-        let answer = servers.call(1, "anvil_reset", json!([options])).await;
-        assert_eq!(answer, Value::Null);
+        let response = servers.call(1, "anvil_reset", json!([options])).await;
+        assert_eq!(response, Value::Null);
         assert_eq!(head(&servers).await["number"], "0x0");
     }
     let fork = json!([{"forking": {"jsonRpcUrl": "http://x", "blockNumber": 1}}]);
@@ -208,7 +208,7 @@ async fn a_dump_carries_blocks_and_receipts_to_another_cluster() {
         );
         assert_ne!(old, Value::Null);
     }
-    // Without the states after each block an old one cannot be read, and the error has the reason.
+    // Without historical states in the dump, old state cannot be read, and the error says why.
     let dump = servers.call(3, "anvil_dumpState", json!([])).await;
     let third = Servers::start().await;
     third.call(1, "anvil_loadState", json!([dump])).await;
@@ -226,13 +226,13 @@ async fn a_dump_carries_blocks_and_receipts_to_another_cluster() {
         message.contains("state of block 2 is not known"),
         "{message}"
     );
-    for (bad, sentence) in [
+    for (bad, expected) in [
         ("0x1234", "the dump cannot be read"),
         ("0x1f8b0800", "cannot be"),
     ] {
         let (code, message) = third.error(2, "anvil_loadState", json!([bad])).await;
         assert_eq!(code, -32602);
-        assert!(message.contains(sentence), "{message}");
+        assert!(message.contains(expected), "{message}");
     }
 }
 
@@ -413,7 +413,7 @@ async fn an_impersonated_signature_recovers_to_any_address() {
         same_everywhere(&servers, "eth_call", recover("1c")).await,
         wanted
     );
-    // In a block, too: CALL(ecrecover) with the calldata, then SSTORE(0, what it answers).
+    // In a block, too: CALL(ecrecover) with the calldata, then SSTORE(0, its result).
     let code = "0x36 5f5f37 6020 5f 36 5f 5f 6001 5af1 50 5f51 5f55 00".replace(' ', "");
     servers
         .call(1, "anvil_setCode", json!([CONTRACT, code]))

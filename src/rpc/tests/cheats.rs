@@ -1,4 +1,4 @@
-//! Tests the effect of cheats on all nodes, and the answers that each program gives to them.
+//! Tests the effect of cheats on all nodes, and that their results match those of anvil, Hardhat and ganache.
 
 use super::EMPTY_ACCOUNT;
 use crate::testing::Servers;
@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 async fn a_state_set_on_one_node_is_set_on_all() {
     let servers = Servers::start().await;
     let word = format!("0x{:0>64}", "7");
-    for (node, method, params, answer) in [
+    for (node, method, params, response) in [
         (
             1,
             "anvil_setBalance",
@@ -58,7 +58,11 @@ async fn a_state_set_on_one_node_is_set_on_all() {
             json!(true),
         ),
     ] {
-        assert_eq!(servers.call(node, method, params).await, answer, "{method}");
+        assert_eq!(
+            servers.call(node, method, params).await,
+            response,
+            "{method}"
+        );
     }
     assert_same_everywhere(&servers, &word).await;
 }
@@ -110,7 +114,7 @@ async fn assert_same_everywhere(servers: &Servers, word: &str) {
 #[tokio::test(flavor = "multi_thread")]
 async fn mining_and_time() {
     let servers = Servers::start().await;
-    for (method, params, answer) in [
+    for (method, params, response) in [
         ("evm_mine", json!([]), json!("0x0")),
         ("evm_mine", json!([{"blocks": 2}]), json!("0x0")),
         ("anvil_mine", json!(["0x2", "0xa"]), Value::Null),
@@ -137,7 +141,7 @@ async fn mining_and_time() {
         ("evm_setBlockGasLimit", json!(["0x1c9c380"]), json!(true)),
         ("anvil_setLoggingEnabled", json!([true]), Value::Null),
     ] {
-        assert_eq!(servers.call(2, method, params).await, answer, "{method}");
+        assert_eq!(servers.call(2, method, params).await, response, "{method}");
     }
     assert_eq!(servers.call(3, "eth_blockNumber", json!([])).await, "0x7");
     let fifth = servers

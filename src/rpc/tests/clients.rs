@@ -202,9 +202,9 @@ async fn calls_logs_and_reverts() {
     servers
         .call(1, "anvil_setCode", json!([CONTRACT, REVERTER]))
         .await;
-    let answer = servers.answer(2, "eth_call", json!([call])).await;
+    let response = servers.answer(2, "eth_call", json!([call])).await;
     assert_eq!(
-        answer["error"],
+        response["error"],
         json!({"code": 3, "message": "execution reverted", "data": "0x"})
     );
     // Reverts at the estimate; with a gas limit it is mined.

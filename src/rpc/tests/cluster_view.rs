@@ -96,14 +96,19 @@ async fn all_contracts_are_listed_with_the_transactions_that_created_them() {
         json!(found)
     );
     let of = |transaction: &Value| {
-        let mut created = found.iter().filter(|it| it["transaction"] == *transaction);
+        let mut created = found
+            .iter()
+            .filter(|contract| contract["transaction"] == *transaction);
         let contract = created.next().unwrap();
         assert!(created.next().is_none());
         (contract["creator"].clone(), contract["block"].clone())
     };
     assert_eq!(of(&direct), (json!(from), json!(1)));
     assert_eq!(of(&inner), (json!(factory), json!(2)));
-    let of_cheat = found.iter().find(|it| it["address"] == factory).unwrap();
+    let of_cheat = found
+        .iter()
+        .find(|contract| contract["address"] == factory)
+        .unwrap();
     assert_eq!(of_cheat["transaction"], Value::Null);
 }
 
@@ -119,14 +124,14 @@ async fn keys_of_dev_accounts_stay_on_the_machine() {
     let key = servers.cluster.node(1).local().spec().accounts[0].key;
     assert_eq!(keys[0]["privateKey"], key.to_string());
     let servers = Servers::for_clients(elsewhere, |config, _| config.remote_admin = true).await;
-    let (code, sentence) = servers.error(1, "cluster_devKeys", json!([])).await;
-    assert_eq!(code, i64::from(UNAUTHORIZED), "{sentence}");
+    let (code, message) = servers.error(1, "cluster_devKeys", json!([])).await;
+    assert_eq!(code, i64::from(UNAUTHORIZED), "{message}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn artifacts_are_read_from_the_folder_as_they_are_now() {
-    let folder = tempfile::tempdir().unwrap();
-    let root = folder.path().to_owned();
+async fn artifacts_are_read_from_the_directory_as_they_are_now() {
+    let dir = tempfile::tempdir().unwrap();
+    let root = dir.path().to_owned();
     let servers = Servers::configured(|config, node| {
         config.artifacts = (node == 1).then(|| root.clone());
     })
@@ -148,14 +153,14 @@ async fn artifacts_are_read_from_the_folder_as_they_are_now() {
         (&read["name"], &read["abi"]),
         (&json!("A"), &artifact["abi"])
     );
-    let (_, sentence) = servers
+    let (_, message) = servers
         .error(1, "cluster_artifact", json!(["../A.json"]))
         .await;
-    assert!(sentence.contains("cluster_artifacts"), "{sentence}");
-    let (_, sentence) = servers
+    assert!(message.contains("cluster_artifacts"), "{message}");
+    let (_, message) = servers
         .error(2, "cluster_artifact", json!(["A.json"]))
         .await;
-    assert!(sentence.contains("--artifacts"), "{sentence}");
+    assert!(message.contains("--artifacts"), "{message}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -206,7 +211,7 @@ async fn a_restart_needs_faults_to_be_allowed() {
         })));
     })
     .await;
-    let (_, sentence) = servers.error(1, "cluster_restart", json!(["node1"])).await;
-    assert!(sentence.contains("--allow-faults"), "{sentence}");
+    let (_, message) = servers.error(1, "cluster_restart", json!(["node1"])).await;
+    assert!(message.contains("--allow-faults"), "{message}");
     assert!(asked.lock().unwrap().is_empty());
 }

@@ -22,7 +22,7 @@ async fn timestamp(servers: &Servers, node: usize, id: &str) -> u64 {
     number(&block["timestamp"])
 }
 
-/// A lock of one day is open after `evm_increaseTime` of one day, however quick the blocks before were.
+/// A one-day timelock expires after `evm_increaseTime` of one day, however fast the earlier blocks were mined.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_day_more_is_a_day_more_after_quick_blocks() {
     let servers = Servers::start().await;
@@ -60,9 +60,9 @@ async fn a_cheat_stays_in_the_history_of_its_block() {
     let servers = Servers::start().await;
     let account = EMPTY_ACCOUNT;
     let word = format!("{:#066x}", 7);
-    // Answers its first slot: `PUSH0 SLOAD PUSH0 MSTORE PUSH1 32 PUSH0 RETURN`.
+    // Returns its first slot: `PUSH0 SLOAD PUSH0 MSTORE PUSH1 32 PUSH0 RETURN`.
     let code = "0x5f545f5260205ff3";
-    // The first block is the head.
+    // The head is still block 0.
     let early = "0x00000000000000000000000000000000000000bb";
     servers
         .call(1, "hardhat_setBalance", json!([early, "0x7"]))
@@ -104,8 +104,8 @@ async fn a_cheat_stays_in_the_history_of_its_block() {
             ),
             ("eth_call", json!([call, "0x1"]), json!(word)),
         ] {
-            let answer = servers.call(node, method, params.clone()).await;
-            assert_eq!(answer, value, "{method} {params}");
+            let response = servers.call(node, method, params.clone()).await;
+            assert_eq!(response, value, "{method} {params}");
         }
         let simulation = json!([{"blockStateCalls": [{"calls": [call]}]}, "0x1"]);
         let simulated = servers.call(node, "eth_simulateV1", simulation).await;
@@ -139,10 +139,10 @@ async fn a_time_beyond_the_range_is_refused() {
         ("anvil_mine", json!(["0x1", "0x2"])),
         ("evm_increaseTime", json!([2])),
     ] {
-        let (_, sentence) = servers.error(3, method, params).await;
+        let (_, message) = servers.error(3, method, params).await;
         assert!(
-            sentence.contains("18446744073709551615"),
-            "{method}: {sentence}"
+            message.contains("18446744073709551615"),
+            "{method}: {message}"
         );
     }
     servers.call(2, "evm_mine", json!([last])).await;
@@ -155,15 +155,15 @@ async fn a_time_beyond_the_range_is_refused() {
     );
     let send = json!([{"from": servers.account(0), "to": EMPTY_ACCOUNT, "gas": "0x5208"}]);
     for (method, params) in [("evm_mine", json!([])), ("eth_sendTransaction", send)] {
-        let (_, sentence) = servers.error(1, method, params).await;
-        assert!(sentence.contains("evm_revert"), "{method}: {sentence}");
+        let (_, message) = servers.error(1, method, params).await;
+        assert!(message.contains("evm_revert"), "{method}: {message}");
     }
     // Reads still work.
     let call = json!([{"to": EMPTY_ACCOUNT}, "pending"]);
     assert_eq!(servers.call(2, "eth_call", call).await, "0x");
 }
 
-/// Hardhat's suites count `eth_accounts`, and anvil's users look for their signer in it.
+/// Hardhat's test suites check the length of `eth_accounts`, and anvil's users look for their signer in it.
 #[tokio::test(flavor = "multi_thread")]
 async fn only_accounts_that_anvils_method_impersonates_are_listed() {
     let servers = Servers::start().await;
@@ -203,7 +203,7 @@ async fn an_estimate_uses_the_price_of_its_transaction() {
         .call(1, "eth_getTransactionReceipt", json!([hash]))
         .await;
     assert_eq!(receipt["status"], "0x1");
-    // Nor does the sender need what it sends.
+    // The sender does not need a balance for the value either.
     let poor =
         json!([{"from": EMPTY_ACCOUNT, "to": servers.account(0), "value": "0xde0b6b3a7640000"}]);
     assert_eq!(servers.call(1, "eth_estimateGas", poor).await, "0x5208");
@@ -219,8 +219,8 @@ async fn an_estimate_with_a_fee_cap_alone_has_the_suggested_tip() {
         json!([{"from": servers.account(0), "to": EMPTY_ACCOUNT, "maxFeePerGas": "0x174876e800"}]);
     servers.call(1, "eth_estimateGas", request.clone()).await;
     request[0]["maxPriorityFeePerGas"] = json!("0x0");
-    let (_, sentence) = servers.error(1, "eth_estimateGas", request).await;
-    assert!(sentence.contains("reverted"), "{sentence}");
+    let (_, message) = servers.error(1, "eth_estimateGas", request).await;
+    assert!(message.contains("reverted"), "{message}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -228,8 +228,8 @@ async fn a_type_without_its_fields_does_not_become_a_plain_transaction() {
     let servers = Servers::start().await;
     for (kind, field) in [("0x3", "blobs"), ("0x4", "authorizationList")] {
         let request = json!([{"from": servers.account(0), "to": EMPTY_ACCOUNT, "gas": "0x5208", "type": kind}]);
-        let (_, sentence) = servers.error(2, "eth_sendTransaction", request).await;
-        assert!(sentence.contains(field), "{sentence}");
+        let (_, message) = servers.error(2, "eth_sendTransaction", request).await;
+        assert!(message.contains(field), "{message}");
     }
 }
 
@@ -245,7 +245,7 @@ async fn an_increase_moves_the_time_that_was_set_for_the_next_block() {
     assert_eq!(timestamp(&servers, 1, "latest").await, named + 100);
 }
 
-/// Hardhat and ganache answer `data: "0x"` where the EVM halts.
+/// Hardhat and ganache return `data: "0x"` where the EVM halts.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_halt_has_empty_data() {
     let servers = Servers::start().await;
@@ -253,14 +253,14 @@ async fn a_halt_has_empty_data() {
         .call(1, "anvil_setCode", json!([EMPTY_ACCOUNT, "0xfe"]))
         .await;
     for method in ["eth_call", "eth_estimateGas"] {
-        let answer = servers
+        let response = servers
             .answer(2, method, json!([{"to": EMPTY_ACCOUNT}]))
             .await;
-        assert_eq!(answer["error"]["data"], "0x", "{method}");
+        assert_eq!(response["error"]["data"], "0x", "{method}");
     }
 }
 
-/// `trace_transaction` names the contract that destroys itself in its own favour.
+/// `trace_transaction` reports a contract that self-destructs with itself as the beneficiary.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_contract_that_destructs_to_itself_is_traced() {
     let servers = Servers::start().await;
@@ -284,7 +284,7 @@ async fn a_contract_that_destructs_to_itself_is_traced() {
     assert_eq!(frame["calls"][0]["type"], "SELFDESTRUCT");
 }
 
-/// The fees that clients compute from the node's answers reach the minimum gas price, as do the node's default fees.
+/// The fees that clients compute from the node's responses reach the minimum gas price, as do the node's default fees.
 #[tokio::test(flavor = "multi_thread")]
 async fn suggested_fees_pass_the_pools_least_price() {
     let servers = Servers::start().await;
@@ -329,7 +329,7 @@ async fn suggested_fees_pass_the_pools_least_price() {
     }
 }
 
-/// viem sends blobs and nothing else of them; ethers and cast name hashes in an estimate, and no blobs.
+/// viem sends blobs without commitments or proofs; ethers and cast send hashes without blobs in an estimate.
 #[tokio::test(flavor = "multi_thread")]
 async fn blobs_are_accepted_with_each_form_of_sidecar() {
     let servers = Servers::start().await;
@@ -372,22 +372,22 @@ async fn blobs_are_accepted_with_each_form_of_sidecar() {
     }
     // Hashes without blobs are refused as those of a signed transaction are, and so is a hash that does not match its
     // blob.
-    let (code, sentence) = servers
+    let (code, message) = servers
         .error(1, "eth_sendTransaction", json!([by_hash]))
         .await;
     assert_eq!(
-        (code, sentence.as_str()),
+        (code, message.as_str()),
         (-32003, "missing sidecar in blob transaction")
     );
     let mut wrong = request.clone();
     wrong["commitments"] = json!([format!("0xc0{}", "00".repeat(47))]);
-    let (code, sentence) = servers
+    let (code, message) = servers
         .error(1, "eth_sendTransaction", json!([wrong]))
         .await;
-    assert_eq!(code, -32003, "{sentence}");
+    assert_eq!(code, -32003, "{message}");
 }
 
-/// A transaction behind a gap is announced when the gap closes, after the one that closed it, as in geth.
+/// As in geth, a transaction behind a nonce gap is announced when the gap closes, after the one that closed it.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_transaction_is_announced_when_it_can_be_mined() {
     let servers = Servers::start().await;
@@ -405,7 +405,7 @@ async fn a_transaction_is_announced_when_it_can_be_mined() {
     assert_eq!(changes().await, json!([]));
     let first = send(0).await;
     assert_eq!(changes().await, json!([first, second]));
-    // Mined transactions were reported already. A nonce that is set closes a gap, too.
+    // Mined transactions were reported already. Setting the nonce also closes a gap.
     servers.call(1, "evm_mine", json!([])).await;
     let fourth = send(3).await;
     assert_eq!(changes().await, json!([]));
@@ -439,7 +439,7 @@ async fn an_impersonated_signature_authorizes() {
     assert_eq!(diff["post"][authority]["nonce"], 1);
 }
 
-/// The proofs are made first and the gas is estimated then: two pieces of long work in one call.
+/// The proofs are computed first, then the gas is estimated: two blocking jobs in one call.
 #[tokio::test(flavor = "multi_thread")]
 async fn blobs_without_proofs_and_gas_can_be_signed() {
     let servers = Servers::start().await;
@@ -454,7 +454,7 @@ async fn blobs_without_proofs_and_gas_can_be_signed() {
     assert_ne!(signed["tx"]["gas"], "0x5208");
 }
 
-/// A plain transaction does not push out one with blobs, and the other way round.
+/// A plain transaction does not replace a blob transaction, and vice versa.
 #[tokio::test(flavor = "multi_thread")]
 async fn blobs_and_plain_transactions_do_not_replace_each_other() {
     let servers = Servers::start().await;
@@ -477,31 +477,28 @@ async fn blobs_and_plain_transactions_do_not_replace_each_other() {
         fees(first, 2);
         fees(second, 2000);
         servers.call(1, "eth_sendTransaction", json!([first])).await;
-        let (_, sentence) = servers
+        let (_, message) = servers
             .error(2, "eth_sendTransaction", json!([second]))
             .await;
-        assert!(
-            sentence.starts_with("address already reserved"),
-            "{sentence}"
-        );
+        assert!(message.starts_with("address already reserved"), "{message}");
     }
 }
 
 /// A balance that would pass 2^256 - 1 gets an error that names the overflow.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_balance_overflows_with_a_sentence_about_it() {
+async fn the_error_of_a_balance_overflow_names_it() {
     let servers = Servers::start().await;
     let all = format!("0x{}", "ff".repeat(32));
     servers
         .call(1, "anvil_setBalance", json!([EMPTY_ACCOUNT, all]))
         .await;
     let call = json!([{"from": servers.account(0), "to": EMPTY_ACCOUNT, "value": "0x1"}]);
-    let (_, sentence) = servers.error(2, "eth_call", call).await;
-    assert!(sentence.starts_with("balance overflow"), "{sentence}");
+    let (_, message) = servers.error(2, "eth_call", call).await;
+    assert!(message.starts_with("balance overflow"), "{message}");
     let more = json!([EMPTY_ACCOUNT, "0x1"]);
-    let (_, sentence) = servers.error(1, "anvil_addBalance", more).await;
+    let (_, message) = servers.error(1, "anvil_addBalance", more).await;
     let wanted = format!("balance of {EMPTY_ACCOUNT} would overflow 256 bits");
-    assert!(sentence.to_lowercase().contains(&wanted), "{sentence}");
+    assert!(message.to_lowercase().contains(&wanted), "{message}");
     // An account with all ether can still send.
     let rich = json!([{"from": EMPTY_ACCOUNT, "to": servers.account(0), "value": "0x1"}]);
     assert_eq!(servers.call(3, "eth_estimateGas", rich).await, "0x5208");
@@ -509,7 +506,7 @@ async fn a_balance_overflows_with_a_sentence_about_it() {
 
 /// One server at several addresses (`--host 127.0.0.1,::1`).
 #[tokio::test(flavor = "multi_thread")]
-async fn a_server_answers_at_all_its_addresses() {
+async fn a_server_responds_at_all_its_addresses() {
     let more = Mutex::new(None);
     let servers = Servers::configured(|config, node| {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -524,9 +521,9 @@ async fn a_server_answers_at_all_its_addresses() {
     let mut stream = tokio::net::TcpStream::connect(address).await.unwrap();
     let request = b"GET /healthz HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n";
     stream.write_all(request).await.unwrap();
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).await.unwrap();
-    assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
+    let mut response = String::new();
+    stream.read_to_string(&mut response).await.unwrap();
+    assert!(response.starts_with("HTTP/1.1 200"), "{response}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -537,11 +534,11 @@ async fn transactions_of_a_batch_get_their_nonces_in_order_with_and_without_gas(
         json!({"jsonrpc": "2.0", "id": 1, "method": "eth_sendTransaction", "params": [transaction]})
     };
     let batch = [None, Some("0x5208"), None, None, Some("0x5208")].map(send);
-    let answers = servers.post(2, &json!(batch).to_string()).await;
-    let answers: [Value; 5] = serde_json::from_str(&answers).unwrap();
-    for (nonce, answer) in answers.iter().enumerate() {
-        let hash = json!([answer["result"]]);
+    let responses = servers.post(2, &json!(batch).to_string()).await;
+    let responses: [Value; 5] = serde_json::from_str(&responses).unwrap();
+    for (nonce, response) in responses.iter().enumerate() {
+        let hash = json!([response["result"]]);
         let mined = servers.call(1, "eth_getTransactionByHash", hash).await;
-        assert_eq!(mined["nonce"], format!("{nonce:#x}"), "{answer}");
+        assert_eq!(mined["nonce"], format!("{nonce:#x}"), "{response}");
     }
 }

@@ -100,7 +100,7 @@ async fn automine_leaves_no_ready_transaction_in_the_pool() {
     }
 }
 
-/// All unlocked sends without a nonce land, from wherever they come at once.
+/// Concurrent sends from an unlocked account without a nonce are all mined, whichever nodes receive them.
 #[tokio::test(flavor = "multi_thread")]
 async fn concurrent_unlocked_sends_all_land() {
     let servers = Servers::start().await;
@@ -118,7 +118,7 @@ async fn concurrent_unlocked_sends_all_land() {
 
 /// ganache#4165 (and #4522, #4566): a nonce from the future hangs the call for ever.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_nonce_gap_is_answered_at_once() {
+async fn a_send_with_a_nonce_gap_returns_at_once() {
     let servers = Servers::start().await;
     let from = servers.account(0);
     let ahead = json!([{"from": from, "to": EMPTY_ACCOUNT, "value": "0x1", "nonce": "0x2"}]);
@@ -180,7 +180,7 @@ async fn time_after_a_revert_is_that_of_the_snapshot() {
     servers.call(2, "evm_revert", json!([id])).await;
     servers.call(3, "evm_mine", json!([])).await;
     let after = timestamp(&servers, "latest").await;
-    // Real time has passed, and the second block of a second gets the next one.
+    // Allow for elapsed real time, and for a second block within one second, whose timestamp is one higher.
     let most = start + wall.elapsed().as_secs() + 2;
     assert!((start + 1..=most).contains(&after), "{start} {after}");
 }
@@ -234,9 +234,9 @@ async fn negative_and_huge_increases_of_time() {
     }
 }
 
-/// ganache's strict instamine: the hash is answered from the pool, the block follows at once.
+/// ganache's strict instamine: the hash is returned once the transaction is pooled, and the block follows immediately.
 #[tokio::test(flavor = "multi_thread")]
-async fn strict_instamine_answers_before_the_block() {
+async fn strict_instamine_responds_before_the_block() {
     use praline_chain::{
         command::{Cheat, Write},
         spec::Instamine,
@@ -278,7 +278,7 @@ async fn strict_instamine_answers_before_the_block() {
         })
         .collect();
     assert_eq!(kinds, ["pool", "block"]);
-    // The pool's entry and the block's: two.
+    // The transaction adds two log entries: one for the pool, and one for the block.
     drop(events);
     assert_eq!(servers.cluster.entries(), 3);
 }

@@ -1,4 +1,4 @@
-//! Tests that imports between the crate's layers go down only.
+//! Tests that each layer of the crate imports only from the layers below it.
 
 use std::{fs, path::Path};
 

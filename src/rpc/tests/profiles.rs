@@ -1,4 +1,5 @@
-//! ganache's codes and words, measured against ganache 7.9.2, and errors for transactions that are mined and fail.
+//! Tests ganache's codes and messages, measured against ganache 7.9.2, and the errors of transactions that are mined
+//! but fail.
 
 #![allow(clippy::too_many_lines)] // tables of cases
 
@@ -6,7 +7,7 @@ use super::EMPTY_ACCOUNT;
 use crate::{ErrorProfile, Failures, testing::Servers};
 use serde_json::{Value, json};
 
-/// `revert("boom")`, as Solidity encodes it. Its REVERT stands at 117.
+/// `revert("boom")`, as Solidity encodes it. Its REVERT is at offset 117.
 const BOOM: &str = "0x7f08c379a00000000000000000000000000000000000000000000000000000000060005260206004527f00000000000000000000000000000000000000000000000000000000000000046024527f626f6f6d0000000000000000000000000000000000000000000000000000000060445260646000fd";
 const BOOM_DATA: &str = "0x08c379a000000000000000000000000000000000000000000000000000000000000000200000000000000000000000000000000000000000000000000000000000000004626f6f6d00000000000000000000000000000000000000000000000000000000";
 const EMPTY_REVERT: &str = "0x60006000fd";
@@ -35,7 +36,7 @@ async fn with_contracts(errors: ErrorProfile, failures: Failures) -> Servers {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn calls_fail_in_ganaches_words() {
+async fn calls_fail_with_ganaches_messages() {
     let servers = with_contracts(ErrorProfile::Ganache, Failures::InReceipts).await;
     let vm = |words: &str| format!("VM Exception while processing transaction: {words}");
     for (number, words, data) in [
@@ -44,9 +45,9 @@ async fn calls_fail_in_ganaches_words() {
         (2, "invalid opcode", json!("0x")),
     ] {
         let call = json!([{"to": contract(number)}, "latest"]);
-        let answer = servers.answer(2, "eth_call", call).await;
+        let response = servers.answer(2, "eth_call", call).await;
         let expected = json!({"code": -32000, "message": vm(words), "data": data});
-        assert_eq!(answer["error"], expected);
+        assert_eq!(response["error"], expected);
     }
     let endless = json!([{"to": contract(3), "gas": "0x186a0"}, "latest"]);
     let error = servers.error(2, "eth_call", endless).await;
@@ -183,7 +184,7 @@ async fn refusals_have_the_messages_of_ganache() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn ganache_answers_a_failed_transaction_with_an_error() {
+async fn ganache_returns_an_error_for_a_failed_transaction() {
     let servers = with_contracts(ErrorProfile::Geth, Failures::AsGanache).await;
     let from = servers.account(0);
     let send = |number: usize| json!([{"from": from, "to": contract(number), "gas": "0x186a0"}]);
@@ -192,10 +193,10 @@ async fn ganache_answers_a_failed_transaction_with_an_error() {
         (1, "revert", Value::Null, "revert", 5),
         (2, "invalid opcode", Value::Null, "invalid opcode", 1),
     ] {
-        let answer = servers.answer(3, "eth_sendTransaction", send(number)).await;
-        let hash = answer["error"]["data"]["hash"].clone();
+        let response = servers.answer(3, "eth_sendTransaction", send(number)).await;
+        let hash = response["error"]["data"]["hash"].clone();
         assert_eq!(
-            answer["error"],
+            response["error"],
             json!({
                 "code": -32000,
                 "message": format!("VM Exception while processing transaction: {words}"),
@@ -216,16 +217,16 @@ async fn ganache_answers_a_failed_transaction_with_an_error() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn hardhat_answers_a_failed_transaction_with_the_error_of_a_call() {
+async fn hardhat_returns_the_error_of_a_call_for_a_failed_transaction() {
     let servers = with_contracts(ErrorProfile::Geth, Failures::AsHardhat).await;
     let from = servers.account(0);
     let request = json!([{"from": from, "to": contract(0), "gas": "0x186a0", "nonce": "0x0"}]);
     let signed = servers.call(1, "eth_signTransaction", request).await;
-    let answer = servers
+    let response = servers
         .answer(2, "eth_sendRawTransaction", json!([signed["raw"]]))
         .await;
     let boom = json!({"code": 3, "message": "execution reverted: boom", "data": BOOM_DATA});
-    assert_eq!(answer["error"], boom);
+    assert_eq!(response["error"], boom);
     let receipt = servers
         .call(
             3,

@@ -36,8 +36,8 @@ async fn servers() -> Servers {
 async fn everywhere(servers: &Servers, method: &str, params: Value) -> Value {
     let first = servers.call(1, method, params.clone()).await;
     for node in 2..=3 {
-        let answer = servers.call(node, method, params.clone()).await;
-        assert_eq!(answer, first, "{method} on node {node}");
+        let response = servers.call(node, method, params.clone()).await;
+        assert_eq!(response, first, "{method} on node {node}");
     }
     first
 }
@@ -51,7 +51,7 @@ async fn send(servers: &Servers, request: Value) -> Value {
         .await
 }
 
-/// Creates a contract with the code of [`COUNTER`]; the transaction and the address.
+/// Deploys [`COUNTER`], and returns the transaction hash and the address.
 async fn deploy(servers: &Servers) -> (Value, Value) {
     let length = COUNTER.len() / 2;
     // CODECOPY of what follows, and RETURN.
@@ -80,13 +80,13 @@ async fn many_calls_each_on_what_the_one_before_left() {
     let bundles =
         json!([{"transactions": calls}, {"transactions": [{"to": CONTRACT}, {"to": REVERTER}]}]);
     let latest = json!([bundles, {"blockNumber": "latest"}, over]);
-    let answer = everywhere(&servers, "eth_callMany", latest).await;
+    let response = everywhere(&servers, "eth_callMany", latest).await;
     let reverted = json!({"error": "execution reverted"});
-    assert_eq!(answer, json!([[word(3), word(4)], [word(5), reverted]]));
+    assert_eq!(response, json!([[word(3), word(4)], [word(5), reverted]]));
     let inside = json!([bundles, {"blockNumber": "latest", "transactionIndex": 1}, over]);
-    let answer = everywhere(&servers, "eth_callMany", inside).await;
-    assert_eq!(answer[0], json!([word(2), word(3)]));
-    // NUMBER, in the block itself, in the next bundle's, and where it is said.
+    let response = everywhere(&servers, "eth_callMany", inside).await;
+    assert_eq!(response[0], json!([word(2), word(3)]));
+    // NUMBER is that of the block itself, then one higher in the next bundle, then the overridden value.
     let number = json!({"to": CONTRACT});
     let bundles = json!([
         {"transactions": [number]}, {"transactions": [number]},
@@ -94,14 +94,14 @@ async fn many_calls_each_on_what_the_one_before_left() {
     ]);
     let over = json!({CONTRACT: {"code": "0x4360005260206000f3"}});
     let params = json!([bundles, null, over]);
-    let answer = everywhere(&servers, "eth_callMany", params).await;
-    assert_eq!(answer, json!([[word(1)], [word(2)], [word(0x99)]]));
-    // One that cannot be made does not end the others.
+    let response = everywhere(&servers, "eth_callMany", params).await;
+    assert_eq!(response, json!([[word(1)], [word(2)], [word(0x99)]]));
+    // A call that cannot be executed does not abort the others.
     let poor = json!([[{"transactions": [{"from": EMPTY_ACCOUNT, "to": CONTRACT, "value": "0x1"}, {"to": CONTRACT}]}]]);
-    let answer = everywhere(&servers, "eth_callMany", poor).await;
-    let error = answer[0][0]["error"].as_str().unwrap_or_default();
-    assert!(error.starts_with("insufficient funds"), "{answer}");
-    assert!(answer[0][1]["value"].is_string(), "{answer}");
+    let response = everywhere(&servers, "eth_callMany", poor).await;
+    let error = response[0][0]["error"].as_str().unwrap_or_default();
+    assert!(error.starts_with("insufficient funds"), "{response}");
+    assert!(response[0][1]["value"].is_string(), "{response}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -125,8 +125,8 @@ async fn a_bundle_reports_the_profit_of_its_author() {
         raw.push(signed["raw"].clone());
     }
     let bundle = json!([{"txs": raw, "blockNumber": "0x1", "stateBlockNumber": "latest"}]);
-    let answer = everywhere(&servers, "eth_callBundle", bundle).await;
-    let results = answer["results"].as_array().cloned().unwrap_or_default();
+    let response = everywhere(&servers, "eth_callBundle", bundle).await;
+    let results = response["results"].as_array().cloned().unwrap_or_default();
     assert_eq!(results.len(), 2);
     assert_eq!(results[0]["value"], format!("{:#066x}", 0x2a));
     assert_eq!(
@@ -135,21 +135,21 @@ async fn a_bundle_reports_the_profit_of_its_author() {
     );
     let number = |value: &Value| value.as_u64().unwrap_or_default();
     let used = number(&results[0]["gasUsed"]) + number(&results[1]["gasUsed"]);
-    assert_eq!(answer["totalGasUsed"], used);
+    assert_eq!(response["totalGasUsed"], used);
     // The tip alone: the base fee is burnt.
     let tips = u128::from(used) * 1_000_000_000;
-    assert_eq!(answer["gasFees"], tips.to_string());
-    assert_eq!(answer["coinbaseDiff"], tips.to_string());
-    assert_eq!(answer["ethSentToCoinbase"], "0");
-    assert_eq!(answer["bundleGasPrice"], "1000000000");
-    assert_eq!(answer["stateBlockNumber"], 0);
+    assert_eq!(response["gasFees"], tips.to_string());
+    assert_eq!(response["coinbaseDiff"], tips.to_string());
+    assert_eq!(response["ethSentToCoinbase"], "0");
+    assert_eq!(response["bundleGasPrice"], "1000000000");
+    assert_eq!(response["stateBlockNumber"], 0);
     let hashes: Vec<u8> = results
         .iter()
         .filter_map(|result| hex::decode(result["txHash"].as_str()?).ok())
         .flatten()
         .collect();
-    assert_eq!(answer["bundleHash"], keccak256(hashes).to_string());
-    // Nothing of it happened.
+    assert_eq!(response["bundleHash"], keccak256(hashes).to_string());
+    // The chain is unchanged.
     let nonce = json!([from, "latest"]);
     assert_eq!(
         everywhere(&servers, "eth_getTransactionCount", nonce).await,
@@ -428,7 +428,7 @@ async fn traced_calls_print_console_lines() {
         "0x60{length:02x}602a5f395f5f60{length:02x}5f6a636f6e736f6c652e6c6f675afa50{}{input}",
         "00"
     );
-    // Where the input begins: after the code before it.
+    // The input starts right after the code.
     let start = (code.len() - 2 - input.len()) / 2;
     let code = code.replacen("602a", &format!("60{start:02x}"), 1);
     servers

@@ -1,4 +1,4 @@
-//! What real tools rely on: the forms of other nodes, batches of calls, and Tenderly's cheats.
+//! Tests what real tools rely on: the formats of other nodes, batches of calls, and Tenderly's cheats.
 
 use crate::{ErrorProfile, Failures, Like, testing::Servers};
 use serde_json::{Value, json};
@@ -50,7 +50,7 @@ async fn like_hardhat_steps_have_padded_words_memory_and_storage() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn errors_have_the_words_of_anvil_and_hardhat() {
+async fn errors_have_the_messages_of_anvil_and_hardhat() {
     let cases = [
         (
             ErrorProfile::Anvil,
@@ -68,11 +68,11 @@ async fn errors_have_the_words_of_anvil_and_hardhat() {
         servers
             .call(1, "anvil_setCode", json!([CONTRACT, REVERTS]))
             .await;
-        let answer = servers
+        let response = servers
             .answer(2, "eth_call", json!([{"to": CONTRACT}]))
             .await;
         assert_eq!(
-            answer["error"],
+            response["error"],
             json!({"code": 3, "message": message, "data": "0x"})
         );
         let send = json!([{"from": OTHER, "to": OTHER}]);
@@ -111,8 +111,8 @@ async fn like_anvil_estimates_are_exact_and_a_failing_transaction_is_mined() {
         let gas = u64::from_str_radix(&estimate.as_str().unwrap()[2..], 16).unwrap();
         for (gas, fails) in [(gas, false), (gas - 1, true)] {
             let call = json!([{"to": to, "gas": format!("{gas:#x}")}]);
-            let answer = servers.answer(2, "eth_call", call).await;
-            assert_eq!(answer.get("error").is_some(), fails, "{answer}");
+            let response = servers.answer(2, "eth_call", call).await;
+            assert_eq!(response.get("error").is_some(), fails, "{response}");
         }
     }
     for code in [REVERTS, "0xfe"] {

@@ -29,12 +29,12 @@ async fn send(servers: &Servers, to: &str) -> Value {
     servers.call(1, "eth_sendTransaction", request).await
 }
 
-/// The same answer from each of the nodes.
+/// Returns a call's result, and asserts that it is the same on all nodes.
 async fn everywhere(servers: &Servers, method: &str, params: Value) -> Value {
     let first = servers.call(1, method, params.clone()).await;
     for node in 2..=3 {
-        let answer = servers.call(node, method, params.clone()).await;
-        assert_eq!(answer, first, "{method} on node {node}");
+        let response = servers.call(node, method, params.clone()).await;
+        assert_eq!(response, first, "{method} on node {node}");
     }
     first
 }
@@ -191,7 +191,7 @@ async fn a_block_is_traced_on_the_state_that_cheats_left() {
     send(&servers, CONTRACT).await;
     let slot = format!("0x{:064x}", 1);
     let nine = format!("0x{:064x}", 9);
-    // Between two blocks: the parent's state is not what the next block was executed on.
+    // Apply cheats between two blocks, so that the next block does not run on its parent's state.
     servers
         .call(2, "anvil_setStorageAt", json!([CONTRACT, slot, nine]))
         .await;
@@ -211,7 +211,7 @@ async fn a_block_is_traced_on_the_state_that_cheats_left() {
     );
     let trace = traced(&servers, &hash, Value::Null).await;
     assert_eq!(trace["failed"], false);
-    // The same by block, by its hash and by its bytes.
+    // The trace is the same by block number, by block hash and by RLP.
     let by_number = everywhere(&servers, "debug_traceBlockByNumber", json!(["0x2"])).await;
     assert_eq!(by_number, json!([{"txHash": hash, "result": trace}]));
     let block = servers
@@ -227,7 +227,7 @@ async fn a_block_is_traced_on_the_state_that_cheats_left() {
         everywhere(&servers, "debug_traceBlock", json!([raw])).await,
         by_number
     );
-    // And deep below the head, where no state is kept whole any more.
+    // The same holds far below the head, where full states are not kept.
     servers.call(2, "anvil_mine", json!(["0x64"])).await;
     let deep = everywhere(&servers, "debug_traceBlockByNumber", json!(["0x2"])).await;
     assert_eq!(deep, by_number);
@@ -522,7 +522,7 @@ async fn console_log_is_printed_by_the_serving_node() {
     assert_eq!(said(1).await, hi(3));
     servers.call(1, "debug_traceCall", call).await;
     assert_eq!(said(1).await, hi(1));
-    // With a block at once, and with a block later.
+    // First with automine, then with manual mining.
     let from = servers.account(0);
     let request = json!([{"from": from, "to": EMPTY_ACCOUNT}]);
     servers

@@ -212,7 +212,7 @@ fn a_filter_that_is_too_far_behind_is_dropped_and_others_continue() {
         filters.changes(&behind).unwrap_err().message(),
         "filter not found"
     );
-    // Blocks without logs take next to nothing.
+    // Blocks without logs use almost no memory.
     let blocks = filters.create(FilterKind::Blocks, Group::Local).unwrap();
     for number in 0..10 {
         let empty = Arc::new(block_with_logs(number, &[]));

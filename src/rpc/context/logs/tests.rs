@@ -8,7 +8,7 @@ use praline_chain::{
 
 const MAX_BYTES: usize = 1_000_000;
 
-/// Many waiting searches may each hold a long list. Uncounted, one batch of 250 would exhaust the memory.
+/// Each paused search may hold a long list. Without accounting, one batch of 250 searches would exhaust the memory.
 #[test]
 fn lists_of_unfinished_searches_are_counted() {
     let spec = spec(Hardfork::LATEST);
@@ -43,7 +43,7 @@ fn lists_of_unfinished_searches_are_counted() {
     assert!(budget.reserve(200_000).is_some(), "all of it is free again");
 }
 
-/// On a thread of the server, such a search would block all other requests.
+/// On a runtime thread, such a search would block all other requests.
 #[test]
 fn a_search_in_few_large_blocks_needs_a_thread_of_its_own() {
     let spec = spec(Hardfork::LATEST);

@@ -1,4 +1,4 @@
-//! Keeps the newest failed calls and estimates of a node. Unlike transactions, they leave nothing in the chain.
+//! Stores the node's most recent failed calls and gas estimates, which leave no trace in the chain.
 
 use crate::protocol::format::{Json, List};
 use alloy::primitives::{Address, Bytes};
@@ -6,9 +6,9 @@ use parking_lot::Mutex;
 use praline_solidity::StackTrace;
 use std::collections::VecDeque;
 
-/// The limit on stored calls.
+/// The maximum number of stored calls.
 const CALLS_MAX: usize = 50;
-/// The limit on the stored input of a call, bytes.
+/// The maximum size of a call's stored input, in bytes.
 const INPUT_MAX: usize = 4_096;
 
 /// A call or an estimate that failed.

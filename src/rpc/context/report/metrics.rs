@@ -1,8 +1,8 @@
 //! Serves `GET /metrics`: this node's metrics in the text format of `OpenMetrics`, for Prometheus.
 //!
-//! Calls are counted here, and all other values are read on request. Names follow geth and reth, with underscores, and
-//! hashicorp/raft for the consensus. Metrics of the network and the log come as [`Collector`]s. No label has values
-//! that a client can choose.
+//! Calls are counted here; all other values are read at scrape time. Names follow geth and reth (with underscores), and
+//! hashicorp/raft for the consensus. Network and Raft log metrics are passed in as [`Collector`]s. Clients cannot
+//! choose the value of any label.
 
 mod chain;
 
@@ -15,7 +15,7 @@ use prometheus_client::{
 };
 use std::{collections::HashMap, fmt, sync::Arc, time::Duration};
 
-/// Buckets in seconds, from cached answers of some microseconds to writes during a fault.
+/// Histogram buckets in seconds, from cached responses (a few microseconds) to writes during a fault.
 const SECONDS: [f64; 12] = [
     0.000_05, 0.000_2, 0.001, 0.002, 0.005, 0.01, 0.025, 0.1, 0.25, 1.0, 2.5, 10.0,
 ];
@@ -74,7 +74,7 @@ impl Metrics {
         registry.register("rpc_requests", "Calls, by method and outcome", calls);
         registry.register(
             "rpc_duration_seconds",
-            "Time from a call to its answer, writes included",
+            "Time from a call to its response, writes included",
             seconds,
         );
         registry.register_collector(Box::new(chain::ChainCollector(backend)));
@@ -84,7 +84,7 @@ impl Metrics {
         Self { registry, methods }
     }
 
-    /// Records an answered call.
+    /// Records a completed call.
     pub(crate) fn called(&self, method: &str, succeeded: bool, took: Duration) {
         let Some(metrics) = self.methods.get(method) else {
             return;

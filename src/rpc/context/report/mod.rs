@@ -1,4 +1,4 @@
-//! What the node tells its operator about calls: printed lines, recent failures and metrics.
+//! Reports on calls for the node's operator: printed output, recent failures and metrics.
 
 pub(crate) mod failed_calls;
 #[cfg(feature = "server")]

@@ -1,5 +1,5 @@
-//! Selects the printed parts of executions: Solidity's `console.log`, and traces. `printing` prints those of
-//! mined transactions.
+//! Configures what is printed about executions: Solidity's `console.log`, and traces. `printing` handles mined
+//! transactions.
 
 use super::{failed_calls::RecentFailures, seen::SeenTransactions};
 use praline_chain::evm::trace::tree::TreeStyle;
@@ -11,12 +11,12 @@ use std::sync::Arc;
 #[debug("Print")]
 pub struct Print(pub Arc<dyn Fn(&str) + Send + Sync>);
 
-/// The printed parts of executions.
+/// The settings for printed traces.
 #[derive(Clone, Debug)]
 pub struct Traces {
     /// The receiver of the lines.
     pub print: Print,
-    /// The call trees; `None`: none.
+    /// The settings for call trees, or `None` to print none.
     pub trees: Option<Trees>,
     /// Whether all instructions of transactions are printed.
     pub opcodes: bool,
@@ -90,7 +90,7 @@ impl ExecutionPrinter {
         }
     }
 
-    /// Prints a failure in Solidity's words.
+    /// Prints a Solidity stack trace.
     pub(crate) fn print_stack_trace(&self, trace: &StackTrace) {
         if let Some(Print(print)) = &self.stack_traces {
             print(&format!("{trace}\n"));

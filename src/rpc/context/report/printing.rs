@@ -1,9 +1,9 @@
 //! Prints executions of mined transactions: Solidity's `console.log`, and traces.
 //!
-//! Every node notices during execution which transactions of a block may have called the console
-//! ([`ChainEvent::Console`]). The server stores the hashes of transactions that its clients sent. A transaction is
-//! executed again only if both conditions hold. Traces work the same way with the block's event. The formats of console
-//! calls and traces do not belong here.
+//! While it executes a block, every node notes which transactions may have called the console
+//! ([`ChainEvent::Console`]). The server records the hashes of the transactions that its own clients sent. A
+//! transaction is executed again for printing only if it is in both sets. Traces work the same way, with the block
+//! event. The formats of console calls and traces are defined elsewhere.
 
 use super::printer::{Traces, headed};
 use crate::context::{
@@ -27,10 +27,10 @@ use std::{
 };
 use tokio::sync::broadcast::{Receiver, error::RecvError};
 
-/// The number of printed instructions of a transaction.
+/// The maximum number of printed instructions per transaction.
 const OPCODES_MAX: usize = 100_000;
 
-/// Prints a client's transaction after it was mined.
+/// Records a transaction from a client of this node, so that it is printed once it is mined.
 pub(crate) fn sent(context: &Arc<Context>, hash: B256) {
     let printer = &context.printer;
     if printer.console.is_some() && printer.console_callers.sent(hash) {
@@ -47,7 +47,7 @@ pub(crate) fn sent(context: &Arc<Context>, hash: B256) {
     }
 }
 
-/// Follows the chain until the chain or the server has ended.
+/// Processes the chain's events until the chain or the server stops.
 pub(crate) async fn follow(context: Weak<Context>, mut events: Receiver<ChainEvent>) {
     loop {
         let event = match events.recv().await {
@@ -63,12 +63,12 @@ pub(crate) async fn follow(context: Weak<Context>, mut events: Receiver<ChainEve
     }
 }
 
-/// Takes an event of a chain that no task follows.
+/// Processes one event of a chain that has no [`follow`] task.
 pub(crate) fn happened(context: &Arc<Context>, event: &ChainEvent) {
     let is_printed = match event {
         ChainEvent::Console(_) => context.printer.wants_console(),
         ChainEvent::Block(block) => {
-            let has_failure = || block.receipts.iter().any(|it| !it.receipt.status());
+            let has_failure = || block.receipts.iter().any(|record| !record.receipt.status());
             let printer = &context.printer;
             printer.traces.is_some() || (printer.stack_traces.is_some() && has_failure())
         }

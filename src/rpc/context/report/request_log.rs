@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-/// Receives reports about requests. A closure with a method's name receives calls only.
+/// Receives reports about requests. Also implemented for closures, which receive only the method name of each call.
 pub trait RequestLog: Send + Sync {
-    /// Reports a call. The name of an unknown method has no control characters.
+    /// Reports a call. Control characters are removed from the name of an unknown method.
     fn called(&self, method: &str);
 
     /// Returns whether [`Self::answered`] is used.
@@ -12,11 +12,11 @@ pub trait RequestLog: Send + Sync {
         false
     }
 
-    /// Reports an answered call: its parameters, and its result or error, both as JSON.
-    fn answered(&self, _method: &str, _params: &str, _answer: &str) {}
+    /// Reports a completed call: its parameters, and its result or error, both as JSON.
+    fn answered(&self, _method: &str, _params: &str, _response: &str) {}
 
     /// Reports a failed call: its parameters as JSON, and the text of the error.
-    fn failed(&self, _method: &str, _params: &str, _sentence: &str) {}
+    fn failed(&self, _method: &str, _params: &str, _message: &str) {}
 }
 
 impl<F: Fn(&str) + Send + Sync> RequestLog for F {

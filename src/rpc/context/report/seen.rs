@@ -1,5 +1,4 @@
-//! Matches the transactions that clients sent here with those that the chain reports. The two events may occur in any
-//! order.
+//! Matches the transactions that clients sent to this node with those that the chain reports. Either may come first.
 
 use alloy::primitives::{B256, map::B256Set};
 use parking_lot::Mutex;

@@ -29,7 +29,7 @@ fn ids_are_quantities() {
     }
 }
 
-/// A page can open thousands of connections, each with as many criteria as one may have.
+/// A web page can open thousands of connections, each with the maximum number of criteria.
 #[tokio::test]
 async fn subscriptions_of_all_connections_share_the_memory_for_criteria() {
     let addresses = vec![Address::ZERO; 100];

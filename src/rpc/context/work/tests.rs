@@ -38,7 +38,7 @@ fn connection(workers: &Workers, group: Group, threads: usize) -> Caller {
     }
 }
 
-/// How many pieces of work run, and the most that ever did.
+/// The current and the peak number of running jobs.
 #[derive(Default)]
 struct Load {
     now: AtomicUsize,
@@ -78,7 +78,7 @@ async fn abandoned_work_holds_its_permit_until_it_ends_and_is_cancelled() {
         begins.recv().await.unwrap();
         client.abort();
     }
-    // All permits come back: nothing runs on.
+    // All permits are released, so no work is still running.
     let all = Arc::clone(&workers.permits).acquire_many_owned(4).await;
     assert!(all.is_ok());
     assert_eq!(load.now.load(Ordering::SeqCst), 0);
@@ -152,7 +152,7 @@ async fn other_machines_and_pages_together_leave_a_permit_to_this_machine() {
     assert!(load.most.load(Ordering::SeqCst) <= 3);
 }
 
-/// All clients of a container are other machines.
+/// From inside a container, all clients count as remote machines.
 #[tokio::test]
 async fn by_default_pages_leave_a_permit_to_other_machines() {
     let workers = Workers::new(host(), &Limits::default());
@@ -165,7 +165,7 @@ async fn by_default_pages_leave_a_permit_to_other_machines() {
     assert!(outside < workers.permits.available_permits());
 }
 
-/// A WebSocket's calls are not polled while it sends: no other call may wait for that.
+/// A WebSocket's calls are not polled while it is sending. That must not block other calls.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_call_that_is_not_polled_takes_no_permit() {
     let workers = workers(2, LONG);
@@ -207,7 +207,7 @@ async fn work_ends_when_its_time_is_over() {
 }
 
 #[tokio::test]
-async fn other_machines_and_pages_take_turns_at_the_live_network() {
+async fn other_machines_and_pages_take_turns_at_the_upstream_node() {
     let workers = workers(2, LONG);
     let turn = |group| workers.quota(group).upstream.acquire().now_or_never();
     let mut held = Vec::new();

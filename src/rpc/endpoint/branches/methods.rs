@@ -1,4 +1,4 @@
-//! `branch_*`: copies of a chain, each at a URL of its own, in the memory of this node.
+//! `branch_*`: in-memory copies of a chain on this node, each with its own URL.
 
 use super::{BranchName, BranchesError, Origin, PREFIX};
 use crate::{
@@ -32,7 +32,7 @@ struct BranchOptions {
     name: Option<BranchName>,
     from: Option<BranchName>,
     block: Option<BlockId>,
-    /// Seconds; 0: for ever.
+    /// The idle timeout in seconds; 0 disables it.
     ttl: Option<Number<u64>>,
 }
 
@@ -40,7 +40,7 @@ impl Argument for BranchOptions {
     fn read(json: Input<'_>) -> Result<Self, String> {
         const KEYS: [&str; 4] = ["name", "from", "block", "ttl"];
         let fields = Fields::parse(json)?;
-        // A misspelled `from` or `block` would give a test another chain than it expects.
+        // Reject unknown keys: a misspelled `from` or `block` would silently give a test the wrong chain.
         if fields.iter().any(|(key, _)| !KEYS.contains(&key)) {
             return Err(format!("unknown key; there are {}", KEYS.join(", ")));
         }
@@ -57,7 +57,7 @@ fn urls(call: &Call) -> Result<Arc<Urls>, BranchesError> {
     Urls::of(&call.node).ok_or(BranchesError::NoServer)
 }
 
-/// Makes a branch. Its parent is the chain at whose URL the call arrives, unless `from` names another.
+/// Creates a branch. Its parent is the chain whose URL received the call, unless `from` names another.
 async fn create(call: Call, options: Option<BranchOptions>) -> RpcResult {
     let (urls, options) = (urls(&call)?, options.unwrap_or_default());
     let parent = match options.from {
@@ -85,7 +85,7 @@ async fn create(call: Call, options: Option<BranchOptions>) -> RpcResult {
     Ok(Json::raw(json!({ "name": name, "url": url }).to_string()))
 }
 
-/// Returns the point at a block of a chain.
+/// Returns the point from which to branch at the given block.
 async fn at_block(head: BranchPoint, id: BlockId) -> Result<BranchPoint, RpcError> {
     let block = if is_pending(id) {
         None
@@ -103,13 +103,14 @@ async fn at_block(head: BranchPoint, id: BlockId) -> Result<BranchPoint, RpcErro
     }
 }
 
-/// Makes a branch what it was at its beginning.
+/// Resets a branch to its initial state.
 async fn reset(call: Call, name: BranchName) -> RpcResult {
     urls(&call)?.branches.reset(&call, &name.0)?;
     Ok(Json::bool(true))
 }
 
-/// Removes a branch, and returns whether it existed. The cleanup of a test may come after its expiry.
+/// Removes a branch, and returns whether it existed. A missing branch is not an error, because it may expire before a
+/// test's cleanup runs.
 async fn delete(call: Call, name: BranchName) -> RpcResult {
     Ok(Json::bool(urls(&call)?.branches.delete(&name.0)))
 }

@@ -1,6 +1,6 @@
 //! Keeps the branches of a node by name. Each one has a [`Context`] of its own, so all methods work on it unchanged.
 //!
-//! *Invariant.* A name leads to its branch or to an error, never to another chain.
+//! *Invariant.* A name resolves to its branch or to an error, never to another chain.
 
 pub(super) mod methods;
 
@@ -24,9 +24,9 @@ use std::{
     time::Duration,
 };
 
-/// The path of a branch, without its name.
+/// The URL path prefix of all branches.
 pub(crate) const PREFIX: &str = "/branch/";
-/// The length of a name, characters.
+/// The maximum length of a name, in characters.
 const NAME_MAX: usize = 64;
 
 /// The name of a branch, which needs no escapes in a URL.
@@ -46,7 +46,7 @@ impl Argument for BranchName {
     }
 }
 
-/// The reason for which a branch cannot be found or made.
+/// Why a branch cannot be found or created.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum BranchesError {
     #[error(
@@ -82,13 +82,13 @@ impl From<BranchError> for RpcError {
     }
 }
 
-/// How a branch begins, also again after a reset.
+/// The starting point and settings of a branch, which a reset reuses.
 #[derive(Clone, Debug)]
 pub(crate) struct Origin {
     pub(crate) point: BranchPoint,
-    /// The branch from which it was made; `None`: the main chain.
+    /// The parent branch, or `None` for the main chain.
     pub(crate) parent: Option<String>,
-    /// The time without a request after which it is deleted; `None`: never.
+    /// The idle time after which it is deleted, or `None` to keep it.
     pub(crate) ttl: Option<Duration>,
 }
 
@@ -108,7 +108,8 @@ impl Drop for Branch {
 }
 
 impl Branch {
-    /// Returns whether the branch has been idle for its time. A request or a socket holds its endpoint.
+    /// Returns whether the branch has been idle for its `ttl`. It is in use while a request or a socket holds its
+    /// endpoint.
     fn has_expired(&mut self, now: Duration) -> bool {
         if Arc::strong_count(&self.endpoint) > 1 {
             self.used = now;
@@ -163,13 +164,13 @@ impl Branches {
         Ok(())
     }
 
-    /// Replaces a branch by a new one with its origin.
+    /// Replaces a branch with a new one from the same origin.
     pub(crate) fn reset(&self, chain: &Context, name: &str) -> Result<(), BranchesError> {
         let mut by_name = self.by_name.lock();
         let branch = by_name.get_mut(name).ok_or_else(|| unknown(name))?;
         let fresh = self.start(chain, name, branch.origin.clone())?;
         let old = std::mem::replace(branch, fresh);
-        // Its memory is freed without the lock.
+        // Release the lock before freeing the old branch's memory.
         drop(by_name);
         drop(old);
         Ok(())
@@ -181,7 +182,7 @@ impl Branches {
         removed.is_some()
     }
 
-    /// Removes the branches that have been idle for their time. A periodic task calls this.
+    /// Removes the branches that have been idle for their `ttl`. Called periodically.
     pub(crate) fn expire(&self, now: Duration) {
         let mut by_name = self.by_name.lock();
         let expired = by_name.extract_if(.., |_, branch| branch.has_expired(now));
@@ -190,7 +191,7 @@ impl Branches {
         drop(expired);
     }
 
-    /// Returns something about each branch, in the order of their names. This is no use of them.
+    /// Maps each branch with `read`, in name order. This does not reset their idle time.
     pub(crate) fn map<T>(&self, read: impl Fn(&str, &Origin, &Arc<Context>) -> T) -> Vec<T> {
         let by_name = self.by_name.lock();
         let branches = by_name.iter();
@@ -225,6 +226,6 @@ impl Branches {
 }
 
 fn unknown(name: &str) -> BranchesError {
-    // The name may come from a path.
+    // Truncate the name, because it may come from a URL path of any length.
     BranchesError::Unknown(name.chars().take(NAME_MAX).collect())
 }

@@ -1,8 +1,8 @@
-//! `chaos_check`: compares the logs that an app has with those of the true chain.
+//! `chaos_check`: compares an app's logs with those of the canonical chain.
 
 use super::{
     Provider,
-    ledger::{Place, Seen, Served},
+    ledger::{LogId, Seen, Served},
 };
 use crate::{
     context::call::{Call, RpcResult},
@@ -26,7 +26,7 @@ use std::{collections::HashMap, ops::RangeInclusive};
 #[derive(Debug, Default)]
 pub(crate) struct LogCheck {
     criteria: FilterCriteria,
-    /// The logs that the app has kept; `None`: those that the provider has given to it.
+    /// The logs that the app has stored. If `None`, the logs that the provider served are checked.
     seen: Option<Vec<Seen>>,
 }
 
@@ -35,7 +35,7 @@ impl Argument for LogCheck {
         let fields = Fields::parse(json)?;
         fields.only(&["filter", "seen"])?;
         if let Some(filter) = fields.input(&["filter"]) {
-            // A misspelt key would check other logs than the test means.
+            // Reject unknown keys: a misspelled one would silently check the wrong logs.
             let keys = ["address", "topics", "fromBlock", "toBlock", "blockHash"];
             let known = Fields::parse(filter).and_then(|filter| filter.only(&keys));
             known.map_err(|problem| format!("filter: {problem}"))?;
@@ -56,26 +56,26 @@ struct Report<'a, T> {
 
 /// A log that the app has.
 struct Kept<T> {
-    /// `None`: its transaction is not in the chain.
-    place: Option<Place>,
+    /// `None` if its transaction is not in the chain.
+    place: Option<LogId>,
     block_number: Option<U64>,
     times: u64,
-    /// Its form in a report.
+    /// The log as it appears in the report.
     log: T,
 }
 
-/// Checks the logs of a provider. `call` reads the provider's true chain.
+/// Checks the logs of a provider. `call` reads the provider's chain without faults.
 pub(crate) async fn check(call: Call, provider: &Provider, check: LogCheck) -> RpcResult {
     let LogCheck { mut criteria, seen } = check;
     let view = call.view().await?;
     let mut blocks = 0..=u64::MAX;
     if let FilterRange::Blocks { from, to } = &mut criteria.range {
         let first = view.chain().spec().genesis.number;
-        // The first block of a fork is the live network's.
+        // The first block of a fork belongs to the upstream network.
         let first = first + u64::from(view.chain().fork().is_some());
         let last = view.number_of(to.unwrap_or_default());
         let start = from.map_or(first.min(last), |tag| view.number_of(tag));
-        // Without an end, logs of blocks above the head count: a revert has removed them.
+        // Without `toBlock`, include blocks above the head: their logs were removed by a revert.
         blocks = start..=to.map_or(u64::MAX, |_| last);
         *from = Some(BlockNumberOrTag::Number(start));
         *to = Some(BlockNumberOrTag::Number(last));
@@ -124,7 +124,7 @@ fn kept_by_app(log: Seen, view: &View) -> Result<Kept<Seen>, RpcError> {
     })
 }
 
-/// The logs of the true chain that match a filter.
+/// The logs of the canonical chain that match a filter.
 struct Truth<'a> {
     logs: &'a Json,
     view: &'a View,
@@ -139,10 +139,10 @@ impl Truth<'_> {
             doubled: Vec::new(),
             removed: Vec::new(),
         };
-        let mut times = HashMap::<Place, u64>::new();
-        for one in &kept {
-            if let Some(place) = one.place {
-                *times.entry(place).or_default() += one.times;
+        let mut times = HashMap::<LogId, u64>::new();
+        for entry in &kept {
+            if let Some(place) = entry.place {
+                *times.entry(place).or_default() += entry.times;
             }
         }
         let logs: Vec<&RawValue> = serde_json::from_slice(self.logs.as_bytes()).map_err(defect)?;
@@ -154,16 +154,16 @@ impl Truth<'_> {
                 Some(_) => report.doubled.push(json),
             }
         }
-        for one in kept {
-            let is_true = one.place.is_some_and(|place| !times.contains_key(&place));
-            if !is_true && self.is_removed(&one)? {
-                report.removed.push(one.log);
+        for entry in kept {
+            let is_true = entry.place.is_some_and(|place| !times.contains_key(&place));
+            if !is_true && self.is_removed(&entry)? {
+                report.removed.push(entry.log);
             }
         }
         Json::of(&report, limit).map_err(|_| crate::protocol::response::too_large(limit))
     }
 
-    /// Tells a log that has left the chain from one that is just outside the filter.
+    /// Returns whether a log was removed from the chain, as opposed to merely being outside the filter.
     fn is_removed<T>(&self, kept: &Kept<T>) -> Result<bool, RpcError> {
         let number = kept.block_number.map(|number| number.to::<u64>());
         if number.is_some_and(|number| !self.blocks.contains(&number)) {

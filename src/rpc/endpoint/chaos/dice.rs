@@ -1,12 +1,12 @@
-//! Draws faults from a seed.
+//! Makes deterministic random draws for faults, from a seed.
 //!
-//! *Invariant.* A draw depends on the seed, the request and how often that request has come before, and on nothing
-//! else. So concurrent requests get the same faults in any order, and a retry gets another draw.
+//! *Invariant.* A draw depends only on the seed, the request, and how often that request was seen before. So concurrent
+//! requests get the same faults in any order, and a retry gets a new draw.
 
 use alloy::primitives::{B256, Keccak256, keccak256};
 use std::collections::HashMap;
 
-/// The number of different requests whose repetitions are counted. Beyond it, all counts begin again.
+/// The maximum number of distinct requests whose repetitions are counted. Beyond it, all counts are reset.
 const REQUESTS_MAX: usize = 16_384;
 
 /// The source of a provider's draws.
@@ -24,11 +24,14 @@ pub(super) struct Draw {
     pub(super) repetition: u64,
 }
 
-/// Returns the identity of a request. Spaces and the case of digits do not count.
+/// Returns the hash that identifies a request, ignoring whitespace and case.
 pub(super) fn identity(method: &str, params: &str) -> B256 {
     let text = method.bytes().chain([0]).chain(params.bytes());
     let text = text.filter(|byte| !byte.is_ascii_whitespace());
-    keccak256(text.map(|it| it.to_ascii_lowercase()).collect::<Vec<_>>())
+    keccak256(
+        text.map(|byte| byte.to_ascii_lowercase())
+            .collect::<Vec<_>>(),
+    )
 }
 
 fn first_word(hash: B256) -> u64 {
@@ -63,13 +66,14 @@ impl Dice {
 }
 
 impl Draw {
-    /// Returns a number below `bound`. Each purpose has its own, so that one fault more leaves the others as they were.
+    /// Returns a number below `bound`. Each `purpose` draws independently, so adding a fault does not change the
+    /// others.
     pub(super) fn below(&self, purpose: &str, bound: u64) -> u64 {
         let hash = keccak256([self.hash.as_slice(), purpose.as_bytes()].concat());
         first_word(hash) % bound.max(1)
     }
 
-    /// Returns `true` with a probability.
+    /// Returns `true` with the given probability.
     pub(super) fn hits(&self, purpose: &str, probability: f64) -> bool {
         const STEPS: u32 = 1 << 30;
         let step = || u32::try_from(self.below(purpose, STEPS.into())).unwrap_or(STEPS);

@@ -1,7 +1,7 @@
-//! Follows the chain for a provider: makes its reorgs, and sends its delayed transactions.
+//! Follows the chain for a provider: triggers its reorgs, and submits its delayed transactions.
 //!
-//! One task does this, so that a client that hangs up interrupts nothing. A call waits until the task has seen the
-//! newest block. So a test that sends and reads in turn meets each reorg at the same point in every run.
+//! This runs in its own task, so a client's disconnect cannot interrupt it. A call waits until the task has processed
+//! the latest block, so a test that alternates writes and reads sees each reorg at the same point in every run.
 
 use super::{Provider, journal::Subject, script::Reorg};
 use crate::{
@@ -25,9 +25,9 @@ use tokio::sync::{
     mpsc, oneshot,
 };
 
-/// The memory of a delayed transaction beside its encoding, bytes.
+/// The memory overhead of a delayed transaction on top of its encoding, in bytes.
 const HELD_BYTES: usize = 2_048;
-/// The number of calls that one look at the chain releases.
+/// The maximum number of waiting calls that the task releases per iteration.
 const WAITING_MAX: usize = 256;
 
 /// A delayed transaction.
@@ -40,7 +40,7 @@ pub(super) struct Held {
     _memory: Reservation,
 }
 
-/// The handle of the task, which ends without it.
+/// The handle of the task. Dropping it stops the task.
 #[derive(Debug)]
 pub(super) struct Follower {
     chain: Weak<Context>,
@@ -52,7 +52,10 @@ impl Provider {
     pub(super) fn follow(self: &Arc<Self>, chain: &Arc<Context>) {
         let mut follower = self.follower.lock();
         let weak = Arc::downgrade(chain);
-        if follower.as_ref().is_some_and(|it| it.chain.ptr_eq(&weak)) {
+        if follower
+            .as_ref()
+            .is_some_and(|follower| follower.chain.ptr_eq(&weak))
+        {
             return;
         }
         let (waiting, calls) = mpsc::channel(WAITING_MAX);
@@ -70,24 +73,28 @@ impl Provider {
         });
     }
 
-    /// Waits until everything is done that the blocks so far cause.
+    /// Waits until the task has processed all blocks so far.
     pub(crate) async fn catch_up(self: &Arc<Self>, chain: &Arc<Context>) {
         if self.follower.lock().is_none() {
             return;
         }
-        // A branch that was reset may be another chain.
+        // A reset may have replaced the branch with another chain.
         self.follow(chain);
-        let waiting = self.follower.lock().as_ref().map(|it| it.waiting.clone());
+        let waiting = self
+            .follower
+            .lock()
+            .as_ref()
+            .map(|follower| follower.waiting.clone());
         let (done, is_done) = oneshot::channel();
         if let Some(waiting) = waiting
             && waiting.send(done).await.is_ok()
         {
-            // The task drops the sender, also when it ends.
+            // The task signals by dropping the sender, which also happens when it exits.
             let _ = is_done.await;
         }
     }
 
-    /// Keeps a transaction until the chain has grown by some blocks.
+    /// Holds a transaction back for a number of blocks.
     pub(super) async fn delay(
         self: &Arc<Self>,
         call: &Call,
@@ -137,7 +144,7 @@ impl Provider {
         let due: Vec<_> = self
             .held
             .lock()
-            .extract_if(.., |it| it.due <= head)
+            .extract_if(.., |held| held.due <= head)
             .collect();
         for held in due {
             let hash = *held.transaction.hash();
@@ -156,7 +163,7 @@ struct Task {
     chain: Weak<Context>,
     events: broadcast::Receiver<ChainEvent>,
     calls: mpsc::Receiver<oneshot::Sender<()>>,
-    /// The newest block that has had its draw.
+    /// The latest block for which a reorg has been drawn.
     known: u64,
 }
 
@@ -168,7 +175,7 @@ impl Task {
         }
     }
 
-    /// Waits for a block or for calls; `false`: there will be none.
+    /// Waits for a new block or for waiting calls. Returns `false` if the task should exit.
     async fn woken(&mut self, waiting: &mut Vec<oneshot::Sender<()>>) -> bool {
         loop {
             let calls = pin!(self.calls.recv_many(waiting, WAITING_MAX));
@@ -183,7 +190,7 @@ impl Task {
 
     async fn advance(&mut self) -> Option<()> {
         let (provider, chain) = (self.provider.upgrade()?, self.chain.upgrade()?);
-        // Without a majority there are no blocks, and the waiting calls get the error themselves.
+        // Without a quorum there are no new blocks. The waiting calls hit the same error in their own reads.
         while let Ok(newest) = chain.chain().await {
             let head = newest.head().header.number;
             let known = std::mem::replace(&mut self.known, head);
@@ -191,11 +198,11 @@ impl Task {
             if let Some(reorg) = reorg {
                 provider.reorg(&chain, reorg).await;
             }
-            let is_due = provider.held.lock().iter().any(|it| it.due <= head);
+            let is_due = provider.held.lock().iter().any(|held| held.due <= head);
             if !is_due {
                 break;
             }
-            // These transactions may be mined at once, and so release others.
+            // These transactions may be mined immediately, which can make others due.
             provider.release(&chain, head).await;
         }
         Some(())

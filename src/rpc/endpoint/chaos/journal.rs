@@ -1,14 +1,14 @@
-//! Records what a provider has done to which request. Entries have no time, so that two runs can be compared.
+//! Records which faults a provider applied to which requests. Entries have no timestamps, so two runs can be compared.
 
 use crate::protocol::format::{Json, List, Object};
 use std::collections::VecDeque;
 
-/// The number of entries. Beyond it, the oldest are dropped.
+/// The maximum number of entries. Beyond it, the oldest are dropped.
 const ENTRIES_MAX: usize = 1_000;
-/// The length to which parameters are shortened, characters.
+/// The length to which parameters are shortened, in characters.
 const PARAMS_MAX: usize = 300;
 
-/// A request, as the journal names it.
+/// The request to which an entry refers.
 #[derive(Clone, Debug)]
 pub(super) struct Subject {
     method: &'static str,
@@ -32,7 +32,7 @@ impl Subject {
 
 #[derive(Debug)]
 struct Entry {
-    /// `None`: the fault belongs to no request, as a reorg.
+    /// `None` if the fault is not tied to a request, such as a reorg.
     subject: Option<Subject>,
     fault: &'static str,
     detail: String,
@@ -42,7 +42,7 @@ struct Entry {
 #[derive(Debug, Default)]
 pub(super) struct Journal {
     entries: VecDeque<Entry>,
-    /// The number of all entries, with the dropped ones.
+    /// The total number of entries, including dropped ones.
     count: usize,
 }
 

@@ -1,4 +1,4 @@
-//! Records the logs that a provider has given to its clients, and compares logs with those of the true chain.
+//! Records the logs that a provider has served to its clients, for comparison with the canonical chain.
 
 use crate::protocol::params::{Argument, Fields, Input, LogFilter, Number};
 use alloy::primitives::{Address, B256, Bytes, Log, U64};
@@ -6,13 +6,13 @@ use praline_types::{ByteBudget, Reservation};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, btree_map::Entry};
 
-/// The memory of one recorded log, with four topics, bytes.
+/// The memory of one recorded log, with four topics, in bytes.
 const LOG_BYTES: usize = 400;
 
-/// A log's block and its index there. The same transaction in another block has other logs.
-pub(super) type Place = (B256, u64);
+/// Identifies a log by block hash and log index. If a transaction moves to another block, its logs count as new ones.
+pub(super) type LogId = (B256, u64);
 
-/// A log in an answer, without its data.
+/// A log in a response, without its data.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Served {
@@ -22,13 +22,13 @@ pub(super) struct Served {
     log_index: U64,
     address: Address,
     topics: Vec<B256>,
-    /// Whether the answer takes the log back.
+    /// Whether the response marks the log as removed.
     #[serde(default, skip_serializing)]
     removed: bool,
 }
 
 impl Served {
-    pub(super) fn place(&self) -> Place {
+    pub(super) fn place(&self) -> LogId {
         (self.block_hash, self.log_index.to())
     }
 
@@ -41,22 +41,22 @@ impl Served {
     }
 }
 
-/// The kind of answer that had a log.
+/// The kind of response that contained a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Source {
     /// A search, a filter or a subscription.
     Logs,
-    /// A receipt. Apps read receipts beside logs, so it doubles nothing.
+    /// A receipt. Apps read receipts in addition to logs, so this does not count as a duplicate.
     Receipt,
 }
 
-/// The logs that clients have got, and that were not taken back.
+/// The logs that were served to clients, and not reported as removed since.
 #[derive(Debug)]
 pub(super) struct Ledger {
     /// Each log with the number of times that it came from [`Source::Logs`].
-    logs: BTreeMap<Place, (Served, u64, Reservation)>,
+    logs: BTreeMap<LogId, (Served, u64, Reservation)>,
     budget: ByteBudget,
-    /// Whether a log found no memory.
+    /// Whether a log could not be recorded for lack of memory.
     has_gaps: bool,
 }
 
@@ -84,14 +84,17 @@ impl Ledger {
         }
     }
 
-    /// Returns the logs that match a filter, each with the number of its deliveries; `None` if some are not recorded.
+    /// Returns the logs that match a filter, each with its delivery count, or `None` if the record is incomplete.
     pub(super) fn matching(&self, filter: &LogFilter) -> Option<Vec<(Served, u64)>> {
-        let logs = self.logs.values().filter(|it| it.0.matches(filter));
-        (!self.has_gaps).then(|| logs.map(|it| (it.0.clone(), it.1.max(1))).collect())
+        let logs = self.logs.values().filter(|entry| entry.0.matches(filter));
+        (!self.has_gaps).then(|| {
+            logs.map(|entry| (entry.0.clone(), entry.1.max(1)))
+                .collect()
+        })
     }
 }
 
-/// A log that an app has kept: one of viem, ethers or plain JSON-RPC, or just the members that name it.
+/// A log stored by an app: in the format of viem, ethers or plain JSON-RPC, or just the fields that identify it.
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Seen {
@@ -107,8 +110,13 @@ pub(super) struct Seen {
 impl Argument for Seen {
     fn read(json: Input<'_>) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
-        let number =
-            |names| Ok::<_, String>(fields.get::<Number<u64>>(names)?.map(|it| U64::from(it.0)));
+        let number = |names| {
+            Ok::<_, String>(
+                fields
+                    .get::<Number<u64>>(names)?
+                    .map(|number| U64::from(number.0)),
+            )
+        };
         let seen = Self {
             block_number: number(&["blockNumber"])?,
             block_hash: fields.get(&["blockHash"])?,

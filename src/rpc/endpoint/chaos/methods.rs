@@ -1,4 +1,4 @@
-//! `chaos_*`: URLs of a provider that misbehaves (see [`crate::endpoint::chaos`]), and finality that lags.
+//! `chaos_*`: manages the URLs of misbehaving providers (see [`crate::endpoint::chaos`]), and lagging finality.
 
 use super::{Change, Creation, LogCheck, Order, Provider, unknown};
 use crate::{
@@ -86,7 +86,7 @@ async fn list(call: Call) -> RpcResult {
 
 async fn journal(call: Call, name: String) -> RpcResult {
     let (provider, _) = provider(&call, &name)?;
-    // The journal outlasts its branch.
+    // The journal stays readable after the provider's branch is deleted.
     if let Ok((_, chain)) = find(&call, &name) {
         provider.catch_up(&chain).await;
     }
@@ -100,7 +100,7 @@ async fn check(mut call: Call, name: String, logs: Option<LogCheck>) -> RpcResul
     chaos::check(call, &provider, logs.unwrap_or_default()).await
 }
 
-/// `{slotsInAnEpoch, halted}`; what is missing stays as it is.
+/// `{slotsInAnEpoch, halted}`. Omitted fields keep their values.
 struct FinalityChange(Cheat);
 
 impl Argument for FinalityChange {
@@ -109,7 +109,7 @@ impl Argument for FinalityChange {
         fields.only(&["slotsInAnEpoch", "halted"])?;
         let slots: Option<Number<u64>> = fields.get(&["slotsInAnEpoch"])?;
         Ok(Self(Cheat::SetFinality {
-            slots_in_an_epoch: slots.map(|it| it.0),
+            slots_in_an_epoch: slots.map(|number| number.0),
             halted: fields.get(&["halted"])?,
         }))
     }

@@ -1,4 +1,4 @@
-//! Reads and carries out the orders of a test: a new provider, other faults, one certain fault.
+//! Parses and applies a test's commands: create a provider, change its faults, or schedule a single fault.
 
 use super::{
     Fault, Profile, Provider,
@@ -17,16 +17,16 @@ use crate::{
 use alloy::primitives::hex;
 use std::sync::Arc;
 
-/// The length of a name, characters.
+/// The length of a name, in characters.
 const NAME_MAX: usize = 64;
 
 /// Changes of a provider: `{profile, seed, …faults}`.
 #[derive(Debug)]
 pub(crate) struct Change {
-    /// The faults that replace all others first.
+    /// A profile, which replaces the current faults before the other keys apply.
     profile: Option<Faults>,
     seed: Option<u64>,
-    /// The whole object. Its faults are valid.
+    /// The whole JSON object, whose faults are already validated.
     json: String,
 }
 
@@ -44,12 +44,12 @@ impl Change {
             }
             None => fields
                 .iter()
-                .any(|it| it.0 == "profile")
+                .any(|field| field.0 == "profile")
                 .then(Faults::default),
         };
         Ok(Self {
             profile,
-            seed: fields.get::<Number<u64>>(&["seed"])?.map(|it| it.0),
+            seed: fields.get::<Number<u64>>(&["seed"])?.map(|seed| seed.0),
             json: json.text.to_owned(),
         })
     }
@@ -57,8 +57,8 @@ impl Change {
     fn applied_to(&self, faults: Faults, call: &Call) -> Result<Faults, RpcError> {
         let base = self.profile.clone().unwrap_or(faults);
         let budget = call.budget();
-        let changed =
-            Fields::parse(budget.input(&self.json)).and_then(|it| base.changed(&it, &Self::KEYS));
+        let changed = Fields::parse(budget.input(&self.json))
+            .and_then(|fields| base.changed(&fields, &Self::KEYS));
         changed.map_err(RpcError::invalid_params)
     }
 }
@@ -112,7 +112,7 @@ impl Argument for Creation {
     }
 }
 
-/// One certain fault: `{fault, method}`.
+/// A fault to trigger once: `{fault, method}`.
 #[derive(Debug)]
 pub(crate) struct Order {
     fault: Fault,
@@ -165,7 +165,7 @@ async fn allow_reorgs(call: &Call, chain: &Context) -> Result<(), RpcError> {
 }
 
 impl Provider {
-    /// Creates a provider of the chain at whose URL the call has arrived, unless it names a branch.
+    /// Creates a provider for the chain whose URL received the call, unless `creation` names a branch.
     pub(crate) async fn create(call: &Call, creation: Creation) -> Result<Arc<Self>, RpcError> {
         let urls = Urls::of(&call.node)
             .ok_or_else(|| RpcError::server("this node has no server, and so no URLs"))?;
@@ -178,7 +178,7 @@ impl Provider {
         if has_reorgs {
             allow_reorgs(call, chain).await?;
         }
-        // Four bytes are exact as a number of JavaScript.
+        // Use 32 bits, which a JavaScript number holds exactly.
         let drawn = u32::from_be_bytes(random(&*call.node.host)?);
         let seed = creation.change.seed.unwrap_or(drawn.into());
         let name = match creation.name {
@@ -192,14 +192,14 @@ impl Provider {
         Ok(provider)
     }
 
-    /// Changes the faults. A seed starts its draws from the beginning.
+    /// Changes the faults. Setting a seed restarts the draws.
     pub(crate) async fn change(
         self: &Arc<Self>,
         call: &Call,
         chain: &Arc<Context>,
         change: &Change,
     ) -> Result<(), RpcError> {
-        // A depth alone also changes what the chain's reorgs do.
+        // Changing only the depth also affects the chain, so it needs the same permission as enabling reorgs.
         let before = self.script.lock().faults.clone();
         let after = change.applied_to(before.clone(), call)?;
         if after.reorg_rate > 0.0 && after.reorgs() != before.reorgs() {
@@ -215,7 +215,7 @@ impl Provider {
         Ok(())
     }
 
-    /// Orders a certain fault.
+    /// Schedules a fault to trigger once.
     pub(crate) async fn order(
         self: &Arc<Self>,
         call: &Call,
@@ -225,7 +225,7 @@ impl Provider {
         if order.fault == Fault::Reorg {
             allow_reorgs(call, chain).await?;
             self.follow(chain);
-            // The order is for a block to come.
+            // Catch up first, so that the reorg applies to a future block.
             self.catch_up(chain).await;
         }
         self.script.lock().order(order.fault, order.method)

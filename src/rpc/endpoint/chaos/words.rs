@@ -1,8 +1,8 @@
-//! Defines the words in a provider's options, for the node that reads them and the Rust client that writes them.
+//! Defines the keywords in a provider's options, shared by the node and the Rust client.
 
 use serde::{Serialize, Serializer};
 
-/// Defines enums whose variants are words in JSON.
+/// Defines enums whose variants are strings in JSON.
 macro_rules! words {
     ($($(#[$meta:meta])* $name:ident { $($(#[$about:meta])* $variant:ident = $word:literal,)* })*) => {$(
         $(#[$meta])*
@@ -33,21 +33,21 @@ words! {
     /// A set of faults.
     #[non_exhaustive]
     Profile {
-        /// Backends at different heights, which leave out logs without an error.
+        /// Backends at different heights, which silently omit logs.
         LoadBalanced = "load-balanced",
         /// Tight limits, and latency.
         FreeTier = "free-tier",
-        /// All faults of answers, sockets and transactions.
+        /// All faults of responses, sockets and transactions.
         Hostile = "hostile",
         /// geth's limits.
         Geth = "geth",
-        /// Alchemy's limits and words.
+        /// Alchemy's limits and error messages.
         Alchemy = "alchemy",
-        /// Infura's limits and words.
+        /// Infura's limits and error messages.
         Infura = "infura",
     }
 
-    /// The provider whose refusals are imitated.
+    /// The provider whose errors are imitated.
     #[derive(Default)]
     #[non_exhaustive]
     Dialect {
@@ -60,28 +60,28 @@ words! {
         Infura = "infura",
     }
 
-    /// The answer to `eth_getLogs` for blocks that a backend does not have yet.
+    /// The response to `eth_getLogs` for blocks that a backend does not have yet.
     #[derive(Default)]
     PastHead {
-        /// An error, as the node itself gives.
+        /// An error, as at the plain URL.
         #[default]
         Error = "error",
-        /// The logs that the backend has, without a sign that others are missing.
+        /// The logs that the backend has, with no indication that others are missing.
         Empty = "empty",
     }
 
-    /// A fault that `chaos_next` can order.
+    /// A fault that `chaos_next` can schedule.
     #[non_exhaustive]
     Fault {
         /// Status 429.
         RateLimit = "rateLimit",
         /// Status 503.
         Error = "error",
-        /// No answer for two minutes.
+        /// No response for two minutes.
         Hang = "hang",
-        /// A read meets the backend with the largest lag.
+        /// A read is served by the backend with the largest lag.
         Behind = "behind",
-        /// A transaction gets its hash, and is dropped.
+        /// The client gets a transaction's hash, but the transaction is dropped.
         Lose = "lose",
         /// A transaction is accepted, and the client gets an error.
         FailAfterAccept = "failAfterAccept",

@@ -21,12 +21,12 @@ fn serving(limits: Limits, name: &'static str, method: &'static Method) -> (Test
     (cluster, endpoint)
 }
 
-async fn answer(endpoint: &Endpoint, message: &str) -> String {
-    let answer = endpoint
+async fn respond(endpoint: &Endpoint, message: &str) -> String {
+    let response = endpoint
         .dispatch(message.as_bytes(), &Caller::local(endpoint.context()))
         .await
         .unwrap();
-    String::from_utf8(answer.into_text()).unwrap()
+    String::from_utf8(response.into_text()).unwrap()
 }
 
 #[tokio::test]
@@ -43,7 +43,7 @@ async fn ids_are_returned_unchanged() {
     ] {
         let message = format!(r#"{{"jsonrpc":"2.0","id":{id},"method":"eth_chainId"}}"#);
         let expected = format!(r#"{{"jsonrpc":"2.0","id":{id},"result":"0x7a69"}}"#);
-        assert_eq!(answer(&endpoint, &message).await, expected);
+        assert_eq!(respond(&endpoint, &message).await, expected);
     }
 }
 
@@ -59,14 +59,14 @@ async fn a_panic_fails_its_own_call_alone() {
     let (_cluster, endpoint) = serving(Limits::default(), "test_panic", &PANICS[0]);
     let batch = r#"[{"id":1,"method":"test_panic"},{"id":2,"method":"net_listening"}]"#;
     assert_eq!(
-        answer(&endpoint, batch).await,
+        respond(&endpoint, batch).await,
         r#"[{"jsonrpc":"2.0","id":1,"error":{"code":-32603,"message":"the method failed inside the node"}},{"jsonrpc":"2.0","id":2,"result":true}]"#
     );
 }
 
-/// How many calls of `test_counted` run.
+/// The number of running `test_counted` calls.
 static RUNNING: AtomicUsize = AtomicUsize::new(0);
-/// The most that ever ran.
+/// The peak of that number.
 static MOST: AtomicUsize = AtomicUsize::new(0);
 
 async fn counted(_: Call) -> RpcResult {
@@ -88,9 +88,9 @@ async fn batches_share_a_limit_of_concurrent_calls_and_all_make_progress() {
     let (_cluster, endpoint) = serving(limits, "test_counted", &COUNTED[0]);
     let calls = vec![r#"{"id":1,"method":"test_counted"}"#; 50].join(",");
     let batch = format!("[{calls}]");
-    let batches = (0..4).map(|_| answer(&endpoint, &batch));
-    for answers in future::join_all(batches).await {
-        assert_eq!(answers.matches(r#""result":true"#).count(), 50);
+    let batches = (0..4).map(|_| respond(&endpoint, &batch));
+    for responses in future::join_all(batches).await {
+        assert_eq!(responses.matches(r#""result":true"#).count(), 50);
     }
     // One call of each batch, and three more.
     assert_eq!(MOST.load(Ordering::SeqCst), 7);
@@ -106,22 +106,22 @@ async fn heavy(_: Call) -> RpcResult {
 
 static HEAVY: &[Method] = methods![read "test_heavy" => heavy;];
 
-/// Without pauses, batches of reads that are ready at once would block the server's threads for minutes.
+/// Without yielding, batches of immediately ready reads would block the server's threads for minutes.
 #[tokio::test]
 async fn other_tasks_run_between_the_heavy_calls_of_a_batch() {
     let (_cluster, endpoint) = serving(Limits::default(), "test_heavy", &HEAVY[0]);
     let calls = vec![r#"{"id":1,"method":"test_heavy"}"#; 50].join(",");
     let batch = format!("[{calls}]");
-    let mut answering = Box::pin(answer(&endpoint, &batch));
+    let mut pending = Box::pin(respond(&endpoint, &batch));
     let mut pauses = 0;
-    let answers = loop {
-        match answering.as_mut().now_or_never() {
-            Some(answers) => break answers,
+    let responses = loop {
+        match pending.as_mut().now_or_never() {
+            Some(responses) => break responses,
             None => pauses += 1,
         }
     };
-    assert_eq!(answers.matches(r#""result":true"#).count(), 50);
-    // A batch pauses after two calls at the latest.
+    assert_eq!(responses.matches(r#""result":true"#).count(), 50);
+    // A batch yields at least once every two calls.
     assert!(pauses >= 25, "{pauses}");
 }
 
@@ -131,21 +131,21 @@ async fn waiting(_: Call) -> RpcResult {
 
 static WAITING: &[Method] = methods![send "test_waiting" => waiting;];
 
-/// A page can let thousands of batches wait.
+/// A web page can keep thousands of batches waiting.
 #[tokio::test]
 async fn calls_behind_one_that_waits_take_little_memory() {
     let (_cluster, endpoint) = serving(Limits::default(), "test_waiting", &WAITING[0]);
     let more = ",1".repeat(7_900);
     let batch = format!(r#"[{{"id":1,"method":"test_waiting"}}{more}]"#);
     let caller = Caller::local(endpoint.context());
-    let mut answering = Box::pin(endpoint.dispatch(batch.as_bytes(), &caller));
-    let used = measure(|| assert!(answering.as_mut().now_or_never().is_none()));
+    let mut pending = Box::pin(endpoint.dispatch(batch.as_bytes(), &caller));
+    let used = measure(|| assert!(pending.as_mut().now_or_never().is_none()));
     // 16 bytes for each call.
     assert!(used.bytes_current < 200_000, "{used:?}");
 }
 
 #[tokio::test]
-async fn an_answer_beyond_the_limit_is_an_error_that_names_it() {
+async fn a_response_beyond_the_limit_is_an_error_that_names_it() {
     let limits = Limits {
         response_bytes: 64,
         ..Limits::default()
@@ -153,7 +153,7 @@ async fn an_answer_beyond_the_limit_is_an_error_that_names_it() {
     let (_cluster, context) = context(limits);
     let endpoint = Endpoint::new(context);
     assert_eq!(
-        answer(&endpoint, r#"{"id":-1,"method":"eth_accounts"}"#).await,
+        respond(&endpoint, r#"{"id":-1,"method":"eth_accounts"}"#).await,
         r#"{"jsonrpc":"2.0","id":-1,"error":{"code":-32000,"message":"response too large: more than 64 bytes (`server.response_bytes_max`); ask for less at once"}}"#
     );
 }
@@ -171,14 +171,22 @@ async fn a_batch_that_grows_too_large_keeps_its_ids() {
             format!(r#"{{"id":{id},"method":"eth_getBlockByNumber","params":["0x0",false]}}"#)
         })
         .collect();
-    // The outcome of a write must not be replaced by a refusal, which is no shorter.
+    // A write's short result must not be replaced with an error, which would save no memory.
     calls.extend(vec![r#"{"id":6,"method":"evm_snapshot"}"#.to_owned(); 75]);
-    let answers = answer(&endpoint, &format!("[{}]", calls.join(","))).await;
-    let answers: Vec<serde_json::Value> = serde_json::from_str(&answers).unwrap();
-    assert!(answers[..5].iter().any(|it| it["result"].is_object()));
-    assert!(answers[5..].iter().all(|it| it["result"].is_string()));
-    assert_eq!(answers[4]["id"], 5);
-    assert_eq!(answers[4]["error"]["code"], -32000);
+    let responses = respond(&endpoint, &format!("[{}]", calls.join(","))).await;
+    let responses: Vec<serde_json::Value> = serde_json::from_str(&responses).unwrap();
+    assert!(
+        responses[..5]
+            .iter()
+            .any(|response| response["result"].is_object())
+    );
+    assert!(
+        responses[5..]
+            .iter()
+            .all(|response| response["result"].is_string())
+    );
+    assert_eq!(responses[4]["id"], 5);
+    assert_eq!(responses[4]["error"]["code"], -32000);
 }
 
 #[tokio::test]
@@ -189,15 +197,15 @@ async fn calls_behind_the_limit_of_a_batch_are_not_read() {
     };
     let (_cluster, context) = context(limits);
     let endpoint = Endpoint::new(context);
-    for (batch, sentence) in [
+    for (batch, expected) in [
         ("[1,1,1,nonsense", "batch too large: more than 2 calls"),
         ("[]", "empty batch"),
     ] {
-        let answer = answer(&endpoint, batch).await;
-        assert!(answer.contains(sentence), "{answer}");
+        let response = respond(&endpoint, batch).await;
+        assert!(response.contains(expected), "{response}");
     }
-    assert!(answer(&endpoint, "[1,1] 1").await.contains("-32700"));
-    assert!(answer(&endpoint, "[1,").await.contains("-32700"));
+    assert!(respond(&endpoint, "[1,1] 1").await.contains("-32700"));
+    assert!(respond(&endpoint, "[1,").await.contains("-32700"));
 }
 
 #[tokio::test]
@@ -209,18 +217,18 @@ async fn a_batch_ends_with_its_time() {
     let (_cluster, context) = context(limits);
     let endpoint = Endpoint::new(context);
     let calls = vec![r#"{"id":7,"method":"eth_chainId"}"#; 2_000];
-    let answers = answer(&endpoint, &format!("[{}]", calls.join(","))).await;
-    let answers: Vec<serde_json::Value> = serde_json::from_str(&answers).unwrap();
-    assert_eq!(answers.len(), 2_000);
-    assert_eq!(answers[1_999]["id"], 7);
-    assert_eq!(answers[1_999]["error"]["code"], -32000);
+    let responses = respond(&endpoint, &format!("[{}]", calls.join(","))).await;
+    let responses: Vec<serde_json::Value> = serde_json::from_str(&responses).unwrap();
+    assert_eq!(responses.len(), 2_000);
+    assert_eq!(responses[1_999]["id"], 7);
+    assert_eq!(responses[1_999]["error"]["code"], -32000);
 }
 
 #[tokio::test]
 async fn a_long_id_is_not_repeated() {
     let (_cluster, context) = context(Limits::default());
     let call = format!(r#"{{"id":"{}","method":"eth_chainId"}}"#, "a".repeat(2000));
-    let refusal = answer(&Endpoint::new(context), &call).await;
+    let refusal = respond(&Endpoint::new(context), &call).await;
     assert!(
         refusal.contains("-32600") && refusal.len() < 200,
         "{refusal}"
@@ -239,11 +247,11 @@ async fn a_batch_without_memory_for_its_refusals_is_refused_as_a_whole() {
             vec![r#"{"id":1,"method":"eth_chainId"}"#; count].join(",")
         )
     };
-    let refusal = answer(&endpoint, &batch(10_000)).await;
+    let refusal = respond(&endpoint, &batch(10_000)).await;
     assert!(
         refusal.contains("-32005") && refusal.len() < 256,
         "{refusal}"
     );
-    let answers = answer(&endpoint, &batch(100)).await;
-    assert_eq!(answers.matches("0x7a69").count(), 100);
+    let responses = respond(&endpoint, &batch(100)).await;
+    assert_eq!(responses.matches("0x7a69").count(), 100);
 }

@@ -29,7 +29,7 @@ pub(super) const METHODS: &[Method] = methods![
     read "cluster_contracts" => contracts;
 ];
 
-/// The number of contracts in an answer, as default and limit. Each may need the execution of a block.
+/// The default and maximum number of contracts per page. Each contract may require re-executing a block.
 const PAGE: usize = 100;
 
 /// A contract at the newest block.
@@ -37,7 +37,7 @@ const PAGE: usize = 100;
 struct Contract {
     address: Address,
     code_hash: B256,
-    /// The block that created the contract; `None`: a cheat or the genesis block did.
+    /// The block and transaction that created the contract, or `None` if a cheat or the genesis block did.
     created: Option<(u64, ContractCreator)>,
 }
 

@@ -16,8 +16,13 @@ pub(super) const METHODS: &[Method] = methods![
 async fn dev_keys(chain: Arc<Chain>) -> RpcResult {
     Ok(Json::build(|out| {
         List::write(out, |list| {
-            // The config may no longer have the key of a first account.
-            for account in chain.spec().accounts.iter().filter(|it| !it.key.is_zero()) {
+            // The config may lack the key of a genesis account.
+            for account in chain
+                .spec()
+                .accounts
+                .iter()
+                .filter(|account| !account.key.is_zero())
+            {
                 Object::write(list.next(), |o| {
                     o.data("address", account.address);
                     o.data("privateKey", account.key);

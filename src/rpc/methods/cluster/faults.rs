@@ -1,8 +1,8 @@
 //! `cluster_partition` and related methods: fault injection, if the cluster was started with `--allow-faults`.
 //!
-//! All methods return `{applied: [name…], unreachable: [name…]}`: the members that applied the command, and the
-//! others. A refused command for a single member is an error. Any member accepts these methods, also while its other
-//! answers are faulty.
+//! All methods return `{applied: [name…], unreachable: [name…]}`: the members that applied the command, and the others.
+//! A refused command for a single member is an error. Any member accepts these methods, even while faults affect its
+//! other responses.
 
 use crate::{
     context::call::{Call, RpcResult},
@@ -31,7 +31,7 @@ pub(super) const METHODS: &[Method] = methods![
     read "cluster_faults" => list;
 ];
 
-/// The members' faults, where the cluster was started with `--allow-faults`.
+/// Provides fault injection, if the cluster was started with `--allow-faults`.
 impl FromCall for Arc<Control> {
     async fn from_call(call: Call) -> Result<Self, RpcError> {
         call.node.faults.clone().ok_or_else(|| {
@@ -64,7 +64,7 @@ fn limit(index: usize, seconds: Option<f64>) -> Result<u64, RpcError> {
     limit_of(seconds).map_err(|error| invalid(index, &error))
 }
 
-pub(super) fn answer(report: &Report) -> Json {
+pub(super) fn report_json(report: &Report) -> Json {
     Json::object(|o| {
         for (key, names) in [
             ("applied", &report.applied),
@@ -79,14 +79,14 @@ pub(super) fn answer(report: &Report) -> Json {
     })
 }
 
-/// Sends a command to one member, which must carry it out.
+/// Sends a command to one member, and fails unless that member applies it.
 async fn command_one(control: &Control, name: String, command: FaultCommand) -> RpcResult {
     let id = control.member(&name).map_err(|error| invalid(0, &error))?;
     let report = control.send(vec![(id, command)]).await;
     if report.applied.is_empty() {
         return Err(RpcError::server(FaultError::Refused(name).to_string()));
     }
-    Ok(answer(&report))
+    Ok(report_json(&report))
 }
 
 /// Sends a command to all reachable members.
@@ -119,12 +119,14 @@ async fn partition(
     let commands = cuts
         .into_iter()
         .map(|(id, peers)| (id, FaultCommand::Cut { peers, limit_ms }));
-    Ok(answer(&control.send(commands.collect()).await))
+    Ok(report_json(&control.send(commands.collect()).await))
 }
 
 /// Ends all faults on all members.
 async fn heal(control: Arc<Control>) -> RpcResult {
-    Ok(answer(&command_all(&control, &FaultCommand::Heal).await))
+    Ok(report_json(
+        &command_all(&control, &FaultCommand::Heal).await,
+    ))
 }
 
 /// The connections and the duration of a fault: `{from: [name…], to: [name…], jitter, seconds}`.
@@ -187,7 +189,7 @@ async fn delay(control: Arc<Control>, delay_ms: u64, links: Option<Links>) -> Rp
         jitter_ms,
         limit_ms,
     })?;
-    Ok(answer(&control.send(commands).await))
+    Ok(report_json(&control.send(commands).await))
 }
 
 /// Drops messages between members with a probability.
@@ -198,7 +200,7 @@ async fn lose(control: Arc<Control>, probability: f64, links: Option<Links>) -> 
             &FaultError::Probability(probability.to_string()),
         ));
     }
-    #[allow(clippy::cast_sign_loss)] // between 0 and 1, as was just seen
+    #[allow(clippy::cast_sign_loss)] // checked above to be between 0 and 1
     let per_mille = (probability * 1000.0).round() as u16;
     let links = links.unwrap_or_default();
     let commands = links.commands(&control, |peers, limit_ms| FaultCommand::Drop {
@@ -206,7 +208,7 @@ async fn lose(control: Arc<Control>, probability: f64, links: Option<Links>) -> 
         per_mille,
         limit_ms,
     })?;
-    Ok(answer(&control.send(commands).await))
+    Ok(report_json(&control.send(commands).await))
 }
 
 async fn pause(control: Arc<Control>, name: String, seconds: Option<f64>) -> RpcResult {
@@ -222,7 +224,7 @@ async fn kill(control: Arc<Control>, name: String) -> RpcResult {
     command_one(&control, name, FaultCommand::Kill).await
 }
 
-/// A fault of a member's answers: `{status}`, `{hang: true}`, `{closeWebSockets: true}` or `{lagBlocks}`.
+/// A fault in a member's RPC responses: `{status}`, `{hang: true}`, `{closeWebSockets: true}` or `{lagBlocks}`.
 enum ClientFault {
     Edge(EdgeFault),
     Lag(u64),
@@ -240,7 +242,7 @@ impl Argument for ClientFault {
         let fault = if let Some(status) = fields.get::<u64>(&["status"])? {
             let status = u16::try_from(status)
                 .ok()
-                .filter(|it| (400..600).contains(it))
+                .filter(|status| (400..600).contains(status))
                 .ok_or_else(|| FaultError::Status(status).to_string())?;
             EdgeFault::Status(status)
         } else if fields.raw(&["hang"]) == Some("true") {
@@ -290,7 +292,7 @@ async fn list(control: Arc<Control>) -> RpcResult {
     }))
 }
 
-/// Writes this node's faults without their durations; `null` if faults are not allowed.
+/// Writes this node's faults without their durations, or `null` if faults are not allowed.
 pub(super) fn own(o: &mut Object<'_>, name: &str, control: Option<&Control>) {
     let Some(control) = control else {
         return o.null(name);

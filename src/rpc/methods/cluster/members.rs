@@ -37,17 +37,17 @@ const OBJECT: &str = "a member is `{name, publicKey, peer, rpc}` or `enode://KEY
 
 impl From<MembershipError> for RpcError {
     fn from(error: MembershipError) -> Self {
-        let sentence = error.to_string();
+        let message = error.to_string();
         match error {
             MembershipError::NotLeader { .. }
             | MembershipError::NoMajority { .. }
             | MembershipError::Uncertain
-            | MembershipError::Stopped(_) => Self::limit_exceeded(sentence),
+            | MembershipError::Stopped(_) => Self::limit_exceeded(message),
             MembershipError::Unknown { .. }
             | MembershipError::Taken { .. }
             | MembershipError::Name(_)
-            | MembershipError::Unreachable { .. } => Self::invalid_argument(0, sentence),
-            _ => Self::server(sentence),
+            | MembershipError::Unreachable { .. } => Self::invalid_argument(0, message),
+            _ => Self::server(message),
         }
     }
 }
@@ -63,8 +63,8 @@ async fn members(status: ClusterStatus) -> RpcResult {
     }))
 }
 
-/// Returns the digests that a new machine's config must match. They are not secret. `true` adds the rules and the
-/// accounts that the chain began with.
+/// Returns the digests that a new machine's config must match. They are not secret. With `true`, also returns the
+/// chain's initial spec and accounts.
 async fn identity(call: Call, with_rules: Option<bool>) -> RpcResult {
     let Some(identity) = call.node.identity else {
         return Err(RpcError::server("this server belongs to no cluster"));
@@ -72,7 +72,11 @@ async fn identity(call: Call, with_rules: Option<bool>) -> RpcResult {
     let chain = call.backend.local();
     let first = with_rules.unwrap_or_default().then(|| {
         let spec = chain.configured_spec();
-        let accounts: Vec<_> = spec.accounts.iter().map(|it| it.address).collect();
+        let accounts: Vec<_> = spec
+            .accounts
+            .iter()
+            .map(|account| account.address)
+            .collect();
         json!({"digest": identity.cluster_id, "accounts": accounts, "rules": public_rules(spec)})
     });
     Ok(Json::object(|o| {
@@ -125,7 +129,7 @@ pub(super) async fn add(
     Ok((call.backend.change_members(change).await?, member))
 }
 
-/// Adds a learner, or with `true` a voter, and returns the member with its id.
+/// Adds a learner (or a voter, with `true`), and returns the member with its id.
 async fn add_member(call: Call, new: NewMember, voter: Option<bool>) -> RpcResult {
     let voter = voter.unwrap_or_default();
     let (id, member) = add(&call, new, voter).await?;
@@ -170,7 +174,7 @@ impl MemberKey {
     }
 }
 
-/// Promotes a learner that has the whole log.
+/// Promotes a learner that has caught up with the log.
 pub(super) async fn promote_member(call: Call, member: MemberKey) -> RpcResult {
     let name = member.name(&call.backend.status())?;
     let change = MemberChange::Promote(name);
@@ -178,7 +182,7 @@ pub(super) async fn promote_member(call: Call, member: MemberKey) -> RpcResult {
     Ok(Json::bool(true))
 }
 
-/// Removes a member, whose key loses its access.
+/// Removes a member, and revokes the access of its key.
 pub(super) async fn remove_member(call: Call, member: MemberKey) -> RpcResult {
     let name = member.name(&call.backend.status())?;
     let change = MemberChange::Remove(name);
@@ -186,7 +190,7 @@ pub(super) async fn remove_member(call: Call, member: MemberKey) -> RpcResult {
     Ok(Json::bool(true))
 }
 
-/// Transfers the leadership to a member, or to any one without a parameter. Returns the new leader.
+/// Transfers leadership to the given member, or to any member if none is given. Returns the new leader.
 async fn transfer_leadership_to(call: Call, to: Option<MemberKey>) -> RpcResult {
     let to = to.map(|to| to.name(&call.backend.status())).transpose()?;
     let change = MemberChange::Transfer(to);
@@ -242,7 +246,7 @@ fn from_enode(url: &str) -> Result<NewMember, String> {
 }
 
 fn free_name(status: &ClusterStatus) -> String {
-    let is_taken = |name: &str| status.members.iter().any(|it| it.member.name == name);
+    let is_taken = |name: &str| status.members.iter().any(|peer| peer.member.name == name);
     let mut number = status.members.len() + 1;
     while is_taken(&format!("node{number}")) {
         number += 1;

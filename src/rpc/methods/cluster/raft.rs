@@ -1,4 +1,4 @@
-//! `raft_*`: the names and forms of `GoQuorum` for what `cluster_*` does.
+//! `raft_*`: the `cluster_*` methods under the names and in the formats of `GoQuorum`.
 
 use super::{
     members::{MemberKey, NewMember, add, promote_member, public_key, remove_member},
@@ -26,7 +26,7 @@ pub(super) const METHODS: &[Method] = methods![
     admin "raft_removePeer" => remove_peer;
 ];
 
-/// Returns the word of `GoQuorum` for a role; it has none for a candidate.
+/// Returns the `GoQuorum` name of a role. It has no name for a candidate.
 fn role_name(role: Option<Role>) -> &'static str {
     match role {
         Some(Role::Leader) => "minter",
@@ -76,7 +76,10 @@ async fn raft_id(status: ClusterStatus, key: Option<String>) -> RpcResult {
     let key = text.strip_prefix("enode://").unwrap_or(&text);
     let key = key.split('@').next().unwrap_or(key);
     let key = public_key(key).map_err(|problem| RpcError::invalid_argument(0, problem))?;
-    let member = status.members.iter().find(|it| it.member.public_key == key);
+    let member = status
+        .members
+        .iter()
+        .find(|peer| peer.member.public_key == key);
     let member = member.ok_or_else(|| RpcError::invalid_argument(0, "no member has this key"))?;
     Ok(Json::number(member.id))
 }

@@ -1,6 +1,6 @@
 //! `cluster_restart`: restarts a member after `cluster_kill`, if one process runs all members.
 
-use super::faults::answer;
+use super::faults::report_json;
 use crate::{
     context::call::{Call, RpcResult},
     methods::table::{FromCall as _, Method, methods},
@@ -24,7 +24,7 @@ async fn restart(call: Call, name: String) -> RpcResult {
         )));
     };
     (restart.0)(name.clone()).await.map_err(RpcError::server)?;
-    Ok(answer(&Report {
+    Ok(report_json(&Report {
         applied: vec![name],
         ..Report::default()
     }))

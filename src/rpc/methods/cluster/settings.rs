@@ -1,4 +1,4 @@
-//! `cluster_settings`: all settings by cheats. They belong to the chain and are equal on all nodes.
+//! `cluster_settings`: all settings made by cheats. They are part of the chain, and equal on all nodes.
 
 use crate::{
     context::call::{Call, RpcResult},
@@ -46,7 +46,7 @@ async fn settings(call: Call) -> RpcResult {
             }
         });
         o.list("impersonatedSignatures", |list| {
-            // Each signature has a second entry for authorizations.
+            // Each signature is also stored in a second form, for EIP-7702 authorizations. List only the 65-byte form.
             let signatures = settings.signatures.iter();
             for (signature, address) in signatures.filter(|(signature, _)| signature.len() == 65) {
                 Object::write(list.next(), |o| {

@@ -1,4 +1,4 @@
-//! `cluster_*`: the state of the cluster, and values under keys in its log.
+//! `cluster_*`: the cluster's status, and the key-value store in its log.
 //!
 //! These are not Ethereum methods, so numbers are JSON numbers.
 
@@ -52,7 +52,7 @@ fn name_or_null(o: &mut Object<'_>, name: &str, member: Option<&MemberStatus>) {
     }
 }
 
-/// Returns the cluster's state by this node's log, without a message to others. So it works during any outage.
+/// Returns the cluster's status from this node's log. It contacts no peers, so it works during any outage.
 async fn status(call: Call) -> RpcResult {
     Ok(status_json(&call))
 }
@@ -147,7 +147,7 @@ async fn info(call: Call) -> RpcResult {
     Ok(entry(chain.last_entry(), committed))
 }
 
-/// Returns all values that the cluster has read of the live network, in the format for `--fork-facts`.
+/// Returns all state that the cluster has fetched from the upstream node, in the format of `--fork-facts`.
 async fn fork_facts(call: Call) -> RpcResult {
     let (chain, limit) = (call.chain().await?, call.node.limits.response_bytes);
     call.run(move || {
@@ -186,10 +186,10 @@ async fn certificate(call: Call, block: Option<BlockId>) -> RpcResult {
             }
         });
         o.list("signatures", |list| {
-            for one in &certificate.signatures {
+            for signature in &certificate.signatures {
                 Object::write(list.next(), |o| {
-                    o.text("publicKey", &one.public_key.to_string());
-                    o.text("signature", &hex::encode(one.signature));
+                    o.text("publicKey", &signature.public_key.to_string());
+                    o.text("signature", &hex::encode(signature.signature));
                 });
             }
         });

@@ -1,4 +1,4 @@
-//! `cluster_createToken` and related methods: the tokens that give their bearers a role.
+//! `cluster_createToken` and related methods: bearer tokens that grant a role.
 
 use crate::{
     context::{
@@ -46,7 +46,7 @@ impl Argument for NewToken {
     }
 }
 
-/// Requests are checked against the main chain, so a branch's copy of the tokens has no meaning.
+/// Rejects token methods on a branch: requests are checked against the main chain, so a branch's tokens have no effect.
 fn refuse_branch(call: &Call) -> Result<(), RpcError> {
     match call.branch {
         None => Ok(()),

@@ -1,4 +1,4 @@
-//! Traces and other insight into executions: `debug_*`, `trace_*`, `ots_*` and `testing_*`.
+//! Tracing and debugging: `debug_*`, `trace_*`, `ots_*` and `testing_*`.
 
 pub(crate) mod ots;
 mod parity;

@@ -18,7 +18,7 @@ pub(super) const METHODS: &[Method] = methods![
     read "debug_getBadBlocks" => bad_blocks;
 ];
 
-/// Returns a block that has an RLP.
+/// Returns a block, or an error if it has no RLP encoding.
 async fn sealed_block(call: &Call, id: BlockId) -> Result<Arc<BlockRecord>, RpcError> {
     let block = call.existing_block(id).await?;
     let Some(range) = block.range else {

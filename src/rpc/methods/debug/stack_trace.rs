@@ -45,7 +45,7 @@ impl Argument for HashOrCall {
     }
 }
 
-/// Returns `{kind, message, text, frames, data}`, or `null` for a success. The block is that of a call.
+/// Returns `{kind, message, text, frames, data}`, or `null` for a success. `block` applies only to a call.
 ///
 /// A fork fetches facts, but never forwards this call, because the upstream node lacks the artifacts.
 async fn stack_trace(call: Call, run: HashOrCall, block: Option<BlockId>) -> RpcResult {

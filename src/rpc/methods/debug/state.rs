@@ -108,7 +108,7 @@ async fn storage_range_at(
     .await
 }
 
-/// Returns the code with a hash; `null` if no account ever had it. The block does not matter.
+/// Returns the code with the given hash, or `null` if no account ever had it. The block is ignored.
 async fn code_by_hash(chain: Arc<Chain>, hash: B256, _block: Option<BlockId>) -> RpcResult {
     code(&chain, hash)
 }
@@ -226,7 +226,7 @@ fn list(o: &mut Object<'_>, name: &str, values: &[Bytes]) {
     });
 }
 
-/// Does nothing, because the allocator decides by itself.
+/// Does nothing: the allocator releases memory by itself.
 async fn free_memory(_: Call) -> RpcResult {
     Ok(Json::null())
 }

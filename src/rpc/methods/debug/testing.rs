@@ -83,15 +83,15 @@ fn build(view: &View, attributes: &PayloadAttributes, raw: Option<Vec<Bytes>>) -
             };
             RpcError::server(reason)
         })?;
-    Ok(answer(&payload, |hash| sidecar(view.chain(), hash)))
+    Ok(payload_json(&payload, |hash| sidecar(view.chain(), hash)))
 }
 
 fn sidecar(chain: &Chain, hash: &B256) -> Option<Arc<BlobTransactionSidecarVariant>> {
     chain.pool().get(hash)?.sidecar.clone()
 }
 
-/// Writes the form of `engine_getPayloadV5` (Engine API).
-fn answer(
+/// Writes a payload in the format of `engine_getPayloadV5` (Engine API).
+fn payload_json(
     payload: &Payload,
     sidecar_of: impl Fn(&B256) -> Option<Arc<BlobTransactionSidecarVariant>>,
 ) -> Json {
@@ -106,7 +106,7 @@ fn answer(
         o.quantity("blockValue", payload.value);
         o.object("blobsBundle", |o| blobs_bundle(o, &sidecars));
         o.list("executionRequests", |list| {
-            // A type byte without data is no request (EIP-7685).
+            // A type byte without data is not a request (EIP-7685).
             for request in payload.requests.iter().filter(|request| request.len() > 1) {
                 write_data(list.next(), request);
             }

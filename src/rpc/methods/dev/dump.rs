@@ -29,15 +29,15 @@ pub(super) const METHODS: &[Method] = methods![
     cheat "anvil_loadState" | "hardhat_loadState" => load_state;
 ];
 
-/// The average length of a value in a dump. The shortest ones are slots such as `"0x0":"0x1",`.
+/// The minimum average length of a value in a dump. The shortest real values are slots such as `"0x0":"0x1",`.
 const VALUE_BYTES_MIN: usize = 8;
-/// The number of values that may be shorter.
+/// The number of values that are exempt from that minimum.
 const FREE_VALUES: usize = 65_536;
-/// The memory of a map with one entry, bytes.
+/// The memory of a map with one entry, in bytes.
 const OBJECT_BYTES: usize = 800;
-/// The memory of a value in the parsed dump and in its steps, bytes.
+/// The memory per value in the parsed dump and in the steps that load it, in bytes.
 const VALUE_BYTES: usize = 200;
-/// The number of attempts for a dump, because a revert interrupts it.
+/// The number of attempts to create a dump, because a revert can interrupt it.
 const TRIES: usize = 3;
 
 /// Creates a dump; `true` adds the state after every block.
@@ -54,7 +54,7 @@ async fn dump_state(call: Call, historical: Option<bool>) -> RpcResult {
                 let all = chain.spec().genesis.number..=chain.head().header.number;
                 refuse_long_history(blocks(&*archive, all, Order::Descending), blocks_max)?;
             }
-            // The answer has two digits for each byte, in quotation marks.
+            // The response has two digits for each byte, in quotation marks.
             let out = Limited::new(limit / 2 - 4);
             let encoder = GzEncoder::new(out, Compression::default());
             let mut out = Cancellable {
@@ -79,8 +79,8 @@ async fn dump_state(call: Call, historical: Option<bool>) -> RpcResult {
     Err(RpcError::server(DumpError::Changed.to_string()))
 }
 
-/// Refuses the historical states of too many blocks. They are counted, because a loaded dump may leave a gap in their
-/// numbers.
+/// Rejects historical states for too many blocks. The blocks are counted one by one, because a loaded dump may leave a
+/// gap in their numbers.
 fn refuse_long_history(mut blocks: impl Iterator, most: Limit) -> Result<(), RpcError> {
     if blocks.nth(most.value).is_none() {
         return Ok(());
@@ -91,7 +91,7 @@ fn refuse_long_history(mut blocks: impl Iterator, most: Limit) -> Result<(), Rpc
     )))
 }
 
-/// An output that fails when the client has gone, or the time is over.
+/// A writer that fails once the client has disconnected or the time limit has expired.
 struct Cancellable<W> {
     out: W,
     cancel: CancelFlag,
@@ -125,14 +125,14 @@ async fn load_state(call: Call, bytes: Bytes) -> RpcResult {
     Ok(Json::bool(true))
 }
 
-/// Refuses JSON of very short values, which take many times their text in memory, and of too many values in all.
+/// Rejects JSON with very short values, which need many times their length in memory, or with too many values in total.
 fn refuse_dense(json: &[u8], most: Limit) -> Result<(), RpcError> {
     let count = |mark: u8| {
-        // Sums that fit into a byte are vectorized.
+        // Summing in a `u8` lets the compiler vectorize the loop.
         let in_chunk = |chunk: &[u8]| {
             chunk
                 .iter()
-                .fold(0_u8, |sum, it| sum.wrapping_add(u8::from(*it == mark)))
+                .fold(0_u8, |sum, byte| sum.wrapping_add(u8::from(*byte == mark)))
         };
         json.chunks(224)
             .map(in_chunk)
@@ -170,7 +170,7 @@ fn decompressed(bytes: &[u8], limit: Limit) -> Result<Vec<u8>, RpcError> {
             ),
         )
     };
-    // RFC 1952 puts the original size into the last four bytes. The limit also holds if they are wrong.
+    // RFC 1952 stores the uncompressed size in the last four bytes. The limit is enforced even if they are wrong.
     let length = bytes.last_chunk::<4>().copied().unwrap_or_default();
     let length = u64::from(u32::from_le_bytes(length));
     if length > most {

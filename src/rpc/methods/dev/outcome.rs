@@ -1,4 +1,4 @@
-//! Converts the outcomes of cheats to answers.
+//! Converts the outcomes of cheats to RPC results.
 
 use crate::{
     context::call::RpcResult,
@@ -6,7 +6,7 @@ use crate::{
 };
 use praline_chain::command::Outcome;
 
-/// Returns the error for a cheat with the wrong kind of outcome, which is a defect.
+/// Returns the internal error for a cheat with an unexpected kind of outcome.
 pub(crate) fn unexpected(outcome: &Outcome) -> RpcError {
     RpcError::internal(format!("unexpected outcome of a cheat: {outcome:?}"))
 }

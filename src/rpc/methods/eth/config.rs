@@ -50,7 +50,7 @@ fn fork(o: &mut Object<'_>, config: &ForkConfig) {
     });
 }
 
-/// Returns that the node keeps all data from the first block on.
+/// Reports that the node keeps all data since the first block.
 async fn capabilities(chain: Arc<Chain>) -> RpcResult {
     let oldest = chain.spec().genesis.number;
     Ok(Json::object(|o| {

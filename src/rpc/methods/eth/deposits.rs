@@ -1,4 +1,4 @@
-//! Deposits of the OP Stack from clients: encoded, or as a request with anvil's fields.
+//! OP Stack deposits sent by clients: either encoded, or as a request with anvil's fields.
 
 use crate::{
     context::{access::Access, call::Call},
@@ -19,7 +19,7 @@ use praline_chain::{
 };
 use std::sync::Arc;
 
-/// The gas of a deposit that names none, unless a block has less.
+/// The default gas limit of a deposit, capped by the block gas limit.
 const GAS: u64 = 1 << 24;
 
 /// A request to send a transaction, which may be a deposit.
@@ -57,7 +57,7 @@ impl FromParam for Sent {
 }
 
 impl Sent {
-    /// Returns the deposit, if the request is one and the chain takes it.
+    /// Returns the deposit, if the request is one and the chain accepts deposits.
     pub(super) async fn deposit(
         &self,
         call: &Call,
@@ -91,13 +91,13 @@ impl Sent {
     }
 }
 
-/// Refuses a deposit that the chain does not take, or has already: no nonce keeps it from being mined twice.
+/// Rejects a deposit that the chain does not accept or already contains. A deposit has no nonce to prevent a replay.
 pub(super) async fn check(call: &Call, deposit: &SignedTransaction) -> Result<(), RpcError> {
     let view = call.view().await?;
     if !view.chain().spec().forks.family.has_deposits() {
         return Err(TransactionError::TypeNotSupported(DEPOSIT_TYPE).into());
     }
-    // It makes ether, and needs no key.
+    // A deposit mints ether without a signature, so it counts as a cheat.
     if call.check_access_for(call.method, Access::Cheat).is_err() {
         return Err(RpcError::unauthorized(
             "a deposit is a cheat, and this node runs with `--no-cheats`",

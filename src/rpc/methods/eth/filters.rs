@@ -33,7 +33,7 @@ pub(super) const METHODS: &[Method] = methods![
     read alone "eth_uninstallFilter" => uninstall_filter;
 ];
 
-/// Finds logs, on a fork also those of the live network.
+/// Finds logs. On a fork, this includes upstream logs.
 pub(crate) async fn find(call: Call, criteria: FilterCriteria) -> RpcResult {
     criteria
         .filter
@@ -53,7 +53,7 @@ pub(crate) async fn find(call: Call, criteria: FilterCriteria) -> RpcResult {
     }
 }
 
-/// Finds logs of the chain. Many or large blocks are searched step by step on a thread that may be blocked.
+/// Finds logs in local blocks. Many or large blocks are searched in steps, on a blocking thread.
 async fn find_own(call: Call, view: View, criteria: FilterCriteria) -> RpcResult {
     let max_bytes = call.node.limits.response_bytes;
     let mut search = Search::new(view, criteria, max_bytes, &call.memory().responses)?;
@@ -66,7 +66,7 @@ async fn find_own(call: Call, view: View, criteria: FilterCriteria) -> RpcResult
     }
 }
 
-/// Creates a filter. The read before it excludes the events of earlier acknowledged writes.
+/// Creates a filter. It reads the chain first, so that the filter gets no events of writes acknowledged earlier.
 async fn create(call: &Call, kind: FilterKind) -> RpcResult {
     call.chain().await?;
     Ok(Json::text(&call.filters.create(kind, call.group())?))
@@ -89,7 +89,7 @@ async fn new_transaction_filter(call: Call, _full: Option<Anything>) -> RpcResul
     create(&call, FilterKind::Transactions).await
 }
 
-/// Returns the changes since the last request, up to everything acknowledged before this one.
+/// Returns the changes since the last poll, including those of all writes acknowledged before this call.
 async fn filter_changes(call: Call, id: String) -> RpcResult {
     call.chain().await?;
     let (is_long, context) = (call.filters.is_long(&id), Arc::clone(&call.context));

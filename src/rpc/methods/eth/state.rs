@@ -57,7 +57,7 @@ async fn balance(call: Call, address: Address, block: Option<BlockId>) -> RpcRes
     Ok(Json::quantity(call.read_state(block, read).await?))
 }
 
-/// Returns the next nonce. With `pending`, transactions of the pool without a gap count.
+/// Returns the next nonce. With `pending`, pooled transactions count up to the first nonce gap.
 async fn transaction_count(call: Call, address: Address, block: Option<BlockId>) -> RpcResult {
     if block.is_some_and(is_pending) {
         let chain = call.chain().await?;
@@ -193,7 +193,7 @@ async fn proof(
     }))
 }
 
-/// Proves an account and some slots at a block, with the head's trie or a reverted one.
+/// Proves an account and some slots at a block, using the head's trie or one rolled back to that block.
 async fn prove(
     call: &Call,
     block: Option<BlockId>,
@@ -217,7 +217,7 @@ async fn prove(
     .await
 }
 
-/// Does the same on a fork, whose state roots cover the known facts.
+/// Proves an account and some slots on a fork, whose state roots cover only the facts fetched so far.
 fn prove_known(
     view: &View,
     id: BlockId,
@@ -250,7 +250,7 @@ fn prove_known(
         let slots = proof.storage.iter().map(|(slot, value, _)| (*slot, *value));
         (proof.account, slots.collect::<Vec<_>>())
     };
-    // Cheats after the newest block are included, as on every chain, although no header has their state root.
+    // As on any chain, include cheats applied after the latest block, although no header has their state root.
     let is_newest = block.hash == view.chain().head().hash;
     Ok(if is_newest && values(&proof) != values(&now) {
         now

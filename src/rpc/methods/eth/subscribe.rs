@@ -1,4 +1,4 @@
-//! `eth_subscribe` and `eth_unsubscribe`, for WebSocket and the socket file.
+//! `eth_subscribe` and `eth_unsubscribe`, for WebSocket and the IPC socket.
 
 use crate::{
     context::{

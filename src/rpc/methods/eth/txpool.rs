@@ -24,9 +24,9 @@ pub(super) const METHODS: &[Method] = methods![
     read "txpool_inspect" => inspect;
 ];
 
-/// The least size of a transaction in an answer, without its input and lists.
+/// A lower bound on a transaction's size in a response, without its input and lists.
 const TRANSACTION_BYTES: usize = 400;
-/// The least growth of an access list in an answer.
+/// A lower bound on the factor by which an access list grows as JSON.
 const LIST_GROWTH: usize = 3;
 
 async fn status(chain: Arc<Chain>) -> RpcResult {
@@ -37,7 +37,7 @@ async fn status(chain: Arc<Chain>) -> RpcResult {
     }))
 }
 
-/// Writes a member for each sender, with a member for each nonce.
+/// Writes the transactions as an object keyed by sender, then by nonce.
 fn by_sender<'t>(
     o: &mut Object<'_>,
     transactions: impl Iterator<Item = &'t Arc<SignedTransaction>>,
@@ -70,7 +70,7 @@ async fn content(call: Call) -> RpcResult {
     .await
 }
 
-/// Shows all transactions of the pool, unless the answer would be too large.
+/// Returns all transactions of the pool, unless the response would be too large.
 pub(super) async fn show(
     call: Call,
     write: impl FnOnce(&Chain) -> RpcResult + Send + 'static,
@@ -80,7 +80,7 @@ pub(super) async fn show(
     call.run(move || write(&chain)).await
 }
 
-/// Refuses transactions whose answer would have more than `limit` bytes.
+/// Refuses transactions whose response would have more than `limit` bytes.
 fn check_size<'t>(
     transactions: impl Iterator<Item = &'t Arc<SignedTransaction>>,
     limit: usize,

@@ -12,7 +12,7 @@ pub(super) const METHODS: &[Method] = methods![
     read "web3_sha3" => sha3;
 ];
 
-/// Returns the node's name and version, behind those of the node that it stands in for.
+/// Returns the node's name and version, after those of the client that it emulates.
 pub(crate) fn version(call: &Call) -> String {
     format!(
         "{}/praline/v{}/{}-{}/rust",

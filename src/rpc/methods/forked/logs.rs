@@ -1,9 +1,9 @@
-//! Finds logs on both sides of the fork: those up to the fork block on the live network, and later ones on the chain.
+//! Finds logs on both sides of the fork: upstream up to the fork block, and locally after it.
 //!
-//! Networks limit the blocks and the logs of one search. A refused search goes on with half of the blocks, and with more
-//! again after answers.
+//! Providers limit the block range and the number of logs per query. After a rejection the range is halved, and after
+//! successful queries it grows again.
 //!
-//! *Invariant.* Either all logs are found, or the answer is an error.
+//! *Invariant.* Either all logs are found, or the call fails.
 
 use super::network::{fork_of, hex, is_before, joined};
 use crate::{
@@ -22,20 +22,21 @@ use praline_types::Reservation;
 use serde_json::{Value, json};
 use std::sync::Arc;
 
-/// The number of requests after which the network's limit is known well enough to refuse a search that cannot end.
+/// After this many requests, the provider's range limit is known well enough to reject a search that would need too
+/// many.
 const TRIAL_REQUESTS: u64 = 64;
 
 /// The logs up to the fork block.
 pub(crate) struct Earlier {
     /// The list.
     pub(crate) logs: Json,
-    /// The search on the chain; `None`: there is none.
+    /// The criteria for the remaining local search, if there is one.
     pub(crate) rest: Option<FilterCriteria>,
-    /// Counts the list while the chain is searched.
+    /// Reserves the list's memory during the local search.
     pub(crate) counted: Option<Reservation>,
 }
 
-/// Finds a filter's logs on the live network. Returns `None` if the filter matches later blocks only.
+/// Finds a filter's logs on the upstream node. Returns `None` if the filter matches later blocks only.
 pub(crate) async fn earlier(
     call: &Call,
     view: &View,
@@ -88,8 +89,8 @@ pub(crate) async fn earlier(
     }))
 }
 
-/// Finds the live network's logs in a range of blocks, in as many parts as it requires. Returns them with their
-/// reserved memory.
+/// Fetches the upstream logs in a block range, in as many requests as the provider requires. Returns them with their
+/// memory reservation.
 async fn within(
     call: &Call,
     filter: &LogFilter,

@@ -1,4 +1,4 @@
-//! Asks the live network from which the chain forks, and joins its answers with the chain's.
+//! Queries the upstream node of a fork, and merges its responses with local results.
 
 use crate::{
     context::call::Call,
@@ -9,11 +9,11 @@ use praline_chain::{ForkPoint, facts::MissingFacts, view::View};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-/// The number of rounds without progress. A shared fetch may end early, but not again and again.
+/// The maximum number of rounds without progress. A fetch shared with another call may end early, but not repeatedly.
 const REPEATS_MAX: usize = 8;
 
-/// Repeats a read, and fetches its missing facts, until it has all of them. `hint`: a call (a JSON object) with the
-/// same reads.
+/// Retries a read, fetching its missing facts in between, until none is missing. `hint` is a call (a JSON object) that
+/// reads the same state, used for prefetching.
 pub(crate) async fn with_facts<T, F: Future<Output = Result<T, RpcError>>>(
     call: &Call,
     mut hint: Option<String>,
@@ -22,13 +22,13 @@ pub(crate) async fn with_facts<T, F: Future<Output = Result<T, RpcError>>>(
     let (mut facts, mut repeats, mut last) = (0, 0, Vec::new());
     loop {
         let missing = MissingFacts::default();
-        let answer = read(call.collecting(&missing)).await;
+        let result = read(call.collecting(&missing)).await;
         let keys = missing.take();
         if keys.is_empty() {
-            return answer;
+            return result;
         }
-        // The answer used default values.
-        drop(answer);
+        // The result was computed with placeholder values.
+        drop(result);
         repeats = if keys == last { repeats + 1 } else { 0 };
         if repeats > REPEATS_MAX {
             return Err(RpcError::server(format!(
@@ -44,7 +44,7 @@ pub(crate) async fn with_facts<T, F: Future<Output = Result<T, RpcError>>>(
     }
 }
 
-/// Refuses a call that has lacked more facts than a client of this group may fetch.
+/// Rejects a call that needs more facts than its client may fetch.
 fn check_facts(facts: usize, limit: Limit) -> Result<(), RpcError> {
     if facts <= limit.value {
         return Ok(());
@@ -60,7 +60,7 @@ pub(super) fn fork_of(view: &View) -> Option<ForkPoint> {
     view.chain().fork().map(|fork| fork.point())
 }
 
-/// Forwards a call. The parameters are text, which takes less memory during the wait than a tree of values.
+/// Forwards a call. The parameters are passed as text, which uses less memory while waiting than parsed JSON.
 pub(super) async fn pass(call: &Call, method: &str, params: String) -> Result<Json, RpcError> {
     let _turn = call.upstream_turn().await;
     let asked = call.backend.call_upstream(method.to_owned(), params);
@@ -74,7 +74,7 @@ pub(super) fn values(params: &Params<'_>) -> Vec<Value> {
         .collect()
 }
 
-/// Returns the parameters as a list, with another text at one position.
+/// Returns the parameters as a JSON list, optionally with one of them replaced.
 pub(super) fn text(params: &Params<'_>, replaced: Option<(usize, &str)>) -> String {
     let all = (0..params.len()).map(|index| match replaced {
         Some((place, json)) if place == index => json,
@@ -88,15 +88,15 @@ pub(super) fn hex(number: u64) -> Value {
     json!(format!("{number:#x}"))
 }
 
-/// A block or a mined transaction.
+/// The block number of an upstream block or mined transaction.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
-struct Found {
+struct BlockNumberFields {
     block_number: Option<U64>,
     number: Option<U64>,
 }
 
-/// Returns whether the network has something that is not later than the fork.
+/// Returns whether the upstream node has this block or transaction at or before the fork block.
 pub(super) async fn is_before(
     call: &Call,
     params: &Value,
@@ -107,7 +107,7 @@ pub(super) async fn is_before(
     let asked = call
         .backend
         .call_upstream(method.to_owned(), params.to_string());
-    let found: Option<Found> = serde_json::from_str(&asked.await?).unwrap_or_default();
+    let found: Option<BlockNumberFields> = serde_json::from_str(&asked.await?).unwrap_or_default();
     let number = found.and_then(|found| found.block_number.or(found.number));
     Ok(number.is_some_and(|number| number.to::<u64>() <= fork.number))
 }

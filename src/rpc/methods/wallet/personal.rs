@@ -34,7 +34,7 @@ pub(super) const METHODS: &[Method] = methods![
     cheat secret "evm_removeAccount" => remove;
 ];
 
-/// The default time for which an account is unlocked, seconds (as in ganache and geth).
+/// The default time for which an account is unlocked, in seconds (as in ganache and geth).
 const UNLOCK_SECONDS: u64 = 300;
 /// The number of attempts for a random key. A random number is invalid with a probability of 2^-127.
 const KEY_TRIES: usize = 4;

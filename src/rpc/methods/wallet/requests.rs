@@ -1,4 +1,4 @@
-//! `wallet_*`: the requests of dapps to a wallet. The node has unlocked accounts, so it answers as one.
+//! `wallet_*`: the requests of dapps to a wallet. The node has unlocked accounts, so it acts as one.
 //!
 //! Sources: EIP-3326 and EIP-3085 (chains), EIP-2255 (permissions), EIP-5792 (capabilities), EIP-747 (tokens).
 
@@ -82,11 +82,13 @@ async fn revoke_permissions(_: Call, _given: Anything) -> RpcResult {
     Ok(Json::null())
 }
 
-/// Returns that atomic batches of calls are not supported. Other chains than the node's are left out.
+/// Reports that atomic batches are not supported. Chains other than the node's are omitted.
 async fn capabilities(chain: Arc<Chain>, _: Address, chains: Option<ChainIds>) -> RpcResult {
     let id = chain.settings().chain_id;
     Ok(Json::object(|o| {
-        if chains.is_none_or(|ChainIds(ids)| ids.is_empty() || ids.iter().any(|it| it.0 == id)) {
+        if chains.is_none_or(|ChainIds(ids)| {
+            ids.is_empty() || ids.iter().any(|requested| requested.0 == id)
+        }) {
             o.object(&format!("{id:#x}"), |o| {
                 o.object("atomic", |o| o.text("status", "unsupported"));
             });

@@ -1,8 +1,8 @@
 //! Implements `--errors ganache`: the codes and texts of ganache 7.9.2, for test suites that compare them. They were
 //! measured against ganache. They are not the default, because viem cannot decode these reverts.
 //!
-//! Three properties of ganache are left out: `stack` and `name`, which show its source; HTTP status 400 for invalid
-//! JSON; and its acceptance of invalid requests (a tip above the fee cap, a short address).
+//! Three properties of ganache are left out: `stack` and `name`, which expose its source code; HTTP status 400 for
+//! invalid JSON; and its acceptance of invalid requests (a tip above the fee cap, a short address).
 
 use super::{
     Cause, INVALID_PARAMS, METHOD_NOT_FOUND, PARSE_ERROR, RpcError, SERVER_ERROR,
@@ -58,11 +58,11 @@ fn runtime_error(hash: Option<B256>, failure: &Failure, result: &Bytes) -> Error
         reason: reason.as_deref(),
         message,
     };
-    let sentence = match &reason {
+    let full_message = match &reason {
         Some(reason) => format!("{VM_EXCEPTION}{message} {reason}"),
         None => format!("{VM_EXCEPTION}{message}"),
     };
-    ErrorObjectOwned::owned(SERVER_ERROR, sentence, Some(data))
+    ErrorObjectOwned::owned(SERVER_ERROR, full_message, Some(data))
 }
 
 impl RpcError {

@@ -8,7 +8,7 @@ fn shown(error: impl Into<RpcError>) -> String {
 }
 
 #[test]
-fn rejected_transactions_carry_geths_words() {
+fn rejected_transactions_carry_geths_messages() {
     let cases = [
         (
             Rejection::NonceTooLow { next: 8, got: 0 },

@@ -22,7 +22,7 @@ pub(crate) fn block(record: &BlockRecord, body: BlockBody, pending: bool) -> Jso
     Json::object(|o| block_fields(o, record, body, pending))
 }
 
-/// Writes the members of a [`block`].
+/// Writes the fields of a [`block`].
 pub(crate) fn block_fields(
     o: &mut Object<'_>,
     record: &BlockRecord,

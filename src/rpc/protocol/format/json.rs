@@ -4,7 +4,7 @@ use alloy::primitives::{U256, hex};
 use serde::Serialize;
 use std::io::{self, Write as _};
 
-/// The JSON text of an answer.
+/// The JSON text of a response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Json(Vec<u8>);
 
@@ -181,7 +181,7 @@ pub(crate) struct Object<'a> {
 }
 
 impl<'a> Object<'a> {
-    /// Appends an object with the members that `members` writes.
+    /// Appends an object with the fields that `members` writes.
     pub(crate) fn write(out: &'a mut Vec<u8>, members: impl FnOnce(&mut Object<'_>)) {
         out.push(b'{');
         let mut object = Object { out, first: true };
@@ -189,7 +189,7 @@ impl<'a> Object<'a> {
         object.out.push(b'}');
     }
 
-    /// Starts a member and returns the buffer for its value. `name` must not need escapes.
+    /// Starts a field and returns the buffer for its value. `name` must not need escapes.
     pub(crate) fn key(&mut self, name: &str) -> &mut Vec<u8> {
         if !std::mem::take(&mut self.first) {
             self.out.push(b',');

@@ -15,7 +15,7 @@ pub(crate) struct LogPlace<'a> {
     pub(crate) transaction_index: usize,
     /// The log's index in the block.
     pub(crate) log_index: u64,
-    /// Whether the block has left the chain.
+    /// Whether the block was removed from the chain.
     pub(crate) removed: bool,
 }
 

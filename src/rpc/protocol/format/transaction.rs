@@ -127,7 +127,7 @@ fn common_fields(
     o.quantity("type", u64::from(signed.type_byte()));
     o.quantity_if("chainId", tx.chain_id());
     if tx.is_dynamic_fee() {
-        // A mined transaction has its real price, and a pending one its highest possible price.
+        // A mined transaction has its effective gas price, and a pending one its fee cap.
         let price = base_fee.map_or(tx.max_fee_per_gas(), |fee| {
             tx.effective_gas_price(Some(fee))
         });

@@ -91,7 +91,7 @@ fn a_batch_keeps_good_and_bad_calls_in_order() {
     };
     let entries: Vec<_> = entries
         .into_iter()
-        .map(|it| entry(it, &Limits::default()))
+        .map(|text| entry(text, &Limits::default()))
         .collect();
     assert_eq!(entries[0].as_ref().unwrap().method, "a");
     assert_eq!(entries[1].as_ref().unwrap_err().error.code(), -32600);

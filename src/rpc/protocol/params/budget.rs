@@ -11,10 +11,10 @@ use std::{
     sync::atomic::{AtomicUsize, Ordering},
 };
 
-/// The most memory that a byte of JSON takes.
+/// An upper bound on the memory needed per byte of JSON.
 const BYTES_PER_BYTE: usize = 512;
 
-/// The limits for the parameters of one call, and the memory that their lists take so far.
+/// The limits for one call's parameters, and the memory used by their lists so far.
 #[derive(Debug)]
 pub(crate) struct Budget<'a> {
     limits: &'a Limits,
@@ -41,7 +41,7 @@ impl<'a> Budget<'a> {
         row(self.limits, self.group)
     }
 
-    /// Counts the memory of a list before it is built. An empty element may take hundreds of times its text.
+    /// Charges a list's memory before it is built. An empty element may need hundreds of times the size of its text.
     pub(crate) fn count_list<T>(&self, length: usize) -> Result<(), String> {
         let bytes = self
             .list_bytes()
@@ -79,7 +79,7 @@ impl fmt::Display for Input<'_> {
     }
 }
 
-/// Refuses JSON that takes more memory than the limit as a tree of values.
+/// Rejects JSON that would exceed the memory limit once it is parsed.
 pub(crate) fn check_values(json: &str, limit: Limit, what: &str) -> Result<(), String> {
     if parsed_json_bytes(json.as_bytes()) <= limit.value {
         return Ok(());

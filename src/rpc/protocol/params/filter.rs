@@ -8,19 +8,20 @@ use alloy::{
 };
 use std::sync::Arc;
 
-/// The number of alternatives above which a test of each against a bloom costs more than reading the logs.
+/// Above this many alternatives, testing each against a bloom costs more than reading the logs.
 const BLOOM_ALTERNATIVES: usize = 1000;
-/// The number of topics of a log.
+/// The maximum number of topics in a log.
 const MAX_TOPICS: usize = 4;
 
-/// The properties of matching logs.
+/// The addresses and topics that a log must match.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct LogFilter {
     /// The addresses, sorted; an empty list matches all.
     pub(crate) addresses: Vec<Address>,
     /// The alternatives for each position, sorted; an empty list matches all.
     pub(crate) topics: Vec<Vec<B256>>,
-    /// The hashes of the addresses, then those of the topics at each position: blooms are made of them. `None`: too many.
+    /// The precomputed hashes for bloom tests: first of the addresses, then of the topics at each position. `None`
+    /// where there are too many.
     hashes: Vec<Option<Vec<B256>>>,
 }
 
@@ -41,9 +42,9 @@ pub(crate) enum FilterRange {
 /// A filter object.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct FilterCriteria {
-    /// The properties of the logs. They may be large, so all searches of an installed filter share them.
+    /// The addresses and topics. They may be large, so all searches of an installed filter share them.
     pub(crate) filter: Arc<LogFilter>,
-    /// The blocks of the logs.
+    /// The blocks to search.
     pub(crate) range: FilterRange,
 }
 
@@ -165,7 +166,7 @@ impl Argument for Alternative {
         match json.as_bytes().first() {
             Some(b'n') => Ok(Self(None)),
             Some(b'"') => B256::read(json).map(|topic| Self(Some(topic))),
-            // Nested lists are refused, because their depth would be the client's choice.
+            // Reject nested lists, because the client would control the recursion depth.
             _ => Err(format!(
                 "{} where a topic is expected",
                 json_kind(json.text)
@@ -184,7 +185,10 @@ impl Argument for TopicChoice {
             return Ok(Self(Alternative::read(json)?.0.into_iter().collect()));
         }
         let values: Vec<Alternative> = Vec::read(json)?;
-        let topics: Option<Vec<B256>> = values.into_iter().map(|one| one.0).collect();
+        let topics: Option<Vec<B256>> = values
+            .into_iter()
+            .map(|alternative| alternative.0)
+            .collect();
         Ok(Self(topics.unwrap_or_default()))
     }
 }

@@ -1,10 +1,10 @@
-//! Reads the members of a JSON object.
+//! Reads the fields of a JSON object.
 
 use super::{Argument, Budget, Input, json_kind};
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;
 
-/// The members of an object by name. Unknown ones are ignored, as in all nodes.
+/// The fields of an object by name. Unknown ones are ignored, as in all nodes.
 #[derive(Debug)]
 pub(crate) struct Fields<'a> {
     members: BTreeMap<String, &'a RawValue>,
@@ -22,7 +22,7 @@ impl<'a> Fields<'a> {
             .map_err(|_| "not a JSON object".to_owned())
     }
 
-    /// Refuses members with other names, for an object in which a misspelt one would change the result unnoticed.
+    /// Rejects fields with other names. Use this where a misspelled field would silently change the result.
     pub(crate) fn only(&self, names: &[&str]) -> Result<(), String> {
         match self
             .members
@@ -46,12 +46,12 @@ impl<'a> Fields<'a> {
             .find(|json| *json != "null")
     }
 
-    /// Returns the same member, for a reader.
+    /// Like [`Self::raw`], but returns the text with its budget.
     pub(crate) fn input(&self, names: &[&str]) -> Option<Input<'a>> {
         self.raw(names).map(|text| self.budget.input(text))
     }
 
-    /// Reads the first of `names` that exists and is not `null`. An error names the member.
+    /// Reads the first of `names` that exists and is not `null`. An error names the field.
     pub(crate) fn get<T: Argument>(&self, names: &[&str]) -> Result<Option<T>, String> {
         for name in names {
             if let Some(value) = self
@@ -67,7 +67,7 @@ impl<'a> Fields<'a> {
         Ok(None)
     }
 
-    /// Reads a required member.
+    /// Reads a required field.
     pub(crate) fn need<T: Argument>(&self, name: &str) -> Result<T, String> {
         self.get(&[name])?
             .ok_or_else(|| format!("{name} is missing"))
@@ -78,7 +78,7 @@ impl<'a> Fields<'a> {
         Ok(self.get(&[name])?.unwrap_or_default())
     }
 
-    /// Returns all members, ordered by name.
+    /// Returns all fields, ordered by name.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (&str, Input<'a>)> {
         self.members
             .iter()

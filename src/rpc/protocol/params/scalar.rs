@@ -15,7 +15,7 @@ pub(crate) trait Argument: Sized {
     /// Reads the value.
     fn read(json: Input<'_>) -> Result<Self, String>;
 
-    /// Reads the name of a member of an object.
+    /// Reads the name of a field of an object.
     fn read_key(name: &str, budget: &Budget<'_>) -> Result<Self, String> {
         Self::read(budget.input(&format!("\"{name}\"")))
     }
@@ -45,7 +45,7 @@ fn expect_string<'a>(json: &'a str, what: &str) -> Result<Cow<'a, str>, String> 
     string(json).ok_or_else(|| format!("{} where {what} is expected", json_kind(json)))
 }
 
-/// Returns the problem of a text that has to start with `0x`. A decimal number is also shown as it has to be.
+/// Returns the error message for a missing `0x` prefix. For a decimal number, it also shows the hex form.
 fn without_prefix(text: &str) -> String {
     if text.is_empty() {
         return "empty hex string".to_owned();

@@ -1,4 +1,4 @@
-//! Reads the parameters of `eth_simulateV1`: blocks with overrides and calls, and the form of the answer.
+//! Reads the parameters of `eth_simulateV1`: blocks with overrides and calls, and the form of the response.
 
 use super::{Argument, Fields, Input, Word, transaction::check_slots};
 use alloy::eips::eip4895::{Withdrawal, Withdrawals};
@@ -9,7 +9,7 @@ use praline_chain::evm::simulate::{BlockStateCalls, HeaderOverrides, SimulateReq
 pub(crate) struct Simulation {
     /// The blocks to simulate.
     pub(crate) request: SimulateRequest,
-    /// Whether the answer has complete transactions in place of hashes.
+    /// Whether the response has complete transactions in place of hashes.
     pub(crate) full_transactions: bool,
 }
 

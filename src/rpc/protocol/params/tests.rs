@@ -214,8 +214,8 @@ fn positions() {
             "the parameters must be an array, not a string",
         ),
     ];
-    for (error, sentence) in cases {
-        assert_eq!((error.code(), error.message()), (-32602, sentence));
+    for (error, expected) in cases {
+        assert_eq!((error.code(), error.message()), (-32602, expected));
     }
     for nothing in [None, Some("null"), Some("[]"), Some("[null]")] {
         let params = Params::parse(nothing, input("").budget).unwrap();

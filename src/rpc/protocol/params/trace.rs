@@ -28,7 +28,7 @@ pub(crate) struct TraceConfig {
     pub(crate) tracer: TracerOptions,
     /// The time limit of a transaction's trace, as text.
     pub(crate) timeout: Option<String>,
-    /// Whether struct logs in the padded form leave out the memory, which they have by default.
+    /// Whether padded struct logs omit the memory, which they include by default.
     disable_memory: bool,
 }
 

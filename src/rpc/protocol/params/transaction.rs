@@ -170,8 +170,8 @@ fn sidecar(fields: &Fields<'_>) -> Result<Option<BlobTransactionSidecarVariant>,
     }
 }
 
-/// Returns blobs of the right length. They are copied directly to the heap, because a blob as an argument would fill a
-/// thread's stack.
+/// Checks the length of blobs. They are copied directly to the heap, because passing a blob by value could overflow the
+/// stack.
 fn whole_blobs(given: &[Bytes]) -> Result<Vec<Blob>, String> {
     if let Some(index) = given.iter().position(|blob| blob.len() != BYTES_PER_BLOB) {
         return Err(format!(

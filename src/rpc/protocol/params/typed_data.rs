@@ -1,8 +1,8 @@
 //! Measures typed data (EIP-712) before its types are expanded.
 //!
-//! alloy writes the types of a message as a tree, recursively, and creates a type's text again for each value. A client
-//! chooses both. Two members of the next type on each level double the tree, and a chain of types or dimensions fills
-//! the thread's stack. A stack overflow ends the whole process.
+//! alloy expands the types of a message recursively into a tree, and re-encodes a type for each value. The client
+//! controls both. Two members of the next type on each level double the tree, and a long chain of types or dimensions
+//! overflows the stack, which aborts the whole process.
 //!
 //! *Invariant.* No recursive code sees a client's data before [`Types::check`] has limited it.
 
@@ -15,10 +15,10 @@ use alloy::{
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-/// The depth of types and array dimensions. JSON text cannot exceed a depth of 128.
+/// The maximum depth of types and array dimensions. JSON itself is limited to a depth of 128.
 const MAX_DEPTH: usize = 128;
 
-/// The data as the client wrote it. Unlike in alloy's form, it is never a text in the text.
+/// The data as the client sent it. Unlike alloy's type, it does not accept JSON nested in a string.
 #[derive(Deserialize)]
 struct Written {
     #[serde(default)]
@@ -40,7 +40,7 @@ struct Property {
     name: String,
 }
 
-/// The size of one use of a type.
+/// The expanded size of a type.
 #[derive(Clone, Copy, Default)]
 struct Size {
     depth: usize,
@@ -53,11 +53,11 @@ impl Types {
         for (name, members) in &self.0 {
             let mut seen = BTreeSet::new();
             // alloy would parse the brackets of a tuple recursively, and EIP-712 has no tuples.
-            if name.contains('(') || members.iter().any(|it| it.kind.contains('(')) {
+            if name.contains('(') || members.iter().any(|member| member.kind.contains('(')) {
                 return Err(format!("types: {}: no type has a `(`", brief(name)));
             }
             // Otherwise an object could be read once for each repeated member.
-            if let Some(twice) = members.iter().find(|it| !seen.insert(&it.name)) {
+            if let Some(twice) = members.iter().find(|member| !seen.insert(&member.name)) {
                 let (name, twice) = (brief(name), brief(&twice.name));
                 return Err(format!("types: {name} has two members named {twice}"));
             }
@@ -71,14 +71,14 @@ impl Types {
             .keys()
             .filter_map(|name| self.0.get(*name).map(|members| text_len(name, members)))
             .sum();
-        // A signature writes and hashes the definitions for each object.
+        // Signing encodes and hashes the type definitions once per object.
         let hashed = definitions.saturating_mul(objects);
         Ok(budget
             .limit(Limits::typed_data_hashed_bytes)
             .check(hashed, "bytes of definitions for all objects")?)
     }
 
-    /// Returns the size of one use of a type. Each type is measured once; `None` in `known` marks one in progress.
+    /// Returns the expanded size of a type. Each type is measured once; `None` in `known` marks one in progress.
     fn measure<'a>(
         &'a self,
         name: &'a str,
@@ -125,11 +125,13 @@ impl Types {
 
 /// Returns the length of a type's definition in EIP-712's form.
 fn text_len(name: &str, members: &[Property]) -> usize {
-    let members = members.iter().map(|it| it.kind.len() + it.name.len() + 2);
+    let members = members
+        .iter()
+        .map(|member| member.kind.len() + member.name.len() + 2);
     name.len() + 2 + members.sum::<usize>()
 }
 
-/// Shortens a client's name for an error.
+/// Shortens a client-supplied name for an error message.
 fn brief(name: &str) -> String {
     format!("{:?}", name.chars().take(40).collect::<String>())
 }

@@ -1,4 +1,4 @@
-//! Decides whether a request may enter, by its token, its `Host` and its `Origin`.
+//! Admits or rejects a request, based on its token, its `Host` and its `Origin`.
 
 use super::{
     beacon,
@@ -29,7 +29,7 @@ use hyper::{
 };
 use std::net::IpAddr;
 
-/// Returns the caller of a request, and the reason if it may not enter.
+/// Returns the caller of a request, and the reason if it is denied.
 pub(super) async fn admit(
     request: &mut Request<Incoming>,
     link: &Link,
@@ -56,14 +56,15 @@ pub(super) async fn admit(
     };
     let mut caller = client::caller(request.headers(), grant, link, shared);
     if let (true, Some(secret), Some(url)) = (is_in_path, secret, &mut caller.server_url) {
-        // The URL of a new branch must work for the client that asks for it.
+        // Keep the token in the base URL, so that the URL of a new branch works for the client that created it.
         *url = [&**url, token::PATH, &secret].concat().into();
     }
     let is_missing = !is_public && context.node.policy.role_of(&caller).is_none();
     (caller, denied.or(is_missing.then_some(Denied::Missing)))
 }
 
-/// Returns the response for a caller that may not enter. Some clients show the status, others the error in the body.
+/// Returns the response for a denied caller. It has both a status and a JSON-RPC error, because clients show one or the
+/// other.
 pub(super) fn deny(denied: &Denied) -> Response<Parts> {
     let error = match denied {
         Denied::Missing | Denied::Unknown => RpcError::unauthorized(denied.to_string()),
@@ -95,7 +96,8 @@ pub(super) fn refusal(
             "This Host is not allowed; add its name with `--allowed-hosts` or in the config.\n",
         ));
     }
-    // A `GET` starts and stops an instance, and the images of a page send one without an origin.
+    // At these paths a `GET` starts or stops an instance, and any page can send one without an `Origin` by loading an
+    // image.
     let is_of_pool = matches!(
         Target::of(path, shared),
         Target::Instance(_) | Target::Command(..)
@@ -120,8 +122,10 @@ pub(super) fn host_is_allowed(request: &Request<Incoming>, allowed: &Allowed) ->
     let host = request.headers().get(header::HOST);
     let host = host.and_then(|host| host.to_str().ok()).unwrap_or_default();
     let name = host_name(host);
-    // A rebound host is always a name. Plain scripts send an address or nothing.
+    // DNS rebinding always uses a name. Simple scripts send an IP address or no `Host`.
     name.is_empty()
         || name.parse::<IpAddr>().is_ok()
-        || list.iter().any(|one| one.eq_ignore_ascii_case(name))
+        || list
+            .iter()
+            .any(|allowed| allowed.eq_ignore_ascii_case(name))
 }

@@ -1,8 +1,8 @@
 //! Serves `GET /backup`: the whole chain as a stream (`praline_replica::backup`), for `praline backup`.
 //!
-//! *Safety.* A backup contains the whole chain and reads all of the disk. So it needs the authority to administer the
-//! cluster (see [`Policy`](crate::context::access::Policy)). Web pages get none: a request whose `Host` may be a rebound
-//! name is refused. Few backups may run concurrently, and a client that does not read is disconnected.
+//! *Safety.* A backup contains the whole chain and reads all of it from disk, so it needs admin permission (see
+//! [`Policy`](crate::context::access::Policy)). Web pages are denied, including any request whose `Host` may be a
+//! rebound name. Concurrent backups are limited, and a client that does not read is disconnected.
 //!
 //! *Invariant.* Memory holds a few chunks of at most 1 MiB, independent of the chain's size and the client's speed.
 
@@ -29,12 +29,12 @@ use std::{
 };
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 
-/// The number of chunks that wait for the client.
+/// The maximum number of chunks buffered for the client.
 const WAITING_MAX: usize = 4;
 
 const OCTETS: HeaderValue = HeaderValue::from_static("application/octet-stream");
 
-/// The body of an answer.
+/// The body of a response.
 pub(super) type ResponseBody = Either<Parts, Pieces>;
 
 /// A stream of chunks. Dropping it stops the reading.
@@ -57,7 +57,7 @@ impl Body for Pieces {
     }
 }
 
-/// Answers `GET /backup`; an error has a status and a text.
+/// Serves `GET /backup`. An error has a status and a message.
 pub(super) async fn respond(
     headers: &HeaderMap,
     caller: &Caller,
@@ -68,27 +68,28 @@ pub(super) async fn respond(
     // A page with a rebound name sends no `Origin` here.
     let is_named = is_own_name(host, &shared.hosts);
     let policy = shared.main().node.policy;
-    // A page that may read the answer is known by its `Origin` or that name. An image at a plain http address has
-    // neither: its page reads nothing but would start a backup, and cannot change the `User-Agent` of this request.
+    // A page that could read the response is recognized by its `Origin` or its host name. An image request over plain
+    // HTTP has neither. Its page cannot read the response, but would still start a backup, so it is recognized by
+    // `User-Agent`, which it cannot change.
     let has_token = caller.grant.is_some();
     let may_be_page = !has_token && (is_browser(headers) || !is_named);
     if may_be_page || policy.check("a backup", Access::Admin, caller).is_err() {
-        let sentence = if is_named || has_token {
+        let message = if is_named || has_token {
             "A backup is for programs on the node's own machine: run `praline backup` there or with a token of the role \
              `admin`, or start the node with `--allow-remote-admin`."
         } else {
             "A backup is not given to a name that may be a web page's: use the node's address, or name it with \
              `--allowed-hosts`."
         };
-        return Err((StatusCode::FORBIDDEN, sentence.to_owned()));
+        return Err((StatusCode::FORBIDDEN, message.to_owned()));
     }
     let Ok(permit) = Arc::clone(&shared.backups).try_acquire_owned() else {
-        let sentence =
+        let message =
             "Other backups of this node are running (`server.backups_max`); try again later.";
-        return Err((StatusCode::SERVICE_UNAVAILABLE, sentence.to_owned()));
+        return Err((StatusCode::SERVICE_UNAVAILABLE, message.to_owned()));
     };
     let context = shared.main();
-    // The read covers everything acknowledged before.
+    // The read includes every write that was acknowledged before this request.
     let chain = context.backend.read().await;
     let chain = chain.map_err(|error| (StatusCode::SERVICE_UNAVAILABLE, error.to_string()))?;
     let archive = Arc::clone(context.backend.archive());
@@ -105,7 +106,7 @@ pub(super) async fn respond(
     tokio::task::spawn_blocking(move || {
         for piece in source {
             let sent = runtime.block_on(tokio::time::timeout(limit, sender.send(piece)));
-            // The client is gone, or does not read.
+            // The client has disconnected, or does not read.
             if !matches!(sent, Ok(Ok(()))) {
                 break;
             }

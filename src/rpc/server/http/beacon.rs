@@ -21,12 +21,12 @@ use praline_chain::block::BlockRecord;
 pub(super) const PREFIX: &str = "/eth/v1/beacon/";
 
 /// An error of the beacon API.
-type Refusal = (StatusCode, String);
+type BeaconError = (StatusCode, String);
 
-/// Answers a request below [`PREFIX`] with a status and JSON.
+/// Handles a request below [`PREFIX`], and returns a status and JSON.
 pub(super) async fn answer(uri: &Uri, call: &Call) -> (StatusCode, Vec<u8>) {
     let path = uri.path().strip_prefix(PREFIX).unwrap_or_default();
-    let answer = match path.split_once('/') {
+    let result = match path.split_once('/') {
         None if path == "genesis" => genesis(call).await,
         Some(("blobs", id)) => blobs(call, id, uri.query().unwrap_or_default()).await,
         Some(("blob_sidecars", _)) => Err((
@@ -39,7 +39,7 @@ pub(super) async fn answer(uri: &Uri, call: &Call) -> (StatusCode, Vec<u8>) {
             "only `blobs/{block_id}` and `genesis` of the beacon API are supported".to_owned(),
         )),
     };
-    match answer {
+    match result {
         Ok(json) => (StatusCode::OK, json.into_bytes()),
         Err((status, message)) => {
             let json = Json::object(|o| {
@@ -51,7 +51,7 @@ pub(super) async fn answer(uri: &Uri, call: &Call) -> (StatusCode, Vec<u8>) {
     }
 }
 
-async fn genesis(call: &Call) -> Result<Json, Refusal> {
+async fn genesis(call: &Call) -> Result<Json, BeaconError> {
     let chain = call.chain().await.map_err(|error| unavailable(&error))?;
     Ok(Json::object(|o| {
         o.object("data", |o| {
@@ -64,7 +64,7 @@ async fn genesis(call: &Call) -> Result<Json, Refusal> {
 }
 
 /// Returns the blobs of a block in order, or those with the hashes in the query.
-async fn blobs(call: &Call, id: &str, query: &str) -> Result<Json, Refusal> {
+async fn blobs(call: &Call, id: &str, query: &str) -> Result<Json, BeaconError> {
     let id = block_id(call, id)?;
     let wanted = versioned_hashes(query)?;
     let view = call.view().await.map_err(|error| unavailable(&error))?;
@@ -80,10 +80,10 @@ async fn blobs(call: &Call, id: &str, query: &str) -> Result<Json, Refusal> {
         write_blobs(o.key("data"), &block, wanted.as_deref());
     });
     if json.as_bytes().len() > limit {
-        let sentence = format!(
+        let message = format!(
             "the blobs take more than {limit} bytes (`server.response_bytes_max`); name some in `versioned_hashes`"
         );
-        return Err((StatusCode::PAYLOAD_TOO_LARGE, sentence));
+        return Err((StatusCode::PAYLOAD_TOO_LARGE, message));
     }
     Ok(json)
 }
@@ -104,7 +104,7 @@ fn write_blobs(out: &mut Vec<u8>, block: &BlockRecord, wanted: Option<&[B256]>) 
 }
 
 /// Reads a slot (the block's number), a root (its hash) or a name.
-fn block_id(call: &Call, text: &str) -> Result<BlockId, Refusal> {
+fn block_id(call: &Call, text: &str) -> Result<BlockId, BeaconError> {
     let refuse = || (StatusCode::BAD_REQUEST, format!("Invalid block ID: {text}"));
     Ok(match text {
         "head" | "latest" => BlockId::latest(),
@@ -119,7 +119,7 @@ fn block_id(call: &Call, text: &str) -> Result<BlockId, Refusal> {
 }
 
 /// Reads `versioned_hashes=A,B`, or repeated parameters.
-fn versioned_hashes(query: &str) -> Result<Option<Vec<B256>>, Refusal> {
+fn versioned_hashes(query: &str) -> Result<Option<Vec<B256>>, BeaconError> {
     let mut hashes = Vec::new();
     for pair in query.split('&') {
         let Some(("versioned_hashes", values)) = pair.split_once('=') else {
@@ -128,8 +128,8 @@ fn versioned_hashes(query: &str) -> Result<Option<Vec<B256>>, Refusal> {
         for text in values.replace("%2C", ",").split(',') {
             let mut hash = B256::ZERO;
             hex::decode_to_slice(text, hash.as_mut_slice()).map_err(|_| {
-                let sentence = format!("Invalid versioned hash: {text}");
-                (StatusCode::BAD_REQUEST, sentence)
+                let message = format!("Invalid versioned hash: {text}");
+                (StatusCode::BAD_REQUEST, message)
             })?;
             hashes.push(hash);
         }
@@ -137,6 +137,6 @@ fn versioned_hashes(query: &str) -> Result<Option<Vec<B256>>, Refusal> {
     Ok((!hashes.is_empty()).then_some(hashes))
 }
 
-fn unavailable(error: &RpcError) -> Refusal {
+fn unavailable(error: &RpcError) -> BeaconError {
     (StatusCode::SERVICE_UNAVAILABLE, error.message().to_owned())
 }

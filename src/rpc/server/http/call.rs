@@ -52,11 +52,11 @@ pub(super) async fn respond(
     response
 }
 
-/// The reason for a missing body.
+/// Why a body could not be read.
 enum Unread {
     TooLarge,
     Broken,
-    /// The body was slow, and others needed its memory.
+    /// The body arrived slowly, and other requests needed its memory.
     Evicted,
 }
 

@@ -1,8 +1,8 @@
 //! Determines the sender of a request: a local program, another machine, or a web page.
 //!
-//! Browsers send a page's `Origin` with every `POST` and WebSocket, and the page cannot change it. A `GET` to the
-//! page's own host has none. After DNS rebinding this host is the server itself, which `Host` reveals. Browser
-//! extensions, and the pages of all members, do not count as web pages.
+//! Browsers send a page's `Origin` with every `POST` and WebSocket, and the page cannot change it. A same-origin `GET`
+//! has none. After DNS rebinding, a request to this server is same-origin, and only `Host` reveals that. Browser
+//! extensions and the members' own pages do not count as web pages.
 
 use crate::{
     context::{
@@ -25,7 +25,7 @@ use std::{
     sync::{Arc, LazyLock},
 };
 
-/// Headers of proxies. A proxy may forward clients from anywhere, wherever the proxy itself runs.
+/// Headers added by proxies. A proxy may forward clients from anywhere, even if it runs on this machine.
 const OF_PROXIES: [&str; 4] = ["forwarded", "via", "x-forwarded-for", "x-real-ip"];
 /// The origins of browser extensions such as wallets, which users install.
 const EXTENSIONS: [&str; 3] = [
@@ -48,7 +48,7 @@ pub(crate) fn caller(
     });
     let client = of(headers, link.is_local, is_own_page);
     let is_foreign = is_foreign(headers, client);
-    // A page with a token is no stranger.
+    // A page with a token does not count as a foreign page.
     let group = if is_foreign && grant.is_none() {
         Group::ForeignPages
     } else if link.is_local && !is_foreign && !is_forwarded(headers) {
@@ -72,12 +72,12 @@ pub(crate) fn caller(
     }
 }
 
-/// Returns the URL to which a request was sent, without its path. A proxy may have ended TLS.
+/// Returns the URL to which a request was sent, without its path. A proxy may have terminated TLS.
 fn server_url(headers: &HeaderMap) -> Option<Arc<str>> {
     let host = headers.get(header::HOST)?.to_str().ok()?;
     let is_secure = headers
         .get("x-forwarded-proto")
-        .is_some_and(|it| it == "https");
+        .is_some_and(|value| value == "https");
     Some(
         [if is_secure { "https://" } else { "http://" }, host]
             .concat()
@@ -95,7 +95,7 @@ pub(crate) fn is_local(caller: SocketAddr, own: Option<SocketAddr>) -> bool {
     is_local_where(*IN_CONTAINER, caller, own)
 }
 
-/// In a container without root, clients of a published port have the container's own address, wherever they are.
+/// In a rootless container, all clients of a published port appear with the container's own address, even remote ones.
 fn is_local_where(in_container: bool, caller: SocketAddr, own: Option<SocketAddr>) -> bool {
     let caller = caller.ip().to_canonical();
     let has_own_address = || own.is_some_and(|own| own.ip().to_canonical() == caller);
@@ -118,11 +118,13 @@ fn is_forwarded(headers: &HeaderMap) -> bool {
     OF_PROXIES.iter().any(|name| headers.contains_key(*name))
 }
 
-/// Returns whether a page of another site sent the request of this client. Pages on this machine, such as a dapp in
-/// development, and browser extensions are the user's own.
+/// Returns whether the request comes from a page of another site. Local pages, such as a dapp in development, and
+/// browser extensions are trusted as the user's own.
 fn is_foreign(headers: &HeaderMap, client: Client) -> bool {
     let origin = headers.get(header::ORIGIN);
-    let origin = origin.and_then(|it| it.to_str().ok()).unwrap_or_default();
+    let origin = origin
+        .and_then(|value| value.to_str().ok())
+        .unwrap_or_default();
     let address = origin.split_once("://").map_or("", |(_, address)| address);
     client == Client::Page && !is_extension(origin.as_bytes()) && !is_loopback(address)
 }
@@ -162,7 +164,7 @@ fn is_own_page(
         return false;
     };
     if text(header::HOST) == Some(authority) {
-        // A rebound name would look the same.
+        // Under DNS rebinding, `Origin` also equals `Host`, so check the name itself.
         return is_own_name(authority, hosts);
     }
     members()
@@ -177,35 +179,38 @@ fn is_same_server(one: &str, other: &str) -> bool {
         || (is_loopback(one) && is_loopback(other) && port(one) == port(other))
 }
 
-/// Returns whether only this server can have the `Host`. A merely allowed name may be a rebound one.
+/// Returns whether `Host` can only refer to this server. A name that is merely allowed may have been rebound.
 pub(super) fn is_own_name(host: &str, hosts: &Allowed) -> bool {
     let name = host_name(host);
     let is_named = match hosts {
         Allowed::Any => false,
-        Allowed::Only(list) => list.iter().any(|one| one.eq_ignore_ascii_case(name)),
+        Allowed::Only(list) => list
+            .iter()
+            .any(|allowed| allowed.eq_ignore_ascii_case(name)),
     };
     is_named || name.eq_ignore_ascii_case("localhost") || name.parse::<IpAddr>().is_ok()
 }
 
-/// Returns whether the sending page, if any, may use the server. CORS would only hide the answer.
+/// Returns whether the sending page, if any, may use the server. CORS alone would hide the response, but still let the
+/// request run.
 pub(super) fn page_is_allowed(headers: &HeaderMap, origins: &Allowed, is_own_page: bool) -> bool {
     let (Allowed::Only(list), Some(origin)) = (origins, headers.get(header::ORIGIN)) else {
         return true;
     };
     let origin = origin.as_bytes();
-    list.iter().any(|one| one.as_bytes() == origin) || is_extension(origin) || is_own_page
+    list.iter().any(|allowed| allowed.as_bytes() == origin) || is_extension(origin) || is_own_page
 }
 
-/// Returns whether the request names a browser. A page can change this header where it may read the answer, so `false`
-/// does not prove that a program sent it.
+/// Returns whether `User-Agent` names a browser. A page can change that header on requests whose response it may read,
+/// so `false` does not prove that the client is a program.
 pub(super) fn is_browser(headers: &HeaderMap) -> bool {
     let agent = headers.get(header::USER_AGENT);
     agent.is_some_and(|agent| agent.as_bytes().starts_with(b"Mozilla/"))
 }
 
-/// Returns whether a `GET` may come from a page that is not allowed, and whose name was rebound to this server. Such a
-/// page sends no `Origin`, may set `User-Agent`, and CORS hides nothing from it. Only `Host` reveals it, so a program
-/// that uses an unlisted name looks the same.
+/// Returns whether a `GET` may come from a disallowed page whose host name was rebound to this server. Such a page
+/// sends no `Origin`, can set `User-Agent`, and is not restricted by CORS. Only `Host` reveals it, so a program that
+/// uses an unlisted name looks the same.
 pub(super) fn may_be_rebound(headers: &HeaderMap, origins: &Allowed, hosts: &Allowed) -> bool {
     let host = headers.get(header::HOST);
     let host = host.map(|host| host.to_str().unwrap_or_default());

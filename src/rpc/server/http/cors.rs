@@ -6,10 +6,10 @@ use hyper::{
     header::{self, HeaderName, HeaderValue},
 };
 
-/// The time for which browsers may cache a preflight's answer, seconds.
+/// The time for which browsers may cache a preflight's response, in seconds.
 const PREFLIGHT_SECONDS: HeaderValue = HeaderValue::from_static("600");
 
-/// Adds the CORS headers; returns `false` if the page may not read the answer.
+/// Adds the CORS headers; returns `false` if the page may not read the response.
 pub(super) fn allow_origin(
     headers: &mut HeaderMap,
     origin: Option<HeaderValue>,
@@ -24,7 +24,10 @@ pub(super) fn allow_origin(
     headers.append(header::VARY, HeaderValue::from_static("origin"));
     match origin {
         Some(origin)
-            if is_own_page || list.iter().any(|one| one.as_bytes() == origin.as_bytes()) =>
+            if is_own_page
+                || list
+                    .iter()
+                    .any(|allowed| allowed.as_bytes() == origin.as_bytes()) =>
         {
             headers.insert(name, origin);
             true

@@ -23,7 +23,7 @@ pub struct File {
 
 include!(concat!(env!("OUT_DIR"), "/page.rs"));
 
-/// Returns the files of the page, for servers with a node of their own.
+/// Returns the files of the page, for other servers that host it, such as that of a browser node.
 pub fn page_files() -> &'static [File] {
     FILES
 }
@@ -37,7 +37,7 @@ impl File {
     /// Returns the text.
     pub fn text(&self) -> Vec<u8> {
         let mut text = Vec::new();
-        // The build has compressed the text, so decoding cannot fail.
+        // The build script compressed the text, so decoding cannot fail.
         let _ = GzDecoder::new(self.gzipped).read_to_end(&mut text);
         text
     }

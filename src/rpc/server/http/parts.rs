@@ -11,7 +11,7 @@ use std::{
 };
 use tokio::time::Instant;
 
-/// The size of a frame, bytes. The client has a time limit for each.
+/// The size of a frame, in bytes. The client has a time limit for each.
 const FRAME_BYTES: usize = 64 * 1024;
 
 /// The remaining pieces.
@@ -21,29 +21,29 @@ pub(crate) struct Parts {
     speed: Option<Speed>,
 }
 
-/// The limit for a client that reads slowly while others find no memory for their answers.
+/// The time limit for a client that reads slowly while other responses cannot get memory.
 #[derive(Debug)]
 struct Speed {
     limit: Duration,
-    answers: ByteBudget,
-    /// The time of the first frame, and the number of failed reservations then.
+    responses: ByteBudget,
+    /// The time of the first frame, and the number of failed reservations at that time.
     since: Option<(Instant, usize)>,
 }
 
 impl Speed {
     fn is_too_slow(&mut self) -> bool {
-        let refusals = self.answers.refusals();
+        let refusals = self.responses.refusals();
         let (begun, before) = *self.since.get_or_insert((Instant::now(), refusals));
         refusals > before && begun.elapsed() > self.limit
     }
 }
 
 impl Parts {
-    /// Ends the response after this time if others need memory of this budget.
-    pub(super) fn within(self, limit: Duration, answers: &ByteBudget) -> Self {
+    /// Aborts the response after `limit` if other responses need memory from this budget.
+    pub(super) fn within(self, limit: Duration, responses: &ByteBudget) -> Self {
         let speed = Speed {
             limit,
-            answers: answers.clone(),
+            responses: responses.clone(),
             since: None,
         };
         Self {

@@ -13,16 +13,16 @@ pub(super) const HEALTH: &str = "/healthz";
 /// The path for Prometheus.
 pub(super) const METRICS: &str = "/metrics";
 
-/// The path that says whether the node can serve.
+/// The path of the readiness probe.
 pub(super) const READY: &str = "/readyz";
 
 const OPENMETRICS: HeaderValue =
     HeaderValue::from_static("application/openmetrics-text; version=1.0.0; charset=utf-8");
 
-/// The number of entries that a ready node may be behind.
+/// The maximum number of entries by which a ready node may lag.
 const READY_LAG_MAX: u64 = 100;
 
-/// Answers whether the node can serve reads and writes: it must have a leader and few entries to apply.
+/// Reports whether the node can serve reads and writes: it must have a leader and few entries left to apply.
 pub(super) fn ready(shared: &Shared) -> Response<Parts> {
     let status = shared.main().backend.status();
     let lag = status.commit_index.saturating_sub(status.applied_index);

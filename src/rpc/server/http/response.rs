@@ -16,8 +16,8 @@ pub(super) const JSON: HeaderValue = HeaderValue::from_static("application/json"
 
 pub(super) const TEXT: HeaderValue = HeaderValue::from_static("text/plain; charset=utf-8");
 
-pub(super) fn text(status: StatusCode, sentence: &'static str) -> Response<Parts> {
-    plain(status, Bytes::from_static(sentence.as_bytes()), Some(TEXT))
+pub(super) fn text(status: StatusCode, message: &'static str) -> Response<Parts> {
+    plain(status, Bytes::from_static(message.as_bytes()), Some(TEXT))
 }
 
 pub(super) fn plain(status: StatusCode, body: Bytes, kind: Option<HeaderValue>) -> Response<Parts> {
@@ -29,7 +29,7 @@ pub(super) fn plain(status: StatusCode, body: Bytes, kind: Option<HeaderValue>) 
     response
 }
 
-/// Returns the body with an answer. A client that reads it slowly must not keep the memory that others need.
+/// Converts a reply to a response body. A slow reader must not hold memory that other responses need.
 pub(super) fn parts(reply: Reply, limits: &Limits, caller: &Caller) -> Parts {
     let parts: Parts = reply.into_pieces().map(Bytes::from_owner).collect();
     parts.within(limits.send, &caller.quota.responses)

@@ -1,6 +1,7 @@
 //! Reads the token of a request, from `Authorization: Bearer TOKEN` or from a path that begins with `/t/TOKEN`.
 //!
-//! *Invariant.* The token leaves the request before anything else reads the path, so no error or log can repeat it.
+//! *Invariant.* The token is removed from the request before anything else reads the path, so no error or log can leak
+//! it.
 
 use crate::context::{Context, caller::Grant};
 use hyper::{Request, StatusCode, Uri, header};
@@ -10,9 +11,10 @@ use tokio::time::{MissedTickBehavior, interval, timeout};
 
 /// The beginning of a path with a token.
 pub(super) const PATH: &str = "/t/";
-/// The time for a majority to confirm that this node knows all tokens. Without a majority, admins still need the node.
+/// How long to wait for a quorum to confirm that this node's tokens are up to date. Admins must still be able to use
+/// the node without a quorum.
 const CONFIRMATION_TIME: Duration = Duration::from_secs(1);
-/// The interval at which the token of a silent connection is checked.
+/// The interval at which the token of an idle connection is rechecked.
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The reason for which a request is not admitted.
@@ -39,7 +41,8 @@ impl Denied {
     }
 }
 
-/// Removes the token from a request, and returns it. One in the path precedes the header, which may be a proxy's.
+/// Removes the token from a request, and returns it. A token in the path takes precedence over the header, which may be
+/// meant for a proxy.
 pub(crate) fn take<B>(request: &mut Request<B>) -> Option<String> {
     let header = request.headers_mut().remove(header::AUTHORIZATION);
     if let Some((secret, rest)) = split_path(request.uri()) {
@@ -58,8 +61,9 @@ fn split_path(uri: &Uri) -> Option<(String, Uri)> {
     Some((secret.to_owned(), rest.parse().ok()?))
 }
 
-/// Finds a token as the cluster knows it now, so a creation or revocation at any node counts at once. `None`: the chain
-/// uses no tokens, and this is the credential of something else, as clients of a provider or a gateway send one.
+/// Looks up a token with a linearizable read, so a creation or revocation on any node applies immediately. Returns
+/// `None` if the chain uses no tokens: the credential is then meant for something else, such as a provider or a
+/// gateway.
 pub(crate) async fn grant(secret: &str, context: &Context) -> Result<Option<Grant>, Denied> {
     let backend = &context.backend;
     if !secret.starts_with(PREFIX) && backend.local().tokens().is_empty() {
@@ -73,7 +77,7 @@ pub(crate) async fn grant(secret: &str, context: &Context) -> Result<Option<Gran
     }
 }
 
-/// Waits until the token is revoked. Each poll checks it, so a connection begins no call after that.
+/// Waits until the token is revoked. Every poll checks it, so a connection starts no call after the revocation.
 pub(crate) async fn revoked(grant: Option<Arc<Grant>>) {
     let Some(grant) = grant else {
         return std::future::pending().await;

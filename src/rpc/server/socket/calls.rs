@@ -1,7 +1,7 @@
-//! Runs the calls of a WebSocket or of the socket file, also while its client does not read.
+//! Runs the calls of a WebSocket or IPC connection, even while its client does not read.
 //!
-//! *Invariant.* A finished call is polled at once, because only then is its answer counted or refused. The answer keeps
-//! the call's permit until it is taken, which limits the number of small ones.
+//! *Invariant.* A finished call is polled immediately, because only then is its response charged to the memory budget
+//! or rejected. A response holds its call's permit until it is taken, which bounds the number of small responses.
 
 use crate::protocol::response::Reply;
 use futures::{FutureExt as _, StreamExt as _, future::BoxFuture, stream::FuturesUnordered};
@@ -10,7 +10,7 @@ use tokio::sync::OwnedSemaphorePermit;
 
 type Finished = (Option<Reply>, Option<OwnedSemaphorePermit>);
 
-/// The calls whose answers are not sent yet.
+/// The calls whose responses are not sent yet.
 #[derive(Default)]
 pub(super) struct Calls<'a> {
     running: FuturesUnordered<BoxFuture<'a, Finished>>,
@@ -32,7 +32,8 @@ impl<'a> Calls<'a> {
         self.running.len() + self.finished.len()
     }
 
-    /// Waits for the end of a call, and returns its answer; `None` for a notification, and without calls.
+    /// Waits for a call to finish, and returns its response. Returns `None` for a notification, or if there are no
+    /// calls.
     pub(super) async fn next(&mut self) -> Option<Reply> {
         match self.finished.pop_front() {
             Some((reply, _)) => reply,

@@ -1,7 +1,6 @@
-//! Serves a connection that stays open, a WebSocket or a client of the socket file: concurrent calls, and the events of
-//! subscriptions.
+//! Serves a persistent connection (WebSocket or IPC): concurrent calls, and subscription events.
 //!
-//! One task reads calls, runs them concurrently, and writes answers and events. So the answer to `eth_subscribe`
+//! One task reads calls, runs them concurrently, and writes responses and events. So the response to `eth_subscribe`
 //! precedes its first event. A client that does not read is disconnected.
 
 use super::{
@@ -28,15 +27,15 @@ use tokio::{
     time::{interval, timeout},
 };
 
-/// The time in which a client may finish a refused message.
+/// How long a client may keep sending a rejected message before the connection is closed.
 const DRAIN_TIME: Duration = Duration::from_secs(5);
 
-/// The text of a message, with the memory of a large one.
+/// The text of a message, with its memory reservation if it is large.
 pub(super) type Received = (Bytes, Option<Reservation>);
 
 /// Carries whole messages in both directions.
 pub(super) trait Transport: Send + Sized {
-    /// Waits for a message; `None` if what came needs no answer. Nothing is lost if the future is dropped.
+    /// Waits for a message. Returns `None` if the received frame needs no response. This method is cancel safe.
     fn receive(&mut self) -> impl Future<Output = Result<Option<Received>, End>> + Send;
 
     /// Sends a message.
@@ -47,12 +46,12 @@ pub(super) trait Transport: Send + Sized {
         async { Ok(self) }
     }
 
-    /// Checks from time to time that the client is still there. `is_idle`: it waits for no answer.
+    /// Periodically checks that the client is still connected. `is_idle` means that it has no calls in progress.
     fn probe(&mut self, _is_idle: bool) -> impl Future<Output = Result<(), Unread>> + Send {
         async { Ok(()) }
     }
 
-    /// Tells the client why the server ends the connection, and returns the bytes that it still sends.
+    /// Sends the reason for closing the connection, and returns a reader for the client's remaining bytes.
     fn close(self, end: &End) -> impl Future<Output = impl AsyncRead + Send + Unpin> + Send;
 }
 
@@ -87,7 +86,7 @@ impl From<Unread> for End {
     }
 }
 
-/// Serves a connection until its client leaves, or `ended` gives another reason.
+/// Serves a connection until its client disconnects, or `ended` resolves.
 pub(super) async fn serve(
     transport: impl Transport,
     endpoint: &Endpoint,
@@ -98,17 +97,18 @@ pub(super) async fn serve(
     let Some((transport, end)) = exchange(transport, endpoint, caller, slot, ended).await else {
         return;
     };
-    // Another client may wait for this connection's permit.
+    // Limit the time, because another client may be waiting for this connection's permit.
     let Ok(mut rest) = timeout(EVICTION_TIME, transport.close(&end)).await else {
         return;
     };
     if matches!(end, End::TooLarge(_) | End::Busy) {
-        // With unread bytes the system would reset the connection, and the client would never read the reason.
+        // Drain the input: with unread bytes the OS would reset the connection, and the client would never see the
+        // reason.
         let _ = timeout(DRAIN_TIME, io::copy(&mut rest, &mut io::sink())).await;
     }
 }
 
-/// Returns the reason for the end, if the client can still be told.
+/// Runs the connection's loop. Returns why it ended, if that can still be sent to the client.
 async fn exchange<T: Transport>(
     mut transport: T,
     endpoint: &Endpoint,
@@ -129,7 +129,7 @@ async fn exchange<T: Transport>(
     probes.reset();
     let mut ended = pin!(ended);
     let mut revoked = pin!(token::revoked(caller.grant.clone()));
-    // The last message, until it may begin. Meanwhile no other one is read.
+    // A received message that is waiting for its permit. No other message is read until it starts.
     let mut next: Option<Received> = None;
     loop {
         let can_read = next.is_none() && calls.len() < limits.calls_per_connection;
@@ -149,11 +149,11 @@ async fn exchange<T: Transport>(
             () = slot.evicted() => Err(End::Crowded),
             permit = caller.quota.extra(is_first), if next.is_some() => {
                 if let Some(received) = next.take() {
-                    calls.push(answer(endpoint, received, caller), permit);
+                    calls.push(respond(endpoint, received, caller), permit);
                 }
                 Ok(())
             }
-            answer = calls.next(), if !is_first => match answer {
+            response = calls.next(), if !is_first => match response {
                 Some(reply) => calls.during(events.while_sending(transport.send(reply))).await.map_err(End::from),
                 None => Ok(()),
             },
@@ -183,8 +183,8 @@ async fn exchange<T: Transport>(
     }
 }
 
-/// Answers a message, which keeps its memory until then.
-async fn answer(endpoint: &Endpoint, (text, _memory): Received, caller: &Caller) -> Option<Reply> {
+/// Responds to a message, and holds its memory reservation until then.
+async fn respond(endpoint: &Endpoint, (text, _memory): Received, caller: &Caller) -> Option<Reply> {
     endpoint.handle(&text, caller).await
 }
 

@@ -1,9 +1,9 @@
 //! Receives the chain's events for a connection with subscriptions.
 //!
-//! *Invariant.* A connection takes all events from the common queue at once, also while its client does not read.
-//! Otherwise the queue would keep every new block for the slowest client. A subscriber that is too far behind is
-//! disconnected, because a subscription must have no gap. All connections share the blocks, so together they keep no
-//! more than the slowest one.
+//! *Invariant.* A connection drains the shared event queue immediately, even while its client does not read. Otherwise
+//! the queue would retain every new block for the slowest client. A subscriber that lags too far is disconnected,
+//! because a subscription must have no gap. Blocks are shared, so all connections together retain no more than the
+//! slowest one.
 
 use crate::{
     context::session::Session,
@@ -25,14 +25,14 @@ use tokio::{
 #[derive(Debug)]
 pub(super) struct Events {
     queue: Receiver<ChainEvent>,
-    /// Those that have arrived while the connection was sending.
+    /// The events that arrived while the connection was sending.
     held: VecDeque<Held>,
     /// The size of the blocks in them.
     held_bytes: usize,
     session: Arc<Session>,
     /// The memory for the events of all connections, without their blocks.
     budget: ByteBudget,
-    /// The size of the blocks that a client may be behind, bytes.
+    /// The maximum size of the blocks by which a client may lag, in bytes.
     bytes_max: usize,
     /// The time for which a message may stay unread.
     time_max: Duration,
@@ -45,7 +45,7 @@ struct Held {
     _reservation: Reservation,
 }
 
-/// The client does not read, or has left.
+/// The client does not read, or has disconnected.
 #[derive(Debug)]
 pub(super) struct Unread;
 
@@ -78,14 +78,14 @@ impl Events {
         }
     }
 
-    /// Reserves the memory of a notification until it is sent. One log may have megabytes.
+    /// Reserves the memory of a notification until it is sent. A single log can be megabytes in size.
     pub(super) fn counted(&self, text: Vec<u8>) -> Result<Reply, Unread> {
         let memory = ResponseMemory::new(&self.budget, usize::MAX);
         memory.take(text.len()).map_err(|_| Unread)?;
         Ok(Reply::text(text).holding(memory))
     }
 
-    /// Waits until a message is sent, and takes events meanwhile.
+    /// Waits until a message is sent, and buffers events in the meantime.
     pub(super) async fn while_sending<T, E>(
         &mut self,
         sending: impl Future<Output = Result<T, E>>,
@@ -110,7 +110,7 @@ impl Events {
     fn hold(&mut self, event: ChainEvent) -> Result<(), Unread> {
         let block_bytes = bytes(&event);
         self.held_bytes += block_bytes;
-        // A single block may be larger.
+        // A single block may exceed the limit.
         if self.held_bytes > self.bytes_max && self.held_bytes > block_bytes {
             return Err(Unread);
         }

@@ -1,8 +1,8 @@
-//! Serves the socket file (IPC). As in geth, JSON values follow each other without framing, and subscriptions work as
-//! with a WebSocket. The file's permissions (0600) control the access.
+//! Serves the IPC socket. As in geth, JSON values follow each other without framing, and subscriptions work as over a
+//! WebSocket. Access is controlled by the file's permissions (0600).
 //!
-//! An object or array ends with its last bracket. White space between values is allowed. Each answer ends with a line
-//! break, which clients that read lines need.
+//! An object or array ends with its closing bracket, and whitespace between values is allowed. Each response ends with
+//! a newline, for clients that read line by line.
 
 use super::{
     connection::{self, End, Received, Transport},
@@ -16,7 +16,7 @@ use crate::{
     },
     server::{
         incoming::Unfinished,
-        shared::{ACCEPT_PAUSE, Shared, SocketFile, admit, is_of_client, stopped},
+        shared::{ACCEPT_PAUSE, IpcPath, Shared, admit, is_of_client, stopped},
     },
 };
 use praline_net::limiter::{ConnectionLimiter, IdleSlot};
@@ -35,16 +35,16 @@ use tokio::{
     time::timeout,
 };
 
-/// The size of a read, bytes.
+/// The size of a read, in bytes.
 const READ_BYTES: usize = 16 * 1024;
 /// The interval at which the unfinished value of a silent client is checked.
 const CHECK_INTERVAL: Duration = Duration::from_secs(30);
 /// The number of connections that may wait to be accepted. The system may lower it.
 const BACKLOG: u32 = 4_096;
 
-/// Binds the file. An unused socket of a crashed process is replaced. A socket in use, or another kind of file, is an
-/// error.
-pub(crate) fn bind(path: &Path) -> io::Result<(UnixListener, SocketFile)> {
+/// Binds the socket. A stale socket left by a crashed process is replaced. A socket in use, or another kind of file, is
+/// an error.
+pub(crate) fn bind(path: &Path) -> io::Result<(UnixListener, IpcPath)> {
     if let Ok(metadata) = fs::symlink_metadata(path) {
         if !metadata.file_type().is_socket() {
             return Err(io::Error::new(
@@ -64,11 +64,11 @@ pub(crate) fn bind(path: &Path) -> io::Result<(UnixListener, SocketFile)> {
     Ok((socket.listen(BACKLOG)?, file))
 }
 
-/// Creates the file with its permissions. The socket does not listen yet, so no other user can connect before they hold.
-fn bind_private(path: &Path) -> io::Result<(UnixSocket, SocketFile)> {
+/// Binds the socket and sets its permissions. It is not listening yet, so no other user can connect before they apply.
+fn bind_private(path: &Path) -> io::Result<(UnixSocket, IpcPath)> {
     let socket = UnixSocket::new_stream()?;
     socket.bind(path)?;
-    let file = SocketFile(path.to_owned());
+    let file = IpcPath(path.to_owned());
     fs::set_permissions(path, fs::Permissions::from_mode(0o600))?;
     Ok((socket, file))
 }
@@ -89,9 +89,9 @@ pub(crate) async fn accept(
         let stream = match accepted {
             Ok((stream, _)) => stream,
             Err(error) => {
-                // Clients of the addresses may have all file handles.
+                // TCP clients may have used up all file descriptors.
                 let evicted = !is_of_client(&error) && shared.evict_oldest();
-                tracing::warn!(%error, evicted, "cannot accept a connection to the socket file");
+                tracing::warn!(%error, evicted, "cannot accept a connection to the IPC socket");
                 tokio::time::sleep(ACCEPT_PAUSE).await;
                 continue;
             }
@@ -176,7 +176,7 @@ impl Transport for Socket {
 #[derive(Debug)]
 struct Values {
     buffer: Vec<u8>,
-    /// The number of bytes that were scanned.
+    /// A rejected message gets an error without an id. IPC cannot report other reasons for closing.
     seen: usize,
     depth: usize,
     in_string: bool,
@@ -198,17 +198,17 @@ impl Values {
         }
     }
 
-    /// Returns the reserved memory of the last value, and counts the bytes behind it.
+    /// Returns the memory reservation of the last value, and starts counting the bytes after it.
     fn take_room(&mut self) -> Option<Reservation> {
         let room = self.counted.finish();
         self.counted.add(self.buffer.len());
         room
     }
 
-    /// Reads a further part. A value that is too large, or slow while others wait for its memory, is an error.
+    /// Reads more bytes. Fails if a value is too large, or arrives slowly while others wait for its memory.
     async fn read(&mut self, from: &mut (impl AsyncRead + Unpin)) -> Result<(), End> {
         self.buffer.reserve(READ_BYTES);
-        // The bytes behind a value are copied at its end, so there must be few.
+        // Keep reads small, because the bytes after a value are copied when it ends.
         let mut from = from.take(READ_BYTES as u64);
         if self.buffer.len() > self.limit {
             return Err(End::TooLarge(self.limit));
@@ -223,13 +223,13 @@ impl Values {
         Err(End::Busy)
     }
 
-    /// Returns the next complete value. A value that is no object or array ends with its line.
+    /// Returns the next complete value. A value other than an object or array ends at a newline.
     fn next(&mut self) -> Option<Vec<u8>> {
         if self.seen == 0 {
             let blank = self.buffer.iter().take_while(|b| b.is_ascii_whitespace());
             let blank = blank.count();
             self.buffer.drain(..blank);
-            // White space between values takes no memory, and does not start the time of the next one.
+            // Whitespace between values is not charged, and does not start the next value's time limit.
             drop(self.take_room());
         }
         while let Some(byte) = self.buffer.get(self.seen).copied() {

@@ -1,4 +1,4 @@
-//! Connections that stay open, and so have subscriptions: WebSocket and IPC.
+//! Persistent connections, which support subscriptions: WebSocket and IPC.
 
 mod calls;
 mod connection;

@@ -39,11 +39,11 @@ use tokio_tungstenite::{
     },
 };
 
-/// The size of a connection's buffers, bytes. Most connections are idle.
+/// The size of a connection's buffers, in bytes. Most connections are idle.
 const BUFFER_BYTES: usize = 16 * 1024;
-/// The size of a sent frame, bytes. The socket copies one at a time.
+/// The size of a sent frame, in bytes. The socket copies one at a time.
 const FRAME_BYTES: usize = 1024 * 1024;
-/// The size of a client's control frame beside its payload (RFC 6455, 5.2).
+/// The size of a client's control frame without its payload (RFC 6455, 5.2).
 const CONTROL_HEAD_BYTES: usize = 6;
 
 struct Socket {
@@ -58,7 +58,7 @@ fn has_token(headers: &HeaderMap, name: header::HeaderName, token: &str) -> bool
         .iter()
         .filter_map(|value| value.to_str().ok())
         .flat_map(|value| value.split(','))
-        .any(|one| one.trim().eq_ignore_ascii_case(token))
+        .any(|item| item.trim().eq_ignore_ascii_case(token))
 }
 
 /// Returns whether a request opens a WebSocket.
@@ -164,7 +164,7 @@ impl Transport for Socket {
         }
     }
 
-    /// Sends an answer in frames, so that a long one is never copied as a whole.
+    /// Sends a response in frames, so that a long one is never copied as a whole.
     async fn send(&mut self, reply: Reply) -> Result<(), Unread> {
         let mut pieces = reply.into_pieces().peekable();
         let mut kind = Data::Text;
@@ -184,9 +184,10 @@ impl Transport for Socket {
         Ok(())
     }
 
-    /// Replaces the codec, which would keep the memory until the connection ends, without a reservation.
+    /// Replaces the codec, whose enlarged buffer would otherwise stay allocated, and uncounted, until the connection
+    /// closes.
     async fn shrunk(mut self) -> Result<Self, Unread> {
-        // The old one may still have the answer to a ping.
+        // The old codec may still hold an unsent pong.
         self.stream.flush().await.or(Err(Unread))?;
         let config = *self.stream.get_config();
         let mut io = self.stream.into_inner();
@@ -229,7 +230,7 @@ mod tests {
 
     #[test]
     fn unsent_bytes_are_limited_and_the_largest_frame_fits() {
-        // The stream takes no bytes, so they stay in the buffer.
+        // This stream accepts no bytes, so they stay in the codec's buffer.
         let stream = Cursor::new([0_u8; 0]);
         let mut socket =
             tungstenite::WebSocket::from_raw_socket(stream, Role::Server, Some(config(1)));

@@ -1,9 +1,8 @@
-//! Defines the kinds of parameters: each has a name for README, a valid value, and invalid values.
+//! Defines the kinds of parameters: each has a name for the docs, a valid value, and invalid values.
 
 #![allow(clippy::too_many_lines)] // tables of cases
 
-use crate::endpoint::registry;
-use crate::methods::table::Method;
+use crate::{endpoint::registry, methods::table::Method};
 use serde_json::{Value, json};
 
 pub(super) const ADDRESS: &str = "0x00000000000000000000000000000000000000aa";
@@ -13,11 +12,11 @@ const SIGNED: &str = "0xf86c098504a817c80082520894353535353535353535353535353535
 
 /// A kind of parameter.
 pub(crate) struct Kind {
-    /// The name in README.
+    /// The name in the docs.
     pub(crate) word: &'static str,
-    /// A value that fits.
+    /// A valid value.
     pub(super) fitting: Value,
-    /// Values that do not fit.
+    /// Invalid values.
     pub(super) unfitting: Vec<Value>,
 }
 
@@ -34,7 +33,7 @@ pub(super) fn signature_of(name: &str) -> Vec<(Kind, bool)> {
     signature(registry::by_name()[name])
 }
 
-/// `a::B<c::D>` without its modules.
+/// Strips the module paths from a type name such as `a::B<c::D>`.
 fn short(type_name: &str) -> String {
     let mut short = String::new();
     for word in type_name.split_inclusive(['<', '>', ',', ' ', '(', ')']) {
@@ -43,7 +42,7 @@ fn short(type_name: &str) -> String {
     short
 }
 
-/// Each type that stands in the signature of a method has a row here.
+/// Each type in a method's signature has a row here.
 fn kind(type_name: &str) -> Kind {
     let name = short(type_name);
     let name = name.as_str();
@@ -64,7 +63,7 @@ fn kind(type_name: &str) -> Kind {
     }
 }
 
-/// A word, a value that fits, and a list of values that do not.
+/// A name, a valid value, and a list of invalid values.
 type Row = Option<(&'static str, Value, Value)>;
 
 fn scalar(name: &str) -> Row {

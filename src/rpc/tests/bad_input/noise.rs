@@ -18,7 +18,7 @@ impl Noise {
         self.0.wrapping_mul(0x2545_f491_4f6c_dd1d)
     }
 
-    /// Below `end`, which is not zero.
+    /// Returns a number below `end`, which must not be zero.
     pub(super) fn below(&mut self, end: usize) -> usize {
         usize::try_from(self.next() % end as u64).unwrap()
     }
@@ -62,7 +62,7 @@ impl Noise {
         text
     }
 
-    /// Any value, at most so deep.
+    /// Returns a random value, nested at most `depth` deep.
     fn any(&mut self, depth: usize) -> Value {
         match self.below(if depth == 0 { 7 } else { 9 }) {
             0 => Value::Null,
@@ -84,7 +84,7 @@ impl Noise {
         format!("0x{}", one.repeat(digits))
     }
 
-    /// A member that some method looks for.
+    /// Returns a field name that some method reads.
     fn name(&mut self) -> String {
         let names = [
             "from",
@@ -140,7 +140,7 @@ impl Noise {
         names[self.below(names.len())].to_owned()
     }
 
-    /// Replaces parts, and adds members.
+    /// Replaces parts, and adds fields.
     fn disturb(&mut self, value: &mut Value) {
         if self.one_in(24) {
             *value = self.any(2);

@@ -1,4 +1,4 @@
-//! Two indexers show that the faults tell a wrong app from a right one.
+//! Runs two indexers, to show that the faults distinguish a buggy app from a correct one.
 
 use super::{Url, log, range, with_logs};
 use futures::{FutureExt as _, StreamExt as _, stream};
@@ -11,7 +11,7 @@ fn number(quantity: &Value) -> u64 {
     u64::from_str_radix(&quantity.as_str().unwrap()[2..], 16).unwrap()
 }
 
-/// Asks for the head, then for the logs up to it. It repeats what fails, but trusts every answer.
+/// Fetches the head, then the logs up to it. It retries failures, but trusts every response.
 struct Naive<'a> {
     url: Url<'a>,
     next: u64,
@@ -28,7 +28,7 @@ impl Naive<'_> {
     }
 }
 
-/// Follows the blocks by their parents, and asks for logs by the block's hash: a backend without it must refuse.
+/// Follows parent hashes, and fetches logs by block hash, so a backend without the block must return an error.
 struct Careful<'a> {
     url: Url<'a>,
     /// The hash and the logs of each block.
@@ -90,7 +90,7 @@ async fn missed_by_naive(faults: Value, seeds: u64) -> Vec<usize> {
 async fn the_naive_indexer_is_caught_within_ten_seeds() {
     let missed = missed_by_naive(json!({"profile": "load-balanced"}), 10).await;
     assert!(missed.iter().any(|logs| *logs > 0), "{missed:?}");
-    // Errors alone cost it nothing.
+    // With errors alone, it misses no logs.
     assert_eq!(missed_by_naive(json!({"errors": 0.3}), 3).await, [0; 3]);
 }
 

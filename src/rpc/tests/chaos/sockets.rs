@@ -46,7 +46,7 @@ impl Socket {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_mute_socket_answers_calls_and_a_closed_one_loses_its_event() {
+async fn a_mute_socket_serves_calls_and_a_closed_one_loses_its_event() {
     let servers = with_logs(0).await;
     let url = Url::new(&servers, json!({})).await;
     let mut socket = Socket::subscribed(&url).await;

@@ -46,15 +46,15 @@ async fn otterscan_methods_for_contracts_and_blocks() {
     let servers = servers().await;
     let (hash, address) = deploy(&servers).await;
     for (address, has_code) in [(address.clone(), true), (json!(EMPTY_ACCOUNT), false)] {
-        let answer = everywhere(&servers, "ots_hasCode", json!([address, "latest"])).await;
-        assert_eq!(answer, has_code);
+        let response = everywhere(&servers, "ots_hasCode", json!([address, "latest"])).await;
+        assert_eq!(response, has_code);
     }
     let creator = everywhere(&servers, "ots_getContractCreator", json!([address])).await;
     assert_eq!(
         creator,
         json!({"hash": hash, "creator": servers.account(0)})
     );
-    // A cheat is no creator.
+    // A contract set by a cheat has no creator.
     let creator = everywhere(&servers, "ots_getContractCreator", json!([CONTRACT])).await;
     assert_eq!(creator, Value::Null);
 
@@ -119,7 +119,7 @@ async fn otterscan_turns_the_pages_of_an_account() {
     let servers = servers().await;
     let mut hashes = Vec::new();
     for _ in 0..5 {
-        // Inside, OPERATOR sends to EMPTY_ACCOUNT, which is not in the transaction itself.
+        // OPERATOR makes an internal transfer to EMPTY_ACCOUNT, which the transaction itself does not name.
         hashes.push(send(&servers, json!({"to": OPERATOR})).await);
         send(&servers, json!({"to": CONTRACT})).await;
     }

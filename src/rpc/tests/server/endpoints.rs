@@ -1,4 +1,4 @@
-//! Tests host names, paths, socket files and printed requests.
+//! Tests host names, paths, IPC sockets and printed requests.
 
 use super::limits::{endless, endless_gas};
 use crate::{
@@ -28,7 +28,7 @@ fn post(host: &str, path: &str) -> String {
     )
 }
 
-/// A page whose name was made to point here (DNS rebinding) calls by that name.
+/// After DNS rebinding, a page's requests still carry its own host name.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_rebound_name_is_refused() {
     let servers = Servers::configured(|config, _| {
@@ -54,9 +54,9 @@ async fn a_rebound_name_is_refused() {
                    sec-websocket-key: dGhlIHNhbXBsZSBub25jZQ==\r\nsec-websocket-version: 13\r\n\r\n";
     let mut stream = servers.connect(1).await;
     stream.write_all(upgrade.as_bytes()).await.unwrap();
-    let mut answer = [0; 12];
-    stream.read_exact(&mut answer).await.unwrap();
-    assert_eq!(&answer, b"HTTP/1.1 403");
+    let mut response = [0; 12];
+    stream.read_exact(&mut response).await.unwrap();
+    assert_eq!(&response, b"HTTP/1.1 403");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -145,19 +145,21 @@ impl Ipc {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_socket_file_serves_values_without_framing_and_subscriptions() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = |node: usize| folder.path().join(format!("{node}.ipc"));
+async fn ipc_serves_unframed_values_and_subscriptions() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = |node: usize| dir.path().join(format!("{node}.ipc"));
     let servers = Servers::configured(|config, node| config.ipc = Some(path(node))).await;
     let mode = std::fs::metadata(path(2)).unwrap().permissions().mode();
     assert_eq!(mode & 0o777, 0o600, "it lets its user in alone");
     let mut ipc = Ipc::open(&path(2)).await;
-    // Two at once, one in pieces, no line breaks.
+    // Two calls in one write, then one call in pieces, without newlines.
     ipc.send(&format!("{CALL}{}", CALL.replace(":1,", ":2,")))
         .await;
     let (first, second) = (ipc.next().await, ipc.next().await);
     assert_eq!(first["result"], "0x7a69");
-    let ids: Vec<_> = [&first, &second].map(|answer| answer["id"].as_u64()).into();
+    let ids: Vec<_> = [&first, &second]
+        .map(|response| response["id"].as_u64())
+        .into();
     assert!(ids.contains(&Some(1)) && ids.contains(&Some(2)));
     let (begin, end) = CALL.split_at(20);
     ipc.send(begin).await;
@@ -182,11 +184,11 @@ async fn a_socket_file_serves_values_without_framing_and_subscriptions() {
     assert!(!path(2).exists(), "the file goes with the server");
 }
 
-/// Calls that run are never evicted, so these clients keep their connections.
+/// Connections with running calls are never evicted, so these clients keep theirs.
 #[tokio::test(flavor = "multi_thread")]
-async fn clients_of_the_port_cannot_take_the_permits_of_the_socket_file() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("one.ipc");
+async fn tcp_clients_cannot_take_the_permits_of_ipc() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("one.ipc");
     let servers = Servers::configured(|config, node| {
         config.limits = Limits {
             connections: 2,
@@ -212,11 +214,11 @@ async fn clients_of_the_port_cannot_take_the_permits_of_the_socket_file() {
     drop(greedy);
 }
 
-/// Without an extra call, a program's second call waits for its first one.
+/// Without a permit for an extra call, a program's second call waits for its first one.
 #[tokio::test(flavor = "multi_thread")]
 async fn other_machines_leave_the_extra_calls_of_local_programs() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("one.ipc");
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("one.ipc");
     let configure = |config: &mut RpcConfig, node: usize| {
         config.limits = Limits {
             extra_calls: 1,
@@ -239,8 +241,8 @@ async fn other_machines_leave_the_extra_calls_of_local_programs() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_message_beyond_the_limit_ends_the_connection_alone() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("one.ipc");
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("one.ipc");
     let servers = Servers::configured(|config, node| {
         config.limits = Limits {
             request_bytes: 1000,
@@ -250,7 +252,7 @@ async fn a_message_beyond_the_limit_ends_the_connection_alone() {
     })
     .await;
     let mut ipc = Ipc::open(&path).await;
-    // More than the system buffers, so the server must read on after its refusal.
+    // Larger than the OS buffers, so the server must keep reading after it rejects the message.
     let large = format!("[{}", " ".repeat(10_000_000));
     ipc.send(&large).await;
     let refusal = ipc.next().await["error"].take();

@@ -6,7 +6,7 @@ use flate2::{Compression, write::GzEncoder};
 use serde_json::{Value, json};
 use std::{io::Write as _, time::Duration};
 
-/// A parser or signer that follows the data recursively fills its thread's stack, which ends the process.
+/// A parser or signer that recurses over the data would overflow its stack, which aborts the process.
 #[tokio::test(flavor = "multi_thread")]
 async fn data_that_nests_or_doubles_without_end_is_refused_and_the_node_lives() {
     let servers = Servers::start().await;
@@ -46,11 +46,11 @@ async fn data_that_nests_or_doubles_without_end_is_refused_and_the_node_lives() 
     ];
     for (method, params) in calls {
         let call = format!(r#"{{"jsonrpc":"2.0","id":1,"method":"{method}","params":{params}}}"#);
-        let answer: Value = serde_json::from_str(&servers.post(1, &call).await).unwrap();
+        let response: Value = serde_json::from_str(&servers.post(1, &call).await).unwrap();
         let shown = &params[..params.len().min(100)];
         assert_eq!(
-            answer["error"]["code"], -32602,
-            "{method} {shown}: {answer}"
+            response["error"]["code"], -32602,
+            "{method} {shown}: {response}"
         );
     }
     assert_eq!(servers.call(1, "eth_chainId", json!([])).await, "0x7a69");
@@ -58,7 +58,7 @@ async fn data_that_nests_or_doubles_without_end_is_refused_and_the_node_lives() 
 
 /// Every malformed request gets an error.
 #[tokio::test(flavor = "multi_thread")]
-async fn broken_requests_of_any_depth_and_size_are_answered() {
+async fn broken_requests_of_any_depth_and_size_get_a_response() {
     let servers = Servers::start().await;
     let call = |params: &str| {
         format!(r#"{{"jsonrpc":"2.0","id":1,"method":"eth_getBalance","params":{params}}}"#)
@@ -73,9 +73,9 @@ async fn broken_requests_of_any_depth_and_size_are_answered() {
         (call("[]").replace("\"id\":1", "\"id\":1,\"id\":2"), -32600),
         (call("[]").replace("\"id\":1", "\"id\":{\"a\":1}"), -32600),
     ] {
-        let answer: Value = serde_json::from_str(&servers.post(1, &body).await).unwrap();
+        let response: Value = serde_json::from_str(&servers.post(1, &body).await).unwrap();
         let shown = &body[..body.len().min(100)];
-        assert_eq!(answer["error"]["code"], code, "{shown}: {answer}");
+        assert_eq!(response["error"]["code"], code, "{shown}: {response}");
     }
     assert_eq!(servers.call(1, "eth_chainId", json!([])).await, "0x7a69");
 }
@@ -105,8 +105,8 @@ async fn lists_without_content_are_refused_before_they_are_built() {
     ];
     for (method, params) in calls {
         let call = format!(r#"{{"jsonrpc":"2.0","id":1,"method":"{method}","params":{params}}}"#);
-        let answer: Value = serde_json::from_str(&servers.post(1, &call).await).unwrap();
-        assert_eq!(answer["error"]["code"], -32602, "{method}: {answer}");
+        let response: Value = serde_json::from_str(&servers.post(1, &call).await).unwrap();
+        assert_eq!(response["error"]["code"], -32602, "{method}: {response}");
     }
 }
 
@@ -123,12 +123,12 @@ async fn json_inside_of_json_is_not_parsed() {
         ("eth_signTypedData_v4", json!([account, typed.to_string()])),
         ("debug_traceCall", json!([{}, "latest", options])),
     ] {
-        let (_, sentence) = servers.error(1, method, params).await;
-        assert!(sentence.contains("too many values"), "{method}: {sentence}");
+        let (_, message) = servers.error(1, method, params).await;
+        assert!(message.contains("too many values"), "{method}: {message}");
     }
 }
 
-/// Each checkpoint has the pool of each snapshot.
+/// Each checkpoint stores the pool of every snapshot.
 #[tokio::test(flavor = "multi_thread")]
 async fn snapshots_of_a_large_pool_have_a_limit() {
     let servers = Servers::start().await;
@@ -146,16 +146,16 @@ async fn snapshots_of_a_large_pool_have_a_limit() {
     let mut taken = 0;
     let refusal = loop {
         let call = r#"{"jsonrpc":"2.0","id":1,"method":"evm_snapshot","params":[]}"#;
-        let answer: Value = serde_json::from_str(&servers.post(1, call).await).unwrap();
-        if answer["error"].is_object() {
-            break answer;
+        let response: Value = serde_json::from_str(&servers.post(1, call).await).unwrap();
+        if response["error"].is_object() {
+            break response;
         }
         taken += 1;
         assert!(taken < 100);
     };
     assert!(taken > 10, "{refusal}");
-    let sentence = refusal["error"]["message"].as_str().unwrap();
-    assert!(sentence.contains("wait in snapshots"), "{sentence}");
+    let message = refusal["error"]["message"].as_str().unwrap();
+    assert!(message.contains("wait in snapshots"), "{message}");
     // Without the transactions there is room again.
     servers
         .call(1, "anvil_dropAllTransactions", json!([]))
@@ -163,7 +163,7 @@ async fn snapshots_of_a_large_pool_have_a_limit() {
     servers.call(1, "evm_snapshot", json!([])).await;
 }
 
-/// A client that asks for years of blocks and leaves does not hold up the others.
+/// A client that asks to mine years of blocks and disconnects does not hold up the others.
 #[tokio::test(flavor = "multi_thread")]
 async fn mining_ends_with_its_client() {
     let servers = Servers::start().await;
@@ -189,8 +189,8 @@ async fn nested_lists_share_their_room() {
         let call = format!(
             r#"{{"jsonrpc":"2.0","id":1,"method":"eth_callMany","params":[[{bundles}],{{}}]}}"#
         );
-        let answer: Value = serde_json::from_str(&servers.post(1, &call).await).unwrap();
-        let message = answer["error"]["message"].as_str().unwrap_or_default();
+        let response: Value = serde_json::from_str(&servers.post(1, &call).await).unwrap();
+        let message = response["error"]["message"].as_str().unwrap_or_default();
         assert_eq!(
             message.contains("`server.list_bytes_max`"),
             is_refused,

@@ -19,10 +19,10 @@ use tokio_tungstenite::{
 
 const PATIENCE: Duration = Duration::from_mins(1);
 const CONTRACT: &str = "0x00000000000000000000000000000000000c0de0";
-/// `JUMPDEST PUSH0 JUMP`: it runs until its gas is gone.
+/// `JUMPDEST PUSH0 JUMP`: loops until it runs out of gas.
 const ENDLESS: &str = "0x5b5f56";
 /// `PUSH3 2,000,000 PUSH0 RETURN`.
-const LONG_ANSWER: &str = "0x621e84805ff3";
+const LONG_RESPONSE: &str = "0x621e84805ff3";
 const CALL: &str = r#"{"jsonrpc":"2.0","id":1,"method":"eth_chainId"}"#;
 
 fn call(code: &str) -> Value {
@@ -33,20 +33,20 @@ fn request(method: &str, params: &Value) -> String {
     json!({"jsonrpc": "2.0", "id": 1, "method": method, "params": params}).to_string()
 }
 
-/// A call that runs until its client leaves.
+/// A call that runs until its client disconnects.
 pub(super) fn endless() -> String {
     request("eth_call", &call(ENDLESS))
 }
 
-/// A call whose message is longer than it needs to be.
+/// Pads a call with spaces.
 fn padded(call: &str, spaces: usize) -> String {
     format!("{call}{}", " ".repeat(spaces))
 }
 
-async fn answers_a_large_request(servers: &Servers) {
+async fn serves_a_large_request(servers: &Servers) {
     let large = padded(CALL, 500_000);
-    let answer = timeout(PATIENCE, servers.post(1, &large)).await.unwrap();
-    assert!(answer.contains("0x7a69"));
+    let response = timeout(PATIENCE, servers.post(1, &large)).await.unwrap();
+    assert!(response.contains("0x7a69"));
 }
 
 fn post(body: &str) -> String {
@@ -54,7 +54,7 @@ fn post(body: &str) -> String {
     format!("POST / HTTP/1.1\r\nhost: x\r\ncontent-length: {length}\r\n\r\n{body}")
 }
 
-/// Gas without end, so that only a cancelled run ends.
+/// Unlimited gas, so that a run ends only if it is cancelled.
 pub(super) fn endless_gas() -> Limits {
     Limits {
         evm_runs: 2,
@@ -68,8 +68,8 @@ pub(super) fn endless_gas() -> Limits {
 }
 
 async fn served(servers: &Servers) {
-    let answered = servers.call(1, "eth_call", call("0x"));
-    assert_eq!(timeout(PATIENCE, answered).await.unwrap(), "0x");
+    let short_call = servers.call(1, "eth_call", call("0x"));
+    assert_eq!(timeout(PATIENCE, short_call).await.unwrap(), "0x");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -111,7 +111,7 @@ async fn a_batch_of_heavy_calls_does_not_delay_others() {
     drop(greedy);
 }
 
-/// Calls from pages of other sites, each when the call before runs or waits, and returns their connections.
+/// Sends calls from pages of other sites, each once the previous one is running or queued. Returns their connections.
 async fn call_from_pages(servers: &Servers, count: usize, body: &str) -> Vec<TcpStream> {
     let mut pages = Vec::new();
     for number in 0..count {
@@ -131,7 +131,7 @@ async fn pages_of_other_sites_leave_half_of_the_threads_to_others() {
     let servers = Servers::with(endless_gas(), Allowed::Any).await;
     let pages = call_from_pages(&servers, 4, &endless()).await;
     for _ in 0..5 {
-        // Unlike a short call, an estimate always has a thread of its own.
+        // Unlike a short call, an estimate always runs on a blocking thread.
         let estimate = servers.call(1, "eth_estimateGas", call("0x"));
         assert_eq!(timeout(PATIENCE, estimate).await.unwrap(), "0x5208");
     }
@@ -154,22 +154,22 @@ async fn pages_of_other_sites_leave_filters_to_others() {
     let (servers, batch) = four_filters_and_a_batch_of_ten().await;
     let head = "host: x\r\nconnection: close\r\norigin: https://evil.example";
     let sent = post(&batch).replace("host: x", head);
-    let (_, _, answers) = servers.http(1, &sent).await;
-    assert_eq!(answers.matches(r#""result""#).count(), 1, "{answers}");
+    let (_, _, responses) = servers.http(1, &sent).await;
+    assert_eq!(responses.matches(r#""result""#).count(), 1, "{responses}");
     for _ in 0..4 {
         servers.call(1, "eth_newBlockFilter", json!([])).await;
     }
 }
 
-/// Filters show the group of a client, which also determines its threads and memory.
+/// The filter limit reveals a client's group, which also determines its threads and memory.
 #[tokio::test(flavor = "multi_thread")]
 async fn clients_of_a_proxy_on_this_machine_have_the_share_of_other_machines() {
     let (servers, batch) = four_filters_and_a_batch_of_ten().await;
     for (node, origin) in [(1, ""), (2, "\r\norigin: http://localhost")] {
         let head = format!("host: x\r\nconnection: close\r\nx-forwarded-for: 203.0.113.7{origin}");
         let sent = post(&batch).replace("host: x", &head);
-        let (_, _, answers) = servers.http(node, &sent).await;
-        assert_eq!(answers.matches(r#""result""#).count(), 2, "{answers}");
+        let (_, _, responses) = servers.http(node, &sent).await;
+        assert_eq!(responses.matches(r#""result""#).count(), 2, "{responses}");
     }
     let mut opening = "ws://localhost/".into_client_request().unwrap();
     let client = "203.0.113.7".parse().unwrap();
@@ -177,11 +177,11 @@ async fn clients_of_a_proxy_on_this_machine_have_the_share_of_other_machines() {
     let stream = servers.connect(3).await;
     let (mut socket, _) = client_async(opening, stream).await.unwrap();
     socket.send(Message::text(&batch)).await.unwrap();
-    let answers = socket.next().await.unwrap().unwrap().into_text().unwrap();
-    assert_eq!(answers.matches(r#""result""#).count(), 2, "{answers}");
+    let responses = socket.next().await.unwrap().unwrap().into_text().unwrap();
+    assert_eq!(responses.matches(r#""result""#).count(), 2, "{responses}");
     for node in 1..=3 {
-        let answers = servers.post(node, &batch).await;
-        assert_eq!(answers.matches(r#""result""#).count(), 4, "{answers}");
+        let responses = servers.post(node, &batch).await;
+        assert_eq!(responses.matches(r#""result""#).count(), 4, "{responses}");
     }
 }
 
@@ -198,9 +198,9 @@ async fn without_a_permit_messages_of_a_websocket_run_one_after_another() {
         socket.send(Message::text(message)).await.unwrap();
     }
     for expected in ["execution aborted", "0x7a69", "0x7a69"] {
-        let answer = timeout(PATIENCE, socket.next()).await.unwrap();
-        let answer = answer.unwrap().unwrap();
-        assert!(answer.to_text().unwrap().contains(expected), "{answer}");
+        let response = timeout(PATIENCE, socket.next()).await.unwrap();
+        let response = response.unwrap().unwrap();
+        assert!(response.to_text().unwrap().contains(expected), "{response}");
     }
 }
 
@@ -219,8 +219,8 @@ async fn idle_websockets_are_evicted_and_those_with_a_subscription_stay() {
     for _ in 0..12 {
         idle.push(timeout(PATIENCE, servers.websocket(1)).await.unwrap());
     }
-    let answer = timeout(PATIENCE, servers.post(1, CALL)).await.unwrap();
-    assert!(answer.contains("0x7a69"));
+    let response = timeout(PATIENCE, servers.post(1, CALL)).await.unwrap();
+    assert!(response.contains("0x7a69"));
     servers.call(2, "evm_mine", json!([])).await;
     let event = timeout(PATIENCE, subscribed.next()).await.unwrap();
     assert!(
@@ -248,11 +248,12 @@ async fn subscribers_are_evicted_if_no_other_connection_is_idle() {
         socket.next().await.unwrap().unwrap();
         subscribed.push(socket);
     }
-    let answer = timeout(PATIENCE, servers.post(1, CALL)).await.unwrap();
-    assert!(answer.contains("0x7a69"));
+    let response = timeout(PATIENCE, servers.post(1, CALL)).await.unwrap();
+    assert!(response.contains("0x7a69"));
     let end = timeout(PATIENCE, subscribed[0].next()).await.unwrap();
-    let is_told = matches!(&end, Some(Ok(Message::Close(Some(it)))) if it.code == CloseCode::Again);
-    assert!(is_told, "{end:?}");
+    let has_close_code =
+        matches!(&end, Some(Ok(Message::Close(Some(frame)))) if frame.code == CloseCode::Again);
+    assert!(has_close_code, "{end:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -302,8 +303,8 @@ async fn a_filter_is_removed_when_its_changes_are_refused() {
     let polls = filters
         .each_ref()
         .map(|id| request("eth_getFilterChanges", id));
-    let answers = servers.post(1, &format!("[{}]", polls.join(","))).await;
-    assert_eq!(answers.matches("too large").count(), 1, "{answers}");
+    let responses = servers.post(1, &format!("[{}]", polls.join(","))).await;
+    assert_eq!(responses.matches("too large").count(), 1, "{responses}");
     assert!(servers.post(1, &polls[0]).await.contains(r#""result":[]"#));
     assert!(
         servers
@@ -324,7 +325,7 @@ async fn is_closed(mut client: TcpStream) -> bool {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn unread_answers_are_bounded_and_dropped() {
+async fn unread_responses_are_bounded_and_dropped() {
     let limits = Limits {
         response_bytes: 17_000_000,
         answer_bytes: 17_000_000,
@@ -332,21 +333,21 @@ async fn unread_answers_are_bounded_and_dropped() {
         ..Limits::default()
     };
     let servers = Servers::with(limits, Allowed::Any).await;
-    let long = request("eth_call", &call(LONG_ANSWER));
+    let long = request("eth_call", &call(LONG_RESPONSE));
     let batch = format!("[{}]", vec![long.clone(); 4].join(","));
     let mut unread = servers.connect(1).await;
     unread.write_all(post(&batch).as_bytes()).await.unwrap();
-    // Once the head of the response arrives, the whole answer is in the server's memory.
+    // Once the head of the response arrives, the whole body is in the server's memory.
     unread.readable().await.unwrap();
-    let (code, sentence) = servers.error(1, "eth_call", call(LONG_ANSWER)).await;
-    assert_eq!(code, -32005, "{sentence}");
+    let (code, message) = servers.error(1, "eth_call", call(LONG_RESPONSE)).await;
+    assert_eq!(code, -32005, "{message}");
     tokio::time::sleep(Duration::from_secs(3)).await;
     assert!(is_closed(unread).await);
-    let served = servers.call(1, "eth_call", call(LONG_ANSWER)).await;
+    let served = servers.call(1, "eth_call", call(LONG_RESPONSE)).await;
     assert_eq!(served.as_str().unwrap().len(), 4_000_002);
 }
 
-/// Sends all of a call with many spaces but its last byte, `count` times.
+/// Sends `count` padded calls, each without its last byte.
 async fn unfinished(servers: &Servers, count: usize) -> Vec<TcpStream> {
     let whole = post(&padded(CALL, 900_000));
     let mut clients = Vec::new();
@@ -373,11 +374,11 @@ async fn bodies_that_never_end_are_dropped_for_a_new_one() {
     let stuck = unfinished(&servers, 3).await;
     // Small requests do not wait; a large one waits for memory.
     assert!(servers.post(1, CALL).await.contains("0x7a69"));
-    answers_a_large_request(&servers).await;
+    serves_a_large_request(&servers).await;
     drop(stuck);
 }
 
-/// A request keeps its memory until its answer is ready.
+/// A request keeps its memory until its response is ready.
 #[tokio::test(flavor = "multi_thread")]
 async fn pages_of_other_sites_leave_memory_for_large_requests_to_others() {
     let limits = Limits {
@@ -387,13 +388,13 @@ async fn pages_of_other_sites_leave_memory_for_large_requests_to_others() {
     };
     let servers = Servers::with(limits, Allowed::Any).await;
     let body = padded(&endless(), 900_000);
-    // One fills the memory, and one is the exception.
+    // One body fills the budget, and the other takes the exempt permit.
     let pages = call_from_pages(&servers, 2, &body).await;
-    answers_a_large_request(&servers).await;
+    serves_a_large_request(&servers).await;
     drop(pages);
 }
 
-/// If announced bytes took memory, ten slow clients could block all requests above 16 KB.
+/// If declared lengths were charged, ten slow clients could block all requests above 16 KB.
 #[tokio::test(flavor = "multi_thread")]
 async fn announced_bodies_delay_no_other_request_and_can_still_come() {
     let servers = Servers::with(for_one_large_body(), Allowed::Any).await;
@@ -405,7 +406,7 @@ async fn announced_bodies_delay_no_other_request_and_can_still_come() {
         client.write_all(begin.as_bytes()).await.unwrap();
         slow.push(client);
     }
-    answers_a_large_request(&servers).await;
+    serves_a_large_request(&servers).await;
     for mut client in slow {
         client.write_all(rest.as_bytes()).await.unwrap();
         let mut status = [0; 12];
@@ -439,10 +440,10 @@ async fn only_local_clients_load_a_dump_of_more_than_128_mib() {
 async fn of_another_machine(servers: &Servers, method: &str, params: Value) -> Value {
     let body = json!({"jsonrpc": "2.0", "id": 1, "method": method, "params": params}).to_string();
     let headers = "host: x\r\nx-forwarded-for: 192.0.2.1\r\nconnection: close";
-    let (_, _, answer) = servers
+    let (_, _, response) = servers
         .http(1, &post(&body).replace("host: x", headers))
         .await;
-    serde_json::from_str(&answer).unwrap()
+    serde_json::from_str(&response).unwrap()
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -450,9 +451,9 @@ async fn the_transactions_of_a_given_block_are_counted_before_they_are_decoded()
     let servers = Servers::start().await;
     // An empty list as the header, and 50,001 of them as the transactions.
     let block = format!("0xf9c355c0f9c351{}", "c0".repeat(50_001));
-    let (code, sentence) = servers.error(1, "debug_traceBlock", json!([block])).await;
+    let (code, message) = servers.error(1, "debug_traceBlock", json!([block])).await;
     assert_eq!(code, -32602);
-    assert!(sentence.contains("transactions: 50001"), "{sentence}");
+    assert!(message.contains("transactions: 50001"), "{message}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,10 +1,10 @@
-//! Tests the bytes and headers of the page. `tests/clients/page` walks through it.
+//! Tests the bytes and headers of the page. `tests/clients/page` tests it in a browser.
 
 use crate::{Allowed, testing::Servers};
 use serde_json::json;
 use std::{fs, path::Path};
 
-/// Bytes of all files as they travel.
+/// The maximum size of all files on the wire, in bytes.
 const SIZE_MAX: usize = 80 * 1024;
 const BROWSER: &str = "accept: text/html,application/xhtml+xml,*/*;q=0.8\r\n";
 
@@ -17,20 +17,22 @@ fn get(verb: &str, path: &str, headers: &str) -> String {
     format!("{verb} {path} HTTP/1.1\r\n{host}connection: close\r\n{headers}\r\n")
 }
 
-/// Returns the folder of the page's files, as its first file names it.
-async fn folder(servers: &Servers) -> String {
+/// Returns the directory of the page's files, as referenced by `index.html`.
+async fn dir(servers: &Servers) -> String {
     let (_, _, index) = servers.http(1, &get("GET", "/", BROWSER)).await;
     let (_, rest) = index.split_once("src=\"").unwrap();
-    let (folder, _) = rest.split_once("app.js").unwrap();
-    format!("/{folder}")
+    let (dir, _) = rest.split_once("app.js").unwrap();
+    format!("/{dir}")
 }
 
 fn has_ending(name: &str, ending: &str) -> bool {
-    Path::new(name).extension().is_some_and(|it| it == ending)
+    Path::new(name)
+        .extension()
+        .is_some_and(|extension| extension == ending)
 }
 
-fn sources(folder: &Path, prefix: &str, files: &mut Vec<(String, String)>) {
-    for entry in fs::read_dir(folder).unwrap() {
+fn sources(dir: &Path, prefix: &str, files: &mut Vec<(String, String)>) {
+    for entry in fs::read_dir(dir).unwrap() {
         let path = entry.unwrap().path();
         let name = format!("{prefix}{}", path.file_name().unwrap().to_str().unwrap());
         if path.is_dir() {
@@ -47,7 +49,7 @@ async fn a_browser_gets_the_page_and_other_clients_json() {
     for (request, status, kind) in [
         (get("GET", "/", BROWSER), 200, "text/html"),
         (get("HEAD", "/", BROWSER), 200, "text/html"),
-        // Tools that wait for a server ask like this.
+        // Tools that wait for a server to start send this request.
         (get("HEAD", "/", "accept: */*\r\n"), 200, "text/html"),
         (get("GET", "/", "accept: */*\r\n"), 400, "text/plain"),
         (get("GET", "/", ""), 400, "text/plain"),
@@ -82,14 +84,14 @@ async fn a_browser_gets_the_page_and_other_clients_json() {
 #[tokio::test(flavor = "multi_thread")]
 async fn each_file_comes_as_it_is_written_and_all_are_small() {
     let servers = Servers::start().await;
-    let folder = folder(&servers).await;
+    let dir = dir(&servers).await;
     let mut files = Vec::new();
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("../page");
     sources(&source, "", &mut files);
     assert!(files.len() > 20, "{}", files.len());
     let mut size = 0;
     for (name, text) in &files {
-        let path = format!("{folder}{name}");
+        let path = format!("{dir}{name}");
         let (status, head, body) = servers.http(3, &get("GET", &path, "")).await;
         assert_eq!((status, &body), (200, text), "{name}");
         let kind = if has_ending(name, "css") {
@@ -119,8 +121,8 @@ async fn the_page_is_guarded_as_the_rpc_is_and_can_be_taken_away() {
         config.endpoint = (node == 3).then(|| "/rpc".to_owned());
     })
     .await;
-    let folder = folder(&servers).await;
-    let script = format!("{folder}app.js");
+    let dir = dir(&servers).await;
+    let script = format!("{dir}app.js");
     for (node, path, headers, status) in [
         (1, "/", BROWSER, 200),
         (1, "/", "accept: text/html\r\nhost: evil.example\r\n", 403),

@@ -29,9 +29,9 @@ async fn http_is_lenient_as_that_of_anvil() {
         (request("POST", "/", "", ""), 200, "-32700"),
         (request("OPTIONS", "/", "origin: http://a\r\n", ""), 200, ""),
     ] {
-        let (got, head, answer) = servers.http(2, &text).await;
+        let (got, head, response) = servers.http(2, &text).await;
         assert_eq!(got, status, "{text}");
-        assert!(answer.contains(body), "{text}: {answer}");
+        assert!(response.contains(body), "{text}: {response}");
         assert!(head.contains("access-control-allow-origin: *"), "{head}");
     }
     let preflight = "origin: http://a\r\naccess-control-request-headers: x-y\r\n";
@@ -74,7 +74,7 @@ async fn pages_and_sizes_have_the_limits_of_the_config() {
 #[tokio::test(flavor = "multi_thread")]
 async fn envelopes() {
     let servers = Servers::start().await;
-    for (body, answer) in [
+    for (body, response) in [
         (
             r#"{"jsonrpc":"2.0","id":-1.5,"method":"net_listening","params":null}"#,
             r#"{"jsonrpc":"2.0","id":-1.5,"result":true}"#,
@@ -102,13 +102,13 @@ async fn envelopes() {
             r#"[{"jsonrpc":"2.0","id":1,"result":"0x7a69"},{"jsonrpc":"2.0","id":null,"error":{"code":-32600,"message":"invalid request"}},{"jsonrpc":"2.0","id":2,"result":"31337"}]"#,
         ),
     ] {
-        assert_eq!(servers.post(1, body).await, answer, "{body}");
+        assert_eq!(servers.post(1, body).await, response, "{body}");
     }
     let broken: Value = serde_json::from_str(&servers.post(1, r#"{"id":1,"#).await).unwrap();
     assert_eq!(broken["error"]["code"], -32700);
 }
 
-/// A batch is what its calls are one after the other: each timestamp is that of its block.
+/// A batch behaves as if its calls ran in order: each block gets the timestamp that was set before it.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_batch_keeps_its_order() {
     let servers = Servers::start().await;
@@ -124,31 +124,34 @@ async fn a_batch_keeps_its_order() {
         batch.push(call(step, "eth_getBlockByNumber", json!(["latest", false])));
         batch.push(call(step, "eth_blockNumber", json!([])));
     }
-    let answers: Vec<Value> =
+    let responses: Vec<Value> =
         serde_json::from_str(&servers.post(2, &Value::from(batch).to_string()).await).unwrap();
     for step in 0..5_usize {
-        let block = &answers[4 * step + 2]["result"];
+        let block = &responses[4 * step + 2]["result"];
         assert_eq!(
             block["timestamp"],
             format!("0x{:x}", 2_000_000_000 + 10 * step)
         );
-        assert_eq!(answers[4 * step + 3]["result"], format!("0x{:x}", step + 1));
+        assert_eq!(
+            responses[4 * step + 3]["result"],
+            format!("0x{:x}", step + 1)
+        );
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn answers_too_large_are_refused_one_by_one() {
+async fn oversized_responses_are_refused_one_by_one() {
     let limits = Limits {
         response_bytes: 2000,
         ..Limits::default()
     };
     let servers = Servers::with(limits, Allowed::Any).await;
     let call = r#"{"id":1,"method":"eth_getBlockByNumber","params":["0x0",false]}"#;
-    let answer = servers.post(1, &format!("[{call},{call},{call}]")).await;
-    let answers: Vec<Value> = serde_json::from_str(&answer).unwrap();
-    assert!(answers[0]["result"].is_object());
-    assert_eq!(answers[2]["error"]["code"], -32000);
-    assert_eq!(answers[2]["id"], 1);
+    let response = servers.post(1, &format!("[{call},{call},{call}]")).await;
+    let responses: Vec<Value> = serde_json::from_str(&response).unwrap();
+    assert!(responses[0]["result"].is_object());
+    assert_eq!(responses[2]["error"]["code"], -32000);
+    assert_eq!(responses[2]["id"], 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -162,9 +165,9 @@ async fn a_connection_is_kept_and_a_stopped_server_refuses() {
     );
     for _ in 0..3 {
         stream.write_all(call.as_bytes()).await.unwrap();
-        let mut answer = Vec::new();
-        while !answer.ends_with(CHAIN_ID.as_bytes()) {
-            assert_ne!(stream.read_buf(&mut answer).await.unwrap(), 0);
+        let mut response = Vec::new();
+        while !response.ends_with(CHAIN_ID.as_bytes()) {
+            assert_ne!(stream.read_buf(&mut response).await.unwrap(), 0);
         }
     }
     assert_eq!(*servers.requests.lock().unwrap(), ["eth_chainId"; 3]);
@@ -172,7 +175,7 @@ async fn a_connection_is_kept_and_a_stopped_server_refuses() {
     let address = server.local_addr();
     server.stop().await;
     assert_eq!(stream.read(&mut [0; 16]).await.unwrap(), 0);
-    // Refused, or another program uses the port by now.
+    // The connection is refused, unless another program has taken the port since.
     if let Ok(mut other) = tokio::net::TcpStream::connect(address).await {
         let _ = other.write_all(call.as_bytes()).await;
         let _ = other.read(&mut [0; 16]).await;
@@ -184,11 +187,14 @@ async fn a_connection_is_kept_and_a_stopped_server_refuses() {
 async fn a_cluster_without_a_leader_reports_it() {
     let servers = Servers::start().await;
     servers.cluster.move_leader(None);
-    let answer = servers.answer(2, "evm_mine", json!([])).await;
-    assert_eq!(answer["error"]["code"], -32005, "{answer}");
-    assert_eq!(answer["error"]["message"], "no leader is currently elected");
-    assert_eq!(answer["error"]["data"]["knownLeader"], Value::Null);
-    assert!(answer["error"]["data"]["retryAfterMs"].is_u64());
+    let response = servers.answer(2, "evm_mine", json!([])).await;
+    assert_eq!(response["error"]["code"], -32005, "{response}");
+    assert_eq!(
+        response["error"]["message"],
+        "no leader is currently elected"
+    );
+    assert_eq!(response["error"]["data"]["knownLeader"], Value::Null);
+    assert!(response["error"]["data"]["retryAfterMs"].is_u64());
     let (code, _) = servers.error(2, "eth_blockNumber", json!([])).await;
     assert_eq!(code, -32005);
     let status = servers.call(2, "cluster_status", json!([])).await;

@@ -40,9 +40,9 @@ impl Socket {
     async fn call(&mut self, method: &str, params: Value) -> Value {
         self.send(json!({"jsonrpc": "2.0", "id": 1, "method": method, "params": params}))
             .await;
-        let mut answer = self.next().await;
-        assert_eq!(answer["id"], 1, "{answer}");
-        answer["result"].take()
+        let mut response = self.next().await;
+        assert_eq!(response["id"], 1, "{response}");
+        response["result"].take()
     }
 
     /// The next event of a subscription.
@@ -135,7 +135,7 @@ async fn filters_have_all_acknowledged_events() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn events_follow_the_answer_to_eth_subscribe() {
+async fn events_follow_the_response_to_eth_subscribe() {
     let servers = Servers::start().await;
     let mut socket = Socket::open(&servers, 3).await;
     let heads = socket.call("eth_subscribe", json!(["newHeads"])).await;
@@ -209,7 +209,7 @@ async fn a_subscription_announces_a_transaction_when_its_gap_closes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_batched_eth_subscribe_is_answered_once() {
+async fn a_batched_eth_subscribe_gets_one_response() {
     let servers = Servers::start().await;
     let mut socket = Socket::open(&servers, 1).await;
     socket
@@ -218,13 +218,13 @@ async fn a_batched_eth_subscribe_is_answered_once() {
             {"jsonrpc": "2.0", "id": 8, "method": "eth_chainId"}
         ]))
         .await;
-    let answer = socket.next().await;
+    let response = socket.next().await;
     assert_eq!(
-        (&answer[0]["id"], &answer[1]["result"]),
+        (&response[0]["id"], &response[1]["result"]),
         (&json!(7), &json!("0x7a69"))
     );
     servers.call(1, "evm_mine", json!([])).await;
-    assert_eq!(socket.event(&answer[0]["result"]).await["number"], "0x1");
+    assert_eq!(socket.event(&response[0]["result"]).await["number"], "0x1");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -238,9 +238,9 @@ async fn calls_of_one_socket_run_side_by_side() {
     }
     let mut seen = Vec::new();
     for _ in 0..calls {
-        let answer = socket.next().await;
-        assert!(answer["result"].is_string(), "{answer}");
-        seen.push(answer["id"].as_u64().unwrap());
+        let response = socket.next().await;
+        assert!(response["result"].is_string(), "{response}");
+        seen.push(response["id"].as_u64().unwrap());
     }
     seen.sort_unstable();
     assert_eq!(seen, (0..calls).collect::<Vec<_>>());

@@ -1,4 +1,4 @@
-//! Tests the life of tokens at three nodes. `untrusted` has the rights of each role.
+//! Tests the lifecycle of tokens on three nodes. `untrusted` tests the rights of each role.
 
 use super::untrusted::request;
 use crate::{Anonymous, UNAUTHORIZED, testing::Servers};
@@ -73,7 +73,7 @@ async fn a_chain_without_tokens_ignores_the_credentials_of_others() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn without_a_token_only_probes_and_preflights_are_answered() {
+async fn without_a_token_only_probes_and_preflights_are_served() {
     let servers = closed().await;
     for (verb, path, expected) in [
         ("GET", "/healthz", 200),
@@ -88,8 +88,8 @@ async fn without_a_token_only_probes_and_preflights_are_answered() {
         let (status, head, body) = servers.http(1, &request(verb, path, PROXY, "")).await;
         assert_eq!(status, expected, "{verb} {path}");
         if status == 401 {
-            let answer: Value = serde_json::from_str(&body).unwrap();
-            assert_eq!(answer["error"]["code"], UNAUTHORIZED);
+            let response: Value = serde_json::from_str(&body).unwrap();
+            assert_eq!(response["error"]["code"], UNAUTHORIZED);
             assert!(head.contains("www-authenticate: bearer") && !body.contains("CANARY"));
         }
     }
@@ -105,7 +105,10 @@ async fn the_page_at_a_token_s_path_finds_its_scripts_and_sends_no_referrer() {
         status == 200 && head.contains("referrer-policy: no-referrer"),
         "{head}"
     );
-    let script = page.split('"').find(|it| it.ends_with("/app.js")).unwrap();
+    let script = page
+        .split('"')
+        .find(|part| part.ends_with("/app.js"))
+        .unwrap();
     for base in ["/t".to_owned(), path] {
         let request = request("GET", &format!("{base}/{script}"), PROXY, "");
         assert_eq!(servers.http(1, &request).await.0, 200);
@@ -132,8 +135,8 @@ async fn a_revoked_token_ends_its_connections_and_no_others() {
         (CloseCode::Policy, "the token was revoked")
     );
     sockets[1].send(Message::text(CALL)).await.unwrap();
-    let answer = sockets[1].next().await.unwrap().unwrap();
-    assert!(answer.to_text().unwrap().contains("0x7a69"));
+    let response = sockets[1].next().await.unwrap().unwrap();
+    assert!(response.to_text().unwrap().contains("0x7a69"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -196,10 +199,10 @@ async fn bad_names_and_roles_get_clear_errors_without_a_secret() {
         ("cluster_revokeToken", json!("other"), "no token `other`"),
         ("cluster_revokeToken", json!(token), "letters"),
     ] {
-        let (_, sentence) = servers.error(1, method, json!([parameter])).await;
+        let (_, message) = servers.error(1, method, json!([parameter])).await;
         assert!(
-            sentence.contains(expected) && !sentence.contains(&token),
-            "{sentence}"
+            message.contains(expected) && !message.contains(&token),
+            "{message}"
         );
     }
 }

@@ -13,7 +13,7 @@ use tokio_tungstenite::tungstenite::{Message, client::IntoClientRequest as _, ht
 
 const BEGIN: &str = "<!-- access table: begin -->";
 const END: &str = "<!-- access table: end -->";
-/// A dapp under development. Others are treated alike.
+/// A dapp in development. Other pages are treated the same.
 const PAGE: &str = "origin: http://localhost:3000\r\n";
 
 /// A client, and how the node was started.
@@ -107,21 +107,21 @@ pub(super) fn request(verb: &str, path: &str, headers: &str, body: &str) -> Stri
     )
 }
 
-/// The error of a call; `None`: it was done.
+/// Returns the error of a call, or `None` on success.
 async fn error(servers: &Servers, headers: &str, method: &str, params: Value) -> Option<Value> {
     let call = json!({"jsonrpc": "2.0", "id": 1, "method": method, "params": params}).to_string();
     let (status, _, body) = servers.http(1, &request("POST", "/", headers, &call)).await;
     if status == 403 {
         return Some(json!({"code": UNAUTHORIZED, "message": body}));
     }
-    let mut answer: Value = serde_json::from_str(&body).unwrap();
-    answer.get_mut("error").map(Value::take)
+    let mut response: Value = serde_json::from_str(&body).unwrap();
+    response.get_mut("error").map(Value::take)
 }
 
-/// Whether the client may call the method, whatever comes of it.
+/// Returns whether the client is permitted to call the method, regardless of the result.
 async fn may_call(servers: &Servers, headers: &str, method: &Method) -> bool {
     let name = method.names[0];
-    // Without parameters most calls fail, but not for want of authority.
+    // Without parameters most calls fail, but not for lack of permission.
     let Some(error) = error(servers, headers, name, json!([])).await else {
         return true;
     };
@@ -130,7 +130,7 @@ async fn may_call(servers: &Servers, headers: &str, method: &Method) -> bool {
     error["code"] != UNAUTHORIZED && !is_hidden
 }
 
-/// Whether all methods of this kind may be called; a kind that is half open is none.
+/// Returns whether the methods with this permission may be called, and asserts that they all agree.
 async fn may(access: Access, column: Column, cheats: bool) -> bool {
     let (servers, headers) = start(column, cheats).await;
     let mut all = None;
@@ -149,7 +149,7 @@ async fn may(access: Access, column: Column, cheats: bool) -> bool {
 async fn may_get(path: &str, column: Column) -> bool {
     let (servers, headers) = start(column, true).await;
     let (status, head, _) = servers.http(1, &request("GET", path, &headers, "")).await;
-    // A page is given nothing that its browser hides from it.
+    // A response that CORS hides from the page counts as denied.
     let is_readable = column.headers != PAGE || head.contains("access-control-allow-origin");
     assert!(
         matches!(status, 200 | 401 | 403),
@@ -267,7 +267,7 @@ async fn a_foreign_page_cannot_change_members() {
     assert_eq!(servers.call(1, "cluster_members", json!([])).await, members);
 }
 
-/// CORS hides an answer from a page; the request itself would still take effect.
+/// CORS hides a response from a page; the request itself would still take effect.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_page_that_is_not_allowed_changes_nothing() {
     let servers = Servers::configured(|config, _| {
@@ -316,9 +316,9 @@ async fn a_socket_has_the_authority_of_its_page() {
         .send(Message::text(remove.to_string()))
         .await
         .unwrap();
-    let answer = socket.next().await.unwrap().unwrap();
-    let answer: Value = serde_json::from_str(answer.to_text().unwrap()).unwrap();
-    assert_eq!(answer["error"]["code"], UNAUTHORIZED, "{answer}");
+    let response = socket.next().await.unwrap().unwrap();
+    let response: Value = serde_json::from_str(response.to_text().unwrap()).unwrap();
+    assert_eq!(response["error"]["code"], UNAUTHORIZED, "{response}");
 
     let closed = Servers::with(Limits::default(), Allowed::Only(Vec::new())).await;
     assert!(open(&closed, "https://evil.example").await.is_err());
@@ -344,7 +344,7 @@ fn no_document_opens_a_port_to_the_whole_network() {
         "scripts/docker/compose.yaml",
     ] {
         let text = fs::read_to_string(root.join(name)).unwrap();
-        // A user and a group look like two ports.
+        // Skip `user:group` pairs, which look like port mappings.
         let lines = text
             .lines()
             .filter(|line| !line.starts_with("USER ") && !line.contains("--chown"));
@@ -355,7 +355,7 @@ fn no_document_opens_a_port_to_the_whole_network() {
     }
 }
 
-/// The sender is never open to others, not even while the transaction is on its way.
+/// The sender is never impersonated for other clients, not even while the transaction is in flight.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_transaction_that_needs_permission_is_one_write_and_opens_no_account() {
     let servers = Servers::start().await;
@@ -442,7 +442,7 @@ async fn a_page_with_a_rebound_name_reads_neither_metrics_nor_blobs() {
     for path in ["/metrics", "/eth/v1/beacon/genesis"] {
         for (node, host, agent, expected) in [
             (1, "evil.example", "Mozilla/5.0", 403),
-            // A page can set its agent.
+            // A page can set its `User-Agent`.
             (1, "evil.example", "Prometheus/3.5.0", 403),
             (3, "node3.lab", "Prometheus/3.5.0", 200),
             (1, "192.168.0.7", "Mozilla/5.0", 200),

@@ -1,4 +1,4 @@
-//! Reads the metrics of the chain, the pool and the cluster on request.
+//! Reads the metrics of the chain, the pool and the cluster at scrape time.
 
 use praline_replica::api::{Backend, ClusterStatus};
 use praline_types::Role;

@@ -27,7 +27,7 @@ async fn the_page_counts_calls_and_shows_the_chain() {
         "# EOF",
     ] {
         assert!(
-            page.lines().any(|it| it == line),
+            page.lines().any(|actual| actual == line),
             "{line} is not in:\n{page}"
         );
     }

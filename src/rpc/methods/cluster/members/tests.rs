@@ -63,7 +63,7 @@ async fn members_are_listed_with_their_numbers() {
         ("cluster_removeMember", json!(9)),
         ("cluster_promoteMember", json!(true)),
     ] {
-        let (code, sentence) = servers.error(1, method, json!([member])).await;
-        assert_eq!(code, -32602, "{sentence}");
+        let (code, message) = servers.error(1, method, json!([member])).await;
+        assert_eq!(code, -32602, "{message}");
     }
 }

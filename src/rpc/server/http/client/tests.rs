@@ -35,7 +35,7 @@ fn pages_and_proxies_are_distinguished_from_programs() {
         ("host: localhost:8545", &Allowed::Any, Client::Local),
         ("host: x", &Allowed::Any, Client::Local),
         ("", &Allowed::Any, Client::Local),
-        // A dapp, and a page that a file or a frame without an origin shows.
+        // A dapp, and a page without an origin (a local file or a sandboxed frame).
         (
             "host: localhost:8545|origin: http://localhost:3000",
             &named,
