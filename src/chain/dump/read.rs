@@ -59,17 +59,24 @@ impl Dump {
 
     /// Returns the steps that load the dump into this chain.
     pub fn steps_for(&self, chain: &Chain) -> Result<Vec<LoadStep>, DumpError> {
+        if self.height_without_blocks(chain).is_some() {
+            let mut plan = StepBuilder::new(Some(chain.state()));
+            plan.add_final_state(self);
+            return Ok(plan.steps);
+        }
         self.plan(Some(chain).filter(|chain| chain.fork().is_some()))
+    }
+
+    /// Returns the number of the dump's head if this chain is a fork that takes only the dump's accounts.
+    pub fn height_without_blocks(&self, chain: &Chain) -> Option<u64> {
+        let fork = chain.fork().filter(|_| self.fork().is_none())?;
+        let blocks = self.canonical(Some(&fork.base));
+        let (first, last) = blocks.keys().next().zip(blocks.keys().next_back())?;
+        (*first < fork.base.header.number).then_some(*last)
     }
 
     fn plan(&self, fork: Option<&Chain>) -> Result<Vec<LoadStep>, DumpError> {
         let chain = self.canonical(fork.and_then(Chain::fork).map(|fork| &*fork.base));
-        if let Some(fork) = fork.filter(|_| self.fork().is_none())
-            && let Some((first, last)) = chain.keys().next().zip(chain.keys().next_back())
-            && *first < fork.spec().genesis.number
-        {
-            return Ok(self.accounts_for(fork, *last));
-        }
         let mined: Mined<'_> = self
             .transactions
             .iter()
@@ -117,19 +124,6 @@ impl Dump {
             plan.add(LoadStep::IncreaseTo { timestamp });
         }
         Ok(plan.steps)
-    }
-
-    /// Returns the steps that put the accounts on a fork, which keeps its blocks, clock and settings. Contracts may
-    /// have stored block numbers, so a fork that is below the dump's `height` skips to it.
-    fn accounts_for(&self, fork: &Chain, height: u64) -> Vec<LoadStep> {
-        let mut plan = StepBuilder::new(Some(fork.state()));
-        plan.add_final_state(self);
-        plan.add(LoadStep::Resume {
-            number: height,
-            timestamp: 0,
-            base_fee: None,
-        });
-        plan.steps
     }
 
     /// Returns the step that takes the place of the blocks in a dump without any.

@@ -119,7 +119,26 @@ async fn load_with(
     }
     let chain = backend.read().await.map_err(WriteError::from)?;
     let parts = block_in_place(|| prepare_for(dump, &chain))?;
-    Ok(write_parts(backend, &parts, write).await?)
+    write_parts(backend, &parts, write).await?;
+    if let Some(height) = block_in_place(|| dump.height_without_blocks(&chain)) {
+        let mined = mine_to(backend, height).await;
+        mined.map_err(|error| interrupted(error, "its accounts"))?;
+    }
+    Ok(())
+}
+
+/// Mines empty blocks up to a dump's height, because its contracts may have stored block numbers.
+async fn mine_to(backend: &dyn Backend, height: u64) -> Result<(), WriteError> {
+    let count = height.saturating_sub(backend.local().head().header.number);
+    if count > 0 {
+        let mine = Write::MineRange {
+            count,
+            interval_seconds: None,
+            timestamp: None,
+        };
+        backend.write(mine).await?;
+    }
+    Ok(())
 }
 
 /// Adds those facts of a record that the chain lacks, if it is a fork of the same block.

@@ -224,7 +224,7 @@ async fn the_dump_of_a_plain_chain_brings_its_accounts_to_a_fork() {
 }
 
 #[tokio::test]
-async fn a_fork_skips_to_the_height_of_a_longer_plain_dump() {
+async fn a_fork_mines_up_to_the_height_of_a_longer_plain_dump() {
     let dir = tempfile::tempdir().unwrap();
     let network = Network::start(dir.path(), &[]).await;
     let mut plain =
@@ -243,8 +243,18 @@ async fn a_fork_skips_to_the_height_of_a_longer_plain_dump() {
         assert_eq!(quantity(&head(&mut fork.nodes[0]).await["number"]), height);
         let info = fork.ask("anvil_nodeInfo", json!([])).await;
         assert_eq!(info["forkConfig"]["forkBlockNumber"], HEIGHT);
+        // Wallets read the fees of the last blocks, so none may be missing.
+        let fees = fork
+            .ask("eth_feeHistory", json!(["0x8", "latest", []]))
+            .await;
+        assert_eq!(quantity(&fees["oldestBlock"]), height - 7);
         fork.ask("evm_mine", json!([])).await;
-        fork.stop().await;
+        let printed = fork.stop().await;
+        assert_eq!(
+            printed.contains("Loaded 0 blocks"),
+            height == 9,
+            "{printed}"
+        );
     }
 }
 

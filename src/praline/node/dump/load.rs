@@ -52,9 +52,10 @@ impl DumpFiles {
         if let Some(stamp) = stamp {
             self.last.lock().await.add(stamp.clone());
         }
+        let has_blocks = dump.height_without_blocks(&backend.local()).is_none();
+        let blocks = if has_blocks { dump.blocks() } else { 0 };
         printer.text(format!(
-            "Loaded {} blocks and {} accounts from `{}`",
-            dump.blocks(),
+            "Loaded {blocks} blocks and {} accounts from `{}`",
             dump.accounts(),
             path.display()
         ));
