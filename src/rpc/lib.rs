@@ -2,30 +2,34 @@
 //!
 //! ```text
 //! server/     sockets, HTTP, WebSocket, IPC (feature `server`)
-//! endpoint/   what a URL names: a chain and its layers; dispatch, branches, chaos URLs
+//! endpoint/   a URL's target: a chain and its layers; dispatch, branches, chaos URLs
 //! methods/    tables of names and functions, by namespace; forwarding on a fork
 //! context/    the node, a chain's context, a call and its caller; filters, subscriptions, printing
 //! protocol/   envelopes, parameters, formats, error codes, limits
 //! ```
 //!
-//! *Invariants.* Imports go down only (`tests/layers.rs`). No code here changes a chain: a method sends a `Write` to the
-//! `Backend` and waits. The crate uses neither the consensus nor the EVM's interpreter. All queues have limits (see
-//! [`Limits`]). Without the feature `server`, there is no runtime, clock, randomness or socket. A [`Host`] provides
-//! them, so that a browser tab can serve calls.
+//! *Invariants.* Each layer imports only from the layers below it (`tests/layers.rs`). No code here changes a chain: a
+//! method sends a `Write` to the `Backend` and waits. The crate uses neither the consensus nor the EVM's interpreter.
+//! All queues have limits (see [`Limits`]). Without the feature `server`, there is no runtime, clock, randomness or
+//! socket. A [`Host`] provides them, so that a browser tab can serve calls.
 //!
-//! `docs/architecture.md` says why the server is not jsonrpsee's.
+//! `docs/architecture.md` explains why the server is not built on jsonrpsee.
 
 // Some parts are used by the server only.
 #![cfg_attr(not(feature = "server"), allow(dead_code))]
 
 mod context;
 mod endpoint;
+#[cfg(any(test, feature = "fuzzing"))]
+mod fuzz;
 mod methods;
 mod protocol;
 #[cfg(feature = "server")]
 mod server;
 #[cfg(any(test, feature = "fuzzing"))]
 mod testing;
+#[cfg(test)]
+mod tests;
 
 pub use context::{
     access::Anonymous,
@@ -40,6 +44,8 @@ pub use endpoint::{
     chaos,
     embedded::{EmbeddedRpc, Notifications},
 };
+#[cfg(any(test, feature = "fuzzing"))]
+pub use fuzz::body as fuzz_body;
 pub use praline_solidity::ContractNames;
 pub use protocol::{
     error::{ErrorProfile, Failures, UNAUTHORIZED},
@@ -59,13 +65,5 @@ pub use server::{
 pub fn method_names() -> impl Iterator<Item = &'static str> {
     endpoint::registry::names()
 }
-
-#[cfg(any(test, feature = "fuzzing"))]
-mod fuzz;
-#[cfg(any(test, feature = "fuzzing"))]
-pub use fuzz::body as fuzz_body;
-
-#[cfg(test)]
-mod tests;
 
 praline_types::feature_gate!(if_fuzzing, "fuzzing");

@@ -2,10 +2,9 @@
 #![allow(clippy::unwrap_used)]
 #![cfg_attr(not(test), allow(dead_code))] // the fuzz targets need some of it
 
-use crate::context::{node::Node, report::printer::ExecutionPrinter};
 use crate::{
     Allowed, Limits, Listen, Print, RpcConfig, RpcServer,
-    context::Context,
+    context::{Context, node::Node, report::printer::ExecutionPrinter},
     endpoint::urls::Urls,
     server::{IsLocal, Tokio},
 };
@@ -112,7 +111,7 @@ pub(crate) fn input(text: &str) -> crate::protocol::params::Input<'_> {
     Box::leak(Box::new(Budget::new(&LIMITS, Group::Local))).input(text)
 }
 
-/// The time limit of writes. It suffices on a busy machine, and is short enough for tests that wait for it.
+/// The time limit of writes: long enough for a busy machine, and short enough for tests that wait for it to expire.
 const TIMEOUT_MS: u64 = 3000;
 
 /// Returns a context of a node without URLs, and its cluster, which must outlive it.
@@ -163,7 +162,7 @@ impl Servers {
         Self::for_clients(crate::server::is_local, change).await
     }
 
-    /// Does the same with another test for local clients.
+    /// Starts the servers with changed configs, and a custom check for local clients.
     pub(crate) async fn for_clients(
         is_local: IsLocal,
         change: impl Fn(&mut RpcConfig, usize),
@@ -240,16 +239,16 @@ impl Servers {
     pub(crate) async fn http(&self, node: usize, request: &str) -> (u16, String, String) {
         let mut stream = self.connect(node).await;
         stream.write_all(request.as_bytes()).await.unwrap();
-        let mut answer = Vec::new();
-        stream.read_to_end(&mut answer).await.unwrap();
+        let mut response = Vec::new();
+        stream.read_to_end(&mut response).await.unwrap();
         // A backup is not text.
-        let answer = String::from_utf8_lossy(&answer);
-        let (head, body) = answer.split_once("\r\n\r\n").unwrap();
+        let response = String::from_utf8_lossy(&response);
+        let (head, body) = response.split_once("\r\n\r\n").unwrap();
         let status = head.split(' ').nth(1).unwrap().parse().unwrap();
         (status, head.to_ascii_lowercase(), body.to_owned())
     }
 
-    /// Posts a body and returns the answer.
+    /// Posts a body and returns the response.
     pub(crate) async fn post(&self, node: usize, body: &str) -> String {
         let length = body.len();
         let request = format!(
@@ -260,7 +259,7 @@ impl Servers {
         body
     }
 
-    /// Returns the complete answer to a call.
+    /// Returns the complete response to a call.
     pub(crate) async fn answer(&self, node: usize, method: &str, params: Value) -> Value {
         let call = json!({"jsonrpc": "2.0", "id": 1, "method": method, "params": params});
         serde_json::from_str(&self.post(node, &call.to_string()).await).unwrap()
@@ -268,16 +267,16 @@ impl Servers {
 
     /// Returns the result of a successful call.
     pub(crate) async fn call(&self, node: usize, method: &str, params: Value) -> Value {
-        let mut answer = self.answer(node, method, params).await;
-        assert!(answer.get("error").is_none(), "{method}: {answer}");
-        answer["result"].take()
+        let mut response = self.answer(node, method, params).await;
+        assert!(response.get("error").is_none(), "{method}: {response}");
+        response["result"].take()
     }
 
     /// Returns code and text of a failed call.
     pub(crate) async fn error(&self, node: usize, method: &str, params: Value) -> (i64, String) {
-        let answer = self.answer(node, method, params).await;
-        let error = &answer["error"];
-        assert!(error.is_object(), "{method}: {answer}");
+        let response = self.answer(node, method, params).await;
+        let error = &response["error"];
+        assert!(error.is_object(), "{method}: {response}");
         (
             error["code"].as_i64().unwrap(),
             error["message"].as_str().unwrap().to_owned(),

@@ -46,7 +46,7 @@ pub(crate) fn with_context<T>(
     })
 }
 
-/// Runs work at a block.
+/// Runs `work` in the EVM context of a block.
 pub(crate) fn at<T>(
     view: &View,
     id: BlockId,

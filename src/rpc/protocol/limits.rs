@@ -160,11 +160,11 @@ macro_rules! table {
 #[cfg(feature = "server")]
 pub(crate) use table;
 
-/// The least default of concurrent runs: one each for pages of other sites, other machines and this machine. With two,
-/// one page would stop all clients of a container.
+/// The minimum default for concurrent EVM runs: one each for pages of other sites, remote machines and local programs.
+/// With two, one page could block all clients of a container.
 const EVM_RUNS_MIN: usize = 3;
 
-/// The callers that share their limits.
+/// A group of callers that share their limits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Group {
     /// The programs of this machine, and pages that it serves.
@@ -184,7 +184,7 @@ impl Group {
 pub struct CallGas {
     /// The limit.
     pub least: u64,
-    /// Whether the limit stays below a larger block gas limit.
+    /// Whether the limit applies even if the block gas limit is larger.
     pub is_fixed: bool,
     /// Whether calls get all gas of a block, however large. Otherwise a cap makes them end within seconds.
     pub takes_any_block: bool,
@@ -228,7 +228,7 @@ pub(crate) fn default_evm_runs() -> u64 {
 
 macro_rules! limits {
     ($($(#[doc = $doc:literal])+ $field:ident: $type:ty, $key:ident: $_key_type:ty = $default:expr, $parts:expr;)*) => {
-        /// The limits of the server. Usual clients stay below the defaults.
+        /// The limits of the server. Ordinary clients stay below the defaults.
         #[derive(Clone, Debug, PartialEq, Eq)]
         pub struct Limits {
             $($(#[doc = $doc])+ pub $field: $type,)*
@@ -267,7 +267,7 @@ table!(limits);
 macro_rules! of_node {
     ($($(#[doc = $_doc:literal])+ $field:ident: $_type:ty, $_key:ident: $_key_type:ty = $_default:expr, $_parts:expr;)*) => {
         impl Limits {
-            /// Returns the limits of executions and of what a leader admits.
+            /// Returns the limits for executions and for the writes that a leader admits.
             pub fn of_node(&self) -> NodeLimits {
                 NodeLimits { $($field: self.$field(Group::Local),)* }
             }
@@ -305,12 +305,12 @@ macro_rules! amounts {
 }
 
 amounts! {
-    u64: |it| it, |it| it;
-    u32: |it| it.try_into().unwrap_or(Self::MAX), u64::from;
-    usize: |it| it.try_into().unwrap_or(Self::MAX), |it| it as u64;
-    NonZeroU32: |it| Self::new(u32::of(it)).unwrap_or(Self::MIN), |it| it.get().into();
-    NonZeroU64: |it| Self::new(it).unwrap_or(Self::MIN), Self::get;
-    Duration: Self::from_secs, |it| it.as_secs();
+    u64: |value| value, |value| value;
+    u32: |value| value.try_into().unwrap_or(Self::MAX), u64::from;
+    usize: |value| value.try_into().unwrap_or(Self::MAX), |value| value as u64;
+    NonZeroU32: |value| Self::new(u32::of(value)).unwrap_or(Self::MIN), |value| value.get().into();
+    NonZeroU64: |value| Self::new(value).unwrap_or(Self::MIN), Self::get;
+    Duration: Self::from_secs, |value| value.as_secs();
 }
 
 #[cfg(test)]

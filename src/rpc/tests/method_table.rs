@@ -7,8 +7,7 @@
 mod own;
 
 use super::bad_input::kinds::signature;
-use crate::endpoint::registry;
-use crate::{context::access::Access, method_names, methods::table::Method};
+use crate::{context::access::Access, endpoint::registry, method_names, methods::table::Method};
 use std::{
     collections::{BTreeMap, BTreeSet},
     fmt::Write as _,

@@ -69,7 +69,7 @@ fn has_code_in(state: &dyn StateRead, address: Address) -> Result<bool, RpcError
     Ok(account.is_some_and(|account| account.code_hash != KECCAK256_EMPTY))
 }
 
-/// Shows a block without its transactions, with its rewards and the total fees (including burnt ones).
+/// Returns a block without its transactions, with its rewards and the total fees (including burnt ones).
 async fn block_details<B: Argument + Into<BlockId>>(call: Call, block: B) -> RpcResult {
     let block = call.existing_block(block).await?;
     let (author, ommers) = rewards_of(&call, &block);
@@ -177,8 +177,8 @@ async fn trace_transaction(call: Call, hash: B256) -> RpcResult {
     Ok(Json::raw(frames))
 }
 
-/// Returns the creator of an existing contract, with the transaction. `null` means that the account is no contract, or
-/// that a cheat or the genesis block created it.
+/// Returns the creator of an existing contract, with the transaction. `null` means that the account is not a contract,
+/// or that a cheat or the genesis block created it.
 async fn contract_creator(call: Call, address: Address) -> RpcResult {
     run_traced(&call, None, move |view, limits, _| {
         let Some(block) = block_of_code(view, address)? else {
@@ -229,19 +229,19 @@ struct Search {
 }
 
 impl Search {
-    /// Collects a page from blocks in this order: whole blocks, until there are enough transactions. Returns the
-    /// page, and whether further ones follow.
+    /// Collects whole blocks, in the given order, until the page has enough transactions. Returns the page, and whether
+    /// more follow.
     fn run(
         &self,
         view: &View,
         (numbers, order): (RangeInclusive<u64>, Order),
         limits: TraceLimits<'_>,
         server: &Limits,
-    ) -> Result<(Vec<Found>, bool), RpcError> {
+    ) -> Result<(Vec<BlockMatches>, bool), RpcError> {
         let (mut found, mut count, mut executed) = (Vec::new(), 0, 0);
         let mut bytes = 0;
         for stored in blocks(&**view.archive(), numbers, order) {
-            // The view ends the search if the client has left.
+            // Reading through the view aborts the search if the client has disconnected.
             let Some(block) = view.block(BlockId::from(stored?.header.number))? else {
                 continue;
             };
@@ -275,11 +275,11 @@ impl Search {
     }
 }
 
-/// A block with some of its transactions.
-type Found = (Arc<BlockRecord>, Vec<usize>);
+/// A block, with the indexes of its matching transactions.
+type BlockMatches = (Arc<BlockRecord>, Vec<usize>);
 
 /// Writes a page for Otterscan: the newest transaction first.
-fn page(view: &View, mut found: Vec<Found>, is_first: bool, is_last: bool) -> Json {
+fn page(view: &View, mut found: Vec<BlockMatches>, is_first: bool, is_last: bool) -> Json {
     found.sort_by_key(|(block, _)| std::cmp::Reverse(block.header.number));
     let all = || {
         let blocks = found.iter();
@@ -305,7 +305,7 @@ fn page(view: &View, mut found: Vec<Found>, is_first: bool, is_last: bool) -> Js
     })
 }
 
-/// Shows transactions before a block; with 0, the newest ones.
+/// Returns transactions before a block; with 0, the newest ones.
 async fn search_before(
     call: Call,
     address: Address,
@@ -324,7 +324,7 @@ async fn search_before(
     .await
 }
 
-/// Shows transactions after a block; with 0, the oldest ones.
+/// Returns transactions after a block; with 0, the oldest ones.
 async fn search_after(
     call: Call,
     address: Address,

@@ -56,7 +56,7 @@ pub(super) const METHODS: &[Method] = methods![
 ];
 
 /// Serializes a result to at most `limit` bytes.
-fn answer(result: &impl Serialize, limit: usize) -> RpcResult {
+fn serialize(result: &impl Serialize, limit: usize) -> RpcResult {
     Json::of(result, limit).map_err(|problem| {
         if problem.is_io() {
             too_large(limit)
@@ -83,7 +83,7 @@ fn frames_of_block(
 
 async fn block(call: Call, block: BlockId) -> RpcResult {
     run_traced(&call, None, move |view, limits, _| {
-        answer(&frames_of_block(view, block, limits)?, limits.bytes)
+        serialize(&frames_of_block(view, block, limits)?, limits.bytes)
     })
     .await
 }
@@ -91,7 +91,7 @@ async fn block(call: Call, block: BlockId) -> RpcResult {
 async fn transaction(call: Call, hash: B256) -> RpcResult {
     trace_mined(&call, None, hash, |block, index, limits| {
         let frames = parity::transaction_traces(block, index, limits)?;
-        answer(&frames, limits.bytes)
+        serialize(&frames, limits.bytes)
     })
     .await
 }
@@ -104,7 +104,7 @@ async fn get(call: Call, hash: B256, indexes: Vec<u64>) -> RpcResult {
             [index] => usize::try_from(*index).ok().and_then(|i| frames.get(i)),
             _ => None,
         };
-        answer(&frame, limits.bytes)
+        serialize(&frame, limits.bytes)
     })
     .await
 }
@@ -148,11 +148,11 @@ async fn filter(call: Call, criteria: TraceCriteria) -> RpcResult {
                     found.push(b',');
                 }
                 matches += 1;
-                found.extend_from_slice(answer(&frame, limits.bytes)?.as_bytes());
+                found.extend_from_slice(serialize(&frame, limits.bytes)?.as_bytes());
                 if found.len() > limits.bytes {
                     return Err(too_large(limits.bytes));
                 }
-                // The answer so far takes memory that other traces lack.
+                // Charge the partial response to the memory budget that all traces share.
                 limits.check(found.len())?;
             }
         }
@@ -176,8 +176,8 @@ async fn traced_calls(
                 console,
             } = parity::calls(context, &calls, limits)?;
             let traced = match results.first() {
-                Some(result) if single => answer(result, limits.bytes),
-                _ => answer(&results, limits.bytes),
+                Some(result) if single => serialize(result, limits.bytes),
+                _ => serialize(&results, limits.bytes),
             };
             Ok((traced?, console))
         })
@@ -248,7 +248,7 @@ fn request_of(transaction: &SignedTransaction) -> TransactionRequest {
 async fn replay_transaction(call: Call, hash: B256, TraceKinds(kinds): TraceKinds) -> RpcResult {
     trace_mined(&call, None, hash, move |block, index, limits| {
         let results = parity::replay_transaction(block, index, &kinds, limits)?;
-        answer(&results, limits.bytes)
+        serialize(&results, limits.bytes)
     })
     .await
 }
@@ -259,7 +259,7 @@ async fn replay_block(call: Call, block: BlockId, TraceKinds(kinds): TraceKinds)
         let results = with_block(view, &block, |traced| {
             Ok(parity::replay_block(traced, &kinds, limits)?)
         })?;
-        answer(&results, limits.bytes)
+        serialize(&results, limits.bytes)
     })
     .await
 }
@@ -267,7 +267,7 @@ async fn replay_block(call: Call, block: BlockId, TraceKinds(kinds): TraceKinds)
 /// Returns the gas by instruction (reth).
 async fn transaction_opcode_gas(call: Call, hash: B256) -> RpcResult {
     trace_mined(&call, None, hash, |block, index, limits| {
-        answer(
+        serialize(
             &opcode_gas::transaction(block, index, limits)?,
             limits.bytes,
         )
@@ -275,7 +275,7 @@ async fn transaction_opcode_gas(call: Call, hash: B256) -> RpcResult {
     .await
 }
 
-/// Does the same for all transactions of a block.
+/// Returns the gas by instruction for all transactions of a block.
 async fn block_opcode_gas(call: Call, block: BlockId) -> RpcResult {
     run_traced(&call, None, move |view, limits, _| {
         let block = find_block(view, block)?;
@@ -290,7 +290,7 @@ async fn block_opcode_gas(call: Call, block: BlockId) -> RpcResult {
             block_number: block.header.number,
             transactions,
         };
-        answer(&gas, limits.bytes)
+        serialize(&gas, limits.bytes)
     })
     .await
 }

@@ -1,7 +1,7 @@
 //! `debug_trace*`: geth's tracers.
 //!
-//! Each trace runs on a thread of its own. A transaction's time limit is its `timeout` (5 s, as in geth), and an
-//! answer's limit is [`Limits::run`](crate::protocol::limits::Limits). The size limit is that of all answers.
+//! Each trace runs on a blocking thread. The time limit is `timeout` per transaction (5 s, as in geth), and
+//! [`Limits::run`](crate::protocol::limits::Limits) per request. The general limit on response size applies.
 
 use crate::{
     context::{
@@ -79,7 +79,7 @@ async fn trace_block<B: Argument + Into<BlockId>>(
             return on_state(view, &block, None, view.chain().state(), traced);
         }
         let block = find_block(view, id)?;
-        // geth refuses the genesis block, at which indexers such as Ponder stop.
+        // Unlike geth, return an empty list for the genesis block too: an error there stops indexers such as Ponder.
         if block.transactions.is_empty() {
             return Ok(Json::raw("[]".to_owned()));
         }
@@ -109,7 +109,7 @@ async fn trace_raw_block(call: Call, bytes: Bytes, config: Option<TraceConfig>) 
             ));
         }
         let hash = block.header.hash_slow();
-        // A known block may have senders without signatures, and cheats before it.
+        // Prefer the stored block: it may have impersonated senders, and cheats may have been applied before it.
         if let Some(known) = view.block(BlockId::from(hash))? {
             return with_block(view, &known, traced);
         }
@@ -123,14 +123,14 @@ async fn trace_raw_block(call: Call, bytes: Bytes, config: Option<TraceConfig>) 
         let state = view.block_and_state(BlockId::from(at.hash))?.state;
         let most = server.call_gas.cap(view.chain(), at.header.gas_limit);
         let mut transactions = block.body.transactions.iter();
-        transactions.try_for_each(|it| refuse_gas_above(most, it))?;
+        transactions.try_for_each(|transaction| refuse_gas_above(most, transaction))?;
         let record = external_block(view, block, hash)?;
         on_state(view, &record, Some(hash), state.as_ref(), traced)
     })
     .await
 }
 
-/// Returns an error if a transaction from outside has more gas than calls may have.
+/// Returns an error if a client-supplied transaction exceeds the gas limit for calls.
 pub(crate) fn refuse_gas_above(most: u64, transaction: &Envelope) -> Result<(), RpcError> {
     let gas = transaction.gas_limit();
     if gas <= most {
@@ -142,7 +142,8 @@ pub(crate) fn refuse_gas_above(most: u64, transaction: &Envelope) -> Result<(), 
     )))
 }
 
-/// Counts the transactions in the RLP of a block, up to the first broken one. Decoded, a dozen bytes may take hundreds.
+/// Counts the transactions in a block's RLP, up to the first malformed one, without decoding them: a dozen bytes may
+/// decode to hundreds.
 fn count_transactions(mut block: &[u8]) -> alloy_rlp::Result<usize> {
     let mut fields = Header::decode_bytes(&mut block, true)?;
     let _header = Header::decode_bytes(&mut fields, true)?;
@@ -155,7 +156,7 @@ fn count_transactions(mut block: &[u8]) -> alloy_rlp::Result<usize> {
     Ok(std::iter::from_fn(skip).count())
 }
 
-/// Recovers the senders of transactions from outside. That may take seconds, so it ends with the request.
+/// Recovers the senders of client-supplied transactions. That may take seconds, so it is cancelled with the request.
 pub(super) fn recover_all<T, E: Into<RpcError>>(
     view: &View,
     given: Vec<T>,
@@ -170,7 +171,7 @@ pub(super) fn recover_all<T, E: Into<RpcError>>(
     given.into_iter().map(one).collect()
 }
 
-/// Converts a block from outside, with its senders.
+/// Converts a client-supplied block, and recovers its senders.
 fn external_block(
     view: &View,
     block: Block<Envelope>,

@@ -31,7 +31,7 @@ pub(super) const METHODS: &[Method] = methods![
     read state "eth_callBundle" => bundle;
 ];
 
-/// The seconds between the block of a bundle's state and the bundle's block (Flashbots, reth).
+/// The seconds between a bundle's state block and the block in which it runs (Flashbots, reth).
 const SECONDS_A_BLOCK: u64 = 12;
 
 /// Runs bundles of calls, and returns `{value}` or `{error}` for each call.
@@ -106,8 +106,8 @@ async fn bundle(call: Call, asked: BundleCall) -> RpcResult {
         header.timestamp = asked.timestamp.unwrap_or(usual_time);
         let most = server.call_gas.cap(view.chain(), header.gas_limit);
         header.gas_limit = asked.gas_limit.map_or(most, |limit| limit.min(most));
-        let mut envelopes = transactions.iter().map(|it| &it.envelope);
-        envelopes.try_for_each(|it| refuse_gas_above(most, it))?;
+        let mut envelopes = transactions.iter().map(|transaction| &transaction.envelope);
+        envelopes.try_for_each(|envelope| refuse_gas_above(most, envelope))?;
         if let Some(coinbase) = asked.coinbase {
             header.beneficiary = coinbase;
         }
@@ -125,7 +125,7 @@ async fn bundle(call: Call, asked: BundleCall) -> RpcResult {
             server.call_gas,
             |context| {
                 let bundled = call_bundle(context, &transactions, limits)?;
-                Ok(answer(&bundled, state_block_number))
+                Ok(bundle_json(&bundled, state_block_number))
             },
         )
     })
@@ -153,7 +153,7 @@ fn refuse_blobs(
 }
 
 /// Writes Flashbots' form: amounts as decimal text, gas as numbers.
-fn answer(bundled: &BundleResult, state_block_number: u64) -> Json {
+fn bundle_json(bundled: &BundleResult, state_block_number: u64) -> Json {
     let results = &bundled.results;
     let gas_used: u64 = results.iter().map(|result| result.gas_used).sum();
     let gain: U256 = results.iter().map(|result| result.author_gain).sum();

@@ -31,7 +31,7 @@ async fn simulate_v1(call: Call, asked: Simulation, block: Option<BlockId>) -> R
             .request
             .blocks
             .iter()
-            .filter_map(|it| it.block.gas_limit);
+            .filter_map(|simulated| simulated.block.gas_limit);
         let gas_limit = overridden.fold(chain.usable_gas_limit(base.header.gas_limit), u64::max);
         let context = SimulateContext {
             spec: chain.spec(),
@@ -47,12 +47,12 @@ async fn simulate_v1(call: Call, asked: Simulation, block: Option<BlockId>) -> R
             limits,
         };
         let blocks = simulate(context, &asked.request)?;
-        Ok(answer(&blocks, asked.full_transactions))
+        Ok(blocks_json(&blocks, asked.full_transactions))
     })
     .await
 }
 
-fn answer(blocks: &[SimulatedBlock], full_transactions: bool) -> Json {
+fn blocks_json(blocks: &[SimulatedBlock], full_transactions: bool) -> Json {
     let body = if full_transactions {
         BlockBody::Transactions
     } else {

@@ -1,4 +1,4 @@
-//! Forwards requests that name a block of the live network. The types of a method's parameters say where the block is.
+//! Forwards requests for upstream blocks. The block parameter of a method is found by its type.
 
 use super::network::{fork_of, hex, is_before, pass, text};
 use crate::{
@@ -17,11 +17,11 @@ use alloy::{
 use serde_json::{json, value::RawValue};
 use std::collections::BTreeMap;
 
-/// The place of a block among the parameters.
+/// The position of the block id among a method's parameters.
 #[derive(Clone, Copy)]
-struct Place {
+struct BlockParameter {
     index: usize,
-    /// The field of an object.
+    /// The field with the block id, if the parameter is an object.
     field: Option<&'static str>,
 }
 
@@ -29,17 +29,17 @@ fn is_block(parameter: &Parameter) -> bool {
     parameter.is::<BlockId>() || parameter.is::<BlockNumberOrTag>()
 }
 
-/// Returns the field of an object that names the block of a state.
+/// Returns the field that holds the block id, if the parameter is an object with one.
 fn block_field(parameter: &Parameter) -> Option<&'static str> {
     let context = parameter.is::<StateContext>().then_some("blockNumber");
     context.or(parameter.is::<BundleCall>().then_some("stateBlockNumber"))
 }
 
-impl Place {
+impl BlockParameter {
     fn of(method: &Method) -> Option<Self> {
         let find = |is: fn(&Parameter) -> bool| method.parameters.iter().position(is);
-        let index = find(|it| is_block(it) || block_field(it).is_some());
-        // Beside a block, a hash is that of something else.
+        let index = find(|parameter| is_block(parameter) || block_field(parameter).is_some());
+        // A hash is a block hash only if the method has no other block parameter.
         let index = index.or_else(|| find(Parameter::is::<B256>))?;
         let field = block_field(&method.parameters[index]);
         Some(Self { index, field })
@@ -53,14 +53,15 @@ impl Place {
         }
     }
 
-    /// Returns whether the state is one within the block, which needs the block's transactions.
+    /// Returns whether the request is for a state in the middle of the block, which needs the block's transactions.
     fn is_within(self, params: &Params<'_>) -> bool {
         let context = params.input(self.index).filter(|_| self.field.is_some());
-        context
-            .is_some_and(|json| StateContext::read(json).is_ok_and(|it| it.transactions.is_some()))
+        context.is_some_and(|json| {
+            StateContext::read(json).is_ok_and(|state| state.transactions.is_some())
+        })
     }
 
-    /// Returns the parameters with a number in this place.
+    /// Returns the parameters with the block id replaced by `number`.
     fn with_number(self, params: &Params<'_>, number: u64) -> Option<String> {
         let mut json = hex(number).to_string();
         if let Some(field) = self.field {
@@ -74,14 +75,16 @@ impl Place {
     }
 }
 
-/// Answers a request about a block before the fork; `None`: the chain answers.
+/// Forwards a request about a block from before the fork. Returns `None` if it must be served locally.
 pub(super) async fn earlier(
     method: &Method,
     call: &Call,
     params: &Params<'_>,
 ) -> Result<Option<Json>, RpcError> {
     let name = method.names[0];
-    let Some((place, id)) = Place::of(method).and_then(|it| Some((it, it.read(params)?))) else {
+    let Some((place, id)) =
+        BlockParameter::of(method).and_then(|place| Some((place, place.read(params)?)))
+    else {
         return Ok(None);
     };
     let view = call.view().await?;
@@ -97,7 +100,7 @@ pub(super) async fn earlier(
         BlockId::Hash(hash) => {
             let block = json!([hash.block_hash, false]);
             if !is_before(call, &block, "eth_getBlockByHash", fork).await? {
-                // The live network created the block after the fork.
+                // The block is unknown upstream, or was mined there after the fork block.
                 return Ok(None);
             }
             return pass(call, name, text(params, None)).await.map(Some);
@@ -128,11 +131,11 @@ mod tests {
     fn each_read_of_a_block_says_how_it_reaches_those_before_a_fork() {
         for method in methods::all().filter(|method| method.access == Access::Read) {
             let mut parameters = method.parameters.iter();
-            if parameters.any(|it| is_block(it) || block_field(it).is_some()) {
+            if parameters.any(|parameter| is_block(parameter) || block_field(parameter).is_some()) {
                 assert!(method.reach.is_some(), "{method:?}");
             }
             if matches!(method.reach, Some(Reach::State | Reach::Body)) {
-                assert!(Place::of(method).is_some(), "{method:?}");
+                assert!(BlockParameter::of(method).is_some(), "{method:?}");
             }
         }
     }
@@ -149,7 +152,7 @@ mod tests {
             ),
         ] {
             let (place, params) = (
-                Place::of(
+                BlockParameter::of(
                     methods::all()
                         .find(|method| method.names.contains(&name))
                         .unwrap(),

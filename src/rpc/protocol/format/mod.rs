@@ -1,7 +1,7 @@
 //! Converts the chain's content to JSON, with exactly the bytes of geth and execution-apis.
 //!
-//! The text goes directly to a buffer, and stored values (senders, hashes) are not computed again. So a block of 100
-//! transactions takes some ten microseconds. The choice of a block or transaction does not belong here.
+//! The JSON is written directly to a buffer, and stored values (senders, hashes) are not recomputed, so a block of 100
+//! transactions takes tens of microseconds. Looking up blocks and transactions does not belong here.
 
 mod block;
 mod entry;

@@ -1,6 +1,7 @@
 //! Writes receipts.
 //!
-//! Receipts have no `blockTimestamp` beside that of the logs, because execution-apis compares the members.
+//! Only a receipt's logs have `blockTimestamp`, not the receipt itself, because the execution-apis tests compare all
+//! fields.
 
 use super::{
     json::{Json, List, Object},
@@ -33,7 +34,7 @@ impl Pricing {
     }
 }
 
-/// Returns the size of receipts as text, approximately: that of their logs.
+/// Estimates the JSON size of receipts from their logs.
 pub(crate) fn receipts_bytes(receipts: &[ReceiptRecord]) -> usize {
     let logs = receipts.iter().flat_map(|record| record.receipt.logs());
     let sizes = logs.map(|log| 400 + 70 * log.topics().len() + 2 * log.data.data.len());

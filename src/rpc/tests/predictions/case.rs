@@ -1,4 +1,4 @@
-//! Draws a transaction with the state that it needs.
+//! Generates a random transaction with the state that it needs.
 
 use super::{
     client::{quantity, with},
@@ -18,7 +18,7 @@ use praline_chain::{
 use serde_json::{Value, json};
 use std::sync::OnceLock;
 
-/// Each case gives them new code. Their storage stays, and each may call those after it.
+/// The contracts that get new code in each case. Their storage is kept, and each may call those after it.
 pub(super) const CONTRACTS: [Address; 3] = [
     Address::repeat_byte(0xc1),
     Address::repeat_byte(0xc2),
@@ -37,7 +37,7 @@ pub(super) enum Kind {
     Blob,
 }
 
-/// The cases of a seed. A kind that the chain lacks is a call.
+/// The kinds of transactions generated per seed. A kind that the chain does not support becomes a plain call.
 pub(super) const KINDS: [Kind; 7] = [
     Kind::Creation,
     Kind::Call,
@@ -56,10 +56,10 @@ pub(super) struct Case {
     /// The fields with the blobs, which only a sent transaction needs.
     #[debug(skip)]
     pub(super) sidecar: Value,
-    /// Changes of accounts before the predictions, in the form of overrides.
+    /// The account changes applied before the predictions, in the format of overrides.
     #[debug("{prepared}")]
     pub(super) prepared: Value,
-    /// Changes that the predictions get as overrides, and the chain afterwards.
+    /// The changes that are passed to the predictions as overrides, and applied to the chain afterwards.
     #[debug("{overrides}")]
     pub(super) overrides: Value,
     /// A transaction of the same sender that waits in the pool, and comes first.

@@ -18,7 +18,7 @@ impl Client {
         Self { servers, path: "/" }
     }
 
-    /// Makes a branch, and returns a client of that.
+    /// Creates a branch, and returns a client for it.
     pub(super) async fn into_branch(self) -> Self {
         self.ask("branch_create", json!([{"name": "a"}])).await;
         let path = "/branch/a";
@@ -44,7 +44,7 @@ impl Client {
         if response["error"].is_null() {
             return Ok(response["result"].take());
         }
-        // A malformed request must not pass for a predicted failure.
+        // A malformed request must not be mistaken for a predicted failure.
         assert_ne!(response["error"]["code"], -32602, "{method}: {body}");
         Err(response["error"].take())
     }
@@ -58,7 +58,7 @@ impl Client {
     /// Sends a transaction, mines it unless automine does, and returns its receipt.
     pub(super) async fn mine(&self, request: &Value) -> Result<Value, Value> {
         let hash = self.call("eth_sendTransaction", json!([request])).await?;
-        // One with nearly all the gas of a block waits for a block of its own.
+        // A transaction with nearly the block gas limit may have to wait for an empty block.
         for _ in 0..3 {
             let receipt = self.ask("eth_getTransactionReceipt", json!([hash])).await;
             if receipt.is_object() {

@@ -1,4 +1,4 @@
-//! Single predictions with their numbers, and the inputs that the law does not draw.
+//! Tests individual predictions against exact values, and inputs that `law` does not generate.
 
 use super::{
     case::{CONTRACTS, authorize, blob},
@@ -32,7 +32,7 @@ async fn simulated(client: &Client, request: &Value) -> Value {
 async fn a_future_nonce_counts_in_estimates_and_lists_and_as_in_geth_not_in_calls() {
     let client = ethereum(Hardfork::Amsterdam).await;
     let from = sender(&client);
-    // A creation with the present nonce would find its account, and not pay for it.
+    // A creation at the current nonce would find an existing account, and not pay for creating it.
     let funded = json!([from.create(0), "0x1"]);
     client.ask("anvil_setBalance", funded).await;
     let request = json!({"from": from, "data": CREATION.0, "nonce": "0x3"});

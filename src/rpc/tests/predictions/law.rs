@@ -66,7 +66,7 @@ async fn prepare(client: &Client, case: &Case, dice: &mut Dice) -> Value {
     })
 }
 
-/// Does by cheats what overrides describe.
+/// Applies overrides to the chain with cheats.
 async fn apply(client: &Client, overrides: &Value) {
     for (address, account) in overrides.as_object().unwrap() {
         for (field, method) in [
@@ -137,7 +137,7 @@ impl Trial<'_> {
         self.check_estimate(estimate).await
     }
 
-    /// Returns the reason for which a call, a trace or a simulation of this case differs from the block on purpose.
+    /// Returns why a call, a trace or a simulation of this case intentionally differs from the block.
     fn intended_difference(&self, method: &str) -> Option<&'static str> {
         let case = &self.case;
         let reads_fee = case.reads(Reading::Price) || case.reads(Reading::SenderBalance);
@@ -164,7 +164,7 @@ impl Trial<'_> {
         None
     }
 
-    /// Checks that the estimate is enough, and that a filled and an unfilled transaction get it.
+    /// Checks that the estimate is sufficient, and that transactions use it, whether they were filled first or not.
     async fn check_estimate(&self, estimate: Result<Value, Value>) -> bool {
         let (client, case) = (self.client, &self.case);
         let taken = case.pooled.as_ref().map_or(0, |_| POOLED_GAS);
@@ -195,7 +195,7 @@ impl Trial<'_> {
             request[*field] = filled[*field].clone();
         }
         let mined = self.try_out(&request).await;
-        // With enough gas, all that a transaction reads is the same, except for its gas and what that costs.
+        // With enough gas, a transaction reads the same values, except for its gas and the fee for it.
         let is_same = !case.reads(Reading::Gas) && !case.reads(Reading::SenderBalance);
         let mut enough = json!({"status": true});
         if is_same && number(estimate) <= room {
@@ -220,7 +220,7 @@ impl Trial<'_> {
         }
     }
 
-    /// Mines a transaction, and takes its block back.
+    /// Mines a transaction, then rolls its block back.
     async fn try_out(&self, request: &Value) -> Value {
         let snapshot = self.client.ask("evm_snapshot", json!([])).await;
         let mined = self.execute(request).await;

@@ -1,4 +1,4 @@
-//! Tests one law: the node's predictions of a transaction are what sending it does.
+//! A property test: the node's predictions for a transaction match the result of sending it.
 //!
 //! `case` and `program` draw transactions from a seed, `law` compares, and `examples` has single cases with their
 //! numbers. `PRALINE_PREDICTION_SEEDS=100..200` names other seeds.
@@ -19,7 +19,7 @@ use praline_chain::{
 use serde_json::json;
 use std::ops::Range;
 
-/// Returns the seeds of the variable, or else these.
+/// Returns the seeds in `PRALINE_PREDICTION_SEEDS`, or else `default`.
 fn seeds(default: Range<u64>) -> Range<u64> {
     let Ok(text) = std::env::var("PRALINE_PREDICTION_SEEDS") else {
         return default;

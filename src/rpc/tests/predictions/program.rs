@@ -1,7 +1,7 @@
-//! Draws EVM code that reads its environment, writes, calls and creates.
+//! Generates random EVM code that reads its environment, writes storage, calls and creates contracts.
 //!
-//! The code folds all that it reads into the first word of its memory, which it logs and returns. It has no loops, and
-//! that word never decides on a path or on gas.
+//! The code folds every value that it reads into the first memory word, which it logs and returns. It has no loops, and
+//! that word never affects control flow or gas.
 
 use alloy::{
     eips::{eip2935::HISTORY_STORAGE_ADDRESS, eip4788::BEACON_ROOTS_ADDRESS},
@@ -36,10 +36,10 @@ impl Dice {
     }
 }
 
-/// The slots from 0 on that programs share.
+/// The number of storage slots that programs share, starting at 0.
 pub(super) const SLOTS: u64 = 3;
 
-/// A value that some prediction has differently on purpose.
+/// A value that intentionally differs in some predictions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Reading {
     /// The remaining gas.
@@ -91,7 +91,7 @@ pub(super) struct Writer<'a> {
     pub(super) hardfork: Hardfork,
     /// The contracts that it may call, none of which calls back.
     pub(super) callees: &'a [Address],
-    /// Receives what it reads.
+    /// Records which of those values the program reads.
     pub(super) readings: &'a mut Vec<Reading>,
     pub(super) code: Vec<u8>,
 }

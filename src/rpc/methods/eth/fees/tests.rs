@@ -28,7 +28,7 @@ fn a_tip_is_weighted_by_the_gas_of_its_transaction() {
 }
 
 #[test]
-fn the_answer_has_one_fee_more_than_blocks() {
+fn the_response_has_one_fee_more_than_blocks() {
     let line = || Line {
         base_fee: 7,
         blob_base_fee: 1,
