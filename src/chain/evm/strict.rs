@@ -8,7 +8,8 @@
 //! - A system call has 30,000,000 gas, and from Amsterdam on a reservoir for state. revm adds that to the gas for
 //!   execution, on every fork.
 //!
-//! Blocks that a dev chain builds itself run without these rules, so that a log of version 0.1.0 gives the same blocks.
+//! Blocks that a dev chain builds itself run without these rules, so that a log of release 9bdc5ad gives the same
+//! blocks.
 //! For the same reason [`check_prague`] runs once, before a block goes into the log. A stored block does not
 //! say whether it was imported, so traces derive EIP-1283 and EIP-7610 from its receipts (`trace/replay.rs`).
 

@@ -43,7 +43,7 @@ fn invalid(reason: &str) -> String {
 
 impl Chain {
     /// Checks and executes a block that is not in the log yet. Beside the checks of [`Chain::import_block`] it applies
-    /// rules that version 0.1.0 did not have, and which blocks in existing logs may break. It also fails if the
+    /// rules that release 9bdc5ad did not have, and which blocks in existing logs may break. It also fails if the
     /// execution takes longer than `limit`.
     pub fn import_new_block(
         &self,
