@@ -38,7 +38,7 @@ pub(crate) const HASHES: u64 = 256;
 pub enum LaterCheats {
     /// The cheats stay, as in anvil.
     Kept,
-    /// The cheats are removed, as in entries of version 0.1.0.
+    /// The cheats are removed, as in entries of release 9bdc5ad.
     Removed,
 }
 
