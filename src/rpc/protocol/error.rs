@@ -5,13 +5,14 @@
 //! -32005, because viem repeats those requests. An outage of the cluster is -32005, which clients repeat, and -32002
 //! after a longer time without a majority. Profiles such as ganache's replace codes and texts at the end.
 
+mod access_list;
 mod anvil;
 mod ganache;
 mod hardhat;
 mod simulate;
 mod wallet;
 
-pub(crate) use wallet::BatchError;
+pub(crate) use {access_list::AccessListError, wallet::BatchError};
 
 use alloy::primitives::{B256, Bytes};
 use jsonrpsee::types::{

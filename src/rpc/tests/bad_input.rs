@@ -225,8 +225,10 @@ debug_executionWitness | [FAR] | -32000 block #16777215 not found
 debug_executionWitness | ["latest"] | -32000 genesis is not traceable
 debug_executionWitness | ["pending"] | -32000 block #pending not found
 debug_getRawTransactions | [FAR] | -32000 header not found
-debug_getRawBlockAccessList | ["latest"] | -32000 block access list not available
-eth_getBlockAccessList | [FAR] | -32000 header not found
+debug_getRawBlockAccessList | ["latest"] | -32001 Resource not found: block access list not available
+debug_getRawBlockAccessList | [FAR] | -32001 Resource not found: the block is unknown
+debug_getRawBlockAccessList | ["pending"] | -32001 Resource not found: the block is unknown
+eth_getBlockAccessList | ["latest"] | -32001 Resource not found: block access list not available
 eth_callMany | [[]] | -32602 bundles are empty.
 eth_callMany | [[{"transactions": []}], {"blockNumber": FAR}] | -32000 header not found
 eth_callBundle | [{"txs": ["0x12"], "blockNumber": "0x1"}] | -32602 typed transaction too short
@@ -260,8 +262,10 @@ eth_getTransactionReceipt | [HASH]
 eth_getTransactionByBlockHashAndIndex | [HASH, "0x0"]
 eth_getTransactionByBlockNumberAndIndex | ["latest", "0x0"]
 eth_getUncleByBlockNumberAndIndex | ["latest", "0x0"]
-eth_getBlockAccessList | ["latest"]
-eth_getBlockAccessListRaw | ["latest"]
+eth_getBlockAccessList | [FAR]
+eth_getBlockAccessList | [HASH]
+eth_getBlockAccessList | ["pending"]
+eth_getBlockAccessListRaw | [FAR]
 debug_codeByHash | [HASH]
 debug_freeOSMemory | []
 ots_getTransactionBySenderAndNonce | [ADDRESS, 0]

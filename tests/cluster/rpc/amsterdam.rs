@@ -55,6 +55,8 @@ async fn access_list(node: &Node) -> Value {
             .await,
         raw
     );
+    let pending = node.ask("eth_getBlockAccessList", json!(["pending"]));
+    assert_eq!(pending.await, Value::Null);
     node.ask("eth_getBlockAccessList", json!([head["number"]]))
         .await
 }

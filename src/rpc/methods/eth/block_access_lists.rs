@@ -1,11 +1,10 @@
-//! Block-level access lists (EIP-7928), in the form of execution-apis. For blocks before Amsterdam the answers are those
-//! of anvil and geth.
+//! Block-level access lists (EIP-7928), in the form of execution-apis.
 
 use crate::{
-    context::call::{Call, RpcResult},
+    context::call::{Call, RpcResult, is_pending},
     methods::table::{Method, methods},
     protocol::{
-        error::RpcError,
+        error::{AccessListError, RpcError},
         format::{Json, List, Object, write_data},
         params::Argument,
     },
@@ -28,18 +27,21 @@ pub(super) const METHODS: &[Method] = methods![
     read body "debug_getRawBlockAccessList" => raw_list;
 ];
 
-/// Returns the RLP of a block's list; `None` before Amsterdam.
+/// Returns the RLP of a block's list; `None` for an unknown or pending block.
 async fn rlp_of(call: &Call, id: BlockId) -> Result<Option<Bytes>, RpcError> {
-    let block = call.existing_block(id).await?;
+    if is_pending(id) {
+        return Ok(None);
+    }
+    let Some(block) = call.block(id).await? else {
+        return Ok(None);
+    };
+    let number = block.header.number;
     match (&block.access_list, block.header.block_access_list_hash) {
         (Some(list), _) => Ok(Some(list.clone())),
-        (None, None) => Ok(None),
+        (None, None) => Err(AccessListError::BeforeAmsterdam(number).into()),
         // The genesis block.
         (None, Some(EMPTY_BLOCK_ACCESS_LIST_HASH)) => Ok(Some([alloy_rlp::EMPTY_LIST_CODE].into())),
-        (None, Some(_)) => Err(RpcError::server(format!(
-            "the access list of block {} is not known: the block was not executed here",
-            block.header.number
-        ))),
+        (None, Some(_)) => Err(AccessListError::NotExecuted(number).into()),
     }
 }
 
@@ -71,7 +73,7 @@ async fn raw_list_or_null(call: Call, block: BlockId) -> RpcResult {
 
 async fn raw_list(call: Call, block: BlockId) -> RpcResult {
     let list = rlp_of(&call, block).await?.map(Json::data);
-    list.ok_or_else(|| RpcError::server("block access list not available for pre-Amsterdam blocks"))
+    Ok(list.ok_or(AccessListError::UnknownBlock)?)
 }
 
 fn account_fields(o: &mut Object<'_>, account: &AccountChanges) {
@@ -83,7 +85,7 @@ fn account_fields(o: &mut Object<'_>, account: &AccountChanges) {
                 let values = slot
                     .changes
                     .iter()
-                    .map(|it| (it.block_access_index, it.new_value));
+                    .map(|change| (change.block_access_index, change.new_value));
                 changes(o, "changes", values, |o, value| {
                     o.data("value", B256::from(value));
                 });
@@ -98,21 +100,21 @@ fn account_fields(o: &mut Object<'_>, account: &AccountChanges) {
     let balances = account
         .balance_changes
         .iter()
-        .map(|it| (it.block_access_index, it.post_balance));
+        .map(|change| (change.block_access_index, change.post_balance));
     changes(o, "balanceChanges", balances, |o, balance| {
         o.quantity("value", balance);
     });
     let nonces = account
         .nonce_changes
         .iter()
-        .map(|it| (it.block_access_index, it.new_nonce));
+        .map(|change| (change.block_access_index, change.new_nonce));
     changes(o, "nonceChanges", nonces, |o, nonce| {
         o.quantity("value", nonce);
     });
     let codes = account
         .code_changes
         .iter()
-        .map(|it| (it.block_access_index, it.new_code()));
+        .map(|change| (change.block_access_index, change.new_code()));
     changes(o, "codeChanges", codes, |o, code| o.data("code", code));
 }
 
