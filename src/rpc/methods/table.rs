@@ -89,8 +89,8 @@ pub(crate) struct Method {
     pub(crate) drains_filter: bool,
     /// How it reaches blocks before a fork; `None`: it takes no block.
     pub(crate) reach: Option<Reach>,
-    /// Whether an object in place of the parameter list is the first parameter.
-    takes_object: bool,
+    /// Whether a value in place of the parameter list is the first parameter.
+    takes_bare_value: bool,
     /// The parameters.
     pub(crate) parameters: &'static [Parameter],
     start: Start,
@@ -114,7 +114,7 @@ impl Method {
             has_secrets: false,
             drains_filter: false,
             reach: None,
-            takes_object: false,
+            takes_bare_value: false,
             parameters,
             start,
         }
@@ -192,9 +192,9 @@ impl Method {
         self
     }
 
-    /// Accepts an object in place of the parameter list as the first parameter.
-    pub(crate) const fn object(mut self) -> Self {
-        self.takes_object = true;
+    /// Accepts a value in place of the parameter list as the first parameter.
+    pub(crate) const fn bare(mut self) -> Self {
+        self.takes_bare_value = true;
         self
     }
 
@@ -251,8 +251,8 @@ impl Method {
         let quota = Arc::clone(&call.caller.quota);
         let (running, _lists) = {
             let budget = quota.budget();
-            let params = if self.takes_object {
-                Params::parse_or_object(params, &budget)?
+            let params = if self.takes_bare_value {
+                Params::parse_or_bare(params, &budget)?
             } else {
                 Params::parse(params, &budget)?
             };

@@ -13,6 +13,7 @@ mod known_issues;
 mod layers;
 mod method_table;
 mod predictions;
+mod other_servers;
 mod profiles;
 mod reads;
 mod server;

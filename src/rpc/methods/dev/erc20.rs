@@ -4,7 +4,6 @@
 //! The slot is found by trial, as in anvil: each slot that the call reads is overridden, until the call returns the new
 //! value. Only the slot and its value go into the log.
 
-use super::tenderly::Accounts;
 use crate::{
     context::{
         call::{Call, RpcResult},
@@ -23,7 +22,7 @@ use alloy::{
         state::{AccountOverride, StateOverride},
     },
     sol,
-    sol_types::SolCall as _,
+    sol_types::{SolCall as _, SolValue as _},
 };
 use praline_chain::{
     command::Cheat,
@@ -34,7 +33,6 @@ use serde_json::json;
 
 pub(super) const METHODS: &[Method] = methods![
     cheat "anvil_dealERC20" | "anvil_dealErc20" | "anvil_setERC20Balance" | "hardhat_dealERC20" => deal;
-    cheat "tenderly_setErc20Balance" => deal_as_tenderly;
     cheat "anvil_setERC20Allowance" | "anvil_setErc20Allowance" => set_allowance;
 ];
 
@@ -43,27 +41,34 @@ sol! {
     function allowance(address owner, address spender) external view returns (uint256);
 }
 
+/// The new value of a balance or an allowance.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Amount {
+    Exact(U256),
+    /// The current value plus this one.
+    Added(U256),
+    /// The largest value that the token returns. Some keep 96 bits, or use the top bit as a flag.
+    Max,
+}
+
 async fn deal(
     call: Call,
     account: Address,
     token: Address,
     Number(balance): Number<U256>,
 ) -> RpcResult {
-    let input = balanceOfCall { account }.abi_encode();
-    write(&call, token, input.into(), balance, "balance").await
+    set_balance(&call, token, account, Amount::Exact(balance)).await?;
+    Ok(call.nothing())
 }
 
-/// Does the same with Tenderly's order of parameters, for one account or several.
-async fn deal_as_tenderly(
-    call: Call,
+pub(super) async fn set_balance(
+    call: &Call,
     token: Address,
-    Accounts(accounts): Accounts,
-    Number(balance): Number<U256>,
-) -> RpcResult {
-    for account in accounts {
-        deal(call.clone(), account, token, Number(balance)).await?;
-    }
-    Ok(Json::null())
+    account: Address,
+    amount: Amount,
+) -> Result<(), RpcError> {
+    let input = balanceOfCall { account }.abi_encode();
+    write(call, token, input.into(), amount, "balance").await
 }
 
 async fn set_allowance(
@@ -74,25 +79,39 @@ async fn set_allowance(
     Number(allowance): Number<U256>,
 ) -> RpcResult {
     let input = allowanceCall { owner, spender }.abi_encode();
-    write(&call, token, input.into(), allowance, "allowance").await
+    write(
+        &call,
+        token,
+        input.into(),
+        Amount::Exact(allowance),
+        "allowance",
+    )
+    .await?;
+    Ok(call.nothing())
 }
 
 /// Writes the slot that the token reads for `input`.
-async fn write(call: &Call, token: Address, input: Bytes, value: U256, what: &str) -> RpcResult {
+async fn write(
+    call: &Call,
+    token: Address,
+    input: Bytes,
+    amount: Amount,
+    what: &str,
+) -> Result<(), RpcError> {
     let call_gas = call.node.limits.call_gas.of(call.group());
     let hint = json!({ "to": token, "data": input }).to_string();
     let find = move |view: &View| {
         let chain = view.chain();
         let header = &chain.head().header;
         with_context(view, header, chain.state(), call_gas, |context| {
-            find_slot(context, token, &input, value)
+            find_slot(context, token, &input, amount)
         })
     };
     let read = |call: Call| {
         let find = find.clone();
         async move { call.run_on_view(find).await }
     };
-    let slot = with_facts(call, Some(hint), read).await?.ok_or_else(|| {
+    let (slot, value) = with_facts(call, Some(hint), read).await?.ok_or_else(|| {
         // This is anvil's text.
         RpcError::server(format!("Unable to set ERC20 {what}, no slot found"))
     })?;
@@ -101,29 +120,53 @@ async fn write(call: &Call, token: Address, input: Bytes, value: U256, what: &st
         slot,
         value,
     };
-    call.done(cheat).await
+    call.cheat(cheat).await.map(drop)
 }
 
-/// Finds the slot that determines the result of a call.
+/// Finds the slot that determines the result of a call, and returns it with its new value.
 fn find_slot(
     context: &CallContext<'_>,
     token: Address,
     input: &Bytes,
-    value: U256,
-) -> Result<Option<U256>, RpcError> {
+    amount: Amount,
+) -> Result<Option<(U256, U256)>, RpcError> {
     let request = TransactionRequest::default()
         .to(token)
         .input(input.clone().into());
+    let value = match amount {
+        Amount::Exact(value) => value,
+        Amount::Added(more) => {
+            let output = run_call(context, &request, None, None)?.output;
+            let Ok(current) = U256::abi_decode(&output) else {
+                return Ok(None);
+            };
+            current.checked_add(more).ok_or_else(|| {
+                RpcError::invalid_params(format!("adding {more} to {current} overflows uint256"))
+            })?
+        }
+        Amount::Max => U256::from(1),
+    };
     let (touched, _, _) = create_access_list(context, &request, None)?;
     let own = touched.0.iter().filter(|item| item.address == token);
     for slot in own.flat_map(|item| &item.storage_keys) {
         // A matching value may be a coincidence, so a second one is tested.
         let returns = |wanted: U256| returns_value(context, &request, token, *slot, wanted);
         if returns(value) && returns(value ^ U256::from(1)) {
-            return Ok(Some((*slot).into()));
+            let value = match amount {
+                Amount::Max => largest(returns),
+                _ => value,
+            };
+            return Ok(Some(((*slot).into(), value)));
         }
     }
     Ok(None)
+}
+
+/// Returns the largest `2^n - 1` that `fits`, by a binary search. 1 fits.
+fn largest(fits: impl Fn(U256) -> bool) -> U256 {
+    let values: Vec<_> = (0..256_usize).map(|shift| U256::MAX >> shift).collect();
+    let first = values.partition_point(|value| !fits(*value));
+    values.get(first).copied().unwrap_or(U256::from(1))
 }
 
 /// Returns whether the call returns the value of the slot.

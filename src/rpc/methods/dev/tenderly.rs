@@ -1,24 +1,43 @@
-//! Tenderly's cheats whose parameters differ from anvil's. The others are aliases in `anvil` and `erc20`.
+//! Tenderly's cheats. There, each change of the state is a transaction, and its hash is the result. Here a cheat
+//! creates neither a transaction nor a block, so the result is the hash of the newest block.
 
+use super::{
+    anvil,
+    erc20::{self, Amount},
+};
 use crate::{
     context::call::{Call, RpcResult},
-    methods::table::{Method, methods},
+    methods::{
+        eth::blocks,
+        table::{Method, methods},
+    },
     protocol::{
         format::Json,
-        params::{Argument, Input, Number},
+        params::{Argument, Input, Number, Slot, Word},
     },
 };
-use alloy::primitives::{Address, U256};
+use alloy::{
+    eips::BlockId,
+    primitives::{Address, Bytes, U256},
+};
 use praline_chain::command::{Cheat, Extension};
 
 pub(super) const METHODS: &[Method] = methods![
     cheat "tenderly_setBalance" => set_balance;
     cheat "tenderly_addBalance" => add_balance;
+    cheat "tenderly_setErc20Balance" => set_token_balance;
+    cheat "tenderly_addErc20Balance" => add_token_balance;
+    cheat "tenderly_setMaxErc20Balance" => set_max_token_balance;
+    cheat "tenderly_setCode" => set_code;
+    cheat "tenderly_setStorageAt" => set_storage_at;
+    // alloy sends the timestamp without a list around it.
+    cheat bare "tenderly_setNextBlockTimestamp" => set_next_timestamp;
     cheat "evm_increaseBlocks" => increase_blocks;
+    read "evm_getLatest" => latest;
 ];
 
 /// An address, or a list of them.
-pub(super) struct Accounts(pub(super) Vec<Address>);
+struct Accounts(Vec<Address>);
 
 impl Argument for Accounts {
     fn read(json: Input<'_>) -> Result<Self, String> {
@@ -59,11 +78,65 @@ async fn change_all(
     call.backend
         .write_extension(Extension::AccountCheats(cheats))
         .await?;
-    Ok(Json::null())
+    head_hash(&call).await
 }
 
-/// Mines blocks, and returns the hash of the newest one.
+async fn set_token_balance(
+    call: Call,
+    token: Address,
+    accounts: Accounts,
+    Number(balance): Number<U256>,
+) -> RpcResult {
+    fund(&call, token, accounts, Amount::Exact(balance)).await
+}
+
+async fn add_token_balance(
+    call: Call,
+    token: Address,
+    accounts: Accounts,
+    Number(amount): Number<U256>,
+) -> RpcResult {
+    fund(&call, token, accounts, Amount::Added(amount)).await
+}
+
+async fn set_max_token_balance(call: Call, token: Address, accounts: Accounts) -> RpcResult {
+    fund(&call, token, accounts, Amount::Max).await
+}
+
+async fn fund(call: &Call, token: Address, accounts: Accounts, amount: Amount) -> RpcResult {
+    for account in accounts.0 {
+        erc20::set_balance(call, token, account, amount).await?;
+    }
+    head_hash(call).await
+}
+
+async fn set_code(call: Call, address: Address, code: Bytes) -> RpcResult {
+    call.cheat(Cheat::SetCode { address, code }).await?;
+    head_hash(&call).await
+}
+
+async fn set_storage_at(call: Call, address: Address, slot: Slot, value: Word) -> RpcResult {
+    anvil::set_storage_at(call.clone(), address, slot, value).await?;
+    head_hash(&call).await
+}
+
+/// Returns the timestamp as a JSON number.
+async fn set_next_timestamp(call: Call, Number(timestamp): Number<u64>) -> RpcResult {
+    call.cheat(Cheat::SetNextBlockTimestamp { timestamp })
+        .await?;
+    Ok(Json::number(timestamp))
+}
+
 async fn increase_blocks(call: Call, Number(count): Number<u64>) -> RpcResult {
     call.mine(count, None, None).await?;
+    head_hash(&call).await
+}
+
+/// Returns the newest block, with the hashes of its transactions.
+async fn latest(call: Call) -> RpcResult {
+    blocks::block(call, BlockId::latest(), None).await
+}
+
+async fn head_hash(call: &Call) -> RpcResult {
     Ok(Json::data(call.chain().await?.head().hash))
 }

@@ -102,7 +102,11 @@ async fn show_whole(
     call.run_if(is_large(&block), move || show(&block)).await
 }
 
-async fn block<B: Argument + Into<BlockId>>(call: Call, block: B, full: Option<bool>) -> RpcResult {
+pub(crate) async fn block<B: Argument + Into<BlockId>>(
+    call: Call,
+    block: B,
+    full: Option<bool>,
+) -> RpcResult {
     let id = block.into();
     if full == Some(true) {
         let context = Arc::clone(&call.context);

@@ -1,7 +1,7 @@
 //! The standard namespaces: `eth_*`, `net_*`, `web3_*` and `txpool_*`.
 
 mod block_access_lists;
-mod blocks;
+pub(crate) mod blocks;
 mod bundles;
 pub(crate) mod call;
 mod conditional;

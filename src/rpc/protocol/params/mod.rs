@@ -68,14 +68,14 @@ impl<'a> Params<'a> {
         Ok(Self { values, budget })
     }
 
-    /// Does the same, but an object in place of the array is the first parameter.
-    pub(crate) fn parse_or_object(
+    /// Does the same, but any other value in place of the array is the first parameter.
+    pub(crate) fn parse_or_bare(
         json: Option<&'a str>,
         budget: &'a Budget<'a>,
     ) -> Result<Self, RpcError> {
         match json {
-            Some(object) if object.starts_with('{') => Ok(Self {
-                values: vec![object],
+            Some(value) if value != "null" && !value.starts_with('[') => Ok(Self {
+                values: vec![value],
                 budget,
             }),
             json => Self::parse(json, budget),

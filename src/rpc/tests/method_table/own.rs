@@ -17,6 +17,7 @@ const DEFINED_ELSEWHERE: &[&str] = &[
     "debug_getModifiedAccountsByHash",
     "debug_getRawBlockAccessList",
     "eth_capabilities",
+    "evm_getLatest",
     "evm_increaseBlocks",
     "personal_ecRecover",
     "tenderly_",
