@@ -79,3 +79,45 @@ async fn the_max_balance_is_the_largest_that_the_token_returns() {
         .await;
     assert!(message.contains("no slot found"), "{message}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_batch_that_is_replaced_or_dropped_has_status_400_on_every_node() {
+    let servers = Servers::start().await;
+    servers.call(1, "evm_setAutomine", json!([false])).await;
+    let send =
+        async |batch: Value| servers.call(1, "wallet_sendCalls", json!([batch])).await["id"].take();
+    let status = async |id: &Value| {
+        servers.call(2, "wallet_getCallsStatus", json!([id])).await["status"].take()
+    };
+    let replaced = send(json!({"calls": [{"to": OTHER}]})).await;
+    assert_eq!(status(&replaced).await, 100);
+    let replacement = json!([{"to": TOKEN, "nonce": "0x0", "gasPrice": "0x10000000000"}]);
+    servers.call(3, "eth_sendTransaction", replacement).await;
+    assert_eq!(status(&replaced).await, 400);
+    servers.call(1, "evm_mine", json!([])).await;
+    assert_eq!(status(&replaced).await, 400);
+
+    let dropped = send(json!({"id": "order-7", "calls": [{"to": OTHER}, {"to": OTHER}]})).await;
+    servers
+        .call(3, "anvil_dropAllTransactions", json!([]))
+        .await;
+    assert_eq!(status(&dropped).await, 400);
+    let unknown = json!([format!("0x{}", "ab".repeat(32))]);
+    assert_eq!(
+        servers.error(2, "wallet_getCallsStatus", unknown).await.0,
+        5730
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_batch_of_an_unknown_or_locked_account_is_unauthorized() {
+    let servers = Servers::start().await;
+    let locked = json!(servers.account(1));
+    servers
+        .call(1, "personal_lockAccount", json!([locked]))
+        .await;
+    for from in [json!(OTHER), locked] {
+        let batch = json!([{"from": from, "calls": [{"to": TOKEN}]}]);
+        assert_eq!(servers.error(2, "wallet_sendCalls", batch).await.0, 4100);
+    }
+}

@@ -2,6 +2,9 @@
 //!
 //! A batch's id is the hashes of its transactions. So no node stores batches, and every node knows their status, also
 //! after a restart or a revert. An id that the app chooses leads to the hashes through the log's key-value store.
+//!
+//! A replaced or dropped transaction leaves no trace in the chain. So a batch that is not mined at once gets a mark in
+//! that store, which distinguishes it from an unknown batch. The marks use a fixed number of keys.
 
 use crate::{
     context::call::{Call, RpcResult},
@@ -32,11 +35,15 @@ pub(super) const METHODS: &[Method] = methods![
 const CALLS_MAX: usize = 128;
 /// The length of an id: 4,096 bytes as hex.
 const ID_MAX: usize = 8_194;
-/// Stands in an id for a call that was refused. The calls behind it were not sent.
+/// The placeholder in an id for a rejected call. The calls after it were not sent.
 const REFUSED: B256 = B256::ZERO;
+/// The number of keys for marks, and of the newest marks that each one keeps.
+const MARK_KEYS: u8 = 64;
+const MARKS_PER_KEY: usize = 32;
 
 const PENDING: u16 = 100;
 const CONFIRMED: u16 = 200;
+const NOT_INCLUDED: u16 = 400;
 const REVERTED: u16 = 500;
 const PARTLY_REVERTED: u16 = 600;
 
@@ -137,9 +144,12 @@ async fn send_calls(call: Call, batch: Batch) -> RpcResult {
     let chain = call.chain().await?;
     batch.check(chain.settings().chain_id)?;
     let from = batch.from.or_else(|| chain.accounts().into_iter().next());
+    if let Err(rejection) = chain.can_send(from.unwrap_or_default(), call.backend.now_ms()) {
+        return Err(RpcError::unauthorized(rejection.to_string()));
+    }
     if let Some(id) = batch.id.clone() {
         let key = key_of(&id);
-        let find = move |view: &View| Ok(Progress::of(view, &id)?.is_some());
+        let find = move |view: &View| Ok(Progress::of(view, &id)?.is_in_chain());
         if call.run_on_view(find).await? {
             return Err(BatchError::DuplicateId.into());
         }
@@ -162,6 +172,10 @@ async fn send_calls(call: Call, batch: Batch) -> RpcResult {
     if let Some(id) = &batch.id {
         store(&call, key_of(id), &hashes).await?;
     }
+    // The calls are sent, so a failure here must not fail the batch.
+    if let Err(error) = mark_unless_mined(&call, hashes[0]).await {
+        tracing::debug!(error = error.message(), "pending batch not marked");
+    }
     let id = batch.id.unwrap_or_else(|| joined(&hashes));
     Ok(Json::object(|o| o.text("id", &id)))
 }
@@ -179,6 +193,31 @@ async fn store(call: &Call, key: String, hashes: &[B256]) -> Result<(), RpcError
     call.write(Write::KvPut { key, value }).await.map(drop)
 }
 
+/// Returns the key for the mark of a batch with this first transaction, and the mark.
+fn mark_of(first: B256) -> (String, String) {
+    let key = format!("wallet_sendCalls/pooled/{}", first[0] % MARK_KEYS);
+    (key, hex::encode(&first[1..9]))
+}
+
+/// Returns the marks under a key, the newest first.
+fn marks<'a>(view: &'a View, key: &str) -> impl Iterator<Item = &'a str> + use<'a> {
+    let entry = view.chain().kv_entry(key).into_iter();
+    entry.flat_map(|entry| entry.value.trim_matches('"').split(','))
+}
+
+/// Marks a batch whose first transaction is in no block. A concurrent batch with the same key may overwrite the mark.
+async fn mark_unless_mined(call: &Call, first: B256) -> Result<(), RpcError> {
+    let view = call.view().await?;
+    if view.transaction(first)?.is_some() {
+        return Ok(());
+    }
+    let (key, mark) = mark_of(first);
+    let mut kept = vec![mark.as_str()];
+    kept.extend(marks(&view, &key).take(MARKS_PER_KEY - 1));
+    let value = serde_json::Value::from(kept.join(",")).to_string();
+    call.write(Write::KvPut { key, value }).await.map(drop)
+}
+
 async fn status(call: Call, id: String) -> RpcResult {
     call.run_on_view(move |view| status_in(view, &id)).await
 }
@@ -189,44 +228,58 @@ async fn show_status(call: Call, id: String) -> RpcResult {
 }
 
 /// The transactions of a batch in a chain.
+#[derive(Default)]
 struct Progress {
     calls: usize,
     mined: Vec<(B256, (Arc<BlockRecord>, usize))>,
     is_pending: bool,
+    is_marked: bool,
 }
 
 impl Progress {
-    /// Returns `None` if the chain has none of the transactions. So an id is free again after a revert or a reset.
-    fn of(view: &View, id: &str) -> Result<Option<Self>, RpcError> {
+    fn of(view: &View, id: &str) -> Result<Self, RpcError> {
         let stored = view.chain().kv_entry(&key_of(id));
         let text = stored.map_or(id, |entry| entry.value.trim_matches('"'));
         let bytes = hex::decode(text).unwrap_or_default();
         let (hashes, rest) = bytes.as_chunks::<32>();
         if !rest.is_empty() || hashes.len() > CALLS_MAX {
-            return Ok(None);
+            return Ok(Self::default());
         }
         let (mut mined, mut is_pending) = (Vec::new(), false);
         for hash in hashes.iter().map(B256::from) {
             mined.extend(view.transaction(hash)?.map(|found| (hash, found)));
             is_pending |= view.chain().pool().get(&hash).is_some();
         }
-        Ok((is_pending || !mined.is_empty()).then_some(Self {
+        let mark = hashes.first().map(|first| mark_of(first.into()));
+        Ok(Self {
             calls: hashes.len(),
             mined,
             is_pending,
-        }))
+            is_marked: mark.is_some_and(|(key, mark)| marks(view, &key).any(|kept| kept == mark)),
+        })
+    }
+
+    /// Returns whether a block or the pool has a transaction. If not, the id is free, as after a revert or a reset.
+    fn is_in_chain(&self) -> bool {
+        self.is_pending || !self.mined.is_empty()
     }
 }
 
 fn status_in(view: &View, id: &str) -> Result<Json, RpcError> {
+    let progress = Progress::of(view, id)?;
+    if !progress.is_in_chain() && !progress.is_marked {
+        return Err(BatchError::UnknownId.into());
+    }
     let Progress {
         calls,
         mined,
         is_pending,
-    } = Progress::of(view, id)?.ok_or(BatchError::UnknownId)?;
+        ..
+    } = progress;
     let successes = (mined.iter()).filter(|(_, (block, at))| block.receipts[*at].receipt.status());
     let status = match successes.count() {
         _ if is_pending => PENDING,
+        0 if mined.is_empty() => NOT_INCLUDED,
         0 => REVERTED,
         count if count == calls => CONFIRMED,
         _ => PARTLY_REVERTED,
