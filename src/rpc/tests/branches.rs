@@ -193,11 +193,14 @@ async fn with_the_flag_numbered_paths_are_branches_as_in_prool() {
     call(&servers, "/1", "evm_mine", json!([])).await;
     assert_eq!(head(&servers, "/1").await, "0x4");
     assert_eq!(head(&servers, "/2").await, "0x3");
-    let started = request(&servers, "GET /1/start", "").await;
+    let (status, started) = request(&servers, "GET /01/start", "").await;
+    let endpoints = json!({"default": {"host": "localhost", "port": 1, "protocol": "http"}});
+    let expected = json!({"url": "http://localhost:1/1", "host": "localhost", "port": 1, "endpoints": endpoints});
     assert_eq!(
-        started,
-        (200, r#"{"url":"http://localhost:1/1"}"#.to_owned())
+        (status, serde_json::from_str::<Value>(&started).unwrap()),
+        (200, expected)
     );
+    assert_eq!(head(&servers, "/001").await, "0x4");
     assert_eq!(head(&servers, "/branch/1").await, "0x4");
 
     servers.call(1, "anvil_mine", json!([3])).await;
@@ -206,6 +209,36 @@ async fn with_the_flag_numbered_paths_are_branches_as_in_prool() {
     assert_eq!(request(&servers, "GET /2/stop", "").await.0, 200);
     assert_eq!(request(&servers, "GET /branch/2", "").await.0, 404);
     assert_eq!(request(&servers, "GET /1/backup", "").await.0, 404);
+}
+
+#[tokio::test]
+async fn a_lease_is_a_branch_until_its_release() {
+    let servers = Servers::configured(|config, _| config.numbered_branches = true).await;
+    let acquire = async || {
+        let (_, body) = request(&servers, "POST /acquire", "").await;
+        let lease: Value = serde_json::from_str(&body).unwrap();
+        let path = lease["url"]
+            .as_str()
+            .unwrap()
+            .replace("http://localhost:1", "");
+        (
+            path,
+            format!("POST /release/{}", lease["token"].as_str().unwrap()),
+        )
+    };
+    let ((first, release), (second, _)) = (acquire().await, acquire().await);
+    call(&servers, &first, "evm_mine", json!([])).await;
+    for (path, number) in [
+        (first.as_str(), "0x1"),
+        (second.as_str(), "0x0"),
+        ("/", "0x0"),
+    ] {
+        assert_eq!(head(&servers, path).await, number, "{path}");
+    }
+    assert_eq!(request(&servers, &release, "").await.0, 204);
+    for line in [release.as_str(), &format!("POST {first}"), "GET /acquire"] {
+        assert_eq!(request(&servers, line, "").await.0, 404, "{line}");
+    }
 }
 
 #[tokio::test]
@@ -222,7 +255,7 @@ async fn making_a_branch_needs_the_right_to_cheat() {
     })
     .await;
     assert_eq!(servers.error(2, "branch_create", json!([])).await.0, -32601);
-    for line in ["POST /1", "GET /1/start", "GET /1/stop"] {
+    for line in ["POST /1", "GET /1/start", "GET /1/stop", "POST /acquire"] {
         assert_eq!(request(&servers, line, "").await.0, 403, "{line}");
     }
 }

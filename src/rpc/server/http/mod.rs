@@ -116,7 +116,7 @@ async fn route(
     let is_chain = match target {
         Target::Main => path == shared.rpc_path(),
         Target::Branch(_) | Target::Chaos(_) | Target::Instance(_) => true,
-        Target::Command(..) | Target::Unknown => false,
+        Target::Command(..) | Target::Lease(_) | Target::Unknown => false,
     };
     let page = page::find(&request, is_chain, shared);
     if let Some(response) = refusal(&request, &caller, page.is_some(), shared) {
@@ -137,6 +137,14 @@ async fn route(
         let (main, _cancel) = Call::new(shared.main(), "", &caller);
         return match pool::command(&main, &shared.urls.branches, name, command).await {
             Ok(json) => plain(StatusCode::OK, json.to_string().into(), Some(JSON)),
+            Err(refusal) => refusal.into(),
+        };
+    }
+    if let (Target::Lease(path), &Method::POST) = (target, request.method()) {
+        let (main, _cancel) = Call::new(shared.main(), "", &caller);
+        return match pool::lease(&main, &shared.urls.branches, path).await {
+            Ok(Some(json)) => plain(StatusCode::OK, json.to_string().into(), Some(JSON)),
+            Ok(None) => plain(StatusCode::NO_CONTENT, Bytes::new(), None),
             Err(refusal) => refusal.into(),
         };
     }

@@ -1,33 +1,42 @@
 //! Serves the paths of prool's pool of instances, with `--branches`: `/N` is the branch `N` of the main chain.
 //!
-//! As in prool, the first use makes it, and it stays until it is stopped.
+//! As in prool, the first use creates it, and it lives until it is stopped. A lease is a branch with a random name.
 
 use super::route::Refusal;
 use crate::{
-    context::{access::Access, call::Call},
+    context::{access::Access, call::Call, host::random},
     endpoint::{
         Endpoint,
-        branches::{Branches, BranchesError, Origin},
+        branches::{self, Branches, BranchesError, Origin},
     },
 };
-use hyper::StatusCode;
+use alloy::primitives::hex;
+use hyper::{StatusCode, Uri};
 use serde_json::{Value, json};
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
-/// The path at which prool's server says that it runs.
+/// The path of prool's health check.
 pub(super) const HEALTH: &str = "/healthcheck";
 /// The length of an instance's number, digits.
 const DIGITS_MAX: usize = 20;
+const ACQUIRE: &str = "/acquire";
+const RELEASE: &str = "/release/";
 
-/// Splits a path such as `/7/start` into an instance and the rest.
+/// Splits a path such as `/7/start` into an instance and the rest. As in prool, leading zeros are ignored.
 pub(super) fn instance_of(path: &str) -> Option<(&str, &str)> {
     let path = path.strip_prefix('/')?;
     let (number, rest) = path.split_at(path.find('/').unwrap_or(path.len()));
     let is_number = number.bytes().all(|byte| byte.is_ascii_digit());
-    (is_number && (1..=DIGITS_MAX).contains(&number.len())).then_some((number, rest))
+    let name = Some(number.trim_start_matches('0')).filter(|name| !name.is_empty());
+    (is_number && (1..=DIGITS_MAX).contains(&number.len())).then_some((name.unwrap_or("0"), rest))
 }
 
-/// Returns an instance, which is made if there is none. `main`: the client's call at the main chain.
+/// Returns whether a path acquires or releases a lease.
+pub(super) fn is_of_lease(path: &str) -> bool {
+    path == ACQUIRE || path.starts_with(RELEASE)
+}
+
+/// Returns an instance, and creates it if needed. `main` is the client's call on the main chain.
 pub(super) async fn started(
     main: &Call,
     branches: &Branches,
@@ -37,17 +46,26 @@ pub(super) async fn started(
         return Ok(endpoint);
     }
     check_right(main)?;
-    let point = main.backend.branch_point().await;
-    let origin = Origin {
-        point: point.map_err(BranchesError::from)?,
-        parent: None,
-        ttl: None,
-    };
-    match branches.create(main, name, origin) {
+    match create(main, branches, name, None).await {
         // A client's first requests may arrive together.
         Ok(()) | Err(BranchesError::Exists(_)) => Ok(branches.get(name)?),
         Err(error) => Err(error.into()),
     }
+}
+
+/// Creates a branch at the head of the main chain.
+async fn create(
+    main: &Call,
+    branches: &Branches,
+    name: &str,
+    ttl: Option<Duration>,
+) -> Result<(), BranchesError> {
+    let origin = Origin {
+        point: main.backend.branch_point().await?,
+        parent: None,
+        ttl,
+    };
+    branches.create(main, name, origin)
 }
 
 /// Runs a command such as `/restart`, and returns the body of its response.
@@ -73,7 +91,43 @@ pub(super) async fn command(
         return Ok(json!({}));
     }
     started(main, branches, name).await?;
-    Ok(json!({ "url": main.url_of(&format!("/{name}")) }))
+    Ok(descriptor(&main.url_of(&format!("/{name}"))))
+}
+
+/// Acquires or releases a lease. Returns the body of the response, which a release does not have.
+pub(super) async fn lease(
+    main: &Call,
+    branches: &Branches,
+    path: &str,
+) -> Result<Option<Value>, Refusal> {
+    check_right(main)?;
+    let name_of = |token: &str| format!("lease-{token}");
+    if let Some(token) = path.strip_prefix(RELEASE) {
+        let existed = branches.delete(&name_of(token));
+        return existed.then_some(None).ok_or_else(Refusal::no_resource);
+    }
+    let token = random::<16>(&*main.node.host).map_err(|error| Refusal {
+        status: StatusCode::SERVICE_UNAVAILABLE,
+        sentence: error.message().to_owned(),
+    })?;
+    let token = hex::encode(token);
+    let name = name_of(&token);
+    // A test that crashes never releases its lease.
+    let ttl = Some(main.node.limits.branch_idle).filter(|ttl| !ttl.is_zero());
+    create(main, branches, &name, ttl).await?;
+    let mut body = descriptor(&main.url_of(&format!("{}{name}", branches::PREFIX)));
+    body["token"] = token.into();
+    Ok(Some(body))
+}
+
+/// Describes an instance as prool does. All instances share the node's host and port, so only `url` selects one.
+fn descriptor(url: &str) -> Value {
+    let uri: Uri = url.parse().unwrap_or_default();
+    let protocol = uri.scheme_str().unwrap_or("http");
+    let default_port = if protocol == "https" { 443 } else { 80 };
+    let (host, port) = (uri.host(), uri.port_u16().unwrap_or(default_port));
+    let endpoint = json!({ "host": host, "port": port, "protocol": protocol });
+    json!({ "url": url, "host": host, "port": port, "endpoints": { "default": endpoint } })
 }
 
 fn check_right(main: &Call) -> Result<(), Refusal> {

@@ -28,6 +28,8 @@ pub(super) enum Target<'a> {
     Instance(&'a str),
     /// A command for such an instance, such as `/stop`.
     Command(&'a str, &'a str),
+    /// The path that acquires or releases one of prool's leases.
+    Lease(&'a str),
     /// Nothing.
     Unknown,
 }
@@ -50,6 +52,7 @@ impl<'a> Target<'a> {
         match pool::instance_of(rest).filter(|_| shared.numbered_branches) {
             Some((name, "")) => Self::Instance(name),
             Some((name, command)) => Self::Command(name, command),
+            None if shared.numbered_branches && pool::is_of_lease(rest) => Self::Lease(rest),
             // A client has appended an empty name.
             None if [branches::PREFIX, chaos::PREFIX]
                 .iter()
@@ -112,6 +115,6 @@ pub(super) async fn endpoint(
             let (main, _cancel) = Call::new(shared.main(), "", caller);
             pool::started(&main, &urls.branches, name).await
         }
-        Target::Command(..) | Target::Unknown => Err(Refusal::no_resource()),
+        Target::Command(..) | Target::Lease(_) | Target::Unknown => Err(Refusal::no_resource()),
     }
 }
