@@ -406,7 +406,8 @@ export interface ChaosFaults {
   /** The probability of status 503. */
   errors?: number | null;
   latency?: { ms?: number | null; jitter?: number | null } | null;
-  rateLimit?: { perSecond?: number | null } | null;
+  /** With `burstSeconds`, the limit is a token bucket that holds the calls of so many seconds. */
+  rateLimit?: { perSecond?: number | null; burstSeconds?: number | null } | null;
   batch?: { max?: number | null } | null;
   logs?: { maxRange?: number | null; maxResults?: number | null; pastHead?: 'empty' | 'error' | null } | null;
   /** Probabilities at each new block. */

@@ -9,6 +9,7 @@ mod access_list;
 mod anvil;
 mod ganache;
 mod hardhat;
+mod imitated;
 mod simulate;
 mod wallet;
 
@@ -110,8 +111,8 @@ enum Cause {
     UnknownTransaction(B256),
     /// An error with ganache's text, and the data of its failure.
     AsGanache(Bytes),
-    /// A refusal in the words of another provider, with its status of HTTP.
-    Imitated(u16),
+    /// Another provider's error, at a chaos URL.
+    Imitated(imitated::Imitation),
 }
 
 /// The data of an outage error.
@@ -166,24 +167,6 @@ impl RpcError {
             self.object = ErrorObjectOwned::owned(old.code(), message, old.data());
         }
         self
-    }
-
-    /// Returns a refusal of another provider, for a chaos URL.
-    pub(crate) fn imitated(
-        status: u16,
-        code: i32,
-        message: &str,
-        data: Option<serde_json::Value>,
-    ) -> Self {
-        Self::from(ErrorObjectOwned::owned(code, message, data)).because(Cause::Imitated(status))
-    }
-
-    /// Returns the status of HTTP that an imitated provider gives with this error.
-    pub(crate) fn status(&self) -> Option<u16> {
-        match self.cause.as_deref() {
-            Some(Cause::Imitated(status)) => Some(*status),
-            _ => None,
-        }
     }
 
     /// Returns the returned data, if the error is that of a revert or a halt.
@@ -379,8 +362,12 @@ impl RpcError {
 
     /// Returns the error as JSON.
     pub(crate) fn to_json(&self) -> Vec<u8> {
+        let json = match self.cause.as_deref() {
+            Some(Cause::Imitated(imitation)) => imitation.to_json(&self.object),
+            _ => serde_json::to_vec(&self.object),
+        };
         // An error object can always be serialized.
-        serde_json::to_vec(&self.object).unwrap_or_default()
+        json.unwrap_or_default()
     }
 
     /// Returns the code.

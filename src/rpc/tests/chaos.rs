@@ -151,6 +151,37 @@ async fn a_backend_that_is_behind_has_a_whole_older_chain() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn geths_range_limit_serves_one_block_more() {
+    let servers = with_logs(4).await;
+    for (dialect, last) in [("geth", 3), ("alchemy", 2), ("infura", 2)] {
+        let url = Url::new(
+            &servers,
+            json!({"dialect": dialect, "logs": {"maxRange": 3}}),
+        )
+        .await;
+        assert!(
+            url.ask("eth_getLogs", range(0, last)).await.is_ok(),
+            "{dialect}"
+        );
+        assert!(
+            url.ask("eth_getLogs", range(0, last + 1)).await.is_err(),
+            "{dialect}"
+        );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn infuras_rate_limit_has_an_event() {
+    let servers = Servers::start().await;
+    let url = Url::new(&servers, json!({"dialect": "infura"})).await;
+    url.steer("chaos_next", json!({"fault": "rateLimit"})).await;
+    let (_, _, response) = url.post(&request("eth_chainId", &json!([]))).await;
+    let error = &response["error"];
+    assert_eq!(json!([error["code"], error["event"]]), json!([429, -33200]));
+    assert!(error["details"].as_str().unwrap().contains("throughput"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn refusals_have_the_forms_of_real_providers() {
     let servers = with_logs(4).await;
     let limits = json!({"maxRange": 5, "maxResults": 2});
@@ -176,9 +207,9 @@ async fn refusals_have_the_forms_of_real_providers() {
         (
             "infura",
             [
-                (429, -32005, "rate exceeded"),
+                (429, 429, "Too Many Requests"),
                 (503, -32603, "unavailable"),
-                (200, -32602, "range 6 exceeds limit of 5"),
+                (200, -32602, "range 7 exceeds limit of 5"),
                 (200, -32005, "[0x1, 0x3]"),
             ],
         ),
@@ -192,7 +223,7 @@ async fn refusals_have_the_forms_of_real_providers() {
             .await;
         }
         assert!(url.ask("eth_chainId", json!([])).await.is_ok());
-        let searches = [range(1, 3), range(1, 3), range(0, 5), range(1, 5)];
+        let searches = [range(1, 3), range(1, 3), range(0, 6), range(1, 5)];
         for (search, (status, code, words)) in searches.iter().zip(forms) {
             let (got, head, answer) = url.post(&request("eth_getLogs", search)).await;
             assert_eq!(

@@ -12,8 +12,8 @@ pub(super) enum Refusal {
     Unavailable,
     /// No backend has answered.
     Timeout,
-    /// The client has sent more calls in this second than it may.
-    RateLimit { per_second: u64, calls: u64 },
+    /// The client has exceeded the rate limit.
+    RateLimit,
     /// A batch has too many calls.
     Batch { max: u64 },
     /// A search for logs has too many blocks.
@@ -23,6 +23,15 @@ pub(super) enum Refusal {
 }
 
 impl Dialect {
+    /// Returns whether a search for logs exceeds a range limit. geth limits `to - from`, so it serves one block more.
+    pub(super) fn exceeds_range(self, from: u64, to: u64, max: u64) -> bool {
+        let distance = to.saturating_sub(from);
+        match self {
+            Self::Geth => distance > max,
+            Self::Alchemy | Self::Infura => distance >= max,
+        }
+    }
+
     /// Returns a refusal in this provider's form.
     pub(super) fn error(self, refusal: Refusal) -> RpcError {
         let plain = |status, code, message: &str| RpcError::imitated(status, code, message, None);
@@ -32,17 +41,15 @@ impl Dialect {
             }
             (Refusal::Unavailable, _) => plain(503, -32603, "service temporarily unavailable"),
             (Refusal::Timeout, _) => plain(504, -32002, "request timed out"),
-            (Refusal::RateLimit { .. }, Self::Geth) => plain(429, -32005, "rate limit exceeded"),
-            (Refusal::RateLimit { .. }, Self::Alchemy) => {
+            (Refusal::RateLimit, Self::Geth) => plain(429, -32005, "rate limit exceeded"),
+            (Refusal::RateLimit, Self::Alchemy) => {
                 let message = "Your app has exceeded its compute units per second capacity.";
                 plain(429, 429, message)
             }
-            (Refusal::RateLimit { per_second, calls }, Self::Infura) => {
-                // Infura's manual has no `rate` around these, but its servers do.
-                let rate =
-                    json!({"allowed_rps": per_second, "backoff_seconds": 1, "current_rps": calls});
-                let data = json!({"rate": rate, "see": "https://infura.io/dashboard"});
-                RpcError::imitated(429, -32005, "project ID request rate exceeded", Some(data))
+            (Refusal::RateLimit, Self::Infura) => {
+                let details = "You have surpassed your allowed throughput limit.";
+                plain(429, 429, "Too Many Requests")
+                    .with_members(json!({"event": -33200, "details": details}))
             }
             (Refusal::Batch { .. }, _) => plain(200, -32600, "batch too large"),
             (Refusal::Range { max, .. }, Self::Geth) => {

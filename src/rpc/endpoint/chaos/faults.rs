@@ -16,6 +16,8 @@ const BLOCKS_MAX: u64 = 128;
 const BACKENDS_MAX: usize = 64;
 /// The longest latency and jitter, milliseconds.
 const LATENCY_MS_MAX: u64 = 60_000;
+/// The largest token bucket of a rate limit, seconds.
+const BURST_SECONDS_MAX: u64 = 3_600;
 
 /// The keys, each with those of its object.
 const KEYS: &[(&str, &[&str])] = &[
@@ -24,7 +26,7 @@ const KEYS: &[(&str, &[&str])] = &[
     ("backends", &[]),
     ("errors", &[]),
     ("latency", &["ms", "jitter"]),
-    ("rateLimit", &["perSecond"]),
+    ("rateLimit", &["perSecond", "burstSeconds"]),
     ("batch", &["max"]),
     ("logs", &["maxRange", "maxResults", "pastHead"]),
     ("socket", &["mute", "close"]),
@@ -49,7 +51,7 @@ fn json_of(profile: Profile) -> &'static str {
         }
         Profile::Geth => r#"{"batch": {"max": 1000}}"#,
         Profile::Alchemy => {
-            r#"{"dialect": "alchemy", "rateLimit": {"perSecond": 25}, "batch": {"max": 1000},
+            r#"{"dialect": "alchemy", "rateLimit": {"perSecond": 25, "burstSeconds": 10}, "batch": {"max": 1000},
                 "logs": {"maxRange": 10, "maxResults": 10000}}"#
         }
         Profile::Infura => {
@@ -72,6 +74,8 @@ pub(super) struct Faults {
     pub(super) latency_ms: u64,
     pub(super) jitter_ms: u64,
     pub(super) calls_per_second: Option<u64>,
+    /// The size of the rate limit's token bucket, in seconds of calls.
+    pub(super) burst_seconds: Option<u64>,
     pub(super) batch_max: Option<u64>,
     pub(super) logs_range_max: Option<u64>,
     pub(super) logs_max: Option<u64>,
@@ -143,6 +147,9 @@ impl Faults {
             "latency.ms" => put(&mut self.latency_ms, json, milliseconds),
             "latency.jitter" => put(&mut self.jitter_ms, json, milliseconds),
             "rateLimit.perSecond" => put(&mut self.calls_per_second, json, limit),
+            "rateLimit.burstSeconds" => put(&mut self.burst_seconds, json, |json| {
+                within(json, 1..=BURST_SECONDS_MAX).map(Some)
+            }),
             "batch.max" => put(&mut self.batch_max, json, limit),
             "logs.maxRange" => put(&mut self.logs_range_max, json, limit),
             "logs.maxResults" => put(&mut self.logs_max, json, limit),
@@ -202,6 +209,7 @@ impl Faults {
         });
         o.object("rateLimit", |o| {
             limit(o, "perSecond", self.calls_per_second);
+            limit(o, "burstSeconds", self.burst_seconds);
         });
         o.object("batch", |o| limit(o, "max", self.batch_max));
         o.object("logs", |o| {

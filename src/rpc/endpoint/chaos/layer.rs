@@ -175,7 +175,7 @@ impl Provider {
             };
             let (start, end) = (number(*from), number(*to));
             if let Some(max) = faults.logs_range_max
-                && end.saturating_sub(start) >= max
+                && faults.dialect.exceeds_range(start, end, max)
             {
                 let (from, to) = (start, end);
                 return Err(refuse(Refusal::Range { max, from, to }));

@@ -22,6 +22,7 @@ mod layer;
 mod ledger;
 pub(super) mod methods;
 mod orders;
+mod rate;
 mod script;
 #[cfg(test)]
 mod tests;

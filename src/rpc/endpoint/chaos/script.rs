@@ -7,6 +7,7 @@ use super::{
     dice::{Dice, Draw, identity},
     faults::Faults,
     journal::{Journal, Subject},
+    rate::RateLimiter,
 };
 use crate::{
     context::access::Access,
@@ -111,8 +112,7 @@ pub(super) struct Script {
     pub(super) journal: Journal,
     /// The orders of `chaos_next`, each with its method; `None`: any.
     certain: Vec<(Fault, Option<&'static str>)>,
-    /// The start of the rate limit's second, and the calls since then.
-    second: Option<(Duration, u64)>,
+    rate: RateLimiter,
     /// The number of calls so far.
     pub(super) calls: u64,
 }
@@ -124,7 +124,7 @@ impl Script {
             dice: Dice::new(seed),
             journal: Journal::default(),
             certain: Vec::new(),
-            second: None,
+            rate: RateLimiter::default(),
             calls: 0,
         }
     }
@@ -190,11 +190,7 @@ impl Script {
 
     fn certain_fate(&self, fault: Fault) -> Fate {
         match fault {
-            Fault::RateLimit => {
-                let per_second = self.faults.calls_per_second.unwrap_or(1);
-                let calls = per_second.saturating_add(1);
-                Fate::Refused(Refusal::RateLimit { per_second, calls })
-            }
+            Fault::RateLimit => Fate::Refused(Refusal::RateLimit),
             Fault::Hang => Fate::Hangs,
             Fault::Behind => Fate::Answered {
                 behind: self.faults.backends.iter().copied().fold(1, u64::max),
@@ -209,10 +205,9 @@ impl Script {
 
     fn drawn_fate(&mut self, call: Arrival<'_>, draw: &Draw, now: Duration) -> Fate {
         if let Some(per_second) = self.faults.calls_per_second
-            && let calls = self.count_in_second(now)
-            && calls > per_second
+            && !self.rate.admit(per_second, self.faults.burst_seconds, now)
         {
-            return Fate::Refused(Refusal::RateLimit { per_second, calls });
+            return Fate::Refused(Refusal::RateLimit);
         }
         let faults = &self.faults;
         let happens = |fault: Fault, probability| {
@@ -236,14 +231,6 @@ impl Script {
         }
     }
 
-    /// Counts a call, and returns the calls of its second.
-    fn count_in_second(&mut self, now: Duration) -> u64 {
-        let is_current = |(start, _): &(Duration, u64)| now < *start + Duration::from_secs(1);
-        let (start, calls) = self.second.filter(is_current).unwrap_or((now, 0));
-        self.second = Some((start, calls + 1));
-        calls + 1
-    }
-
     /// Notes a refusal, and returns it in the provider's words.
     pub(super) fn refuse(&mut self, subject: Option<&Subject>, refusal: Refusal) -> RpcError {
         self.note_refusal(subject, refusal);
@@ -253,7 +240,7 @@ impl Script {
     fn note_refusal(&mut self, subject: Option<&Subject>, refusal: Refusal) {
         let fault = match refusal {
             Refusal::Unavailable | Refusal::Timeout => "error",
-            Refusal::RateLimit { .. } => "rateLimit",
+            Refusal::RateLimit => "rateLimit",
             Refusal::Batch { .. } => "batch",
             Refusal::Range { .. } => "maxRange",
             Refusal::Results { .. } => "maxResults",

@@ -76,15 +76,21 @@ fn spaces_and_the_case_of_digits_make_no_other_request() {
 #[test]
 fn a_rate_limit_counts_the_calls_of_a_second() {
     let mut script = script(&json!({"rateLimit": {"perSecond": 2}}), 0);
-    let refused =
-        [500, 600, 700, 1499, 1500, 1600, 1700].map(|ms| match fate(&mut script, "[]", ms) {
-            Fate::Refused(Refusal::RateLimit {
-                per_second: 2,
-                calls,
-            }) => Some(calls),
-            _ => None,
-        });
-    assert_eq!(refused, [None, None, Some(3), Some(4), None, None, Some(3)]);
+    let refused = [500, 600, 700, 1499, 1500, 1600, 1700]
+        .map(|ms| fate(&mut script, "[]", ms) == Fate::Refused(Refusal::RateLimit));
+    assert_eq!(refused, [false, false, true, true, false, false, true]);
+}
+
+#[test]
+fn alchemy_serves_a_burst_of_ten_seconds_and_refills_steadily() {
+    let mut script = Script::new(Faults::of_profile(Profile::Alchemy).unwrap(), 0);
+    let served = [0, 39, 40, 1_040, 60_000].map(|ms| {
+        let fates = (0..300).map(|_| fate(&mut script, "[]", ms));
+        fates
+            .filter(|fate| *fate != Fate::Refused(Refusal::RateLimit))
+            .count()
+    });
+    assert_eq!(served, [250, 0, 1, 25, 250]);
 }
 
 #[test]
