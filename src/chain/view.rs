@@ -16,7 +16,7 @@ use alloy::{
     primitives::{Address, B256, U256},
 };
 use revm::bytecode::Bytecode;
-use std::{collections::BTreeSet, sync::Arc};
+use std::{cmp::Ordering, collections::BTreeSet, sync::Arc};
 
 /// A failed read.
 #[derive(Debug, thiserror::Error)]
@@ -278,6 +278,18 @@ impl View {
             }
         }
         Ok(modified.into_iter().map(|(_, address)| address).collect())
+    }
+
+    /// Returns the sum of the difficulties up to a block of the chain, or up to the pending block.
+    pub fn total_difficulty(&self, block: &BlockRecord) -> Result<U256, ViewError> {
+        let head = self.chain.head();
+        Ok(match block.header.number.cmp(&head.header.number) {
+            Ordering::Less => self.chain.total_difficulty_at(block, &*self.archive)?,
+            Ordering::Equal => head.total_difficulty,
+            Ordering::Greater => head
+                .total_difficulty
+                .saturating_add(block.header.difficulty),
+        })
     }
 
     /// Returns the rules of a block that is mined now.

@@ -165,7 +165,7 @@ impl Chain {
     }
 
     /// Returns the sum of difficulties up to a block below the head.
-    fn total_difficulty_at(
+    pub(crate) fn total_difficulty_at(
         &self,
         block: &BlockRecord,
         history: &dyn History,

@@ -5,6 +5,7 @@
 pub(crate) mod access;
 pub(crate) mod call;
 pub(crate) mod caller;
+mod clock_leads;
 pub(crate) mod cluster_watch;
 pub(crate) mod event_bus;
 pub(crate) mod execution;
@@ -20,6 +21,7 @@ pub(crate) mod traces;
 pub(crate) mod work;
 
 use crate::protocol::error::RpcError;
+use clock_leads::ClockLeads;
 use cluster_watch::ClusterWatch;
 use event_bus::EventBus;
 use filters::Filters;
@@ -42,6 +44,7 @@ pub(crate) struct Context {
     pub(crate) events: EventBus,
     pub(crate) filters: Filters,
     pub(crate) printer: ExecutionPrinter,
+    pub(crate) clock_leads: ClockLeads,
     /// The subscriptions to the state of the cluster.
     pub(crate) cluster: ClusterWatch,
     /// The name of this chain; `None`: it is the main chain.
@@ -66,6 +69,7 @@ impl Context {
             backend,
             events,
             printer,
+            clock_leads: ClockLeads::default(),
             cluster: ClusterWatch::default(),
             branch: None,
             branch_started: Duration::ZERO,
@@ -86,6 +90,7 @@ impl Context {
             backend,
             events,
             printer: self.printer.beside(),
+            clock_leads: ClockLeads::default(),
             cluster: ClusterWatch::default(),
             branch: Some(name.to_owned()),
             branch_started: self.node.host.uptime(),

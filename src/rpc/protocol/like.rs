@@ -18,6 +18,7 @@ pub enum Like {
 /// What tools expect of a node.
 #[derive(Debug)]
 #[non_exhaustive]
+#[allow(clippy::struct_excessive_bools)] // independent habits, not the states of one machine
 pub struct Persona {
     /// The value of `--like`.
     pub name: &'static str,
@@ -37,6 +38,27 @@ pub struct Persona {
     pub(crate) estimates: Precision,
     /// Whether a transaction without `gas` is sent although its estimate fails.
     pub(crate) sends_failing: bool,
+    /// Whether requests above the gas cap of EIP-7825 are rejected, even if the chain spec has no cap.
+    pub(crate) caps_gas: bool,
+    /// Whether blocks have `totalDifficulty`.
+    pub(crate) shows_total_difficulty: bool,
+    /// Whether the first suggested gas price is based on the genesis block's base fee.
+    pub(crate) suggests_genesis_fee: bool,
+    /// The amount by which snapshot ids are below the chain's, which begin at 1.
+    pub(crate) snapshot_id_shift: u64,
+    pub(crate) time_offset: OffsetForm,
+}
+
+/// The result of `evm_increaseTime`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum OffsetForm {
+    /// The offset of the chain's clock, as a number.
+    Number,
+    /// The same as a decimal string.
+    Decimal,
+    /// A number without the seconds by which blocks were ahead of the clock. Where blocks may share a timestamp, they
+    /// never are.
+    WithoutLead,
 }
 
 /// Praline as itself. Hardhat's network helpers accept only clients whose name begins with a known one.
@@ -51,6 +73,11 @@ pub(crate) const OWN: Persona = Persona {
     struct_logs: StructLogForm::Geth,
     estimates: Precision::Tolerant,
     sends_failing: false,
+    caps_gas: false,
+    shows_total_difficulty: false,
+    suggests_genesis_fee: false,
+    snapshot_id_shift: 0,
+    time_offset: OffsetForm::Number,
 };
 
 impl Like {
@@ -71,6 +98,11 @@ impl Like {
                 struct_logs: StructLogForm::Geth,
                 estimates: Precision::Exact,
                 sends_failing: true,
+                caps_gas: false,
+                shows_total_difficulty: true,
+                suggests_genesis_fee: true,
+                snapshot_id_shift: 1,
+                time_offset: OffsetForm::WithoutLead,
             },
             Self::Ganache => &Persona {
                 name: "ganache",
@@ -92,6 +124,11 @@ impl Like {
                 struct_logs: StructLogForm::Ganache,
                 estimates: Precision::Exact,
                 sends_failing: false,
+                caps_gas: false,
+                shows_total_difficulty: true,
+                suggests_genesis_fee: false,
+                snapshot_id_shift: 0,
+                time_offset: OffsetForm::WithoutLead,
             },
             Self::Hardhat => &Persona {
                 name: "hardhat",
@@ -116,6 +153,11 @@ impl Like {
                 struct_logs: StructLogForm::Padded,
                 estimates: Precision::SpentFirst,
                 sends_failing: false,
+                caps_gas: true,
+                shows_total_difficulty: true,
+                suggests_genesis_fee: false,
+                snapshot_id_shift: 0,
+                time_offset: OffsetForm::Decimal,
             },
         }
     }

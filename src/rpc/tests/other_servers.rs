@@ -1,6 +1,6 @@
 //! Results that follow another server: Tenderly, a wallet (EIP-5792), or the node of `--like`.
 
-use crate::testing::Servers;
+use crate::{ErrorProfile, Like, testing::Servers};
 use alloy::primitives::U256;
 use serde_json::{Value, json};
 
@@ -119,5 +119,115 @@ async fn a_batch_of_an_unknown_or_locked_account_is_unauthorized() {
     for from in [json!(OTHER), locked] {
         let batch = json!([{"from": from, "calls": [{"to": TOKEN}]}]);
         assert_eq!(servers.error(2, "wallet_sendCalls", batch).await.0, 4100);
+    }
+}
+
+async fn like(like: Like) -> Servers {
+    Servers::configured(move |config, _| config.like = Some(like)).await
+}
+
+async fn timestamp(servers: &Servers) -> u64 {
+    let head = head(servers).await;
+    u64::from_str_radix(&head["timestamp"].as_str().unwrap()[2..], 16).unwrap()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn like_anvil_and_ganache_an_increase_returns_the_requested_sum() {
+    for node in [Like::Anvil, Like::Ganache] {
+        let servers = like(node).await;
+        let increase = async || {
+            servers.call(1, "evm_mine", json!([{"blocks": 60}])).await;
+            let before = timestamp(&servers).await;
+            let offset = servers.call(1, "evm_increaseTime", json!([10])).await;
+            servers.call(1, "evm_mine", json!([])).await;
+            assert!(timestamp(&servers).await >= before + 10);
+            offset
+        };
+        assert_eq!(increase().await, 10);
+        let snapshot = servers.call(1, "evm_snapshot", json!([])).await;
+        assert_eq!(increase().await, 20);
+        assert_eq!(increase().await, 30);
+        servers.call(1, "evm_revert", json!([snapshot])).await;
+        assert_eq!(increase().await, 20);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn like_hardhat_an_increase_returns_the_offset_as_a_string() {
+    let servers = like(Like::Hardhat).await;
+    servers.call(1, "evm_mine", json!([{"blocks": 60}])).await;
+    let offset = servers.call(1, "evm_increaseTime", json!([10])).await;
+    assert!(offset.as_str().unwrap().parse::<u64>().unwrap() > 10);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn like_anvil_the_first_snapshot_is_0_and_the_first_price_2_gwei() {
+    let servers = like(Like::Anvil).await;
+    assert_eq!(
+        servers.call(1, "eth_gasPrice", json!([])).await,
+        "0x77359400"
+    );
+    assert_eq!(servers.call(1, "evm_snapshot", json!([])).await, "0x0");
+    servers.call(1, "evm_mine", json!([])).await;
+    let metadata = servers.call(2, "anvil_metadata", json!([])).await;
+    assert_eq!(metadata["snapshots"]["0x0"][0], 0);
+    assert_eq!(servers.call(2, "evm_revert", json!(["0x1"])).await, false);
+    assert_eq!(servers.call(2, "evm_revert", json!(["0x0"])).await, true);
+    assert_eq!(head(&servers).await["number"], "0x0");
+    servers
+        .call(1, "anvil_setNextBlockBaseFeePerGas", json!(["0x0"]))
+        .await;
+    assert_eq!(
+        servers.call(1, "eth_gasPrice", json!([])).await,
+        "0x3b9aca00"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn with_like_blocks_have_a_total_difficulty_and_creations_get_their_estimate() {
+    assert_eq!(
+        head(&Servers::start().await).await.get("totalDifficulty"),
+        None
+    );
+    for node in Like::ALL {
+        let servers = like(node).await;
+        let creation = json!([{"data": "0x60015ff3"}]);
+        let filled = servers
+            .call(1, "eth_fillTransaction", creation.clone())
+            .await;
+        servers.call(1, "eth_sendTransaction", creation).await;
+        let block = servers
+            .call(2, "eth_getBlockByNumber", json!(["0x1", true]))
+            .await;
+        assert_eq!(block["totalDifficulty"], "0x0");
+        let limits = [&block["transactions"][0]["gas"], &filled["tx"]["gas"]];
+        assert_eq!(limits, [&block["gasUsed"]; 2], "{node:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn like_hardhat_gas_above_the_cap_is_rejected() {
+    let servers = Servers::configured(|config, _| {
+        (config.like, config.errors) = (Some(Like::Hardhat), ErrorProfile::Hardhat);
+    })
+    .await;
+    let request = |gas: &str| json!([{"from": servers.account(0), "to": OTHER, "gas": gas}]);
+    let signed = servers
+        .call(1, "eth_signTransaction", request("0x1000001"))
+        .await;
+    let of_send = "Transaction gas limit is 16777217 and exceeds transaction gas cap of 16777216";
+    let of_call = "transaction gas limit (16777217) is greater than the cap (16777216)";
+    let error = servers
+        .error(1, "eth_sendRawTransaction", json!([signed["raw"]]))
+        .await;
+    assert_eq!(error, (-32000, of_send.to_owned()));
+    for (method, message) in [
+        ("eth_sendTransaction", of_send),
+        ("eth_call", of_call),
+        ("eth_estimateGas", of_call),
+    ] {
+        servers.call(1, method, request("0x1000000")).await;
+        let error = servers.error(1, method, request("0x1000001")).await;
+        assert_eq!(error, (-32000, message.to_owned()));
     }
 }

@@ -247,7 +247,7 @@ async fn node_info(call: Call) -> RpcResult {
             o.quantity("baseFee", chain.next_base_fee());
             o.number("chainId", chain.settings().chain_id);
             o.quantity("gasLimit", chain.settings().block_gas_limit);
-            o.quantity("gasPrice", suggested_price(&chain));
+            o.quantity("gasPrice", suggested_price(&chain, call.node.persona()));
         });
         o.object("forkConfig", |o| {
             let upstream = call.backend.upstream().filter(|_| chain.fork().is_some());
@@ -301,6 +301,7 @@ async fn metadata(call: Call) -> RpcResult {
         }
         o.object("snapshots", |o| {
             for (id, number, hash) in chain.live_snapshots() {
+                let id = id - call.node.persona().snapshot_id_shift;
                 o.list(&format!("0x{id:x}"), |list| {
                     list.next().extend_from_slice(number.to_string().as_bytes());
                     write_data(list.next(), hash.as_slice());

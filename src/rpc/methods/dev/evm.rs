@@ -10,6 +10,7 @@ use crate::{
     protocol::{
         error::RpcError,
         format::{self, BlockBody, Json, Object},
+        like::OffsetForm,
         params::{Anything, Argument, Fields, Input, Number, Seconds},
         response::too_large,
     },
@@ -160,26 +161,43 @@ async fn snapshot(call: Call) -> RpcResult {
         Cheat::FurtherSnapshot
     };
     match call.cheat(cheat).await? {
-        Outcome::Snapshot(id) => Ok(Json::quantity(id)),
+        Outcome::Snapshot(id) => Ok(Json::quantity(id - call.node.persona().snapshot_id_shift)),
         outcome => Err(unexpected(&outcome)),
     }
 }
 
 /// Returns `false` for an unknown id.
 async fn revert(call: Call, Number(id): Number<u64>) -> RpcResult {
+    let id = id.saturating_add(call.node.persona().snapshot_id_shift);
     flag(call.cheat(Cheat::Revert { id }).await?)
 }
 
-fn seconds(outcome: Outcome) -> RpcResult {
-    match outcome {
-        Outcome::Seconds(seconds) => Ok(Json::number(seconds)),
+/// Sends a cheat whose outcome is a number of seconds.
+async fn seconds(call: &Call, cheat: Cheat) -> Result<i128, RpcError> {
+    match call.cheat(cheat).await? {
+        Outcome::Seconds(seconds) => Ok(seconds),
         outcome => Err(unexpected(&outcome)),
     }
 }
 
-/// Returns the total offset of the chain's clock as a JSON number.
+/// Returns the total offset of the chain's clock.
 async fn increase_time(call: Call, more: i128) -> RpcResult {
-    seconds(call.cheat(Cheat::IncreaseTime { seconds: more }).await?)
+    let increase = || seconds(&call, Cheat::IncreaseTime { seconds: more });
+    Ok(match call.node.persona().time_offset {
+        OffsetForm::Number => Json::number(increase().await?),
+        OffsetForm::Decimal => Json::text(&increase().await?.to_string()),
+        OffsetForm::WithoutLead => {
+            let chain = call.chain().await?;
+            let before = chain.settings().time_offset_seconds;
+            let clock = i128::from(call.backend.now_ms() / 1000).saturating_add(before);
+            let lead = i128::from(chain.head().header.timestamp).saturating_sub(clock);
+            let after = increase().await?;
+            // A surplus beyond the lead is another client's increase.
+            let surplus = after.saturating_sub(before).saturating_sub(more);
+            let lead = (call.clock_leads).record(before, after, surplus.min(lead).max(0));
+            Json::number(after.saturating_sub(lead))
+        }
+    })
 }
 
 /// The value from which a time is in milliseconds, as in ganache. In seconds it would be in the year 5138.
@@ -192,7 +210,9 @@ async fn set_time(call: Call, Number(time): Number<u64>) -> RpcResult {
         time
     };
     let now_ms = call.backend.now_ms();
-    seconds(call.cheat(Cheat::SetTime { timestamp, now_ms }).await?)
+    seconds(&call, Cheat::SetTime { timestamp, now_ms })
+        .await
+        .map(Json::number)
 }
 
 async fn set_next_timestamp(call: Call, Number(timestamp): Number<u64>) -> RpcResult {

@@ -8,6 +8,7 @@ use crate::{
     methods::table::{Method, methods},
     protocol::{
         block_size::is_large,
+        error::RpcError,
         format::{self, BlockBody, Json},
         params::Argument,
         response::too_large,
@@ -108,25 +109,35 @@ pub(crate) async fn block<B: Argument + Into<BlockId>>(
     full: Option<bool>,
 ) -> RpcResult {
     let id = block.into();
-    if full == Some(true) {
-        let context = Arc::clone(&call.context);
-        let whole = move |b: &BlockRecord| {
-            Ok(in_network(
-                &context,
-                b,
-                format::block(b, BlockBody::Transactions, is_pending(id)),
-            ))
-        };
-        return show_whole(&call, id, whole).await;
+    let Some(block) = call.block(id).await? else {
+        return Ok(Json::null());
+    };
+    let (body, is_long) = match full {
+        Some(true) => (BlockBody::Transactions, is_large(&block)),
+        _ => (BlockBody::Hashes, false),
+    };
+    let total = total_difficulty(&call, &block).await?;
+    let context = Arc::clone(&call.context);
+    let write = move || {
+        let json = Json::object(|o| {
+            format::block_fields(o, &block, body, is_pending(id));
+            o.quantity_if("totalDifficulty", total);
+        });
+        Ok(in_network(&context, &block, json))
+    };
+    call.run_if(is_long, write).await
+}
+
+/// Returns the total difficulty at a block, if the persona shows it.
+async fn total_difficulty(call: &Call, block: &Arc<BlockRecord>) -> Result<Option<U256>, RpcError> {
+    if !call.node.persona().shows_total_difficulty {
+        return Ok(None);
     }
-    show(&call, id, |b| {
-        in_network(
-            &call.context,
-            b,
-            format::block(b, BlockBody::Hashes, is_pending(id)),
-        )
-    })
-    .await
+    let (view, block) = (call.view().await?, Arc::clone(block));
+    // Before the merge, the later blocks are read.
+    let is_long = !view.chain().head().total_difficulty.is_zero();
+    call.run_if(is_long, move || Ok(Some(view.total_difficulty(&block)?)))
+        .await
 }
 
 /// Adds the fields of the chain's network to a block or a header.

@@ -1,5 +1,6 @@
 //! Calls that change nothing: `eth_call`, `eth_estimateGas`, `eth_createAccessList`.
 
+use super::persona_gas;
 use crate::{
     context::{
         call::{Call, RpcResult},
@@ -92,6 +93,7 @@ async fn eth_call(
     state: Option<StateOverride>,
     CallBlock(block): CallBlock,
 ) -> RpcResult {
+    persona_gas::check_call(&call, &request).await?;
     let asked = Arc::new(TracedCall {
         request,
         state,
@@ -135,6 +137,7 @@ async fn estimate_gas(
     state: Option<StateOverride>,
     CallBlock(block): CallBlock,
 ) -> RpcResult {
+    persona_gas::check_call(&call, &request).await?;
     let asked = Arc::new(TracedCall {
         request,
         state,

@@ -6,6 +6,7 @@ use crate::{
     protocol::{
         error::RpcError,
         format::{Json, List, Quantity, write_quantity},
+        like::Persona,
     },
 };
 use alloy::eips::{BlockId, BlockNumberOrTag};
@@ -25,8 +26,13 @@ pub(super) const METHODS: &[Method] = methods![
 
 /// Returns the suggested price of a legacy transaction. The default of the config is used if it is high enough, and
 /// otherwise the next base fee with the suggested tip. The pool's minimum is respected.
-pub(crate) fn suggested_price(chain: &Chain) -> u128 {
-    let base_fee = u128::from(chain.next_base_fee());
+pub(crate) fn suggested_price(chain: &Chain, persona: &Persona) -> u128 {
+    let head = &chain.head().header;
+    let is_first = chain.fork().is_none()
+        && head.number == chain.spec().genesis.number
+        && chain.settings().next_base_fee.is_none();
+    let genesis_fee = (head.base_fee_per_gas).filter(|_| is_first && persona.suggests_genesis_fee);
+    let base_fee = u128::from(chain.next_base_fee().max(genesis_fee.unwrap_or(0)));
     let dev = &chain.spec().dev;
     let price = match dev.default_gas_price {
         Some(price) => price.max(base_fee),
@@ -35,8 +41,9 @@ pub(crate) fn suggested_price(chain: &Chain) -> u128 {
     price.max(chain.settings().min_gas_price)
 }
 
-async fn gas_price(chain: Arc<Chain>) -> RpcResult {
-    Ok(Json::quantity(suggested_price(&chain)))
+async fn gas_price(call: Call) -> RpcResult {
+    let chain = call.chain().await?;
+    Ok(Json::quantity(suggested_price(&chain, call.node.persona())))
 }
 
 async fn priority_fee(chain: Arc<Chain>) -> RpcResult {

@@ -10,6 +10,7 @@ mod deposits;
 pub(crate) mod fees;
 pub(crate) mod filters;
 mod net;
+mod persona_gas;
 mod sign;
 mod simulate;
 mod state;

@@ -2,7 +2,7 @@
 
 use super::{
     deposits::{self, Sent},
-    txpool,
+    persona_gas, txpool,
 };
 use crate::{
     context::{
@@ -102,7 +102,7 @@ async fn with_cell_proofs(
 }
 
 /// Returns the rules of the next block after a linearizable read, because this node may be behind, also after a fork.
-async fn next_rules(call: &Call) -> Result<ForkRules, RpcError> {
+pub(super) async fn next_rules(call: &Call) -> Result<ForkRules, RpcError> {
     let chain = call.chain().await?;
     let timestamp = chain.next_timestamp(call.backend.now_ms());
     Ok(chain.next_rules(timestamp))
@@ -147,7 +147,7 @@ fn has_long_preparation(write: &Write, default_gas: Option<u64>) -> bool {
 /// Sends a transaction and returns its hash. Its turns end with the write, which waits neither for other transactions
 /// nor for a later block.
 pub(crate) async fn submit(call: &Call, write: Write) -> Result<B256, RpcError> {
-    let write = match write {
+    let mut write = match write {
         Write::Transaction(transaction) if transaction.is_blob() => {
             Write::Transaction(with_cell_proofs(call, transaction).await?)
         }
@@ -163,6 +163,7 @@ pub(crate) async fn submit(call: &Call, write: Write) -> Result<B256, RpcError> 
     } else {
         None
     };
+    persona_gas::prepare(call, &mut write).await?;
     // On a fork, the write may ask the live network.
     let asks_network = call.backend.local().fork().is_some();
     let _turn = if asks_network {

@@ -51,6 +51,9 @@ fn rejected(rejection: &Rejection) -> Option<String> {
         Rejection::IntrinsicGasTooLow { gas, needed } | Rejection::FloorDataGas { gas, needed } => {
             format!("Transaction requires at least {needed} gas but got {gas}")
         }
+        Rejection::GasLimitTooHigh { cap, gas } => {
+            format!("Transaction gas limit is {gas} and exceeds transaction gas cap of {cap}")
+        }
         Rejection::UnknownAccount(address) => format!("Unknown account {address:#x}"),
         _ => return None,
     })
