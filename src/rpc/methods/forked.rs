@@ -48,7 +48,7 @@ fn changes_nothing(method: &Method) -> bool {
 /// Answers a call on a fork.
 async fn run_on_fork(method: &Method, call: Call, params: Option<&str>) -> RpcResult {
     if !changes_nothing(method) {
-        return method.answer(call, params).await;
+        return method.invoke(call, params).await;
     }
     let is_short = params.is_none_or(|json| parsed_json_bytes(json.as_bytes()) <= PARSED_BYTES_MAX);
     // The method itself reports invalid parameters.
@@ -72,7 +72,7 @@ async fn run_on_fork(method: &Method, call: Call, params: Option<&str>) -> RpcRe
         }
     }
     let hint = params.filter(|_| is_short).and_then(called);
-    with_facts(&call, hint, |call| method.answer(call, params)).await
+    with_facts(&call, hint, |call| method.invoke(call, params)).await
 }
 
 /// Returns the first parameter if it is a call.
@@ -150,7 +150,7 @@ async fn fee_history(
         hex(newest)
     };
     let own = Value::Array(list).to_string();
-    let after = method.answer(call.clone(), Some(&own)).await?;
+    let after = method.invoke(call.clone(), Some(&own)).await?;
     let parse = |json: Json| serde_json::from_slice::<Value>(&json.into_bytes());
     let (Ok(mut before), Ok(mut after)) = (parse(before), parse(after)) else {
         return Ok(None);
@@ -184,7 +184,7 @@ pub(crate) async fn run(method: &Method, call: Call, params: Option<&str>) -> Rp
     }
     let context = Arc::clone(&call.context);
     let again = call.clone();
-    let result = method.answer(call, params).await;
+    let result = method.invoke(call, params).await;
     // This read may have revealed the fork to this node.
     if result.is_err() && context.backend.local().fork().is_some() {
         return run_on_fork(method, again, params).await;

@@ -16,7 +16,7 @@ use praline_chain::{Chain, view::View};
 use praline_replica::api::ClusterStatus;
 use std::{any::type_name, sync::Arc};
 
-/// Defines a table of methods. A row has words for the authority (`read`, `sign`, `send`, `cheat`, `admin`, `local`, ...)
+/// Defines a table of methods. A row has words for the right (`read`, `sign`, `send`, `cheat`, `admin`, `local`, ...)
 /// and for special properties, then the names, then the function:
 ///
 /// ```text
@@ -54,10 +54,10 @@ pub(crate) enum Concurrency {
     Alone,
 }
 
-/// How a method reaches the blocks of the live network from which the chain forks.
+/// How a method reaches the blocks of the upstream network from which the chain forks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Reach {
-    /// The chain answers alone.
+    /// The chain needs no upstream node.
     Own,
     /// It shows the state after the block that a parameter names. The chain has it from the fork block on.
     State,
@@ -79,7 +79,7 @@ pub(crate) enum Reach {
 pub(crate) struct Method {
     /// Its names. The first one is the main name.
     pub(crate) names: &'static [&'static str],
-    /// The authority that it needs.
+    /// The right that it needs.
     pub(crate) access: Access,
     /// The other calls of a batch that may run concurrently.
     pub(crate) concurrency: Concurrency,
@@ -246,8 +246,8 @@ impl Method {
 }
 
 impl Method {
-    /// Answers a call with the JSON text of its parameters.
-    pub(crate) async fn answer(&self, call: Call, params: Option<&str>) -> RpcResult {
+    /// Handles a call with the JSON text of its parameters.
+    pub(crate) async fn invoke(&self, call: Call, params: Option<&str>) -> RpcResult {
         let quota = Arc::clone(&call.caller.quota);
         let (running, _lists) = {
             let budget = quota.budget();
@@ -262,7 +262,7 @@ impl Method {
     }
 }
 
-/// Describes a parameter, for README's table and the tests of invalid input.
+/// Describes a parameter, for the manual's table and the tests of invalid input.
 #[derive(Clone, Copy, Debug)]
 #[cfg_attr(not(test), allow(dead_code))]
 pub(crate) struct Parameter {
@@ -353,7 +353,7 @@ impl FromCall for Arc<Session> {
 
 /// A function that implements a method. `A` are the types of its arguments.
 #[diagnostic::on_unimplemented(
-    message = "this function cannot answer a method",
+    message = "this function cannot implement a method",
     note = "it must look like `async fn balance(call: Call, address: Address, block: Option<BlockId>) -> RpcResult`: \
             first a type with `FromCall`, then types with `Argument`, or an `Option` of one"
 )]

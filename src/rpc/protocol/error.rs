@@ -51,11 +51,11 @@ const RESOURCE_UNAVAILABLE: i32 = -32002;
 const EXECUTION_REVERTED: i32 = 3;
 /// The EVM stopped a call of `eth_simulateV1`.
 const VM_ERROR: i32 = -32015;
-/// The caller lacks the authority (EIP-1193: "Unauthorized").
+/// The caller lacks the right (EIP-1193: "Unauthorized").
 pub const UNAUTHORIZED: i32 = 4100;
 /// The chain must be added first (EIP-3326).
 const UNKNOWN_CHAIN: i32 = 4902;
-/// The time limit for a receipt is over (EIP-7966).
+/// The time limit for a receipt has expired (EIP-7966).
 const RECEIPT_TIMEOUT: i32 = 4;
 
 /// The style of errors.
@@ -73,7 +73,7 @@ pub enum ErrorProfile {
     Hardhat,
 }
 
-/// The answer for a transaction that was mined and failed.
+/// The response for a transaction that was mined and failed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Failures {
     /// The hash; the receipt has the failure.
@@ -85,13 +85,13 @@ pub enum Failures {
     AsHardhat,
 }
 
-/// The error of an answer. Only this module creates codes.
+/// The error of a response. Only this module creates codes.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct RpcError {
     object: ErrorObjectOwned,
     /// The cause, where another profile has its own text.
     cause: Option<Box<Cause>>,
-    /// The cause of a revert or halt in Solidity's words.
+    /// The cause of a revert or halt as the artifacts explain it.
     inferred: Option<Box<solidity::Cause>>,
 }
 
@@ -128,7 +128,7 @@ struct UnavailableData {
 /// The number of keys in an error.
 const KEYS_SHOWN_MAX: usize = 100;
 
-/// The data of an error for a live network that did not answer.
+/// The data of an error for an upstream node that did not respond.
 #[derive(Serialize)]
 struct UpstreamData {
     /// Whether a retry may succeed. Nothing was done.
@@ -221,8 +221,8 @@ impl RpcError {
     }
 
     /// Returns the error for JSON that is not a request.
-    pub(crate) fn invalid_request(sentence: impl Into<String>) -> Self {
-        Self::new(INVALID_REQUEST, sentence)
+    pub(crate) fn invalid_request(message: impl Into<String>) -> Self {
+        Self::new(INVALID_REQUEST, message)
     }
 
     /// Returns the error for an unknown method. ethers and viem recognize geth's text.
@@ -257,8 +257,8 @@ impl RpcError {
     }
 
     /// Returns the error for invalid parameters, with a text of its own.
-    pub(crate) fn invalid_params(sentence: impl Into<String>) -> Self {
-        Self::new(INVALID_PARAMS, sentence)
+    pub(crate) fn invalid_params(message: impl Into<String>) -> Self {
+        Self::new(INVALID_PARAMS, message)
     }
 
     /// Returns the error for a missing parameter.
@@ -279,21 +279,21 @@ impl RpcError {
     }
 
     /// Returns a permanent error: the requested item does not exist, or the request is not possible.
-    pub(crate) fn server(sentence: impl Into<String>) -> Self {
-        Self::new(SERVER_ERROR, sentence)
+    pub(crate) fn server(message: impl Into<String>) -> Self {
+        Self::new(SERVER_ERROR, message)
     }
 
-    /// Returns the error for a missing authority.
-    pub(crate) fn unauthorized(sentence: impl Into<String>) -> Self {
-        Self::new(UNAUTHORIZED, sentence)
+    /// Returns the error for a missing right.
+    pub(crate) fn unauthorized(message: impl Into<String>) -> Self {
+        Self::new(UNAUTHORIZED, message)
     }
 
     /// Returns the error for a wallet request that names another chain.
     pub(crate) fn unknown_chain(wanted: u64, own: u64) -> Self {
-        let sentence = format!(
+        let message = format!(
             "chain {wanted} cannot be added: this node has only chain {own}; choose another one with `--chain-id`"
         );
-        Self::new(UNKNOWN_CHAIN, sentence)
+        Self::new(UNKNOWN_CHAIN, message)
     }
 
     /// Returns the error for an unknown transaction.
@@ -313,18 +313,18 @@ impl RpcError {
     }
 
     /// Returns the error for a rejected transaction.
-    pub(crate) fn transaction_rejected(sentence: impl Into<String>) -> Self {
-        Self::new(TRANSACTION_REJECTED, sentence)
+    pub(crate) fn transaction_rejected(message: impl Into<String>) -> Self {
+        Self::new(TRANSACTION_REJECTED, message)
     }
 
     /// Returns the error for a limit of this server. A later retry may succeed.
-    pub(crate) fn limit_exceeded(sentence: impl Into<String>) -> Self {
-        Self::new(LIMIT_EXCEEDED, sentence)
+    pub(crate) fn limit_exceeded(message: impl Into<String>) -> Self {
+        Self::new(LIMIT_EXCEEDED, message)
     }
 
-    /// Returns the error for a defect of the node.
-    pub(crate) fn internal(sentence: impl Into<String>) -> Self {
-        Self::new(INTERNAL_ERROR, sentence)
+    /// Returns the error for a bug in the node.
+    pub(crate) fn internal(message: impl Into<String>) -> Self {
+        Self::new(INTERNAL_ERROR, message)
     }
 
     /// Returns the error for a revert, with its data.
@@ -340,7 +340,7 @@ impl RpcError {
     }
 
     fn unavailable(fault: &Unavailable) -> Self {
-        let sentence = fault.to_string();
+        let message = fault.to_string();
         let data = UnavailableData {
             retry_after_ms: fault.retry_after_ms,
             term: fault.term,
@@ -352,7 +352,7 @@ impl RpcError {
         } else {
             LIMIT_EXCEEDED
         };
-        Self::with_data(code, sentence, data)
+        Self::with_data(code, message, data)
     }
 
     /// Returns the error for an invalid imported block. The data has block, field and both values.
@@ -380,7 +380,7 @@ impl RpcError {
         self.object.message()
     }
 
-    /// Returns whether the cluster did not answer.
+    /// Returns whether the cluster did not respond.
     pub(crate) fn is_outage(&self) -> bool {
         matches!(self.code(), LIMIT_EXCEEDED | RESOURCE_UNAVAILABLE)
     }
@@ -457,7 +457,7 @@ impl From<WriteError> for RpcError {
 }
 
 impl From<UpstreamError> for RpcError {
-    /// Errors of the live network reach the client unchanged.
+    /// Upstream errors reach the client unchanged.
     fn from(error: UpstreamError) -> Self {
         match error {
             UpstreamError::Refused { code, message } => {

@@ -28,7 +28,7 @@ pub struct Persona {
     pub version: &'static str,
     /// The config keys with other defaults, and their values as flags have them.
     pub defaults: &'static [(&'static str, &'static str)],
-    /// Whether a chain that is not kept has accounts of a random phrase.
+    /// Whether an ephemeral chain has the accounts of a random mnemonic.
     pub has_random_accounts: bool,
     /// Whether the artifacts are those of the Hardhat project around the working directory.
     pub(crate) finds_artifacts: bool,
@@ -56,8 +56,7 @@ pub(crate) enum OffsetForm {
     Number,
     /// The same as a decimal string.
     Decimal,
-    /// A number without the seconds by which blocks were ahead of the clock. Where blocks may share a timestamp, they
-    /// never are.
+    /// The sum of the requested increases, as a number: the offset without the lead of quick blocks over the clock.
     WithoutLead,
 }
 

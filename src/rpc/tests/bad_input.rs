@@ -44,32 +44,32 @@ impl Server {
         }
     }
 
-    /// The answer to a call whose parameters are this text.
-    async fn answer(&self, method: &str, params: &str) -> Value {
+    /// The response to a call whose parameters are this text.
+    async fn response(&self, method: &str, params: &str) -> Value {
         let call = format!(r#"{{"jsonrpc":"2.0","id":1,"method":"{method}","params":{params}}}"#);
-        let answer = self
+        let response = self
             .endpoint
             .dispatch(call.as_bytes(), &Caller::local(self.endpoint.context()))
             .await;
-        serde_json::from_slice(&answer.unwrap().into_text()).unwrap()
+        serde_json::from_slice(&response.unwrap().into_text()).unwrap()
     }
 
-    /// Code and sentence of the error; `None` of a success.
+    /// Code and message of the error; `None` of a success.
     async fn error(&self, method: &str, params: &Value) -> Option<(i64, String)> {
-        let answer = self.answer(method, &params.to_string()).await;
-        let error = answer.get("error")?;
-        let sentence = error["message"].as_str().unwrap().to_owned();
-        Some((error["code"].as_i64().unwrap(), sentence))
+        let response = self.response(method, &params.to_string()).await;
+        let error = response.get("error")?;
+        let message = error["message"].as_str().unwrap().to_owned();
+        Some((error["code"].as_i64().unwrap(), message))
     }
 
     async fn must_be_refused(&self, method: &str, params: &Value) {
         let error = self.error(method, params).await;
-        let Some((code, sentence)) = error else {
+        let Some((code, message)) = error else {
             panic!("{method} {params}: taken");
         };
-        assert_eq!(code, INVALID_PARAMS, "{method} {params}: {sentence}");
+        assert_eq!(code, INVALID_PARAMS, "{method} {params}: {message}");
         for word in ["::", "enum", "struct", "tuple", "Option<", "serde"] {
-            assert!(!sentence.contains(word), "{method} {params}: {sentence}");
+            assert!(!message.contains(word), "{method} {params}: {message}");
         }
     }
 }
@@ -97,8 +97,8 @@ async fn faults_are_disabled_by_default() {
     let server = Server::new();
     for method in FAULTS {
         let params = Value::Array(fitting(&signature_of(method)));
-        let (_, sentence) = server.error(method, &params).await.unwrap();
-        assert!(sentence.contains("--allow-faults"), "{method}: {sentence}");
+        let (_, message) = server.error(method, &params).await.unwrap();
+        assert!(message.contains("--allow-faults"), "{method}: {message}");
     }
 }
 
@@ -134,20 +134,20 @@ async fn missing_and_extra_parameters() {
         for given in 0..needed {
             let params = Value::Array(fitting(&kinds[..given]));
             server.must_be_refused(name, &params).await;
-            let (_, sentence) = server.error(name, &params).await.unwrap();
+            let (_, message) = server.error(name, &params).await.unwrap();
             assert!(
-                sentence.starts_with("missing value for required argument"),
-                "{name} {params}: {sentence}"
+                message.starts_with("missing value for required argument"),
+                "{name} {params}: {message}"
             );
         }
         let mut params = fitting(&kinds);
         params.extend(vec![json!(1); 5]);
         let params = Value::Array(params);
         server.must_be_refused(name, &params).await;
-        let (_, sentence) = server.error(name, &params).await.unwrap();
+        let (_, message) = server.error(name, &params).await.unwrap();
         assert!(
-            sentence.starts_with("too many arguments, want at most"),
-            "{name}: {sentence}"
+            message.starts_with("too many arguments, want at most"),
+            "{name}: {message}"
         );
         for params in ["{}", "1", "\"x\"", "true"] {
             let params: Value = serde_json::from_str(params).unwrap();
@@ -160,16 +160,16 @@ async fn missing_and_extra_parameters() {
                 continue;
             }
             let error = server.error(name, &params).await;
-            let (code, sentence) = error.unwrap_or_else(|| panic!("{name} {params}: taken"));
+            let (code, message) = error.unwrap_or_else(|| panic!("{name} {params}: taken"));
             assert!(
                 code == INVALID_PARAMS || code == -32600,
-                "{name} {params}: {sentence}"
+                "{name} {params}: {message}"
             );
         }
     }
 }
 
-/// Calls that are well formed, and what geth answers: method, parameters, code, how the sentence begins. `ADDRESS`,
+/// Calls that are well formed, and what geth responses: method, parameters, code, how the message begins. `ADDRESS`,
 /// `HASH`, `PAYLOAD` and `MANY` stand for values that fit (no block has that hash), `FAR` for a block that is not
 /// there.
 const REFUSED: &str = r#"
@@ -248,7 +248,7 @@ eth_noSuchMethod | [] | -32601 the method eth_noSuchMethod does not exist
 /// The second parameter of `testing_buildBlockV1`.
 const PAYLOAD: &str = r#"{"timestamp": "0xffffffff", "prevRandao": "0x00000000000000000000000000000000000000000000000000000000000000aa", "suggestedFeeRecipient": "0x00000000000000000000000000000000000000aa"}"#;
 
-/// Calls that ask for missing items, and are answered with `null`.
+/// Calls that ask for missing items, and return `null`.
 const NOT_FOUND: &str = r#"
 eth_getBlockByNumber | [FAR, false]
 eth_getBlockByHash | [HASH, true]
@@ -293,34 +293,34 @@ async fn unknown_blocks_and_limits() {
     let server = Server::new();
     for (method, params, wanted) in calls(REFUSED) {
         let error = server.error(method, &params).await;
-        let (code, sentence) = error.unwrap_or_else(|| panic!("{method} {params}: taken"));
-        let told = format!("{code} {sentence}");
+        let (code, message) = error.unwrap_or_else(|| panic!("{method} {params}: taken"));
+        let told = format!("{code} {message}");
         assert!(told.starts_with(wanted), "{method} {params}: {told}");
     }
     for (method, params, _) in calls(NOT_FOUND) {
-        let answer = server.answer(method, &params.to_string()).await;
-        let null = answer.get("result") == Some(&Value::Null);
-        assert!(null, "{method} {params}: {answer}");
+        let response = server.response(method, &params.to_string()).await;
+        let null = response.get("result") == Some(&Value::Null);
+        assert!(null, "{method} {params}: {response}");
     }
 }
 
-/// Asserts that any bytes as parameters get an answer, and never an internal error. A fuzzer may call this with any
+/// Asserts that any bytes as parameters get a response, and never an internal error. A fuzzer may call this with any
 /// input.
 async fn survive(server: &Server, method: &str, params: &[u8]) {
     let mut message =
         format!(r#"{{"jsonrpc":"2.0","id":1,"method":"{method}","params":"#).into_bytes();
     message.extend_from_slice(params);
     message.push(b'}');
-    let answer = server
+    let response = server
         .endpoint
         .dispatch(&message, &Caller::local(server.endpoint.context()))
         .await
         .unwrap()
         .into_text();
     let told = || format!("{method} {}", String::from_utf8_lossy(params));
-    let answer: RpcResult =
-        serde_json::from_slice(&answer).unwrap_or_else(|_| panic!("{}", told()));
-    let Some(error) = answer.error else {
+    let response: RpcResult =
+        serde_json::from_slice(&response).unwrap_or_else(|_| panic!("{}", told()));
+    let Some(error) = response.error else {
         return;
     };
     // The only node leads, unless an earlier call stopped its producer.
@@ -336,7 +336,7 @@ async fn survive(server: &Server, method: &str, params: &[u8]) {
     assert!(!faulty, "{}: {}", told(), error.message);
 }
 
-/// An answer whose result is ignored: it may repeat numbers that no type here can hold.
+/// A response whose result is ignored: it may repeat numbers that no type here can hold.
 #[derive(serde::Deserialize)]
 struct RpcResult {
     error: Option<Fault>,
@@ -405,7 +405,7 @@ async fn noise_for_long() {
     };
     let seed = number("PRALINE_NOISE_SEED", 1);
     let time = Duration::from_secs(number("PRALINE_NOISE_SECONDS", 600));
-    // A task of the node that panics would not be seen in an answer.
+    // A task of the node that panics would not be seen in a response.
     let panics = Arc::new(AtomicU64::new(0));
     let (usual_hook, counted) = (panic::take_hook(), Arc::clone(&panics));
     panic::set_hook(Box::new(move |info| {
@@ -414,5 +414,5 @@ async fn noise_for_long() {
     }));
     let calls = noise(time, seed).await;
     assert_eq!(panics.load(Ordering::Relaxed), 0);
-    println!("noise: {calls} calls in {time:?} from seed {seed}, all answered");
+    println!("noise: {calls} calls in {time:?} from seed {seed}, each with a response");
 }

@@ -14,7 +14,7 @@ async fn request(servers: &Servers, line: &str, body: &str) -> (u16, String) {
     (status, body)
 }
 
-async fn answer(servers: &Servers, path: &str, method: &str, params: Value) -> Value {
+async fn response(servers: &Servers, path: &str, method: &str, params: Value) -> Value {
     let call = json!({"jsonrpc": "2.0", "id": 1, "method": method, "params": params});
     let (status, body) = request(servers, &format!("POST {path}"), &call.to_string()).await;
     assert_eq!(status, 200, "{path}: {body}");
@@ -22,9 +22,9 @@ async fn answer(servers: &Servers, path: &str, method: &str, params: Value) -> V
 }
 
 async fn call(servers: &Servers, path: &str, method: &str, params: Value) -> Value {
-    let mut answer = answer(servers, path, method, params).await;
-    assert!(answer.get("error").is_none(), "{method}: {answer}");
-    answer["result"].take()
+    let mut response = response(servers, path, method, params).await;
+    assert!(response.get("error").is_none(), "{method}: {response}");
+    response["result"].take()
 }
 
 async fn head(servers: &Servers, path: &str) -> Value {
@@ -35,7 +35,7 @@ async fn create(servers: &Servers, options: Value) -> Value {
     call(servers, "/", "branch_create", json!([options])).await
 }
 
-async fn refusal(servers: &Servers, options: Value) -> String {
+async fn creation_error(servers: &Servers, options: Value) -> String {
     servers.error(2, "branch_create", json!([options])).await.1
 }
 
@@ -78,7 +78,15 @@ async fn a_branch_is_made_changed_reset_and_deleted() {
     .await;
     let list = servers.call(2, "branch_list", json!([])).await;
     let rows = list.as_array().unwrap().iter();
-    let rows = rows.map(|it| json!([it["name"], it["from"], it["block"], it["head"], it["ttl"]]));
+    let rows = rows.map(|row| {
+        json!([
+            row["name"],
+            row["from"],
+            row["block"],
+            row["head"],
+            row["ttl"]
+        ])
+    });
     let wanted = json!([
         ["a", null, 3, 5, 3600],
         ["b", "a", 5, 5, 3600],
@@ -137,16 +145,20 @@ async fn bad_options_and_the_limit_are_errors() {
         (json!({"block": 1}), "blocks 0 to 0"),
         (json!({"block": "pending"}), "blocks 0 to 0"),
     ] {
-        let error = refusal(&servers, options).await;
+        let error = creation_error(&servers, options).await;
         assert!(error.contains(wanted), "{error}");
     }
     create(&servers, json!({"name": "a"})).await;
     assert!(
-        refusal(&servers, json!({"name": "a"}))
+        creation_error(&servers, json!({"name": "a"}))
             .await
             .contains("exists")
     );
-    assert!(refusal(&servers, json!({})).await.contains("branches_max"));
+    assert!(
+        creation_error(&servers, json!({}))
+            .await
+            .contains("branches_max")
+    );
 }
 
 #[tokio::test]

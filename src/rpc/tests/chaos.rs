@@ -48,11 +48,11 @@ impl<'a> Url<'a> {
 
     /// Returns the result or the error of a call.
     async fn ask(&self, method: &str, params: Value) -> Result<Value, Value> {
-        let (_, _, answer) = self.post(&request(method, &params)).await;
-        answer
+        let (_, _, response) = self.post(&request(method, &params)).await;
+        response
             .get("result")
             .cloned()
-            .ok_or_else(|| answer["error"].clone())
+            .ok_or_else(|| response["error"].clone())
     }
 
     async fn steer(&self, method: &str, argument: Value) -> Value {
@@ -225,15 +225,18 @@ async fn refusals_have_the_forms_of_real_providers() {
         assert!(url.ask("eth_chainId", json!([])).await.is_ok());
         let searches = [range(1, 3), range(1, 3), range(0, 6), range(1, 5)];
         for (search, (status, code, words)) in searches.iter().zip(forms) {
-            let (got, head, answer) = url.post(&request("eth_getLogs", search)).await;
+            let (got, head, response) = url.post(&request("eth_getLogs", search)).await;
             assert_eq!(
-                (got, &answer["error"]["code"], &answer["id"]),
+                (got, &response["error"]["code"], &response["id"]),
                 (status, &json!(code), &json!(1)),
-                "{answer}"
+                "{response}"
             );
             assert!(
-                answer["error"]["message"].as_str().unwrap().contains(words),
-                "{answer}"
+                response["error"]["message"]
+                    .as_str()
+                    .unwrap()
+                    .contains(words),
+                "{response}"
             );
             assert_eq!(head.contains("retry-after: 1"), status == 429, "{head}");
         }
@@ -258,16 +261,23 @@ async fn the_calls_of_a_batch_fail_one_by_one() {
     let servers = Servers::start().await;
     let faults = json!({"errors": 1, "methods": ["eth_chainId"], "batch": {"max": 2}});
     let url = Url::new(&servers, faults).await;
-    let [id, number] = ["eth_chainId", "eth_blockNumber"].map(|it| request(it, &json!([])));
-    let (status, _, answers) = url.post(&json!([id, number])).await;
+    let [id, number] = ["eth_chainId", "eth_blockNumber"].map(|method| request(method, &json!([])));
+    let (status, _, responses) = url.post(&json!([id, number])).await;
     assert_eq!(
-        (status, &answers[0]["error"]["code"], &answers[1]["result"]),
+        (
+            status,
+            &responses[0]["error"]["code"],
+            &responses[1]["result"]
+        ),
         (200, &json!(-32603), &json!("0x0"))
     );
     let notification = json!({"jsonrpc": "2.0", "method": "eth_chainId"});
-    let (_, _, answer) = url.post(&json!([notification, number, number])).await;
+    let (_, _, response) = url.post(&json!([notification, number, number])).await;
     let error = json!({"code": -32600, "message": "batch too large"});
-    assert_eq!(answer, json!([{"jsonrpc": "2.0", "id": 1, "error": error}]));
+    assert_eq!(
+        response,
+        json!([{"jsonrpc": "2.0", "id": 1, "error": error}])
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,16 +1,16 @@
-//! Words the refusals of a provider as real ones do. Clients match these statuses, codes and texts to decide on a
-//! retry, and read ranges of blocks from them.
+//! Formats a chaos URL's errors as real providers do. Clients match these statuses, codes and messages to decide on
+//! a retry, and parse block ranges from them.
 
 use super::Dialect;
 use crate::protocol::error::RpcError;
 use serde_json::json;
 
-/// The reason for which a provider refuses a request.
+/// Why a provider fails a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Refusal {
+pub(super) enum ProviderError {
     /// A backend has failed.
     Unavailable,
-    /// No backend has answered.
+    /// No backend has responded.
     Timeout,
     /// The client has exceeded the rate limit.
     RateLimit,
@@ -32,30 +32,32 @@ impl Dialect {
         }
     }
 
-    /// Returns a refusal in this provider's form.
-    pub(super) fn error(self, refusal: Refusal) -> RpcError {
+    /// Returns an error in this provider's form.
+    pub(super) fn error(self, reason: ProviderError) -> RpcError {
         let plain = |status, code, message: &str| RpcError::imitated(status, code, message, None);
-        match (refusal, self) {
-            (Refusal::Unavailable, Self::Alchemy) => {
+        match (reason, self) {
+            (ProviderError::Unavailable, Self::Alchemy) => {
                 plain(503, -32001, "Unable to complete request at this time.")
             }
-            (Refusal::Unavailable, _) => plain(503, -32603, "service temporarily unavailable"),
-            (Refusal::Timeout, _) => plain(504, -32002, "request timed out"),
-            (Refusal::RateLimit, Self::Geth) => plain(429, -32005, "rate limit exceeded"),
-            (Refusal::RateLimit, Self::Alchemy) => {
+            (ProviderError::Unavailable, _) => {
+                plain(503, -32603, "service temporarily unavailable")
+            }
+            (ProviderError::Timeout, _) => plain(504, -32002, "request timed out"),
+            (ProviderError::RateLimit, Self::Geth) => plain(429, -32005, "rate limit exceeded"),
+            (ProviderError::RateLimit, Self::Alchemy) => {
                 let message = "Your app has exceeded its compute units per second capacity.";
                 plain(429, 429, message)
             }
-            (Refusal::RateLimit, Self::Infura) => {
+            (ProviderError::RateLimit, Self::Infura) => {
                 let details = "You have surpassed your allowed throughput limit.";
                 plain(429, 429, "Too Many Requests")
                     .with_members(json!({"event": -33200, "details": details}))
             }
-            (Refusal::Batch { .. }, _) => plain(200, -32600, "batch too large"),
-            (Refusal::Range { max, .. }, Self::Geth) => {
+            (ProviderError::Batch { .. }, _) => plain(200, -32600, "batch too large"),
+            (ProviderError::Range { max, .. }, Self::Geth) => {
                 plain(200, -32602, &format!("exceed maximum block range {max}"))
             }
-            (Refusal::Range { max, from, .. }, Self::Alchemy) => {
+            (ProviderError::Range { max, from, .. }, Self::Alchemy) => {
                 let to = from.saturating_add(max - 1);
                 let message = format!(
                     "Under the Free tier plan, you can make eth_getLogs requests with up to a {max} block range. \
@@ -63,7 +65,7 @@ impl Dialect {
                 );
                 plain(400, -32600, &message)
             }
-            (Refusal::Range { max, from, to }, Self::Infura) => {
+            (ProviderError::Range { max, from, to }, Self::Infura) => {
                 let blocks = (to - from).saturating_add(1);
                 plain(
                     200,
@@ -71,19 +73,19 @@ impl Dialect {
                     &format!("range {blocks} exceeds limit of {max}"),
                 )
             }
-            (Refusal::Results { max, .. }, Self::Geth) => plain(
+            (ProviderError::Results { max, .. }, Self::Geth) => plain(
                 200,
                 -32005,
                 &format!("query returned more than {max} results"),
             ),
-            (Refusal::Results { from, to, .. }, Self::Alchemy) => {
+            (ProviderError::Results { from, to, .. }, Self::Alchemy) => {
                 let message = format!(
                     "Log response size exceeded. Based on your parameters and the response size limit, \
                      this block range should work: [{from:#x}, {to:#x}]"
                 );
                 plain(400, -32602, &message)
             }
-            (Refusal::Results { max, from, to }, Self::Infura) => {
+            (ProviderError::Results { max, from, to }, Self::Infura) => {
                 let (from, to) = (format!("{from:#X}"), format!("{to:#X}"));
                 let message = format!(
                     "query returned more than {max} results. Try with this block range [{from}, {to}]."

@@ -1,4 +1,4 @@
-//! Reads what a provider does wrong, and defines the profiles.
+//! Parses a provider's faults, and defines the profiles.
 
 use super::{Dialect, PastHead, Profile};
 use crate::{
@@ -19,7 +19,7 @@ const LATENCY_MS_MAX: u64 = 60_000;
 /// The largest token bucket of a rate limit, seconds.
 const BURST_SECONDS_MAX: u64 = 3_600;
 
-/// The keys, each with those of its object.
+/// The keys, each with its nested keys.
 const KEYS: &[(&str, &[&str])] = &[
     ("dialect", &[]),
     ("methods", &[]),
@@ -60,7 +60,7 @@ fn json_of(profile: Profile) -> &'static str {
     }
 }
 
-/// What a provider does wrong. Each `f64` is a probability; the default is an honest provider.
+/// The faults of a provider. Each `f64` is a probability; the default is a provider without faults.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Faults {
     /// The profile with which they began.
@@ -99,7 +99,7 @@ impl Faults {
         faults.changed(&Fields::parse(budget.input(json_of(profile)))?, &[])
     }
 
-    /// Returns these faults with those of an object, in which `null` ends a fault. `others` are its further keys.
+    /// Applies an object's faults to these; `null` clears a fault. `others` are the other keys that it may have.
     pub(super) fn changed(mut self, fields: &Fields<'_>, others: &[&str]) -> Result<Self, String> {
         let keys = others.iter().copied().chain(KEYS.iter().map(|key| key.0));
         fields.only(&keys.collect::<Vec<_>>())?;
@@ -114,7 +114,8 @@ impl Faults {
                     self.set(&format!("{key}.{name}"), json)?;
                 }
             } else {
-                let object = Fields::parse(json).and_then(|it| it.only(inner).map(|()| it));
+                let object =
+                    Fields::parse(json).and_then(|object| object.only(inner).map(|()| object));
                 let object = object.map_err(|problem| format!("{key}: {problem}"))?;
                 for (name, json) in object.iter() {
                     self.set(&format!("{key}.{name}"), json)?;
@@ -126,11 +127,11 @@ impl Faults {
 
     fn set(&mut self, key: &str, json: Input<'_>) -> Result<(), String> {
         fn put<T: Default>(
-            place: &mut T,
+            field: &mut T,
             json: Input<'_>,
             read: impl FnOnce(Input<'_>) -> Result<T, String>,
         ) -> Result<(), String> {
-            *place = if json.text == "null" {
+            *field = if json.text == "null" {
                 T::default()
             } else {
                 read(json)?
@@ -140,7 +141,7 @@ impl Faults {
         let limit = |json: Input<'_>| within(json, 1..=u64::MAX).map(Some);
         let milliseconds = |json: Input<'_>| within(json, 0..=LATENCY_MS_MAX);
         match key {
-            "dialect" => put(&mut self.dialect, json, |it| word(it, Dialect::NAMES)),
+            "dialect" => put(&mut self.dialect, json, |json| word(json, Dialect::NAMES)),
             "methods" => put(&mut self.methods, json, method_names),
             "backends" => put(&mut self.backends, json, backends),
             "errors" => put(&mut self.errors, json, probability),
@@ -153,17 +154,19 @@ impl Faults {
             "batch.max" => put(&mut self.batch_max, json, limit),
             "logs.maxRange" => put(&mut self.logs_range_max, json, limit),
             "logs.maxResults" => put(&mut self.logs_max, json, limit),
-            "logs.pastHead" => put(&mut self.past_head, json, |it| word(it, PastHead::NAMES)),
+            "logs.pastHead" => put(&mut self.past_head, json, |json| {
+                word(json, PastHead::NAMES)
+            }),
             "socket.mute" => put(&mut self.mute, json, probability),
             "socket.close" => put(&mut self.close, json, probability),
             "send.lose" => put(&mut self.lose, json, probability),
-            "send.delayBlocks" => put(&mut self.delay_blocks, json, |it| {
-                within(it, 0..=BLOCKS_MAX)
+            "send.delayBlocks" => put(&mut self.delay_blocks, json, |json| {
+                within(json, 0..=BLOCKS_MAX)
             }),
             "send.failAfterAccept" => put(&mut self.fail_after_accept, json, probability),
             "reorg.rate" => put(&mut self.reorg_rate, json, probability),
-            "reorg.depth" => put(&mut self.reorg_depth, json, |it| {
-                within(it, 1..=BLOCKS_MAX).map(Some)
+            "reorg.depth" => put(&mut self.reorg_depth, json, |json| {
+                within(json, 1..=BLOCKS_MAX).map(Some)
             }),
             _ => Err("unknown key".to_owned()),
         }
@@ -180,7 +183,7 @@ impl Faults {
         self.reorg_depth.unwrap_or(2)
     }
 
-    /// Returns all that decides on reorgs, for a comparison.
+    /// Returns the reorg settings, for a comparison.
     pub(super) fn reorgs(&self) -> (u64, u64) {
         (self.reorg_rate.to_bits(), self.reorg_depth())
     }
@@ -254,12 +257,12 @@ fn within(json: Input<'_>, range: RangeInclusive<u64>) -> Result<u64, String> {
 
 fn backends(json: Input<'_>) -> Result<Vec<u64>, String> {
     let backends: Vec<Number<u64>> = Vec::read(json)?;
-    if backends.len() > BACKENDS_MAX || backends.iter().any(|it| it.0 > BLOCKS_MAX) {
+    if backends.len() > BACKENDS_MAX || backends.iter().any(|lag| lag.0 > BLOCKS_MAX) {
         return Err(format!(
             "at most {BACKENDS_MAX} backends may each be at most {BLOCKS_MAX} blocks behind"
         ));
     }
-    Ok(backends.into_iter().map(|it| it.0).collect())
+    Ok(backends.into_iter().map(|lag| lag.0).collect())
 }
 
 fn method_names(json: Input<'_>) -> Result<Vec<&'static str>, String> {
@@ -271,13 +274,13 @@ fn method_names(json: Input<'_>) -> Result<Vec<&'static str>, String> {
     Ok(names)
 }
 
-/// Refuses a name that no call has, because its fault would never happen.
+/// Rejects an unknown or exempt method, because its fault would never happen.
 pub(super) fn method_name(name: &str) -> Result<&'static str, String> {
     let found = registry::names().find(|known| *known == name && !super::is_exempt(known));
     found.ok_or_else(|| format!("\"{name:.80}\" is no method that can have faults"))
 }
 
-/// Reads one of some words.
+/// Parses one of the given names.
 pub(super) fn word<T: Copy>(json: Input<'_>, words: &[(&str, T)]) -> Result<T, String> {
     let word = String::read(json)?;
     let found = words.iter().find(|known| known.0 == word);

@@ -2,7 +2,7 @@
 
 use super::{
     PastHead, Provider,
-    dialect::Refusal,
+    dialect::ProviderError,
     dice::identity,
     is_exempt,
     journal::Subject,
@@ -31,10 +31,10 @@ use std::{sync::Arc, time::Duration};
 
 /// The time after which a call that hangs gets an error. Clients give up sooner, except ethers with its five minutes.
 const HANG_TIME: Duration = Duration::from_mins(2);
-/// The size of an answer whose logs are read without a thread of their own, bytes.
+/// The size of a response whose logs are read without a thread of their own, bytes.
 const SHORT_BYTES: usize = 64 * 1024;
 
-/// The methods whose parameter is a random id, which must not decide on faults.
+/// The methods whose parameter is a random id, which must not influence the draw.
 const WITH_ID: [&str; 4] = [
     "eth_getFilterChanges",
     "eth_getFilterLogs",
@@ -42,7 +42,7 @@ const WITH_ID: [&str; 4] = [
     "eth_unsubscribe",
 ];
 
-/// Finds the logs in an answer.
+/// Finds the logs in a response.
 type ReadLogs = fn(&[u8]) -> Option<Vec<Served>>;
 
 /// Puts a provider in front of a chain.
@@ -53,7 +53,9 @@ impl Layer for ChaosLayer {
     fn admit_batch(&self, calls: usize) -> Result<(), RpcError> {
         let mut script = self.0.script.lock();
         match script.faults.batch_max {
-            Some(max) if calls as u64 > max => Err(script.refuse(None, Refusal::Batch { max })),
+            Some(max) if calls as u64 > max => {
+                Err(script.refuse(None, ProviderError::Batch { max }))
+            }
             _ => Ok(()),
         }
     }
@@ -97,20 +99,20 @@ impl Provider {
             return next.run(call).await;
         }
         self.catch_up(&call.context).await;
-        let text = params.filter(|it| *it != "null").unwrap_or("[]");
+        let text = params.filter(|params| *params != "null").unwrap_or("[]");
         let arrival = Arrival {
             method: name,
             kind: Kind::of(method),
             params: if method.has_secrets { "[…]" } else { text },
             identity: identity(name, if WITH_ID.contains(&name) { "" } else { text }),
         };
-        let plan = self.script.lock().call(arrival, call.node.host.uptime());
-        if !plan.latency.is_zero() {
-            call.node.host.sleep(plan.latency).await;
+        let decision = self.script.lock().call(arrival, call.node.host.uptime());
+        if !decision.latency.is_zero() {
+            call.node.host.sleep(decision.latency).await;
         }
-        let subject = &plan.subject;
-        let refusal = match plan.fate {
-            Fate::Answered { behind } => {
+        let subject = &decision.subject;
+        let reason = match decision.fate {
+            Fate::Served { behind } => {
                 call.behind = behind;
                 return self.serve(call, next, subject).await;
             }
@@ -118,26 +120,26 @@ impl Provider {
             Fate::Held { blocks } => {
                 return self.hold(call, next, subject, Some(blocks)).await;
             }
-            Fate::Refused(refusal) => refusal,
+            Fate::Refused(reason) => reason,
             Fate::Hangs => {
                 call.node.host.sleep(HANG_TIME).await;
-                Refusal::Timeout
+                ProviderError::Timeout
             }
             Fate::FailsAfterAccept => {
                 next.run(call).await?;
                 let detail = "the transaction was accepted, and the client got an error";
                 self.note(Some(subject), "failAfterAccept", detail.to_owned());
-                Refusal::Unavailable
+                ProviderError::Unavailable
             }
         };
-        Err(self.script.lock().faults.dialect.error(refusal))
+        Err(self.script.lock().faults.dialect.error(reason))
     }
 
     pub(super) fn note(&self, subject: Option<&Subject>, fault: &'static str, detail: String) {
         self.script.lock().journal.add(subject, fault, detail);
     }
 
-    /// Answers truly for the call's backend, and records the logs in the answer.
+    /// Serves the correct result for the call's backend, and records the logs in the response.
     async fn serve(&self, call: Call, next: Next<'_>, subject: &Subject) -> RpcResult {
         let (read, source) = match call.method {
             "eth_getLogs" => return self.search(call, next.params, subject).await,
@@ -148,13 +150,13 @@ impl Provider {
             | "eth_sendTransactionSync" => (in_receipt as ReadLogs, Source::Receipt),
             _ => return next.run(call).await,
         };
-        let answer = next.run(call.clone()).await?;
-        let (answer, logs) = with_logs(&call, answer, read).await?;
+        let response = next.run(call.clone()).await?;
+        let (response, logs) = with_logs(&call, response, read).await?;
         self.ledger.lock().record(logs, source);
-        Ok(answer)
+        Ok(response)
     }
 
-    /// Answers `eth_getLogs` within the provider's limits.
+    /// Serves `eth_getLogs` within the provider's limits.
     async fn search(&self, call: Call, params: Option<&str>, subject: &Subject) -> RpcResult {
         let budget = call.budget();
         let params = Params::parse(params, &budget)?;
@@ -162,9 +164,9 @@ impl Provider {
         let mut criteria: FilterCriteria = params.required(0)?;
         let faults = self.script.lock().faults.clone();
         let faults = Some(faults)
-            .filter(|it| it.concern(call.method))
+            .filter(|faults| faults.concern(call.method))
             .unwrap_or_default();
-        let refuse = |refusal| self.script.lock().refuse(Some(subject), refusal);
+        let refuse = |reason| self.script.lock().refuse(Some(subject), reason);
         let mut first = None;
         if let FilterRange::Blocks { from, to } = &mut criteria.range {
             let view = call.view().await?;
@@ -178,7 +180,7 @@ impl Provider {
                 && faults.dialect.exceeds_range(start, end, max)
             {
                 let (from, to) = (start, end);
-                return Err(refuse(Refusal::Range { max, from, to }));
+                return Err(refuse(ProviderError::Range { max, from, to }));
             }
             let is_reversed = start > end && matches!(to, Some(BlockNumberOrTag::Number(_)));
             if faults.past_head == PastHead::Empty && start.max(end) > head && !is_reversed {
@@ -191,18 +193,18 @@ impl Provider {
             }
             first = Some(start);
         }
-        let answer = methods::find_logs(call.clone(), criteria).await?;
-        let (answer, logs) = with_logs(&call, answer, listed).await?;
+        let response = methods::find_logs(call.clone(), criteria).await?;
+        let (response, logs) = with_logs(&call, response, listed).await?;
         if let Some(max) = faults.logs_max
             && let Some(excess) = usize::try_from(max).ok().and_then(|max| logs.get(max))
         {
             let full: u64 = excess.block_number.to();
             let from = first.unwrap_or(full);
             let to = full.saturating_sub(1).max(from);
-            return Err(refuse(Refusal::Results { max, from, to }));
+            return Err(refuse(ProviderError::Results { max, from, to }));
         }
         self.ledger.lock().record(logs, Source::Logs);
-        Ok(answer)
+        Ok(response)
     }
 
     /// Returns the hash of a transaction, and sends it after some blocks; `None`: never.
@@ -213,7 +215,7 @@ impl Provider {
         subject: &Subject,
         blocks: Option<u64>,
     ) -> RpcResult {
-        // The method reports what is invalid. It also takes the transactions of senders without a key.
+        // The method itself reports invalid input, and handles senders without a key.
         let Some(transaction) = signed(&call, next.params).await else {
             return next.run(call).await;
         };
@@ -239,26 +241,26 @@ async fn signed(call: &Call, params: Option<&str>) -> Option<SignedTransaction> 
             .ok()?
     } else {
         let sign = registry::all().find(|method| method.names.contains(&"eth_signTransaction"))?;
-        let answer = methods::forked::run(sign, call.clone(), params)
+        let response = methods::forked::run(sign, call.clone(), params)
             .await
             .ok()?;
-        serde_json::from_slice::<Signed>(answer.as_bytes())
+        serde_json::from_slice::<Signed>(response.as_bytes())
             .ok()?
             .raw
     };
     SignedTransaction::decode_network(&raw).ok()
 }
 
-/// Returns an answer with the logs that `read` finds in it.
+/// Returns a response with the logs that `read` finds in it.
 async fn with_logs(
     call: &Call,
-    answer: Json,
+    response: Json,
     read: ReadLogs,
 ) -> Result<(Json, Vec<Served>), RpcError> {
-    let is_long = answer.as_bytes().len() > SHORT_BYTES;
+    let is_long = response.as_bytes().len() > SHORT_BYTES;
     let work = move || {
-        let logs = read(answer.as_bytes()).unwrap_or_default();
-        Ok((answer, logs))
+        let logs = read(response.as_bytes()).unwrap_or_default();
+        Ok((response, logs))
     };
     call.run_if(is_long, work).await
 }
@@ -278,5 +280,10 @@ fn in_receipt(json: &[u8]) -> Option<Vec<Served>> {
 
 fn in_receipts(json: &[u8]) -> Option<Vec<Served>> {
     let receipts: Vec<Receipt> = serde_json::from_slice(json).ok()?;
-    Some(receipts.into_iter().flat_map(|it| it.logs).collect())
+    Some(
+        receipts
+            .into_iter()
+            .flat_map(|receipt| receipt.logs)
+            .collect(),
+    )
 }

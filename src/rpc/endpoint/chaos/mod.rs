@@ -1,10 +1,11 @@
-//! Providers that misbehave on order: further URLs of a chain, whose answers have the faults of real providers.
+//! Chaos URLs: additional URLs of a chain, whose responses have the faults of real providers.
 //!
 //! ```text
-//! words, faults     what a provider does wrong
-//! dialect           how it words a refusal
+//! words, faults     a provider's faults
+//! dialect           the form of its errors
+//! rate              the rate limit
 //! dice, script      what happens to each call, socket and block: pure, from a seed
-//! layer, follow     do that to calls, and to the chain
+//! layer, follow     apply that to calls, and to the chain
 //! journal, ledger   what was done, and which logs were served
 //! check             compares logs with the true chain
 //! ```
@@ -53,7 +54,7 @@ pub(crate) const PREFIX: &str = "/chaos/";
 /// The memory for the served logs and the delayed transactions of all providers, bytes.
 const MEMORY_BYTES: usize = 64 << 20;
 
-/// Returns whether a method is never faulty, so that a test can steer through the URL that it tests.
+/// Returns whether a method is never faulty, so that a test can control faults through the URL that it tests.
 fn is_exempt(method: &str) -> bool {
     ["chaos_", "cluster_", "branch_"]
         .iter()
@@ -79,7 +80,11 @@ impl Provider {
     /// Waits until the provider is deleted.
     pub(crate) async fn deleted(&self) {
         // The sender lives as long as `self`.
-        let _ = self.is_deleted.subscribe().wait_for(|it| *it).await;
+        let _ = self
+            .is_deleted
+            .subscribe()
+            .wait_for(|is_deleted| *is_deleted)
+            .await;
     }
 
     /// Writes its settings and counts.

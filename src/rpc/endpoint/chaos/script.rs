@@ -3,7 +3,7 @@
 
 use super::{
     Fault,
-    dialect::Refusal,
+    dialect::ProviderError,
     dice::{Dice, Draw, identity},
     faults::Faults,
     journal::{Journal, Subject},
@@ -18,7 +18,7 @@ use crate::{
 use alloy::primitives::B256;
 use std::time::Duration;
 
-/// The number of certain faults that may wait.
+/// The limit on queued faults of `chaos_next`.
 const CERTAIN_MAX: usize = 1_000;
 /// The number of newest blocks that may cause a reorg when many come at once.
 const BLOCKS_DRAWN_MAX: u64 = 128;
@@ -71,7 +71,7 @@ pub(super) struct Arrival<'a> {
 
 /// What happens to a call.
 #[derive(Debug)]
-pub(super) struct Plan {
+pub(super) struct Decision {
     pub(super) subject: Subject,
     pub(super) latency: Duration,
     pub(super) fate: Fate,
@@ -80,11 +80,11 @@ pub(super) struct Plan {
 /// What happens to a call after its latency.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Fate {
-    /// A backend that is so many blocks behind answers it.
-    Answered {
+    /// A backend that is so many blocks behind serves it.
+    Served {
         behind: u64,
     },
-    Refused(Refusal),
+    Refused(ProviderError),
     Hangs,
     /// Its transaction gets a hash, and is dropped.
     Lost,
@@ -104,7 +104,7 @@ pub(super) struct Reorg {
     pub(super) earlier: bool,
 }
 
-/// The faults of a provider, and what it remembers to apply them.
+/// The faults of a provider, and the state for applying them.
 #[derive(Debug)]
 pub(super) struct Script {
     pub(super) faults: Faults,
@@ -146,42 +146,45 @@ impl Script {
 
     /// Takes the oldest order that fits.
     fn take(&mut self, fits: impl Fn(Fault, Option<&str>) -> bool) -> Option<Fault> {
-        let index = self.certain.iter().position(|it| fits(it.0, it.1))?;
+        let index = self
+            .certain
+            .iter()
+            .position(|(fault, method)| fits(*fault, *method))?;
         Some(self.certain.remove(index).0)
     }
 
     /// Decides on a call that arrives at `now`.
-    pub(super) fn call(&mut self, call: Arrival<'_>, now: Duration) -> Plan {
+    pub(super) fn call(&mut self, call: Arrival<'_>, now: Duration) -> Decision {
         self.calls += 1;
         let draw = self.dice.draw(call.identity);
         let subject = Subject::new(call.method, call.params, draw.repetition);
         let is_concerned = self.faults.concern(call.method);
         let ordered = self.take(|fault, method| {
-            method.is_none_or(|it| it == call.method) && fault.fits(call.method, call.kind)
+            method.is_none_or(|method| method == call.method) && fault.fits(call.method, call.kind)
         });
         let fate = match ordered {
             Some(fault) => self.certain_fate(fault),
             None if is_concerned => self.drawn_fate(call, &draw, now),
-            None => Fate::Answered { behind: 0 },
+            None => Fate::Served { behind: 0 },
         };
         let jitter_ms = draw.below("jitter", self.faults.jitter_ms + 1);
         let latency_ms = u64::from(is_concerned) * (self.faults.latency_ms + jitter_ms);
         match fate {
             // The fault of a transaction is noted once the transaction is known.
-            Fate::Answered { behind: 0 }
+            Fate::Served { behind: 0 }
             | Fate::Lost
             | Fate::Held { .. }
             | Fate::FailsAfterAccept => {}
-            Fate::Answered { behind } => {
+            Fate::Served { behind } => {
                 let detail = format!("answered by a backend at head - {behind}");
                 self.journal.add(Some(&subject), "behind", detail);
             }
             Fate::Hangs => self
                 .journal
                 .add(Some(&subject), "hang", "not answered".to_owned()),
-            Fate::Refused(refusal) => self.note_refusal(Some(&subject), refusal),
+            Fate::Refused(reason) => self.note_error(Some(&subject), reason),
         }
-        Plan {
+        Decision {
             subject,
             latency: Duration::from_millis(latency_ms),
             fate,
@@ -190,15 +193,15 @@ impl Script {
 
     fn certain_fate(&self, fault: Fault) -> Fate {
         match fault {
-            Fault::RateLimit => Fate::Refused(Refusal::RateLimit),
+            Fault::RateLimit => Fate::Refused(ProviderError::RateLimit),
             Fault::Hang => Fate::Hangs,
-            Fault::Behind => Fate::Answered {
+            Fault::Behind => Fate::Served {
                 behind: self.faults.backends.iter().copied().fold(1, u64::max),
             },
             Fault::Lose => Fate::Lost,
             Fault::FailAfterAccept => Fate::FailsAfterAccept,
             Fault::Error | Fault::Mute | Fault::Close | Fault::Reorg => {
-                Fate::Refused(Refusal::Unavailable)
+                Fate::Refused(ProviderError::Unavailable)
             }
         }
     }
@@ -207,14 +210,14 @@ impl Script {
         if let Some(per_second) = self.faults.calls_per_second
             && !self.rate.admit(per_second, self.faults.burst_seconds, now)
         {
-            return Fate::Refused(Refusal::RateLimit);
+            return Fate::Refused(ProviderError::RateLimit);
         }
         let faults = &self.faults;
         let happens = |fault: Fault, probability| {
             fault.fits(call.method, call.kind) && draw.hits(fault.name(), probability)
         };
         if happens(Fault::Error, faults.errors) {
-            Fate::Refused(Refusal::Unavailable)
+            Fate::Refused(ProviderError::Unavailable)
         } else if happens(Fault::Lose, faults.lose) {
             Fate::Lost
         } else if happens(Fault::FailAfterAccept, faults.fail_after_accept) {
@@ -224,42 +227,46 @@ impl Script {
             Fate::Held { blocks }
         } else {
             let backend = draw.below("backend", faults.backends.len() as u64);
-            let behind = (0..).zip(&faults.backends).find(|it| it.0 == backend);
+            let behind = (0..)
+                .zip(&faults.backends)
+                .find(|(index, _)| *index == backend);
             let behind = behind.filter(|_| call.kind == Kind::Read);
-            let behind = behind.map_or(0, |it| *it.1);
-            Fate::Answered { behind }
+            let behind = behind.map_or(0, |(_, lag)| *lag);
+            Fate::Served { behind }
         }
     }
 
-    /// Notes a refusal, and returns it in the provider's words.
-    pub(super) fn refuse(&mut self, subject: Option<&Subject>, refusal: Refusal) -> RpcError {
-        self.note_refusal(subject, refusal);
-        self.faults.dialect.error(refusal)
+    /// Records an error in the journal, and returns it in the provider's dialect.
+    pub(super) fn refuse(&mut self, subject: Option<&Subject>, reason: ProviderError) -> RpcError {
+        self.note_error(subject, reason);
+        self.faults.dialect.error(reason)
     }
 
-    fn note_refusal(&mut self, subject: Option<&Subject>, refusal: Refusal) {
-        let fault = match refusal {
-            Refusal::Unavailable | Refusal::Timeout => "error",
-            Refusal::RateLimit => "rateLimit",
-            Refusal::Batch { .. } => "batch",
-            Refusal::Range { .. } => "maxRange",
-            Refusal::Results { .. } => "maxResults",
+    fn note_error(&mut self, subject: Option<&Subject>, reason: ProviderError) {
+        let fault = match reason {
+            ProviderError::Unavailable | ProviderError::Timeout => "error",
+            ProviderError::RateLimit => "rateLimit",
+            ProviderError::Batch { .. } => "batch",
+            ProviderError::Range { .. } => "maxRange",
+            ProviderError::Results { .. } => "maxResults",
         };
-        let error = self.faults.dialect.error(refusal);
+        let error = self.faults.dialect.error(reason);
         let detail = format!("{}: {}", error.code(), error.message());
         self.journal.add(subject, fault, detail);
     }
 
-    /// Decides on a socket with subscriptions, before it hears of a block.
+    /// Decides on a socket with subscriptions, before it is notified of a block.
     pub(super) fn socket(&mut self, block: u64) -> Option<SocketFault> {
         let draw = self.dice.draw(identity("socket", &block.to_string()));
         let drawn = [
             (Fault::Close, self.faults.close),
             (Fault::Mute, self.faults.mute),
         ];
-        let drawn = drawn.into_iter().find(|it| draw.hits(it.0.name(), it.1));
+        let drawn = drawn
+            .into_iter()
+            .find(|(fault, rate)| draw.hits(fault.name(), *rate));
         let ordered = self.take(|fault, _| matches!(fault, Fault::Mute | Fault::Close));
-        let fault = ordered.or(drawn.map(|it| it.0))?;
+        let fault = ordered.or(drawn.map(|(fault, _)| fault))?;
         let detail = format!("a socket with subscriptions, before block {block}");
         self.journal.add(None, fault.name(), detail);
         Some(if fault == Fault::Mute {
@@ -274,7 +281,7 @@ impl Script {
         let mut due = None;
         for before in known.max(head.saturating_sub(BLOCKS_DRAWN_MAX))..head {
             let draw = self.dice.draw(identity("block", &(before + 1).to_string()));
-            let is_ordered = due.is_none() && self.take(|it, _| it == Fault::Reorg).is_some();
+            let is_ordered = due.is_none() && self.take(|fault, _| fault == Fault::Reorg).is_some();
             if is_ordered || draw.hits("reorg", self.faults.reorg_rate) {
                 due = Some(Reorg {
                     depth: self.faults.reorg_depth(),

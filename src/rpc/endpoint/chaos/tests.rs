@@ -2,7 +2,7 @@
 
 use super::{
     Profile,
-    dialect::Refusal,
+    dialect::ProviderError,
     dice::{Dice, identity},
     faults::Faults,
     journal::Journal,
@@ -49,9 +49,12 @@ fn the_order_of_arrival_does_not_matter_and_the_seed_does() {
         }
         by_call
     };
-    let in_turns = fates(7, &mut (0..100).map(|it| it % 10));
-    assert_eq!(in_turns, fates(7, &mut (0..100).rev().map(|it| it / 10)));
-    assert_ne!(in_turns, fates(8, &mut (0..100).map(|it| it % 10)));
+    let in_turns = fates(7, &mut (0..100).map(|index| index % 10));
+    assert_eq!(
+        in_turns,
+        fates(7, &mut (0..100).rev().map(|index| index / 10))
+    );
+    assert_ne!(in_turns, fates(8, &mut (0..100).map(|index| index % 10)));
     assert!(
         in_turns[0].iter().any(|fate| *fate != in_turns[0][0]),
         "a retry is drawn again"
@@ -62,7 +65,12 @@ fn the_order_of_arrival_does_not_matter_and_the_seed_does() {
 fn draws_keep_their_probability() {
     let mut dice = Dice::new(1);
     let draws: Vec<_> = (0..10_000).map(|_| dice.draw(B256::ZERO)).collect();
-    let hits = |probability| draws.iter().filter(|it| it.hits("a", probability)).count();
+    let hits = |probability| {
+        draws
+            .iter()
+            .filter(|draw| draw.hits("a", probability))
+            .count()
+    };
     assert_eq!((hits(0.0), hits(1.0)), (0, 10_000));
     assert!((150..250).contains(&hits(0.02)), "{}", hits(0.02));
 }
@@ -77,7 +85,7 @@ fn spaces_and_the_case_of_digits_make_no_other_request() {
 fn a_rate_limit_counts_the_calls_of_a_second() {
     let mut script = script(&json!({"rateLimit": {"perSecond": 2}}), 0);
     let refused = [500, 600, 700, 1499, 1500, 1600, 1700]
-        .map(|ms| fate(&mut script, "[]", ms) == Fate::Refused(Refusal::RateLimit));
+        .map(|ms| fate(&mut script, "[]", ms) == Fate::Refused(ProviderError::RateLimit));
     assert_eq!(refused, [false, false, true, true, false, false, true]);
 }
 
@@ -87,7 +95,7 @@ fn alchemy_serves_a_burst_of_ten_seconds_and_refills_steadily() {
     let served = [0, 39, 40, 1_040, 60_000].map(|ms| {
         let fates = (0..300).map(|_| fate(&mut script, "[]", ms));
         fates
-            .filter(|fate| *fate != Fate::Refused(Refusal::RateLimit))
+            .filter(|fate| *fate != Fate::Refused(ProviderError::RateLimit))
             .count()
     });
     assert_eq!(served, [250, 0, 1, 25, 250]);

@@ -51,13 +51,13 @@ pub(super) const METHODS: &[Method] = methods![
 ];
 
 impl Call {
-    /// Performs a cheat and returns the answer of the node whose method name was used.
+    /// Performs a cheat and returns the result of the node whose method name was used.
     pub(super) async fn done(&self, cheat: Cheat) -> RpcResult {
         self.cheat(cheat).await?;
         Ok(self.nothing())
     }
 
-    /// Returns the answer of a cheat without a result: `true` for Hardhat and ganache, `null` for anvil.
+    /// Returns the result of a cheat that yields no value: `true` for Hardhat and ganache, `null` for anvil.
     pub(super) fn nothing(&self) -> Json {
         if self.method.starts_with("hardhat_")
             || (self.method.starts_with("evm_") && self.method.contains("Account"))

@@ -224,7 +224,7 @@ async fn set_automine(call: Call, enabled: bool) -> RpcResult {
 }
 
 /// An interval. anvil uses seconds, with a precision of a millisecond. Hardhat uses milliseconds under the same name;
-/// of its range the lower value counts.
+/// of a range, the lower bound is used.
 struct Interval {
     ms: u64,
 }

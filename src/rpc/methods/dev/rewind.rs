@@ -102,7 +102,7 @@ async fn rollback(call: Call, depth: Option<Number<u64>>) -> RpcResult {
     call.done(Cheat::Rollback { depth }).await
 }
 
-/// The fork for `anvil_reset`; `None`: the chain is no fork.
+/// The fork for `anvil_reset`; `None`: a chain without a fork.
 struct ResetOptions(Option<ForkTarget>);
 
 impl Argument for ResetOptions {
@@ -144,7 +144,7 @@ async fn reset(call: Call, options: Option<ResetOptions>) -> RpcResult {
     Ok(call.nothing())
 }
 
-/// Refuses a URL from a client that may not choose where this node sends requests, or the keys of `--fork-header`.
+/// Checks that the client may set the upstream URL, which also receives the API keys of `--fork-header`.
 fn check_url(call: &Call, what: &str) -> Result<(), RpcError> {
     call.check_access_for(what, Access::Admin)?;
     let upstream = call.backend.upstream();
@@ -155,7 +155,7 @@ fn check_url(call: &Call, what: &str) -> Result<(), RpcError> {
     Ok(())
 }
 
-/// Changes the URL of the live network.
+/// Changes the URL of the upstream node.
 async fn set_rpc_url(call: Call, url: String) -> RpcResult {
     check_url(&call, "anvil_setRpcUrl")?;
     call.backend.set_upstream_url(url).await?;

@@ -56,7 +56,7 @@ async fn coinbase(chain: Arc<Chain>) -> RpcResult {
     Ok(Json::data(chain.settings().coinbase))
 }
 
-/// Returns `false`: the node answers only when it is up to date, and there is no proof of work.
+/// Returns `false`: the node responds only when it is up to date, and there is no proof of work.
 async fn returns_false(_: Call) -> RpcResult {
     Ok(Json::bool(false))
 }
@@ -65,17 +65,17 @@ async fn hashrate(_: Call) -> RpcResult {
     Ok(Json::quantity(0_u64))
 }
 
-/// Returns ganache's answer, because there is no proof of work.
+/// Returns ganache's result, because there is no proof of work.
 async fn work(_: Call) -> RpcResult {
     Ok(Json::data_list::<B256>([]))
 }
 
-/// Returns ganache's answer, because proofs of work have no effect.
+/// Returns ganache's result, because proofs of work have no effect.
 async fn submit_work(_: Call, _nonce: Bytes, _sealed: Bytes, _mix_hash: Bytes) -> RpcResult {
     Ok(Json::bool(false))
 }
 
-/// Returns ganache's answer, because the hash rate has no effect.
+/// Returns ganache's result, because the hash rate has no effect.
 async fn submit_hashrate(_: Call, _rate: U256, _miner: Bytes) -> RpcResult {
     Ok(Json::bool(false))
 }
@@ -148,35 +148,41 @@ fn in_network(context: &Context, block: &BlockRecord, shown: Json) -> Json {
 
 async fn header<B: Argument + Into<BlockId>>(call: Call, block: B) -> RpcResult {
     let id = block.into();
-    show(&call, id, |b| {
-        let header = format::header(&b.header, (!is_pending(id)).then_some(&b.hash));
-        in_network(&call.context, b, header)
+    show(&call, id, |record| {
+        let header = format::header(&record.header, (!is_pending(id)).then_some(&record.hash));
+        in_network(&call.context, record, header)
     })
     .await
 }
 
 async fn transaction_count<B: Argument + Into<BlockId>>(call: Call, block: B) -> RpcResult {
-    show(&call, block.into(), |b| {
-        Json::quantity(b.transactions.len())
+    show(&call, block.into(), |record| {
+        Json::quantity(record.transactions.len())
     })
     .await
 }
 
 async fn receipts(call: Call, block: BlockId) -> RpcResult {
     let context = Arc::clone(&call.context);
-    show_whole(&call, block, move |b| {
+    show_whole(&call, block, move |record| {
         let limit = context.node.limits.response_bytes;
-        if format::receipts_bytes(&b.receipts) > limit {
+        if format::receipts_bytes(&record.receipts) > limit {
             return Err(too_large(limit));
         }
         let chain = context.backend.local();
-        Ok(format::receipts(b, format::Pricing::of(chain.spec(), b)))
+        Ok(format::receipts(
+            record,
+            format::Pricing::of(chain.spec(), record),
+        ))
     })
     .await
 }
 
 async fn uncle_count<B: Argument + Into<BlockId>>(call: Call, block: B) -> RpcResult {
-    show(&call, block.into(), |b| Json::quantity(b.ommers.len())).await
+    show(&call, block.into(), |record| {
+        Json::quantity(record.ommers.len())
+    })
+    .await
 }
 
 /// Shows an ommer as a block without transactions.

@@ -53,7 +53,7 @@ impl FromParam for CallBlock {
     }
 }
 
-/// Does the same on a thread that may block.
+/// Runs [`at`] on a thread that may block.
 async fn run_at<T: Send + 'static>(
     call: &Call,
     id: BlockId,
@@ -64,9 +64,9 @@ async fn run_at<T: Send + 'static>(
         .await
 }
 
-/// Runs a short call on this thread, because a change of threads takes longer than most calls. Returns `None` for a
-/// call that may take long, as do reads of old states and old block hashes from a disk.
-async fn run_briefly(
+/// The low-gas fast path: runs a call on this thread, because a thread switch takes longer than most calls. Returns
+/// `None` for a call that may take long, such as one that reads old states or block hashes from disk.
+async fn run_low_gas(
     call: &Call,
     id: BlockId,
     request: &TransactionRequest,
@@ -102,13 +102,13 @@ async fn eth_call(
     let id = id.unwrap_or_default();
     match run_call(&call, Arc::clone(&asked), id).await {
         Err(error) => Err(report_call(&call, asked, id, error).await),
-        answer => answer,
+        result => result,
     }
 }
 
 async fn run_call(call: &Call, asked: Arc<TracedCall>, id: BlockId) -> RpcResult {
     let (state, block) = (asked.state.as_ref(), asked.block.as_ref());
-    if let Some(result) = run_briefly(call, id, &asked.request, state, block).await? {
+    if let Some(result) = run_low_gas(call, id, &asked.request, state, block).await? {
         return Ok(Json::data(result.output));
     }
     let (style, console) = (call.printer().tree_style(), call.printer().wants_console());
@@ -146,7 +146,7 @@ async fn estimate_gas(
     let id = id.unwrap_or(BlockId::pending());
     match estimate(&call, Arc::clone(&asked), id).await {
         Err(error) => Err(report_call(&call, asked, id, error).await),
-        answer => answer,
+        result => result,
     }
 }
 

@@ -144,8 +144,8 @@ fn has_long_preparation(write: &Write, default_gas: Option<u64>) -> bool {
     }
 }
 
-/// Sends a transaction and returns its hash. Its turns end with the write, which waits neither for other transactions
-/// nor for a later block.
+/// Sends a transaction and returns its hash. Its permits are released after the write, which waits neither for other
+/// transactions nor for a later block.
 pub(crate) async fn submit(call: &Call, write: Write) -> Result<B256, RpcError> {
     let mut write = match write {
         Write::Transaction(transaction) if transaction.is_blob() => {
@@ -164,7 +164,7 @@ pub(crate) async fn submit(call: &Call, write: Write) -> Result<B256, RpcError> 
         None
     };
     persona_gas::prepare(call, &mut write).await?;
-    // On a fork, the write may ask the live network.
+    // On a fork, the write may query the upstream node.
     let asks_network = call.backend.local().fork().is_some();
     let _turn = if asks_network {
         call.upstream_turn().await
@@ -296,8 +296,8 @@ async fn sync_receipt(call: &Call, hash: B256, timeout_ms: Option<u64>) -> RpcRe
     }
 }
 
-/// Returns a receiver that changes with each new block. A task takes the events, because a call rests while its client
-/// does not read, and would keep all events in the common queue.
+/// Returns a receiver that changes with each new block. A task drains the events, because a call is not polled while
+/// its client does not read, and would hold all events in the shared queue.
 fn new_blocks(call: &Call) -> watch::Receiver<()> {
     let (sender, blocks) = watch::channel(());
     let mut events = call.events.subscribe();
@@ -328,7 +328,7 @@ async fn find_receipt(call: &Call, hash: B256) -> Result<Option<Json>, RpcError>
     let pricing = format::Pricing::of(view.chain().spec(), &block);
     let record = block.receipts.get(index);
     let limit = call.node.limits.response_bytes;
-    if record.is_some_and(|it| format::receipts_bytes(std::slice::from_ref(it)) > limit) {
+    if record.is_some_and(|record| format::receipts_bytes(std::slice::from_ref(record)) > limit) {
         return Err(too_large(limit));
     }
     let is_long = record.is_some_and(|record| record.receipt.logs().len() > SHORT_LOGS);

@@ -137,7 +137,7 @@ impl Search<'_> {
     /// Searches the blocks after the fork block.
     async fn own(&self, params: &Value) -> RpcResult {
         let params = params.to_string();
-        let answer = |call: Call| self.method.answer(call, Some(&params));
+        let answer = |call: Call| self.method.invoke(call, Some(&params));
         with_facts(self.call, None, answer).await
     }
 

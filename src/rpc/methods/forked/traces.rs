@@ -66,7 +66,7 @@ pub(super) async fn filter(
         criteria.insert("fromBlock".to_owned(), hex(fork.number + 1));
         criteria.insert("toBlock".to_owned(), hex(to));
         let own = json!([criteria]).to_string();
-        let later: RpcResult = method.answer(call.clone(), Some(&own)).await;
+        let later: RpcResult = method.invoke(call.clone(), Some(&own)).await;
         all.extend(traces(later?)?);
     }
     let found = all

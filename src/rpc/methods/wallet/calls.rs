@@ -222,7 +222,7 @@ async fn status(call: Call, id: String) -> RpcResult {
     call.run_on_view(move |view| status_in(view, &id)).await
 }
 
-/// Shows nothing, because the node has no window; an unknown id is an error.
+/// Displays nothing, because the node has no user interface; an unknown id is an error.
 async fn show_status(call: Call, id: String) -> RpcResult {
     status(call, id).await.map(|_| Json::null())
 }

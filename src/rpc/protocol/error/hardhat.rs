@@ -1,5 +1,5 @@
-//! Implements `--errors hardhat`: the messages of Hardhat's node, for test suites that compare them. Halts have data, too,
-//! because its matchers take an error without data for one that is no revert.
+//! Implements `--errors hardhat`: the messages of Hardhat's node, for test suites that compare them. Halts have data,
+//! too, because Hardhat's matchers do not treat an error without data as a revert.
 
 use super::{Cause, EXECUTION_REVERTED, RpcError, SERVER_ERROR};
 use praline_chain::Rejection;

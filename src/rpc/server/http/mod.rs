@@ -1,5 +1,5 @@
-//! Answers HTTP requests like other dev nodes. `POST` to any path is JSON-RPC with any `Content-Type`. Each answer to a
-//! call has status 200, also an error. Pages of any origin may read it unless the config restricts them.
+//! Serves HTTP requests like other dev nodes. `POST` to any path is JSON-RPC with any `Content-Type`. Each response to
+//! a call has status 200, also an error. Pages of any origin may read it unless the config restricts them.
 
 mod admission;
 mod backup;
@@ -35,10 +35,10 @@ use hyper::{
 use parts::Parts;
 use probes::{HEALTH, METRICS, READY, metrics, ready};
 use response::{JSON, TEXT, crowded, parts, plain, text};
-use route::{Refusal, Target};
+use route::{RouteError, Target};
 use std::{convert::Infallible, sync::Arc};
 
-/// Answers one HTTP request.
+/// Handles one HTTP request.
 pub(super) async fn respond(
     mut request: Request<Incoming>,
     shared: &Arc<Shared>,
@@ -65,8 +65,8 @@ pub(super) async fn respond(
                 link.slot.activate();
                 response
             }
-            Err((status, sentence)) => {
-                let line = Bytes::from(format!("{sentence}\n"));
+            Err((status, message)) => {
+                let line = Bytes::from(format!("{message}\n"));
                 plain(status, line, Some(TEXT)).map(Either::Left)
             }
         }
@@ -94,10 +94,10 @@ fn is_path_of_backup(path: &str, client: Client, shared: &Shared) -> bool {
     })
 }
 
-impl From<Refusal> for Response<Parts> {
-    fn from(Refusal { status, sentence }: Refusal) -> Self {
-        let sentence = praline_chain::tokens::hide(&sentence);
-        plain(status, format!("{sentence}\n").into(), Some(TEXT))
+impl From<RouteError> for Response<Parts> {
+    fn from(RouteError { status, message }: RouteError) -> Self {
+        let message = praline_chain::tokens::hide(&message);
+        plain(status, format!("{message}\n").into(), Some(TEXT))
     }
 }
 
@@ -137,7 +137,7 @@ async fn route(
         let (main, _cancel) = Call::new(shared.main(), "", &caller);
         return match pool::command(&main, &shared.urls.branches, name, command).await {
             Ok(json) => plain(StatusCode::OK, json.to_string().into(), Some(JSON)),
-            Err(refusal) => refusal.into(),
+            Err(error) => error.into(),
         };
     }
     if let (Target::Lease(path), &Method::POST) = (target, request.method()) {
@@ -145,12 +145,12 @@ async fn route(
         return match pool::lease(&main, &shared.urls.branches, path).await {
             Ok(Some(json)) => plain(StatusCode::OK, json.to_string().into(), Some(JSON)),
             Ok(None) => plain(StatusCode::NO_CONTENT, Bytes::new(), None),
-            Err(refusal) => refusal.into(),
+            Err(error) => error.into(),
         };
     }
     let endpoint = match route::endpoint(target, &caller, shared).await {
         Ok(endpoint) => endpoint,
-        Err(refusal) => return refusal.into(),
+        Err(error) => return error.into(),
     };
     if let Some(file) = page {
         return page::answer(file, request.headers());
@@ -171,7 +171,7 @@ async fn route(
         Method::GET | Method::HEAD if request.uri().path().starts_with(beacon::PREFIX) => {
             serve_beacon(&request, &endpoint, &caller).await
         }
-        // Tools that wait for a server ask like this.
+        // Tools that wait for a server probe it like this.
         Method::HEAD if is_chain => text(StatusCode::OK, "ok\n"),
         Method::GET | Method::HEAD => text(
             StatusCode::BAD_REQUEST,
@@ -186,7 +186,7 @@ async fn route(
     }
 }
 
-/// Answers a request for blobs. The answer may be large, so its memory is reserved until it is sent.
+/// Handles a request for blobs. The response may be large, so its memory is reserved until it is sent.
 async fn serve_beacon(
     request: &Request<Incoming>,
     endpoint: &Endpoint,

@@ -2,7 +2,7 @@
 //!
 //! As in prool, the first use creates it, and it lives until it is stopped. A lease is a branch with a random name.
 
-use super::route::Refusal;
+use super::route::RouteError;
 use crate::{
     context::{access::Access, call::Call, host::random},
     endpoint::{
@@ -41,7 +41,7 @@ pub(super) async fn started(
     main: &Call,
     branches: &Branches,
     name: &str,
-) -> Result<Arc<Endpoint>, Refusal> {
+) -> Result<Arc<Endpoint>, RouteError> {
     if let Ok(endpoint) = branches.get(name) {
         return Ok(endpoint);
     }
@@ -74,14 +74,14 @@ pub(super) async fn command(
     branches: &Branches,
     name: &str,
     command: &str,
-) -> Result<Value, Refusal> {
+) -> Result<Value, RouteError> {
     let (stops, starts) = match command {
         "/start" => (false, true),
         "/stop" | "/destroy" => (true, false),
         "/restart" => (true, true),
         // A branch has no process that prints.
         "/messages" => return Ok(json!([])),
-        _ => return Err(Refusal::no_resource()),
+        _ => return Err(RouteError::no_resource()),
     };
     check_right(main)?;
     if stops {
@@ -99,16 +99,16 @@ pub(super) async fn lease(
     main: &Call,
     branches: &Branches,
     path: &str,
-) -> Result<Option<Value>, Refusal> {
+) -> Result<Option<Value>, RouteError> {
     check_right(main)?;
     let name_of = |token: &str| format!("lease-{token}");
     if let Some(token) = path.strip_prefix(RELEASE) {
         let existed = branches.delete(&name_of(token));
-        return existed.then_some(None).ok_or_else(Refusal::no_resource);
+        return existed.then_some(None).ok_or_else(RouteError::no_resource);
     }
-    let token = random::<16>(&*main.node.host).map_err(|error| Refusal {
+    let token = random::<16>(&*main.node.host).map_err(|error| RouteError {
         status: StatusCode::SERVICE_UNAVAILABLE,
-        sentence: error.message().to_owned(),
+        message: error.message().to_owned(),
     })?;
     let token = hex::encode(token);
     let name = name_of(&token);
@@ -130,10 +130,10 @@ fn descriptor(url: &str) -> Value {
     json!({ "url": url, "host": host, "port": port, "endpoints": { "default": endpoint } })
 }
 
-fn check_right(main: &Call) -> Result<(), Refusal> {
+fn check_right(main: &Call) -> Result<(), RouteError> {
     main.check_access_for("branch_create", Access::Cheat)
-        .map_err(|_| Refusal {
+        .map_err(|_| RouteError {
             status: StatusCode::FORBIDDEN,
-            sentence: "starting and stopping a branch needs the right to cheat".to_owned(),
+            message: "starting and stopping a branch needs the right to cheat".to_owned(),
         })
 }

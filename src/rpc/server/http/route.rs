@@ -1,4 +1,4 @@
-//! Finds what answers at a path. HTTP and WebSocket take the same route.
+//! Finds the endpoint of a path. HTTP and WebSocket take the same route.
 //!
 //! *Invariant.* A path that looks like a branch's never leads to the main chain.
 
@@ -24,7 +24,7 @@ pub(super) enum Target<'a> {
     Branch(&'a str),
     /// A chaos URL.
     Chaos(&'a str),
-    /// An instance of prool's pool, which is a branch that its first use makes.
+    /// An instance of prool's pool, which is a branch that its first use creates.
     Instance(&'a str),
     /// A command for such an instance, such as `/stop`.
     Command(&'a str, &'a str),
@@ -35,7 +35,7 @@ pub(super) enum Target<'a> {
 }
 
 impl<'a> Target<'a> {
-    /// Reads a path. Those of branches lie behind the endpoint of the config.
+    /// Reads a path. Paths of branches begin with the configured endpoint.
     pub(crate) fn of(path: &'a str, shared: &Shared) -> Self {
         let endpoint = shared.endpoint.as_deref();
         let before = endpoint.unwrap_or_default().trim_end_matches('/');
@@ -56,7 +56,7 @@ impl<'a> Target<'a> {
             // A client has appended an empty name.
             None if [branches::PREFIX, chaos::PREFIX]
                 .iter()
-                .any(|it| it.strip_suffix('/') == Some(rest)) =>
+                .any(|prefix| prefix.strip_suffix('/') == Some(rest)) =>
             {
                 Self::Unknown
             }
@@ -66,31 +66,31 @@ impl<'a> Target<'a> {
     }
 }
 
-/// The response to a path at which nothing answers.
+/// The response to a path that has no endpoint.
 #[derive(Debug)]
-pub(super) struct Refusal {
+pub(super) struct RouteError {
     pub(super) status: StatusCode,
-    pub(super) sentence: String,
+    pub(super) message: String,
 }
 
-impl Refusal {
+impl RouteError {
     pub(super) fn no_resource() -> Self {
         Self {
             status: StatusCode::NOT_FOUND,
-            sentence: "There is no resource at this path.".to_owned(),
+            message: "There is no resource at this path.".to_owned(),
         }
     }
 }
 
-impl From<BranchesError> for Refusal {
+impl From<BranchesError> for RouteError {
     fn from(error: BranchesError) -> Self {
         let status = match error {
             BranchesError::Unknown(_) | BranchesError::NoServer => StatusCode::NOT_FOUND,
             BranchesError::TooMany(_) => StatusCode::CONFLICT,
             _ => StatusCode::SERVICE_UNAVAILABLE,
         };
-        let sentence = error.to_string();
-        Self { status, sentence }
+        let message = error.to_string();
+        Self { status, message }
     }
 }
 
@@ -99,15 +99,15 @@ pub(super) async fn endpoint(
     target: Target<'_>,
     caller: &Caller,
     shared: &Shared,
-) -> Result<Arc<Endpoint>, Refusal> {
+) -> Result<Arc<Endpoint>, RouteError> {
     let urls = &shared.urls;
     match target {
         Target::Main => Ok(Arc::clone(&urls.main)),
         Target::Branch(name) => Ok(urls.branches.get(name)?),
         Target::Chaos(name) => {
-            let provider = urls.providers.get(name).map_err(|error| Refusal {
+            let provider = urls.providers.get(name).map_err(|error| RouteError {
                 status: StatusCode::NOT_FOUND,
-                sentence: error.message().to_owned(),
+                message: error.message().to_owned(),
             })?;
             Ok(urls.chaos(provider)?)
         }
@@ -115,6 +115,6 @@ pub(super) async fn endpoint(
             let (main, _cancel) = Call::new(shared.main(), "", caller);
             pool::started(&main, &urls.branches, name).await
         }
-        Target::Command(..) | Target::Lease(_) | Target::Unknown => Err(Refusal::no_resource()),
+        Target::Command(..) | Target::Lease(_) | Target::Unknown => Err(RouteError::no_resource()),
     }
 }
