@@ -89,8 +89,8 @@ pub(crate) struct Method {
     pub(crate) drains_filter: bool,
     /// How it reaches blocks before a fork; `None`: it takes no block.
     pub(crate) reach: Option<Reach>,
-    /// Whether a value in place of the parameter list is the first parameter.
-    takes_bare_value: bool,
+    /// The first characters of the values that it accepts in place of the parameter list.
+    bare_starts: &'static [char],
     /// The parameters.
     pub(crate) parameters: &'static [Parameter],
     start: Start,
@@ -114,7 +114,7 @@ impl Method {
             has_secrets: false,
             drains_filter: false,
             reach: None,
-            takes_bare_value: false,
+            bare_starts: &[],
             parameters,
             start,
         }
@@ -192,9 +192,15 @@ impl Method {
         self
     }
 
-    /// Accepts a value in place of the parameter list as the first parameter.
-    pub(crate) const fn bare(mut self) -> Self {
-        self.takes_bare_value = true;
+    /// Accepts an object in place of the parameter list as the first parameter.
+    pub(crate) const fn object(mut self) -> Self {
+        self.bare_starts = &['{'];
+        self
+    }
+
+    /// Accepts a positive number in place of the parameter list as the first parameter.
+    pub(crate) const fn number(mut self) -> Self {
+        self.bare_starts = &['1', '2', '3', '4', '5', '6', '7', '8', '9'];
         self
     }
 
@@ -251,11 +257,7 @@ impl Method {
         let quota = Arc::clone(&call.caller.quota);
         let (running, _lists) = {
             let budget = quota.budget();
-            let params = if self.takes_bare_value {
-                Params::parse_or_bare(params, &budget)?
-            } else {
-                Params::parse(params, &budget)?
-            };
+            let params = Params::parse_or_bare(params, self.bare_starts, &budget)?;
             ((self.start)(call, &params)?, quota.reserve_lists(&budget)?)
         };
         running.await

@@ -91,7 +91,10 @@ fn a_rate_limit_counts_the_calls_of_a_second() {
 
 #[test]
 fn alchemy_serves_a_burst_of_ten_seconds_and_refills_steadily() {
-    let mut script = Script::new(Faults::of_profile(Profile::Alchemy).unwrap(), 0);
+    let mut script = Script::new(
+        Faults::of_profile(Profile::Alchemy, input("").budget).unwrap(),
+        0,
+    );
     let served = [0, 39, 40, 1_040, 60_000].map(|ms| {
         let fates = (0..300).map(|_| fate(&mut script, "[]", ms));
         fates

@@ -13,7 +13,7 @@ use crate::{
         forked::with_facts,
         table::{Method, methods},
     },
-    protocol::{error::RpcError, format::Json, params::Number},
+    protocol::{error::RpcError, params::Number},
 };
 use alloy::{
     primitives::{Address, B256, Bytes, U256},

@@ -22,7 +22,7 @@ use serde_json::value::RawValue;
 use std::sync::Arc;
 
 pub(super) const METHODS: &[Method] = methods![
-    cheat bare "anvil_reorg" => reorg;
+    cheat object "anvil_reorg" => reorg;
     cheat "anvil_rollback" => rollback;
     cheat secret "anvil_reset" | "hardhat_reset" => reset;
     admin secret "anvil_setRpcUrl" => set_rpc_url;

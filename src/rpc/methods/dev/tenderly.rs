@@ -31,7 +31,7 @@ pub(super) const METHODS: &[Method] = methods![
     cheat "tenderly_setCode" => set_code;
     cheat "tenderly_setStorageAt" => set_storage_at;
     // alloy sends the timestamp without a list around it.
-    cheat bare "tenderly_setNextBlockTimestamp" => set_next_timestamp;
+    cheat number "tenderly_setNextBlockTimestamp" => set_next_timestamp;
     cheat "evm_increaseBlocks" => increase_blocks;
     read "evm_getLatest" => latest;
 ];

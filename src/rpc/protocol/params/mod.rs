@@ -68,13 +68,14 @@ impl<'a> Params<'a> {
         Ok(Self { values, budget })
     }
 
-    /// Does the same, but any other value in place of the array is the first parameter.
+    /// Does the same, but a value that begins with one of `starts` is the first parameter.
     pub(crate) fn parse_or_bare(
         json: Option<&'a str>,
+        starts: &[char],
         budget: &'a Budget<'a>,
     ) -> Result<Self, RpcError> {
         match json {
-            Some(value) if value != "null" && !value.starts_with('[') => Ok(Self {
+            Some(value) if value.starts_with(starts) => Ok(Self {
                 values: vec![value],
                 budget,
             }),
