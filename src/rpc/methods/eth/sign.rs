@@ -26,7 +26,7 @@ use alloy::{
 use praline_chain::{
     Chain,
     accounts::DevAccount,
-    evm::call::estimate_gas,
+    evm::call::{Precision, estimate_gas_to},
     transaction::fill::{Defaults, fill},
     view::View,
 };
@@ -123,7 +123,8 @@ async fn complete(
     }
     let request = with_blob_proofs(call, request).await?;
     let call_gas = call.node.limits.call_gas.of(call.group());
-    call.run_on_view(move |view| complete_at(view, request, call_gas))
+    let precision = call.node.persona().estimates;
+    call.run_on_view(move |view| complete_at(view, request, call_gas, precision))
         .await
 }
 
@@ -131,6 +132,7 @@ fn complete_at(
     view: &View,
     mut request: TransactionRequest,
     call_gas: CallGas,
+    precision: Precision,
 ) -> Result<(Arc<Chain>, Address, TypedTransaction), RpcError> {
     let chain = view.chain();
     let first = chain.accounts().first().copied();
@@ -141,7 +143,7 @@ fn complete_at(
     let gas = match request.gas {
         Some(gas) => gas,
         None => at(view, BlockId::pending(), call_gas, |context| {
-            Ok(estimate_gas(context, &request, None, None)?)
+            Ok(estimate_gas_to(precision, context, &request, None, None, false).result?)
         })?,
     };
     let fork = view.next_rules().fork;
