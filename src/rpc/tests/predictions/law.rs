@@ -109,7 +109,7 @@ impl Trial<'_> {
         let (client, case) = (self.client, &self.case);
         let params = json!([case.request, "pending", case.overrides]);
         let estimate = client.call("eth_estimateGas", params).await;
-        let near = estimate.as_ref().map_or(100_000, number);
+        let near = estimate.as_ref().map_or(100_000, number).min(self.room());
         let gas = dice.pick(&[near, near, AMPLE_GAS, near / 10 * 9]);
         let request = with(&case.request, &json!({"gas": quantity(gas)}));
         let predictions = [
@@ -135,6 +135,12 @@ impl Trial<'_> {
         let mined = self.try_out(&listed).await;
         self.compare("eth_createAccessList", &predicted, &mined);
         self.check_estimate(estimate).await
+    }
+
+    /// Returns the highest gas limit with which the transaction gets into the predicted block.
+    fn room(&self) -> u64 {
+        let taken = self.case.pooled.as_ref().map_or(0, |_| POOLED_GAS);
+        number(&self.block["gasLimit"]) - taken
     }
 
     /// Returns why a call, a trace or a simulation of this case intentionally differs from the block.
@@ -167,8 +173,7 @@ impl Trial<'_> {
     /// Checks that the estimate is sufficient, and that transactions use it, whether they were filled first or not.
     async fn check_estimate(&self, estimate: Result<Value, Value>) -> bool {
         let (client, case) = (self.client, &self.case);
-        let taken = case.pooled.as_ref().map_or(0, |_| POOLED_GAS);
-        let room = number(&self.block["gasLimit"]) - taken;
+        let room = self.room();
         let most = json!({"gas": quantity(room)});
         let best = self.try_out(&with(&case.request, &most)).await;
         let predicted = json!({"status": estimate.is_ok()});
