@@ -14,8 +14,9 @@ use super::{
     limits::{LimitedInspector, RecordedSize, TraceLimits},
     replay::Replay,
 };
+use crate::transaction::SignedTransaction;
 use alloy::{
-    consensus::Header,
+    consensus::{Header, Transaction as _},
     primitives::{U256, map::HashSet},
     rpc::types::{
         TransactionInfo,
@@ -30,9 +31,13 @@ use revm::{
     DatabaseCommit as _,
     bytecode::{Bytecode, OpCode},
     context::result::ResultAndState,
+    interpreter::InstructionResult,
     state::EvmState,
 };
-use revm_inspectors::tracing::{StackSnapshotType, TracingInspector, TracingInspectorConfig};
+use revm_inspectors::tracing::{
+    StackSnapshotType, TracingInspector, TracingInspectorConfig,
+    types::{CallKind, CallTrace},
+};
 
 /// The requested parts of a trace.
 pub type TraceTypes = HashSet<TraceType>;
@@ -126,10 +131,37 @@ fn inspect<'a>(
     (limits, bytes_before): (TraceLimits<'a>, usize),
 ) -> Result<(ResultAndState, LimitedInspector<'a, TracingInspector>), TraceError> {
     let transaction = block.transaction(index)?;
-    replay.inspect(
-        transaction,
-        LimitedInspector::new(inspector, limits, bytes_before),
-    )
+    let limited = LimitedInspector::new(inspector, limits, bytes_before);
+    let (outcome, mut limited) = replay.inspect(transaction, limited)?;
+    if let Some(root) = limited.tracer.traces_mut().nodes_mut().first_mut()
+        && root.trace.status.is_none()
+        && outcome.result.is_halt()
+    {
+        root.trace = never_begun(transaction);
+    }
+    Ok((outcome, limited))
+}
+
+/// Returns the root frame of a transaction that halted before its first frame, such as a failed deposit. revm reports
+/// no frame for it, and the inspector's empty one would look like a success.
+fn never_begun(transaction: &SignedTransaction) -> CallTrace {
+    let envelope = &transaction.envelope;
+    let created = || transaction.sender.create(transaction.nonce());
+    CallTrace {
+        kind: if envelope.is_create() {
+            CallKind::Create
+        } else {
+            CallKind::Call
+        },
+        caller: transaction.sender,
+        address: envelope.to().unwrap_or_else(created),
+        value: envelope.value(),
+        data: envelope.input().clone(),
+        gas_limit: envelope.gas_limit(),
+        gas_used: envelope.gas_limit(),
+        status: Some(InstructionResult::OutOfGas),
+        ..CallTrace::default()
+    }
 }
 
 /// Replays a transaction (`trace_replayTransaction`).

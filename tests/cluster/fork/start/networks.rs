@@ -122,6 +122,27 @@ async fn a_block_of_the_op_stack_is_replayed_under_another_chain_id_and_is_kept(
 }
 
 #[tokio::test]
+async fn a_system_deposit_fails_without_a_fork_also_in_its_trace() {
+    let dir = tempfile::tempdir().unwrap();
+    let (chain, port) = program(dir.path(), "1", &["--ephemeral", "--optimism"]).await;
+    let mut node = Chain::at(port).await;
+    let deposit = json!({"sourceHash": word(1), "from": FUNDED, "to": WRITER, "isSystemTx": true});
+    let hash = node.call("eth_sendTransaction", json!([deposit])).await;
+    assert_eq!(receipt(&mut node, &hash).await["status"], "0x0");
+    let traces = node.call("trace_transaction", json!([hash])).await;
+    let root = &traces[0];
+    assert_eq!(
+        [
+            &root["action"]["from"],
+            &root["action"]["to"],
+            &root["error"]
+        ],
+        [FUNDED, WRITER, "Out of gas"]
+    );
+    stop(chain).await;
+}
+
+#[tokio::test]
 async fn a_fork_of_arbitrum_has_both_numbers() {
     let dir = tempfile::tempdir().unwrap();
     let (network, network_port) =
