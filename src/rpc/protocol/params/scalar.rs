@@ -245,19 +245,18 @@ fn fixed<const N: usize>(json: &str, what: &str) -> Result<[u8; N], String> {
     let Some(digits) = text.strip_prefix("0x").or_else(|| text.strip_prefix("0X")) else {
         return Err("hex string without 0x prefix".to_owned());
     };
-    if !digits.bytes().all(|b| b.is_ascii_hexdigit()) {
+    let mut bytes = [0; N];
+    if digits.len() == 2 * N && hex::decode_to_slice(digits, &mut bytes).is_ok() {
+        return Ok(bytes);
+    }
+    if !digits.bytes().all(|byte| byte.is_ascii_hexdigit()) {
         return Err(format!("invalid hex string \"{}\"", shown(&text)));
     }
-    if digits.len() != 2 * N {
-        return Err(format!(
-            "hex string has length {}, want {} for {what}",
-            digits.len(),
-            2 * N
-        ));
-    }
-    let mut bytes = [0; N];
-    hex::decode_to_slice(digits, &mut bytes).map_err(|e| e.to_string())?;
-    Ok(bytes)
+    Err(format!(
+        "hex string has length {}, want {} for {what}",
+        digits.len(),
+        2 * N
+    ))
 }
 
 impl Argument for Address {
