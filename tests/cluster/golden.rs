@@ -23,6 +23,7 @@
 //! count as skipped.
 
 mod fork;
+mod formats;
 mod make;
 mod tokens;
 
