@@ -82,6 +82,7 @@ pub(super) fn deny(denied: &Denied) -> Response<Parts> {
 /// Returns the response to a request that the config does not allow. `is_page`: it asks for a file of the page.
 pub(super) fn refusal(
     request: &Request<Incoming>,
+    target: Target<'_>,
     caller: &Caller,
     is_page: bool,
     shared: &Shared,
@@ -98,10 +99,8 @@ pub(super) fn refusal(
     }
     // At these paths a `GET` starts or stops an instance, and any page can send one without an `Origin` by loading an
     // image.
-    let is_of_pool = matches!(
-        Target::of(path, shared),
-        Target::Instance(_) | Target::Command(..)
-    ) && *request.method() != Method::OPTIONS;
+    let is_of_pool = matches!(target, Target::Instance(_) | Target::Command(..))
+        && *request.method() != Method::OPTIONS;
     let hides_origin = caller.client == Client::Page && !headers.contains_key(header::ORIGIN);
     let is_call =
         *request.method() == Method::POST || opens_websocket(request, shared) || is_of_pool;

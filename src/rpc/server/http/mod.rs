@@ -119,7 +119,7 @@ async fn route(
         Target::Command(..) | Target::Lease(_) | Target::Unknown => false,
     };
     let page = page::find(&request, is_chain, shared);
-    if let Some(response) = refusal(&request, &caller, page.is_some(), shared) {
+    if let Some(response) = refusal(&request, target, &caller, page.is_some(), shared) {
         return response;
     }
     if *request.method() == Method::OPTIONS && target != Target::Unknown {
