@@ -1,21 +1,21 @@
-//! Puts the node for browser tabs into the program, where `PRALINE_EMBED_TAB` names the folder that
-//! `scripts/browser.sh --build-tab` prints. Without the variable the program looks for that folder when it runs.
+//! Puts the node for browser tabs into the program, where `PRALINE_EMBED_TAB` names the directory that
+//! `scripts/browser.sh --build-tab` prints. Without the variable the program looks for that directory when it runs.
 
 use std::{collections::BTreeMap, env, error::Error, fmt::Write as _, fs, path::Path};
 
-/// The variable with the folder.
-const FOLDER: &str = "PRALINE_EMBED_TAB";
+/// The variable with the directory.
+const VARIABLE: &str = "PRALINE_EMBED_TAB";
 /// The files that are only served compressed: all browsers accept gzip.
 const LARGE: &str = ".wasm";
 
 fn main() -> Result<(), Box<dyn Error>> {
-    println!("cargo:rerun-if-env-changed={FOLDER}");
+    println!("cargo:rerun-if-env-changed={VARIABLE}");
     println!("cargo:rerun-if-changed=src/praline/build.rs");
     let mut files = BTreeMap::new();
-    if let Some(folder) = env::var_os(FOLDER).filter(|it| !it.is_empty()) {
-        let folder = fs::canonicalize(folder)?;
-        println!("cargo:rerun-if-changed={}", folder.display());
-        for entry in fs::read_dir(folder)? {
+    if let Some(dir) = env::var_os(VARIABLE).filter(|path| !path.is_empty()) {
+        let dir = fs::canonicalize(dir)?;
+        println!("cargo:rerun-if-changed={}", dir.display());
+        for entry in fs::read_dir(dir)? {
             let entry = entry?;
             files.insert(
                 entry.file_name().to_string_lossy().into_owned(),

@@ -66,7 +66,7 @@ fn config(data: &[u8]) {
 fn raw_transaction(data: &[u8]) {
     if let Ok(transaction) = SignedTransaction::decode_network(data) {
         let again = transaction.network_encoding();
-        let second = SignedTransaction::decode_network(&again).map(|it| *it.hash());
+        let second = SignedTransaction::decode_network(&again).map(|decoded| *decoded.hash());
         assert_eq!(
             second.ok(),
             Some(*transaction.hash()),
