@@ -1,6 +1,8 @@
 //! Tests whole chains under Amsterdam, and its rehearsal: `praline replay --compare`.
 
-use crate::harness::{Cluster, Node, Options, alone_with, chains::backup, quantity, run, unpack};
+use crate::harness::{
+    Cluster, Node, Options, Running, alone_with, chains::backup, quantity, run, unpack,
+};
 use alloy::{hex, primitives::keccak256};
 use serde_json::{Value, json};
 use std::{fs, path::Path};
@@ -296,4 +298,24 @@ async fn a_new_chain_has_the_exact_consolidation_contract_unless_its_config_fixe
     assert_eq!(consolidation_size(&fixed).await, 416);
     let (_program, imported) = alone_with(&[], dirs[2].path(), &flags).await;
     assert_eq!(imported.head().await["hash"], head);
+}
+
+/// A node records its commit index with a delay, so a kill may leave the last entries in doubt.
+#[tokio::test]
+async fn the_rehearsal_of_a_killed_node_has_each_transaction_or_warns() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut node = Running::start(dir.path(), 1, &["--data-dir=data"]).await;
+    let account = node.ask("eth_accounts", json!([])).await[0].clone();
+    let transfer = json!([{"from": account, "to": account}]);
+    node.ask("eth_sendTransaction", transfer).await;
+    node.kill().await;
+    let ended = run(dir.path(), ["replay", "data/node1", "--compare=amsterdam"]).await;
+    let warns = ended.stderr.contains("not known to be committed");
+    assert_ne!(
+        ended.stdout.contains("1 in all"),
+        warns,
+        "{}{}",
+        ended.stdout,
+        ended.stderr
+    );
 }

@@ -54,6 +54,13 @@ pub fn of_node(
     let replayed = node.replay_watched(to, printer, &mut |chain, archive| {
         rehearser.watch(chain, archive)
     })?;
+    if replayed.uncommitted > 0 && to.is_none() {
+        printer.warning(&format!(
+            "the node was killed, and {} entries at the end of its log are not known to be committed, so their \
+             transactions are not compared; start the node, and stop it with Ctrl-C",
+            replayed.uncommitted
+        ));
+    }
     rehearser.finish(replayed)
 }
 
