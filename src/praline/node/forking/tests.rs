@@ -107,8 +107,8 @@ fn a_facts_file_of_a_later_format_is_refused_by_its_number() {
     assert_eq!(file["format"], 2);
     fs::write(&path, file.to_string()).unwrap();
     assert!(matches!(FactsFile::read(&path), Ok(FactsFile::Record(_))));
-    file["format"] = 3.into();
+    file["format"] = 4.into();
     fs::write(&path, file.to_string()).unwrap();
     let error = FactsFile::read(&path).unwrap_err();
-    assert!(error.contains("it has format 3"), "{error}");
+    assert!(error.contains("it has format 4"), "{error}");
 }
