@@ -130,6 +130,10 @@ fn by_status(http: &HttpResponse, rpc_error: Option<Fault>) -> Fault {
         (402 | 403, _) if !is_limit => check(Kind::Lasting, "the key in the URL or the headers"),
         (300..=399 | 404 | 405, None) => check(Kind::Lasting, "the URL's path"),
         (429, _) => Fault::new(Kind::Limit, status),
+        // A gateway's error is an outage, and never the result of the call, however often it repeats.
+        (502..=504, Some(fault)) if fault.kind == Kind::Unknown => {
+            Fault::new(Kind::Unknown, status)
+        }
         (_, Some(rpc_error)) => rpc_error,
         (413, None) => Fault::new(Kind::Lasting, status),
         _ if http.status == StatusCode::OK => Fault::new(

@@ -193,3 +193,19 @@ async fn a_forwarded_call_outlasts_a_lag_and_a_limit_with_an_unknown_message() {
     );
     assert_eq!(count.await.unwrap(), r#""0x2""#);
 }
+
+#[tokio::test]
+async fn an_outage_that_hits_a_call_twice_is_not_its_result() {
+    let (client, _) = server(Arc::new(|number, request: &Value| {
+        if number <= 3 && request["method"] == "eth_call" {
+            let error = json!({"code": -32603, "message": "oops"});
+            return (503, json!({"id": 0, "error": error}).to_string());
+        }
+        (200, json!({"id": 0, "result": "0x2"}).to_string())
+    }))
+    .await;
+    assert_eq!(
+        forward(&client, "eth_call", json!([])).await.unwrap(),
+        r#""0x2""#
+    );
+}
