@@ -1,7 +1,7 @@
 // ethers 6 against every node: deploy, all transaction types, reads on each other node, errors, logs, subscriptions.
 
 import assert from 'node:assert/strict';
-import { after, before, describe, test } from 'node:test';
+import { after, before, describe, mock, test } from 'node:test';
 import {
   Contract,
   ContractFactory,
@@ -371,8 +371,11 @@ describe('ethers: subscriptions over WebSocket', () => {
         assert.equal(await pending.promise, sent.hash);
         assert.equal(await block.promise, receipt.blockNumber);
         assert.deepEqual(await log.promise, { by: account.address, value: 123n, hash: sent.hash });
+        // ethers does not await its `eth_unsubscribe` calls, and `destroy` would reject those without a response.
+        const send = mock.method(socket, 'send');
         await socket.removeAllListeners();
         await socket.getBlockNumber();
+        await Promise.all(send.mock.calls.map((call) => call.result));
       } finally {
         await socket.destroy();
       }
