@@ -260,21 +260,21 @@ impl Servers {
     }
 
     /// Returns the complete response to a call.
-    pub(crate) async fn answer(&self, node: usize, method: &str, params: Value) -> Value {
+    pub(crate) async fn response(&self, node: usize, method: &str, params: Value) -> Value {
         let call = json!({"jsonrpc": "2.0", "id": 1, "method": method, "params": params});
         serde_json::from_str(&self.post(node, &call.to_string()).await).unwrap()
     }
 
     /// Returns the result of a successful call.
     pub(crate) async fn call(&self, node: usize, method: &str, params: Value) -> Value {
-        let mut response = self.answer(node, method, params).await;
+        let mut response = self.response(node, method, params).await;
         assert!(response.get("error").is_none(), "{method}: {response}");
         response["result"].take()
     }
 
     /// Returns code and text of a failed call.
     pub(crate) async fn error(&self, node: usize, method: &str, params: Value) -> (i64, String) {
-        let response = self.answer(node, method, params).await;
+        let response = self.response(node, method, params).await;
         let error = &response["error"];
         assert!(error.is_object(), "{method}: {response}");
         (

@@ -1,16 +1,17 @@
 //! Tracks the part of the clock's offset that no client requested.
 //!
-//! Each block is a second later than its parent, so quick blocks lead the clock. `evm_increaseTime` adds that lead to
-//! the offset, in order to count from the newest block. anvil and ganache have no lead, and return the requested sum.
+//! Each block is at least a second later than its parent, so fast mining runs ahead of the clock. `evm_increaseTime`
+//! adds that lead to the offset, so that it counts from the latest block. anvil and ganache have no lead, and return
+//! the requested sum.
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 
-/// The limit on stored offsets.
+/// The maximum number of stored offsets.
 const OFFSETS_MAX: usize = 1_024;
 
-/// The lead in each recent offset, seconds. The offset is the key, so a revert finds its earlier lead, and a clock that
-/// was set has none.
+/// The lead contained in each recent offset, in seconds. It is keyed by offset, so a revert restores the earlier lead,
+/// and a clock that was set has none.
 #[derive(Debug, Default)]
 pub(crate) struct ClockLeads(Mutex<BTreeMap<i128, i128>>);
 

@@ -1,6 +1,6 @@
-//! What a method works with: the [`Node`], the [`Context`] of one chain, and the [`Call`](call::Call) of one caller.
+//! The state available to a method: the [`Node`], the [`Context`] of one chain, and the current [`Call`](call::Call).
 //!
-//! *Invariant.* Nothing here knows a method, a URL or a transport.
+//! *Invariant.* This layer does not depend on methods, URLs or transports.
 
 pub(crate) mod access;
 pub(crate) mod call;
@@ -47,9 +47,10 @@ pub(crate) struct Context {
     pub(crate) clock_leads: ClockLeads,
     /// The subscriptions to the state of the cluster.
     pub(crate) cluster: ClusterWatch,
-    /// The name of this chain; `None`: it is the main chain.
+    /// The name of the branch, or `None` for the main chain.
     pub(crate) branch: Option<String>,
-    /// The uptime at which a branch was created or reset, which tells its histories apart; zero for the main chain.
+    /// The uptime at which the branch was created or last reset, which distinguishes its histories. Zero for the main
+    /// chain.
     pub(crate) branch_started: Duration,
     /// Whether this chain is a branch that was deleted or reset.
     is_closed: watch::Sender<bool>,
@@ -113,12 +114,12 @@ impl Context {
             .await;
     }
 
-    /// Reads the chain, at least as new as everything acknowledged before.
+    /// Reads the chain. The result includes every write that was acknowledged before this call.
     pub(crate) async fn chain(&self) -> Result<Arc<Chain>, RpcError> {
         Ok(self.backend.read().await?)
     }
 
-    /// Sends a write, and waits until it is applied here.
+    /// Sends a write, and waits until this node has applied it.
     pub(crate) async fn write(&self, write: Write) -> Result<Outcome, RpcError> {
         Ok(self.backend.write(write).await?)
     }

@@ -1,16 +1,16 @@
-//! Answers calls on a chain that forks a live network. Requests for data before the fork are forwarded, and unknown
-//! facts are fetched first.
+//! Handles calls on a chain that forks an upstream network. Requests for data from before the fork are forwarded, and
+//! missing facts are fetched on demand.
 //!
 //! | request | at or before the fork block | after it |
 //! |---|---|---|
-//! | blocks, transactions, receipts, traces | the live network's answer | the chain's |
-//! | accounts, code, slots, calls | the live network's answer; at the fork block the chain's | the chain's |
-//! | logs, fees, searches by account | both parts, joined | the chain's |
+//! | blocks, transactions, receipts, traces | upstream | local |
+//! | accounts, code, slots, calls | upstream, but local at the fork block | local |
+//! | logs, fees, searches by account | both, merged | local |
 //!
-//! A method's row in its table says which of these it is.
+//! A method's row in its table selects one of these cases.
 //!
-//! *Invariant.* No request concerns a time after the fork block. Tags are replaced with numbers, and later results of
-//! searches by hash are dropped.
+//! *Invariant.* No upstream data from after the fork block is used. Tags are replaced with numbers, and lookups by hash
+//! discard later results.
 
 mod accounts;
 mod blocks;
@@ -38,17 +38,17 @@ use std::{collections::HashMap, sync::Arc};
 
 pub(crate) use network::{joined, with_facts};
 
-/// The memory of the largest call that is predicted, as a tree of values, bytes.
+/// The maximum parsed size of a call that is used as a prefetch hint, in bytes.
 const PARSED_BYTES_MAX: usize = 1 << 20;
 
 fn changes_nothing(method: &Method) -> bool {
     matches!(method.access, Access::Read | Access::Sign) && method.concurrency == Concurrency::Reads
 }
 
-/// Answers a call on a fork.
+/// Handles a call on a fork.
 async fn run_on_fork(method: &Method, call: Call, params: Option<&str>) -> RpcResult {
     if !changes_nothing(method) {
-        return method.invoke(call, params).await;
+        return method.call(call, params).await;
     }
     let is_short = params.is_none_or(|json| parsed_json_bytes(json.as_bytes()) <= PARSED_BYTES_MAX);
     // The method itself reports invalid parameters.
@@ -67,26 +67,26 @@ async fn run_on_fork(method: &Method, call: Call, params: Option<&str>) -> RpcRe
             Reach::Traces => traces::filter(method, &call, &parsed).await?,
             Reach::Accounts => accounts::search(method, &call, &parsed).await?,
         };
-        if let Some(answer) = passed {
-            return Ok(answer);
+        if let Some(response) = passed {
+            return Ok(response);
         }
     }
     let hint = params.filter(|_| is_short).and_then(called);
-    with_facts(&call, hint, |call| method.invoke(call, params)).await
+    with_facts(&call, hint, |call| method.call(call, params)).await
 }
 
-/// Returns the first parameter if it is a call.
+/// Returns the first parameter if it is a call object, with `to`, `data` or `input`.
 fn called(params: &str) -> Option<String> {
     let list: Vec<&RawValue> = serde_json::from_str(params).ok()?;
     let first = list.first()?.get();
     let fields: HashMap<&str, &RawValue> = serde_json::from_str(first).ok()?;
     let is_call = ["to", "data", "input"]
         .iter()
-        .any(|it| fields.contains_key(*it));
+        .any(|key| fields.contains_key(*key));
     is_call.then(|| first.to_owned())
 }
 
-/// Answers requests about transactions before the fork; `None`: the chain answers.
+/// Forwards a request about a transaction from before the fork. Returns `None` if it must be served locally.
 async fn earlier_transaction(
     name: &str,
     call: &Call,
@@ -108,7 +108,7 @@ async fn earlier_transaction(
     pass(call, name, text(params, None)).await.map(Some)
 }
 
-/// Joins the histories of fees on both sides of the fork.
+/// Merges the fee histories from before and after the fork.
 async fn fee_history(
     method: &Method,
     call: &Call,
@@ -150,7 +150,7 @@ async fn fee_history(
         hex(newest)
     };
     let own = Value::Array(list).to_string();
-    let after = method.invoke(call.clone(), Some(&own)).await?;
+    let after = method.call(call.clone(), Some(&own)).await?;
     let parse = |json: Json| serde_json::from_slice::<Value>(&json.into_bytes());
     let (Ok(mut before), Ok(mut after)) = (parse(before), parse(after)) else {
         return Ok(None);
@@ -176,7 +176,7 @@ async fn fee_history(
     Ok(Some(Json::raw(before.to_string())))
 }
 
-/// Answers a call, with the help of the live network on a fork.
+/// Runs a method, and falls back to the upstream node on a fork.
 pub(crate) async fn run(method: &Method, call: Call, params: Option<&str>) -> RpcResult {
     let is_fork = |call: &Call| call.backend.local().fork().is_some();
     if is_fork(&call) || !changes_nothing(method) {
@@ -184,8 +184,8 @@ pub(crate) async fn run(method: &Method, call: Call, params: Option<&str>) -> Rp
     }
     let context = Arc::clone(&call.context);
     let again = call.clone();
-    let result = method.invoke(call, params).await;
-    // This read may have revealed the fork to this node.
+    let result = method.call(call, params).await;
+    // This node may have learned of the fork only during that read.
     if result.is_err() && context.backend.local().fork().is_some() {
         return run_on_fork(method, again, params).await;
     }

@@ -16,8 +16,8 @@ use praline_chain::{Chain, view::View};
 use praline_replica::api::ClusterStatus;
 use std::{any::type_name, sync::Arc};
 
-/// Defines a table of methods. A row has words for the right (`read`, `sign`, `send`, `cheat`, `admin`, `local`, ...)
-/// and for special properties, then the names, then the function:
+/// Defines a table of methods. A row has keywords for the permission (`read`, `sign`, `send`, `cheat`, `admin`,
+/// `local`, ...) and for special properties, then the names, then the function:
 ///
 /// ```text
 /// read state "eth_getBalance" => balance;
@@ -25,7 +25,7 @@ use std::{any::type_name, sync::Arc};
 /// send secret "personal_sendTransaction" => personal_send;
 /// ```
 ///
-/// A method that takes a block says how it reaches those before a fork (`state`, `body`, ...; see [`Reach`]).
+/// A method that takes a block declares how it handles blocks from before a fork (`state`, `body`, ...; see [`Reach`]).
 ///
 /// The arguments of the function are the parameters, so the row does not repeat them:
 ///
@@ -43,7 +43,7 @@ macro_rules! methods {
 }
 pub(crate) use methods;
 
-/// The other calls of a batch that may run concurrently.
+/// Which other calls of a batch may run concurrently with it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Concurrency {
     /// Reads.
@@ -54,14 +54,14 @@ pub(crate) enum Concurrency {
     Alone,
 }
 
-/// How a method reaches the blocks of the upstream network from which the chain forks.
+/// How a method handles upstream blocks on a fork.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Reach {
-    /// The chain needs no upstream node.
+    /// It is always served locally.
     Own,
-    /// It shows the state after the block that a parameter names. The chain has it from the fork block on.
+    /// It reads the state after the block given by a parameter. Served locally from the fork block on.
     State,
-    /// It shows that block or its transactions. The chain has them after the fork block.
+    /// It reads the block given by a parameter, or its transactions. Served locally after the fork block.
     Body,
     /// Its first parameter is the hash of a transaction.
     Mined,
@@ -79,15 +79,15 @@ pub(crate) enum Reach {
 pub(crate) struct Method {
     /// Its names. The first one is the main name.
     pub(crate) names: &'static [&'static str],
-    /// The right that it needs.
+    /// The permission that it needs.
     pub(crate) access: Access,
-    /// The other calls of a batch that may run concurrently.
+    /// Which other calls of a batch may run concurrently with it.
     pub(crate) concurrency: Concurrency,
     /// Whether a parameter may be a passphrase or private key. Such parameters are never shown.
     pub(crate) has_secrets: bool,
-    /// Whether it takes the changes out of the filter that its first parameter names.
+    /// Whether it drains the changes of the filter given by its first parameter.
     pub(crate) drains_filter: bool,
-    /// How it reaches blocks before a fork; `None`: it takes no block.
+    /// How it handles upstream blocks on a fork, or `None` if it takes no block.
     pub(crate) reach: Option<Reach>,
     /// The first characters of the values that it accepts in place of the parameter list.
     bare_starts: &'static [char],
@@ -99,9 +99,9 @@ pub(crate) struct Method {
 /// Reads the parameters and calls the function.
 type Start = fn(Call, &Params<'_>) -> Result<BoxFuture<'static, RpcResult>, RpcError>;
 
-/// The words of a row. Later words change the effect of earlier ones.
+/// The keywords of a row. Later keywords override earlier ones.
 impl Method {
-    /// Creates a method that changes nothing that others see.
+    /// Creates a read-only method.
     pub(crate) const fn new(
         names: &'static [&'static str],
         parameters: &'static [Parameter],
@@ -120,7 +120,7 @@ impl Method {
         }
     }
 
-    /// Marks a method that changes nothing that others see.
+    /// Marks a read-only method.
     pub(crate) const fn read(self) -> Self {
         self.needs(Access::Read, Concurrency::Reads)
     }
@@ -145,12 +145,13 @@ impl Method {
         self.needs(Access::Names, Concurrency::Reads)
     }
 
-    /// Marks a method that manages tokens. A user may pass a secret in place of a name.
+    /// Marks a method that manages tokens. Its parameters are secret, because a user may pass a token in place of its
+    /// name.
     pub(crate) const fn tokens(self) -> Self {
         self.needs(Access::Tokens, Concurrency::Alone).secret()
     }
 
-    /// Marks a method that changes the chain by other means than transactions.
+    /// Marks a method that changes the chain other than through transactions.
     pub(crate) const fn cheat(self) -> Self {
         self.needs(Access::Cheat, Concurrency::Alone)
     }
@@ -186,7 +187,7 @@ impl Method {
         self
     }
 
-    /// Marks a method that takes the changes out of a filter.
+    /// Marks a method that drains the changes of a filter.
     pub(crate) const fn drains(mut self) -> Self {
         self.drains_filter = true;
         self
@@ -252,8 +253,8 @@ impl Method {
 }
 
 impl Method {
-    /// Handles a call with the JSON text of its parameters.
-    pub(crate) async fn invoke(&self, call: Call, params: Option<&str>) -> RpcResult {
+    /// Calls the method with the JSON text of its parameters.
+    pub(crate) async fn call(&self, call: Call, params: Option<&str>) -> RpcResult {
         let quota = Arc::clone(&call.caller.quota);
         let (running, _lists) = {
             let budget = quota.budget();

@@ -1,9 +1,9 @@
 //! Defines all error codes and their texts.
 //!
-//! The codes follow the behaviour of ethers, viem, web3 and alloy. A revert is 3, with its data. A rejected transaction
-//! is -32003 with geth's text, because viem sends a second request after -32000. Permanent errors never use -32603 or
-//! -32005, because viem repeats those requests. An outage of the cluster is -32005, which clients repeat, and -32002
-//! after a longer time without a majority. Profiles such as ganache's replace codes and texts at the end.
+//! The codes are chosen for how ethers, viem, web3 and alloy react to them. A revert is 3, with its data. A rejected
+//! transaction is -32003 with geth's message, because viem sends a second request after -32000. Permanent errors never
+//! use -32603 or -32005, because viem retries those. A cluster outage is -32005, which clients retry, and becomes
+//! -32002 after a longer time without a quorum. Profiles such as ganache's replace codes and messages as the last step.
 
 mod access_list;
 mod anvil;
@@ -46,12 +46,12 @@ use serde::Serialize;
 
 const TRANSACTION_REJECTED: i32 = -32003;
 const LIMIT_EXCEEDED: i32 = -32005;
-/// EIP-1474's "resource unavailable". No client repeats such a request.
+/// EIP-1474's "resource unavailable". Clients do not retry it.
 const RESOURCE_UNAVAILABLE: i32 = -32002;
 const EXECUTION_REVERTED: i32 = 3;
 /// The EVM stopped a call of `eth_simulateV1`.
 const VM_ERROR: i32 = -32015;
-/// The caller lacks the right (EIP-1193: "Unauthorized").
+/// The caller lacks the permission (EIP-1193: "Unauthorized").
 pub const UNAUTHORIZED: i32 = 4100;
 /// The chain must be added first (EIP-3326).
 const UNKNOWN_CHAIN: i32 = 4902;
@@ -73,10 +73,10 @@ pub enum ErrorProfile {
     Hardhat,
 }
 
-/// The response for a transaction that was mined and failed.
+/// How a transaction that was mined but failed is reported to its sender.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Failures {
-    /// The hash; the receipt has the failure.
+    /// The hash is returned, and the receipt shows the failure.
     #[default]
     InReceipts,
     /// ganache's error (`vmErrorsOnRPCResponse`).
@@ -85,17 +85,17 @@ pub enum Failures {
     AsHardhat,
 }
 
-/// The error of a response. Only this module creates codes.
+/// A JSON-RPC error. Only this module assigns codes.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct RpcError {
     object: ErrorObjectOwned,
-    /// The cause, where another profile has its own text.
+    /// The cause, kept if another profile words it differently.
     cause: Option<Box<Cause>>,
     /// The cause of a revert or halt as the artifacts explain it.
     inferred: Option<Box<solidity::Cause>>,
 }
 
-/// The cause of an error, before its text.
+/// The structured cause of an error, from which a profile builds its message.
 #[derive(Clone, Debug, PartialEq)]
 enum Cause {
     Reverted {
@@ -125,13 +125,13 @@ struct UnavailableData {
     may_happen: bool,
 }
 
-/// The number of keys in an error.
+/// The maximum number of keys listed in an error.
 const KEYS_SHOWN_MAX: usize = 100;
 
 /// The data of an error for an upstream node that did not respond.
 #[derive(Serialize)]
 struct UpstreamData {
-    /// Whether a retry may succeed. Nothing was done.
+    /// Whether a retry may succeed. The request had no effect.
     retryable: bool,
     /// The keys of the values to be read.
     keys: Vec<String>,
@@ -159,7 +159,7 @@ impl RpcError {
         }
     }
 
-    /// Hides the tokens that the message repeats from the request.
+    /// Redacts any tokens that the message quotes from the request.
     pub(crate) fn without_tokens(mut self) -> Self {
         let old = &self.object;
         if old.message().contains(praline_chain::tokens::PREFIX) {
@@ -173,7 +173,7 @@ impl RpcError {
     pub(crate) fn failure_data(&self) -> Option<Bytes> {
         match self.cause.as_deref()? {
             Cause::Reverted { data, .. } | Cause::AsGanache(data) => Some(data.clone()),
-            // That is how the replica reports a halt in the estimate for a transaction without gas.
+            // This is how the replica reports a halt while it estimates a transaction without `gas`.
             Cause::Halted(_) | Cause::Rejected(Rejection::InvalidTransaction(_)) => {
                 Some(Bytes::new())
             }
@@ -256,7 +256,7 @@ impl RpcError {
         )
     }
 
-    /// Returns the error for invalid parameters, with a text of its own.
+    /// Returns the error for invalid parameters, with a custom message.
     pub(crate) fn invalid_params(message: impl Into<String>) -> Self {
         Self::new(INVALID_PARAMS, message)
     }
@@ -283,7 +283,7 @@ impl RpcError {
         Self::new(SERVER_ERROR, message)
     }
 
-    /// Returns the error for a missing right.
+    /// Returns the error for a missing permission.
     pub(crate) fn unauthorized(message: impl Into<String>) -> Self {
         Self::new(UNAUTHORIZED, message)
     }
@@ -415,7 +415,7 @@ impl From<Rejection> for RpcError {
             Rejection::TimestampInPast { .. } | Rejection::InvalidValue(_) => {
                 Self::new(INVALID_PARAMS, rejection.to_string())
             }
-            // No transaction is refused here; geth uses -32000.
+            // These are not rejected transactions, so geth uses -32000.
             Rejection::WrongPassphrase(_) | Rejection::MissingFacts(_) => {
                 Self::server(rejection.to_string())
             }
@@ -515,7 +515,7 @@ impl From<TraceError> for RpcError {
 }
 
 impl RpcError {
-    /// Converts the error for a call. Invalid calls are -32000 in geth, because a call is not a transaction.
+    /// Converts the error for use in a call. geth reports an invalid call as -32000, because it is not a transaction.
     fn into_call_error(self) -> Self {
         if self.object.code() == TRANSACTION_REJECTED {
             Self {

@@ -1,9 +1,9 @@
-//! Defines what `--like` changes: one entry for each node that Praline can stand in for.
+//! Defines what `--like` changes: one entry for each dev node that Praline can emulate.
 
 use praline_chain::evm::{call::Precision, trace::StructLogForm};
 use serde::Deserialize;
 
-/// The node that Praline stands in for.
+/// The dev node that Praline emulates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Like {
@@ -15,22 +15,22 @@ pub enum Like {
     Hardhat,
 }
 
-/// What tools expect of a node.
+/// The behaviour that tools expect of a dev node.
 #[derive(Debug)]
 #[non_exhaustive]
 #[allow(clippy::struct_excessive_bools)] // independent habits, not the states of one machine
 pub struct Persona {
     /// The value of `--like`.
     pub name: &'static str,
-    /// The names of programs, or of links, that select it.
+    /// The executable or symlink names that select it.
     pub programs: &'static [&'static str],
     /// The first line of `--version`.
     pub version: &'static str,
-    /// The config keys with other defaults, and their values as flags have them.
+    /// The config keys with different defaults, and their values in flag syntax.
     pub defaults: &'static [(&'static str, &'static str)],
     /// Whether an ephemeral chain has the accounts of a random mnemonic.
     pub has_random_accounts: bool,
-    /// Whether the artifacts are those of the Hardhat project around the working directory.
+    /// Whether artifacts are loaded from the Hardhat project that contains the working directory.
     pub(crate) finds_artifacts: bool,
     /// The start of `web3_clientVersion`.
     pub(crate) client: &'static str,
@@ -44,7 +44,7 @@ pub struct Persona {
     pub(crate) shows_total_difficulty: bool,
     /// Whether the first suggested gas price is based on the genesis block's base fee.
     pub(crate) suggests_genesis_fee: bool,
-    /// The amount by which snapshot ids are below the chain's, which begin at 1.
+    /// How much lower the reported snapshot ids are than the chain's, which start at 1.
     pub(crate) snapshot_id_shift: u64,
     pub(crate) time_offset: OffsetForm,
 }
@@ -56,11 +56,12 @@ pub(crate) enum OffsetForm {
     Number,
     /// The same as a decimal string.
     Decimal,
-    /// The sum of the requested increases, as a number: the offset without the lead of quick blocks over the clock.
+    /// The sum of the requested increases, as a number. This is the offset without the lead that fast mining has over
+    /// the clock.
     WithoutLead,
 }
 
-/// Praline as itself. Hardhat's network helpers accept only clients whose name begins with a known one.
+/// Praline without `--like`. Hardhat's network helpers accept only client versions that begin with a known name.
 pub(crate) const OWN: Persona = Persona {
     name: "praline",
     programs: &[],

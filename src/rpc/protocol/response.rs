@@ -139,7 +139,7 @@ impl ResponsePayload {
 
     /// Returns the size of the response with this id.
     pub(crate) fn response_bytes(&self, id: &str) -> usize {
-        // `,"":` and `}`.
+        // The constant is the punctuation: `,"":` and `}`.
         HEAD.len() + id.len() + self.member.len() + self.json.len() + 5
     }
 }

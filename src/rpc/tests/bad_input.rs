@@ -44,7 +44,7 @@ impl Server {
         }
     }
 
-    /// The response to a call whose parameters are this text.
+    /// Returns the response to a call with this text as its parameters.
     async fn response(&self, method: &str, params: &str) -> Value {
         let call = format!(r#"{{"jsonrpc":"2.0","id":1,"method":"{method}","params":{params}}}"#);
         let response = self
@@ -54,7 +54,7 @@ impl Server {
         serde_json::from_slice(&response.unwrap().into_text()).unwrap()
     }
 
-    /// Code and message of the error; `None` of a success.
+    /// Returns the error's code and message, or `None` on success.
     async fn error(&self, method: &str, params: &Value) -> Option<(i64, String)> {
         let response = self.response(method, &params.to_string()).await;
         let error = response.get("error")?;
@@ -102,7 +102,7 @@ async fn faults_are_disabled_by_default() {
     }
 }
 
-/// Parameters that fit, as far as their types go.
+/// Returns parameters with valid types.
 fn fitting(kinds: &[(Kind, bool)]) -> Vec<Value> {
     kinds.iter().map(|(kind, _)| kind.fitting.clone()).collect()
 }
@@ -169,9 +169,9 @@ async fn missing_and_extra_parameters() {
     }
 }
 
-/// Calls that are well formed, and what geth responses: method, parameters, code, how the message begins. `ADDRESS`,
-/// `HASH`, `PAYLOAD` and `MANY` stand for values that fit (no block has that hash), `FAR` for a block that is not
-/// there.
+/// Well-formed calls and geth's errors for them: method, parameters, code, start of the message. `ADDRESS`, `HASH`,
+/// `PAYLOAD` and `MANY` are placeholders for valid values (no block has that hash), and `FAR` for a block that does not
+/// exist.
 const REFUSED: &str = r#"
 eth_getBalance | [ADDRESS, FAR] | -32000 header not found
 eth_getBalance | [ADDRESS, {"blockHash": HASH}] | -32000 header not found
@@ -330,13 +330,13 @@ async fn survive(server: &Server, method: &str, params: &[u8]) {
         "{}",
         told()
     );
-    // A nonce that cannot grow, in a validated simulation: geth's code, which the public suite asks for.
+    // A nonce overflow in a validated simulation has geth's code, which the execution-apis tests require.
     let as_in_geth = error.message.starts_with("err: nonce has max value");
     let faulty = error.code == INTERNAL_ERROR && !as_in_geth;
     assert!(!faulty, "{}: {}", told(), error.message);
 }
 
-/// A response whose result is ignored: it may repeat numbers that no type here can hold.
+/// A response whose result is not parsed, because it may echo numbers that no type here can hold.
 #[derive(serde::Deserialize)]
 struct RpcResult {
     error: Option<Fault>,
@@ -348,14 +348,14 @@ struct Fault {
     message: String,
 }
 
-/// Methods that wait, or keep the one thread of a test busy with blocks from then on.
+/// Methods that wait, or that would keep the test's only thread busy mining afterwards.
 const LEFT_OUT: &[&str] = &[
     "eth_sendRawTransactionSync",
     "eth_sendTransactionSync",
     "evm_setIntervalMining",
 ];
 
-/// Calls after which the noise begins with a new chain.
+/// The number of random calls after which the chain is recreated.
 const CALLS_PER_CHAIN: u64 = 5_000;
 
 async fn noise(time: Duration, seed: u64) -> u64 {
@@ -371,7 +371,7 @@ async fn noise(time: Duration, seed: u64) -> u64 {
         let method = names[noise.below(names.len())];
         let params = noise.params(&signature_of(method));
         if let Some(file) = &last_call {
-            // A stack overflow leaves no other trace.
+            // Record the call first, because a stack overflow leaves no other trace of it.
             let call = [method.as_bytes(), b" ", &params].concat();
             std::fs::write(file, call).unwrap();
         }
@@ -394,8 +394,8 @@ async fn noise_for_a_moment() {
     assert!(noise(Duration::from_secs(2), 1).await > 0);
 }
 
-/// `PRALINE_NOISE_SECONDS` sets how long, `PRALINE_NOISE_SEED` where to begin, `PRALINE_NOISE_LAST` in which file to
-/// keep the call under way.
+/// `PRALINE_NOISE_SECONDS` sets the duration, `PRALINE_NOISE_SEED` the first seed, and `PRALINE_NOISE_LAST` a file that
+/// records the call in progress.
 #[tokio::test]
 #[ignore = "runs as long as it is told to"]
 async fn noise_for_long() {
@@ -405,7 +405,7 @@ async fn noise_for_long() {
     };
     let seed = number("PRALINE_NOISE_SEED", 1);
     let time = Duration::from_secs(number("PRALINE_NOISE_SECONDS", 600));
-    // A task of the node that panics would not be seen in a response.
+    // Count panics, because a panic in one of the node's tasks would not show in a response.
     let panics = Arc::new(AtomicU64::new(0));
     let (usual_hook, counted) = (panic::take_hook(), Arc::clone(&panics));
     panic::set_hook(Box::new(move |info| {

@@ -71,7 +71,7 @@ impl<'a> Url<'a> {
         self.journal().await.iter().map(name).collect()
     }
 
-    /// Returns the numbers of missing, doubled and removed logs.
+    /// Returns the numbers of missing, duplicated and removed logs.
     async fn losses(&self, check: Value) -> [usize; 3] {
         let report = self.steer("chaos_check", check).await;
         ["missing", "doubled", "removed"].map(|kind| report[kind].as_array().unwrap().len())
@@ -103,7 +103,7 @@ fn logging(servers: &Servers) -> Value {
     json!([{"from": servers.account(0), "to": CONTRACT, "gas": "0x10000", "gasPrice": "0x77359400"}])
 }
 
-/// Mines a block with a log, through another node than that of the URLs.
+/// Mines a block with a log, through a node other than the one with the chaos URLs.
 async fn log(servers: &Servers) -> Value {
     servers
         .call(2, "eth_sendTransaction", logging(servers))

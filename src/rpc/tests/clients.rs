@@ -202,7 +202,7 @@ async fn calls_logs_and_reverts() {
     servers
         .call(1, "anvil_setCode", json!([CONTRACT, REVERTER]))
         .await;
-    let response = servers.answer(2, "eth_call", json!([call])).await;
+    let response = servers.response(2, "eth_call", json!([call])).await;
     assert_eq!(
         response["error"],
         json!({"code": 3, "message": "execution reverted", "data": "0x"})

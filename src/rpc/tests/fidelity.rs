@@ -254,7 +254,7 @@ async fn a_halt_has_empty_data() {
         .await;
     for method in ["eth_call", "eth_estimateGas"] {
         let response = servers
-            .answer(2, method, json!([{"to": EMPTY_ACCOUNT}]))
+            .response(2, method, json!([{"to": EMPTY_ACCOUNT}]))
             .await;
         assert_eq!(response["error"]["data"], "0x", "{method}");
     }

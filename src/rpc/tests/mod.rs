@@ -1,5 +1,5 @@
 #![allow(clippy::unwrap_used)]
-//! Servers over real sockets, in front of three replicas.
+//! Integration tests: servers on real sockets, in front of three replicas.
 
 mod bad_input;
 mod branches;

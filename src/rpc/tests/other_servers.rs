@@ -1,4 +1,4 @@
-//! Results that follow another server: Tenderly, a wallet (EIP-5792), or the node of `--like`.
+//! Tests results that match another server: Tenderly, a wallet (EIP-5792), or the node of `--like`.
 
 use crate::{ErrorProfile, Like, testing::Servers};
 use alloy::primitives::U256;

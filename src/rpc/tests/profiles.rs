@@ -45,7 +45,7 @@ async fn calls_fail_with_ganaches_messages() {
         (2, "invalid opcode", json!("0x")),
     ] {
         let call = json!([{"to": contract(number)}, "latest"]);
-        let response = servers.answer(2, "eth_call", call).await;
+        let response = servers.response(2, "eth_call", call).await;
         let expected = json!({"code": -32000, "message": vm(words), "data": data});
         assert_eq!(response["error"], expected);
     }
@@ -53,7 +53,7 @@ async fn calls_fail_with_ganaches_messages() {
     let error = servers.error(2, "eth_call", endless).await;
     assert_eq!(error, (-32000, vm("out of gas")));
     let estimate = servers
-        .answer(3, "eth_estimateGas", json!([{"to": contract(0)}]))
+        .response(3, "eth_estimateGas", json!([{"to": contract(0)}]))
         .await;
     assert_eq!(
         estimate["error"],
@@ -193,7 +193,9 @@ async fn ganache_returns_an_error_for_a_failed_transaction() {
         (1, "revert", Value::Null, "revert", 5),
         (2, "invalid opcode", Value::Null, "invalid opcode", 1),
     ] {
-        let response = servers.answer(3, "eth_sendTransaction", send(number)).await;
+        let response = servers
+            .response(3, "eth_sendTransaction", send(number))
+            .await;
         let hash = response["error"]["data"]["hash"].clone();
         assert_eq!(
             response["error"],
@@ -223,7 +225,7 @@ async fn hardhat_returns_the_error_of_a_call_for_a_failed_transaction() {
     let request = json!([{"from": from, "to": contract(0), "gas": "0x186a0", "nonce": "0x0"}]);
     let signed = servers.call(1, "eth_signTransaction", request).await;
     let response = servers
-        .answer(2, "eth_sendRawTransaction", json!([signed["raw"]]))
+        .response(2, "eth_sendRawTransaction", json!([signed["raw"]]))
         .await;
     let boom = json!({"code": 3, "message": "execution reverted: boom", "data": BOOM_DATA});
     assert_eq!(response["error"], boom);

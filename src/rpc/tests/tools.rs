@@ -69,7 +69,7 @@ async fn errors_have_the_messages_of_anvil_and_hardhat() {
             .call(1, "anvil_setCode", json!([CONTRACT, REVERTS]))
             .await;
         let response = servers
-            .answer(2, "eth_call", json!([{"to": CONTRACT}]))
+            .response(2, "eth_call", json!([{"to": CONTRACT}]))
             .await;
         assert_eq!(
             response["error"],
@@ -91,7 +91,7 @@ async fn hardhats_matchers_find_data_in_a_transaction_that_halts() {
         let set = json!([CONTRACT, code]);
         servers.call(1, "anvil_setCode", set).await;
         let send = json!([{"to": CONTRACT, "gas": "0x8000"}]);
-        let error = &servers.answer(2, "eth_sendTransaction", send).await["error"];
+        let error = &servers.response(2, "eth_sendTransaction", send).await["error"];
         assert_eq!(json!([error["code"], error["data"]]), json!([number, "0x"]));
     }
 }
@@ -111,7 +111,7 @@ async fn like_anvil_estimates_are_exact_and_a_failing_transaction_is_mined() {
         let gas = u64::from_str_radix(&estimate.as_str().unwrap()[2..], 16).unwrap();
         for (gas, fails) in [(gas, false), (gas - 1, true)] {
             let call = json!([{"to": to, "gas": format!("{gas:#x}")}]);
-            let response = servers.answer(2, "eth_call", call).await;
+            let response = servers.response(2, "eth_call", call).await;
             assert_eq!(response.get("error").is_some(), fails, "{response}");
         }
     }

@@ -10,15 +10,16 @@ use serde_json::json;
 pub(super) enum ProviderError {
     /// A backend has failed.
     Unavailable,
-    /// No backend has responded.
+    /// No backend has responded in time.
     Timeout,
     /// The client has exceeded the rate limit.
     RateLimit,
     /// A batch has too many calls.
     Batch { max: u64 },
-    /// A search for logs has too many blocks.
+    /// A log query covers too many blocks.
     Range { max: u64, from: u64, to: u64 },
-    /// A search has found too many logs. The blocks `from` to `to` have fewer, unless one block has too many.
+    /// A log query has too many results. `from..=to` is a narrower range that fits, unless a single block exceeds the
+    /// limit.
     Results { max: u64, from: u64, to: u64 },
 }
 
@@ -32,7 +33,7 @@ impl Dialect {
         }
     }
 
-    /// Returns an error in this provider's form.
+    /// Returns the error in this provider's format.
     pub(super) fn error(self, reason: ProviderError) -> RpcError {
         let plain = |status, code, message: &str| RpcError::imitated(status, code, message, None);
         match (reason, self) {

@@ -10,13 +10,13 @@ use crate::{
 };
 use std::ops::RangeInclusive;
 
-/// The blocks that a backend may be behind, and that a reorg may replace.
+/// The maximum lag of a backend and the maximum depth of a reorg, in blocks.
 const BLOCKS_MAX: u64 = 128;
-/// The number of backends.
+/// The maximum number of backends.
 const BACKENDS_MAX: usize = 64;
-/// The longest latency and jitter, milliseconds.
+/// The longest latency and jitter, in milliseconds.
 const LATENCY_MS_MAX: u64 = 60_000;
-/// The largest token bucket of a rate limit, seconds.
+/// The largest token bucket of a rate limit, in seconds.
 const BURST_SECONDS_MAX: u64 = 3_600;
 
 /// The keys, each with its nested keys.
@@ -34,7 +34,7 @@ const KEYS: &[(&str, &[&str])] = &[
     ("reorg", &["rate", "depth"]),
 ];
 
-/// Returns the faults of a profile. None changes the chain, so that each works on every node.
+/// Returns the faults of a profile. No profile changes the chain, so all of them work on any node.
 fn json_of(profile: Profile) -> &'static str {
     match profile {
         Profile::LoadBalanced => {
@@ -63,12 +63,12 @@ fn json_of(profile: Profile) -> &'static str {
 /// The faults of a provider. Each `f64` is a probability; the default is a provider without faults.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Faults {
-    /// The profile with which they began.
+    /// The profile on which these settings are based.
     pub(super) profile: Option<Profile>,
     pub(super) dialect: Dialect,
-    /// The methods whose calls have faults; empty: all.
+    /// The methods to which faults apply; empty means all.
     pub(super) methods: Vec<&'static str>,
-    /// The blocks that each backend is behind.
+    /// The lag of each backend, in blocks.
     pub(super) backends: Vec<u64>,
     pub(super) errors: f64,
     pub(super) latency_ms: u64,
@@ -99,7 +99,8 @@ impl Faults {
         faults.changed(&Fields::parse(budget.input(json_of(profile)))?, &[])
     }
 
-    /// Applies an object's faults to these; `null` clears a fault. `others` are the other keys that it may have.
+    /// Applies the fields of a JSON object to these settings; `null` disables a fault. `others` lists additional
+    /// allowed keys.
     pub(super) fn changed(mut self, fields: &Fields<'_>, others: &[&str]) -> Result<Self, String> {
         let keys = others.iter().copied().chain(KEYS.iter().map(|key| key.0));
         fields.only(&keys.collect::<Vec<_>>())?;
@@ -173,17 +174,18 @@ impl Faults {
         .map_err(|problem| format!("{key}: {problem}"))
     }
 
-    /// Returns whether calls of a method have faults.
+    /// Returns whether faults apply to a method.
     pub(super) fn concern(&self, method: &str) -> bool {
         self.methods.is_empty() || self.methods.contains(&method)
     }
 
-    /// Returns the blocks that a reorg replaces. With two, an app may have seen one of them.
+    /// Returns the depth of reorgs. The default is two, so that an app may already have seen one of the replaced
+    /// blocks.
     pub(super) fn reorg_depth(&self) -> u64 {
         self.reorg_depth.unwrap_or(2)
     }
 
-    /// Returns the reorg settings, for a comparison.
+    /// Returns the reorg settings in a form that can be compared.
     pub(super) fn reorgs(&self) -> (u64, u64) {
         (self.reorg_rate.to_bits(), self.reorg_depth())
     }

@@ -29,12 +29,12 @@ use praline_replica::api::ChainEvent;
 use serde::Deserialize;
 use std::{sync::Arc, time::Duration};
 
-/// The time after which a call that hangs gets an error. Clients give up sooner, except ethers with its five minutes.
+/// The time after which a hanging call fails. Most clients time out sooner; ethers waits five minutes.
 const HANG_TIME: Duration = Duration::from_mins(2);
-/// The size of a response whose logs are read without a thread of their own, bytes.
+/// The largest response whose logs are parsed without a blocking thread, in bytes.
 const SHORT_BYTES: usize = 64 * 1024;
 
-/// The methods whose parameter is a random id, which must not influence the draw.
+/// The methods whose parameter is a random id. The id is left out of the draw, to keep runs reproducible.
 const WITH_ID: [&str; 4] = [
     "eth_getFilterChanges",
     "eth_getFilterLogs",
@@ -139,7 +139,7 @@ impl Provider {
         self.script.lock().journal.add(subject, fault, detail);
     }
 
-    /// Serves the correct result for the call's backend, and records the logs in the response.
+    /// Serves a call from its (possibly lagging) backend, and records the logs in the response.
     async fn serve(&self, call: Call, next: Next<'_>, subject: &Subject) -> RpcResult {
         let (read, source) = match call.method {
             "eth_getLogs" => return self.search(call, next.params, subject).await,
@@ -207,7 +207,7 @@ impl Provider {
         Ok(response)
     }
 
-    /// Returns the hash of a transaction, and sends it after some blocks; `None`: never.
+    /// Returns a transaction's hash immediately, and submits it after some blocks, or never if that is `None`.
     async fn hold(
         self: &Arc<Self>,
         call: Call,
@@ -215,7 +215,7 @@ impl Provider {
         subject: &Subject,
         blocks: Option<u64>,
     ) -> RpcResult {
-        // The method itself reports invalid input, and handles senders without a key.
+        // Fall back to the method, which reports invalid input and accepts transactions from senders without a key.
         let Some(transaction) = signed(&call, next.params).await else {
             return next.run(call).await;
         };

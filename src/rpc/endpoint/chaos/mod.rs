@@ -1,17 +1,17 @@
-//! Chaos URLs: additional URLs of a chain, whose responses have the faults of real providers.
+//! Chaos URLs: additional URLs of a chain that simulate the faults of real RPC providers on demand.
 //!
 //! ```text
 //! words, faults     a provider's faults
 //! dialect           the form of its errors
 //! rate              the rate limit
-//! dice, script      what happens to each call, socket and block: pure, from a seed
+//! dice, script      choose the fault of each call, socket and block: pure, from a seed
 //! layer, follow     apply that to calls, and to the chain
-//! journal, ledger   what was done, and which logs were served
-//! check             compares logs with the true chain
+//! journal, ledger   record the applied faults, and the served logs
+//! check             compares logs with the canonical chain
 //! ```
 //!
 //! *Invariants.* A provider lives in the memory of one node. Only its reorgs and delayed transactions change the chain,
-//! as ordinary writes. A request to the plain URL passes none of this code.
+//! as ordinary writes. Requests to the plain URL bypass this code.
 
 mod check;
 mod dialect;
@@ -51,10 +51,10 @@ use tokio::sync::watch;
 
 /// The path of a provider's URL, before its name.
 pub(crate) const PREFIX: &str = "/chaos/";
-/// The memory for the served logs and the delayed transactions of all providers, bytes.
+/// The memory for the served logs and the delayed transactions of all providers, in bytes.
 const MEMORY_BYTES: usize = 64 << 20;
 
-/// Returns whether a method is never faulty, so that a test can control faults through the URL that it tests.
+/// Returns whether a method is exempt from faults, so that a test can control a chaos URL through that same URL.
 fn is_exempt(method: &str) -> bool {
     ["chaos_", "cluster_", "branch_"]
         .iter()
@@ -66,7 +66,7 @@ fn is_exempt(method: &str) -> bool {
 #[debug("Provider({name})")]
 pub(crate) struct Provider {
     pub(crate) name: String,
-    /// The branch that it serves; `None`: the main chain.
+    /// The branch that it serves, or `None` for the main chain.
     pub(crate) branch: Option<String>,
     script: Mutex<Script>,
     ledger: Mutex<Ledger>,

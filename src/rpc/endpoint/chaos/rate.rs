@@ -15,7 +15,7 @@ pub(super) struct RateLimiter {
 
 impl RateLimiter {
     /// Counts a call, and returns whether it is within the limit. With `burst_seconds`, the limit is a token bucket
-    /// that holds the calls of so many seconds. Without, each second is counted separately.
+    /// that holds that many seconds of calls. Otherwise each second is counted separately.
     pub(super) fn admit(
         &mut self,
         per_second: u64,

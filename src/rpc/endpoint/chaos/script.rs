@@ -1,5 +1,5 @@
-//! Decides what a provider does to each request, socket and block, and writes it into the journal. Time is an argument,
-//! and nothing here waits.
+//! Decides which fault applies to each request, socket and block, and records it in the journal. Time is passed in as
+//! an argument, and nothing here waits.
 
 use super::{
     Fault,
@@ -18,12 +18,12 @@ use crate::{
 use alloy::primitives::B256;
 use std::time::Duration;
 
-/// The limit on queued faults of `chaos_next`.
+/// The maximum number of pending `chaos_next` faults.
 const CERTAIN_MAX: usize = 1_000;
-/// The number of newest blocks that may cause a reorg when many come at once.
+/// When many blocks arrive at once, only this many of the latest ones can trigger a reorg.
 const BLOCKS_DRAWN_MAX: u64 = 128;
 
-/// The methods whose transaction can be lost or held, because its hash is known before.
+/// The methods whose transaction can be dropped or delayed, because its hash is known before it is submitted.
 const HOLDABLE: [&str; 2] = ["eth_sendRawTransaction", "eth_sendTransaction"];
 
 impl Fault {
@@ -69,7 +69,7 @@ pub(super) struct Arrival<'a> {
     pub(super) identity: B256,
 }
 
-/// What happens to a call.
+/// The decision for a call: its latency and its fate.
 #[derive(Debug)]
 pub(super) struct Decision {
     pub(super) subject: Subject,
@@ -80,19 +80,19 @@ pub(super) struct Decision {
 /// What happens to a call after its latency.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Fate {
-    /// A backend that is so many blocks behind serves it.
+    /// It is served by a backend that lags by `behind` blocks.
     Served {
         behind: u64,
     },
     Refused(ProviderError),
     Hangs,
-    /// Its transaction gets a hash, and is dropped.
+    /// The client gets the hash, but the transaction is dropped.
     Lost,
-    /// Its transaction gets a hash, and is sent so many blocks later.
+    /// The client gets the hash, but the transaction is submitted some blocks later.
     Held {
         blocks: u64,
     },
-    /// Its transaction is sent, and the client gets an error.
+    /// The transaction is submitted, but the client gets an error.
     FailsAfterAccept,
 }
 
@@ -104,13 +104,13 @@ pub(super) struct Reorg {
     pub(super) earlier: bool,
 }
 
-/// The faults of a provider, and the state for applying them.
+/// A provider's fault settings, and the state needed to apply them.
 #[derive(Debug)]
 pub(super) struct Script {
     pub(super) faults: Faults,
     pub(super) dice: Dice,
     pub(super) journal: Journal,
-    /// The orders of `chaos_next`, each with its method; `None`: any.
+    /// The pending faults of `chaos_next`, each with its method (`None` matches any).
     certain: Vec<(Fault, Option<&'static str>)>,
     rate: RateLimiter,
     /// The number of calls so far.
@@ -129,7 +129,7 @@ impl Script {
         }
     }
 
-    /// Orders a fault for the next call, socket or block that can have it.
+    /// Schedules a fault for the next call, socket or block to which it applies.
     pub(super) fn order(
         &mut self,
         fault: Fault,
@@ -144,7 +144,7 @@ impl Script {
         Ok(())
     }
 
-    /// Takes the oldest order that fits.
+    /// Removes and returns the oldest scheduled fault that matches.
     fn take(&mut self, fits: impl Fn(Fault, Option<&str>) -> bool) -> Option<Fault> {
         let index = self
             .certain
@@ -170,7 +170,7 @@ impl Script {
         let jitter_ms = draw.below("jitter", self.faults.jitter_ms + 1);
         let latency_ms = u64::from(is_concerned) * (self.faults.latency_ms + jitter_ms);
         match fate {
-            // The fault of a transaction is noted once the transaction is known.
+            // A transaction's fault is recorded later, once its hash is known.
             Fate::Served { behind: 0 }
             | Fate::Lost
             | Fate::Held { .. }
@@ -276,7 +276,7 @@ impl Script {
         })
     }
 
-    /// Decides on the blocks after `known`, up to `head`.
+    /// Decides whether one of the blocks after `known`, up to `head`, triggers a reorg.
     pub(super) fn blocks(&mut self, known: u64, head: u64) -> Option<Reorg> {
         let mut due = None;
         for before in known.max(head.saturating_sub(BLOCKS_DRAWN_MAX))..head {

@@ -9,11 +9,13 @@ use super::{
     ledger::{Ledger, Served, Source},
     script::{Arrival, Fate, Kind, Script},
 };
-use crate::protocol::{
-    format::Json,
-    params::{Fields, LogFilter},
+use crate::{
+    protocol::{
+        format::Json,
+        params::{Fields, LogFilter},
+    },
+    testing::input,
 };
-use crate::testing::input;
 use alloy::primitives::{Address, B256};
 use praline_types::ByteBudget;
 use serde_json::{Value, json};

@@ -15,7 +15,7 @@ use crate::{
     protocol::{
         block_size::block_bytes,
         error::RpcError,
-        format::{self, Json, List, Object, Place, TransactionPage},
+        format::{self, Json, List, Object, TransactionPage, TransactionPosition},
         limits::Limits,
         params::{Argument, Number},
         response::too_large,
@@ -288,7 +288,7 @@ fn page(view: &View, mut found: Vec<BlockMatches>, is_first: bool, is_last: bool
     Json::object(|o| {
         o.list("txs", |list| {
             for (block, index) in all() {
-                let place = Place::of(block, index);
+                let place = TransactionPosition::of(block, index);
                 let base_fee = block.header.base_fee_per_gas;
                 let tx = &block.transactions[index];
                 format::transaction(list.next(), tx, Some(&place), base_fee);

@@ -1,8 +1,8 @@
 //! `trace_*`: Parity's traces, in the form of Erigon and reth.
 //!
 //! The limits are those of [`super::trace`], and `trace_filter` covers at most
-//! [`Limits::trace_filter_blocks`](crate::protocol::limits::Limits) blocks. A missing block or transaction is an error, never an empty
-//! result.
+//! [`Limits::trace_filter_blocks`](crate::protocol::limits::Limits) blocks. A missing block or transaction is an error,
+//! never an empty result.
 
 use crate::{
     context::{

@@ -1,4 +1,4 @@
-//! `anvil_*` and `hardhat_*`: the cheats of anvil and Hardhat, and their information about the node.
+//! `anvil_*` and `hardhat_*`: the cheats and node information methods of anvil and Hardhat.
 
 use super::outcome::{flag, unexpected};
 use crate::{
@@ -51,7 +51,7 @@ pub(super) const METHODS: &[Method] = methods![
 ];
 
 impl Call {
-    /// Performs a cheat and returns the result of the node whose method name was used.
+    /// Applies a cheat, and returns the result that anvil, Hardhat or ganache would, depending on the method name used.
     pub(super) async fn done(&self, cheat: Cheat) -> RpcResult {
         self.cheat(cheat).await?;
         Ok(self.nothing())
@@ -105,7 +105,7 @@ pub(super) async fn set_nonce(
     call.done(Cheat::SetNonce { address, nonce }).await
 }
 
-/// Writes a storage slot. All nodes return `true`.
+/// Writes a storage slot. anvil, Hardhat and ganache all return `true`.
 pub(super) async fn set_storage_at(
     call: Call,
     address: Address,
@@ -122,8 +122,8 @@ pub(super) async fn set_storage_at(
     Ok(Json::bool(true))
 }
 
-/// anvil lists the account in `eth_accounts`, where ethers' `getSigner` looks for it. Hardhat does not, and its suites
-/// count that list.
+/// anvil lists the account in `eth_accounts`, where ethers' `getSigner` looks for it. Hardhat does not, and its test
+/// suites check the length of that list.
 async fn impersonate(call: Call, address: Address) -> RpcResult {
     let cheat = if call.method.starts_with("hardhat_") {
         Cheat::Impersonate { address }
@@ -173,7 +173,8 @@ async fn remove_timestamp_interval(call: Call) -> RpcResult {
     flag(call.cheat(cheat).await?)
 }
 
-/// Drops a transaction. anvil returns the hash, or `null` for an unknown transaction; Hardhat returns `true` or `false`.
+/// Drops a transaction. anvil returns the hash, or `null` for an unknown transaction; Hardhat returns `true` or
+/// `false`.
 async fn drop_transaction(call: Call, hash: B256) -> RpcResult {
     match call.cheat(Cheat::DropTransaction { hash }).await? {
         Outcome::Removed(removed) if call.method.starts_with("hardhat_") => {
@@ -192,7 +193,7 @@ async fn drop_transactions_of(call: Call, address: Address) -> RpcResult {
     call.done(Cheat::DropTransactionsOf { address }).await
 }
 
-/// Does nothing, so that helper libraries run. Logging is configured at the start.
+/// A no-op, so that helper libraries work. Logging is configured at startup.
 async fn set_logging(call: Call, _enabled: bool) -> RpcResult {
     Ok(call.nothing())
 }
@@ -217,7 +218,7 @@ async fn interval_mining(chain: Arc<Chain>) -> RpcResult {
     })
 }
 
-/// Returns the real time of the newest block, Unix seconds; 0 if this chain did not build it.
+/// Returns the wall-clock time of the latest block in Unix seconds, or 0 if this chain did not build it.
 async fn last_block_wall_time(chain: Arc<Chain>) -> RpcResult {
     Ok(Json::number(chain.head().built_at_ms / 1000))
 }
@@ -269,8 +270,8 @@ async fn node_info(call: Call) -> RpcResult {
     }))
 }
 
-/// Identifies a history: it is equal on all nodes and over restarts, and new with each cluster and each reset. Hardhat
-/// Ignition discards its journal when it changes.
+/// Identifies a chain's history. The id is equal on all nodes and across restarts, and differs for each cluster and
+/// after each reset. Hardhat Ignition discards its journal when the id changes.
 fn instance_id(call: &Call, chain: &Chain) -> B256 {
     let cluster = call.backend.cluster_id().unwrap_or_default();
     let reset = chain.startup().last_reset.to_be_bytes();
@@ -278,7 +279,7 @@ fn instance_id(call: &Call, chain: &Chain) -> B256 {
     keccak256([&cluster[..], &chain.genesis_hash()[..], &reset, &branch].concat())
 }
 
-/// Returns the members of anvil and Hardhat together.
+/// Returns the union of anvil's and Hardhat's metadata fields.
 async fn metadata(call: Call) -> RpcResult {
     let chain = call.chain().await?;
     let head = chain.head();

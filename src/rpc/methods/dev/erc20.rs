@@ -149,7 +149,7 @@ fn find_slot(
     let (touched, _, _) = create_access_list(context, &request, None)?;
     let own = touched.0.iter().filter(|item| item.address == token);
     for slot in own.flat_map(|item| &item.storage_keys) {
-        // A matching value may be a coincidence, so a second one is tested.
+        // One match may be a coincidence, so test a second value.
         let returns = |wanted: U256| returns_value(context, &request, token, *slot, wanted);
         if returns(value) && returns(value ^ U256::from(1)) {
             let value = match amount {
@@ -162,7 +162,7 @@ fn find_slot(
     Ok(None)
 }
 
-/// Returns the largest `2^n - 1` that `fits`, by a binary search. 1 fits.
+/// Returns the largest `2^n - 1` that `fits`, by binary search. Assumes that 1 fits.
 fn largest(fits: impl Fn(U256) -> bool) -> U256 {
     let values: Vec<_> = (0..256_usize).map(|shift| U256::MAX >> shift).collect();
     let first = values.partition_point(|value| !fits(*value));

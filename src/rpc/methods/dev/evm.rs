@@ -192,7 +192,7 @@ async fn increase_time(call: Call, more: i128) -> RpcResult {
             let clock = i128::from(call.backend.now_ms() / 1000).saturating_add(before);
             let lead = i128::from(chain.head().header.timestamp).saturating_sub(clock);
             let after = increase().await?;
-            // A surplus beyond the lead is another client's increase.
+            // Anything beyond the lead comes from another client's concurrent increase.
             let surplus = after.saturating_sub(before).saturating_sub(more);
             let lead = (call.clock_leads).record(before, after, surplus.min(lead).max(0));
             Json::number(after.saturating_sub(lead))
@@ -223,8 +223,8 @@ async fn set_automine(call: Call, enabled: bool) -> RpcResult {
     call.done(Cheat::SetAutomine { enabled }).await
 }
 
-/// An interval. anvil uses seconds, with a precision of a millisecond. Hardhat uses milliseconds under the same name;
-/// of a range, the lower bound is used.
+/// A mining interval. anvil uses seconds, with millisecond precision. Hardhat uses milliseconds under the same method
+/// name; if it passes a range, the lower bound is used.
 struct Interval {
     ms: u64,
 }
@@ -247,7 +247,7 @@ async fn set_interval_mining(call: Call, interval: Interval) -> RpcResult {
     call.done(Cheat::SetIntervalMining { interval_ms }).await
 }
 
-/// Performs a cheat for which all nodes return `true`.
+/// Applies a cheat for which ganache, anvil and Hardhat all return `true`.
 async fn accepted(call: &Call, cheat: Cheat) -> RpcResult {
     call.cheat(cheat).await?;
     Ok(Json::bool(true))

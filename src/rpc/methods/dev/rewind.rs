@@ -28,7 +28,7 @@ pub(super) const METHODS: &[Method] = methods![
     admin secret "anvil_setRpcUrl" => set_rpc_url;
 ];
 
-/// The transactions of the new branch, each with the index of its block.
+/// The transactions of the replacement blocks, each with the index of its block.
 #[derive(Debug, Default)]
 struct Pairs(Vec<(ReorgTransaction, u64)>);
 
@@ -96,13 +96,13 @@ async fn reorg(call: Call, branch: Branch, transactions: Option<Pairs>) -> RpcRe
     Ok(Json::null())
 }
 
-/// Removes the last blocks; one block without a depth.
+/// Removes the last `depth` blocks, by default one.
 async fn rollback(call: Call, depth: Option<Number<u64>>) -> RpcResult {
     let depth = depth.map_or(1, |depth| depth.0);
     call.done(Cheat::Rollback { depth }).await
 }
 
-/// The fork for `anvil_reset`; `None`: a chain without a fork.
+/// The fork target of `anvil_reset`, or `None` to reset without forking.
 struct ResetOptions(Option<ForkTarget>);
 
 impl Argument for ResetOptions {
@@ -133,7 +133,7 @@ async fn reset(call: Call, options: Option<ResetOptions>) -> RpcResult {
     if target.url.is_some() {
         check_url(&call, "anvil_reset with `jsonRpcUrl`")?;
     }
-    // viem's `reset()` always sends `forking`, and nothing in it.
+    // viem's `reset()` always sends `forking`, even if it is empty.
     let names_nothing = target.url.is_none() && target.block.is_none();
     let upstream = call.backend.upstream();
     let has_url = upstream.is_some_and(|upstream| upstream.host().is_some());

@@ -1,5 +1,5 @@
-//! Tenderly's cheats. There, each change of the state is a transaction, and its hash is the result. Here a cheat
-//! creates neither a transaction nor a block, so the result is the hash of the newest block.
+//! Tenderly's cheats. On Tenderly, each state change is a transaction, whose hash is the result. Here a cheat creates
+//! neither a transaction nor a block, so the result is the hash of the latest block.
 
 use super::{
     anvil,

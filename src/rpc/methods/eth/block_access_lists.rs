@@ -49,7 +49,7 @@ async fn list<B: Argument + Into<BlockId>>(call: Call, block: B) -> RpcResult {
     let Some(rlp) = rlp_of(&call, block.into()).await? else {
         return Ok(Json::null());
     };
-    // A full block's list has megabytes.
+    // The list of a full block is megabytes in size.
     call.run(move || {
         let accounts: BlockAccessList = alloy_rlp::decode_exact(&rlp).map_err(|error| {
             RpcError::internal(format!("the access list cannot be decoded: {error}"))

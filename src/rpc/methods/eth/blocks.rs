@@ -85,13 +85,13 @@ async fn protocol_version(_: Call) -> RpcResult {
     Ok(Json::quantity(68_u64))
 }
 
-/// Shows a block; `null` if it does not exist.
+/// Returns a block; `null` if it does not exist.
 async fn show(call: &Call, id: BlockId, show: impl FnOnce(&BlockRecord) -> Json) -> RpcResult {
     let block = call.block(id).await?;
     Ok(block.map_or_else(Json::null, |block| show(&block)))
 }
 
-/// Shows a block with its transactions or receipts; a large one on a thread of its own.
+/// Formats a block with its transactions or receipts. A large block is formatted on a blocking thread.
 async fn show_whole(
     call: &Call,
     id: BlockId,
@@ -134,13 +134,13 @@ async fn total_difficulty(call: &Call, block: &Arc<BlockRecord>) -> Result<Optio
         return Ok(None);
     }
     let (view, block) = (call.view().await?, Arc::clone(block));
-    // Before the merge, the later blocks are read.
+    // Before the merge, this has to read all later blocks.
     let is_long = !view.chain().head().total_difficulty.is_zero();
     call.run_if(is_long, move || Ok(Some(view.total_difficulty(&block)?)))
         .await
 }
 
-/// Adds the fields of the chain's network to a block or a header.
+/// Adds network-specific (L2) fields to a block or a header.
 fn in_network(context: &Context, block: &BlockRecord, shown: Json) -> Json {
     let family = context.backend.local().spec().forks.family;
     format::with_l1_block(shown, family, block.header.number)
@@ -185,7 +185,7 @@ async fn uncle_count<B: Argument + Into<BlockId>>(call: Call, block: B) -> RpcRe
     .await
 }
 
-/// Shows an ommer as a block without transactions.
+/// Returns an ommer as a block without transactions.
 async fn uncle<B: Argument + Into<BlockId>>(call: Call, block: B, index: u64) -> RpcResult {
     show(&call, block.into(), |block| {
         let index = usize::try_from(index).unwrap_or(usize::MAX);

@@ -1,4 +1,4 @@
-//! Calls that change nothing: `eth_call`, `eth_estimateGas`, `eth_createAccessList`.
+//! Read-only calls: `eth_call`, `eth_estimateGas`, `eth_createAccessList`.
 
 use super::persona_gas;
 use crate::{
@@ -53,7 +53,7 @@ impl FromParam for CallBlock {
     }
 }
 
-/// Runs [`at`] on a thread that may block.
+/// Runs [`at`] on a blocking thread.
 async fn run_at<T: Send + 'static>(
     call: &Call,
     id: BlockId,
@@ -128,8 +128,8 @@ async fn run_call(call: &Call, asked: Arc<TracedCall>, id: BlockId) -> RpcResult
     Ok(Json::data(called.result?.output))
 }
 
-/// Estimates at the pending block, unless another one is given, as anvil and Hardhat do. So the next block's time and
-/// base fee count, as do pooled transactions.
+/// Estimates at the pending block by default, as anvil and Hardhat do. So the estimate sees the next block's timestamp
+/// and base fee, and pooled transactions.
 async fn estimate_gas(
     call: Call,
     CallRequest(request): CallRequest,

@@ -212,7 +212,7 @@ fn rewards(block: &BlockRecord, l2: L2Rules, percentiles: &[f64]) -> Vec<u128> {
         .map(|(tx, receipt)| (l2.tip(&tx.envelope, base_fee), receipt.gas_used))
         .collect();
     tips.sort_by_key(|(tip, _)| *tip);
-    // From Amsterdam on the header has another number (EIP-7778, EIP-8037).
+    // Sum the transactions' gas: since Amsterdam, the header's `gasUsed` differs from it (EIP-7778, EIP-8037).
     let paid: u64 = tips.iter().map(|(_, gas)| gas).sum();
     let Some((first, rest)) = tips.split_first() else {
         return vec![0; percentiles.len()];

@@ -84,7 +84,8 @@ async fn new_block_filter(call: Call) -> RpcResult {
     create(&call, FilterKind::Blocks).await
 }
 
-/// Creates a filter for pending transactions. geth accepts a flag for full transactions here, which client libraries do not send.
+/// Creates a filter for pending transactions. geth accepts a flag for full transactions here, which client libraries do
+/// not send.
 async fn new_transaction_filter(call: Call, _full: Option<Anything>) -> RpcResult {
     create(&call, FilterKind::Transactions).await
 }

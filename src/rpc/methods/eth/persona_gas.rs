@@ -1,6 +1,6 @@
 //! Applies the gas estimate and the gas cap of `--like` to requests.
 //!
-//! They are not in the chain spec, so an existing chain can start with any persona.
+//! These settings are not part of the chain spec, so an existing chain can start with any persona.
 
 use super::transactions::next_rules;
 use crate::{

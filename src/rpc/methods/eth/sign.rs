@@ -51,7 +51,7 @@ fn account(chain: &Chain, address: Address, now_ms: u64) -> Result<DevAccount, R
     }
 }
 
-/// Returns the account, also if it was just added or unlocked through another node.
+/// Returns the account, even if it was just added or unlocked through another node.
 async fn account_of(call: &Call, address: Address) -> Result<DevAccount, RpcError> {
     let chain = call.chain().await?;
     account(&chain, address, call.backend.now_ms())
@@ -115,7 +115,7 @@ async fn complete(
     call: &Call,
     request: TransactionRequest,
 ) -> Result<(Arc<Chain>, Address, TypedTransaction), RpcError> {
-    // The answer has the transaction twice, and in hex.
+    // The response contains the transaction twice, hex-encoded.
     let listed = request.access_list.as_ref().map_or(0, AccessList::size);
     let limit = call.node.limits.response_bytes;
     if listed > limit / 4 {

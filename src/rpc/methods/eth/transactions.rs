@@ -13,7 +13,7 @@ use crate::{
     methods::table::{FromParam, Method, Parameter, methods},
     protocol::{
         error::{Failures, RpcError},
-        format::{self, Json, List, Place},
+        format::{self, Json, List, TransactionPosition},
         params::{Argument, Params},
         response::too_large,
     },
@@ -76,7 +76,7 @@ impl FromParam for Signed {
 }
 
 /// Replaces blob proofs with cell proofs, which Osaka requires (EIP-7594), as geth does. The computation runs on a
-/// thread of its own.
+/// blocking thread.
 async fn with_cell_proofs(
     call: &Call,
     transaction: Arc<SignedTransaction>,
@@ -101,7 +101,8 @@ async fn with_cell_proofs(
     }
 }
 
-/// Returns the rules of the next block after a linearizable read, because this node may be behind, also after a fork.
+/// Returns the rules of the next block. Uses a linearizable read, because this node may be lagging, possibly from
+/// before a fork.
 pub(super) async fn next_rules(call: &Call) -> Result<ForkRules, RpcError> {
     let chain = call.chain().await?;
     let timestamp = chain.next_timestamp(call.backend.now_ms());
@@ -118,7 +119,7 @@ pub(super) async fn with_blob_proofs(
     };
     let rules = next_rules(call).await?;
     let refuse = |reason: String| RpcError::from(Rejection::InvalidTransaction(reason));
-    // The number is checked first, because proofs cost time.
+    // Check the count first, because proofs are slow to compute.
     let permitted = rules.blobs.map_or(0, |params| params.max_blobs_per_tx);
     let have = sidecar.blobs().len() as u64;
     if have > permitted {
@@ -133,7 +134,8 @@ pub(super) async fn with_blob_proofs(
     Ok(request)
 }
 
-/// Returns whether the replica may work long on a write before the leader gets it: for a gas estimate, or blob proofs.
+/// Returns whether the replica has slow work to do (a gas estimate or blob proofs) before it forwards a write to the
+/// leader.
 fn has_long_preparation(write: &Write, default_gas: Option<u64>) -> bool {
     match write {
         Write::Unsigned(request) | Write::Permitted { request, .. } => {
@@ -189,7 +191,7 @@ pub(crate) async fn submit(call: &Call, write: Write) -> Result<B256, RpcError> 
     }
 }
 
-/// Writes a transaction. If its estimate fails, anvil sends it with all the gas of a block.
+/// Writes a transaction. If its gas estimate fails, anvil sends it anyway, with the block gas limit.
 async fn write_transaction(call: &Call, write: Write) -> Result<Outcome, RpcError> {
     if !call.node.persona().sends_failing {
         return call.write(write).await;
@@ -209,7 +211,7 @@ async fn write_transaction(call: &Call, write: Write) -> Result<Outcome, RpcErro
     }
 }
 
-/// Sends a transaction and returns its hash, or an error if the config requires one for a failed transaction.
+/// Sends a transaction and returns its hash, or an error if it fails and the config reports failures as errors.
 async fn submitted(call: &Call, write: Write) -> RpcResult {
     let hash = submit(call, write).await?;
     if call.node.failures != Failures::InReceipts
@@ -225,7 +227,7 @@ async fn send_raw(call: Call, Signed(transaction): Signed) -> RpcResult {
     submitted(&call, Write::Transaction(transaction)).await
 }
 
-/// Returns the write of a request that this node signs.
+/// Converts a request that this node will sign into a write.
 async fn write_of(call: &Call, sent: Sent) -> Result<Write, RpcError> {
     if let Some(deposit) = sent.deposit(call).await? {
         return Ok(Write::Transaction(deposit));
@@ -274,7 +276,7 @@ async fn send_sync(call: Call, sent: Sent, timeout_ms: Option<u64>) -> RpcResult
     sync_receipt(&call, hash, timeout_ms).await
 }
 
-/// The default time limit of `…Sync` methods, milliseconds (geth's default).
+/// The default time limit of `…Sync` methods, in milliseconds (geth's default).
 const SYNC_TIMEOUT_MS: u64 = 20_000;
 
 /// Waits for the receipt (EIP-7966). With automine it exists at once.
@@ -296,8 +298,8 @@ async fn sync_receipt(call: &Call, hash: B256, timeout_ms: Option<u64>) -> RpcRe
     }
 }
 
-/// Returns a receiver that changes with each new block. A task drains the events, because a call is not polled while
-/// its client does not read, and would hold all events in the shared queue.
+/// Returns a receiver that is notified of each new block. A separate task drains the events: a call is not polled while
+/// its client does not read, and would retain all events in the shared queue.
 fn new_blocks(call: &Call) -> watch::Receiver<()> {
     let (sender, blocks) = watch::channel(());
     let mut events = call.events.subscribe();
@@ -317,7 +319,7 @@ fn new_blocks(call: &Call) -> watch::Receiver<()> {
     blocks
 }
 
-/// The number of logs of a receipt that needs no thread of its own.
+/// The maximum number of logs in a receipt that is formatted without a blocking thread.
 const SHORT_LOGS: usize = 1024;
 
 async fn find_receipt(call: &Call, hash: B256) -> Result<Option<Json>, RpcError> {
@@ -340,12 +342,12 @@ async fn receipt(call: Call, hash: B256) -> RpcResult {
     Ok(find_receipt(&call, hash).await?.unwrap_or_else(Json::null))
 }
 
-/// Writes a mined transaction. One of a pending block has no position.
+/// Writes a transaction of a block. In the pending block, it has no position.
 fn mined(block: &BlockRecord, index: usize, pending: bool) -> Json {
     let Some(tx) = block.transactions.get(index) else {
         return Json::null();
     };
-    let place = (!pending).then(|| Place::of(block, index));
+    let place = (!pending).then(|| TransactionPosition::of(block, index));
     Json::build(|out| {
         format::transaction(out, tx, place.as_ref(), block.header.base_fee_per_gas);
     })

@@ -1,5 +1,5 @@
-//! Searches the transactions and changes of accounts on both sides of the fork. The live network's endpoint searches
-//! blocks up to the fork block, and the chain searches those after it.
+//! Searches an account's transactions and changes on both sides of the fork: upstream up to the fork block, and locally
+//! after it.
 
 use super::network::{fork_of, hex, is_before, pass, values, with_facts};
 use crate::{
@@ -40,8 +40,8 @@ struct Page {
 }
 
 impl Page {
-    fn read(answer: Json) -> Result<Self, RpcError> {
-        serde_json::from_slice(&answer.into_bytes()).map_err(|error| {
+    fn read(response: Json) -> Result<Self, RpcError> {
+        serde_json::from_slice(&response.into_bytes()).map_err(|error| {
             RpcError::server(format!("a page of transactions is invalid: {error}"))
         })
     }
@@ -70,14 +70,14 @@ impl Page {
         later > 0
     }
 
-    fn answer(&self) -> RpcResult {
+    fn to_json(&self) -> RpcResult {
         let json = serde_json::to_string(self);
         let json = json.map_err(|error| RpcError::internal(error.to_string()))?;
         Ok(Json::raw(json))
     }
 }
 
-/// Answers the searches; `None`: the chain answers alone.
+/// Handles the searches that span the fork. Returns `None` if the request must be served locally.
 pub(super) async fn search(
     method: &Method,
     call: &Call,
@@ -137,15 +137,15 @@ impl Search<'_> {
     /// Searches the blocks after the fork block.
     async fn own(&self, params: &Value) -> RpcResult {
         let params = params.to_string();
-        let answer = |call: Call| self.method.invoke(call, Some(&params));
-        with_facts(self.call, None, answer).await
+        let read = |call: Call| self.method.call(call, Some(&params));
+        with_facts(self.call, None, read).await
     }
 
     /// Searches the blocks up to the fork block.
     async fn earlier(&self, params: &Value) -> RpcResult {
         let name = self.method.names[0];
-        let answer = pass(self.call, name, params.to_string()).await;
-        answer.map_err(|error| {
+        let response = pass(self.call, name, params.to_string()).await;
+        response.map_err(|error| {
             if error.code() != METHOD_NOT_FOUND_CODE {
                 return error;
             }
@@ -166,7 +166,7 @@ impl Search<'_> {
         }
         let mut page = Page::read(self.own(&json!([address, from, size])).await?)?;
         if !page.is_last {
-            return page.answer().map(Some);
+            return page.to_json().map(Some);
         }
         let found = page.txs.len() as u64;
         page.is_last = false;
@@ -181,7 +181,7 @@ impl Search<'_> {
                 Err(error) => return Err(error),
             }
         }
-        page.answer().map(Some)
+        page.to_json().map(Some)
     }
 
     async fn after(&self, from: u64, size: u64) -> Result<Option<Json>, RpcError> {
@@ -196,7 +196,7 @@ impl Search<'_> {
         let is_end = earlier.remove_after(fork) || earlier.is_first;
         earlier.is_first = false;
         if !is_end {
-            return earlier.answer().map(Some);
+            return earlier.to_json().map(Some);
         }
         let missing = size.saturating_sub(earlier.txs.len() as u64);
         let _counted = count_unfinished(&self.call.memory().responses, bytes)?;
@@ -204,10 +204,10 @@ impl Search<'_> {
         let mut page = Page::read(own)?;
         if missing == 0 {
             earlier.is_first = page.txs.is_empty();
-            return earlier.answer().map(Some);
+            return earlier.to_json().map(Some);
         }
         page.extend(earlier);
-        page.answer().map(Some)
+        page.to_json().map(Some)
     }
 
     /// Reads an account at the fork block.
@@ -226,7 +226,7 @@ impl Search<'_> {
         }
         let earlier = self.earlier(&json!([address])).await?.into_bytes();
         let creation: Value = serde_json::from_slice(&earlier).unwrap_or_default();
-        // The live network may have created the contract again.
+        // The upstream network may have recreated the contract after the fork block.
         let hash = json!([creation["hash"]]);
         let is_known = creation["hash"].is_string()
             && is_before(self.call, &hash, "eth_getTransactionByHash", self.fork).await?;
@@ -256,7 +256,7 @@ impl Search<'_> {
         };
         let is_fork = |block: &Value| *block == json!(fork.hash) || *block == hex(fork.number);
         let first = self.params.first().cloned().unwrap_or_default();
-        let second = self.params.get(1).filter(|it| !it.is_null()).cloned();
+        let second = self.params.get(1).filter(|value| !value.is_null()).cloned();
         let Some(second) = second else {
             if is_earlier(&first)? || is_fork(&first) {
                 return self.earlier(&json!([first])).await.map(Some);
@@ -281,7 +281,10 @@ impl Search<'_> {
         for list in [earlier, later] {
             let list: Vec<Address> = serde_json::from_slice(&list.into_bytes())
                 .map_err(|error| RpcError::server(format!("a list of accounts: {error}")))?;
-            changed.extend(list.into_iter().map(|it| (keccak256(it), it)));
+            changed.extend(
+                list.into_iter()
+                    .map(|address| (keccak256(address), address)),
+            );
         }
         Ok(Some(Json::data_list(changed.into_values())))
     }

@@ -1,5 +1,4 @@
-//! `trace_filter` on both sides of the fork: the live network searches blocks up to the fork block, the chain those
-//! after it.
+//! `trace_filter` on both sides of the fork: upstream up to the fork block, and locally after it.
 
 use super::network::{fork_of, hex, pass, values};
 use crate::{
@@ -15,7 +14,7 @@ use crate::{
 use alloy::eips::BlockNumberOrTag;
 use serde_json::{Value, json, value::RawValue};
 
-/// Searches both sides; `None`: the chain does it alone.
+/// Searches both sides of the fork. Returns `None` if the request must be served locally.
 pub(super) async fn filter(
     method: &Method,
     call: &Call,
@@ -45,7 +44,7 @@ pub(super) async fn filter(
     if from > fork.number || from > to {
         return Ok(None);
     }
-    // Only the whole list can be cut.
+    // `after` and `count` apply to the merged list, so remove them from both queries.
     let mut cut = |name: &str| {
         let value = criteria.remove(name).filter(|value| !value.is_null());
         value
@@ -66,13 +65,15 @@ pub(super) async fn filter(
         criteria.insert("fromBlock".to_owned(), hex(fork.number + 1));
         criteria.insert("toBlock".to_owned(), hex(to));
         let own = json!([criteria]).to_string();
-        let later: RpcResult = method.invoke(call.clone(), Some(&own)).await;
+        let later: RpcResult = method.call(call.clone(), Some(&own)).await;
         all.extend(traces(later?)?);
     }
     let found = all
         .into_iter()
-        .skip(after.map_or(0, |it| usize::try_from(it).unwrap_or(usize::MAX)))
-        .take(count.map_or(usize::MAX, |it| usize::try_from(it).unwrap_or(usize::MAX)));
+        .skip(after.map_or(0, |after| usize::try_from(after).unwrap_or(usize::MAX)))
+        .take(count.map_or(usize::MAX, |count| {
+            usize::try_from(count).unwrap_or(usize::MAX)
+        }));
     let found: Vec<Box<RawValue>> = found.collect();
     let json = serde_json::to_string(&found);
     let json = json.map_err(|error| RpcError::server(error.to_string()))?;

@@ -1,10 +1,11 @@
 //! `wallet_sendCalls` and its status (EIP-5792). Each call of a batch is a transaction of its own.
 //!
-//! A batch's id is the hashes of its transactions. So no node stores batches, and every node knows their status, also
-//! after a restart or a revert. An id that the app chooses leads to the hashes through the log's key-value store.
+//! A batch's id is the concatenation of its transaction hashes. So no node stores batches, and every node can report
+//! their status, even after a restart or a revert. An id chosen by the app is mapped to the hashes in the replicated
+//! key-value store.
 //!
-//! A replaced or dropped transaction leaves no trace in the chain. So a batch that is not mined at once gets a mark in
-//! that store, which distinguishes it from an unknown batch. The marks use a fixed number of keys.
+//! A replaced or dropped transaction leaves no trace in the chain. So a batch that is not mined immediately gets a
+//! marker in that store, which distinguishes it from an unknown batch. The markers use a fixed number of keys.
 
 use crate::{
     context::call::{Call, RpcResult},
@@ -31,9 +32,9 @@ pub(super) const METHODS: &[Method] = methods![
     read "wallet_showCallsStatus" => show_status;
 ];
 
-/// The number of calls in a batch, whose id may have 4,096 bytes.
+/// The maximum number of calls in a batch, because an id may have at most 4,096 bytes.
 const CALLS_MAX: usize = 128;
-/// The length of an id: 4,096 bytes as hex.
+/// The maximum length of an id: 4,096 bytes as hex.
 const ID_MAX: usize = 8_194;
 /// The placeholder in an id for a rejected call. The calls after it were not sent.
 const REFUSED: B256 = B256::ZERO;
@@ -139,7 +140,7 @@ impl Batch {
     }
 }
 
-/// Sends the calls in order. The error of the first one is that of the batch; a later one ends the batch.
+/// Sends the calls in order. If the first one fails, the request fails; a later failure only ends the batch.
 async fn send_calls(call: Call, batch: Batch) -> RpcResult {
     let chain = call.chain().await?;
     batch.check(chain.settings().chain_id)?;
@@ -153,7 +154,7 @@ async fn send_calls(call: Call, batch: Batch) -> RpcResult {
         if call.run_on_view(find).await? {
             return Err(BatchError::DuplicateId.into());
         }
-        // A full store must refuse the batch before a call is sent.
+        // Reserve the entry first, so that a full store rejects the batch before any call is sent.
         store(&call, key, &vec![REFUSED; batch.calls.len()]).await?;
     }
     let mut hashes = Vec::new();
@@ -161,7 +162,7 @@ async fn send_calls(call: Call, batch: Batch) -> RpcResult {
         let request = Box::new(TransactionRequest { from, ..request });
         match submit(&call, Write::Unsigned(request)).await {
             Ok(hash) => hashes.push(hash),
-            // After an outage the transaction may still happen, so no status would be true.
+            // After an outage the transaction may still be mined, so no status would be reliable.
             Err(error) if hashes.is_empty() || error.is_outage() => return Err(error),
             Err(_) => {
                 hashes.push(REFUSED);
@@ -172,7 +173,7 @@ async fn send_calls(call: Call, batch: Batch) -> RpcResult {
     if let Some(id) = &batch.id {
         store(&call, key_of(id), &hashes).await?;
     }
-    // The calls are sent, so a failure here must not fail the batch.
+    // The calls have been sent, so a failure here must not fail the batch.
     if let Err(error) = mark_unless_mined(&call, hashes[0]).await {
         tracing::debug!(error = error.message(), "pending batch not marked");
     }

@@ -5,17 +5,17 @@ use jsonrpsee::types::ErrorObjectOwned;
 use serde::Serialize;
 use serde_json::Value;
 
-/// What another provider's error has beside its JSON-RPC object.
+/// The parts of another provider's error that a standard JSON-RPC error object cannot hold.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Imitation {
     /// The HTTP status.
     status: u16,
-    /// An object with nonstandard members of the error.
+    /// An object with the error's nonstandard fields.
     members: Option<Value>,
 }
 
 impl Imitation {
-    /// Serializes an error object with the additional members.
+    /// Serializes an error object with the additional fields.
     pub(super) fn to_json(&self, object: &ErrorObjectOwned) -> serde_json::Result<Vec<u8>> {
         #[derive(Serialize)]
         struct Extended<'a> {
@@ -45,7 +45,7 @@ impl RpcError {
         Self::from(ErrorObjectOwned::owned(code, message, data)).because(Cause::Imitated(imitation))
     }
 
-    /// Gives an imitated error the members of an object in place of `data`.
+    /// Adds the fields of an object to an imitated error, in place of `data`.
     pub(crate) fn with_members(mut self, members: Value) -> Self {
         if let Some(Cause::Imitated(imitation)) = self.cause.as_deref_mut() {
             imitation.members = Some(members);

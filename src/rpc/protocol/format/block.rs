@@ -2,7 +2,7 @@
 
 use super::{
     json::{Json, List, Object, write_data},
-    transaction::{Place, transaction, transaction_summary},
+    transaction::{TransactionPosition, transaction, transaction_summary},
 };
 use alloy::{consensus::Header, primitives::B256};
 use alloy_rlp::{Encodable, length_of_length};
@@ -36,7 +36,7 @@ pub(crate) fn block_fields(
             match body {
                 BlockBody::Hashes => write_data(list.next(), tx.envelope.hash().as_slice()),
                 BlockBody::Transactions => {
-                    let place = (!pending).then(|| Place::of(record, index));
+                    let place = (!pending).then(|| TransactionPosition::of(record, index));
                     transaction(
                         list.next(),
                         tx,
@@ -88,7 +88,7 @@ pub(crate) fn slim_block_fields(
     if let Some(page) = page {
         o.list("transactions", |list| {
             for index in page.clone() {
-                let place = Place::of(record, index);
+                let place = TransactionPosition::of(record, index);
                 let base_fee = record.header.base_fee_per_gas;
                 let tx = &record.transactions[index];
                 transaction_summary(list.next(), tx, &place, base_fee);

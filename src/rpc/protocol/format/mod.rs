@@ -22,7 +22,7 @@ pub(crate) use json::{
 pub(crate) use l2::with_l1_block;
 pub(crate) use log::{LogPlace, log};
 pub(crate) use receipt::{Pricing, receipt, receipts, receipts_bytes, slim_receipt};
-pub(crate) use transaction::{Place, access_list, transaction, typed_transaction};
+pub(crate) use transaction::{TransactionPosition, access_list, transaction, typed_transaction};
 
 #[cfg(test)]
 mod tests;

@@ -16,7 +16,7 @@ use praline_chain::{
 
 /// The position of a mined transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Place {
+pub(crate) struct TransactionPosition {
     /// The hash of the block.
     pub(crate) block_hash: B256,
     /// The number of the block.
@@ -27,7 +27,7 @@ pub(crate) struct Place {
     pub(crate) index: usize,
 }
 
-impl Place {
+impl TransactionPosition {
     /// Returns the position of a transaction in a block.
     pub(crate) fn of(block: &BlockRecord, index: usize) -> Self {
         Self {
@@ -43,7 +43,7 @@ impl Place {
 pub(crate) fn transaction(
     out: &mut Vec<u8>,
     tx: &SignedTransaction,
-    place: Option<&Place>,
+    place: Option<&TransactionPosition>,
     base_fee: Option<u64>,
 ) {
     write_transaction(out, tx, place, base_fee, tx.envelope.input());
@@ -56,7 +56,7 @@ const SELECTOR_BYTES: usize = 4;
 pub(crate) fn transaction_summary(
     out: &mut Vec<u8>,
     tx: &SignedTransaction,
-    place: &Place,
+    place: &TransactionPosition,
     base_fee: Option<u64>,
 ) {
     let input = tx.envelope.input();
@@ -67,7 +67,7 @@ pub(crate) fn transaction_summary(
 fn write_transaction(
     out: &mut Vec<u8>,
     tx: &SignedTransaction,
-    place: Option<&Place>,
+    place: Option<&TransactionPosition>,
     base_fee: Option<u64>,
     input: &[u8],
 ) {
@@ -98,7 +98,7 @@ pub(crate) fn typed_transaction(out: &mut Vec<u8>, tx: TypedTransaction, sender:
     transaction(out, &envelope, None, None);
 }
 
-fn place_fields(o: &mut Object<'_>, place: Option<&Place>) {
+fn place_fields(o: &mut Object<'_>, place: Option<&TransactionPosition>) {
     if let Some(place) = place {
         o.data("blockHash", place.block_hash);
         o.quantity("blockNumber", place.block_number);

@@ -32,7 +32,7 @@ pub(crate) use transaction::CallRequest;
 use super::{error::RpcError, jsonrpc::list};
 use serde_json::value::RawValue;
 
-/// The number of parameters that are read. No method takes as many.
+/// The maximum number of parameters that are parsed. Every method takes fewer.
 const MAX_PARAMETERS: usize = 64;
 
 /// The parameters of a call, by position.
@@ -43,7 +43,7 @@ pub(crate) struct Params<'a> {
 }
 
 impl<'a> Params<'a> {
-    /// Reads the `params` member: an array, `null` or nothing. Trailing `null`s count as absent.
+    /// Reads the `params` field: an array, `null` or nothing. Trailing `null`s count as absent.
     pub(crate) fn parse(json: Option<&'a str>, budget: &'a Budget<'a>) -> Result<Self, RpcError> {
         let json = json.unwrap_or("null");
         if json == "null" || json == "[]" {
@@ -68,7 +68,7 @@ impl<'a> Params<'a> {
         Ok(Self { values, budget })
     }
 
-    /// Does the same, but a value that begins with one of `starts` is the first parameter.
+    /// Like [`Self::parse`], but treats a value that begins with one of `starts` as the first parameter.
     pub(crate) fn parse_or_bare(
         json: Option<&'a str>,
         starts: &[char],

@@ -24,7 +24,7 @@ pub(super) const PREFIX: &str = "/eth/v1/beacon/";
 type BeaconError = (StatusCode, String);
 
 /// Handles a request below [`PREFIX`], and returns a status and JSON.
-pub(super) async fn answer(uri: &Uri, call: &Call) -> (StatusCode, Vec<u8>) {
+pub(super) async fn respond(uri: &Uri, call: &Call) -> (StatusCode, Vec<u8>) {
     let path = uri.path().strip_prefix(PREFIX).unwrap_or_default();
     let result = match path.split_once('/') {
         None if path == "genesis" => genesis(call).await,

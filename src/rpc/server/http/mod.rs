@@ -1,5 +1,5 @@
-//! Serves HTTP requests like other dev nodes. `POST` to any path is JSON-RPC with any `Content-Type`. Each response to
-//! a call has status 200, also an error. Pages of any origin may read it unless the config restricts them.
+//! Serves HTTP like other dev nodes: a `POST` to any path is JSON-RPC, with any `Content-Type`. JSON-RPC responses have
+//! status 200, even errors. Pages of any origin may read them, unless the config restricts origins.
 
 mod admission;
 mod backup;
@@ -81,8 +81,8 @@ pub(super) async fn respond(
     Ok(response)
 }
 
-/// Returns whether the path is `/backup` behind the configured endpoint. Local clients may leave the endpoint out; for
-/// others it may be a secret.
+/// Returns whether the path is `/backup` below the configured endpoint path. Local clients may omit that path; for
+/// others it may serve as a secret.
 fn is_path_of_backup(path: &str, client: Client, shared: &Shared) -> bool {
     path.strip_suffix("/backup").is_some_and(|before| {
         let is_branch = !matches!(Target::of(path, shared), Target::Main | Target::Unknown);
@@ -126,7 +126,7 @@ async fn route(
         return plain(StatusCode::OK, Bytes::new(), None);
     }
     if let Some(file) = page.filter(|_| !is_chain) {
-        return page::answer(file, request.headers());
+        return page::respond(file, request.headers());
     }
     let is_get = matches!(*request.method(), Method::GET | Method::HEAD);
     let is_health = path == HEALTH || (shared.numbered_branches && path == pool::HEALTH);
@@ -153,7 +153,7 @@ async fn route(
         Err(error) => return error.into(),
     };
     if let Some(file) = page {
-        return page::answer(file, request.headers());
+        return page::respond(file, request.headers());
     }
     match *request.method() {
         Method::POST => call::respond(request, &endpoint, &caller, shared, link).await,
@@ -171,7 +171,7 @@ async fn route(
         Method::GET | Method::HEAD if request.uri().path().starts_with(beacon::PREFIX) => {
             serve_beacon(&request, &endpoint, &caller).await
         }
-        // Tools that wait for a server probe it like this.
+        // Tools that wait for a server to start poll it with `HEAD`.
         Method::HEAD if is_chain => text(StatusCode::OK, "ok\n"),
         Method::GET | Method::HEAD => text(
             StatusCode::BAD_REQUEST,
@@ -194,7 +194,7 @@ async fn serve_beacon(
 ) -> Response<Parts> {
     let context = endpoint.context();
     let (call, _cancel) = Call::new(context, "", caller);
-    let (status, json) = beacon::answer(request.uri(), &call).await;
+    let (status, json) = beacon::respond(request.uri(), &call).await;
     let memory = ResponseMemory::new(&caller.quota.responses, usize::MAX);
     if memory.take(json.len()).is_err() {
         return text(

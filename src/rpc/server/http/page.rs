@@ -95,7 +95,7 @@ fn names(headers: &HeaderMap, header: &HeaderName, word: &str) -> bool {
 }
 
 /// Returns the response with a file.
-pub(crate) fn answer(file: &'static File, headers: &HeaderMap) -> Response<Parts> {
+pub(crate) fn respond(file: &'static File, headers: &HeaderMap) -> Response<Parts> {
     let is_gzipped = names(headers, &header::ACCEPT_ENCODING, "gzip");
     let body = if is_gzipped {
         Bytes::from_static(file.gzipped)

@@ -1,6 +1,7 @@
 //! Serves the paths of prool's pool of instances, with `--branches`: `/N` is the branch `N` of the main chain.
 //!
-//! As in prool, the first use creates it, and it lives until it is stopped. A lease is a branch with a random name.
+//! As in prool, an instance is created on first use, and lives until it is stopped. A lease is a branch with a random
+//! name.
 
 use super::route::RouteError;
 use crate::{
@@ -17,7 +18,7 @@ use std::{sync::Arc, time::Duration};
 
 /// The path of prool's health check.
 pub(super) const HEALTH: &str = "/healthcheck";
-/// The length of an instance's number, digits.
+/// The maximum number of digits in an instance's number.
 const DIGITS_MAX: usize = 20;
 const ACQUIRE: &str = "/acquire";
 const RELEASE: &str = "/release/";
@@ -47,7 +48,7 @@ pub(super) async fn started(
     }
     check_right(main)?;
     match create(main, branches, name, None).await {
-        // A client's first requests may arrive together.
+        // A concurrent request may have created it first.
         Ok(()) | Err(BranchesError::Exists(_)) => Ok(branches.get(name)?),
         Err(error) => Err(error.into()),
     }
@@ -79,7 +80,7 @@ pub(super) async fn command(
         "/start" => (false, true),
         "/stop" | "/destroy" => (true, false),
         "/restart" => (true, true),
-        // A branch has no process that prints.
+        // A branch is not a process, so it has no output.
         "/messages" => return Ok(json!([])),
         _ => return Err(RouteError::no_resource()),
     };

@@ -1,6 +1,6 @@
-//! Finds the endpoint of a path. HTTP and WebSocket take the same route.
+//! Resolves a path to its endpoint. HTTP and WebSocket use the same routing.
 //!
-//! *Invariant.* A path that looks like a branch's never leads to the main chain.
+//! *Invariant.* A path that looks like a branch path never resolves to the main chain.
 
 use super::pool;
 use crate::{
@@ -15,16 +15,16 @@ use crate::{
 use hyper::StatusCode;
 use std::sync::Arc;
 
-/// What a path names.
+/// The target of a path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Target<'a> {
-    /// The main chain. Without an endpoint in the config, this is any other path.
+    /// The main chain. Unless the config sets an endpoint path, any other path leads here.
     Main,
     /// A branch.
     Branch(&'a str),
     /// A chaos URL.
     Chaos(&'a str),
-    /// An instance of prool's pool, which is a branch that its first use creates.
+    /// An instance of prool's pool: a branch that is created on first use.
     Instance(&'a str),
     /// A command for such an instance, such as `/stop`.
     Command(&'a str, &'a str),
@@ -35,7 +35,7 @@ pub(super) enum Target<'a> {
 }
 
 impl<'a> Target<'a> {
-    /// Reads a path. Paths of branches begin with the configured endpoint.
+    /// Parses a path. Branch paths are relative to the configured endpoint path.
     pub(crate) fn of(path: &'a str, shared: &Shared) -> Self {
         let endpoint = shared.endpoint.as_deref();
         let before = endpoint.unwrap_or_default().trim_end_matches('/');
@@ -66,7 +66,7 @@ impl<'a> Target<'a> {
     }
 }
 
-/// The response to a path that has no endpoint.
+/// Why a path has no endpoint, as an HTTP status and a message.
 #[derive(Debug)]
 pub(super) struct RouteError {
     pub(super) status: StatusCode,

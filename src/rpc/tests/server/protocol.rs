@@ -187,7 +187,7 @@ async fn a_connection_is_kept_and_a_stopped_server_refuses() {
 async fn a_cluster_without_a_leader_reports_it() {
     let servers = Servers::start().await;
     servers.cluster.move_leader(None);
-    let response = servers.answer(2, "evm_mine", json!([])).await;
+    let response = servers.response(2, "evm_mine", json!([])).await;
     assert_eq!(response["error"]["code"], -32005, "{response}");
     assert_eq!(
         response["error"]["message"],

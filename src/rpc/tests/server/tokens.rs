@@ -52,7 +52,7 @@ async fn a_token_counts_on_every_node_from_its_creation_to_its_revocation() {
             );
         }
         let revoked = servers
-            .answer(2, "cluster_revokeToken", json!(["read"]))
+            .response(2, "cluster_revokeToken", json!(["read"]))
             .await;
         assert_eq!(revoked["result"] == true, expected == 200, "{revoked}");
     }
