@@ -219,10 +219,7 @@ impl Producer {
                 .map_or(first_number, |built| built.block.header.number);
             let answers = answers(submission.as_ref(), first_number, last, left);
             let finished = submission.take_if(|_| left == 0);
-            let replies = finished
-                .into_iter()
-                .map(|submission| submission.reply)
-                .collect();
+            let replies = finished.into_iter().map(|done| done.reply).collect();
             let body = Body::Blocks(built.iter().map(BuiltBlock::proposal).collect());
             self.propose(answers, body, built, replies).await;
             if plan.has_ranges {

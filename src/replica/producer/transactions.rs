@@ -150,20 +150,7 @@ impl Producer {
                 }
                 Err(error) => {
                     let rejection = unbuildable(chain, &error);
-                    if accepted.is_empty() {
-                        tracing::warn!(%rejection, "pooled transactions are not mined");
-                    }
-                    // Sort by request, because a hash map's order differs from run to run.
-                    let mut refused: Vec<_> = accepted
-                        .drain()
-                        .map(|(_, (_, submission))| submission)
-                        .collect();
-                    refused.sort_by_key(|submission| submission.request);
-                    let refused = refused
-                        .into_iter()
-                        .map(|submission| (submission.reply, rejection.clone()));
-                    self.refused.extend(refused);
-                    return;
+                    return self.refuse_all(accepted, &rejection);
                 }
             };
             for (hash, keys) in &built.missing_facts {
@@ -194,6 +181,23 @@ impl Producer {
             let body = Body::Blocks(vec![BuiltBlock::proposal(&built)]);
             self.propose(answers, body, vec![built], replies).await;
         }
+    }
+
+    /// Refuses all accepted transactions, because no block can be built.
+    fn refuse_all(&mut self, accepted: &mut Accepted, rejection: &Rejection) {
+        if accepted.is_empty() {
+            tracing::warn!(%rejection, "pooled transactions are not mined");
+        }
+        // Sort by request, because a hash map's order differs from run to run.
+        let mut refused: Vec<_> = accepted
+            .drain()
+            .map(|(_, (_, submission))| submission)
+            .collect();
+        refused.sort_by_key(|submission| submission.request);
+        let refused = refused
+            .into_iter()
+            .map(|submission| (submission.reply, rejection.clone()));
+        self.refused.extend(refused);
     }
 
     /// Refuses transactions that cannot be mined.

@@ -140,13 +140,13 @@ impl Cluster {
             Fault::DiskFull(id, ms) => {
                 self.disk(id, |faults| faults.full = true);
                 self.later(ms, move |cluster| {
-                    cluster.disk(id, |faults| faults.full = false)
+                    cluster.disk(id, |faults| faults.full = false);
                 });
             }
             Fault::BadReads(id, ms) => {
                 self.disk(id, |faults| faults.bad_reads = 100);
                 self.later(ms, move |cluster| {
-                    cluster.disk(id, |faults| faults.bad_reads = 0)
+                    cluster.disk(id, |faults| faults.bad_reads = 0);
                 });
             }
             Fault::SlowDisk(id, us, ms) => {

@@ -137,9 +137,7 @@ async fn time_continues_from_the_given_time_as_in_anvil() {
     ];
     let mut program = Program::start(dir.path(), args);
     program.until_printed("Listening on", 3).await;
-    let nodes: Vec<Node> = (port..port + 3)
-        .map(|port| node_at(&port.to_string()))
-        .collect();
+    let nodes: Vec<Node> = (port..port + 3).map(node_at).collect();
     assert_eq!(timestamp(&nodes[0]).await, 1000);
     nodes[1].ask("evm_mine", json!([])).await;
     let first = timestamp(&nodes[2]).await;
@@ -282,7 +280,7 @@ async fn a_config_says_what_flags_would_about_files_and_display() {
     let start = async || {
         let mut program = Program::start(dir.path(), ["--config", "lab/one.toml"]);
         program.until_printed(LISTENING, 1).await;
-        (program, node_at(&port.to_string()))
+        (program, node_at(port))
     };
     let (program, node) = start().await;
     let rich = json!([KEYLESS, "0x7"]);

@@ -85,19 +85,23 @@ fn each_network_gets_its_rules() {
             *hardfork >= Cancun,
             "{name}"
         );
-        assert!(base.is_encodable(), "{name}");
-        let bytes = postcard::to_stdvec(&base).unwrap();
-        assert_eq!(
-            postcard::from_bytes::<ForkBase>(&bytes).unwrap(),
-            base,
-            "{name}"
-        );
-        assert_eq!(
-            serde_json::from_value::<ForkBase>(json!(base)).unwrap(),
-            base,
-            "{name}"
-        );
+        assert_survives_encoding(&base, name);
     }
+}
+
+fn assert_survives_encoding(base: &ForkBase, name: &str) {
+    assert!(base.is_encodable(), "{name}");
+    let bytes = postcard::to_stdvec(base).unwrap();
+    assert_eq!(
+        postcard::from_bytes::<ForkBase>(&bytes).unwrap(),
+        *base,
+        "{name}"
+    );
+    assert_eq!(
+        serde_json::from_value::<ForkBase>(json!(base)).unwrap(),
+        *base,
+        "{name}"
+    );
 }
 
 #[test]
