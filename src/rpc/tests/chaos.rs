@@ -231,13 +231,8 @@ async fn refusals_have_the_forms_of_real_providers() {
                 (status, &json!(code), &json!(1)),
                 "{response}"
             );
-            assert!(
-                response["error"]["message"]
-                    .as_str()
-                    .unwrap()
-                    .contains(words),
-                "{response}"
-            );
+            let message = response["error"]["message"].as_str().unwrap();
+            assert!(message.contains(words), "{response}");
             assert_eq!(head.contains("retry-after: 1"), status == 429, "{head}");
         }
         assert!(

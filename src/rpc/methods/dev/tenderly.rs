@@ -78,7 +78,7 @@ async fn change_all(
     call.backend
         .write_extension(Extension::AccountCheats(cheats))
         .await?;
-    head_hash(&call).await
+    head_hash(call).await
 }
 
 async fn set_token_balance(

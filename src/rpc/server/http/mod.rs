@@ -105,6 +105,15 @@ fn opens_websocket(request: &Request<Incoming>, shared: &Shared) -> bool {
     shared.websockets && websocket::is_upgrade(request)
 }
 
+/// Returns the response to a command for prool's pool, which may have no body.
+fn pool_response(result: Result<Option<serde_json::Value>, RouteError>) -> Response<Parts> {
+    match result {
+        Ok(Some(json)) => plain(StatusCode::OK, json.to_string().into(), Some(JSON)),
+        Ok(None) => plain(StatusCode::NO_CONTENT, Bytes::new(), None),
+        Err(error) => error.into(),
+    }
+}
+
 async fn route(
     request: Request<Incoming>,
     caller: Caller,
@@ -135,18 +144,12 @@ async fn route(
     }
     if let Target::Command(name, command) = target {
         let (main, _cancel) = Call::new(shared.main(), "", &caller);
-        return match pool::command(&main, &shared.urls.branches, name, command).await {
-            Ok(json) => plain(StatusCode::OK, json.to_string().into(), Some(JSON)),
-            Err(error) => error.into(),
-        };
+        let done = pool::command(&main, &shared.urls.branches, name, command).await;
+        return pool_response(done.map(Some));
     }
     if let (Target::Lease(path), &Method::POST) = (target, request.method()) {
         let (main, _cancel) = Call::new(shared.main(), "", &caller);
-        return match pool::lease(&main, &shared.urls.branches, path).await {
-            Ok(Some(json)) => plain(StatusCode::OK, json.to_string().into(), Some(JSON)),
-            Ok(None) => plain(StatusCode::NO_CONTENT, Bytes::new(), None),
-            Err(error) => error.into(),
-        };
+        return pool_response(pool::lease(&main, &shared.urls.branches, path).await);
     }
     let endpoint = match route::endpoint(target, &caller, shared).await {
         Ok(endpoint) => endpoint,
