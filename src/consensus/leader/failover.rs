@@ -2,7 +2,7 @@
 //!
 //! openraft waits for the lease and then for a random timeout, and checks its timers once per heartbeat. That suits an
 //! unresponsive leader. When a process exits, its peers see the closed connections at once, and can campaign in a fixed
-//! order instead. The next voter after the leader's id goes first, and the others follow one heartbeat apart.
+//! order instead. The next voter after the leader's id campaigns first, and the others follow one heartbeat apart.
 //!
 //! *Invariants.* No lease is violated: each attempt starts with a Pre-Vote, which members reject while the leader's
 //! lease is valid. So a needless attempt raises no term, and a leader with a majority keeps its role. A recovering
