@@ -63,6 +63,7 @@ pub use fork::{
 };
 pub use rejection::Rejection;
 pub use replication::{
+    appendix,
     apply::{AdvancedChain, Applied, ApplyError},
     checkpoint::{CheckpointError, CheckpointSummary, without_plain_keys},
     divergence::Divergence,
@@ -90,6 +91,7 @@ pub struct Chain {
     kv_entries: kv::KvEntries,
     tokens: tokens::Tokens,
     startup: startup::Startup,
+    appendix: appendix::Appendix,
     version: u64,
     position: B256,
     last_entry: command::EntryInfo,
@@ -137,6 +139,7 @@ impl Chain {
             kv_entries: kv::KvEntries::default(),
             tokens: tokens::Tokens::default(),
             startup: startup::Startup::default(),
+            appendix: appendix::Appendix::default(),
             version: 0,
             position: block.hash,
             last_entry: command::EntryInfo {

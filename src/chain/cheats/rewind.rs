@@ -238,6 +238,7 @@ impl Chain {
             kv_entries: self.kv_entries.clone(),
             tokens: self.tokens.clone(),
             startup: self.startup,
+            appendix: self.appendix.clone(),
             version: self.version,
             position: self.position,
             last_entry: self.last_entry,

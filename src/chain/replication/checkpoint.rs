@@ -1,6 +1,7 @@
 //! Encodes a chain without its state and blocks, which the archive stores.
 
 use super::{
+    appendix::Appendix,
     kv::KvEntry,
     session::{Session, Sessions},
     startup::Startup,
@@ -82,9 +83,12 @@ struct WireChain {
     /// A part of the [`Trailer`].
     #[serde(skip)]
     startup: Startup,
-    /// Stored behind the [`Trailer`], if there are any.
+    /// Stored behind the [`Trailer`], if there are any or the appendix follows.
     #[serde(skip)]
     tokens: Tokens,
+    /// Stored last, as JSON, unless it is the default.
+    #[serde(skip)]
+    appendix: Appendix,
 }
 
 impl WireChain {
@@ -172,6 +176,7 @@ impl Checkpoint for Chain {
             last_entry: self.last_entry,
             startup: self.startup,
             tokens: self.tokens.clone(),
+            appendix: self.appendix.clone(),
         };
         // Writing into memory cannot fail. An empty checkpoint would be rejected at the next start.
         encode(&wire, self.fork.as_ref().map(|fork| &fork.base)).unwrap_or_default()
@@ -231,10 +236,16 @@ fn encode(wire: &WireChain, fork: Option<&Arc<ForkBase>>) -> Result<Vec<u8>, pos
         finality: wire.settings.finality,
     };
     let bytes = postcard::to_extend(&(increases, trailer), bytes)?;
-    if wire.tokens.is_empty() {
+    let has_appendix = wire.appendix != Appendix::default();
+    if wire.tokens.is_empty() && !has_appendix {
         return Ok(bytes);
     }
-    postcard::to_extend(&wire.tokens, bytes)
+    let mut bytes = postcard::to_extend(&wire.tokens, bytes)?;
+    if has_appendix {
+        serde_json::to_writer(&mut bytes, &wire.appendix)
+            .map_err(|_| postcard::Error::SerdeSerCustom)?;
+    }
+    Ok(bytes)
 }
 
 fn decode(checkpoint: &[u8]) -> Result<(WireChain, Option<Arc<ForkBase>>), CheckpointError> {
@@ -261,7 +272,11 @@ fn decode(checkpoint: &[u8]) -> Result<(WireChain, Option<Arc<ForkBase>>), Check
     if !rest.is_empty() {
         let (trailer, rest): (Trailer, _) = postcard::take_from_bytes(rest).map_err(malformed)?;
         if !rest.is_empty() {
-            wire.tokens = postcard::from_bytes(rest).map_err(malformed)?;
+            let (tokens, rest) = postcard::take_from_bytes(rest).map_err(malformed)?;
+            wire.tokens = tokens;
+            if !rest.is_empty() {
+                wire.appendix = serde_json::from_slice(rest).map_err(malformed)?;
+            }
         }
         for (head, hashes) in wire.heads_mut().zip(trailer.hashes) {
             head.hashes = hashes;
@@ -302,6 +317,7 @@ impl Chain {
             snapshots: Snapshots::new(live, wire.next_snapshot),
             sessions: Sessions::from_list(wire.sessions),
             tokens: wire.tokens,
+            appendix: wire.appendix,
             kv_entries: wire.kv_entries.into_iter().collect(),
             version: wire.version,
             position: wire.position,

@@ -1,6 +1,7 @@
 //! The chain as a replicated state machine: applying entries, checkpoints, and the records that the log keeps beside
 //! the blocks.
 
+pub mod appendix;
 pub(crate) mod apply;
 pub(crate) mod checkpoint;
 pub(crate) mod divergence;

@@ -1,0 +1,25 @@
+//! Holds the values of a chain that are newer than version 0.2.0.
+//!
+//! [`Settings`](crate::settings::Settings) is a released type, and postcard has no optional fields. The appendix is
+//! stored as JSON at the end of a checkpoint, so a later version can add a field.
+//!
+//! *Invariants.* Each field's default is the behaviour of 0.2.0. Only an entry that all members understand changes a
+//! field, because older members drop the appendix. Reverts and resets keep it, unless a field says otherwise.
+
+use serde::{Deserialize, Serialize};
+
+/// The values of a chain that are newer than version 0.2.0.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct Appendix {
+    /// Whether each snapshot has an entry of its own in the store, instead of a place in each checkpoint.
+    pub separate_snapshots: bool,
+}
+
+impl crate::Chain {
+    /// Returns the values that are newer than version 0.2.0.
+    pub fn appendix(&self) -> &Appendix {
+        &self.appendix
+    }
+}
