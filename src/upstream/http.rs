@@ -189,13 +189,18 @@ fn client(route: &Route) -> Result<Client, TransportError> {
         .user_agent(concat!("praline/", env!("CARGO_PKG_VERSION")))
         .redirect(Policy::none())
         .pool_max_idle_per_host(IDLE_MAX)
-        .tls_backend_preconfigured(TLS.clone().map_err(TransportError::Connect)?);
+        .tls_backend_preconfigured(tls_config().map_err(TransportError::Connect)?);
     let builder = if *route == Route::Direct {
         builder.no_proxy()
     } else {
         builder
     };
     Ok(builder.build()?)
+}
+
+/// Returns the settings of TLS for a client of reqwest, or why there are none.
+pub fn tls_config() -> Result<ClientConfig, String> {
+    TLS.clone()
 }
 
 /// Trusts the system's authorities, or those that `SSL_CERT_FILE` names, and Mozilla's list: a container often has

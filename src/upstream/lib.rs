@@ -38,6 +38,7 @@ use praline_replica::upstream::{ForkTarget, Upstream, UpstreamError};
 use rpc::{Endpoint, Need, RpcCall};
 use std::{path::PathBuf, sync::Arc, time::Duration};
 
+pub use http::tls_config;
 pub use url::{BadUrl, UpstreamUrl};
 
 /// The options of requests to an upstream network.

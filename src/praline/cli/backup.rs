@@ -18,7 +18,6 @@ use crate::{
     telemetry::{Format, Printer, Progress, Target},
 };
 use alloy::primitives::{B256, hex};
-use http_body_util::BodyExt as _;
 use praline_replica::backup::{BackupError, BackupHasher, FILE_BEGINNING, Manifest};
 use serde_json::json;
 use std::{
@@ -166,12 +165,10 @@ async fn stream(
     let mut progress = Progress::new(printer.clone(), "Saving", 0);
     let mut hasher = BackupHasher::default();
     loop {
-        let frame = tokio::time::timeout(PIECE_TIME_LIMIT, body.frame()).await;
-        let frame = frame.map_err(|_| of_node(CallError::Timeout(PIECE_TIME_LIMIT.as_secs())))?;
-        let Some(frame) = frame else { break };
-        let frame = frame.map_err(|error| of_node(CallError::of_transport(&error)))?;
-        let Ok(bytes) = frame.into_data() else {
-            continue;
+        let chunk = tokio::time::timeout(PIECE_TIME_LIMIT, body.chunk()).await;
+        let chunk = chunk.map_err(|_| of_node(CallError::Timeout(PIECE_TIME_LIMIT.as_secs())))?;
+        let Some(bytes) = chunk.map_err(|error| of_node(error.into()))? else {
+            break;
         };
         part.file().write_all(&bytes).map_err(unwritable)?;
         hasher.update(&bytes);

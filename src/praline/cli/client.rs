@@ -1,34 +1,44 @@
-//! Connects the commands to a running node, and formats their errors.
+//! Connects the commands to a running node, by HTTP or HTTPS, and formats their errors.
+//!
+//! *Invariants.* A URL may hold a token, so no redirect is followed, and only HTTPS goes through a proxy. No error
+//! message of this module shows a token.
 
-use http_body_util::{BodyExt as _, Empty, Limited};
-use hyper::body::{Bytes, Incoming};
-use hyper_util::{client::legacy::Client, rt::TokioExecutor};
 use jsonrpsee::{
-    core::{ClientError, client::ClientT as _},
-    http_client::{HttpClient, transport},
+    core::{
+        ClientError,
+        client::{BatchResponse, ClientT},
+        params::BatchRequestBuilder,
+        traits::ToRpcParams,
+    },
+    types::ErrorObjectOwned,
 };
-use praline_types::split_address;
-use serde_json::Value;
-use std::{error::Error, io, iter::successors, time::Duration};
+use praline_chain::tokens::hide;
+use praline_types::is_loopback_host;
+use reqwest::{Client, Response, StatusCode, Url, header::CONTENT_TYPE, redirect::Policy};
+use serde::{Deserialize, de::DeserializeOwned};
+use serde_json::{Value, json, value::RawValue};
+use std::{error::Error, fmt, io, iter::successors, time::Duration};
 
 /// The timeout of quick calls; a slower node counts as down.
 pub(super) const QUICK: Duration = Duration::from_secs(2);
 /// The timeout of long-running calls.
 pub(super) const LONG: Duration = Duration::from_mins(5);
 /// The size of the largest message: a block in hex.
-const MESSAGE_BYTES_MAX: u32 = 128 << 20;
+const MESSAGE_BYTES_MAX: usize = 128 << 20;
 /// The size limit of an HTTP error's body.
 const ERROR_BODY_BYTES_MAX: usize = 4096;
 
 /// Why a call has no result.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum CallError {
-    #[error("`{0}` is not a URL of a node; write it as http://host:port")]
+    #[error("`{}` is not a URL of a node; write it as http://host:port or https://host", hide(.0))]
     Url(String),
     #[error("no response within {0} s")]
     Timeout(u64),
     #[error("{0}")]
     Connect(String),
+    #[error("{0}; `SSL_CERT_FILE` names the certificate of a private authority")]
+    Certificate(String),
     #[error("{0}")]
     Http(String),
     #[error("the address is not that of a JSON-RPC server: {0}")]
@@ -48,93 +58,224 @@ impl CallError {
         }
     }
 
-    /// Describes a connection failure by its root cause.
-    pub(super) fn of_transport(error: &(dyn Error + 'static)) -> Self {
+    /// Describes a connection failure by its root cause. The outer errors repeat the URL.
+    fn of_transport(error: &(dyn Error + 'static)) -> Self {
         let causes = || successors(Some(error), |&error| error.source());
-        let first = causes().last().unwrap_or(error);
-        if causes().any(<dyn Error>::is::<io::Error>) {
-            Self::Connect(first.to_string())
+        let first = hide(&causes().last().unwrap_or(error).to_string());
+        // `io::Error` keeps the type of rustls's error out of the causes.
+        if first.contains("certificate") {
+            Self::Certificate(first)
+        } else if causes().any(<dyn Error>::is::<io::Error>) {
+            Self::Connect(first)
         } else {
-            Self::Http(first.to_string())
+            Self::Http(first)
         }
     }
 
-    fn of(error: ClientError, limit: Duration) -> Self {
-        match error {
-            ClientError::Call(error) => Self::Rpc {
-                code: error.code(),
-                message: error.message().to_owned(),
-            },
-            ClientError::RequestTimeout => Self::Timeout(limit.as_secs()),
-            ClientError::Transport(error) => match error.downcast_ref() {
-                Some(&transport::Error::Rejected { status_code }) => Self::Refused {
-                    status: status_code,
-                    message: match status_code {
-                        401 => "it needs a valid token, as in http://HOST:PORT/t/TOKEN",
-                        _ => "it does not serve this client at this path",
-                    }
-                    .to_owned(),
-                },
-                Some(transport::Error::Http(
-                    jsonrpsee::core::http_helpers::HttpError::Malformed,
-                )) => Self::Json(error.to_string()),
-                _ => Self::of_transport(&*error),
-            },
-            error => Self::Json(error.to_string()),
+    /// Explains a status whose body says nothing useful.
+    fn of_status(status: StatusCode) -> Self {
+        let message = match status.as_u16() {
+            300..=399 => "it redirects; name the final URL, which may begin with https://",
+            401 => "it needs a valid token, as in http://HOST:PORT/t/TOKEN",
+            502..=504 => "the node is not ready, or its proxy does not reach it",
+            _ => "it does not serve this client at this path",
+        };
+        Self::Refused {
+            status: status.as_u16(),
+            message: message.to_owned(),
         }
     }
 }
 
-/// Makes calls at `http://host:port/path`, each within `limit`.
+impl From<reqwest::Error> for CallError {
+    fn from(error: reqwest::Error) -> Self {
+        Self::of_transport(&error.without_url())
+    }
+}
+
+impl From<ClientError> for CallError {
+    fn from(error: ClientError) -> Self {
+        match error {
+            ClientError::Call(error) => Self::Rpc {
+                code: error.code(),
+                message: hide(error.message()),
+            },
+            ClientError::Transport(error) => match error.downcast::<Self>() {
+                Ok(own) => *own,
+                Err(other) => Self::of_transport(&*other),
+            },
+            error => Self::Json(hide(&error.to_string())),
+        }
+    }
+}
+
+/// The client of one node. It keeps its connection between calls.
+pub(super) struct Node {
+    http: Client,
+    url: Url,
+    /// The timeout of each call.
+    limit: Duration,
+}
+
+/// A response of JSON-RPC.
+#[derive(Deserialize)]
+struct Envelope {
+    /// Other JSON lacks this member.
+    #[serde(rename = "jsonrpc")]
+    _version: String,
+    result: Option<Box<RawValue>>,
+    error: Option<ErrorObjectOwned>,
+}
+
+impl Node {
+    /// Creates the client for `http://host:port/path` or `https://host/path`.
+    pub(super) fn new(url: &str, limit: Duration) -> Result<Self, CallError> {
+        let is_fit = |url: &Url| matches!(url.scheme(), "http" | "https");
+        let parsed = Url::parse(url).ok().filter(is_fit);
+        let url = parsed.ok_or_else(|| CallError::Url(url.to_owned()))?;
+        let tls = praline_upstream::tls_config().map_err(CallError::Http)?;
+        let mut builder = Client::builder()
+            .redirect(Policy::none())
+            .tls_backend_preconfigured(tls);
+        let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
+        if url.scheme() == "http" || is_loopback_host(host) {
+            builder = builder.no_proxy();
+        }
+        let http = builder.build()?;
+        Ok(Self { http, url, limit })
+    }
+
+    /// Calls a method without a typed form. `params` is a list.
+    pub(super) async fn work(&self, method: &str, params: &Value) -> Result<Value, CallError> {
+        let params = params.as_array().map(Vec::as_slice).unwrap_or_default();
+        Ok(self.request(method, params).await?)
+    }
+
+    /// Posts a message, and returns the body of the response.
+    async fn post(&self, message: Value) -> Result<Vec<u8>, ClientError> {
+        let exchange = async {
+            let request = self.http.post(self.url.clone()).body(message.to_string());
+            let request = request.header(CONTENT_TYPE, "application/json");
+            let response = request.send().await?;
+            if !response.status().is_success() {
+                return Err(CallError::of_status(response.status()));
+            }
+            body(response, MESSAGE_BYTES_MAX).await
+        };
+        let body = tokio::time::timeout(self.limit, exchange).await;
+        let body = body.unwrap_or(Err(CallError::Timeout(self.limit.as_secs())));
+        body.map_err(|error| ClientError::Transport(Box::new(error)))
+    }
+
+    /// Makes a call, and returns the text of its result.
+    async fn call(
+        &self,
+        method: &str,
+        params: Option<Box<RawValue>>,
+    ) -> Result<Result<Box<RawValue>, ErrorObjectOwned>, ClientError> {
+        let mut message = message(method, params.as_deref())?;
+        message["id"] = 0.into();
+        let Envelope { result, error, .. } = serde_json::from_slice(&self.post(message).await?)?;
+        Ok(error.map_or_else(|| Ok(result.unwrap_or_default()), Err))
+    }
+}
+
+/// Returns a request without an id.
+fn message(method: &str, params: Option<&RawValue>) -> Result<Value, serde_json::Error> {
+    let params: Value = serde_json::from_str(params.map_or("[]", RawValue::get))?;
+    Ok(json!({ "jsonrpc": "2.0", "method": method, "params": params }))
+}
+
+/// Gives [`Node`] the typed methods of [`crate::api`]. jsonrpsee's own client would bring a second stack for TLS.
+impl ClientT for Node {
+    async fn notification<Params>(&self, method: &str, params: Params) -> Result<(), ClientError>
+    where
+        Params: ToRpcParams + Send,
+    {
+        let message = message(method, params.to_rpc_params()?.as_deref())?;
+        self.post(message).await.map(drop)
+    }
+
+    async fn request<R, Params>(&self, method: &str, params: Params) -> Result<R, ClientError>
+    where
+        R: DeserializeOwned,
+        Params: ToRpcParams + Send,
+    {
+        let params = params.to_rpc_params()?;
+        let result = self.call(method, params).await??;
+        Ok(serde_json::from_str(result.get())?)
+    }
+
+    /// Makes the calls one after the other.
+    async fn batch_request<'a, R>(
+        &self,
+        batch: BatchRequestBuilder<'a>,
+    ) -> Result<BatchResponse<'a, R>, ClientError>
+    where
+        R: DeserializeOwned + fmt::Debug + 'a,
+    {
+        let mut texts = Vec::new();
+        for (method, params) in batch.build()? {
+            texts.push(self.call(method, params).await?);
+        }
+        let failed = texts.iter().filter(|text| text.is_err()).count();
+        let mut entries = Vec::new();
+        for text in texts {
+            entries.push(match text {
+                Ok(text) => Ok(serde_json::from_str(text.get())?),
+                Err(error) => Err(error),
+            });
+        }
+        Ok(BatchResponse::new(entries.len() - failed, entries, failed))
+    }
+}
+
+/// Makes calls at a URL, each within `limit`.
 pub(super) async fn ask<T>(
     url: &str,
     limit: Duration,
-    calls: impl AsyncFnOnce(&HttpClient) -> Result<T, ClientError>,
+    calls: impl AsyncFnOnce(&Node) -> Result<T, ClientError>,
 ) -> Result<T, CallError> {
-    let client = HttpClient::builder()
-        .request_timeout(limit)
-        .max_request_size(MESSAGE_BYTES_MAX)
-        .max_response_size(MESSAGE_BYTES_MAX)
-        .build(checked(url)?)
-        .map_err(|_| CallError::Url(url.to_owned()))?;
-    let response = calls(&client).await;
-    response.map_err(|error| CallError::of(error, limit))
+    Ok(calls(&Node::new(url, limit)?).await?)
 }
 
 /// Calls a method without a typed form, which may take long. `params` is a list.
 pub(super) async fn work(url: &str, method: &str, params: &Value) -> Result<Value, CallError> {
-    let params = params.as_array().map(Vec::as_slice).unwrap_or_default();
-    ask(url, LONG, async |node| node.request(method, params).await).await
+    Node::new(url, LONG)?.work(method, params).await
 }
 
 /// Requests a resource of any length; `page` follows the path of the URL.
-pub(super) async fn download(url: &str, page: &str) -> Result<Incoming, CallError> {
-    let uri = format!("{}{page}", checked(url)?.trim_end_matches('/')).parse();
-    let client = Client::builder(TokioExecutor::new()).build_http::<Empty<Bytes>>();
-    let request = client.get(uri.map_err(|_| CallError::Url(url.to_owned()))?);
-    let response = tokio::time::timeout(LONG, request)
-        .await
-        .map_err(|_| CallError::Timeout(LONG.as_secs()))?
-        .map_err(|error| CallError::of_transport(&error))?;
+pub(super) async fn download(url: &str, page: &str) -> Result<Response, CallError> {
+    let Node { http, mut url, .. } = Node::new(url, LONG)?;
+    let path = format!("{}{page}", url.path().trim_end_matches('/'));
+    url.set_path(&path);
+    let response = tokio::time::timeout(LONG, http.get(url).send()).await;
+    let response = response.map_err(|_| CallError::Timeout(LONG.as_secs()))??;
     let status = response.status();
     if status.is_success() {
-        return Ok(response.into_body());
+        return Ok(response);
     }
-    let text = Limited::new(response.into_body(), ERROR_BODY_BYTES_MAX).collect();
-    let text = text
-        .await
-        .map_err(|error| CallError::of_transport(&*error))?;
+    let text = body(response, ERROR_BODY_BYTES_MAX).await;
+    let text = hide(String::from_utf8_lossy(&text.unwrap_or_default()).trim());
+    // A proxy responds with a page.
+    if text.is_empty() || text.starts_with('<') {
+        return Err(CallError::of_status(status));
+    }
     Err(CallError::Refused {
         status: status.as_u16(),
-        message: String::from_utf8_lossy(&text.to_bytes()).trim().to_owned(),
+        message: text,
     })
 }
 
-/// Refuses a URL without `http://` or a port.
-fn checked(url: &str) -> Result<&str, CallError> {
-    let rest = url.strip_prefix("http://");
-    let address = rest.and_then(|rest| split_address(rest.split('/').next()?));
-    address
-        .map(|_| url)
-        .ok_or_else(|| CallError::Url(url.to_owned()))
+/// Reads a body of at most `bytes_max` bytes.
+async fn body(mut response: Response, bytes_max: usize) -> Result<Vec<u8>, CallError> {
+    let mut body = Vec::new();
+    while let Some(chunk) = response.chunk().await? {
+        if body.len() + chunk.len() > bytes_max {
+            let message = format!("the response has more than {bytes_max} bytes");
+            return Err(CallError::Http(message));
+        }
+        body.extend_from_slice(&chunk);
+    }
+    Ok(body)
 }

@@ -6,7 +6,7 @@
 
 use super::{
     CliError,
-    client::{self, CallError},
+    client::{self, CallError, Node},
     flags::{
         AddFlags, ClusterArgs, ConfigFlags, MachineFlags, MemberCommand, MemberFlags, NameFlags,
     },
@@ -23,7 +23,6 @@ use crate::{
 };
 use jsonrpsee::{
     core::{ClientError, client::ClientT as _},
-    http_client::HttpClient,
     rpc_params,
 };
 use praline_rpc::UNAUTHORIZED;
@@ -113,11 +112,11 @@ pub(super) fn run(flags: MemberFlags, printer: &Printer) -> Result<(), CliError>
         MemberCommand::Add(flags) => add(&flags, printer),
         MemberCommand::Config(flags) => config(&flags, printer),
         MemberCommand::Promote(flags) => {
-            let promote = async |node: &HttpClient| node.promote_member(&flags.name).await;
+            let promote = async |node: &Node| node.promote_member(&flags.name).await;
             change(&flags, promote, "votes from now on", printer)
         }
         MemberCommand::Remove(flags) => {
-            let remove = async |node: &HttpClient| node.remove_member(&flags.name).await;
+            let remove = async |node: &Node| node.remove_member(&flags.name).await;
             let done = "was removed from the cluster: shut it down";
             change(&flags, remove, done, printer)
         }
@@ -133,7 +132,7 @@ pub(super) fn run(flags: MemberFlags, printer: &Printer) -> Result<(), CliError>
 /// Changes a member and prints the result.
 fn change(
     flags: &NameFlags,
-    call: impl AsyncFn(&HttpClient) -> Result<bool, ClientError>,
+    call: impl AsyncFn(&Node) -> Result<bool, ClientError>,
     done: &str,
     printer: &Printer,
 ) -> Result<(), CliError> {
@@ -245,7 +244,7 @@ impl Cluster {
     /// Calls a method at the first node that accepts it from this machine.
     async fn work<T>(
         &self,
-        call: impl AsyncFn(&HttpClient) -> Result<T, ClientError>,
+        call: impl AsyncFn(&Node) -> Result<T, ClientError>,
     ) -> Result<T, MemberError> {
         let refused = match client::ask(&self.url, client::LONG, &call).await {
             Ok(response) => return Ok(response),
@@ -269,7 +268,7 @@ impl Cluster {
     async fn identity(&self, base: &Base) -> Result<Identity, CliError> {
         let members = self.members().await?;
         // Earlier versions take no parameter.
-        let plain = async |node: &HttpClient| node.request("cluster_identity", rpc_params![]).await;
+        let plain = async |node: &Node| node.request("cluster_identity", rpc_params![]).await;
         let identity = self.work(plain).await?;
         let Err(refusal) = base.check(&identity, &members, &self.url) else {
             return Ok(identity);

@@ -123,7 +123,10 @@ pub fn main() -> ExitCode {
     let program = words.next();
     let words = program.into_iter().chain(ganache::translate(words));
     let words: Vec<_> = words.collect();
-    let matches = flags::command_for(&words).get_matches_from(words);
+    let matches = match flags::command_for(&words).try_get_matches_from(words) {
+        Ok(matches) => matches,
+        Err(error) => return refuse(&error),
+    };
     let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     if let Some(message) = cli.run.compat.rejection() {
         flags::command()
@@ -150,6 +153,18 @@ pub fn main() -> ExitCode {
     }
     printer.flush(FLUSH_LIMIT);
     result.map_or_else(|error| error.code().into(), |()| ExitCode::SUCCESS)
+}
+
+/// Prints clap's message or help. A message repeats the wrong word, which may be a URL with a token.
+fn refuse(error: &clap::Error) -> ExitCode {
+    let message = error.to_string();
+    let shown = praline_chain::tokens::hide(&message);
+    if shown == message {
+        error.exit();
+    }
+    // Nothing can report a failure of stderr.
+    let _ = write!(io::stderr(), "{shown}");
+    ExitCode::from(2)
 }
 
 /// The work to do, with the config of nodes.

@@ -2,7 +2,7 @@
 
 use super::{
     CliError,
-    client::{self, CallError},
+    client::{self, CallError, Node},
     flags::{ExportFlags, ForkExportFlags, TransferFlags},
     start,
 };
@@ -87,6 +87,7 @@ async fn import_file(flags: &TransferFlags, printer: &Printer) -> Result<(), Tra
     let file = File::open(&flags.file).map_err(unusable)?;
     let size = file.metadata().map_err(unusable)?.len();
     let mut progress = Progress::new(printer.clone(), "Importing", size);
+    let node = connect(flags)?;
     let mut reader = BlockReader::new(BufReader::new(file));
     loop {
         let (mut bytes, mut blocks, mut gas) = (Vec::new(), 0, 0);
@@ -102,7 +103,7 @@ async fn import_file(flags: &TransferFlags, printer: &Printer) -> Result<(), Tra
             break;
         }
         let params = json!([hex::encode_prefixed(&bytes)]);
-        work(flags, "cluster_importBlocks", &params).await?;
+        work(&node, flags, "cluster_importBlocks", &params).await?;
         progress.advance(bytes.len() as u64, blocks, gas);
     }
     progress.finish();
@@ -111,7 +112,8 @@ async fn import_file(flags: &TransferFlags, printer: &Printer) -> Result<(), Tra
 
 async fn export_file(flags: &ExportFlags, printer: &Printer) -> Result<(), TransferError> {
     let to = &flags.transfer;
-    let head = number(to, "eth_blockNumber").await?;
+    let node = connect(to)?;
+    let head = number(&node, to, "eth_blockNumber").await?;
     let first = flags.first.unwrap_or(1);
     let last = flags.last.unwrap_or(head);
     if last > head {
@@ -134,7 +136,7 @@ async fn export_file(flags: &ExportFlags, printer: &Printer) -> Result<(), Trans
     let mut progress = Progress::new(printer.clone(), "Exporting", 0);
     for number in first..=last {
         let params = json!([format!("0x{number:x}")]);
-        let response = work(to, "debug_getRawBlock", &params).await;
+        let response = work(&node, to, "debug_getRawBlock", &params).await;
         let response = response.map_err(|source| TransferError::Incomplete {
             path: to.file.clone(),
             number,
@@ -154,19 +156,30 @@ async fn export_file(flags: &ExportFlags, printer: &Printer) -> Result<(), Trans
     Ok(())
 }
 
-async fn number(flags: &TransferFlags, method: &str) -> Result<u64, TransferError> {
-    let response = work(flags, method, &json!([])).await?;
+async fn number(node: &Node, flags: &TransferFlags, method: &str) -> Result<u64, TransferError> {
+    let response = work(node, flags, method, &json!([])).await?;
     let text = response.as_str().and_then(|text| text.strip_prefix("0x"));
     text.and_then(|digits| u64::from_str_radix(digits, 16).ok())
         .ok_or_else(|| unexpected(flags, &response))
 }
 
-async fn work(flags: &TransferFlags, method: &str, params: &Value) -> Result<Value, TransferError> {
-    let response = client::work(&flags.node.url, method, params).await;
-    response.map_err(|source| TransferError::Node {
-        url: flags.node.url.clone(),
-        source,
-    })
+fn connect(flags: &TransferFlags) -> Result<Node, TransferError> {
+    Node::new(&flags.node.url, client::LONG).map_err(|source| failed(flags, source))
+}
+
+async fn work(
+    node: &Node,
+    flags: &TransferFlags,
+    method: &str,
+    params: &Value,
+) -> Result<Value, TransferError> {
+    let response = node.work(method, params).await;
+    response.map_err(|source| failed(flags, source))
+}
+
+fn failed(flags: &TransferFlags, source: CallError) -> TransferError {
+    let url = flags.node.url.clone();
+    TransferError::Node { url, source }
 }
 
 fn unexpected(flags: &TransferFlags, response: &Value) -> TransferError {

@@ -122,7 +122,7 @@ pub(in crate::cli) enum TokenAction {
 /// Names the running node.
 #[derive(Debug, Args)]
 pub(in crate::cli) struct OneNode {
-    /// A running node; http://HOST:PORT/t/TOKEN sends a token
+    /// A running node, by http:// or https://; URL/t/TOKEN sends a token
     #[arg(
         short,
         long,
