@@ -53,7 +53,7 @@ pub use cheats::{
     finality,
     rewind::{LaterCheats, REORG_DEPTH_MAX, RewindError},
     settings,
-    snapshot::SNAPSHOTS_MAX,
+    snapshot::{DROP_SNAPSHOTS, SNAPSHOTS_MAX},
 };
 pub use command::{ForkBase, ForkPoint, LiveNetwork};
 pub use dump::load;

@@ -167,6 +167,14 @@ impl fmt::Display for Limit {
 #[error("{0}")]
 pub struct Exceeded(String);
 
+impl Exceeded {
+    /// Adds what the client can do about it.
+    #[must_use]
+    pub fn advising(self, advice: &str) -> Self {
+        Self(format!("{}; {advice}", self.0))
+    }
+}
+
 impl From<Exceeded> for String {
     fn from(exceeded: Exceeded) -> Self {
         exceeded.0

@@ -14,6 +14,7 @@ use super::{
     view::View,
 };
 use crate::build::BuiltBlock;
+use crate::command::{Envelope, Extension};
 use alloy::{
     consensus::{TxEip1559, TxLegacy, TypedTransaction},
     primitives::{Address, B256, Bytes, TxKind, U256, keccak256},
@@ -136,7 +137,7 @@ pub struct TestNode {
     pub chain: Chain,
     /// The archive of its blocks and states.
     pub archive: Arc<Archive>,
-    store: Arc<MemoryStore>,
+    pub(crate) store: Arc<MemoryStore>,
 }
 
 impl TestNode {
@@ -158,6 +159,19 @@ impl TestNode {
     /// Encodes, decodes and applies an entry with this body, and returns its outcome and the blocks that left the
     /// chain.
     pub fn apply(&mut self, body: Body) -> (Outcome, Vec<Arc<BlockRecord>>) {
+        self.apply_envelope(body, None)
+    }
+
+    /// Applies an entry with this extension.
+    pub fn extend(&mut self, extension: Extension) {
+        self.apply_envelope(Body::Admit(Vec::new()), Some(extension));
+    }
+
+    fn apply_envelope(
+        &mut self,
+        body: Body,
+        extension: Option<Extension>,
+    ) -> (Outcome, Vec<Arc<BlockRecord>>) {
         let request = RequestId([7; 16]);
         let entry = Entry {
             answers: vec![Answer {
@@ -167,12 +181,12 @@ impl TestNode {
             }],
             ..entry(&self.chain, body).0
         };
-        let bytes = entry.encode().unwrap();
-        let entry = Entry::decode(&bytes).unwrap();
+        let bytes = Envelope { entry, extension }.encode().unwrap();
+        let envelope = Envelope::decode(&bytes).unwrap();
         let history = &*self.archive;
         let applied = self
             .chain
-            .apply_with(&entry, keccak256(bytes), LogPosition::default(), history)
+            .apply_envelope(&envelope, keccak256(bytes), LogPosition::default(), history)
             .unwrap();
         assert!(!applied.skipped);
         let chain = Arc::new(applied.chain.clone());

@@ -17,6 +17,9 @@ use std::{ops::Bound, sync::Arc};
 
 const ALL: KeyRange<'static> = (Bound::Unbounded, Bound::Unbounded);
 
+/// A key and its value.
+type Part = (Vec<u8>, Vec<u8>);
+
 impl Archive {
     /// Returns the state and the checkpoint of the last flush, if there was one, and checks the state's root.
     pub fn load(&self) -> Result<Option<(State, Vec<u8>)>, StoreError> {
@@ -32,6 +35,16 @@ impl Archive {
             return Err(corrupt(Table::Accounts, problem));
         }
         Ok(Some((state, checkpoint)))
+    }
+
+    /// Returns the keys and values in a range that [`super::Checkpoint::write_parts`] has stored.
+    pub(crate) fn checkpoint_parts(&self, range: KeyRange<'_>) -> Result<Vec<Part>, StoreError> {
+        let mut parts = Vec::new();
+        self.store.each(Table::Meta, range, |key, value| {
+            parts.push((key.to_vec(), value.to_vec()));
+            Ok(())
+        })?;
+        Ok(parts)
     }
 
     /// Returns the version of the chain at the last flush.

@@ -105,6 +105,16 @@ pub struct RevertPoint {
 pub trait Checkpoint: Send + Sync {
     /// Encodes the checkpoint.
     fn encode(&self) -> Vec<u8>;
+
+    /// Encodes the checkpoint without what [`Self::write_parts`] stores.
+    fn encode_without_parts(&self) -> Vec<u8> {
+        self.encode()
+    }
+
+    /// Adds the large parts that `store` lacks to `batch`, as entries of [`Table::Meta`], and deletes outdated ones.
+    fn write_parts(&self, _store: &dyn Store, _batch: &mut Batch) -> Result<(), StoreError> {
+        Ok(())
+    }
 }
 
 /// Stores the history of a chain, and serves reads of it.
@@ -263,9 +273,10 @@ impl Archive {
 
     fn write_layer(&self, layer: &Layer) -> Result<(), StoreError> {
         if let Some(head) = &layer.head {
-            let checkpoint = head.checkpoint.encode();
+            let checkpoint = head.checkpoint.encode_without_parts();
             let bytes = checkpoint.len();
-            let batch = flush::batch(layer, head, checkpoint, &*self.store)?;
+            let mut batch = flush::batch(layer, head, checkpoint, &*self.store)?;
+            head.checkpoint.write_parts(&*self.store, &mut batch)?;
             self.store.write(&batch)?;
             self.checkpoint_bytes.store(bytes, Ordering::Relaxed);
         }

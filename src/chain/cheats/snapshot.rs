@@ -18,6 +18,9 @@ use std::sync::Arc;
 /// refuses it there; `Cheat::FurtherSnapshot` removes none.
 pub const SNAPSHOTS_MAX: usize = 16_384;
 
+/// The advice in each refusal of a snapshot.
+pub const DROP_SNAPSHOTS: &str = "drop old ones with `evm_dropSnapshot(ID, {\"before\": true})` or `praline snapshot drop ID --before`";
+
 /// The snapshots to which a revert is possible, by id.
 #[derive(Clone, Debug)]
 pub(crate) struct Snapshots {
@@ -144,10 +147,19 @@ impl crate::Chain {
             return Ok(());
         }
         let held = self.snapshots.pool_bytes;
-        Ok(limit.check(
-            held + pool_size(&self.pool),
-            "bytes of transactions that wait in snapshots",
-        )?)
+        let what = "bytes of transactions that wait in snapshots";
+        let checked = limit.check(held + pool_size(&self.pool), what);
+        Ok(checked.map_err(|exceeded| exceeded.advising(DROP_SNAPSHOTS))?)
+    }
+
+    /// Removes the snapshots with the ids from `first` to `last`.
+    pub(crate) fn drop_snapshots(&mut self, first: u64, last: u64) {
+        // Snapshots of an older version are then written once more, and never again.
+        self.appendix.separate_snapshots = true;
+        let ids = self.snapshots.live.range(first..).map(|(id, _)| *id);
+        for id in ids.take_while(|id| *id <= last).collect::<Vec<_>>() {
+            self.snapshots.remove(id);
+        }
     }
 
     /// Returns the number of snapshots to which a revert is possible.

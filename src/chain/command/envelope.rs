@@ -25,6 +25,15 @@ const LONG_CHEATS: usize = 64;
 pub enum Extension {
     /// Cheats that set balances, nonces, code or storage. They take effect in order, and either all or none of them.
     AccountCheats(Vec<Cheat>),
+    /// From here on, stores keep the snapshots apart from their checkpoints. It accompanies the first `evm_snapshot`.
+    SeparateSnapshots,
+    /// Removes the snapshots in a range of ids, without a revert.
+    DropSnapshots {
+        /// The lowest id that is removed.
+        first: u64,
+        /// The highest id that is removed.
+        last: u64,
+    },
 }
 
 /// A change that a node sends to the leader.
@@ -55,7 +64,7 @@ impl Command {
 /// The payload of a log entry. Without an extension it has exactly the bytes of its [`Entry`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Envelope {
-    /// The entry. Beside an extension its body changes nothing.
+    /// The entry.
     pub entry: Entry,
     /// The change that is applied after the entry's body.
     pub extension: Option<Extension>,
@@ -91,7 +100,8 @@ impl Envelope {
     /// Returns whether applying the envelope may take more than some milliseconds.
     pub fn is_long(&self) -> bool {
         match &self.extension {
-            None => self.entry.body.is_long(),
+            None | Some(Extension::SeparateSnapshots) => self.entry.body.is_long(),
+            Some(Extension::DropSnapshots { first, last }) => first != last,
             Some(Extension::AccountCheats(cheats)) => cheats.len() > LONG_CHEATS,
         }
     }
@@ -106,6 +116,7 @@ impl Chain {
     pub fn check_extension(&self, extension: &Extension) -> Result<(), Rejection> {
         match extension {
             Extension::AccountCheats(cheats) => self.check_account_cheats(cheats),
+            Extension::SeparateSnapshots | Extension::DropSnapshots { .. } => Ok(()),
         }
     }
 
@@ -128,6 +139,8 @@ impl Chain {
                     chain.apply_account_cheat(cheat, changes)?;
                 }
             }
+            Extension::SeparateSnapshots => chain.appendix.separate_snapshots = true,
+            Extension::DropSnapshots { first, last } => chain.drop_snapshots(*first, *last),
         }
         changes.version = chain.version;
         Ok(applied)

@@ -101,6 +101,9 @@ impl Command {
             Self::Extension(Extension::AccountCheats(_)) => {
                 since(3, "change several accounts at once")
             }
+            Self::Extension(Extension::SeparateSnapshots | Extension::DropSnapshots { .. }) => {
+                since(3, "drop snapshots")
+            }
         }
     }
 
@@ -111,6 +114,9 @@ impl Command {
             Self::Write(write) => vec![older_write(write)?],
             Self::Extension(Extension::AccountCheats(cheats)) => {
                 cheats.iter().cloned().map(Write::Cheat).collect()
+            }
+            Self::Extension(Extension::SeparateSnapshots | Extension::DropSnapshots { .. }) => {
+                return None;
             }
         };
         let protocol = self.requirement().protocol;

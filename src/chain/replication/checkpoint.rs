@@ -1,5 +1,7 @@
 //! Encodes a chain without its state and blocks, which the archive stores.
 
+mod snapshots;
+
 use super::{
     appendix::Appendix,
     kv::KvEntry,
@@ -9,7 +11,7 @@ use super::{
 };
 use crate::{
     Chain, Fork, ForkBase, Head,
-    archive::{Archive, Checkpoint, store::StoreError},
+    archive::{Archive, Batch, Checkpoint, Store, StoreError},
     block::RecentAncestors,
     cheats::{
         finality::Finality,
@@ -36,6 +38,9 @@ use std::sync::Arc;
 const FORMAT: u8 = 3;
 /// The format of a fork's checkpoint, which appends the block from which it forks.
 const FORK_FORMAT: u8 = 4;
+/// What is added to either format if the snapshots are [stored apart](snapshots).
+const SEPARATE_SNAPSHOTS: u8 = 2;
+const LAST_FORMAT: u8 = FORK_FORMAT + SEPARATE_SNAPSHOTS;
 
 /// A stored chain that cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -48,7 +53,7 @@ pub enum CheckpointError {
     Malformed(String),
     /// Another version of the program wrote the checkpoint.
     #[error(
-        "the stored chain has format {0}, this version of praline reads format {FORMAT}; use the version that wrote it"
+        "the stored chain has format {0}, this version of praline reads formats {FORMAT} to {LAST_FORMAT}; use the version that wrote it"
     )]
     Format(u8),
     /// The stored chain has another genesis block than the config.
@@ -89,6 +94,9 @@ struct WireChain {
     /// Stored last, as JSON, unless it is the default.
     #[serde(skip)]
     appendix: Appendix,
+    /// Whether `snapshots` is empty because they are stored apart. A part of the format's number.
+    #[serde(skip)]
+    lacks_snapshots: bool,
 }
 
 impl WireChain {
@@ -148,16 +156,31 @@ struct WireSnapshot {
 
 impl Checkpoint for Chain {
     fn encode(&self) -> Vec<u8> {
+        self.encode_checkpoint(false)
+    }
+
+    fn encode_without_parts(&self) -> Vec<u8> {
+        self.encode_checkpoint(self.appendix.separate_snapshots)
+    }
+
+    fn write_parts(&self, store: &dyn Store, batch: &mut Batch) -> Result<(), StoreError> {
+        if !self.appendix.separate_snapshots {
+            return Ok(());
+        }
+        snapshots::write(&self.snapshots, store, batch)
+    }
+}
+
+impl Chain {
+    fn encode_checkpoint(&self, lacks_snapshots: bool) -> Vec<u8> {
+        let snapshots = self.snapshots.live.iter().take_while(|_| !lacks_snapshots);
         let wire = WireChain {
             genesis: self.genesis_hash,
             head: wire_head(&self.head),
             hashes: hashes(&self.hashes),
             pool: self.pool.encode().into(),
             settings: self.settings.clone(),
-            snapshots: self
-                .snapshots
-                .live
-                .iter()
+            snapshots: snapshots
                 .map(|(id, snapshot)| (*id, wire(snapshot)))
                 .collect(),
             next_snapshot: self.snapshots.next_id,
@@ -177,6 +200,7 @@ impl Checkpoint for Chain {
             startup: self.startup,
             tokens: self.tokens.clone(),
             appendix: self.appendix.clone(),
+            lacks_snapshots,
         };
         // Writing into memory cannot fail. An empty checkpoint would be rejected at the next start.
         encode(&wire, self.fork.as_ref().map(|fork| &fork.base)).unwrap_or_default()
@@ -224,10 +248,12 @@ impl Sessions {
 }
 
 fn encode(wire: &WireChain, fork: Option<&Arc<ForkBase>>) -> Result<Vec<u8>, postcard::Error> {
-    let bytes = match fork {
-        None => postcard::to_extend(wire, vec![FORMAT])?,
-        Some(base) => postcard::to_extend(base, postcard::to_extend(wire, vec![FORK_FORMAT])?)?,
-    };
+    let format =
+        fork.map_or(FORMAT, |_| FORK_FORMAT) + u8::from(wire.lacks_snapshots) * SEPARATE_SNAPSHOTS;
+    let mut bytes = postcard::to_extend(wire, vec![format])?;
+    if let Some(base) = fork {
+        bytes = postcard::to_extend(base, bytes)?;
+    }
     let increases: Vec<_> = wire.heads().map(|head| head.increased_to).collect();
     let trailer = Trailer {
         hashes: wire.heads().map(|head| head.hashes.clone()).collect(),
@@ -252,11 +278,12 @@ fn decode(checkpoint: &[u8]) -> Result<(WireChain, Option<Arc<ForkBase>>), Check
     let (format, rest) = checkpoint
         .split_first()
         .ok_or_else(|| malformed("the checkpoint is empty"))?;
-    if ![FORMAT, FORK_FORMAT].contains(format) {
+    if !(FORMAT..=LAST_FORMAT).contains(format) {
         return Err(CheckpointError::Format(*format));
     }
     let (mut wire, rest) = postcard::take_from_bytes::<WireChain>(rest).map_err(malformed)?;
-    let (fork, rest) = if *format == FORK_FORMAT {
+    wire.lacks_snapshots = *format > FORK_FORMAT;
+    let (fork, rest) = if [FORK_FORMAT, FORK_FORMAT + SEPARATE_SNAPSHOTS].contains(format) {
         let (base, rest) = postcard::take_from_bytes(rest).map_err(malformed)?;
         (Some(base), rest)
     } else {
@@ -306,7 +333,12 @@ impl Chain {
         }
         let percent = spec.dev.price_bump_percent;
         let origin = (archive, base.as_deref());
-        let live = snapshots(wire.snapshots, &state, wire.version, origin, percent)?;
+        let decoded = if wire.lacks_snapshots {
+            snapshots::read(archive, wire.next_snapshot)?
+        } else {
+            snapshots::share(wire.snapshots)
+        };
+        let live = snapshots::restore(decoded, &state, wire.version, origin, percent)?;
         Ok(Self {
             genesis_hash: configured,
             head: head(&wire.head, base.as_deref())?,
@@ -329,32 +361,6 @@ impl Chain {
             fork: base.map(|base| Arc::new(Fork::new(base, spec))),
         })
     }
-}
-
-/// Restores the states of the snapshots from the newest to the oldest, so that they share their common parts.
-fn snapshots(
-    list: Vec<(u64, WireSnapshot)>,
-    state: &State,
-    version: u64,
-    (archive, fork): (&Archive, Option<&ForkBase>),
-    price_bump_percent: u64,
-) -> Result<imbl::OrdMap<u64, Snapshot>, CheckpointError> {
-    let mut live = imbl::OrdMap::new();
-    let (mut state, mut version) = (state.clone(), version);
-    for (id, wire) in list.into_iter().rev() {
-        state = archive.rewind_unchecked(&state, version, wire.version)?;
-        version = wire.version;
-        let snapshot = Snapshot {
-            head: head(&wire.head, fork)?,
-            hashes: wire.hashes.into_iter().collect(),
-            state: state.clone(),
-            pool: pool(&wire.pool, &state, price_bump_percent)?,
-            next_block: wire.next_block,
-            version,
-        };
-        live.insert(id, snapshot);
-    }
-    Ok(live)
 }
 
 fn pool(bytes: &[u8], state: &State, price_bump_percent: u64) -> Result<Pool, CheckpointError> {

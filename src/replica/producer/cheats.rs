@@ -4,7 +4,7 @@ use super::{Producer, Submission, Submitted, refuse_unproposed};
 use crate::log::versions;
 use praline_chain::{
     Chain,
-    command::{Answer, Body, Cheat, Outcome, Write},
+    command::{Answer, Body, Cheat, Command, Extension, Outcome, Write},
     state::StateRead as _,
 };
 
@@ -13,6 +13,7 @@ impl Producer {
         let Some(submission) = self.ready_for(submission, &cheat).await else {
             return;
         };
+        let extension = self.extension_beside(&cheat).await;
         let Some(tip) = &self.tip else { return };
         let (chain, now_ms) = (tip.chain(), self.environment.now_ms());
         let room = chain.check_room_for(&cheat, &self.limits);
@@ -28,13 +29,21 @@ impl Producer {
             outcome,
             complete: true,
         };
-        self.propose(
-            vec![answer],
-            Body::Cheat(cheat),
-            Vec::new(),
-            vec![submission.reply],
-        )
-        .await;
+        let (body, replies) = (Body::Cheat(cheat), vec![submission.reply]);
+        self.propose_envelope(vec![answer], body, extension, Vec::new(), replies)
+            .await;
+    }
+
+    /// Returns the extension for the first snapshot since all members can store snapshots apart.
+    async fn extension_beside(&mut self, cheat: &Cheat) -> Option<Extension> {
+        if !matches!(cheat, Cheat::Snapshot | Cheat::FurtherSnapshot)
+            || self.tip_chain()?.appendix().separate_snapshots
+        {
+            return None;
+        }
+        let command = Command::Extension(Extension::SeparateSnapshots);
+        let outdated = versions::outdated(&*self.log, &command).await;
+        outdated.is_empty().then_some(Extension::SeparateSnapshots)
     }
 
     /// Resets the chain. That entry must have the same effect on all members and in all versions, so it restores the

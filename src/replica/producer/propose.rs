@@ -69,7 +69,7 @@ impl Producer {
             .await;
     }
 
-    async fn propose_envelope(
+    pub(super) async fn propose_envelope(
         &mut self,
         answers: Vec<Answer>,
         body: Body,

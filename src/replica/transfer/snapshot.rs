@@ -3,7 +3,7 @@
 use alloy::primitives::Bytes;
 use praline_chain::{
     Chain, ChainPoint, CheckpointError, Positions,
-    archive::{Archive, ArchiveSnapshot, Checkpoint, StoreError},
+    archive::{Archive, ArchiveSnapshot, Batch, Checkpoint, Store, StoreError},
     spec::ChainSpec,
 };
 use praline_consensus::{AppliedState, SnapshotSource};
@@ -98,11 +98,22 @@ impl WireStored {
 
 impl Checkpoint for StoredChain {
     fn encode(&self) -> Vec<u8> {
-        let bytes = WireStored::encoded(
-            self.stored.position,
-            self.stored.record.clone(),
-            self.chain.encode(),
-        );
+        self.around(self.chain.encode())
+    }
+
+    fn encode_without_parts(&self) -> Vec<u8> {
+        self.around(self.chain.encode_without_parts())
+    }
+
+    fn write_parts(&self, store: &dyn Store, batch: &mut Batch) -> Result<(), StoreError> {
+        self.chain.write_parts(store, batch)
+    }
+}
+
+impl StoredChain {
+    /// Returns the checkpoint around an encoded chain.
+    fn around(&self, chain: Vec<u8>) -> Vec<u8> {
+        let bytes = WireStored::encoded(self.stored.position, self.stored.record.clone(), chain);
         let trailer = Trailer {
             positions: self.positions.to_list(),
         };

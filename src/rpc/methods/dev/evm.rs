@@ -1,9 +1,6 @@
 //! `evm_*` and `miner_*`: ganache's cheats, and those that anvil and Hardhat adopted.
 
-use super::{
-    anvil,
-    outcome::{flag, unexpected},
-};
+use super::{anvil, outcome::unexpected};
 use crate::{
     context::call::{Call, RpcResult},
     methods::table::{Method, methods},
@@ -24,8 +21,6 @@ use praline_chain::command::{Cheat, Outcome, Write};
 pub(super) const METHODS: &[Method] = methods![
     cheat "evm_mine" => mine;
     cheat "evm_mine_detailed" | "anvil_mine_detailed" => mine_detailed;
-    cheat "evm_snapshot" | "anvil_snapshot" => snapshot;
-    cheat "evm_revert" | "anvil_revert" => revert;
     cheat "evm_increaseTime" | "anvil_increaseTime" => increase_time;
     cheat "evm_setTime" | "anvil_setTime" => set_time;
     cheat "evm_setNextBlockTimestamp" | "anvil_setNextBlockTimestamp" => set_next_timestamp;
@@ -147,29 +142,6 @@ async fn mine_detailed(call: Call, options: Option<MineOptions>) -> RpcResult {
         Ok(Json::raw(out))
     })
     .await
-}
-
-async fn snapshot(call: Call) -> RpcResult {
-    let count = call.backend.local().snapshot_count();
-    call.node
-        .limits
-        .snapshots(call.group())
-        .check(count + 1, "snapshots")?;
-    let cheat = if count < praline_chain::SNAPSHOTS_MAX {
-        Cheat::Snapshot
-    } else {
-        Cheat::FurtherSnapshot
-    };
-    match call.cheat(cheat).await? {
-        Outcome::Snapshot(id) => Ok(Json::quantity(id - call.node.persona().snapshot_id_shift)),
-        outcome => Err(unexpected(&outcome)),
-    }
-}
-
-/// Returns `false` for an unknown id.
-async fn revert(call: Call, Number(id): Number<u64>) -> RpcResult {
-    let id = id.saturating_add(call.node.persona().snapshot_id_shift);
-    flag(call.cheat(Cheat::Revert { id }).await?)
 }
 
 /// Sends a cheat whose outcome is a number of seconds.

@@ -7,6 +7,7 @@ mod erc20;
 mod evm;
 pub(crate) mod outcome;
 mod rewind;
+mod snapshots;
 mod tenderly;
 
 use super::table::Method;
@@ -18,5 +19,6 @@ pub(super) static TABLES: &[&[Method]] = &[
     erc20::METHODS,
     evm::METHODS,
     rewind::METHODS,
+    snapshots::METHODS,
     tenderly::METHODS,
 ];

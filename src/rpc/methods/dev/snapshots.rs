@@ -1,0 +1,83 @@
+//! Takes and drops snapshots, and reverts to them.
+
+use super::outcome::{flag, unexpected};
+use crate::{
+    context::call::{Call, RpcResult},
+    methods::table::{Method, methods},
+    protocol::{
+        format::Json,
+        params::{Argument, Fields, Input, Number},
+    },
+};
+use praline_chain::{
+    DROP_SNAPSHOTS, SNAPSHOTS_MAX,
+    command::{Cheat, Extension, Outcome},
+};
+
+pub(super) const METHODS: &[Method] = methods![
+    cheat "evm_snapshot" | "anvil_snapshot" => snapshot;
+    cheat "evm_revert" | "anvil_revert" => revert;
+    cheat "evm_dropSnapshot" => drop_snapshot;
+];
+
+async fn snapshot(call: Call) -> RpcResult {
+    let count = call.backend.local().snapshot_count();
+    call.node
+        .limits
+        .snapshots(call.group())
+        .check(count + 1, "snapshots")
+        .map_err(|exceeded| exceeded.advising(DROP_SNAPSHOTS))?;
+    let cheat = if count < SNAPSHOTS_MAX {
+        Cheat::Snapshot
+    } else {
+        Cheat::FurtherSnapshot
+    };
+    match call.cheat(cheat).await? {
+        Outcome::Snapshot(id) => Ok(Json::quantity(id - call.node.persona().snapshot_id_shift)),
+        outcome => Err(unexpected(&outcome)),
+    }
+}
+
+/// Returns `false` for an unknown id.
+async fn revert(call: Call, Number(id): Number<u64>) -> RpcResult {
+    let id = id.saturating_add(call.node.persona().snapshot_id_shift);
+    flag(call.cheat(Cheat::Revert { id }).await?)
+}
+
+/// The options of `evm_dropSnapshot`.
+#[derive(Clone, Copy, Debug, Default)]
+struct DropOptions {
+    before: bool,
+}
+
+impl Argument for DropOptions {
+    fn read(json: Input<'_>) -> Result<Self, String> {
+        let fields = Fields::parse(json)?;
+        fields.only(&["before"])?;
+        let before = fields.flag("before")?;
+        Ok(Self { before })
+    }
+}
+
+/// Returns `false` if there is nothing to drop.
+async fn drop_snapshot(
+    call: Call,
+    Number(id): Number<u64>,
+    options: Option<DropOptions>,
+) -> RpcResult {
+    let id = id.saturating_add(call.node.persona().snapshot_id_shift);
+    let (first, last) = if options.unwrap_or_default().before {
+        (0, id.saturating_sub(1))
+    } else {
+        (id, id)
+    };
+    let chain = call.backend.read().await?;
+    let exists = chain
+        .live_snapshots()
+        .any(|(id, ..)| (first..=last).contains(&id));
+    if exists {
+        let extension = Extension::DropSnapshots { first, last };
+        call.backend.write_extension(extension).await?;
+    }
+    Ok(Json::bool(exists))
+}
