@@ -67,6 +67,7 @@ pub use replication::{
     apply::{AdvancedChain, Applied, ApplyError},
     checkpoint::{CheckpointError, CheckpointSummary, without_plain_keys},
     divergence::Divergence,
+    footprint::Footprint,
     kv,
     positions::{ChainPoint, Difference, Positions},
     session, startup, tokens,

@@ -1,7 +1,7 @@
 //! Defines the interface of a member for the RPC server and other callers.
 
 use crate::{
-    CertificateError,
+    CertificateError, EventHook,
     branch::{BranchError, BranchPoint},
     certificate::Certificate,
     fork::source::{ForkTarget, Upstream, UpstreamError},
@@ -245,6 +245,11 @@ pub trait Backend: Send + Sync + fmt::Debug + 'static {
     /// Returns the chain of [`Self::read`] with its history, from which branches can begin.
     fn branch_point(&self) -> BoxFuture<'_, Result<BranchPoint, BranchError>> {
         Box::pin(async { Err(BranchError::Unsupported) })
+    }
+    /// Calls `hook` after each event, before the chain sends the next one. So a reader of a bounded channel can empty
+    /// it at any speed of mining. A backend without this method never calls it.
+    fn after_each_event(&self, hook: EventHook) {
+        drop(hook);
     }
     /// Returns the wall clock for pending blocks, Unix milliseconds.
     fn now_ms(&self) -> u64;

@@ -6,29 +6,32 @@
 //! *Invariant.* A branch changes the main chain in one way: it adds facts of a fork, which all chains share.
 
 mod environment;
+mod handle;
 mod log;
 mod memory;
 
 use super::{
     EventSink, Replica, ReplicaConfig,
-    api::{Backend as _, ReadError, WriteError},
+    api::{ReadError, WriteError},
     environment::Environment,
     router::Router,
     shared::Shared,
     start::Prepared,
+    transfer::snapshot::StoredChain,
 };
-use environment::BranchEnvironment;
 use log::BranchLog;
 use praline_chain::{
-    Chain, Positions,
+    Chain, Positions, RewindError,
     archive::{Archive, StoreError},
-    command::{Cheat, Write},
     view::View,
 };
 use praline_consensus::AppliedState;
-use praline_types::LogPosition;
+use praline_types::{LogPosition, task::block_in_place};
 use std::sync::Arc;
+use tokio::sync::Semaphore;
 
+pub(crate) use environment::BranchEnvironment;
+pub use handle::{BranchHandle, Watcher};
 pub use memory::BranchMemory;
 
 /// The error of creating a branch.
@@ -48,6 +51,15 @@ pub enum BranchError {
     Store(#[from] StoreError),
 }
 
+impl From<RewindError> for BranchError {
+    fn from(error: RewindError) -> Self {
+        match error {
+            RewindError::Rejected(rejection) => Self::Write(rejection.into()),
+            RewindError::Store(error) => Self::Store(error),
+        }
+    }
+}
+
 /// A chain and its history at one moment. It never changes, and any number of branches can begin there.
 #[derive(Clone, derive_more::Debug)]
 #[debug("BranchPoint(block: {})", chain.head().header.number)]
@@ -59,6 +71,8 @@ pub struct BranchPoint {
     pub(super) config: ReplicaConfig,
     /// The router of the main chain, which reaches the upstream network.
     pub(super) main: Arc<Router>,
+    /// The memory that it shares with branches.
+    pub(super) parts: memory::Parts,
 }
 
 impl BranchPoint {
@@ -73,11 +87,37 @@ impl BranchPoint {
         View::new(Arc::clone(&self.chain), Arc::clone(&self.archive), now_ms)
     }
 
-    /// Starts a branch, whose history counts against `memory`. It stops when the last clone of the replica is dropped.
+    /// Starts a branch, whose growth counts against `memory`. It stops when the last clone of the replica is dropped.
     pub fn start(&self, events: EventSink, memory: &BranchMemory) -> Result<Replica, BranchError> {
+        let (replica, handle) = self.start_named("", events, memory, None)?;
+        // The sink is a subscriber that never leaves.
+        handle.activity.add_watcher();
+        Ok(replica)
+    }
+
+    /// Like [`Self::start`], for a branch that mines at intervals only while it is [watched](BranchHandle::watch), and
+    /// otherwise before its next use. Its refusals have its name, and its long executions take a permit of `runs`.
+    pub fn start_named(
+        &self,
+        name: &str,
+        events: EventSink,
+        memory: &BranchMemory,
+        runs: Option<Arc<Semaphore>>,
+    ) -> Result<(Replica, BranchHandle), BranchError> {
         let archive = Arc::new(self.archive.branch()?);
         let chain = Chain::clone(&self.chain);
-        let shared = Shared::new(chain, self.positions.clone(), Arc::clone(&archive), events);
+        let account = memory.account(
+            name,
+            (&chain, Arc::clone(&archive)),
+            Arc::clone(&self.parts),
+        );
+        let handle = BranchHandle {
+            account: Arc::new(account),
+            activity: Arc::default(),
+            runs,
+        };
+        let mut shared = Shared::new(chain, self.positions.clone(), archive, events);
+        shared.branch = Some(handle.clone());
         if let Some(cheats) = self.main.shared.after_reset.get() {
             shared.after_reset.get_or_init(|| cheats.clone());
         }
@@ -94,21 +134,34 @@ impl BranchPoint {
                 record: Vec::new(),
             },
         };
-        let account = memory.account(archive);
+        let account = Arc::clone(&handle.account);
         let log = BranchLog::new(self.config.id, last, prepared.applier(), account);
-        let environment: Arc<dyn Environment> =
-            Arc::new(BranchEnvironment(Arc::clone(&self.main.environment)));
+        let environment: Arc<dyn Environment> = Arc::new(BranchEnvironment {
+            node: Arc::clone(&self.main.environment),
+            stopped_at_ms: None,
+        });
         let (config, main) = (self.config.clone(), Arc::clone(&self.main));
-        Ok(prepared.start_beside(config, Arc::new(log), &environment, Some(main)))
+        let replica = prepared.start_beside(config, Arc::new(log), &environment, Some(main));
+        Ok((replica, handle))
     }
 
-    /// Returns the point `depth` blocks earlier, as after `anvil_rollback`, with an empty pool.
+    /// Returns the point `depth` blocks earlier; see [`Chain::rewound`].
+    #[allow(clippy::unused_async)] // the signature is released
     pub async fn earlier(&self, depth: u64) -> Result<Self, BranchError> {
-        // Going back adds nothing to the history.
-        let branch = self.start(Box::new(drop), &BranchMemory::new(usize::MAX))?;
-        for cheat in [Cheat::DropAllTransactions, Cheat::Rollback { depth }] {
-            branch.write(Write::Cheat(cheat)).await?;
-        }
-        branch.branch_point().await
+        block_in_place(|| {
+            let (chain, changes) = self.chain.rewound(depth, &*self.archive)?;
+            let (chain, archive) = (Arc::new(chain), self.archive.branch()?);
+            let checkpoint = StoredChain {
+                chain: Arc::clone(&chain),
+                stored: AppliedState::default(),
+                positions: self.positions.clone(),
+            };
+            archive.append(&changes, chain.state(), Arc::new(checkpoint))?;
+            Ok(Self {
+                chain,
+                archive: Arc::new(archive),
+                ..self.clone()
+            })
+        })
     }
 }

@@ -40,7 +40,7 @@ pub use members::follow::{MembersChange, follow_members};
 #[cfg(any(test, feature = "fuzzing"))]
 pub use message::fuzz_messages;
 pub use producer::mine::MINE_COUNT_MAX;
-pub use shared::EventSink;
+pub use shared::{EventHook, EventSink};
 pub use start::{Prepared, Reads, Replica, ReplicaConfig, prepare};
 pub use transfer::{backup, import, load, snapshot::StartError};
 

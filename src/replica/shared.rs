@@ -1,6 +1,6 @@
 //! Holds the state that the applier writes and all other parts read.
 
-use crate::{api::ChainEvent, router::pending_requests::PendingRequests};
+use crate::{api::ChainEvent, branch::BranchHandle, router::pending_requests::PendingRequests};
 use alloy::primitives::B256;
 use parking_lot::{Mutex, RwLock, RwLockReadGuard};
 use praline_chain::{
@@ -24,6 +24,9 @@ use std::{
 
 /// Receives the chain's events in the order of the log. The function must not block.
 pub type EventSink = Box<dyn Fn(ChainEvent) + Send + Sync>;
+
+/// Runs after the [`EventSink`] has received an event. The function must not block.
+pub type EventHook = Box<dyn Fn() + Send + Sync>;
 
 /// The number of locally built blocks that may wait for their commit. Beyond it, the oldest is executed again.
 const BUILT_MAX: usize = 1024;
@@ -70,6 +73,9 @@ pub(super) struct Shared {
     pub(super) outcomes: PendingRequests,
     pub(super) applied: Progress,
     pub(super) events: EventSink,
+    pub(super) hooks: Arc<RwLock<Vec<EventHook>>>,
+    /// `None` for the main chain.
+    pub(super) branch: Option<BranchHandle>,
     outage: Mutex<Option<String>>,
     /// Whether a fork, an import or a dump initializes the chain, so that interval mining is paused.
     is_initializing: AtomicBool,
@@ -95,6 +101,8 @@ impl Shared {
         let applied = Progress::default();
         // An empty log is applied already.
         applied.advance(0);
+        let hooks = Arc::<RwLock<Vec<EventHook>>>::default();
+        let called = Arc::clone(&hooks);
         Self {
             head: RwLock::new(Applied {
                 chain: Arc::new(chain),
@@ -105,7 +113,14 @@ impl Shared {
             archive,
             outcomes: PendingRequests::default(),
             applied,
-            events,
+            events: Box::new(move |event| {
+                events(event);
+                for hook in called.read().iter() {
+                    hook();
+                }
+            }),
+            hooks,
+            branch: None,
             outage: Mutex::default(),
             is_initializing: AtomicBool::new(false),
             after_reset: OnceLock::new(),

@@ -18,7 +18,7 @@ use crate::{
     producer::{self, MissingLists},
     read_index::ReadIndex,
     router::{FORWARDED_TOTAL_MAX, Router},
-    shared::{EventSink, Shared},
+    shared::{EventHook, EventSink, Shared},
     transfer::snapshot::{StartError, StoredChain, load},
 };
 use alloy::primitives::{B256, Bytes};
@@ -397,6 +397,7 @@ impl Backend for Replica {
 
     fn read(&self) -> BoxFuture<'_, Result<Arc<Chain>, ReadError>> {
         Box::pin(async move {
+            self.0.router.mine_missed().await;
             if self.0.config.reads == Reads::Linearizable {
                 self.0.read_index.wait().await?;
             }
@@ -509,14 +510,22 @@ impl Backend for Replica {
             let mut config = inner.config.clone();
             config.members.retain(|id, _| *id == inner.config.id);
             let main = inner.router.main.clone();
+            let branch = inner.shared.branch.as_ref();
             Ok(BranchPoint {
                 chain,
                 positions,
                 archive: Arc::new(archive),
                 config,
                 main: main.unwrap_or_else(|| Arc::new(inner.router.clone())),
+                parts: branch
+                    .map(|branch| branch.account.lend())
+                    .unwrap_or_default(),
             })
         })
+    }
+
+    fn after_each_event(&self, hook: EventHook) {
+        self.0.shared.hooks.write().push(hook);
     }
 
     fn now_ms(&self) -> u64 {

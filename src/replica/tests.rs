@@ -1,5 +1,6 @@
 #![allow(clippy::unwrap_used)]
 
+mod branch_limits;
 mod branches;
 mod divergence;
 mod extensions;

@@ -114,6 +114,11 @@ pub fn passphrase_hash(passphrase: &str) -> B256 {
 }
 
 impl Keyring {
+    /// Returns the number of added and changed accounts.
+    pub(crate) fn count(&self) -> usize {
+        self.changed.len()
+    }
+
     /// Adds a locked account.
     fn add(&mut self, address: Address, key: Option<B256>, passphrase: B256) {
         let entry = Entry {

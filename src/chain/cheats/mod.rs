@@ -1,5 +1,6 @@
 //! Checks cheats and applies them to the chain.
 
+mod earlier;
 mod empty_blocks;
 pub mod finality;
 pub(crate) mod rewind;

@@ -99,25 +99,6 @@ impl Chain {
         Ok(next)
     }
 
-    /// Returns the chain of a node that lags by `depth` blocks, or by fewer if older states are unknown. It has this
-    /// chain's pool and settings, and is for reads only.
-    pub fn earlier(&self, depth: u64, history: &dyn History) -> Result<Self, StoreError> {
-        let height = self.head.header.number;
-        let first = self.spec.genesis.number.max(height.saturating_sub(depth));
-        let mut chain = self.clone();
-        for number in first..height {
-            if let Some(block) = history.block(number)?.filter(|block| block.has_state()) {
-                chain.version = last_version(&block, history)?;
-                chain.state = history.state(&self.state, self.version, chain.version)?;
-                chain.state.settle();
-                chain.pool.follow_all(&chain.state);
-                chain.set_older_head(&block, history)?;
-                break;
-            }
-        }
-        Ok(chain)
-    }
-
     /// Makes the block `depth` below the head the new head; 0 changes nothing. `self.version` is already incremented.
     pub(crate) fn roll_back(
         &mut self,

@@ -5,6 +5,7 @@ pub mod appendix;
 pub(crate) mod apply;
 pub(crate) mod checkpoint;
 pub(crate) mod divergence;
+pub(crate) mod footprint;
 pub mod kv;
 pub(crate) mod positions;
 pub mod session;

@@ -39,6 +39,10 @@ impl Sessions {
         self.by_request.get(request).map(|(_, session)| session)
     }
 
+    pub(crate) fn count(&self) -> usize {
+        self.by_age.len()
+    }
+
     /// Returns the outcome of a finished request.
     pub fn outcome(&self, request: &RequestId) -> Option<&Outcome> {
         let session = self.get(request).filter(|session| session.complete);

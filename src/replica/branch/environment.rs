@@ -8,34 +8,38 @@ use std::{sync::Arc, time::Duration};
 /// A node's environment, except that the producer is an ordinary task. The main chain's producer may share a thread
 /// with the consensus, where branches would block each other and the consensus.
 #[derive(Debug)]
-pub(super) struct BranchEnvironment(pub(super) Arc<dyn Environment>);
+pub(crate) struct BranchEnvironment {
+    pub(crate) node: Arc<dyn Environment>,
+    /// The time that the wall clock shows while a missed block is mined.
+    pub(crate) stopped_at_ms: Option<u64>,
+}
 
 impl Environment for BranchEnvironment {
     fn now_ms(&self) -> u64 {
-        self.0.now_ms()
+        self.stopped_at_ms.unwrap_or_else(|| self.node.now_ms())
     }
 
     fn monotonic_ms(&self) -> u64 {
-        self.0.monotonic_ms()
+        self.node.monotonic_ms()
     }
 
     fn request_id(&self) -> RequestId {
-        self.0.request_id()
+        self.node.request_id()
     }
 
     fn sleep(&self, duration: Duration) -> BoxFuture<'static, ()> {
-        self.0.sleep(duration)
+        self.node.sleep(duration)
     }
 
     fn spawn(&self, task: BoxFuture<'static, ()>) {
-        self.0.spawn(task);
+        self.node.spawn(task);
     }
 
     fn yield_to_requests(&self) -> BoxFuture<'static, ()> {
-        self.0.yield_to_requests()
+        self.node.yield_to_requests()
     }
 
     fn compute(&self, work: Box<dyn FnOnce() + Send>) -> BoxFuture<'static, ()> {
-        self.0.compute(work)
+        self.node.compute(work)
     }
 }

@@ -28,14 +28,19 @@ pub(super) struct BranchLog {
     /// The last applied entry.
     index: AtomicU64,
     applier: Mutex<Applier>,
-    account: Account,
+    account: Arc<Account>,
     /// Why the branch accepts no more writes.
     failure: OnceLock<String>,
 }
 
 impl BranchLog {
     /// Creates a log that continues after the entry `last`.
-    pub(super) fn new(id: MemberId, last: LogPosition, applier: Applier, account: Account) -> Self {
+    pub(super) fn new(
+        id: MemberId,
+        last: LogPosition,
+        applier: Applier,
+        account: Arc<Account>,
+    ) -> Self {
         Self {
             id,
             term: last.term,
@@ -61,7 +66,7 @@ impl BranchLog {
             return Err(ProposeError::Stopped(error.to_string()));
         }
         self.index.store(at.index, Ordering::Release);
-        self.account.update();
+        self.account.update(&applier.chain());
         Ok(at)
     }
 }

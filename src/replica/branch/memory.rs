@@ -1,71 +1,193 @@
-//! Limits the memory of the blocks and old values that branches add to their histories.
+//! Limits the memory that branches add to the chains from which they began.
+//!
+//! From the limit on, the largest branch is refused. The others go on in a reserve, each while it is smaller than the
+//! rest of that reserve. So the larger one always stops first, and the sum stays bounded.
+//!
+//! *Invariant.* Each byte counts once: for the branch that added it, or after that one has let go of it, for the
+//! branches that began there and still hold it.
 
-use praline_chain::{Rejection, archive::Archive};
-use std::sync::{
-    Arc,
-    atomic::{AtomicUsize, Ordering::Relaxed},
+use parking_lot::Mutex;
+use praline_chain::{Chain, Footprint, Rejection, archive::Archive};
+use std::{
+    collections::BTreeMap,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering::Relaxed},
+    },
 };
+
+/// The limit divided by this is the reserve.
+const RESERVE_SHARE: usize = 4;
 
 /// The memory budget of all branches of a node. Clones share it.
 #[derive(Clone, Debug)]
-pub struct BranchMemory {
+pub struct BranchMemory(Arc<Ledger>);
+
+#[derive(Debug, Default)]
+struct Ledger {
     limit: usize,
     used: Arc<AtomicUsize>,
+    sizes: Mutex<BTreeMap<u64, Arc<Size>>>,
+    next_id: AtomicU64,
 }
 
 impl BranchMemory {
-    /// Allows writes while the branches have less than `limit` bytes.
+    /// Allows all writes while the branches have less than `limit` bytes.
     pub fn new(limit: usize) -> Self {
-        Self {
+        Self(Arc::new(Ledger {
             limit,
-            used: Arc::default(),
-        }
+            ..Ledger::default()
+        }))
     }
 
     /// Returns the bytes in use.
     pub fn used(&self) -> usize {
-        self.used.load(Relaxed)
+        self.0.used.load(Relaxed)
     }
 
-    /// Starts accounting for the archive of a branch.
-    pub(super) fn account(&self, archive: Arc<Archive>) -> Account {
+    /// Starts accounting for a branch that begins with this chain and archive.
+    pub(super) fn account(
+        &self,
+        name: &str,
+        (chain, archive): (&Chain, Arc<Archive>),
+        inherited: Parts,
+    ) -> Account {
+        let id = self.0.next_id.fetch_add(1, Relaxed);
+        let size = Arc::new(Size {
+            own: AtomicUsize::new(0),
+            inherited,
+        });
+        self.0.sizes.lock().insert(id, Arc::clone(&size));
         Account {
-            memory: self.clone(),
+            ledger: Arc::clone(&self.0),
+            id,
+            name: name.to_owned(),
             archive,
-            counted: AtomicUsize::new(0),
+            first: chain.footprint(),
+            size,
+            lent: Mutex::default(),
         }
+    }
+}
+
+/// Memory of a branch that later branches share.
+#[derive(Debug)]
+pub(crate) struct Part {
+    bytes: usize,
+    /// The sum of this part and those that its branch added before.
+    end: usize,
+    /// Whether its branch has let go of it.
+    is_left: AtomicBool,
+    used: Arc<AtomicUsize>,
+}
+
+/// The parts that a branch point holds.
+pub(crate) type Parts = Arc<[Arc<Part>]>;
+
+impl Drop for Part {
+    fn drop(&mut self) {
+        if *self.is_left.get_mut() {
+            self.used.fetch_sub(self.bytes, Relaxed);
+        }
+    }
+}
+
+#[derive(Debug)]
+struct Size {
+    own: AtomicUsize,
+    inherited: Parts,
+}
+
+impl Size {
+    /// Returns a branch's own bytes, and its share of those that its ancestors have left.
+    fn bytes(&self) -> usize {
+        let parts = self.inherited.iter();
+        let left = parts.filter(|part| part.is_left.load(Relaxed));
+        let shares = left.map(|part| part.bytes / Arc::strong_count(part));
+        self.own.load(Relaxed) + shares.sum::<usize>()
     }
 }
 
 /// One branch's share of the budget, which is released on drop.
-#[derive(Debug)]
-pub(super) struct Account {
-    memory: BranchMemory,
+#[derive(derive_more::Debug)]
+#[debug("Account({name:?})")]
+pub(crate) struct Account {
+    ledger: Arc<Ledger>,
+    id: u64,
+    name: String,
     archive: Arc<Archive>,
-    counted: AtomicUsize,
+    /// The footprint of the chain with which the branch began.
+    first: Footprint,
+    size: Arc<Size>,
+    /// The parts of its own bytes that branch points hold, oldest first.
+    lent: Mutex<Vec<Arc<Part>>>,
 }
 
 impl Account {
-    /// Updates the share after a change of the archive.
-    pub(super) fn update(&self) {
-        self.set(self.archive.branch_bytes());
+    /// Returns the size of the branch.
+    pub(super) fn bytes(&self) -> usize {
+        self.size.bytes()
+    }
+
+    /// Updates the share after an entry.
+    pub(super) fn update(&self, chain: &Chain) {
+        // The archive counts its records. The state's tries and the indexes take three quarters as much again.
+        let history = self.archive.branch_bytes() / 4 * 7;
+        self.set(history + chain.footprint().growth_since(&self.first));
     }
 
     fn set(&self, bytes: usize) {
-        self.memory.used.fetch_add(bytes, Relaxed);
-        let before = self.counted.swap(bytes, Relaxed);
-        self.memory.used.fetch_sub(before, Relaxed);
+        let (used, mut lent) = (&self.ledger.used, self.lent.lock());
+        let before = self.size.own.swap(bytes, Relaxed);
+        // One wrapping step, so that no reader sees both sizes added.
+        used.fetch_add(bytes.wrapping_sub(before), Relaxed);
+        while let Some(part) = lent.pop_if(|part| part.end > bytes) {
+            used.fetch_add(part.bytes, Relaxed);
+            part.is_left.store(true, Relaxed);
+        }
     }
 
-    /// Refuses a write if the memory is used up.
+    /// Returns the parts that a copy of the branch holds.
+    pub(crate) fn lend(&self) -> Parts {
+        let mut lent = self.lent.lock();
+        while lent.pop_if(|part| Arc::strong_count(part) == 1).is_some() {}
+        let start = lent.last().map_or(0, |part| part.end);
+        let end = self.size.own.load(Relaxed);
+        if end > start {
+            lent.push(Arc::new(Part {
+                bytes: end - start,
+                end,
+                is_left: AtomicBool::new(false),
+                used: Arc::clone(&self.ledger.used),
+            }));
+        }
+        let inherited = self.size.inherited.iter();
+        inherited.chain(lent.iter()).cloned().collect()
+    }
+
+    /// Refuses a write if this branch may not grow.
     pub(super) fn check(&self) -> Result<(), Rejection> {
-        let (used, limit) = (self.memory.used(), self.memory.limit);
+        let (used, limit) = (self.ledger.used.load(Relaxed), self.ledger.limit);
         if used < limit {
             return Ok(());
         }
+        let bytes = self.bytes();
+        let sizes = self.ledger.sizes.lock();
+        let largest = sizes.values().map(|size| size.bytes()).max();
+        let largest = largest.unwrap_or_default();
+        // The last write of the largest branch may have passed the limit by far, which must not cost the reserve.
+        let counted = used.saturating_sub(largest.saturating_sub(limit));
+        let reserve = limit.saturating_add(limit / RESERVE_SHARE);
+        if bytes < largest.min(reserve.saturating_sub(counted)) {
+            return Ok(());
+        }
+        let branch = match self.name.as_str() {
+            "" => "this branch".to_owned(),
+            name => format!("the branch `{name}`"),
+        };
         Err(Rejection::InvalidValue(format!(
-            "the branches of this node hold {used} bytes of history, and the limit is {limit} \
-             (`branch_bytes_max`); delete, reset or revert some"
+            "{branch} holds {bytes} of the {used} bytes of this node's branches, and the limit is {limit} \
+             (`branch_bytes_max`); revert, reset or delete it, or others of `branch_list`"
         )))
     }
 }
@@ -73,5 +195,6 @@ impl Account {
 impl Drop for Account {
     fn drop(&mut self) {
         self.set(0);
+        self.ledger.sizes.lock().remove(&self.id);
     }
 }

@@ -6,7 +6,7 @@
 
 use super::table::Faults;
 use crate::{
-    CertificateError,
+    CertificateError, EventHook,
     api::{Backend, ChainEvent, ClusterStatus, ReadError, WriteError},
     branch::{BranchError, BranchPoint},
     certificate::Certificate,
@@ -148,6 +148,10 @@ impl Backend for LaggingBackend {
 
     fn branch_point(&self) -> BoxFuture<'_, Result<BranchPoint, BranchError>> {
         self.inner.branch_point()
+    }
+
+    fn after_each_event(&self, hook: EventHook) {
+        self.inner.after_each_event(hook);
     }
 
     fn now_ms(&self) -> u64 {

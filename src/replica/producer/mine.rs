@@ -230,7 +230,7 @@ impl Producer {
     }
 
     /// Adds all but the last of the `left` blocks as a range, as far as they are empty. Returns their number.
-    async fn add_range(
+    pub(super) async fn add_range(
         &mut self,
         submission: Option<&Submission>,
         plan: &MiningPlan,

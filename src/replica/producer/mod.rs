@@ -5,6 +5,7 @@
 //! proposed in the order of their execution on the tip. The tip restarts from the applied chain with a new leadership,
 //! and whenever no entry is in flight.
 
+mod branch;
 mod cheats;
 mod forking;
 mod import;
@@ -138,7 +139,7 @@ impl Producer {
         loop {
             let changed = self.log.changed();
             self.follow_leadership().await;
-            let timer = self.interval_timer();
+            let timer = self.next_timer();
             let full = self.in_flight.len() >= PIPELINE_MAX;
             let mut batch = Vec::new();
             if self.postponed.is_empty() {
@@ -175,12 +176,14 @@ impl Producer {
                     batch.push(submission);
                 }
             }
+            let _turn = self.turn(&batch).await;
+            self.catch_up(!batch.is_empty()).await;
             if !batch.is_empty() {
                 was_busy = batch.len() > 1;
                 self.process(batch).await;
             }
             self.resume_mining().await;
-            let mined = AssertUnwindSafe(self.mine_if_due()).catch_unwind().await;
+            let mined = AssertUnwindSafe(self.mine_on_time()).catch_unwind().await;
             self.recover(&[], mined);
         }
     }
@@ -208,8 +211,11 @@ impl Producer {
         }
         if self.tip.is_none() {
             self.tip = self.first_tip(view.term).await;
-            let mined = AssertUnwindSafe(self.mine_waiting()).catch_unwind().await;
-            self.recover(&[], mined);
+            // A new branch takes over from no leader, and keeps its parent's pool as it is.
+            if self.shared.branch.is_none() {
+                let mined = AssertUnwindSafe(self.mine_waiting()).catch_unwind().await;
+                self.recover(&[], mined);
+            }
         } else if self.in_flight.is_empty()
             && let Some(tip) = &mut self.tip
         {
@@ -365,7 +371,12 @@ impl Producer {
         let frees_room = matches!(
             submission.command.as_write(),
             Some(Write::Cheat(
-                Cheat::Revert { .. } | Cheat::Rollback { .. } | Cheat::Reset
+                Cheat::Revert { .. }
+                    | Cheat::Rollback { .. }
+                    | Cheat::Reset
+                    | Cheat::DropTransaction { .. }
+                    | Cheat::DropTransactionsOf { .. }
+                    | Cheat::DropAllTransactions
             ))
         );
         if !has_begun

@@ -1,5 +1,5 @@
-//! Gives a branch the upstream network of the main chain. A value is fetched into the main chain and copied from there,
-//! so it is fetched once for all branches, and stored.
+//! Wakes a branch for a request, and gives it the upstream network of the main chain. A value is fetched into the main
+//! chain and copied from there, so it is fetched once for all branches, and stored.
 
 use super::Router;
 use crate::{
@@ -8,12 +8,23 @@ use crate::{
 };
 use futures::future::{BoxFuture, FutureExt as _};
 use praline_chain::{
-    Chain,
+    Chain, Rejection,
     facts::{FactKey, Facts},
 };
 use std::collections::BTreeSet;
 
+/// Why a branch refuses another URL.
+const ONE_URL: &str = "a branch uses the main chain's URL of the live network; change it there";
+
 impl Router {
+    /// Waits for the interval blocks that a branch has missed while it was unused.
+    pub(crate) async fn mine_missed(&self) {
+        if let Some(branch) = &self.shared.branch {
+            let activity = &branch.activity;
+            activity.catch_up(&*self.environment, self.timeout_ms).await;
+        }
+    }
+
     /// Returns facts for this branch. The future is boxed, because the main chain runs the code that calls it.
     pub(super) fn facts_through<'a>(
         &'a self,
@@ -49,18 +60,17 @@ impl Router {
         if self.main.is_none() {
             return Ok(());
         }
-        Err(UpstreamError::Failed(
-            "a branch uses the main chain's URL of the live network; change it there".to_owned(),
-        ))
+        Err(UpstreamError::Failed(ONE_URL.to_owned()))
     }
 
     /// Returns the target of a fork. A branch may name the URL that is in use, as scripts for anvil do.
-    pub(super) fn allowed_target(&self, target: ForkTarget) -> Result<ForkTarget, UpstreamError> {
+    pub(super) fn allowed_target(&self, target: ForkTarget) -> Result<ForkTarget, Rejection> {
         let (Some(url), Some(_)) = (&target.url, &self.main) else {
             return Ok(target);
         };
         if !self.fetcher.own.get().is_some_and(|own| own.uses(url)) {
-            self.check_url_change()?;
+            // No error of the upstream node, which a client would retry.
+            return Err(Rejection::InvalidValue(ONE_URL.to_owned()));
         }
         Ok(ForkTarget {
             url: None,

@@ -96,6 +96,7 @@ impl Drop for Registered<'_> {
 impl Router {
     /// Commits a write; see [`crate::api::Backend::write`]. If a fork lacks facts, this node fetches them first.
     pub(super) async fn write(&self, command: Command) -> Result<Outcome, WriteError> {
+        self.mine_missed().await;
         self.write_with_note(command, "nothing was changed").await
     }
 

@@ -138,12 +138,13 @@ async fn branches_share_a_limit_of_memory_which_reverts_and_their_ends_release()
     assert!(error.to_string().contains("branch_bytes_max"), "{error}");
     assert!(memory.used() < 2 << 20);
     for write in [mine(1), raw(&cluster, 0, 0)] {
-        assert!(second.write(write).await.is_err());
+        assert!(first.write(write.clone()).await.is_err());
+        second.write(write).await.unwrap();
     }
 
     let revert = Write::Cheat(Cheat::Revert { id: 1 });
     assert_eq!(first.write(revert).await.unwrap(), Outcome::Flag(true));
-    second.write(mine(1)).await.unwrap();
+    first.write(mine(1)).await.unwrap();
     drop((first, second));
     // The tasks of the branches end.
     while memory.used() > 0 {
@@ -269,6 +270,50 @@ async fn a_value_of_the_upstream_network_is_fetched_once_and_reaches_the_main_ch
 }
 
 #[tokio::test]
+async fn a_new_branch_of_a_fork_leaves_the_pool_alone() {
+    let (cluster, _network) = forked_cluster().await;
+    let main = cluster.node(1);
+    let automine = |enabled| Write::Cheat(Cheat::SetAutomine { enabled });
+    for write in [
+        mine(3),
+        automine(false),
+        raw(&cluster, 0, 0),
+        automine(true),
+    ] {
+        main.write(write).await.unwrap();
+    }
+    let point = main.branch_point().await.unwrap();
+    let earlier = point.earlier(1).await.unwrap();
+    for (point, wanted) in [(&point, (1_003, 1)), (&earlier, (1_002, 0))] {
+        let branch = start(point);
+        branch.write(Write::Cheat(Cheat::Snapshot)).await.unwrap();
+        let chain = branch.local();
+        assert_eq!((chain.head().header.number, chain.pool().len()), wanted);
+    }
+}
+
+#[tokio::test]
+async fn a_lagging_chain_has_old_states_after_a_reorg() {
+    let cluster = used_cluster().await;
+    let main = cluster.node(2);
+    let (depth, transactions) = (2, Vec::new());
+    let reorg = Write::Reorg {
+        depth,
+        transactions,
+    };
+    main.write(reorg).await.unwrap();
+    let lagging = main.local().earlier(depth, &**main.archive()).unwrap();
+    let view = View::new(Arc::new(lagging), main.archive().clone(), main.now_ms());
+    for number in [1, 50, 97, 98] {
+        let at = view.block_and_state(BlockId::number(number)).unwrap();
+        let account = at.state.account(to()).unwrap().unwrap();
+        assert_eq!(account.balance, U256::from(number));
+        let root = view.rooted_state(&at.block).unwrap().root();
+        assert_eq!(root, at.block.header.state_root);
+    }
+}
+
+#[tokio::test]
 async fn a_branch_stays_a_fork_when_the_main_chain_is_none() {
     let (cluster, _network) = forked_cluster().await;
     let (main, branch) = (cluster.node(1), branch_of(cluster.node(1)).await);
@@ -283,7 +328,11 @@ async fn a_branch_stays_a_fork_when_the_main_chain_is_none() {
         url: Some(url),
         ..ForkTarget::default()
     };
-    assert!(branch.fork(elsewhere).await.is_err());
+    let refused = branch.fork(elsewhere).await;
+    assert!(matches!(
+        refused,
+        Err(WriteError::Rejected(Rejection::InvalidValue(_)))
+    ));
     branch.fork(ForkTarget::default()).await.unwrap();
     assert_eq!(branch.local().head().header.number, 1_000);
     assert!(main.local().fork().is_none());

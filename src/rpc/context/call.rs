@@ -7,14 +7,18 @@ use super::{
 use crate::protocol::{error::RpcError, format::Json, limits::Group, params::Budget};
 use alloy::eips::{BlockId, BlockNumberOrTag};
 use praline_chain::{
-    Chain, block::BlockRecord, cancel::CancelFlag, facts::MissingFacts, state::StateRead,
-    view::View,
+    Chain, archive::StoreError, block::BlockRecord, cancel::CancelFlag, facts::MissingFacts,
+    state::StateRead, view::View,
 };
 use std::{
     ops::Deref,
     sync::{Arc, LazyLock},
+    time::Duration,
 };
 use tokio::sync::SemaphorePermit;
+
+/// The number of attempts to find the chain of a lagging backend.
+const LAGGING_ATTEMPTS_MAX: u32 = 16;
 
 /// The result of a method.
 pub(crate) type RpcResult = Result<Json, RpcError>;
@@ -144,14 +148,27 @@ impl Call {
 
     /// Reads the chain. The result includes every write that was acknowledged before this call.
     pub(crate) async fn chain(&self) -> Result<Arc<Chain>, RpcError> {
-        let mut chain = self.context.chain().await?;
-        if self.behind > 0 {
-            chain = Arc::new(chain.earlier(self.behind, &**self.backend.archive())?);
-        }
+        let chain = match self.behind {
+            0 => self.context.chain().await?,
+            _ => Arc::new(self.lagging_chain().await?),
+        };
         Ok(match &self.missing {
             Some(missing) if chain.fork().is_some() => Arc::new(chain.collecting(missing)),
             _ => chain,
         })
+    }
+
+    /// Reads the chain [`Self::behind`] blocks before the head, again if a reorg replaces that head meanwhile.
+    async fn lagging_chain(&self) -> Result<Chain, RpcError> {
+        let mut attempts = 1;
+        loop {
+            let head = self.context.chain().await?;
+            match head.earlier(self.behind, &**self.backend.archive()) {
+                Err(StoreError::Stale) if attempts < LAGGING_ATTEMPTS_MAX => attempts += 1,
+                earlier => return Ok(earlier?),
+            }
+            self.node.host.sleep(Duration::from_millis(1)).await;
+        }
     }
 
     /// Returns a consistent view of the latest chain and its history. Work on it is cancelled when the call ends.

@@ -1,12 +1,13 @@
 //! Implements filters (`eth_newFilter` and related methods).
 //!
-//! As in other Ethereum clients, a filter is local to one node and expires after a few minutes without a poll. All
-//! filters share one event list, and each keeps a cursor into it, so the cost of a new block does not depend on the
-//! number of filters. Events are matched when a filter is polled, outside the lock.
+//! As in other Ethereum clients, a filter is local to one node and expires after a few minutes without a poll. A chain
+//! hands each event to its filters before it goes on, so no speed of mining loses one, and a poll sees the changes of
+//! all acknowledged writes. Events are matched when a filter is polled, outside the lock.
 //!
-//! Each request first drains the chain's event channel, so it sees the changes of all acknowledged writes. A periodic
-//! task drains it too, to prevent an overflow. The number of filters, the size of the list and the number of changes
-//! per response are limited. A filter that falls too far behind is removed, because a gap would mislead its client.
+//! The number of filters, the size of their events and the number of changes per response are limited. A filter that
+//! falls too far behind is removed, because a gap would mislead its client.
+
+mod store;
 
 use super::{
     event_bus::EventBus,
@@ -14,30 +15,21 @@ use super::{
     logs,
 };
 use crate::protocol::{
-    block_size::{SHORT_BYTES, block_bytes},
+    block_size::SHORT_BYTES,
     error::RpcError,
     format::{Json, log, write_data},
     limits::{Group, Limit, Limits},
     params::{FilterCriteria, FilterRange},
     response::too_large,
 };
-use alloy::{eips::BlockNumberOrTag, primitives::B256};
+use alloy::eips::BlockNumberOrTag;
 use parking_lot::{Mutex, MutexGuard};
 use praline_chain::block::BlockRecord;
-use praline_replica::api::ChainEvent;
+use praline_replica::{EventHook, api::ChainEvent, branch::BranchHandle};
 use praline_types::{ByteBudget, Reservation};
-use std::{
-    collections::{BTreeMap, HashMap, VecDeque, btree_map::Entry},
-    sync::Arc,
-    time::Duration,
-};
-use tokio::sync::{
-    OwnedSemaphorePermit, Semaphore,
-    broadcast::{Receiver, error::TryRecvError},
-};
-
-/// The size of an event without its blocks, in bytes.
-const EVENT_BYTES: usize = 128;
+use std::{sync::Arc, time::Duration};
+use store::{ChainFilters, ChainId, Event, Filter, MAIN, Store};
+use tokio::sync::Semaphore;
 
 /// The kind of a filter.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -50,34 +42,14 @@ pub(crate) enum FilterKind {
     Logs(FilterCriteria),
 }
 
-/// An event for filters.
-#[derive(Clone, Debug)]
-enum Event {
-    /// A new block's hash. The block itself is kept only if it has logs.
-    Block(B256, Option<Arc<BlockRecord>>),
-    /// Blocks removed from the chain.
-    Removed(Vec<Arc<BlockRecord>>),
-    /// A new transaction.
-    Transaction(B256),
-}
-
-#[derive(Debug)]
-struct StoredEvent {
-    event: Event,
-    bytes: usize,
-    _reservation: Reservation,
-}
-
-#[derive(Debug)]
-struct Filter {
-    kind: Arc<FilterKind>,
-    /// The sequence number of the next event that this filter will read.
-    next: u64,
-    /// The time of the last request.
-    used: Duration,
-    /// The memory reserved for its criteria.
-    _reservation: Option<Reservation>,
-    _permit: OwnedSemaphorePermit,
+impl FilterKind {
+    /// Returns the memory of its criteria.
+    fn bytes(&self) -> usize {
+        match self {
+            Self::Logs(criteria) => criteria.filter.bytes(),
+            Self::Blocks | Self::Transactions => 0,
+        }
+    }
 }
 
 /// The filter quota of one group of clients.
@@ -112,54 +84,21 @@ impl Room {
     }
 }
 
-/// Aggregates over all filters, so that neither events nor requests have to iterate over them.
-#[derive(Debug, Default)]
-struct Census {
-    /// The number of filters at each position in the list of events.
-    positions: BTreeMap<u64, usize>,
-    transaction_filters: usize,
+/// The source of a chain's events.
+#[derive(Debug)]
+enum Source {
+    /// The main chain sends them through a channel; see [`Filters::hook`].
+    Main(EventBus),
+    /// A branch calls [`Filters::push`].
+    Branch(BranchHandle),
 }
 
-impl Census {
-    fn add(&mut self, filter: &Filter) {
-        *self.positions.entry(filter.next).or_default() += 1;
-        self.transaction_filters += usize::from(*filter.kind == FilterKind::Transactions);
-    }
-
-    fn remove(&mut self, filter: &Filter) {
-        if let Entry::Occupied(mut count) = self.positions.entry(filter.next) {
-            *count.get_mut() -= 1;
-            if *count.get() == 0 {
-                count.remove();
-            }
-        }
-        self.transaction_filters -= usize::from(*filter.kind == FilterKind::Transactions);
-    }
-
-    /// Returns the position of the filter that is furthest behind.
-    fn oldest(&self) -> Option<u64> {
-        self.positions.keys().next().copied()
-    }
-}
-
-#[derive(Debug, Default)]
-struct Inner {
-    /// The chain's events. `None` while there are no filters.
-    events: Option<Receiver<ChainEvent>>,
-    filters: HashMap<String, Filter>,
-    census: Census,
-    stored: VecDeque<StoredEvent>,
-    /// The sequence number of the oldest event in the list.
-    first: u64,
-}
-
-/// The filters of a node.
+/// The filters of one chain. They are removed on drop.
 #[derive(Debug)]
 pub(crate) struct Filters {
-    inner: Mutex<Inner>,
-    events: EventBus,
-    /// The memory budget for events.
-    budget: ByteBudget,
+    store: Arc<Mutex<Store>>,
+    chain: ChainId,
+    source: Source,
     /// Indexed by [`Group`].
     rooms: [Room; 3],
     max_changes: usize,
@@ -169,12 +108,12 @@ pub(crate) struct Filters {
 }
 
 impl Filters {
-    /// Creates an empty set of filters.
+    /// Creates the empty set of a node's main chain.
     pub(crate) fn new(events: impl Into<EventBus>, limits: &Limits, host: Arc<dyn Host>) -> Self {
         Self {
-            inner: Mutex::default(),
-            events: events.into(),
-            budget: ByteBudget::new(limits.filter_bytes),
+            store: Arc::new(Mutex::new(Store::new(limits.filter_bytes))),
+            chain: MAIN,
+            source: Source::Main(events.into()),
             rooms: Group::ALL.map(|group| Room::new(limits, group)),
             max_changes: limits.filter_changes,
             max_bytes: limits.response_bytes,
@@ -183,31 +122,56 @@ impl Filters {
         }
     }
 
-    /// Creates an empty set for another chain of the node. All sets share the same limits.
-    pub(crate) fn beside(&self, events: EventBus) -> Self {
+    /// Creates an empty set for a branch of the node. All sets share the same limits.
+    pub(crate) fn beside(&self, branch: BranchHandle) -> Self {
         Self {
-            inner: Mutex::default(),
-            events,
-            budget: self.budget.clone(),
+            store: Arc::clone(&self.store),
+            chain: self.store.lock().add_chain(),
+            source: Source::Branch(branch),
             rooms: self.rooms.clone(),
             host: Arc::clone(&self.host),
             ..*self
         }
     }
 
-    /// Locks the state, and drains new events into it.
-    fn current(&self) -> MutexGuard<'_, Inner> {
-        let mut inner = self.inner.lock();
-        inner.take_events(&self.budget);
-        inner
+    /// Returns the function with which the main chain moves each event from its channel to the filters.
+    pub(crate) fn hook(&self) -> EventHook {
+        let store = Arc::downgrade(&self.store);
+        Box::new(move || {
+            if let Some(store) = store.upgrade() {
+                store.lock().drain();
+            }
+        })
     }
 
-    /// Drains new events, and removes expired filters and events that all filters have read. Called periodically.
+    /// Takes an event of a branch.
+    pub(crate) fn push(&self, event: &ChainEvent) {
+        self.store.lock().push(self.chain, event);
+    }
+
+    /// Locks the store, with the events of a backend that sends them late, or calls no hook.
+    fn current(&self) -> MutexGuard<'_, Store> {
+        let mut store = self.store.lock();
+        store.drain();
+        store
+    }
+
+    fn change<T>(&self, work: impl FnOnce(&mut ChainFilters) -> T) -> T {
+        self.current().change(self.chain, work)
+    }
+
+    /// Removes the expired filters of all chains. Called periodically.
     pub(crate) fn tick(&self) {
-        let now = self.host.uptime();
-        let mut inner = self.current();
-        inner.retain(|filter| now.saturating_sub(filter.used) < self.idle);
-        inner.drop_read_events();
+        let (now, mut store) = (self.host.uptime(), self.current());
+        let is_used = |filter: &Filter| now.saturating_sub(filter.used) < self.idle;
+        for id in store.chains() {
+            store.change(id, |chain| chain.retain(is_used));
+        }
+    }
+
+    /// Returns the memory of this chain's filters and their events, in bytes.
+    pub(crate) fn bytes(&self) -> usize {
+        self.change(|chain| chain.bytes())
     }
 
     /// Creates a filter for a client of this group, and returns its id.
@@ -215,28 +179,31 @@ impl Filters {
         let id = random_id(&*self.host)?;
         let room = &self.rooms[group as usize];
         let reservation = match &kind {
-            FilterKind::Logs(criteria) => Some(room.reserve(criteria.filter.bytes())?),
+            FilterKind::Logs(_) => Some(room.reserve(kind.bytes())?),
             FilterKind::Blocks | FilterKind::Transactions => None,
         };
-        let mut inner = self.current();
+        let mut store = self.current();
         let Ok(permit) = Arc::clone(&room.permits).try_acquire_owned() else {
             return Err(RpcError::server(format!(
                 "too many filters: the limit of this node is {}; uninstall some",
                 room.count
             )));
         };
-        if inner.events.is_none() {
-            inner.events = Some(self.events.subscribe());
-        }
+        let watcher = match &self.source {
+            Source::Main(events) => {
+                store.channel.get_or_insert_with(|| events.subscribe());
+                None
+            }
+            // Missed blocks may become a range, of which the filter would get the last one only.
+            Source::Branch(branch) => (kind == FilterKind::Blocks).then(|| branch.watch()),
+        };
         let filter = Filter {
             kind: Arc::new(kind),
-            next: inner.end(),
+            next: 0,
             used: self.host.uptime(),
-            _reservation: reservation,
-            _permit: permit,
+            _held: (reservation, permit, watcher),
         };
-        inner.census.add(&filter);
-        inner.filters.insert(id.clone(), filter);
+        store.change(self.chain, |chain| chain.insert(id.clone(), filter));
         Ok(id)
     }
 
@@ -247,46 +214,24 @@ impl Filters {
 
     /// Removes a filter; returns whether it existed.
     pub(crate) fn remove(&self, id: &str) -> bool {
-        let mut inner = self.current();
-        let Some(filter) = inner.filters.remove(id) else {
-            return false;
-        };
-        inner.census.remove(&filter);
-        inner.drop_read_events();
-        true
+        self.change(|chain| chain.remove(id))
     }
 
     /// Returns whether [`Self::changes`] needs a blocking thread.
     pub(crate) fn is_long(&self, id: &str) -> bool {
-        let inner = self.current();
-        let Some(filter) = inner.filters.get(id) else {
-            return false;
-        };
-        let unread = inner.unread(filter).map(|stored| stored.bytes);
-        matches!(*filter.kind, FilterKind::Logs(_)) && unread.sum::<usize>() > SHORT_BYTES
+        self.change(|chain| {
+            let kind = chain.touch(id, self.host.uptime());
+            let unread = chain.unread(id).map(|stored| stored.bytes);
+            matches!(kind.as_deref(), Some(FilterKind::Logs(_)))
+                && unread.sum::<usize>() > SHORT_BYTES
+        })
     }
 
     /// Returns the changes since the last request.
     pub(crate) fn changes(&self, id: &str) -> Result<Json, RpcError> {
-        let (kind, events) = {
-            let mut inner = self.current();
-            let end = inner.end();
-            let filter = inner.filters.get(id).ok_or_else(not_found)?;
-            let kind = Arc::clone(&filter.kind);
-            let events: Vec<_> = inner
-                .unread(filter)
-                .map(|stored| stored.event.clone())
-                .collect();
-            let inner = &mut *inner;
-            if let Some(filter) = inner.filters.get_mut(id) {
-                inner.census.remove(filter);
-                filter.next = end;
-                inner.census.add(filter);
-                filter.used = self.host.uptime();
-            }
-            inner.drop_read_events();
-            (kind, events)
-        };
+        let now = self.host.uptime();
+        let read = self.change(|chain| Some((chain.touch(id, now)?, chain.read(id))));
+        let (kind, events) = read.ok_or_else(not_found)?;
         let changes = Changes::of(&kind, &events, (self.max_changes, self.max_bytes));
         changes.inspect_err(|_| {
             // The client never receives these changes, so the filter would have a gap.
@@ -296,116 +241,22 @@ impl Filters {
 
     /// Returns the criteria of a filter for logs.
     pub(crate) fn criteria(&self, id: &str) -> Result<FilterCriteria, RpcError> {
-        let mut inner = self.current();
-        let filter = inner.filters.get_mut(id).ok_or_else(not_found)?;
-        filter.used = self.host.uptime();
-        match &*filter.kind {
-            FilterKind::Logs(criteria) => Ok(criteria.clone()),
-            FilterKind::Blocks | FilterKind::Transactions => Err(not_found()),
+        let kind = self.change(|chain| chain.touch(id, self.host.uptime()));
+        match kind.as_deref() {
+            Some(FilterKind::Logs(criteria)) => Ok(criteria.clone()),
+            _ => Err(not_found()),
         }
+    }
+}
+
+impl Drop for Filters {
+    fn drop(&mut self) {
+        self.change(|chain| chain.retain(|_| false));
     }
 }
 
 fn not_found() -> RpcError {
     RpcError::server("filter not found")
-}
-
-impl Inner {
-    /// Returns the sequence number of the next event.
-    fn end(&self) -> u64 {
-        self.first + self.stored.len() as u64
-    }
-
-    fn unread(&self, filter: &Filter) -> impl Iterator<Item = &StoredEvent> {
-        let told = usize::try_from(filter.next.saturating_sub(self.first)).unwrap_or(usize::MAX);
-        self.stored.iter().skip(told)
-    }
-
-    fn take_events(&mut self, budget: &ByteBudget) {
-        let Some(mut events) = self.events.take() else {
-            return;
-        };
-        loop {
-            match events.try_recv() {
-                Ok(event) => self.add(event, budget),
-                Err(TryRecvError::Empty) => break,
-                Err(TryRecvError::Closed) => return,
-                Err(TryRecvError::Lagged(_)) => self.drop_filters(|_| false),
-            }
-        }
-        self.events = Some(events);
-    }
-
-    fn add(&mut self, event: ChainEvent, budget: &ByteBudget) {
-        let (event, bytes) = match event {
-            ChainEvent::Block(block) => {
-                let has_logs = !block.header.logs_bloom.is_zero();
-                let bytes = if has_logs { block_bytes(&block) } else { 0 };
-                (Event::Block(block.hash, has_logs.then_some(block)), bytes)
-            }
-            ChainEvent::Removed(mut blocks) => {
-                // Only log filters read removed blocks, so blocks without logs can be dropped.
-                blocks.retain(|block| !block.header.logs_bloom.is_zero());
-                let bytes = blocks.iter().map(|block| block_bytes(block)).sum();
-                (Event::Removed(blocks), bytes)
-            }
-            ChainEvent::Transaction(hash) if self.census.transaction_filters > 0 => {
-                (Event::Transaction(hash), 0)
-            }
-            ChainEvent::Replaced => return self.drop_filters(|_| false),
-            _ => return,
-        };
-        let bytes = bytes + EVENT_BYTES;
-        let reservation = loop {
-            if let Some(reservation) = budget.reserve(bytes) {
-                break Some(reservation);
-            }
-            if self.stored.pop_front().is_none() {
-                break None;
-            }
-            self.first += 1;
-        };
-        let first = self.first;
-        match reservation {
-            Some(reservation) => {
-                if self.census.oldest().is_some_and(|oldest| oldest < first) {
-                    self.drop_filters(|filter| filter.next >= first);
-                }
-                self.stored.push_back(StoredEvent {
-                    event,
-                    bytes,
-                    _reservation: reservation,
-                });
-            }
-            None => self.drop_filters(|_| false),
-        }
-    }
-
-    fn retain(&mut self, keep: impl Fn(&Filter) -> bool) {
-        for (_, filter) in self.filters.extract_if(|_, filter| !keep(filter)) {
-            self.census.remove(&filter);
-        }
-    }
-
-    fn drop_filters(&mut self, keep: impl Fn(&Filter) -> bool) {
-        let before = self.filters.len();
-        self.retain(keep);
-        let dropped = before - self.filters.len();
-        tracing::warn!(dropped, "removed filters that fell behind");
-    }
-
-    /// Removes the events that all filters have read.
-    fn drop_read_events(&mut self) {
-        let Some(oldest) = self.census.oldest() else {
-            self.events = None;
-            self.first = self.end();
-            self.stored.clear();
-            return;
-        };
-        while self.first < oldest && self.stored.pop_front().is_some() {
-            self.first += 1;
-        }
-    }
 }
 
 /// The list of changes in a response.

@@ -30,10 +30,18 @@ use praline_chain::{
     Chain,
     command::{Cheat, Outcome, Write},
 };
-use praline_replica::api::Backend;
+use praline_replica::{
+    api::Backend,
+    branch::{BranchHandle, Watcher},
+};
 use report::printer::ExecutionPrinter;
 use std::{sync::Arc, time::Duration};
 use tokio::sync::watch;
+
+/// A request in a branch builds one block for this many bytes of `branch_bytes_max`. An empty block takes a fifth.
+const BRANCH_BYTES_PER_REAL_BLOCK: usize = 16 << 10;
+/// The number of blocks that it builds under any such limit.
+const BRANCH_REAL_BLOCKS_MIN: u64 = 256;
 
 /// The state that all calls to one chain share: the main chain, or a branch.
 #[derive(derive_more::Debug)]
@@ -49,6 +57,8 @@ pub(crate) struct Context {
     pub(crate) cluster: ClusterWatch,
     /// The name of the branch, or `None` for the main chain.
     pub(crate) branch: Option<String>,
+    /// The size and the mining of a branch.
+    pub(crate) handle: Option<BranchHandle>,
     /// The uptime at which the branch was created or last reset, which distinguishes its histories. Zero for the main
     /// chain.
     pub(crate) branch_started: Duration,
@@ -64,8 +74,10 @@ impl Context {
         events: EventBus,
         printer: ExecutionPrinter,
     ) -> Self {
+        let filters = Filters::new(events.clone(), &node.limits, Arc::clone(&node.host));
+        backend.after_each_event(filters.hook());
         Self {
-            filters: Filters::new(events.clone(), &node.limits, Arc::clone(&node.host)),
+            filters,
             node: Arc::new(node),
             backend,
             events,
@@ -73,6 +85,7 @@ impl Context {
             clock_leads: ClockLeads::default(),
             cluster: ClusterWatch::default(),
             branch: None,
+            handle: None,
             branch_started: Duration::ZERO,
             is_closed: watch::Sender::default(),
         }
@@ -84,9 +97,10 @@ impl Context {
         name: &str,
         backend: Arc<dyn Backend>,
         events: EventBus,
+        handle: BranchHandle,
     ) -> Self {
         Self {
-            filters: self.filters.beside(events.clone()),
+            filters: self.filters.beside(handle.clone()),
             node: Arc::clone(&self.node),
             backend,
             events,
@@ -94,8 +108,32 @@ impl Context {
             clock_leads: ClockLeads::default(),
             cluster: ClusterWatch::default(),
             branch: Some(name.to_owned()),
+            handle: Some(handle),
             branch_started: self.node.host.uptime(),
             is_closed: watch::Sender::default(),
+        }
+    }
+
+    /// Makes a branch mine at each interval while the result exists, for a client that waits for its events.
+    pub(crate) fn watch(&self) -> Option<Watcher> {
+        self.handle.as_ref().map(BranchHandle::watch)
+    }
+
+    /// Returns the memory that a branch has added, with its filters and its channel of events, in bytes.
+    pub(crate) fn branch_bytes(&self) -> usize {
+        let bytes =
+            |handle: &BranchHandle| handle.bytes() + self.filters.bytes() + self.events.bytes();
+        self.handle.as_ref().map_or(0, bytes)
+    }
+
+    /// Returns the number of blocks that one request builds one by one. More become a range.
+    pub(crate) fn real_blocks_max(&self) -> u64 {
+        let limits = &self.node.limits;
+        let of_node = limits.real_blocks.min(praline_replica::MINE_COUNT_MAX);
+        let of_branch = (limits.branch_bytes / BRANCH_BYTES_PER_REAL_BLOCK) as u64;
+        match self.branch {
+            Some(_) => of_node.min(of_branch.max(BRANCH_REAL_BLOCKS_MIN)),
+            None => of_node,
         }
     }
 

@@ -15,8 +15,7 @@ use alloy::primitives::B256;
 use parking_lot::Mutex;
 use praline_chain::{block::BlockRecord, transaction::SignedTransaction};
 use praline_replica::api::ChainEvent;
-use praline_types::Reservation;
-use std::sync::Arc;
+use std::{fmt::Debug, sync::Arc};
 
 /// The topic of a subscription.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -42,8 +41,8 @@ pub(crate) enum Topic {
 pub(crate) struct Subscription {
     id: String,
     topic: Topic,
-    /// The memory reserved for its criteria.
-    _reservation: Arc<Reservation>,
+    /// What it holds until its end: the memory of its criteria, and the mining of a branch.
+    _held: Arc<dyn Debug + Send + Sync>,
 }
 
 impl Topic {
@@ -77,11 +76,11 @@ impl Session {
         }
     }
 
-    /// Adds a subscription with the memory of its criteria, and returns its id.
+    /// Adds a subscription that keeps `held` until its end, and returns its id.
     pub(crate) fn subscribe(
         &self,
         topic: Topic,
-        reservation: Reservation,
+        held: impl Debug + Send + Sync + 'static,
     ) -> Result<String, RpcError> {
         let id = random_id(&*self.host)?;
         let mut subscriptions = self.subscriptions.lock();
@@ -94,7 +93,7 @@ impl Session {
         Arc::make_mut(&mut subscriptions).push(Subscription {
             id: id.clone(),
             topic,
-            _reservation: Arc::new(reservation),
+            _held: Arc::new(held),
         });
         Ok(id)
     }

@@ -66,6 +66,11 @@ impl Workers {
         }
     }
 
+    /// Returns the permits for runs of the EVM, which the producers of branches take, too.
+    pub(crate) fn permits(&self) -> Arc<Semaphore> {
+        Arc::clone(&self.permits)
+    }
+
     /// Returns the quota of a group.
     pub(crate) fn quota(&self, group: Group) -> &Arc<Quota> {
         &self.quotas[group as usize]

@@ -56,9 +56,11 @@ impl Urls {
         self.each_chain(|chain| chain.cluster.update(|| status_json(chain)));
     }
 
-    /// Drains new events into all filter sets, and removes expired filters and branches.
+    /// Removes expired filters and branches, and frees what subscribers of branches have left.
     pub(crate) fn tick(&self) {
-        self.each_chain(|chain| chain.filters.tick());
+        self.main.context().filters.tick();
+        self.branches
+            .map(|_, _, branch| branch.events.free_unused());
         self.branches.expire(self.main.node().host.uptime());
     }
 

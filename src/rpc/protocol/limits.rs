@@ -105,8 +105,8 @@ macro_rules! table {
             chaos_urls: usize, chaos_urls_max: NonZeroU32 = 256, [1, 1, 1];
             /// Branches and chaos URLs: Branches of a node.
             branches: usize, branches_max: u32 = 4_096, [1, 1, 1];
-            /// Branches and chaos URLs: Estimated size of the blocks and old values that all branches have added.
-            /// Beyond it, writes in branches fail, except reverts, rollbacks and resets.
+            /// Branches and chaos URLs: Estimated size of the blocks, state, pools, snapshots and pushed values that all
+            /// branches have added. Beyond it, writes fail in the largest branch; smaller ones may add a quarter.
             branch_bytes: usize, branch_bytes_max: u64 = 1 << 30, [1, 1, 1];
             /// Branches and chaos URLs: Time after which an unused branch is deleted, unless it has its own `ttl`; 0:
             /// never.

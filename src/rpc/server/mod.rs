@@ -50,7 +50,7 @@ use tokio::{
 const STOP_GRACE: Duration = Duration::from_millis(500);
 /// The grace period while clients are waiting for writes. A client that gets no response may send its write again.
 const WRITES_GRACE: Duration = Duration::from_secs(5);
-/// The interval at which filters drain events between polls.
+/// The interval at which filters and branches expire.
 const FILTER_TICK: Duration = Duration::from_millis(200);
 /// The smallest limit on a request's head that hyper accepts, in bytes.
 const HEAD_BYTES_MIN: usize = 8 << 10;

@@ -1,5 +1,7 @@
 //! Tests branches as clients use them: the methods, their paths, their sockets, and prool's paths.
 
+mod costs;
+
 use crate::testing::Servers;
 use futures::{SinkExt as _, StreamExt as _};
 use serde_json::{Value, json};
@@ -125,6 +127,10 @@ async fn no_path_of_a_branch_leads_to_the_main_chain() {
             404,
             "{path}"
         );
+    }
+    for path in ["/branch/a/backup", "/chaos/a/backup"] {
+        let (_, message) = request(&servers, &format!("GET {path}"), "").await;
+        assert!(message.contains("only the main chain"), "{message}");
     }
     assert_eq!(head(&servers, "/").await, "0x0");
     assert_eq!(head(&servers, "/branch/a/").await, "0x0");

@@ -1,7 +1,7 @@
 #![allow(clippy::unwrap_used)]
 use super::*;
-use crate::{server::Tokio, testing::block_with_logs};
-use alloy::primitives::Address;
+use crate::{protocol::block_size::block_bytes, server::Tokio, testing::block_with_logs};
+use alloy::primitives::{Address, B256};
 use serde_json::Value;
 use tokio::sync::broadcast;
 
@@ -219,6 +219,26 @@ fn a_filter_that_is_too_far_behind_is_dropped_and_others_continue() {
         events.send(ChainEvent::Block(empty)).unwrap();
     }
     assert_eq!(changes(&filters, &blocks).len(), 10);
+}
+
+#[test]
+fn a_log_filter_outlasts_any_number_of_empty_blocks() {
+    let block = |number, logs: &[Address]| Arc::new(block_with_logs(number, logs));
+    let limits = Limits {
+        filter_bytes: 3 * block_bytes(&block(0, &[Address::ZERO])),
+        ..Limits::default()
+    };
+    let (filters, events) = filters(4, &limits);
+    let (hook, kind) = (filters.hook(), FilterKind::Logs(FilterCriteria::default()));
+    let id = filters.create(kind, Group::Local).unwrap();
+    for number in 0..=1_000 {
+        let logs = vec![Address::ZERO; usize::from(number % 1_000 == 0)];
+        events
+            .send(ChainEvent::Block(block(number, &logs)))
+            .unwrap();
+        hook();
+    }
+    assert_eq!(changes(&filters, &id).len(), 2);
 }
 
 /// The node installed a snapshot of a newer chain, without the events in between.

@@ -124,7 +124,7 @@ async fn list(call: Call) -> RpcResult {
             "from": origin.parent,
             "block": origin.point.chain().head().header.number,
             "head": context.backend.local().head().header.number,
-            "bytes": context.backend.archive().branch_bytes(),
+            "bytes": context.branch_bytes(),
             "ttl": origin.ttl.map_or(0, |ttl| ttl.as_secs()),
         })
     });

@@ -201,22 +201,24 @@ impl Branches {
     }
 
     fn start(&self, chain: &Context, name: &str, origin: Origin) -> Result<Branch, BranchError> {
-        let (events, printed) = (
+        let (events, own) = (
             EventBus::default(),
             Arc::<OnceLock<Weak<Context>>>::default(),
         );
         let sink = {
-            let (events, printed) = (events.clone(), Arc::clone(&printed));
+            let (events, own) = (events.clone(), Arc::clone(&own));
             move |event: ChainEvent| {
-                if let Some(context) = printed.get().and_then(Weak::upgrade) {
+                if let Some(context) = own.get().and_then(Weak::upgrade) {
+                    context.filters.push(&event);
                     printing::happened(&context, &event);
                 }
                 events.send(event);
             }
         };
-        let backend = Arc::new(origin.point.start(Box::new(sink), &self.memory)?);
-        let context = Arc::new(chain.for_branch(name, backend, events));
-        printed.get_or_init(|| Arc::downgrade(&context));
+        let (point, runs) = (&origin.point, Some(chain.node.workers.permits()));
+        let (backend, handle) = point.start_named(name, Box::new(sink), &self.memory, runs)?;
+        let context = Arc::new(chain.for_branch(name, Arc::new(backend), events, handle));
+        own.get_or_init(|| Arc::downgrade(&context));
         Ok(Branch {
             origin,
             used: chain.node.host.uptime(),

@@ -86,19 +86,11 @@ impl Call {
     ) -> Result<Option<Outcome>, RpcError> {
         let write = match count {
             0 => return Ok(None),
-            _ if count
-                <= self
-                    .node
-                    .limits
-                    .real_blocks
-                    .min(praline_replica::MINE_COUNT_MAX) =>
-            {
-                Write::Mine {
-                    count,
-                    interval_seconds,
-                    timestamp,
-                }
-            }
+            _ if count <= self.real_blocks_max() => Write::Mine {
+                count,
+                interval_seconds,
+                timestamp,
+            },
             _ => Write::MineRange {
                 count,
                 interval_seconds,

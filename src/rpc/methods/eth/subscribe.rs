@@ -40,7 +40,12 @@ async fn subscribe(call: Call, topic: String, options: Option<Anything>) -> RpcR
         filter.check(call.node.limits.log_alternatives(call.group()))?;
     }
     let reservation = call.filters.reserve(topic.bytes(), call.group())?;
-    Ok(Json::text(&session.subscribe(topic, reservation)?))
+    if call.branch.is_some() {
+        // The blocks that a branch has missed precede the subscription.
+        call.context.chain().await?;
+    }
+    let held = (reservation, call.watch());
+    Ok(Json::text(&session.subscribe(topic, held)?))
 }
 
 /// Reads the options, whose type depends on the topic.

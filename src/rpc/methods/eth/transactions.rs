@@ -302,8 +302,9 @@ async fn sync_receipt(call: &Call, hash: B256, timeout_ms: Option<u64>) -> RpcRe
 /// its client does not read, and would retain all events in the shared queue.
 fn new_blocks(call: &Call) -> watch::Receiver<()> {
     let (sender, blocks) = watch::channel(());
-    let mut events = call.events.subscribe();
+    let (mut events, watcher) = (call.events.subscribe(), call.watch());
     call.node.host.spawn(Box::pin(async move {
+        let _watcher = watcher;
         while let Either::Left((event, _)) =
             select(pin!(events.recv()), pin!(sender.closed())).await
         {

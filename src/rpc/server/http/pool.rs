@@ -3,7 +3,7 @@
 //! As in prool, an instance is created on first use, and lives until it is stopped. A lease is a branch with a random
 //! name.
 
-use super::route::RouteError;
+use super::route::{BACKUP, RouteError};
 use crate::{
     context::{access::Access, call::Call, host::random},
     endpoint::{
@@ -82,6 +82,7 @@ pub(super) async fn command(
         "/restart" => (true, true),
         // A branch is not a process, so it has no output.
         "/messages" => return Ok(json!([])),
+        BACKUP => return Err(RouteError::no_backup()),
         _ => return Err(RouteError::no_resource()),
     };
     check_right(main)?;

@@ -15,6 +15,9 @@ use crate::{
 use hyper::StatusCode;
 use std::sync::Arc;
 
+/// The end of the path that `praline backup` requests.
+pub(super) const BACKUP: &str = "/backup";
+
 /// The target of a path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Target<'a> {
@@ -74,6 +77,14 @@ pub(super) struct RouteError {
 }
 
 impl RouteError {
+    pub(super) fn no_backup() -> Self {
+        Self {
+            status: StatusCode::NOT_FOUND,
+            message: "only the main chain has backups, at the node's plain URL; `anvil_dumpState` saves a branch"
+                .to_owned(),
+        }
+    }
+
     pub(super) fn no_resource() -> Self {
         Self {
             status: StatusCode::NOT_FOUND,
@@ -103,6 +114,9 @@ pub(super) async fn endpoint(
     let urls = &shared.urls;
     match target {
         Target::Main => Ok(Arc::clone(&urls.main)),
+        Target::Branch(path) | Target::Chaos(path) if path.ends_with(BACKUP) => {
+            Err(RouteError::no_backup())
+        }
         Target::Branch(name) => Ok(urls.branches.get(name)?),
         Target::Chaos(name) => {
             let provider = urls.providers.get(name).map_err(|error| RouteError {
