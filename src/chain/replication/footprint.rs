@@ -2,7 +2,7 @@
 
 use crate::Chain;
 
-/// The memory of a pooled transaction beside its bytes.
+/// The memory of a pooled transaction beside its bytes, which take twice their size with the buffers of their request.
 const TRANSACTION_BYTES: usize = 1024;
 /// The memory of a snapshot, with the nodes of persistent maps that the next change copies.
 const SNAPSHOT_BYTES: usize = 8 << 10;
@@ -29,7 +29,7 @@ impl Chain {
         let accounts =
             settings.impersonated.len() + settings.signatures.len() + settings.keyring.count();
         Footprint([
-            self.pool.bytes() + self.pool.len() * TRANSACTION_BYTES,
+            2 * self.pool.bytes() + self.pool.len() * TRANSACTION_BYTES,
             self.snapshots.pool_bytes + self.snapshot_count() * SNAPSHOT_BYTES,
             self.kv_bytes() + self.kv_len() * ENTRY_BYTES,
             self.sessions.count() * ENTRY_BYTES,

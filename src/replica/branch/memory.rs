@@ -18,6 +18,10 @@ use std::{
 
 /// The limit divided by this is the reserve.
 const RESERVE_SHARE: usize = 4;
+/// The nodes of shared maps that a branch copies with its first block.
+const FIRST_COPIES_BYTES: usize = 16 << 10;
+/// The nodes of tries that the archive keeps with its newest states.
+const RECENT_STATES_BYTES: usize = 256 << 10;
 
 /// The memory budget of all branches of a node. Clones share it.
 #[derive(Clone, Debug)]
@@ -131,8 +135,7 @@ impl Account {
 
     /// Updates the share after an entry.
     pub(super) fn update(&self, chain: &Chain) {
-        // The archive counts its records. The state's tries and the indexes take three quarters as much again.
-        let history = self.archive.branch_bytes() / 4 * 7;
+        let history = history_bytes(self.archive.branch_bytes());
         self.set(history + chain.footprint().growth_since(&self.first));
     }
 
@@ -189,6 +192,15 @@ impl Account {
             "{branch} holds {bytes} of the {used} bytes of this node's branches, and the limit is {limit} \
              (`branch_bytes_max`); revert, reset or delete it, or others of `branch_list`"
         )))
+    }
+}
+
+/// Estimates the memory of blocks and states from the archive's records, whose size leaves out tries and indexes.
+/// The factors are fitted to the resident memory of branches with transfers and empty blocks.
+fn history_bytes(records: usize) -> usize {
+    match records {
+        0 => 0,
+        _ => FIRST_COPIES_BYTES + 2 * records + records.min(RECENT_STATES_BYTES),
     }
 }
 

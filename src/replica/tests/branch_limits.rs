@@ -110,7 +110,7 @@ async fn an_unused_branch_gets_its_missed_blocks_at_the_next_read() {
     let block = |number| branch.archive().block_by_number(number).unwrap().unwrap();
     assert_eq!(block(before + 1).transactions.len(), 1);
     assert!(block(before + 100).range.is_some() && block(read).range.is_none());
-    assert!(handle.bytes() < bytes + (32 << 10));
+    assert!(handle.bytes() < bytes + (128 << 10));
 
     let watcher = handle.watch();
     let watched = branch.read().await.unwrap().head().header.number;

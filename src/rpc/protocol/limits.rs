@@ -105,8 +105,8 @@ macro_rules! table {
             chaos_urls: usize, chaos_urls_max: NonZeroU32 = 256, [1, 1, 1];
             /// Branches and chaos URLs: Branches of a node.
             branches: usize, branches_max: u32 = 4_096, [1, 1, 1];
-            /// Branches and chaos URLs: Estimated size of the blocks, state, pools, snapshots and pushed values that all
-            /// branches have added. Beyond it, writes fail in the largest branch; smaller ones may add a quarter.
+            /// Branches and chaos URLs: Estimated size of the blocks, state, pools, snapshots and pushed values that
+            /// all branches have added. Beyond it, writes fail in the largest branch; smaller ones may add a quarter.
             branch_bytes: usize, branch_bytes_max: u64 = 1 << 30, [1, 1, 1];
             /// Branches and chaos URLs: Time after which an unused branch is deleted, unless it has its own `ttl`; 0:
             /// never.
@@ -119,7 +119,7 @@ macro_rules! table {
             /// Logs, filters and subscriptions: Time after which an unused filter is removed.
             filter_idle: Duration, filter_idle_seconds: NonZeroU64 = 300, [1, 1, 1];
             /// Logs, filters and subscriptions: Memory for the blocks that filters or subscribers have not read. Those
-            /// that lag further end.
+            /// with the oldest unread block of the node end.
             filter_bytes: usize, filter_bytes_max: NonZeroU32 = 128 << 20, [1, 1, 1];
             /// Logs, filters and subscriptions: Memory for the addresses and topics of all filters and subscriptions.
             criteria_bytes: usize, criteria_bytes_max: NonZeroU32 = 32 << 20, [1, 2, 4];

@@ -1,7 +1,7 @@
 //! Keeps the filters of all chains of a node, and the events that they have not read.
 //!
 //! The filters of a chain share one list of events, and each keeps a cursor into it, so the cost of a new block does
-//! not depend on the number of filters. All lists share one limit, and the node's oldest event makes room for a new one.
+//! not depend on the number of filters. All lists share one limit, and the node's oldest event makes room.
 //!
 //! *Invariant.* A filter has no gap: one whose unread event is dropped is removed.
 

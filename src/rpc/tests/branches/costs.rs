@@ -50,7 +50,7 @@ async fn a_large_count_is_a_range_and_the_largest_branch_is_refused_alone() {
     create(&servers, json!({"name": "a"})).await;
     call(&servers, A, "hardhat_mine", json!([1_000_000])).await;
     assert_eq!(number(&head(&servers, A).await), 1_000_000);
-    assert!(listed(&servers, "bytes").await < 32 << 10);
+    assert!(listed(&servers, "bytes").await < 64 << 10);
 
     let refused = response(&servers, A, "anvil_mine", json!([256])).await;
     let message = refused["error"]["message"].as_str().unwrap();
