@@ -33,6 +33,11 @@ impl Abi {
         })
     }
 
+    /// Returns the selectors of the functions and errors.
+    pub(crate) fn selectors(&self) -> impl Iterator<Item = Selector> {
+        self.0.iter().filter_map(|item| item.selector)
+    }
+
     fn of_type(&self, json_type: &'static str) -> impl Iterator<Item = &Item> {
         (self.0.iter()).filter(move |item| item.abi.json_type() == json_type)
     }

@@ -21,7 +21,8 @@ mod stack_trace;
 mod tests;
 
 pub use artifacts::{
-    Artifact, ArtifactError, Artifacts, ContractNames, FILE_BYTES_MAX, Listed, Project, Sources,
+    Artifact, ArtifactError, Artifacts, Bundle, Compiled, ContractNames, Directories,
+    FILE_BYTES_MAX, Index, Listed, Project, Record, SourceFile, Sources, project_around,
 };
 pub use cause::Cause;
 pub use infer::{explain, locate};

@@ -23,7 +23,7 @@ pub(crate) enum Access {
     Cheat,
     /// Changes the cluster, or imports a private key.
     Admin,
-    /// Reads the contracts of `--artifacts`, without their sources.
+    /// Reads the names, sources or stack traces of known contracts, which may be private.
     Names,
     /// Creates, lists or revokes tokens.
     Tokens,

@@ -14,25 +14,21 @@ use praline_chain::{
     evm::trace::{self, TracedCall, failed_run},
     view::View,
 };
-use praline_solidity::{Artifacts, Project, StackTrace, explain};
+use praline_solidity::{StackTrace, explain};
 use std::sync::Arc;
-
-pub(crate) fn project(artifacts: Option<&Artifacts>) -> Arc<Project> {
-    artifacts.map(Artifacts::project).unwrap_or_default()
-}
 
 /// Returns the stack trace of a mined transaction, or `None` if it succeeded.
 pub(crate) async fn of_transaction(
     call: &Call,
     hash: B256,
 ) -> Result<Option<StackTrace>, RpcError> {
-    let artifacts = call.node.artifacts.clone();
+    let contracts = Arc::clone(&call.node.contracts);
     run_traced(call, None, move |view, limits, _| {
         let (record, index) = find_transaction(view, hash)?;
         let frame = with_block(view, &record, |block| {
             Ok(failed_run::of_transaction(block, index, limits)?)
         })?;
-        Ok(frame.map(|frame| explain(&frame, &project(artifacts.as_ref()))))
+        Ok(frame.map(|frame| explain(&frame, &contracts.project())))
     })
     .await
 }
@@ -42,12 +38,12 @@ pub(crate) async fn of_call(
     traced: Arc<TracedCall>,
     id: BlockId,
 ) -> Result<Option<StackTrace>, RpcError> {
-    let artifacts = call.node.artifacts.clone();
+    let contracts = Arc::clone(&call.node.contracts);
     run_traced(call, None, move |view, limits, server| {
         let frame = at(view, id, server.call_gas, |context| {
             Ok(failed_run::of_call(context, &traced, limits)?)
         })?;
-        Ok(frame.map(|frame| explain(&frame, &project(artifacts.as_ref()))))
+        Ok(frame.map(|frame| explain(&frame, &contracts.project())))
     })
     .await
 }
@@ -62,7 +58,7 @@ pub(crate) async fn report_call(
 ) -> RpcError {
     let Some(data) = error
         .failure_data()
-        .filter(|_| call.node.artifacts.is_some())
+        .filter(|_| call.node.contracts.may_know())
     else {
         return error;
     };
@@ -93,12 +89,12 @@ pub(crate) fn estimated_call(call: &Call, write: &Write) -> Option<Arc<TracedCal
         request: (**request).clone(),
         ..TracedCall::default()
     };
-    (call.node.artifacts.is_some() && request.gas.is_none()).then(|| Arc::new(traced()))
+    (call.node.contracts.may_know() && request.gas.is_none()).then(|| Arc::new(traced()))
 }
 
 /// Adds the cause to the error of a mined transaction, if the error profile shows it.
 pub(crate) async fn with_cause(call: &Call, hash: B256, error: RpcError) -> RpcError {
-    if call.node.errors != ErrorProfile::Hardhat || call.node.artifacts.is_none() {
+    if call.node.errors != ErrorProfile::Hardhat || !call.node.contracts.may_know() {
         return error;
     }
     match of_transaction(call, hash).await {

@@ -7,6 +7,7 @@ pub(crate) mod call;
 pub(crate) mod caller;
 mod clock_leads;
 pub(crate) mod cluster_watch;
+pub(crate) mod contracts;
 pub(crate) mod event_bus;
 pub(crate) mod execution;
 pub(crate) mod failures;

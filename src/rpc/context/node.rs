@@ -1,6 +1,8 @@
 //! The settings and resources shared by all chains of a node. Immutable after startup.
 
-use super::{access::Policy, host::Host, report::request_log::OnRequest, work::Workers};
+use super::{
+    access::Policy, contracts::Contracts, host::Host, report::request_log::OnRequest, work::Workers,
+};
 use crate::protocol::{
     error::{ErrorProfile, Failures},
     like::{self, Like, Persona},
@@ -9,7 +11,6 @@ use crate::protocol::{
 use alloy::primitives::B256;
 use futures::future::BoxFuture;
 use praline_replica::faults::Control;
-use praline_solidity::Artifacts;
 use std::{
     any::Any,
     sync::{Arc, Weak},
@@ -55,8 +56,8 @@ pub(crate) struct Node {
     /// The metrics of `GET /metrics`.
     #[cfg(feature = "server")]
     pub(crate) metrics: Option<super::report::metrics::Metrics>,
-    /// The compiler's artifacts, if the node has a directory of them.
-    pub(crate) artifacts: Option<Artifacts>,
+    /// The contracts whose artifacts are known.
+    pub(crate) contracts: Arc<Contracts>,
     /// Fault injection, if the node allows it.
     pub(crate) faults: Option<Arc<Control>>,
     /// Restarts killed members of this process.
@@ -82,7 +83,7 @@ impl Node {
             on_request: Arc::new(|_: &str| {}),
             #[cfg(feature = "server")]
             metrics: None,
-            artifacts: None,
+            contracts: Arc::default(),
             faults: None,
             restart: None,
             urls: None,

@@ -5,6 +5,7 @@ use crate::{
     context::{
         Context,
         access::Policy,
+        contracts::Contracts,
         node::Node,
         report::{metrics::Metrics, printer::ExecutionPrinter, printing, request_log::OnRequest},
     },
@@ -14,7 +15,7 @@ use crate::{
 };
 use futures::{FutureExt as _, future::BoxFuture};
 use praline_replica::api::{Backend, ChainEvent};
-use praline_solidity::Artifacts;
+use praline_solidity::{Directories, project_around};
 use std::{io, sync::Arc};
 use tokio::sync::broadcast;
 
@@ -44,14 +45,11 @@ pub(crate) async fn serve_where(
     is_local: server::IsLocal,
 ) -> io::Result<RpcServer> {
     let limit = config.limits.artifact_bytes(Group::Local);
-    let named = config
-        .artifacts
-        .take()
-        .map(|dir| Artifacts::new(dir, limit));
-    let artifacts = named.or_else(|| {
+    let dir = config.artifacts.take().or_else(|| {
         config.like.filter(|like| like.persona().finds_artifacts)?;
-        Artifacts::of_hardhat_project(&std::env::current_dir().ok()?, limit)
+        Some(project_around(&std::env::current_dir().ok()?)?.to_owned())
     });
+    let directories = dir.map(|dir| Arc::new(Directories::new(dir, limit)));
     let collectors = std::mem::take(&mut config.collectors);
     let node = Node {
         policy: Policy {
@@ -70,13 +68,13 @@ pub(crate) async fn serve_where(
             Arc::clone(&backend),
             collectors,
         )),
-        artifacts,
+        contracts: Arc::new(Contracts::new(directories)),
         faults: config.faults.clone(),
         restart: config.restart.take(),
         ..Node::new(config.limits.clone(), Arc::new(Tokio::default()))
     };
     let mut printer = ExecutionPrinter::new(config.console.clone(), config.traces.clone());
-    printer.stack_traces = (config.stack_traces.take()).filter(|_| node.artifacts.is_some());
+    printer.stack_traces = (config.stack_traces.take()).filter(|_| node.contracts.may_know());
     let urls = Urls::new(node, |node| {
         Context::new(node, backend, events.into(), printer)
     });

@@ -4,25 +4,35 @@
 //! The list has each file's modification time, so that clients read only changed files again. File sizes
 //! are limited. Symlinks out of the directory are rejected, so no other file of the machine is accessible.
 
-mod hardhat;
+mod builds;
+mod compiled;
+mod directories;
+mod layout;
 mod names;
 mod project;
+mod record;
 mod sources;
 mod truffle;
 
-pub(crate) use project::Compiled;
-pub use {names::ContractNames, project::Project, sources::Sources};
+pub use {
+    compiled::Compiled,
+    directories::Directories,
+    layout::project_around,
+    names::ContractNames,
+    project::{Index, Project},
+    record::{Bundle, Record, SourceFile},
+    sources::Sources,
+};
 
-use parking_lot::Mutex;
+use builds::{Build, Parsed};
 use praline_chain::limits::Limit;
-use serde::{Deserialize, Deserializer, de::IgnoredAny};
-use serde_json::Value;
+use serde::{Deserialize, de::IgnoredAny};
+use serde_json::{Value, value::RawValue};
 use std::{
-    collections::HashMap,
+    collections::BTreeMap,
     fs, io,
     path::{Component, Path, PathBuf},
-    sync::Arc,
-    time::UNIX_EPOCH,
+    time::{SystemTime, UNIX_EPOCH},
 };
 
 /// The default limit on the size of an artifact, a source or a build file, bytes.
@@ -96,30 +106,23 @@ pub struct Artifact {
     pub storage_layout: Value,
 }
 
-/// The directory with the artifacts.
-#[derive(Clone, Debug)]
+/// A directory of artifacts.
+#[derive(Debug)]
 pub struct Artifacts {
-    root: Root,
+    root: PathBuf,
     /// The limit on the size of a file.
     limit: Limit,
-    /// The cached contracts.
-    project: Arc<Mutex<Arc<Project>>>,
-}
-
-#[derive(Clone, Debug)]
-enum Root {
-    Dir(PathBuf),
-    /// A Hardhat project, which may be compiled after the start.
-    Project(PathBuf),
+    builds: Parsed<Build>,
+    truffle: Parsed<truffle::File>,
 }
 
 /// The used fields of Foundry's and Hardhat's artifacts.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct File {
-    abi: Value,
+    abi: Box<RawValue>,
     #[serde(default)]
-    storage_layout: Value,
+    storage_layout: Option<Box<RawValue>>,
     #[serde(default)]
     bytecode: Option<Code>,
     #[serde(default)]
@@ -134,19 +137,17 @@ struct File {
     input_source_name: Option<String>,
     #[serde(default)]
     build_info_id: Option<String>,
-    /// The metadata in Foundry's artifacts.
-    #[serde(default, deserialize_with = "unless_string")]
-    metadata: Option<Metadata>,
+    /// An object in Foundry's artifacts, and the compiler's text in Truffle's.
+    #[serde(default)]
+    metadata: Option<Box<RawValue>>,
+    /// The compiler's text in Foundry's artifacts.
+    #[serde(default)]
+    raw_metadata: Option<String>,
     /// Present only in Truffle's artifacts.
     #[serde(default)]
     schema_version: Option<IgnoredAny>,
     #[serde(default)]
     id: Option<u32>,
-}
-
-/// Reads Foundry's metadata, and skips Truffle's, which is a string.
-fn unless_string<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Metadata>, D::Error> {
-    Ok(Metadata::deserialize(Value::deserialize(deserializer)?).ok())
 }
 
 /// The bytecode as hex, or with a source map.
@@ -168,10 +169,10 @@ impl Code {
         }
     }
 
-    fn source_map(self) -> Option<String> {
+    fn source_map(&self) -> Option<String> {
         match self {
             Self::Hex(_) => None,
-            Self::Mapped { source_map, .. } => source_map,
+            Self::Mapped { source_map, .. } => source_map.clone(),
         }
     }
 }
@@ -182,107 +183,146 @@ struct Metadata {
     #[serde(default)]
     settings: Settings,
     #[serde(default)]
-    sources: HashMap<String, SourceHash>,
+    sources: BTreeMap<String, SourceHash>,
 }
 
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Settings {
     #[serde(default)]
-    compilation_target: HashMap<String, String>,
+    compilation_target: BTreeMap<String, String>,
 }
 
 #[derive(Deserialize)]
 struct SourceHash {
+    #[serde(default)]
     keccak256: String,
 }
 
 impl File {
-    /// Returns the contract's name, or else that of the file at `path`.
-    fn name(&self, path: &str) -> String {
-        let stem = || {
-            Path::new(path)
-                .file_stem()
-                .unwrap_or_default()
-                .to_string_lossy()
-                .into_owned()
-        };
-        self.target().map_or_else(stem, |(_, name)| name.to_owned())
+    /// Returns the contract's name, or else that of the file at `path`; and the path of its source.
+    fn names(&self, path: &str) -> (String, Option<String>) {
+        if let Some(name) = &self.contract_name {
+            return (name.clone(), self.source_name.clone());
+        }
+        let mut metadata = self.foundry_metadata().unwrap_or_default();
+        if let Some((source, name)) = metadata.settings.compilation_target.pop_first() {
+            return (name, Some(source));
+        }
+        let stem = Path::new(path).file_stem().unwrap_or_default();
+        (stem.to_string_lossy().into_owned(), None)
     }
 
-    /// Returns the source's path and the contract's name.
-    fn target(&self) -> Option<(&str, &str)> {
-        if let (Some(source), Some(name)) = (&self.source_name, &self.contract_name) {
-            return Some((source, name));
-        }
-        let targets = &self.metadata.as_ref()?.settings.compilation_target;
-        let (source, name) = targets.iter().next()?;
-        Some((source, name))
+    fn foundry_metadata(&self) -> Option<Metadata> {
+        serde_json::from_str(self.metadata.as_ref()?.get()).ok()
     }
+
+    /// Returns the init code and the deployed code as hex.
+    fn codes(&self) -> [&str; 2] {
+        [&self.bytecode, &self.deployed_bytecode].map(|code| code.as_ref().map_or("", Code::hex))
+    }
+
+    /// Returns what this file alone says about its contract.
+    fn bundle(&self, path: &str) -> Bundle {
+        let (name, source) = self.names(path);
+        let [bytecode, deployed_bytecode] = self.codes().map(str::to_owned);
+        let metadata = self
+            .metadata
+            .as_deref()
+            .map(|metadata| match value(metadata) {
+                Value::String(text) => text,
+                object => object.to_string(),
+            });
+        let record = Record {
+            name,
+            source,
+            abi: value(&self.abi),
+            bytecode,
+            deployed_bytecode,
+            source_map: self.bytecode.as_ref().and_then(Code::source_map),
+            deployed_source_map: self.deployed_bytecode.as_ref().and_then(Code::source_map),
+            storage_layout: self
+                .storage_layout
+                .as_deref()
+                .map(value)
+                .unwrap_or_default(),
+            metadata: self.raw_metadata.clone().or(metadata),
+            sources: BTreeMap::new(),
+        };
+        Bundle {
+            record,
+            ..Bundle::default()
+        }
+    }
+}
+
+/// Parses JSON; `null` if it is nested too deeply.
+fn value(json: &RawValue) -> Value {
+    serde_json::from_str(json.get()).unwrap_or_default()
 }
 
 impl Artifacts {
     /// Creates the reader of a directory, which may not exist yet. `limit` bounds the size of each file.
     pub fn new(root: PathBuf, limit: Limit) -> Self {
         Self {
-            root: Root::Dir(root),
+            root,
             limit,
-            project: Arc::default(),
+            builds: Parsed::default(),
+            truffle: Parsed::default(),
         }
     }
 
-    /// Creates the reader for the Hardhat project that contains a directory, if there is one.
-    pub fn of_hardhat_project(dir: &Path, limit: Limit) -> Option<Self> {
-        Some(Self {
-            root: Root::Project(hardhat::project_around(dir)?.to_owned()),
-            limit,
-            project: Arc::default(),
-        })
-    }
-
-    fn root(&self) -> PathBuf {
-        match &self.root {
-            Root::Dir(root) => root.clone(),
-            Root::Project(project) => hardhat::artifacts_of(project),
-        }
+    /// Returns the directory.
+    pub fn root(&self) -> &Path {
+        &self.root
     }
 
     /// Returns all artifacts, ordered by path.
     pub fn list(&self) -> Vec<Listed> {
         let mut listed = Vec::new();
-        list(&self.root(), "", &mut listed);
+        list(&self.root, "", &mut listed);
         listed.sort_by(|a, b| a.path.cmp(&b.path));
         listed
     }
 
     /// Returns an artifact without the parts for debuggers.
     pub fn read(&self, path: &str) -> Result<Artifact, ArtifactError> {
-        let text = self.text(path)?;
-        let file = parse(path, &text)?;
+        let file = parse(path, &self.text(path)?)?;
+        let record = file.bundle(path).record;
         Ok(Artifact {
             path: path.to_owned(),
-            name: file.name(path),
-            source: file.target().map(|(source, _)| source.to_owned()),
-            bytecode: file.bytecode.map(|code| code.hex().to_owned()),
-            abi: file.abi,
-            storage_layout: file.storage_layout,
+            name: record.name,
+            source: record.source,
+            bytecode: file.bytecode.map(|_| record.bytecode),
+            abi: record.abi,
+            storage_layout: record.storage_layout,
         })
     }
 
     /// Reads a file in the directory.
     fn text(&self, path: &str) -> Result<Vec<u8>, ArtifactError> {
+        read_file(&self.resolve(path)?, path, self.limit)
+    }
+
+    /// Returns the modification time of a file or directory.
+    fn modified(&self, path: &str) -> Option<SystemTime> {
+        fs::metadata(self.root.join(path)).ok()?.modified().ok()
+    }
+
+    /// Returns the full path of a JSON file in the directory.
+    fn resolve(&self, path: &str) -> Result<PathBuf, ArtifactError> {
         let unknown = || ArtifactError::Unknown(path.chars().take(200).collect());
         let is_plain = |part: Component<'_>| matches!(part, Component::Normal(_));
         if !is_json(path) || !Path::new(path).components().all(is_plain) {
             return Err(unknown());
         }
-        let root = self.root().canonicalize().map_err(|_| unknown())?;
+        let root = self.root.canonicalize().map_err(|_| unknown())?;
         // A symlink may lead out of the directory.
         let full = root.join(path).canonicalize().map_err(|_| unknown())?;
         if !full.starts_with(&root) {
             return Err(unknown());
         }
-        read_file(&full, path, self.limit)
+        Ok(full)
     }
 }
 

@@ -1,6 +1,6 @@
 //! Names contracts by their code, and functions by their selectors.
 
-use super::{Artifacts, Code, DEFAULT_LIMIT, File, parse};
+use super::{Artifacts, DEFAULT_LIMIT, layout, parse, value};
 use crate::abi::Abi;
 use alloy::primitives::{Selector, hex};
 use std::{collections::HashMap, path::Path};
@@ -19,18 +19,29 @@ struct Contract {
 }
 
 /// The init code and the deployed code of a contract, with zeros for what differs between deployments.
-#[derive(Debug)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Templates {
     creation: Vec<u8>,
     deployed: Vec<u8>,
 }
 
 impl Templates {
-    pub(super) fn of(file: &File) -> Self {
+    /// Reads the init code and the deployed code from hex.
+    pub(super) fn new([creation, deployed]: [&str; 2]) -> Self {
         Self {
-            creation: template(file.bytecode.as_ref()),
-            deployed: template(file.deployed_bytecode.as_ref()),
+            creation: template(creation),
+            deployed: template(deployed),
         }
+    }
+
+    /// Returns whether there is code, unlike for an interface or an abstract contract.
+    pub(super) fn has_code(&self) -> bool {
+        !self.creation.is_empty() || !self.deployed.is_empty()
+    }
+
+    /// Returns the length of the init code without arguments.
+    pub(super) fn creation_bytes(&self) -> usize {
+        self.creation.len()
     }
 
     /// Returns whether this is the contract's code, or its init code, which ends with arguments.
@@ -47,20 +58,22 @@ impl Templates {
 impl ContractNames {
     /// Reads the artifacts in a directory. Other files are skipped.
     pub fn read(dir: &Path) -> Self {
-        let artifacts = Artifacts::new(dir.to_owned(), DEFAULT_LIMIT);
         let mut names = Self::default();
-        for listed in artifacts.list() {
-            let text = artifacts.text(&listed.path);
-            let Ok(file) = text.and_then(|text| parse(&listed.path, &text)) else {
-                continue;
-            };
-            for function in Abi::new(&file.abi).functions() {
-                (names.functions).insert(function.selector(), function.signature());
+        for root in layout::roots(dir) {
+            let artifacts = Artifacts::new(root, DEFAULT_LIMIT);
+            for listed in artifacts.list() {
+                let text = artifacts.text(&listed.path);
+                let Ok(file) = text.and_then(|text| parse(&listed.path, &text)) else {
+                    continue;
+                };
+                for function in Abi::new(&value(&file.abi)).functions() {
+                    (names.functions).insert(function.selector(), function.signature());
+                }
+                names.contracts.push(Contract {
+                    name: file.names(&listed.path).0,
+                    code: Templates::new(file.codes()),
+                });
             }
-            names.contracts.push(Contract {
-                name: file.name(&listed.path),
-                code: Templates::of(&file),
-            });
         }
         names
     }
@@ -84,16 +97,15 @@ impl ContractNames {
 }
 
 /// Returns an artifact's code with zeros for library addresses. The compiler already writes zeros for immutables.
-fn template(code: Option<&Code>) -> Vec<u8> {
+fn template(code: &str) -> Vec<u8> {
     /// The length of a library's placeholder, which begins with `__`.
     const PLACEHOLDER: usize = 40;
-    let mut digits = code.map_or("", Code::hex).as_bytes().to_vec();
-    for at in 0..digits.len() {
-        if digits[at] == b'_' {
-            digits[at..]
-                .iter_mut()
-                .take(PLACEHOLDER)
-                .for_each(|digit| *digit = b'0');
+    let mut digits = code.as_bytes().to_vec();
+    let mut end = 0;
+    for (at, _) in code.match_indices('_') {
+        if at >= end {
+            end = code.len().min(at + PLACEHOLDER);
+            digits[at..end].fill(b'0');
         }
     }
     hex::decode(digits).unwrap_or_default()
@@ -101,7 +113,8 @@ fn template(code: Option<&Code>) -> Vec<u8> {
 
 /// Compares code with a template, whose zeros match any byte. The empty template of an interface matches nothing.
 fn fits(code: &[u8], template: &[u8]) -> bool {
-    let mut pairs = code.iter().zip(template);
+    // Codes differ soonest at their ends, where the metadata's hash is.
+    let mut pairs = code.iter().zip(template).rev();
     !code.is_empty()
         && code.len() == template.len()
         && pairs.all(|(got, wanted)| *wanted == 0 || got == wanted)

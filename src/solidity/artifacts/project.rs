@@ -1,113 +1,212 @@
-//! Holds the contracts of a directory for stack traces.
-//!
-//! They are read at the first failure, and again when a file changes.
+//! Finds the known contract of a code, at a cost that does not depend on the number of contracts.
 
-use super::{Artifacts, Listed, names::Templates, parse};
-use crate::{abi::Abi, outline::Source};
+use super::Compiled;
+use crate::outline::Source;
+use alloy::primitives::{Address, B256, Selector, keccak256};
+use parking_lot::Mutex;
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, HashMap, HashSet},
+    fmt, iter,
     sync::{Arc, OnceLock},
 };
 
-/// A snapshot of the contracts in a directory.
+/// The number of codes whose results an index keeps.
+const RESULTS_MAX: usize = 16_384;
+
+/// A list of contracts that never changes, with the results of earlier searches.
 #[derive(Debug, Default)]
-pub struct Project {
-    /// `None` for a node without artifacts.
-    dir: Option<Artifacts>,
-    files: Vec<Listed>,
-    contracts: Vec<Compiled>,
+pub struct Index {
+    contracts: Vec<Arc<Compiled>>,
+    /// The position for the hash of a code or init code.
+    results: Mutex<HashMap<(B256, bool), Option<usize>>>,
+    /// The positions of the contracts with a function or an error.
+    selectors: OnceLock<HashMap<Selector, Vec<usize>>>,
 }
 
-/// A contract of a project.
-#[derive(Debug)]
-pub(crate) struct Compiled {
-    pub(crate) name: String,
-    pub(crate) abi: Abi,
-    path: String,
-    code: Templates,
-    /// Read lazily, because a build file may have hundreds of megabytes.
-    maps: OnceLock<Option<Maps>>,
-}
-
-#[derive(Debug)]
-struct Maps {
-    creation: Option<String>,
-    runtime: Option<String>,
-    sources: BTreeMap<u32, Source>,
-}
-
-impl Artifacts {
-    /// Returns the contracts that are currently in the directory. Files that are not artifacts are skipped.
-    pub fn project(&self) -> Arc<Project> {
-        let dir = Self::new(self.root(), self.limit);
-        let files = dir.list();
-        let known = Arc::clone(&self.project.lock());
-        if known.files == files {
-            return known;
+impl Index {
+    /// Creates an index. Of two contracts with the same name and code, the first one is found.
+    pub fn new(contracts: Vec<Arc<Compiled>>) -> Self {
+        Self {
+            contracts,
+            ..Self::default()
         }
-        let compiled = |Listed { path, .. }: &Listed| {
-            let file = parse(path, &dir.text(path).ok()?).ok()?;
-            Some(Compiled {
-                name: file.name(path),
-                abi: Abi::new(&file.abi),
-                path: path.clone(),
-                code: Templates::of(&file),
-                maps: OnceLock::new(),
-            })
-        };
-        let project = Arc::new(Project {
-            contracts: files.iter().filter_map(compiled).collect(),
-            dir: Some(dir),
-            files,
-        });
-        *self.project.lock() = Arc::clone(&project);
-        project
     }
-}
 
-impl Project {
-    pub(crate) fn contracts(&self) -> &[Compiled] {
+    /// Returns all contracts.
+    pub fn contracts(&self) -> &[Arc<Compiled>] {
         &self.contracts
     }
 
     /// Returns the contract with this code or init code, unless contracts of different names match.
-    pub(crate) fn contract(&self, code: &[u8], is_creation: bool) -> Option<&Compiled> {
-        let mut found =
-            (self.contracts.iter()).filter(|contract| contract.code.fit(code, is_creation));
-        let first = found.next()?;
-        found.all(|other| other.name == first.name).then_some(first)
+    pub fn find(&self, code: &[u8], is_creation: bool) -> Option<&Arc<Compiled>> {
+        if self.contracts.is_empty() {
+            return None;
+        }
+        let key = (keccak256(code), is_creation);
+        let known = self.results.lock().get(&key).copied();
+        let position = known.unwrap_or_else(|| {
+            let position = self.search(code, is_creation);
+            let mut results = self.results.lock();
+            if results.len() >= RESULTS_MAX {
+                results.clear();
+            }
+            results.insert(key, position);
+            position
+        });
+        self.contracts.get(position?)
+    }
+
+    fn search(&self, code: &[u8], is_creation: bool) -> Option<usize> {
+        let contracts = self.contracts.iter().enumerate();
+        let mut found = contracts.filter(|(_, contract)| contract.code.fit(code, is_creation));
+        let (position, first) = found.next()?;
+        (found.all(|(_, other)| other.name == first.name)).then_some(position)
+    }
+
+    fn declaring(&self, selector: Selector) -> impl Iterator<Item = &Compiled> {
+        let selectors = self.selectors.get_or_init(|| {
+            let mut selectors = HashMap::<Selector, Vec<usize>>::new();
+            for (position, contract) in self.contracts.iter().enumerate() {
+                for selector in contract.abi.selectors() {
+                    selectors.entry(selector).or_default().push(position);
+                }
+            }
+            selectors
+        });
+        let positions = selectors.get(&selector).into_iter().flatten();
+        positions.map(|position| &*self.contracts[*position])
+    }
+}
+
+/// Searches for a code or an init code that no index has. The address is that of the code.
+type Search = Box<dyn Fn(&[u8], bool, Option<Address>) -> Option<Arc<Compiled>> + Send + Sync>;
+
+/// The contracts that a node knows, for the time of one request. Its methods may read files, or wait for a server.
+#[derive(Default)]
+pub struct Project {
+    /// The contracts in the directories of artifacts.
+    compiled: Arc<Index>,
+    /// The contracts that the cluster remembers, the newest first.
+    remembered: Arc<Index>,
+    search: Option<Search>,
+    /// The results of `search`. A list that only grows can lend them as long as the project lives.
+    searched: OnceLock<Box<Searched>>,
+}
+
+struct Searched {
+    contract: Arc<Compiled>,
+    next: OnceLock<Box<Self>>,
+}
+
+impl fmt::Debug for Project {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Project({} contracts)", self.contracts().count())
+    }
+}
+
+impl Project {
+    /// Joins the contracts in files and those that the cluster remembers.
+    pub fn new(compiled: Arc<Index>, remembered: Arc<Index>) -> Self {
+        Self {
+            compiled,
+            remembered,
+            ..Self::default()
+        }
+    }
+
+    /// Sets what is asked about an unknown code: it gets the code, whether that is an init code, and its address.
+    #[must_use]
+    pub fn searching(
+        self,
+        search: impl Fn(&[u8], bool, Option<Address>) -> Option<Arc<Compiled>> + Send + Sync + 'static,
+    ) -> Self {
+        Self {
+            search: Some(Box::new(search)),
+            ..self
+        }
+    }
+
+    /// Returns the contract with this code, or with this init code, which ends with arguments.
+    pub fn contract(&self, code: &[u8], is_creation: bool) -> Option<&Compiled> {
+        self.find(code, is_creation, None)
+    }
+
+    /// Returns the contract with the code that is at an address; without an address, with an init code. Unlike
+    /// [`Self::contract`], this also finds the live contracts of a fork.
+    pub fn contract_at(&self, code: &[u8], address: Option<Address>) -> Option<&Compiled> {
+        self.find(code, address.is_none(), address)
     }
 
     /// Returns the source map of a contract's code or init code, with the sources by number.
+    #[allow(clippy::unused_self)]
     pub(crate) fn source_map<'a>(
         &self,
         contract: &'a Compiled,
         is_creation: bool,
     ) -> Option<(&'a str, &'a BTreeMap<u32, Source>)> {
-        let maps = contract.maps.get_or_init(|| {
-            let found = self.dir.as_ref()?.sources(&contract.path).ok()?;
-            let outlined =
-                |(id, (path, text)): (u32, (String, String))| (id, Source::new(&path, text));
-            Some(Maps {
-                creation: found.creation,
-                runtime: found.runtime,
-                sources: found.texts.into_iter().map(outlined).collect(),
-            })
-        });
-        let maps = maps.as_ref()?;
-        let map = if is_creation {
-            &maps.creation
-        } else {
-            &maps.runtime
-        };
-        Some((map.as_deref()?, &maps.sources))
+        contract.source_map(is_creation)
     }
-}
 
-impl Compiled {
-    /// Returns the sources that [`Project::source_map`] has read.
-    pub(crate) fn sources(&self) -> impl Iterator<Item = &Source> {
-        let maps = self.maps.get().into_iter().flatten();
-        maps.flat_map(|maps| maps.sources.values())
+    fn find(&self, code: &[u8], is_creation: bool, address: Option<Address>) -> Option<&Compiled> {
+        if code.is_empty() {
+            return None;
+        }
+        let found = [&self.compiled, &self.remembered].map(|index| index.find(code, is_creation));
+        match found {
+            // The files are newer, but their sources may have changed since the compilation.
+            [Some(compiled), Some(_)] if compiled.is_complete() => Some(&**compiled),
+            [_, Some(contract)] | [Some(contract), None] => Some(&**contract),
+            [None, None] => {
+                let search = self.search.as_ref()?;
+                Some(self.keep(&search(code, is_creation, address)?))
+            }
+        }
+    }
+
+    fn keep(&self, contract: &Arc<Compiled>) -> &Compiled {
+        let mut place = &self.searched;
+        loop {
+            let kept = place.get_or_init(|| {
+                Box::new(Searched {
+                    contract: Arc::clone(contract),
+                    next: OnceLock::new(),
+                })
+            });
+            if Arc::ptr_eq(&kept.contract, contract) {
+                return &kept.contract;
+            }
+            place = &kept.next;
+        }
+    }
+
+    fn searched(&self) -> impl Iterator<Item = &Compiled> {
+        let all = iter::successors(self.searched.get(), |kept| kept.next.get());
+        all.map(|kept| &*kept.contract)
+    }
+
+    /// Returns all contracts, those in files first. One that is also remembered comes twice; see [`Self::all`].
+    pub fn contracts(&self) -> impl Iterator<Item = &Compiled> {
+        let indexed = self.compiled.contracts.iter();
+        let indexed = indexed.chain(&self.remembered.contracts);
+        indexed.map(|contract| &**contract).chain(self.searched())
+    }
+
+    /// Returns each contract once. Older versions of a contract follow the newest one.
+    pub fn all(&self) -> Vec<&Compiled> {
+        let (mut all, mut seen) = (Vec::new(), HashSet::new());
+        for contract in self.contracts() {
+            if seen.insert((&contract.name, &contract.source, &contract.code)) {
+                all.push(contract);
+            }
+        }
+        all
+    }
+
+    /// Returns the contracts that may have a function or an error whose selector begins the data.
+    pub fn declaring(&self, data: &[u8]) -> impl Iterator<Item = &Compiled> + use<'_> {
+        let selector = data.first_chunk::<4>().copied().map(Selector::new);
+        let indexes = [&self.compiled, &self.remembered].into_iter();
+        let indexes = indexes.filter_map(move |index| Some((index, selector?)));
+        (indexes.flat_map(|(index, selector)| index.declaring(selector))).chain(self.searched())
     }
 }

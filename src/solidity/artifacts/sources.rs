@@ -3,52 +3,25 @@
 //! Foundry's artifacts contain the maps. The numbers of their sources are in `build-info/` and the texts in the
 //! project; hashes in the metadata prove that a text was compiled. Hardhat keeps everything in `build-info/`.
 
-use super::{ArtifactError, Artifacts, Code, File, Metadata, parse, read_file};
-use alloy::primitives::{hex, keccak256};
-use praline_chain::limits::Limit;
-use serde::Deserialize;
-use std::{
-    collections::{BTreeMap, BTreeSet, HashMap},
-    fs,
-    path::{Path, PathBuf},
-    time::SystemTime,
+use super::{
+    ArtifactError, Artifacts, Bundle, Code, File, Metadata, Record, builds::Build, parse, read_file,
 };
+use alloy::primitives::{hex, keccak256};
+use serde::Deserialize;
+use serde_json::Value;
+use std::{collections::BTreeMap, path::Path, sync::Arc};
 
 /// The number of parent directories that are searched for the project's root.
 const PROJECT_DEPTH: usize = 4;
 
-/// The used fields of a build file.
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct Build {
-    input: Input,
-    output: Output,
-    /// Foundry's sources by number.
-    source_id_to_path: HashMap<String, String>,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct Input {
-    sources: HashMap<String, SourceText>,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct SourceText {
-    content: Option<String>,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct Output {
-    contracts: HashMap<String, HashMap<String, Contract>>,
-    sources: HashMap<String, SourceId>,
-}
-
+/// The used fields of the compiler's output for a contract.
 #[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
 struct Contract {
     evm: Evm,
+    metadata: Option<String>,
+    #[serde(default)]
+    storage_layout: Value,
 }
 
 #[derive(Deserialize)]
@@ -56,11 +29,6 @@ struct Contract {
 struct Evm {
     bytecode: Option<Code>,
     deployed_bytecode: Option<Code>,
-}
-
-#[derive(Deserialize)]
-struct SourceId {
-    id: u32,
 }
 
 /// A contract's source maps, and the source files to which they refer.
@@ -78,74 +46,112 @@ pub struct Sources {
 impl Artifacts {
     /// Reads the source maps of an artifact, and the texts that they name.
     pub fn sources(&self, path: &str) -> Result<Sources, ArtifactError> {
-        let text = self.text(path)?;
-        let file = parse(path, &text)?;
-        let found = match &file.metadata {
-            Some(_) => self.of_foundry(file),
-            None if file.schema_version.is_some() => self.of_truffle(path),
-            None => self.of_hardhat(path, &file)?,
-        };
-        let mut sources = found.ok_or_else(|| ArtifactError::NoSourceMap(path.to_owned()))?;
-        let mut used = numbers(sources.creation.as_ref());
-        used.append(&mut numbers(sources.runtime.as_ref()));
-        sources.texts.retain(|id, _| used.contains(id));
-        Ok(sources)
-    }
-
-    fn of_foundry(&self, file: File) -> Option<Sources> {
-        let own = (file.id?, file.target()?.0.to_owned());
-        let metadata = file.metadata?;
-        let paths = self
-            .paths_of_build(&own)
-            .unwrap_or_else(|| BTreeMap::from([own]));
-        let read = |(id, path): (u32, String)| {
-            let text = self.source(&path, &metadata)?;
-            Some((id, (path, text)))
-        };
-        Some(Sources {
-            creation: file.bytecode.and_then(Code::source_map),
-            runtime: file.deployed_bytecode.and_then(Code::source_map),
-            texts: paths.into_iter().filter_map(read).collect(),
+        let file = parse(path, &self.text(path)?)?;
+        let mut bundle = file.bundle(path);
+        self.complete(path, &file, &mut bundle)?;
+        let texts = bundle.mapped();
+        let texts = texts.map(|(id, path, _, text)| (id, (path.to_owned(), text.to_owned())));
+        let texts = texts.collect();
+        let (creation, runtime) = (bundle.record.source_map, bundle.record.deployed_source_map);
+        if creation.is_none() && runtime.is_none() {
+            return Err(ArtifactError::NoSourceMap(path.to_owned()));
+        }
+        Ok(Sources {
+            creation,
+            runtime,
+            texts,
         })
     }
 
-    /// Returns the sources by number, from the newest build in which a source has this number.
-    fn paths_of_build(&self, (id, path): &(u32, String)) -> Option<BTreeMap<u32, String>> {
-        let mut builds: Vec<(SystemTime, PathBuf)> = fs::read_dir(self.root().join("build-info"))
-            .ok()?
-            .flatten()
-            .filter_map(|entry| Some((entry.metadata().ok()?.modified().ok()?, entry.path())))
-            .collect();
-        builds.sort();
-        builds.iter().rev().find_map(|(_, file)| {
-            let build: Build = read_json(file, self.limit)?;
-            let paths = build.source_id_to_path;
-            (paths.get(&id.to_string()) == Some(path)).then(|| {
-                let numbers = paths.into_iter();
-                numbers
-                    .filter_map(|(id, path)| Some((id.parse().ok()?, path)))
-                    .collect()
-            })
+    /// Reads an artifact, with those of its maps and sources that can be read.
+    pub(super) fn bundle(&self, path: &str) -> Result<Bundle, ArtifactError> {
+        let file = parse(path, &self.text(path)?)?;
+        let mut bundle = file.bundle(path);
+        let has_sources = self.complete(path, &file, &mut bundle).unwrap_or(false);
+        bundle.is_complete = has_sources && bundle.record.deployed_source_map.is_some();
+        Ok(bundle)
+    }
+
+    /// Adds what other files have about an artifact. Returns whether all sources were found.
+    fn complete(
+        &self,
+        path: &str,
+        file: &File,
+        bundle: &mut Bundle,
+    ) -> Result<bool, ArtifactError> {
+        Ok(match file.foundry_metadata() {
+            Some(metadata) => self.of_foundry(path, file, &metadata, bundle),
+            None if file.schema_version.is_some() => self.of_truffle(path, bundle).is_some(),
+            None => self.of_hardhat(path, file, bundle)?,
         })
     }
 
-    /// Returns the text of a source in the project, if its hash is that of the compiled text.
-    fn source(&self, path: &str, metadata: &Metadata) -> Option<String> {
-        let expected = &metadata.sources.get(path)?.keccak256;
-        let root = self.root().canonicalize().ok()?;
+    fn of_foundry(
+        &self,
+        path: &str,
+        file: &File,
+        metadata: &Metadata,
+        bundle: &mut Bundle,
+    ) -> bool {
+        let own = bundle.record.source.clone().zip(file.id);
+        let build = (own.as_ref()).and_then(|own| self.foundry_build(path, own, metadata));
+        for (source, expected) in &metadata.sources {
+            let id = match (&build, &own) {
+                (Some(build), _) => build.ids.get(source).copied(),
+                (None, Some((own, id))) if own == source => Some(*id),
+                _ => None,
+            };
+            if let Some(text) = self.source(source, &expected.keccak256) {
+                bundle.add_source(source.clone(), id, text);
+            }
+        }
+        let sources = &bundle.record.sources;
+        sources.len() == metadata.sources.len() && sources.values().all(|file| file.id.is_some())
+    }
+
+    /// Returns the build of an artifact of Foundry. Several builds may give its source the same number, and its imports
+    /// other ones, so the one that was written at the same time is preferred.
+    fn foundry_build(
+        &self,
+        path: &str,
+        (source, id): &(String, u32),
+        metadata: &Metadata,
+    ) -> Option<Arc<Build>> {
+        let written = self.modified(path)?;
+        let mut builds = self.builds();
+        builds.sort_by_key(|(_, time)| {
+            (time.duration_since(written)).unwrap_or_else(|earlier| earlier.duration())
+        });
+        let builds = builds.iter();
+        let mut builds = builds.filter_map(|(path, _)| self.build(path).ok().flatten());
+        builds.find(|build| {
+            let mut imported = metadata.sources.keys();
+            build.ids.get(source) == Some(id) && imported.all(|path| build.ids.contains_key(path))
+        })
+    }
+
+    /// Returns the text of a source in the project, if it has the hash of the compiled text.
+    fn source(&self, path: &str, hash: &str) -> Option<String> {
+        let root = self.root.canonicalize().ok()?;
         let dirs = root.ancestors().take(PROJECT_DEPTH);
         let inside = inside_project(path, root.parent()?)?;
         dirs.filter(|dir| dir.parent().is_some()).find_map(|dir| {
             let text = read_file(&dir.join(&inside), path, self.limit).ok()?;
-            let is_compiled = hex::encode_prefixed(keccak256(&text)) == *expected;
-            String::from_utf8(text).ok().filter(|_| is_compiled)
+            let text = String::from_utf8(text).ok()?;
+            let is_compiled = |text: &String| hex::encode_prefixed(keccak256(text)) == hash;
+            // Foundry converts the line ends of Windows before it compiles.
+            [text.replace("\r\n", "\n"), text]
+                .into_iter()
+                .find(is_compiled)
         })
     }
 
-    fn of_hardhat(&self, path: &str, file: &File) -> Result<Option<Sources>, ArtifactError> {
-        let Some((source, name)) = file.target() else {
-            return Ok(None);
-        };
+    fn of_hardhat(
+        &self,
+        path: &str,
+        file: &File,
+        bundle: &mut Bundle,
+    ) -> Result<bool, ArtifactError> {
         let (input, output) = match &file.build_info_id {
             Some(id) => (
                 format!("build-info/{id}.json"),
@@ -153,36 +159,41 @@ impl Artifacts {
             ),
             None => match self.build_of(path) {
                 Some(build) => (build.clone(), build),
-                None => return Ok(None),
+                None => return Ok(false),
             },
         };
-        let Some(mut build) = self.build(&output)? else {
-            return Ok(None);
+        let own = file
+            .input_source_name
+            .as_ref()
+            .or(file.source_name.as_ref());
+        let (Some(own), Some(output)) = (own, self.build(&output)?) else {
+            return Ok(false);
         };
-        if input != output {
-            build.input = self.build(&input)?.unwrap_or_default().input;
+        let Some(contract) = self.contract_in::<Contract>(&output, own, &bundle.record.name) else {
+            return Ok(false);
+        };
+        let record = &mut bundle.record;
+        record.source_map = contract.evm.bytecode.as_ref().and_then(Code::source_map);
+        let deployed = contract.evm.deployed_bytecode.as_ref();
+        record.deployed_source_map = deployed.and_then(Code::source_map);
+        record.metadata = contract.metadata;
+        if !contract.storage_layout.is_null() {
+            record.storage_layout = contract.storage_layout;
         }
-        let source = file.input_source_name.as_deref().unwrap_or(source);
-        let contract = build.output.contracts.get_mut(source);
-        let Some(contract) = contract.and_then(|contracts| contracts.remove(name)) else {
-            return Ok(None);
+        let (mapped, imported) = (record.mapped_ids(), imports(record));
+        let Some(input) = self.build(&input)? else {
+            return Ok(false);
         };
-        let mut texts = BTreeMap::new();
-        for (path, SourceId { id }) in build.output.sources {
-            if let Some(text) = build
-                .input
-                .sources
-                .remove(&path)
-                .and_then(|source| source.content)
-            {
-                texts.insert(id, (path, text));
+        let mut has_sources = true;
+        for (source, id) in &output.ids {
+            if source == own || mapped.contains(id) || imported.sources.contains_key(source) {
+                match self.source_in(&input, source) {
+                    Some(text) => bundle.add_source(source.clone(), Some(*id), text),
+                    None => has_sources = false,
+                }
             }
         }
-        Ok(Some(Sources {
-            creation: contract.evm.bytecode.and_then(Code::source_map),
-            runtime: contract.evm.deployed_bytecode.and_then(Code::source_map),
-            texts,
-        }))
+        Ok(has_sources)
     }
 
     /// Returns the build of an artifact of Hardhat 2.
@@ -198,34 +209,12 @@ impl Artifacts {
         let name = Path::new(&debug.build_info).file_name()?.to_str()?;
         Some(format!("build-info/{name}"))
     }
-
-    fn build(&self, path: &str) -> Result<Option<Build>, ArtifactError> {
-        match self.text(path) {
-            Ok(text) => {
-                serde_json::from_slice(&text)
-                    .map(Some)
-                    .map_err(|source| ArtifactError::Parse {
-                        path: path.to_owned(),
-                        source,
-                    })
-            }
-            Err(ArtifactError::Unknown(_)) => Ok(None),
-            Err(error) => Err(error),
-        }
-    }
 }
 
-fn read_json<T: for<'a> Deserialize<'a>>(path: &Path, limit: Limit) -> Option<T> {
-    let text = read_file(path, "", limit).ok()?;
-    serde_json::from_slice(&text).ok()
-}
-
-/// Returns the source numbers in a map: the third field of its entries (`start:length:source:jump`).
-fn numbers(map: Option<&String>) -> BTreeSet<u32> {
-    let entries = map.into_iter().flat_map(|map| map.split(';'));
-    entries
-        .filter_map(|entry| entry.split(':').nth(2)?.parse().ok())
-        .collect()
+/// Returns a record's metadata, which names all imported sources.
+fn imports(record: &Record) -> Metadata {
+    let text = record.metadata.as_deref().unwrap_or_default();
+    serde_json::from_str(text).unwrap_or_default()
 }
 
 /// Returns the path of a source in a form that cannot leave a directory. A leading `..` is dropped, because the

@@ -3,6 +3,7 @@
 use super::*;
 use alloy::primitives::{hex, keccak256};
 use serde_json::json;
+use std::sync::Arc;
 
 const SOURCE: &str = "contract A {\n    error No();\n}\n";
 
@@ -144,9 +145,10 @@ fn no_other_file_can_be_named() {
 fn the_artifacts_of_a_hardhat_project_are_found_after_its_compilation() {
     let project = Project::new(&[("test/deep/a.json", json!({}))]);
     let inside = project.0.path().join("test/deep");
-    assert!(Artifacts::of_hardhat_project(&inside, DEFAULT_LIMIT).is_none());
+    assert!(project_around(&inside).is_none());
     project.write("hardhat.config.ts", "");
-    let artifacts = Artifacts::of_hardhat_project(&inside, DEFAULT_LIMIT).unwrap();
+    let found = project_around(&inside).unwrap().to_owned();
+    let artifacts = Directories::new(found, DEFAULT_LIMIT);
     let compile = |dir: &str, name: &str| {
         project.write(&format!("{dir}/build-info/1.json"), "{}");
         project.write(&format!("{dir}/{name}"), "{}");
@@ -157,4 +159,76 @@ fn the_artifacts_of_a_hardhat_project_are_found_after_its_compilation() {
     assert_eq!(compile("abis", "Any.json"), ["Any.json"]);
     assert_eq!(compile("build/artifacts", "Moved.json"), ["Moved.json"]);
     assert_eq!(compile("artifacts", "Default.json"), ["Default.json"]);
+}
+
+fn names(index: &Index) -> Vec<&str> {
+    let contracts = index.contracts().iter();
+    contracts.map(|contract| contract.name.as_str()).collect()
+}
+
+fn plain(code: &str) -> Value {
+    json!({"abi": [], "bytecode": "0x", "deployedBytecode": code})
+}
+
+#[test]
+fn each_tool_of_a_project_has_its_directory() {
+    let project = Project::new(&[
+        ("forge/built/A.sol/A.json", plain("0x01")),
+        ("forge/built/build-info/1.json", json!({})),
+        ("out/Stale.json", plain("0x04")),
+        ("artifacts/B.sol/B.json", plain("0x02")),
+        ("build/contracts/C.json", plain("0x03")),
+    ]);
+    let config = "[profile.ci]\nout = 'out'\n[profile.default] # all\noutput = 'x'\n out = \"forge/built\" # here";
+    project.write("foundry.toml", config);
+    project.write("hardhat.config.cjs", "");
+    project.write("truffle-config.js", "");
+    let directories = Directories::new(project.0.path().to_owned(), DEFAULT_LIMIT);
+    assert_eq!(names(&directories.index()), ["A", "B", "C"]);
+    assert_eq!(directories.read("C.json").unwrap().name, "C");
+}
+
+#[test]
+fn the_directory_is_listed_after_a_compilation_and_once_for_each_unknown_code() {
+    let project = Project::new(&[("out/A.sol/A.json", plain("0x01"))]);
+    let directories = Directories::new(project.0.path().join("out"), DEFAULT_LIMIT);
+    let first = directories.index();
+    assert!(directories.find_new(&[9], false).is_none());
+    // A file in a subdirectory does not change the directory's own time.
+    project.write("out/A.sol/B.json", &plain("0x02").to_string());
+    project.write("out/A.sol/C.json", &plain("0x09").to_string());
+    assert_eq!(names(&directories.index()), ["A"]);
+    assert!(directories.find_new(&[9], false).is_none());
+    assert_eq!(directories.find_new(&[2], false).unwrap().name, "B");
+    let second = directories.index();
+    assert_eq!(names(&second), ["A", "B", "C"]);
+    let [before, after] = [&first, &second].map(|index| &index.contracts()[0]);
+    assert!(Arc::ptr_eq(before, after), "an unchanged file is read once");
+    project.write("out/A.sol/D.json", &plain("0x04").to_string());
+    project.write("out/build-info/1.json", "{}");
+    assert_eq!(names(&directories.index()), ["A", "B", "C", "D"]);
+    fs::remove_dir_all(project.0.path().join("out")).unwrap();
+    assert!(directories.index().contracts().is_empty());
+}
+
+#[test]
+fn a_remembered_contract_has_its_sources_after_they_have_changed() {
+    let project = foundry();
+    let open = || Directories::new(project.0.path().join("out"), DEFAULT_LIMIT).index();
+    let bundle = open().contracts()[0].bundle().unwrap();
+    assert!(bundle.is_complete);
+    // These bytes are in archives.
+    let hash = keccak256(SOURCE);
+    let metadata = Value::from(bundle.record.metadata.clone());
+    let expected = format!(
+        r#"{{"name":"A","source":"src/A.sol","abi":{},"bytecode":"0x6001","deployedBytecode":"0x01","sourceMap":"0:5:1:-:0","deployedSourceMap":"1:2:1:-:0;;3:1:0","storageLayout":null,"metadata":{metadata},"sources":{{"src/A.sol":{{"id":1,"hash":"{hash}"}}}}}}"#,
+        bundle.record.abi
+    );
+    assert_eq!(String::from_utf8(bundle.record.encode()).unwrap(), expected);
+    project.write("src/A.sol", &SOURCE.replace("No", "Yes"));
+    let remembered = Index::new(vec![Arc::new(Compiled::from(bundle))]);
+    let known = super::Project::new(open(), Arc::new(remembered));
+    let contract = known.contract(&[1], false).unwrap();
+    assert_eq!(contract.source_map(false).unwrap().1[&1].text, SOURCE);
+    assert_eq!(known.all().len(), 1);
 }

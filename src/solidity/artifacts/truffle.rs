@@ -3,20 +3,21 @@
 //! Each artifact has its own source, and an AST with the source's number. Imported sources are in other artifacts,
 //! which may come from another compilation with other numbers. So an import is matched by its AST id and its path.
 
-use super::{Artifacts, sources::Sources};
+use super::{Artifacts, Bundle};
 use serde::Deserialize;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-#[derive(Deserialize)]
+/// The used fields of an artifact.
+#[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
-struct File {
+pub(super) struct File {
     source: String,
     source_map: Option<String>,
     deployed_source_map: Option<String>,
     ast: Tree,
 }
 
-#[derive(Deserialize)]
+#[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Tree {
     id: u64,
@@ -27,7 +28,7 @@ struct Tree {
 }
 
 /// A declaration; only imports have the fields.
-#[derive(Deserialize)]
+#[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Import {
     source_unit: Option<u64>,
@@ -35,30 +36,33 @@ struct Import {
 }
 
 impl Artifacts {
-    pub(super) fn of_truffle(&self, path: &str) -> Option<Sources> {
-        let read =
-            |path: &str| -> Option<File> { serde_json::from_slice(&self.text(path).ok()?).ok() };
-        let mut own = read(path)?;
-        let (creation, runtime) = (own.source_map.take(), own.deployed_source_map.take());
-        let all = self
-            .list()
-            .into_iter()
-            .filter_map(|listed| read(&listed.path));
-        let mut others: BTreeMap<_, _> = all
+    pub(super) fn of_truffle(&self, path: &str, bundle: &mut Bundle) -> Option<()> {
+        let read = |path: &str| {
+            let parsed = self.parsed(&self.truffle, path, |text| serde_json::from_slice(text));
+            parsed.ok()
+        };
+        let own = read(path)?;
+        let record = &mut bundle.record;
+        record.source_map.clone_from(&own.source_map);
+        (record.deployed_source_map).clone_from(&own.deployed_source_map);
+        let own_path = own.ast.absolute_path.as_str();
+        record.source = Some(own_path.trim_start_matches("project:/").to_owned());
+        let all = self.list().into_iter();
+        let mut others: BTreeMap<_, _> = (all.filter_map(|listed| read(&listed.path)))
             .map(|file| ((file.ast.id, file.ast.absolute_path.clone()), file))
             .collect();
-        let (mut texts, mut pending) = (BTreeMap::new(), vec![own]);
-        while let Some(File { source, ast, .. }) = pending.pop() {
-            let imported =
-                |import: Import| others.remove(&(import.source_unit?, import.absolute_path?));
-            pending.extend(ast.nodes.into_iter().filter_map(imported));
-            let number = ast.src.rsplit(':').next()?.parse().ok()?;
-            texts.entry(number).or_insert((ast.absolute_path, source));
+        let (mut ids, mut pending) = (BTreeSet::new(), vec![own]);
+        while let Some(file) = pending.pop() {
+            let imported = |import: &Import| {
+                others.remove(&(import.source_unit?, import.absolute_path.clone()?))
+            };
+            pending.extend(file.ast.nodes.iter().filter_map(imported));
+            let id: u32 = file.ast.src.rsplit(':').next()?.parse().ok()?;
+            if ids.insert(id) {
+                let path = file.ast.absolute_path.clone();
+                bundle.add_source(path, Some(id), file.source.clone());
+            }
         }
-        Some(Sources {
-            creation,
-            runtime,
-            texts,
-        })
+        Some(())
     }
 }

@@ -9,12 +9,12 @@ use crate::{
         format::{self, Json},
     },
 };
-use praline_solidity::{ArtifactError, Artifacts};
+use praline_solidity::{ArtifactError, Directories};
 
 pub(super) const METHODS: &[Method] = methods![
     names "cluster_artifacts" => list;
     names "cluster_artifact" => artifact;
-    admin beside_reads "cluster_artifactSources" => sources;
+    names beside_reads "cluster_artifactSources" => sources;
 ];
 
 impl From<ArtifactError> for RpcError {
@@ -25,7 +25,7 @@ impl From<ArtifactError> for RpcError {
 
 /// Lists artifacts as `[{path, modified}]`, with `modified` in Unix milliseconds; empty without a directory.
 async fn list(call: Call) -> RpcResult {
-    let listed = match call.node.artifacts.clone() {
+    let listed = match call.node.contracts.directories().cloned() {
         Some(artifacts) => call.run(move || Ok(artifacts.list())).await?,
         None => Vec::new(),
     };
@@ -34,22 +34,22 @@ async fn list(call: Call) -> RpcResult {
 
 /// Returns an artifact as `{path, name, source, abi, bytecode, storageLayout}`.
 async fn artifact(call: Call, path: String) -> RpcResult {
-    read(&call, path, Artifacts::read, format::solidity::artifact).await
+    read(&call, path, Directories::read, format::solidity::artifact).await
 }
 
 /// Returns solc's source maps of the creation code and the runtime code, with their sources: `{creation, runtime,
 /// sources: {number: {path, text}}}`.
 async fn sources(call: Call, path: String) -> RpcResult {
-    read(&call, path, Artifacts::sources, format::solidity::sources).await
+    read(&call, path, Directories::sources, format::solidity::sources).await
 }
 
 async fn read<T: 'static>(
     call: &Call,
     path: String,
-    read: fn(&Artifacts, &str) -> Result<T, ArtifactError>,
+    read: fn(&Directories, &str) -> Result<T, ArtifactError>,
     write: fn(&T) -> Json,
 ) -> RpcResult {
-    let artifacts = call.node.artifacts.clone().ok_or_else(|| {
+    let artifacts = call.node.contracts.directories().cloned().ok_or_else(|| {
         RpcError::server("this node has no artifacts; start it with `--artifacts DIR`")
     })?;
     call.run(move || Ok(write(&read(&artifacts, &path)?))).await

@@ -4,7 +4,7 @@
 use crate::{
     context::{
         call::{Call, RpcResult},
-        failures::{of_call, of_transaction, project},
+        failures::{of_call, of_transaction},
     },
     methods::{
         forked::with_facts,
@@ -24,9 +24,9 @@ use praline_solidity::locate;
 use std::sync::Arc;
 
 pub(super) const METHODS: &[Method] = methods![
-    admin beside_reads own "debug_stackTrace" => stack_trace;
-    admin beside_reads "cluster_failedCalls" => failed_calls;
-    admin beside_reads "cluster_sourceLines" => source_lines;
+    names beside_reads own "debug_stackTrace" => stack_trace;
+    names beside_reads "cluster_failedCalls" => failed_calls;
+    names beside_reads "cluster_sourceLines" => source_lines;
 ];
 
 /// The hash of a transaction, or a call.
@@ -80,14 +80,7 @@ async fn failed_calls(call: Call) -> RpcResult {
 async fn source_lines(call: Call, code: Bytes, is_creation: bool, counters: Vec<u64>) -> RpcResult {
     let limit = call.node.limits.source_positions(call.group());
     limit.check(counters.len(), "instructions")?;
-    let artifacts = call.node.artifacts.clone();
-    let find = move || {
-        Ok(locate(
-            &project(artifacts.as_ref()),
-            &code,
-            is_creation,
-            &counters,
-        ))
-    };
+    let contracts = Arc::clone(&call.node.contracts);
+    let find = move || Ok(locate(&contracts.project(), &code, is_creation, &counters));
     Ok(format::solidity::locations(&call.run(find).await?))
 }

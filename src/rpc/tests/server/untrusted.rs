@@ -183,12 +183,12 @@ async fn table(columns: &[Column]) -> String {
         ),
         ("the same, `--no-cheats`", Access::Cheat, false),
         (
-            "change members or the leader, import blocks or private keys, read sources, order faults (`--allow-faults`)",
+            "change members or the leader, import blocks or private keys, order faults (`--allow-faults`)",
             Access::Admin,
             true,
         ),
         (
-            "read the names and ABIs of `--artifacts`",
+            "read the names, sources and stack traces of contracts",
             Access::Names,
             true,
         ),

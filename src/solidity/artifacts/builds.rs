@@ -1,0 +1,173 @@
+//! Reads the files of `build-info/`.
+//!
+//! One may have hundreds of megabytes. It is parsed once, for the positions of its contracts and sources, and these are
+//! read when they are needed.
+
+use super::{ArtifactError, Artifacts};
+use parking_lot::Mutex;
+use serde::{Deserialize, de::DeserializeOwned};
+use serde_json::value::RawValue;
+use std::{
+    collections::HashMap,
+    fs,
+    io::{Read as _, Seek as _, SeekFrom},
+    ops::Range,
+    sync::Arc,
+    time::SystemTime,
+};
+
+/// The table of contents of a build file.
+#[derive(Debug)]
+pub(super) struct Build {
+    /// The path in the directory.
+    path: String,
+    /// The number of each source, by path.
+    pub(super) ids: HashMap<String, u32>,
+    /// The position of each source's entry in the compiler's input.
+    sources: HashMap<String, Range<usize>>,
+    /// The position of each contract's output, by path and name.
+    contracts: HashMap<(String, String), Range<usize>>,
+}
+
+/// What was parsed from files, by path, each with the file's modification time.
+#[derive(Debug)]
+pub(super) struct Parsed<T>(Mutex<HashMap<String, (SystemTime, Arc<T>)>>);
+
+impl<T> Default for Parsed<T> {
+    fn default() -> Self {
+        Self(Mutex::default())
+    }
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct File<'a> {
+    #[serde(borrow)]
+    input: Input<'a>,
+    #[serde(borrow)]
+    output: Output<'a>,
+    /// Foundry's sources by number.
+    source_id_to_path: HashMap<u32, String>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Input<'a> {
+    #[serde(borrow)]
+    sources: HashMap<String, &'a RawValue>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Output<'a> {
+    #[serde(borrow)]
+    contracts: HashMap<String, HashMap<String, &'a RawValue>>,
+    sources: HashMap<String, SourceId>,
+}
+
+#[derive(Deserialize)]
+struct SourceId {
+    id: u32,
+}
+
+impl Artifacts {
+    /// Returns what `parse` makes of a file, and parses it again only after a change.
+    pub(super) fn parsed<T>(
+        &self,
+        cache: &Parsed<T>,
+        path: &str,
+        parse: impl FnOnce(&[u8]) -> Result<T, serde_json::Error>,
+    ) -> Result<Arc<T>, ArtifactError> {
+        let modified = self.modified(path).unwrap_or(SystemTime::UNIX_EPOCH);
+        // Held while a large file is parsed, so that only one thread has it in memory.
+        let mut cache = cache.0.lock();
+        if let Some((_, known)) = cache.get(path).filter(|(time, _)| *time == modified) {
+            return Ok(Arc::clone(known));
+        }
+        let value = parse(&self.text(path)?).map_err(|source| ArtifactError::Parse {
+            path: path.to_owned(),
+            source,
+        })?;
+        let value = Arc::new(value);
+        cache.retain(|path, _| self.root.join(path).exists());
+        cache.insert(path.to_owned(), (modified, Arc::clone(&value)));
+        Ok(value)
+    }
+
+    /// Returns a build, or `None` if there is no such file.
+    pub(super) fn build(&self, path: &str) -> Result<Option<Arc<Build>>, ArtifactError> {
+        match self.parsed(&self.builds, path, |text| Build::parse(path, text)) {
+            Ok(build) => Ok(Some(build)),
+            Err(ArtifactError::Unknown(_)) => Ok(None),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Returns the paths of all builds, with their modification times.
+    pub(super) fn builds(&self) -> Vec<(String, SystemTime)> {
+        let entries = fs::read_dir(self.root.join("build-info"));
+        let build = |entry: fs::DirEntry| {
+            let path = format!("build-info/{}", entry.file_name().to_str()?);
+            Some((path, entry.metadata().ok()?.modified().ok()?))
+        };
+        let entries = entries.into_iter().flatten().flatten();
+        let mut builds: Vec<_> = entries.filter_map(build).collect();
+        builds.sort();
+        builds
+    }
+
+    /// Returns the text of a source in a build's input.
+    pub(super) fn source_in(&self, build: &Build, path: &str) -> Option<String> {
+        #[derive(Deserialize)]
+        struct Entry {
+            content: String,
+        }
+        let entry: Entry = self.part(build, build.sources.get(path)?)?;
+        Some(entry.content)
+    }
+
+    /// Returns the compiler's output for a contract.
+    pub(super) fn contract_in<T: DeserializeOwned>(
+        &self,
+        build: &Build,
+        path: &str,
+        name: &str,
+    ) -> Option<T> {
+        let key = (path.to_owned(), name.to_owned());
+        self.part(build, build.contracts.get(&key)?)
+    }
+
+    fn part<T: DeserializeOwned>(&self, build: &Build, bytes: &Range<usize>) -> Option<T> {
+        let mut file = fs::File::open(self.resolve(&build.path).ok()?).ok()?;
+        file.seek(SeekFrom::Start(bytes.start as u64)).ok()?;
+        let mut text = vec![0; bytes.len()];
+        file.read_exact(&mut text).ok()?;
+        serde_json::from_slice(&text).ok()
+    }
+}
+
+impl Build {
+    fn parse(path: &str, text: &[u8]) -> Result<Self, serde_json::Error> {
+        let file: File<'_> = serde_json::from_slice(text)?;
+        let position = |part: &RawValue| {
+            let start = part.get().as_ptr().addr() - text.as_ptr().addr();
+            start..start + part.get().len()
+        };
+        let of_foundry = file.source_id_to_path.into_iter();
+        let mut ids: HashMap<_, _> = of_foundry.map(|(id, path)| (path, id)).collect();
+        ids.extend((file.output.sources.into_iter()).map(|(path, source)| (path, source.id)));
+        let mut contracts = HashMap::new();
+        for (path, named) in file.output.contracts {
+            for (name, part) in named {
+                contracts.insert((path.clone(), name), position(part));
+            }
+        }
+        let sources = file.input.sources.into_iter();
+        Ok(Self {
+            path: path.to_owned(),
+            ids,
+            sources: sources.map(|(path, part)| (path, position(part))).collect(),
+            contracts,
+        })
+    }
+}

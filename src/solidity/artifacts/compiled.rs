@@ -1,0 +1,163 @@
+//! Holds a known contract. Only its name, ABI and code are in memory; the rest is loaded at its first use.
+
+use super::{Bundle, Record, names::Templates, value};
+use crate::{abi::Abi, outline::Source};
+use serde_json::{Value, value::RawValue};
+use std::{
+    collections::BTreeMap,
+    fmt,
+    sync::{Arc, LazyLock, OnceLock},
+};
+
+/// Loads all about a contract from its files, or from the archive.
+type Load = Arc<dyn Fn() -> Option<Bundle> + Send + Sync>;
+
+/// A contract whose artifact is known.
+pub struct Compiled {
+    /// The name of the contract.
+    pub name: String,
+    /// The path of its source file in the project.
+    pub source: Option<String>,
+    pub(crate) abi: LazyLock<Abi, Box<dyn FnOnce() -> Abi + Send>>,
+    abi_json: Arc<RawValue>,
+    pub(super) code: Templates,
+    load: Load,
+    details: OnceLock<Details>,
+}
+
+#[derive(Default)]
+struct Details {
+    storage_layout: Value,
+    creation_map: Option<String>,
+    runtime_map: Option<String>,
+    sources: BTreeMap<u32, Source>,
+    is_complete: bool,
+}
+
+impl fmt::Debug for Compiled {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Compiled({})", self.name)
+    }
+}
+
+impl From<Bundle> for Compiled {
+    /// Creates a contract that has all its data in memory.
+    fn from(bundle: Bundle) -> Self {
+        let record = bundle.record.clone();
+        Self::of_record(&record, move || Some(bundle.clone()))
+    }
+}
+
+impl Compiled {
+    pub(super) fn new(
+        (name, source): (String, Option<String>),
+        abi_json: Arc<RawValue>,
+        code: Templates,
+        load: Load,
+    ) -> Self {
+        let json = Arc::clone(&abi_json);
+        let parse: Box<dyn FnOnce() -> Abi + Send> = Box::new(move || Abi::new(&value(&json)));
+        Self {
+            name,
+            source,
+            abi: LazyLock::new(parse),
+            abi_json,
+            code,
+            load,
+            details: OnceLock::new(),
+        }
+    }
+
+    /// Creates the contract of a record, which `load` reads again with its sources.
+    pub fn of_record(
+        record: &Record,
+        load: impl Fn() -> Option<Bundle> + Send + Sync + 'static,
+    ) -> Self {
+        let abi: Box<RawValue> = serde_json::value::to_raw_value(&record.abi).unwrap_or_default();
+        Self::new(
+            (record.name.clone(), record.source.clone()),
+            abi.into(),
+            Templates::new([record.bytecode.as_str(), record.deployed_bytecode.as_str()]),
+            Arc::new(load),
+        )
+    }
+
+    /// Returns a copy that loads its details again, if some were missing.
+    pub(super) fn retried(&self) -> Option<Self> {
+        self.details.get().filter(|details| !details.is_complete)?;
+        Some(Self::new(
+            (self.name.clone(), self.source.clone()),
+            Arc::clone(&self.abi_json),
+            self.code.clone(),
+            Arc::clone(&self.load),
+        ))
+    }
+
+    /// Returns the ABI as the compiler wrote it.
+    pub fn abi_json(&self) -> &RawValue {
+        &self.abi_json
+    }
+
+    /// Returns whether the contract has code, unlike an interface or an abstract contract.
+    pub fn has_code(&self) -> bool {
+        self.code.has_code()
+    }
+
+    /// Returns the length of the init code, after which a creation has the constructor's arguments.
+    pub fn creation_bytes(&self) -> usize {
+        self.code.creation_bytes()
+    }
+
+    /// Reads all that is known, with the code as hex and the texts of the sources. Nothing of it is cached. Returns
+    /// `None` if a compilation has replaced the artifact.
+    pub fn bundle(&self) -> Option<Bundle> {
+        (self.load)().filter(|Bundle { record, .. }| {
+            Templates::new([record.bytecode.as_str(), record.deployed_bytecode.as_str()])
+                == self.code
+        })
+    }
+
+    /// Returns the storage layout as the compiler wrote it, or `null`.
+    pub fn storage_layout(&self) -> &Value {
+        &self.details().storage_layout
+    }
+
+    pub(super) fn is_complete(&self) -> bool {
+        self.details().is_complete
+    }
+
+    /// Returns the source map of the code or the init code, with the sources by number.
+    pub(crate) fn source_map(&self, is_creation: bool) -> Option<(&str, &BTreeMap<u32, Source>)> {
+        let details = self.details();
+        let map = if is_creation {
+            &details.creation_map
+        } else {
+            &details.runtime_map
+        };
+        Some((map.as_deref()?, &details.sources))
+    }
+
+    /// Returns the sources to which the maps refer.
+    pub(crate) fn sources(&self) -> impl Iterator<Item = &Source> {
+        self.details().sources.values()
+    }
+
+    fn details(&self) -> &Details {
+        self.details.get_or_init(|| {
+            let Some(bundle) = self.bundle() else {
+                return Details::default();
+            };
+            let mapped = bundle.mapped();
+            let sources =
+                mapped.map(|(id, path, _, text)| (id, Source::new(path, text.to_owned())));
+            let sources = sources.collect();
+            Details {
+                sources,
+                storage_layout: bundle.record.storage_layout,
+                creation_map: bundle.record.source_map,
+                runtime_map: bundle.record.deployed_source_map,
+                is_complete: bundle.is_complete,
+            }
+        })
+    }
+}

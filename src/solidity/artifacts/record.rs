@@ -1,0 +1,113 @@
+//! Defines all that is known of a contract, in one form for every tool.
+//!
+//! *Invariant.* The JSON of a [`Record`] is a format: clusters store it, and `cluster_publish` takes it.
+
+use alloy::primitives::{B256, keccak256};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A compiled contract, with the hashes of its sources.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+#[non_exhaustive]
+pub struct Record {
+    /// The name of the contract.
+    pub name: String,
+    /// The path of its source file in the project.
+    pub source: Option<String>,
+    /// The ABI as the compiler wrote it.
+    pub abi: Value,
+    /// The init code as hex, with placeholders for libraries.
+    pub bytecode: String,
+    /// The deployed code as hex, with placeholders for libraries and zeros for immutables.
+    pub deployed_bytecode: String,
+    /// The source map of the init code.
+    pub source_map: Option<String>,
+    /// The source map of the deployed code.
+    pub deployed_source_map: Option<String>,
+    /// The storage layout as the compiler wrote it, or `null`.
+    pub storage_layout: Value,
+    /// The compiler's metadata as its exact text, whose hash is at the end of the code.
+    pub metadata: Option<String>,
+    /// The contract's file and all that it imports, by the paths that the compiler saw.
+    pub sources: BTreeMap<String, SourceFile>,
+}
+
+/// A source of a [`Record`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct SourceFile {
+    /// Its number in the source maps, if that is known.
+    pub id: Option<u32>,
+    /// The Keccak-256 of its text.
+    pub hash: B256,
+}
+
+/// A record with the texts of its sources.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Bundle {
+    /// The contract.
+    pub record: Record,
+    /// The texts, by hash.
+    pub texts: BTreeMap<B256, String>,
+    /// Whether it has the source maps, and every source that was compiled.
+    pub is_complete: bool,
+}
+
+impl Record {
+    /// Returns the stored form.
+    pub fn encode(&self) -> Vec<u8> {
+        // All keys are strings, so this cannot fail.
+        serde_json::to_vec(self).unwrap_or_default()
+    }
+
+    /// Returns the numbers of the sources in the maps: the third field of their entries (`start:length:source:jump`).
+    pub(super) fn mapped_ids(&self) -> BTreeSet<u32> {
+        let maps = [&self.source_map, &self.deployed_source_map];
+        let entries = maps.into_iter().flatten().flat_map(|map| map.split(';'));
+        entries
+            .filter_map(|entry| entry.split(':').nth(2)?.parse().ok())
+            .collect()
+    }
+}
+
+impl Bundle {
+    /// Joins a record with the texts that `text` finds by their hashes.
+    pub fn new(record: Record, mut text: impl FnMut(&B256) -> Option<String>) -> Self {
+        let hashes = record.sources.values().map(|file| file.hash);
+        let texts: BTreeMap<_, _> = hashes
+            .filter_map(|hash| Some((hash, text(&hash)?)))
+            .collect();
+        let has_texts = (record.sources.values()).all(|file| texts.contains_key(&file.hash));
+        Self {
+            is_complete: has_texts && record.deployed_source_map.is_some(),
+            record,
+            texts,
+        }
+    }
+
+    /// Adds a source.
+    pub fn add_source(&mut self, path: String, id: Option<u32>, text: String) {
+        let hash = keccak256(&text);
+        self.record.sources.insert(path, SourceFile { id, hash });
+        self.texts.insert(hash, text);
+    }
+
+    /// Returns the path and the text of each source.
+    pub fn sources(&self) -> impl Iterator<Item = (&str, &str)> {
+        let files = self.record.sources.iter();
+        files.filter_map(|(path, file)| Some((path.as_str(), self.texts.get(&file.hash)?.as_str())))
+    }
+
+    /// Returns the number, path, hash and text of each source that the maps refer to.
+    pub(super) fn mapped(&self) -> impl Iterator<Item = (u32, &str, B256, &str)> {
+        let used = self.record.mapped_ids();
+        self.record.sources.iter().filter_map(move |(path, file)| {
+            let id = file.id.filter(|id| used.contains(id))?;
+            let text = self.texts.get(&file.hash)?;
+            Some((id, path.as_str(), file.hash, text.as_str()))
+        })
+    }
+}
