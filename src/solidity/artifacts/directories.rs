@@ -123,7 +123,8 @@ impl Directories {
     /// Returns the contracts, without a listing unless there is a sign of a compilation.
     pub fn index(&self) -> Arc<Index> {
         let mut state = self.state.lock();
-        let is_stale = state.roots.is_empty()
+        // An empty project costs little to list, and Hardhat's directory may appear anywhere in it.
+        let is_stale = state.files.is_empty()
             || (state.roots.iter()).any(|(root, known)| stamp(root) != *known)
             || state.again_at.is_some_and(|at| at <= SystemTime::now());
         if is_stale {

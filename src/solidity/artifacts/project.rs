@@ -195,7 +195,7 @@ impl Project {
     pub fn all(&self) -> Vec<&Compiled> {
         let (mut all, mut seen) = (Vec::new(), HashSet::new());
         for contract in self.contracts() {
-            if seen.insert((&contract.name, &contract.source, &contract.code)) {
+            if seen.insert((&contract.name, &contract.code)) {
                 all.push(contract);
             }
         }
