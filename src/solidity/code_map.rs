@@ -10,20 +10,28 @@
 //!
 //! Recursive calls and calls through a variable give fewer frames.
 
-use crate::outline::{CONSTRUCTOR, Function, Source};
+use crate::outline::{CONSTRUCTOR, FALLBACK, Function, RECEIVE, Source};
 use std::{
     collections::{BTreeMap, HashMap},
     ops::{Range, RangeInclusive},
     ptr,
 };
 
+const SLT: u8 = 0x12;
+const SHL: u8 = 0x1b;
 const PUSH1: u8 = 0x60;
 const PUSH4: u8 = 0x63;
 const PUSH32: u8 = 0x7f;
 
 /// The instructions of a code, in order.
 #[derive(Debug)]
-pub(crate) struct CodeMap<'a>(Vec<Instruction<'a>>);
+pub(crate) struct CodeMap<'a> {
+    instructions: Vec<Instruction<'a>>,
+    pub(crate) sources: &'a BTreeMap<u32, Source>,
+    /// Whether solc's IR pipeline made the code. It alone maps its helpers to a whole contract, which otherwise has
+    /// only the dispatcher: no jump into a function, no signed comparison, and no shift to the left.
+    pub(crate) is_from_ir: bool,
+}
 
 #[derive(Debug)]
 struct Instruction<'a> {
@@ -49,6 +57,15 @@ impl Span<'_> {
         self.bytes == self.function.range
     }
 
+    /// Makes it cover the whole function.
+    pub(crate) fn widen(&mut self) {
+        self.bytes = self.function.range.clone();
+    }
+
+    pub(crate) fn is_in(&self, function: &Function) -> bool {
+        ptr::eq(self.function, function)
+    }
+
     pub(crate) fn text(&self) -> &str {
         self.source.text.get(self.bytes.clone()).unwrap_or_default()
     }
@@ -66,7 +83,7 @@ impl<'a> CodeMap<'a> {
         let mut entries = map.split(';');
         let mut fields = [None::<usize>; 3];
         let mut instructions = Vec::new();
-        let mut pc = 0;
+        let (mut pc, mut is_call, mut is_from_ir) = (0, false, false);
         while let Some(&opcode) = code.get(pc) {
             let span = entries.next().and_then(|entry| {
                 for (field, text) in fields.iter_mut().zip(entry.split(':')) {
@@ -74,9 +91,14 @@ impl<'a> CodeMap<'a> {
                         *field = text.parse().ok();
                     }
                 }
+                if let Some(jump) = entry.split(':').nth(3).filter(|jump| !jump.is_empty()) {
+                    is_call = jump == "i";
+                }
                 let [start, length, number] = fields;
                 let source = sources.get(&u32::try_from(number?).ok()?)?;
                 let bytes = start?..start?.checked_add(length?)?;
+                is_from_ir |= (is_call || matches!(opcode, SLT | SHL))
+                    && source.contracts.iter().any(|(_, at)| *at == bytes.start);
                 let function = source.function_at(&bytes)?;
                 Some(Span {
                     source,
@@ -99,17 +121,21 @@ impl<'a> CodeMap<'a> {
             });
             pc += 1 + length;
         }
-        Self(instructions)
+        Self {
+            instructions,
+            sources,
+            is_from_ir,
+        }
     }
 
     fn instructions(&self, pcs: &RangeInclusive<u32>) -> &[Instruction<'a>] {
         let first = self
-            .0
+            .instructions
             .partition_point(|instruction| instruction.pc < *pcs.start());
         let end = self
-            .0
+            .instructions
             .partition_point(|instruction| instruction.pc <= *pcs.end());
-        self.0.get(first..end).unwrap_or_default()
+        self.instructions.get(first..end).unwrap_or_default()
     }
 
     /// Returns the span of an instruction.
@@ -133,7 +159,7 @@ impl<'a> CodeMap<'a> {
         &self,
         path: impl Iterator<Item = RangeInclusive<u32>>,
         entry: Option<&str>,
-    ) -> Vec<&Span<'a>> {
+    ) -> Vec<Span<'a>> {
         let mut stack = Vec::new();
         // For each number, the span of its last push, and whether that was in a merged block.
         let mut pushes: HashMap<u32, (Option<&Span<'a>>, bool)> = HashMap::new();
@@ -151,16 +177,40 @@ impl<'a> CodeMap<'a> {
                     pushes.insert(number, (span, is_merged));
                 }
                 if let Some(span) = span.filter(|_| !is_merged) {
+                    if stack.is_empty() {
+                        stack.extend(self.unmapped_entry(entry, span));
+                    }
                     visit(&mut stack, span, entry);
                 }
             }
         }
         stack
     }
+
+    /// Returns the fallback or receive function whose modifier has this span. No instruction of the dispatcher belongs
+    /// to such a function.
+    fn unmapped_entry(&self, entry: Option<&str>, span: &Span<'_>) -> Option<Span<'a>> {
+        let name = entry.filter(|name| [FALLBACK, RECEIVE].contains(name))?;
+        let mut callers = self.functions(name);
+        callers.find(|caller| caller.function.mentions.contains(&span.function.name))
+    }
+
+    /// Returns the whole spans of the functions with this name.
+    pub(crate) fn functions(&self, name: &str) -> impl Iterator<Item = Span<'a>> {
+        self.sources.values().flat_map(move |source| {
+            let functions = source.functions.iter();
+            let named = functions.filter(move |function| function.name == name);
+            named.map(move |function| Span {
+                source,
+                function,
+                bytes: function.range.clone(),
+            })
+        })
+    }
 }
 
 /// Updates the stack for an executed span, unless the control flow is implausible.
-fn visit<'p, 'a>(stack: &mut Vec<&'p Span<'a>>, span: &'p Span<'a>, entry: Option<&str>) {
+fn visit<'a>(stack: &mut Vec<Span<'a>>, span: &Span<'a>, entry: Option<&str>) {
     let function = span.function;
     if let Some(depth) = stack
         .iter()
@@ -168,11 +218,11 @@ fn visit<'p, 'a>(stack: &mut Vec<&'p Span<'a>>, span: &'p Span<'a>, entry: Optio
     {
         stack.truncate(depth + 1);
         if !span.is_whole() {
-            stack[depth] = span;
+            stack[depth] = span.clone();
         }
         return;
     }
-    let is_called = |caller: &&Span<'_>| {
+    let is_called = |caller: &Span<'_>| {
         let caller = caller.function;
         caller.mentions.contains(&function.name)
             || (caller.name == CONSTRUCTOR && function.name == CONSTRUCTOR)
@@ -180,8 +230,8 @@ fn visit<'p, 'a>(stack: &mut Vec<&'p Span<'a>>, span: &'p Span<'a>, entry: Optio
     // Modifiers and inlined functions follow each other without an instruction of their caller.
     if let Some(depth) = stack.iter().rposition(is_called) {
         stack.truncate(depth + 1);
-        stack.push(span);
+        stack.push(span.clone());
     } else if stack.is_empty() && entry.is_none_or(|name| name == function.name) {
-        stack.push(span);
+        stack.push(span.clone());
     }
 }

@@ -9,6 +9,7 @@ use crate::{
     cause::OUT_OF_GAS,
     code_map::{CodeMap, Span},
     outline::{CONSTRUCTOR, FALLBACK, Owner, Source},
+    suspects::Review,
 };
 use alloy::primitives::Bytes;
 use praline_chain::evm::trace::failed_run::{End, Frame, Position};
@@ -39,7 +40,7 @@ pub fn explain(root: &Frame, project: &Project) -> StackTrace {
                 frames,
             };
         };
-        frames.extend(run.frames(&run.stack(position)));
+        frames.extend(run.frames(&run.shown_stack(position, None)));
         frame = inner;
     }
 }
@@ -100,24 +101,44 @@ impl<'a> Run<'a> {
         if self.entry_name().is_none() && !self.is_library() {
             return Vec::new();
         }
-        let stack = self.map.stack(self.frame.path(end), self.entry_name());
-        stack.into_iter().cloned().collect()
+        self.map.stack(self.frame.path(end), self.entry_name())
+    }
+
+    /// Returns the stack at a position without guessed lines. `cause`: the frame's own failure there.
+    fn shown_stack(&self, end: Position, cause: Option<&Cause>) -> Vec<Span<'a>> {
+        let mut stack = self.stack(end);
+        if self.map.is_from_ir {
+            if stack.is_empty() && cause.is_none_or(|cause| !is_of_dispatcher(cause)) {
+                stack.extend(self.entry_function());
+            }
+            Review(self.map.sources).correct(&mut stack, cause, self.map.span(end.pc));
+        }
+        stack
+    }
+
+    /// Returns the called function, if no other in the sources has its name.
+    fn entry_function(&self) -> Option<Span<'a>> {
+        only(self.map.functions(self.entry?.name()))
     }
 
     /// Returns the stack at the frame's own failure.
     fn last_stack(&self, cause: &Cause) -> Vec<Span<'a>> {
-        let mut stack = self.stack(self.frame.position);
-        let is_of_call = matches!(cause, Cause::InvalidReturnData { .. } | Cause::NoCode(_));
-        match stack.last_mut() {
+        let Frame {
+            position,
+            last_call,
+            without_code,
+            ..
+        } = self.frame;
+        // The checks around an external call belong to that call.
+        let call = match cause {
             // No statement causes this failure.
-            _ if *cause == Cause::CodeTooLarge => return Vec::new(),
-            // A later statement failed, and the IR pipeline emitted no span for it.
-            Some(top) if !is_of_call && self.is_at_last_call(top) => {
-                top.bytes = top.function.range.clone();
-            }
-            _ => {}
-        }
-        stack
+            Cause::CodeTooLarge => return Vec::new(),
+            Cause::NoCode(_) => without_code.map(|(position, _)| position),
+            Cause::InvalidReturnData { .. } => last_call.as_ref().map(|(position, _)| *position),
+            _ => None,
+        };
+        let end = call.filter(|_| self.map.is_from_ir).unwrap_or(*position);
+        self.shown_stack(end, Some(cause))
     }
 
     fn is_at_last_call(&self, span: &Span<'_>) -> bool {
@@ -263,9 +284,14 @@ impl<'a> Run<'a> {
         if !frames.is_empty() {
             return frames;
         }
+        let own = (self.contract).and_then(|compiled| self.declaration(compiled));
+        let inherited = || {
+            let function = self.entry_function()?;
+            Some(Location::new(function.source, function.bytes.start))
+        };
         vec![StackFrame {
             function: self.entry_name().map(str::to_owned),
-            location: (self.contract).and_then(|compiled| self.declaration(compiled)),
+            location: own.or_else(inherited),
             contract,
             address,
         }]
@@ -294,6 +320,14 @@ impl<'a> Run<'a> {
         };
         Some(Location::new(source, start))
     }
+}
+
+/// Returns whether a failure precedes the called function.
+fn is_of_dispatcher(cause: &Cause) -> bool {
+    matches!(
+        cause,
+        Cause::UnknownSelector(_) | Cause::NotPayable { .. } | Cause::InvalidArguments
+    )
 }
 
 fn only<T>(mut items: impl Iterator<Item = T>) -> Option<T> {

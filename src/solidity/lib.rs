@@ -17,6 +17,7 @@ mod code_map;
 mod infer;
 mod outline;
 mod stack_trace;
+mod suspects;
 #[cfg(test)]
 mod tests;
 

@@ -8,7 +8,7 @@ use std::{collections::HashSet, ops::Range};
 /// The names of functions that have none in the source.
 pub(crate) const CONSTRUCTOR: &str = "constructor";
 pub(crate) const FALLBACK: &str = "fallback";
-const RECEIVE: &str = "receive";
+pub(crate) const RECEIVE: &str = "receive";
 
 /// A compiled file.
 #[derive(Debug)]
@@ -40,7 +40,7 @@ pub(crate) enum Owner {
     Library(String),
 }
 
-/// A word or a punctuation character, with its byte offset.
+/// A word, a string or a punctuation character, with its byte offset.
 type Token<'a> = (usize, &'a str);
 
 impl Source {
@@ -80,6 +80,16 @@ impl Source {
         (bytes.end <= function.range.end).then_some(function)
     }
 
+    /// Returns the tokens of a function's body.
+    pub(crate) fn body_tokens(&self, function: &Function) -> Vec<Token<'_>> {
+        let start = function.range.start;
+        let text = self.text.get(function.range.clone()).unwrap_or_default();
+        let all: Vec<_> = tokens(text)
+            .map(|(at, token)| (start + at, token))
+            .collect();
+        body(&all).to_vec()
+    }
+
     /// Returns the line of a byte, from 1.
     pub(crate) fn line(&self, byte: usize) -> usize {
         let before = self.text.bytes().take(byte);
@@ -116,7 +126,7 @@ fn declarations<'a>(tokens: &'a [Token<'a>]) -> impl Iterator<Item = &'a [Token<
 }
 
 /// Returns the tokens after the first brace that is in no other bracket.
-fn body<'a>(declaration: &'a [Token<'a>]) -> &'a [Token<'a>] {
+fn body<'a, 'text>(declaration: &'a [Token<'text>]) -> &'a [Token<'text>] {
     let mut depth = 0;
     let brace = declaration.iter().position(|(_, token)| {
         depth += nesting(token);
@@ -133,7 +143,7 @@ fn nesting(token: &str) -> i32 {
     }
 }
 
-/// Returns the tokens outside of comments and strings.
+/// Returns the tokens outside of comments.
 fn tokens(text: &str) -> impl Iterator<Item = Token<'_>> {
     let is_word = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == '$';
     let mut at = 0;
@@ -144,7 +154,7 @@ fn tokens(text: &str) -> impl Iterator<Item = Token<'_>> {
             let (length, is_token) = match first {
                 '/' if rest.starts_with("//") => (rest.find('\n'), false),
                 '/' if rest.starts_with("/*") => (rest[2..].find("*/").map(|end| end + 4), false),
-                '"' | '\'' => (string_length(rest, first), false),
+                '"' | '\'' => (string_length(rest, first), true),
                 _ if is_word(first) => (rest.find(|c| !is_word(c)), true),
                 _ => (Some(first.len_utf8()), !first.is_whitespace()),
             };

@@ -97,14 +97,31 @@ impl fmt::Display for StackTrace {
 
 impl fmt::Display for StackFrame {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match (&self.contract, &self.function) {
+        // An artifact is a file from anywhere, and a line break in a name would forge a line of the output.
+        let printable = |text: &String| text.replace(char::is_control, "\u{fffd}");
+        let (contract, function) = (self.contract.as_ref(), self.function.as_ref());
+        match (contract.map(printable), function.map(printable)) {
             (Some(contract), Some(function)) => write!(f, "{contract}.{function}")?,
-            (Some(name), None) | (None, Some(name)) => f.write_str(name)?,
+            (Some(name), None) | (None, Some(name)) => f.write_str(&name)?,
             (None, None) => write!(f, "{}", self.address.unwrap_or_default())?,
         }
         match &self.location {
-            Some(Location { path, line, .. }) => write!(f, " ({path}:{line})"),
+            Some(Location { path, line, .. }) => write!(f, " ({}:{line})", printable(path)),
             None => Ok(()),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_name_cannot_begin_a_line() {
+        let frame = super::StackFrame {
+            contract: Some("A\nListening on".to_owned()),
+            function: Some("f".to_owned()),
+            location: None,
+            address: None,
+        };
+        assert_eq!(frame.to_string(), "A\u{fffd}Listening on.f");
     }
 }

@@ -1,0 +1,173 @@
+//! Finds the lines of a stack in code from solc's IR pipeline (`viaIR`).
+//!
+//! That pipeline maps its checks and most calls to the whole contract, so the last span before a failure often belongs
+//! to another statement. The source decides instead: a *suspect* is a token that can have the observed effect. A frame
+//! gets a line only if all suspects of its function are on that line, and otherwise the function's first line.
+
+use crate::{
+    Cause,
+    code_map::Span,
+    outline::{Function, Source},
+};
+use std::{collections::BTreeMap, ptr};
+
+/// What a function did when the run failed.
+#[derive(Clone, Copy)]
+enum Effect<'a> {
+    /// It called the function, or raised the error, with this name.
+    Named(&'a str),
+    /// It reverted with this string.
+    Reason(&'a str),
+    /// It failed a check that the compiler adds for one of these tokens.
+    Check(&'a [&'a str]),
+}
+
+impl<'a> Effect<'a> {
+    /// Returns `None` for a cause that no token announces.
+    fn of(cause: &'a Cause) -> Option<Self> {
+        Some(match cause {
+            Cause::Reason(reason) => Self::Reason(reason),
+            Cause::CustomError { name, .. } => Self::Named(name),
+            Cause::NoReason => Self::Check(&["require", "revert"]),
+            Cause::Panic(code) => Self::Check(match u8::try_from(*code).ok()? {
+                0x01 => &["assert"],
+                0x11 => &["+", "-", "*", "/"],
+                0x12 => &["/", "%", "addmod", "mulmod"],
+                0x31 => &["pop"],
+                0x32 => &["["],
+                _ => return None,
+            }),
+            _ => return None,
+        })
+    }
+
+    /// Returns the offsets of a function's own suspects. A `require` or `revert` stands for its arguments.
+    fn suspects(self, source: &Source, function: &Function) -> Vec<usize> {
+        let (mut suspects, mut keyword) = (Vec::new(), None);
+        for (at, token) in source.body_tokens(function) {
+            match token {
+                "require" | "revert" => keyword = Some(at),
+                ";" | "{" | "}" => keyword = None,
+                _ => {}
+            }
+            let is_suspect = match self {
+                Self::Named(name) => token == name,
+                Self::Reason(reason) => {
+                    token
+                        .strip_prefix(['"', '\''])
+                        .and_then(|rest| rest.strip_suffix(['"', '\'']))
+                        == Some(reason)
+                }
+                Self::Check(tokens) => tokens.contains(&token),
+            };
+            if is_suspect {
+                suspects.push(keyword.unwrap_or(at));
+            }
+        }
+        suspects
+    }
+}
+
+/// Corrects the spans of stacks by the sources of their code.
+pub(crate) struct Review<'a>(pub(crate) &'a BTreeMap<u32, Source>);
+
+impl<'a> Review<'a> {
+    /// Corrects a stack, the outermost span first. `cause`: the frame's own failure. `own`: the span of the instruction
+    /// at which the stack ends.
+    pub(crate) fn correct(
+        &self,
+        stack: &mut Vec<Span<'a>>,
+        cause: Option<&Cause>,
+        own: Option<&Span<'a>>,
+    ) {
+        match cause.and_then(Effect::of) {
+            Some(effect) => self.place_failure(stack, effect, own),
+            None => {
+                if let Some(top) = stack.last_mut()
+                    && own.is_none_or(|own| !own.is_in(top.function))
+                {
+                    top.widen();
+                }
+            }
+        }
+        for index in 1..stack.len() {
+            let callee = stack[index].function;
+            let caller = &mut stack[index - 1];
+            let suspects = Effect::Named(&callee.name).suspects(caller.source, caller.function);
+            place(caller, &suspects);
+        }
+    }
+
+    /// Removes the functions that may have returned before the failure, and places it in the last one.
+    fn place_failure(&self, stack: &mut Vec<Span<'a>>, effect: Effect<'_>, own: Option<&Span<'a>>) {
+        while let [.., caller, top] = &stack[..]
+            && own.is_none_or(|own| !own.is_in(top.function))
+        {
+            let calls = Effect::Named(&top.function.name).suspects(caller.source, caller.function);
+            let is_only_suspect = !self.suspects(top, effect).is_empty()
+                && (self.suspects(caller, effect).iter()).all(|suspect| calls.contains(suspect));
+            if is_only_suspect {
+                break;
+            }
+            stack.pop();
+        }
+        if let Some(top) = stack.last_mut() {
+            let suspects = self.suspects(top, effect);
+            place(top, &suspects);
+        }
+    }
+
+    /// Returns a function's own suspects, and its calls of functions that have some: these may be inlined without spans.
+    fn suspects(&self, span: &Span<'_>, effect: Effect<'_>) -> Vec<usize> {
+        let mut suspects = effect.suspects(span.source, span.function);
+        for (source, callee) in self.callees(span.function) {
+            if self.reaches(source, callee, effect) {
+                let calls = Effect::Named(&callee.name).suspects(span.source, span.function);
+                // The header names a modifier.
+                let header = calls.is_empty().then_some(span.function.range.start);
+                suspects.extend(calls.into_iter().chain(header));
+            }
+        }
+        suspects
+    }
+
+    /// Returns whether a function, or one that it can call, has a suspect.
+    fn reaches(&self, source: &'a Source, function: &'a Function, effect: Effect<'_>) -> bool {
+        let mut seen = vec![(source, function)];
+        let mut next = 0;
+        while let Some(&(source, function)) = seen.get(next) {
+            if !effect.suspects(source, function).is_empty() {
+                return true;
+            }
+            for callee in self.callees(function) {
+                if !seen.iter().any(|(_, known)| ptr::eq(*known, callee.1)) {
+                    seen.push(callee);
+                }
+            }
+            next += 1;
+        }
+        false
+    }
+
+    fn callees(&self, caller: &Function) -> impl Iterator<Item = (&'a Source, &'a Function)> {
+        let functions = self.0.values().flat_map(|source| {
+            let functions = source.functions.iter();
+            functions.map(move |function| (source, function))
+        });
+        functions.filter(move |(_, function)| caller.mentions.contains(&function.name))
+    }
+}
+
+/// Moves a span to the line of the suspects, or widens it to its function unless that is one line.
+fn place(span: &mut Span<'_>, suspects: &[usize]) {
+    let source = span.source;
+    match suspects.split_first() {
+        Some((first, rest)) if (rest.iter()).all(|at| source.line(*at) == source.line(*first)) => {
+            span.bytes = *first..*first;
+        }
+        _ => span.widen(),
+    }
+}
+
+#[cfg(test)]
+mod tests;
