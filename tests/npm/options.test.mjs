@@ -109,3 +109,23 @@ export const chainId: string = (await typed.once('connect')).chainId;`;
   const { status, stdout } = spawnSync(process.execPath, ['node_modules/typescript/bin/tsc', ...flags], { cwd: project, encoding: 'utf8' });
   assert.equal(status, 0, stdout);
 });
+
+test("flags win over the package's defaults", async (t) => {
+  const JUNK = 'test test test test test test test test test test test junk';
+  const FIRST = '0xf39fd6e51aad88f6f4ce6ab8827279cfffb92266';
+  const ether = (count) => BigInt(count) * 10n ** 18n;
+  for (const [flags, chainId, balance, code] of [
+    [['--like', 'hardhat'], '0x7a69', ether(10_000), 3],
+    [['--like=anvil'], '0x7a69', ether(10_000), 3],
+    [['--mnemonic', JUNK], '0x539', ether(1000), -32000],
+    [['-m', JUNK, '--chain-id', '5', '--balance', '7', '--errors', 'geth'], '0x5', ether(7), 3],
+  ]) {
+    const node = providerOf(t, { flags });
+    assert.equal(await node.send('eth_chainId'), chainId);
+    assert.equal((await node.send('eth_accounts'))[0], FIRST);
+    assert.equal(BigInt(await node.send('eth_getBalance', [FIRST, 'latest'])), balance);
+    assert.equal(node.getInitialAccounts()[FIRST].balance, balance);
+    await assert.rejects(node.send('eth_call', [{ data: '0x60015ffd' }, 'latest']), { code });
+  }
+  assert.notEqual((await providerOf(t, {}).send('eth_accounts'))[0], FIRST);
+});

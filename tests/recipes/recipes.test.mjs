@@ -1,51 +1,104 @@
-// Runs the recipes of docs/branches.md against a node with a deployed token, and checks that the page shows these files.
+// Runs the recipes of the manual from the pages' own text. A block of code whose first line is a comment with a file name is that file.
 //
 //   node --test tests/recipes/recipes.test.mjs
 //
 // Needs `npm ci` here and in ../clients. PRALINE: the program. PRALINE_PYTHON: a Python with web3.py and pytest-xdist.
 
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, before, test } from 'node:test';
-import { encodeDeployData } from 'viem';
+import { test } from 'node:test';
 import { Token } from '../clients/lib/contracts.mjs';
-import { accounts, rpc } from '../clients/lib/nodes.mjs';
-import { root, serve, start } from '../clients/lib/serve.mjs';
+import { rpc } from '../clients/lib/nodes.mjs';
+import { praline, root, serve, start } from '../clients/lib/serve.mjs';
 
 const here = join(root, 'tests/recipes');
 const python = process.env.PRALINE_PYTHON;
-let node;
-let env;
+const VITEST = [join(here, 'node_modules/vitest/vitest.mjs'), 'run'];
 
-before(async () => {
-  node = await serve('one');
-  const [url] = node.urls;
-  const data = encodeDeployData({ ...Token, args: [1000n] });
-  const hash = await rpc(url, 'eth_sendTransaction', [{ from: accounts[0].address, data }]);
-  const { contractAddress } = await rpc(url, 'eth_getTransactionReceipt', [hash]);
-  env = { ...process.env, RPC_URL: url, TOKEN: contractAddress, NO_COLOR: '1' };
-});
-after(() => node.stop());
-
-/** Runs a recipe, whose eight tests must pass and leave nothing behind. */
-async function check(command, args, folder) {
-  const runner = start(command, args, { cwd: join(here, folder), env });
-  assert.equal((await runner.ended).code, 0, runner.output);
-  assert.match(runner.output, /8 passed/);
-  assert.equal(await rpc(env.RPC_URL, 'eth_blockNumber'), '0x1');
-  assert.deepEqual(await rpc(env.RPC_URL, 'branch_list'), []);
+/** Creates a project with the files of a page, the packages that it installs, and a compiled token. */
+function projectOf(t, page) {
+  const project = mkdtempSync(join(tmpdir(), 'praline-recipe-'));
+  t.after(() => rmSync(project, { recursive: true, force: true }));
+  const blocks = readFileSync(join(root, page), 'utf8').matchAll(/^```\w+\n((?:\/\/|#) (\S+\.\w+)\n.*?)^```/gms);
+  for (const [, text, name] of blocks) writeFileSync(join(project, name), text);
+  mkdirSync(join(project, 'node_modules'));
+  cpSync(join(root, 'scripts/npm/praline'), join(project, 'node_modules/praline-node'), { recursive: true });
+  for (const name of ['viem', 'vitest', 'ws']) symlinkSync(join(here, 'node_modules', name), join(project, 'node_modules', name));
+  mkdirSync(join(project, 'out/Token.sol'), { recursive: true });
+  writeFileSync(join(project, 'out/Token.sol/Token.json'), JSON.stringify({ abi: Token.abi, bytecode: { object: Token.bytecode } }));
+  return project;
 }
 
-test('vitest', () => check(process.execPath, [join(here, 'node_modules/vitest/vitest.mjs'), 'run', '--dir', 'vitest'], '.'));
+/** Runs a command in a project, and returns its output and its exit code. */
+async function run(cwd, command, args, variables = {}) {
+  const { NODE_TEST_CONTEXT: _, RPC_URL: __, ...inherited } = process.env;
+  const runner = start(command, args, { cwd, env: { ...inherited, PRALINE_BINARY: praline, NO_COLOR: '1', ...variables } });
+  const { code } = await runner.ended;
+  return { code, output: runner.output };
+}
 
-test('pytest-xdist', { skip: !python && 'needs PRALINE_PYTHON' }, () =>
-  check(python, ['-m', 'pytest', '-n', '4', '-p', 'no:cacheprovider'], 'pytest'),
-);
+async function passes(expected, ...command) {
+  const { code, output } = await run(...command);
+  assert.equal(code, 0, output);
+  assert.match(output, expected);
+  assert.ok(output.split('\n').length < 60, output);
+}
 
-test('the page shows the recipes that run', () => {
-  const page = readFileSync(join(root, 'docs/branches.md'), 'utf8');
-  for (const file of ['vitest/chain.mjs', 'pytest/conftest.py']) {
-    assert.ok(page.includes(readFileSync(join(here, file), 'utf8')), file);
-  }
+async function startNode(t) {
+  const node = await serve('one');
+  t.after(() => node.stop());
+  return node.urls[0];
+}
+
+function replaceIn(file, pattern, replacement) {
+  const text = readFileSync(file, 'utf8');
+  assert.match(text, pattern);
+  writeFileSync(file, text.replace(pattern, replacement));
+}
+
+test("vitest with the package's node", (t) => passes(/8 passed/, projectOf(t, 'docs/branches.md'), process.execPath, VITEST));
+
+test('vitest with a running node keeps the chain of the failed test alone', async (t) => {
+  const [project, url] = [projectOf(t, 'docs/branches.md'), await startNode(t)];
+  replaceIn(join(project, 'token.test.mjs'), /toBe\(1000n\)/, 'toBe(index === 3 ? 0n : 1000n)');
+  const { output } = await run(project, process.execPath, VITEST, { RPC_URL: url });
+  assert.match(output, /1 failed \| 7 passed/);
+  assert.equal(await rpc(/stays at (\S+)/.exec(output)[1], 'eth_blockNumber'), '0x2');
+  assert.equal(await rpc(url, 'eth_blockNumber'), '0x1');
+  assert.equal((await rpc(url, 'branch_list')).length, 1);
+});
+
+test('pytest-xdist', { skip: !python && 'needs PRALINE_PYTHON' }, async (t) => {
+  const [project, url] = [projectOf(t, 'docs/branches.md'), await startNode(t)];
+  cpSync(join(here, 'pytest'), project, { recursive: true });
+  await passes(/8 passed/, project, python, ['-m', 'pytest', '-n', '4', '-p', 'no:cacheprovider'], { RPC_URL: url });
+  assert.equal(await rpc(url, 'eth_blockNumber'), '0x0');
+  assert.deepEqual(await rpc(url, 'branch_list'), []);
+});
+
+test('the indexer passes, and fails if it asks for a range', async (t) => {
+  const project = projectOf(t, 'docs/testing.md');
+  const command = [project, process.execPath, ['--test', '--test-reporter=tap']];
+  await passes(/# pass 3/, ...command);
+  const naive = `let next = 0n;
+    const add = async () => {
+      const head = await client.getBlockNumber({ cacheTime: 0 });
+      if (head < next) return;
+      blocks.push({ logs: await client.getLogs({ fromBlock: next, toBlock: head }) });
+      next = head + 1n;
+    };
+`;
+  replaceIn(join(project, 'indexer.test.mjs'), /async function add.*?\n {2}}\n/s, naive);
+  const { code, output } = await run(...command);
+  assert.equal(code, 1, output);
+  assert.match(output, /missing/);
+});
+
+test("the examples of the package's README", async (t) => {
+  const project = projectOf(t, 'scripts/npm/praline/README.md');
+  await passes(/# pass 1/, project, process.execPath, ['--test', '--test-reporter=tap']);
+  await passes(/\/chaos\//, project, process.execPath, ['chaos.mjs']);
+  await passes(/http:/, project, process.execPath, ['failover.mjs']);
 });

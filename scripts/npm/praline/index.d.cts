@@ -43,7 +43,7 @@ export interface ChainOptions {
   networkId?: number;
   /** Time of the genesis block. Default: now. */
   time?: Date | string | number | null;
-  /** From `frontier` to `osaka`. Default: the latest. */
+  /** From `frontier` to `amsterdam`. Default: `bpo2`. */
   hardfork?: string;
   allowUnlimitedContractSize?: boolean;
   allowUnlimitedInitCodeSize?: boolean;
@@ -51,7 +51,7 @@ export interface ChainOptions {
   asyncRequestProcessing?: boolean;
   vmErrorsOnRPCResponse?: boolean;
   /** Praline's own option: the program whose error codes and messages are used. Default: `"ganache"`; for clusters `"geth"`. */
-  errors?: 'ganache' | 'geth';
+  errors?: 'ganache' | 'geth' | 'anvil' | 'hardhat';
   /** Praline's own option: the path of geth's `genesis.json`, which also sets the chain id. */
   genesis?: string;
 }

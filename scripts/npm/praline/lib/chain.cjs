@@ -6,8 +6,9 @@ const { writeFileSync } = require('node:fs');
 const { join } = require('node:path');
 const { bridge } = require('./bridge.cjs');
 const { configText, makeKeys, recall, remember } = require('./config.cjs');
+const { defaultsBeside, flagValue, isGanache } = require('./defaults.cjs');
 const { NodeProcess, makeFolder, removeFolder } = require('./node-process.cjs');
-const { GANACHE_DEFAULTS, OptionError, readOptions } = require('./options.cjs');
+const { OptionError, readOptions } = require('./options.cjs');
 
 /** ganache's groups from `group.name` → value. */
 function nested(flat) {
@@ -22,7 +23,8 @@ function nested(flat) {
 /** Converts the output of `--config-out` to ganache's form. Given accounts have their given balances. */
 function initialAccounts(written, read) {
   const given = new Map(read.accounts.map(({ secretKey, balance }) => [secretKey.toLowerCase(), balance]));
-  const [whole, part = ''] = (read.config.accounts?.balance_ether ?? '10000').split('.');
+  const flagged = flagValue(read.flags, ['--balance', '-e', '--wallet.defaultBalance']);
+  const [whole, part = ''] = (flagged ?? read.config.accounts?.balance_ether ?? '10000').split('.');
   const common = BigInt(whole + part.padEnd(18, '0'));
   return Object.fromEntries(
     written.available_accounts.map((address, index) => {
@@ -68,7 +70,7 @@ async function applyToAccounts(address, accounts, { coinbase }) {
 
 class Chain {
   constructor(options) {
-    this.read = readOptions(options, { defaults: GANACHE_DEFAULTS });
+    this.read = readOptions(options, { defaults: defaultsBeside });
     if (this.read.flat.has('cluster.nodes')) throw new Error('praline: `cluster.nodes` is for `cluster(options)`');
     this.process = undefined;
     /** Whether the node keeps this program running: a server does, a provider does not. */
@@ -98,11 +100,12 @@ class Chain {
     writeFileSync(file, configText(this.read, [member]), { mode: 0o600 });
     const args = ['--config', file, '--host', host === 'localhost' ? '127.0.0.1' : host];
     args.push(...(local.dbPath ? ['--data-dir', String(local.dbPath)] : ['--ephemeral']));
-    if (!hasPhrase && !memory.mnemonic) args.push('--mnemonic-random');
     args.push(...flags);
+    // Unlike a flag, a variable conflicts with no flag that sets the accounts.
+    const env = !hasPhrase && !memory.mnemonic && isGanache(flags) ? { PRALINE_MNEMONIC_RANDOM: '12' } : {};
     const logger = local.logger ?? console;
     const onLine = local.quiet ? () => {} : (line) => logger.log(line);
-    this.process = new NodeProcess(args, { cwd: process.cwd(), onLine, accountsFile: join(this.folder, 'accounts.json') });
+    this.process = new NodeProcess(args, { cwd: process.cwd(), env, onLine, accountsFile: join(this.folder, 'accounts.json') });
     return this.process.started;
   }
 

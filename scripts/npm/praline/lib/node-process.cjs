@@ -42,7 +42,7 @@ class NodeProcess {
    * @param args the arguments; `onLine` is called for each line that is printed after the node listens; `accountsFile`
    *   is where the node writes its accounts, before it listens.
    */
-  constructor(args, { cwd, onLine = () => {}, accountsFile } = {}) {
+  constructor(args, { cwd, env, onLine = () => {}, accountsFile } = {}) {
     this.accountsFile = accountsFile;
     this.isStopping = false;
     this.dumps = args.some((word) => /^--(state|dump-state|fork-facts)(=|$)/.test(word));
@@ -51,7 +51,7 @@ class NodeProcess {
     this.child = spawn(binary(), [...arguments_, '--color', 'never'], {
       cwd,
       stdio: ['pipe', 'pipe', 'pipe'],
-      env: { ...environment, PRALINE_EXIT_WITH_STDIN: 'true' },
+      env: { ...environment, ...env, PRALINE_EXIT_WITH_STDIN: 'true' },
     });
     running.add(this.child);
     this.child.stdin.on('error', () => {});

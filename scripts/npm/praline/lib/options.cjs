@@ -111,7 +111,7 @@ const TABLE = {
     asyncRequestProcessing: { ignored: 'requests are always worked on side by side, and writes one after the other' },
     vmErrorsOnRPCResponse: { config: 'server.vm_errors_on_rpc_response', as: boolean },
     /** Praline's own option: the program whose error codes and messages are used. */
-    errors: { config: 'server.errors', as: oneOf('ganache', 'geth') },
+    errors: { config: 'server.errors', as: oneOf('ganache', 'geth', 'anvil', 'hardhat') },
     /** Praline's own option: geth's genesis.json. */
     genesis: { config: 'chain.genesis_file', as: file },
   },
@@ -242,9 +242,6 @@ const LEGACY = {
   nodes: 'cluster.nodes',
 };
 
-/** ganache's defaults. */
-const GANACHE_DEFAULTS = { 'chain.chainId': 1337, 'chain.errors': 'ganache', 'wallet.defaultBalance': 1000 };
-
 /** Returns the options as `group.name` → value, with current names. Unknown options are errors. */
 function flatten(options) {
   const flat = new Map();
@@ -301,9 +298,10 @@ function weiToEther(wei) {
  * @returns `config`: section → key → value, `flags`: arguments, `accounts`: the given accounts, `local`: the
  *   options for JavaScript, `flat`: all given options with the defaults.
  */
-function readOptions(options, { defaults = {}, isCluster = false } = {}) {
+function readOptions(options, { defaults = () => ({}), isCluster = false } = {}) {
   const flat = flatten(options);
-  for (const [option, value] of Object.entries(defaults)) if (!flat.has(option)) flat.set(option, value);
+  const given = texts(flat.get('process.flags') ?? [], 'process.flags');
+  for (const [option, value] of Object.entries(defaults(given))) if (!flat.has(option)) flat.set(option, value);
   const config = {};
   const local = {};
   const flags = [];
@@ -328,7 +326,7 @@ function readOptions(options, { defaults = {}, isCluster = false } = {}) {
     const before = (config[section] ??= {})[key];
     config[section][key] = Array.isArray(before) ? [...before, ...converted] : converted;
   }
-  flags.push(...texts(local.flags ?? [], 'process.flags'));
+  flags.push(...given);
   if (flat.has('fork.url') && flat.has('fork.provider')) throw new OptionError('fork.provider', 'excludes `fork.url`');
   if (flat.has('fork.url') || flat.has('fork.provider')) {
     // A fork takes these from its network, unless its own keys have them.
@@ -348,4 +346,4 @@ function readOptions(options, { defaults = {}, isCluster = false } = {}) {
   return { config, flags, accounts, local, flat };
 }
 
-module.exports = { LEGACY, TABLE, OptionError, readOptions, weiToEther, GANACHE_DEFAULTS, TEST_MNEMONIC };
+module.exports = { LEGACY, TABLE, OptionError, readOptions, weiToEther, TEST_MNEMONIC };

@@ -1,0 +1,40 @@
+// Chooses the defaults of `provider` and `server`. They are ganache's, and apply only where no flag of the user's replaces them.
+
+'use strict';
+
+/** ganache's defaults, each with the flags that replace it. */
+const GANACHE_DEFAULTS = [
+  { option: 'chain.chainId', value: 1337, flags: ['--chain-id', '--chain.chainId', '--init', '--genesis'] },
+  { option: 'chain.errors', value: 'ganache', flags: ['--errors'] },
+  { option: 'wallet.defaultBalance', value: 1000, flags: [] },
+];
+
+/**
+ * Returns the value of a flag with one of these names.
+ * @param {string[]} flags
+ * @param {string[]} names
+ * @returns {string | undefined}
+ */
+function flagValue(flags, names) {
+  const words = flags.flatMap((word) => (word.startsWith('-') ? word.split('=', 2) : word));
+  const index = words.findIndex((word) => names.includes(word));
+  return index < 0 ? undefined : words[index + 1];
+}
+
+/**
+ * Returns whether the node is to behave as ganache. `--like` with another name brings that node's defaults.
+ * @param {string[]} flags
+ */
+const isGanache = (flags) => (flagValue(flags, ['--like']) ?? 'ganache') === 'ganache';
+
+/**
+ * Returns the default options beside these flags.
+ * @param {string[]} flags
+ * @returns {Record<string, string | number>}
+ */
+function defaultsBeside(flags) {
+  const left = GANACHE_DEFAULTS.filter((entry) => isGanache(flags) && flagValue(flags, entry.flags) === undefined);
+  return Object.fromEntries(left.map(({ option, value }) => [option, value]));
+}
+
+module.exports = { defaultsBeside, flagValue, isGanache };
