@@ -244,6 +244,31 @@ pub(super) async fn work(url: &str, method: &str, params: &Value) -> Result<Valu
     Node::new(url, LONG)?.work(method, params).await
 }
 
+/// Why [`call`] failed.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum RequestError {
+    #[error("{url}: {source}{}", source.advice())]
+    Node { url: String, source: CallError },
+    #[error("the response of {url} is not that of a Praline node")]
+    UnexpectedResponse { url: String },
+}
+
+/// Calls a method as [`work`] does, and reads its result. An error names the node.
+pub(super) async fn call<T: DeserializeOwned>(
+    url: &str,
+    method: &str,
+    params: Value,
+) -> Result<T, RequestError> {
+    let result = work(url, method, &params).await;
+    let url = hide(url);
+    match result {
+        Ok(result) => {
+            serde_json::from_value(result).or(Err(RequestError::UnexpectedResponse { url }))
+        }
+        Err(source) => Err(RequestError::Node { url, source }),
+    }
+}
+
 /// Requests a resource of any length; `page` follows the path of the URL.
 pub(super) async fn download(url: &str, page: &str) -> Result<Response, CallError> {
     let Node { http, mut url, .. } = Node::new(url, LONG)?;

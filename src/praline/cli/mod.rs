@@ -26,6 +26,7 @@ mod like;
 mod member;
 mod replay;
 mod sim;
+mod snapshot;
 mod start;
 mod status;
 mod token;
@@ -64,7 +65,9 @@ enum CliError {
     #[error(transparent)]
     Status(#[from] status::StatusError),
     #[error(transparent)]
-    Token(#[from] token::TokenError),
+    Request(#[from] client::RequestError),
+    #[error(transparent)]
+    Snapshot(#[from] snapshot::SnapshotError),
     #[error(transparent)]
     Instance(#[from] instances::InstanceError),
     #[error(transparent)]
@@ -229,6 +232,7 @@ fn run(task: Task, printer: &Printer) -> Result<(), CliError> {
         Command::Keys(keys) => keys::run(&keys, printer),
         Command::Status(status) => status::run(&status, printer),
         Command::Member(member) => member::run(member, printer),
+        Command::Snapshot(action) => snapshot::run(&action, printer),
         Command::Token(action) => token::run(&action, printer),
         Command::Import(import) => transfer::import(&import, printer),
         Command::Export(export) => transfer::export(&export, printer),

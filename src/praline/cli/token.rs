@@ -2,22 +2,13 @@
 
 use super::{
     CliError,
-    client::{self, CallError},
+    client::{RequestError, call},
     flags::TokenAction,
     start,
 };
 use crate::telemetry::Printer;
-use serde::{Deserialize, de::DeserializeOwned};
-use serde_json::{Value, json};
-
-/// Why a token command failed.
-#[derive(Debug, thiserror::Error)]
-pub(super) enum TokenError {
-    #[error("{url}: {source}{}", source.advice())]
-    Node { url: String, source: CallError },
-    #[error("the response of {url} is not that of a Praline node")]
-    UnexpectedResponse { url: String },
-}
+use serde::Deserialize;
+use serde_json::json;
 
 #[derive(Deserialize)]
 struct Created {
@@ -34,7 +25,7 @@ pub(super) fn run(action: &TokenAction, printer: &Printer) -> Result<(), CliErro
     start::block_on(ask(action, printer))
 }
 
-async fn ask(action: &TokenAction, printer: &Printer) -> Result<(), TokenError> {
+async fn ask(action: &TokenAction, printer: &Printer) -> Result<(), RequestError> {
     match action {
         TokenAction::Create { name, role, node } => {
             let params = json!([{"name": name, "role": role}]);
@@ -62,18 +53,4 @@ async fn ask(action: &TokenAction, printer: &Printer) -> Result<(), TokenError> 
         }
     }
     Ok(())
-}
-
-async fn call<T: DeserializeOwned>(
-    url: &str,
-    method: &str,
-    params: Value,
-) -> Result<T, TokenError> {
-    let url = url.to_owned();
-    match client::work(&url, method, &params).await {
-        Ok(result) => {
-            serde_json::from_value(result).or(Err(TokenError::UnexpectedResponse { url }))
-        }
-        Err(source) => Err(TokenError::Node { url, source }),
-    }
 }

@@ -5,5 +5,6 @@ mod chain_spec;
 mod dumps;
 mod ranges;
 mod replay;
+mod snapshots;
 mod starts;
 mod transfer;

@@ -29,7 +29,7 @@ pub(super) use member::{
 pub(super) use proof::{BackupFlags, ReplayFlags, RestoreFlags, VerifyFlags};
 pub(super) use tools::{
     BrowserFlags, ConfigFlag, ExportFlags, ForkAction, ForkExportFlags, InstancesAction, KeysFlags,
-    SimFlags, StatusFlags, TokenAction, TransferFlags,
+    SimFlags, SnapshotAction, StatusFlags, TokenAction, TransferFlags,
 };
 pub(super) use values::random_phrase;
 
@@ -140,6 +140,9 @@ pub(super) enum Command {
     /// Create, list and revoke the tokens of a running cluster
     #[command(subcommand)]
     Token(TokenAction),
+    /// List and drop the snapshots that `evm_snapshot` has left
+    #[command(subcommand)]
+    Snapshot(SnapshotAction),
     /// List and stop instances in the background (`praline --detach`)
     #[command(subcommand)]
     Instances(InstancesAction),

@@ -119,6 +119,25 @@ pub(in crate::cli) enum TokenAction {
     },
 }
 
+#[derive(Debug, Subcommand)]
+pub(in crate::cli) enum SnapshotAction {
+    /// Show the id and the block of each snapshot
+    List {
+        #[command(flatten)]
+        node: OneNode,
+    },
+    /// Drop a snapshot without a revert
+    Drop {
+        /// Its id, such as 0x2a or 42
+        id: alloy::primitives::U64,
+        /// Drop all snapshots with a lower id instead
+        #[arg(long)]
+        before: bool,
+        #[command(flatten)]
+        node: OneNode,
+    },
+}
+
 /// Names the running node.
 #[derive(Debug, Args)]
 pub(in crate::cli) struct OneNode {
