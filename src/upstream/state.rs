@@ -117,8 +117,13 @@ fn check_block(endpoint: &Endpoint, at: ForkPoint, block: &RawValue) -> Result<(
     if read::<Block>(endpoint, block)?.hash == at.hash {
         return Ok(());
     }
+    let cause = match *endpoint.checked.lock() {
+        hash if hash == at.hash => "after a reorganisation",
+        B256::ZERO => "after a reorganisation or a change of the URL",
+        _ => "because the URL, which all chains of a node share, serves another fork",
+    };
     Err(endpoint.failed(format!(
-        "block {} is another one there now, after a reorganisation; fork again with `anvil_reset`",
+        "block {} is another one there now, {cause}; fork again with `anvil_reset`",
         at.number
     )))
 }

@@ -203,6 +203,9 @@ async fn a_block_that_was_reorganised_is_not_read() {
         error.contains("reorganisation") && error.contains("anvil_reset"),
         "{error}"
     );
+    *client.endpoints().unwrap()[0].checked.lock() = other;
+    let error = read(&client, 2).await.unwrap_err().to_string();
+    assert!(error.contains("serves another fork"), "{error}");
     // This one reads it by hash, and no longer has the block.
     let (client, _) = server(Arc::new(|_, request: &Value| {
         let error = json!({"code": -32000, "message": "unknown block"});

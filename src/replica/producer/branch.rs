@@ -5,12 +5,28 @@ use super::{Producer, Submission, mine::MiningPlan};
 use crate::{branch::BranchEnvironment, environment::Environment};
 use alloy::consensus::Transaction as _;
 use futures::future::{BoxFuture, FutureExt as _, OptionFuture, select};
-use praline_chain::command::{SHORT_GAS, Write};
+use praline_chain::command::{Cheat, Command, Extension, SHORT_GAS, Write};
 use std::{panic::AssertUnwindSafe, pin::pin, sync::Arc};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// The number of missed empty blocks that are built one by one. More become a range.
 const BUILT_BLOCKS_MAX: u64 = 64;
+
+/// Returns whether a command works in a branch that may not grow.
+pub(super) fn frees_room(command: &Command) -> bool {
+    matches!(
+        command,
+        Command::Extension(Extension::DropSnapshots { .. })
+            | Command::Write(Write::Cheat(
+                Cheat::Revert { .. }
+                    | Cheat::Rollback { .. }
+                    | Cheat::Reset
+                    | Cheat::DropTransaction { .. }
+                    | Cheat::DropTransactionsOf { .. }
+                    | Cheat::DropAllTransactions
+            ))
+    )
+}
 
 impl Producer {
     /// Waits until interval mining is due. A branch that is asleep waits for a client instead.

@@ -368,19 +368,8 @@ impl Producer {
             submission.reply.send(Submitted::Rejected(rejection));
             return None;
         }
-        let frees_room = matches!(
-            submission.command.as_write(),
-            Some(Write::Cheat(
-                Cheat::Revert { .. }
-                    | Cheat::Rollback { .. }
-                    | Cheat::Reset
-                    | Cheat::DropTransaction { .. }
-                    | Cheat::DropTransactionsOf { .. }
-                    | Cheat::DropAllTransactions
-            ))
-        );
         if !has_begun
-            && !frees_room
+            && !branch::frees_room(&submission.command)
             && let Err(rejection) = self.log.check_room()
         {
             submission.reply.send(Submitted::Rejected(rejection));

@@ -65,9 +65,13 @@ async fn pool_and_snapshots_count_and_can_be_freed_at_the_limit() {
     }
     let empty = Write::Cheat(Cheat::DropAllTransactions);
     branch.write(empty).await.unwrap();
-    let before = handle.bytes();
-    branch.write(Write::Cheat(Cheat::Snapshot)).await.unwrap();
-    assert!(handle.bytes() > before + 1_024);
+    let snapshot = || branch.write(Write::Cheat(Cheat::Snapshot));
+    snapshot().await.unwrap();
+    snapshot().await.unwrap();
+    assert!(snapshot().await.is_err());
+    let drop_all = Extension::DropSnapshots { first: 0, last: 9 };
+    branch.write_extension(drop_all).await.unwrap();
+    assert!(handle.bytes() < 8 << 10);
 }
 
 #[tokio::test]
