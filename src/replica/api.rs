@@ -156,7 +156,7 @@ pub enum ChainEvent {
     Transaction(B256),
     /// An entry of the log has changed the chain.
     Entry(EntryInfo),
-    /// A transaction of a new block may have called Solidity's console.
+    /// A transaction of a new block may have called Solidity's console. The event of its block follows.
     Console(B256),
     /// This node's chain differs from the log, and the node is about to stop. Both sides are JSON.
     Diverged(Arc<praline_chain::Divergence>),

@@ -154,14 +154,14 @@ impl Applier {
         for hash in executable {
             (self.shared.events)(ChainEvent::Transaction(hash));
         }
+        for hash in changes.console_callers {
+            (self.shared.events)(ChainEvent::Console(hash));
+        }
         for block in changes.blocks {
             (self.shared.events)(ChainEvent::Block(block));
         }
         if is_new {
             (self.shared.events)(ChainEvent::Entry(entry));
-        }
-        for hash in changes.console_callers {
-            (self.shared.events)(ChainEvent::Console(hash));
         }
         self.shared.applied.advance(at.index);
         for (request, _) in &answers {

@@ -6,7 +6,7 @@
 mod format;
 
 use alloy::primitives::{Address, address, map::AddressMap};
-use format::format_call;
+pub(super) use format::format_call;
 use revm::{
     Inspector,
     context::ContextTr,
@@ -15,11 +15,11 @@ use revm::{
 };
 
 /// The address that `console.sol` calls: `console.log` in ASCII.
-const CONSOLE_ADDRESS: Address = address!("0x000000000000000000636F6e736F6c652e6c6f67");
+pub(super) const CONSOLE_ADDRESS: Address = address!("0x000000000000000000636F6e736F6c652e6c6f67");
 /// The most lines of one transaction; a note replaces further ones.
 const MAX_LINES: usize = 1_000;
 /// The most bytes of one call to the console; a note replaces a longer one.
-const MAX_INPUT_BYTES: usize = 64 * 1024;
+pub(super) const MAX_INPUT_BYTES: usize = 64 * 1024;
 /// Bytes of all lines after which no further line is recorded.
 const MAX_BYTES: usize = 1024 * 1024;
 

@@ -17,7 +17,7 @@ const MAX_VALUES: usize = 4;
 static FUNCTIONS: LazyLock<HashMap<[u8; 4], Vec<DynSolType>>> = LazyLock::new(functions);
 
 /// Returns the line of a call, or `None` if the input is no call of the console's functions.
-pub(super) fn format_call(input: &[u8]) -> Option<String> {
+pub(in crate::evm) fn format_call(input: &[u8]) -> Option<String> {
     let (selector, data) = input.split_first_chunk::<4>()?;
     let types = FUNCTIONS.get(selector)?;
     let values = DynSolType::Tuple(types.clone())

@@ -1,16 +1,22 @@
 //! Finds the lines that a transaction printed on Solidity's console, by executing it again.
 
 use super::{
-    super::console::ConsoleRecorder,
+    super::console::{CONSOLE_ADDRESS, ConsoleRecorder, MAX_INPUT_BYTES, format_call},
     TraceError, TracedBlock,
     limits::{LimitedInspector, RecordedSize, TraceLimits},
     replay::Replay,
 };
+use alloy::primitives::Address;
 
 impl RecordedSize for ConsoleRecorder {
     fn recorded_bytes(&self) -> usize {
         self.bytes()
     }
+}
+
+/// Returns the line that a call prints, if it is a call of the console.
+pub fn line_of_call(to: Address, input: &[u8]) -> Option<String> {
+    (to == CONSOLE_ADDRESS && input.len() <= MAX_INPUT_BYTES).then(|| format_call(input))?
 }
 
 /// Returns the lines that a transaction of a block printed.

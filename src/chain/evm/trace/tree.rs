@@ -1,7 +1,8 @@
 //! Formats the frames of a transaction or a call as a tree, like anvil's `--print-traces`: gas, address, function,
 //! arguments, logs, output, decoded reverts.
 //!
-//! As in anvil, revm-inspectors records and writes the tree. This module decodes precompiles and failures for it.
+//! As in anvil, revm-inspectors records and writes the tree. This module decodes precompiles and failures for it,
+//! and asks [`TreeNames`] for the rest.
 
 use super::{
     super::{
@@ -15,7 +16,7 @@ use super::{
 };
 use crate::cancel::CancelFlag;
 use alloy::{
-    primitives::{Bytes, U256},
+    primitives::{Address, Bytes, LogData, U256},
     rpc::types::{BlockOverrides, TransactionRequest, state::StateOverride},
 };
 use colorchoice::ColorChoice;
@@ -23,7 +24,7 @@ use revm::{bytecode::OpCode, context::result::ExecutionResult, interpreter::Inst
 use revm_inspectors::tracing::{
     CallTraceArena, OpcodeFilter, TraceWriter, TraceWriterConfig, TracingInspector,
     TracingInspectorConfig,
-    types::{CallTrace, DecodedCallData},
+    types::{CallTrace, CallTraceNode, DecodedCallData},
 };
 
 /// The most recorded bytes of one tree; a note replaces a larger one.
@@ -36,6 +37,39 @@ pub struct TreeStyle {
     pub colored: bool,
     /// Whether it has the slots that each frame changed.
     pub storage: bool,
+}
+
+/// Names the parts of a tree. `None` leaves a part as hex.
+pub trait TreeNames {
+    /// Returns the name of an account or a contract.
+    fn contract(&self, address: Address) -> Option<String>;
+    /// Returns the name of the contract that an init code creates.
+    fn creation(&self, code: &[u8]) -> Option<String>;
+    /// Decodes a call, and its output if it succeeded.
+    fn call(&self, to: Address, input: &[u8], output: Option<&[u8]>) -> Option<NamedCall>;
+    /// Decodes a custom error.
+    fn error(&self, of: Address, data: &Bytes) -> Option<String>;
+    /// Returns the name of an event, and the name and text of each argument.
+    fn event(&self, emitter: Address, log: &LogData) -> Option<(String, Vec<(String, String)>)>;
+}
+
+/// A decoded call in a tree.
+#[derive(Clone, Debug)]
+pub struct NamedCall {
+    function: String,
+    arguments: String,
+    results: Option<String>,
+}
+
+impl NamedCall {
+    /// Takes the function's name, and the texts of all arguments and of all results.
+    pub fn new(function: String, arguments: String, results: Option<String>) -> Self {
+        Self {
+            function,
+            arguments,
+            results,
+        }
+    }
 }
 
 impl TreeStyle {
@@ -52,7 +86,7 @@ impl TreeStyle {
     }
 
     /// Returns the text, or a note instead of one that is too long.
-    fn text_of(self, tracer: TracingInspector) -> String {
+    fn text_of(self, tracer: TracingInspector, names: Option<&dyn TreeNames>) -> String {
         let arena = tracer.into_traces();
         // The limit on recorded bytes does not count the input of calls, which is printed, too.
         let frames = arena.nodes().iter().map(|node| &node.trace);
@@ -60,12 +94,15 @@ impl TreeStyle {
         if bytes.sum::<usize>() > MAX_BYTES {
             return left_out();
         }
-        self.text(arena)
+        self.text(arena, names)
     }
 
-    fn text(self, mut arena: CallTraceArena) -> String {
+    fn text(self, mut arena: CallTraceArena, names: Option<&dyn TreeNames>) -> String {
         for node in arena.nodes_mut() {
             decode(&mut node.trace);
+            if let Some(names) = names {
+                name(node, names);
+            }
         }
         let choice = if self.colored {
             ColorChoice::Always
@@ -89,6 +126,17 @@ pub fn transaction_tree(
     style: TreeStyle,
     limits: TraceLimits<'_>,
 ) -> Result<String, TraceError> {
+    named_transaction_tree(block, index, style, None, limits)
+}
+
+/// Does the same as [`transaction_tree`], with names.
+pub fn named_transaction_tree(
+    block: &TracedBlock<'_>,
+    index: usize,
+    style: TreeStyle,
+    names: Option<&dyn TreeNames>,
+    limits: TraceLimits<'_>,
+) -> Result<String, TraceError> {
     limits.stopwatch.restart();
     let mut replay = Replay::new(block)?;
     replay.advance(block, index, limits)?;
@@ -97,7 +145,7 @@ pub fn transaction_tree(
     };
     let limited = LimitedInspector::new(style.inspector(), for_tree(limits), 0);
     match replay.inspect(transaction, limited) {
-        Ok((_, limited)) => Ok(style.text_of(limited.tracer)),
+        Ok((_, limited)) => Ok(style.text_of(limited.tracer, names)),
         Err(TraceError::TooLarge { .. }) => Ok(left_out()),
         Err(error) => Err(error),
     }
@@ -122,10 +170,25 @@ pub fn call_with_tree(
     state_overrides: Option<&StateOverride>,
     block_overrides: Option<&BlockOverrides>,
     style: TreeStyle,
-) -> Result<(WithConsole<Result<CallResult, CallError>>, String), CallError> {
+) -> Result<CallWithTree, CallError> {
+    let overrides = (state_overrides, block_overrides);
+    call_with_named_tree(context, request, overrides, style, None)
+}
+
+/// The result of a call, and its tree.
+pub type CallWithTree = (WithConsole<Result<CallResult, CallError>>, String);
+
+/// Does the same as [`call_with_tree`], with names.
+pub fn call_with_named_tree(
+    context: &CallContext<'_>,
+    request: &TransactionRequest,
+    (state_overrides, block_overrides): (Option<&StateOverride>, Option<&BlockOverrides>),
+    style: TreeStyle,
+    names: Option<&dyn TreeNames>,
+) -> Result<CallWithTree, CallError> {
     let mut executor = CallExecutor::new(context, request, state_overrides, block_overrides)?;
     let gas = context.gas_limit(request);
-    let (result, console, tree) = run_with_tree(&mut executor, gas, style, context.cancel)?;
+    let (result, console, tree) = run_with_tree(&mut executor, gas, style, names, context.cancel)?;
     let result = call::outcome(&mut executor, result, gas);
     Ok((WithConsole { result, console }, tree))
 }
@@ -136,6 +199,7 @@ fn run_with_tree(
     executor: &mut CallExecutor<'_>,
     gas: u64,
     style: TreeStyle,
+    names: Option<&dyn TreeNames>,
     cancel: &CancelFlag,
 ) -> Result<(ExecutionResult, Vec<String>, String), CallError> {
     let limits = TraceLimits {
@@ -152,7 +216,7 @@ fn run_with_tree(
         return Ok((result, console.into_lines(), left_out()));
     }
     let (tracer, console) = limited.tracer;
-    Ok((outcome?, console.into_lines(), style.text_of(tracer)))
+    Ok((outcome?, console.into_lines(), style.text_of(tracer, names)))
 }
 
 /// Decodes the parts of a frame that the writer of revm-inspectors does not.
@@ -179,6 +243,41 @@ fn decode(trace: &mut CallTrace) {
     };
     // A line break would look like the next line of the tree.
     trace.decoded().return_data = Some(words.replace(['\n', '\r'], " "));
+}
+
+/// Replaces the hex of a frame and of its logs, as far as names are known.
+fn name(node: &mut CallTraceNode, names: &dyn TreeNames) {
+    for log in &mut node.logs {
+        if let Some((name, params)) = names.event(log.address, &log.raw_log) {
+            let decoded = log.decoded();
+            (decoded.name, decoded.params) = (Some(name), Some(params));
+        }
+    }
+    let trace = &mut node.trace;
+    // A precompile has its label already.
+    if trace.decoded().label.is_some() {
+        return;
+    }
+    let (label, call) = if trace.kind.is_any_create() {
+        (names.creation(&trace.data), None)
+    } else {
+        let output = trace.success.then_some(&trace.output[..]);
+        let call = names.call(trace.address, &trace.data, output);
+        (names.contract(trace.address), call)
+    };
+    let has_reverted = trace.status == Some(InstructionResult::Revert);
+    let error = has_reverted.then(|| names.error(trace.address, &trace.output));
+    let decoded = trace.decoded();
+    decoded.label = label;
+    let mut returned = error.flatten();
+    if let Some(call) = call {
+        returned = returned.or(call.results);
+        decoded.call_data = Some(DecodedCallData {
+            signature: call.function,
+            args: vec![call.arguments],
+        });
+    }
+    decoded.return_data = returned.or(decoded.return_data.take());
 }
 
 /// Labels a call of a precompile with its function, and returns whether it is one. The names are Solidity's, or else
