@@ -36,6 +36,7 @@ pub use context::{
     host::Host,
     node::{ClusterIdentity, Restart, RestartMember},
     report::{
+        narration::{Narration, Narrator, TransactionReport},
         printer::{Print, Traces, Trees},
         request_log::{OnRequest, RequestLog},
     },

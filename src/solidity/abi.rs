@@ -1,10 +1,8 @@
-//! Reads the functions and errors of an ABI, and formats decoded values.
+//! Reads the functions, errors and events of an ABI.
 
-use alloy::{
-    dyn_abi::{DynSolType, DynSolValue, Specifier as _},
-    primitives::{Selector, hex},
-};
-use alloy_json_abi::{AbiItem, Function, Param, StateMutability};
+use crate::values::{Argument, decode, decode_topic};
+use alloy::primitives::{B256, LogData, Selector};
+use alloy_json_abi::{AbiItem, EventParam, Function, Param, StateMutability};
 use serde_json::{Value, json};
 
 /// The items of an ABI.
@@ -17,6 +15,8 @@ pub(crate) struct Item {
     abi: AbiItem<'static>,
     /// Cached, because an unknown error is looked up in all contracts.
     selector: Option<Selector>,
+    /// The first topic of an event that is not anonymous.
+    topic: Option<B256>,
 }
 
 impl Abi {
@@ -24,6 +24,12 @@ impl Abi {
     pub(crate) fn new(abi: &Value) -> Self {
         let items = abi.as_array().into_iter().flatten();
         Self(items.filter_map(Item::new).collect())
+    }
+
+    /// Parses Solidity's declarations, one on each line.
+    pub(crate) fn of_signatures(lines: &str) -> Self {
+        let items = lines.lines().filter_map(|line| AbiItem::parse(line).ok());
+        Self(items.map(Item::of).collect())
     }
 
     pub(crate) fn functions(&self) -> impl Iterator<Item = &Function> {
@@ -51,8 +57,18 @@ impl Abi {
     /// Returns what Solidity's dispatcher selects for call data.
     pub(crate) fn called(&self, data: &[u8]) -> Option<&Item> {
         let receive = || self.of_type("receive").find(|_| data.is_empty());
-        let selected = self.selected("function", data).or_else(receive);
+        let selected = self.function(data).or_else(receive);
         selected.or_else(|| self.of_type("fallback").next())
+    }
+
+    /// Returns the function whose selector begins the data.
+    pub(crate) fn function(&self, data: &[u8]) -> Option<&Item> {
+        self.selected("function", data)
+    }
+
+    /// Returns the event that fits a log, with its arguments.
+    pub(crate) fn event(&self, log: &LogData) -> Option<(&Item, Vec<Argument>)> {
+        (self.0.iter()).find_map(|item| Some((item, item.emitted(log)?)))
     }
 
     pub(crate) fn constructor(&self) -> Option<&Item> {
@@ -67,20 +83,34 @@ impl Abi {
 
 impl Item {
     fn new(item: &Value) -> Option<Self> {
-        // alloy requires fields that old and handwritten ABIs omit. Outputs are unused, so they need not be valid.
+        // alloy requires fields that old and handwritten ABIs omit.
         let mut fields = item.as_object()?.clone();
         fields.entry("type").or_insert_with(|| json!("function"));
         fields.entry("inputs").or_insert_with(|| json!([]));
-        fields.insert("outputs".to_owned(), json!([]));
-        // Unused, too, and alloy rejects it beside `payable`.
+        fields.entry("anonymous").or_insert_with(|| json!(false));
+        // Invalid outputs, such as a library's storage pointers, must not hide the function.
+        let outputs = fields.insert("outputs".to_owned(), json!([]));
+        // Unused, and alloy rejects it beside `payable`.
         fields.remove("constant");
-        let abi: AbiItem<'static> = serde_json::from_value(fields.into()).ok()?;
-        let selector = match &abi {
-            AbiItem::Function(function) => Some(function.selector()),
-            AbiItem::Error(error) => Some(error.selector()),
-            _ => None,
+        let mut abi: AbiItem<'static> = serde_json::from_value(fields.into()).ok()?;
+        if let (Some(own), Some(outputs)) = (abi.outputs_mut(), outputs) {
+            *own = serde_json::from_value(outputs).unwrap_or_default();
+        }
+        Some(Self::of(abi))
+    }
+
+    fn of(abi: AbiItem<'static>) -> Self {
+        let (selector, topic) = match &abi {
+            AbiItem::Function(function) => (Some(function.selector()), None),
+            AbiItem::Error(error) => (Some(error.selector()), None),
+            AbiItem::Event(event) if !event.anonymous => (None, Some(event.selector())),
+            _ => (None, None),
         };
-        Some(Self { abi, selector })
+        Self {
+            abi,
+            selector,
+            topic,
+        }
     }
 
     /// Returns the name, or the type of an item without one, such as `fallback`.
@@ -92,38 +122,45 @@ impl Item {
         self.abi.state_mutability() == Some(StateMutability::Payable)
     }
 
-    /// Decodes the arguments after a selector, with the names of their parameters.
-    pub(crate) fn arguments(&self, data: &[u8]) -> Option<Vec<(String, String)>> {
-        let Some(inputs) = self.abi.inputs().filter(|inputs| !inputs.is_empty()) else {
-            return Some(Vec::new());
-        };
-        let types: Result<_, _> = inputs.iter().map(Param::resolve).collect();
-        let types = DynSolType::Tuple(types.ok()?);
-        let values = types.abi_decode_params(data.get(4..)?).ok()?;
-        let names = inputs.iter().map(|input| input.name().to_owned());
-        Some(
-            names
-                .zip(values.as_tuple()?.iter().map(format_value))
-                .collect(),
-        )
+    /// Decodes the arguments after a selector.
+    pub(crate) fn arguments(&self, data: &[u8]) -> Option<Vec<Argument>> {
+        self.inputs(data.get(4..).unwrap_or_default())
     }
-}
 
-/// Formats a value as Hardhat does. Control characters are escaped, because the text reaches terminals.
-fn format_value(value: &DynSolValue) -> String {
-    match value {
-        DynSolValue::Bool(value) => value.to_string(),
-        DynSolValue::Int(number, _) => number.to_string(),
-        DynSolValue::Uint(number, _) => number.to_string(),
-        DynSolValue::Address(address) => format!("\"{address}\""),
-        DynSolValue::Function(function) => format!("\"{function}\""),
-        DynSolValue::FixedBytes(word, length) => format!("\"0x{}\"", hex::encode(&word[..*length])),
-        DynSolValue::Bytes(bytes) => format!("\"0x{}\"", hex::encode(bytes)),
-        DynSolValue::String(text) => format!("{text:?}"),
-        list => {
-            let items = list.as_array().or_else(|| list.as_fixed_seq());
-            let items: Vec<_> = items.into_iter().flatten().map(format_value).collect();
-            format!("[{}]", items.join(", "))
+    /// Decodes arguments that no selector precedes.
+    pub(crate) fn inputs(&self, data: &[u8]) -> Option<Vec<Argument>> {
+        decode(self.abi.inputs().map_or(&[][..], Vec::as_slice), data)
+    }
+
+    /// Decodes the return data of a function.
+    pub(crate) fn results(&self, data: &[u8]) -> Option<Vec<Argument>> {
+        decode(self.abi.outputs()?, data)
+    }
+
+    /// Decodes the arguments of an event, if the log has its topic and its number of topics.
+    fn emitted(&self, log: &LogData) -> Option<Vec<Argument>> {
+        let (AbiItem::Event(event), [first, indexed @ ..]) = (&self.abi, log.topics()) else {
+            return None;
+        };
+        if self.topic != Some(*first) || event.num_topics() != log.topics().len() {
+            return None;
         }
+        let param = |input: &EventParam| Param {
+            ty: input.ty.clone(),
+            name: input.name.clone(),
+            components: input.components.clone(),
+            internal_type: input.internal_type.clone(),
+        };
+        let in_data = event.inputs.iter().filter(|input| !input.indexed);
+        let in_data: Vec<_> = in_data.map(param).collect();
+        let (mut data, mut topics) = (decode(&in_data, &log.data)?.into_iter(), indexed.iter());
+        let argument = |input: &EventParam| {
+            if input.indexed {
+                decode_topic(param(input), *topics.next()?)
+            } else {
+                data.next()
+            }
+        };
+        event.inputs.iter().map(argument).collect()
     }
 }

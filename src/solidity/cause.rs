@@ -1,5 +1,6 @@
 //! Defines the causes of failures, with Praline's messages and Hardhat's.
 
+use crate::values::{Argument, Notation};
 use alloy::{
     primitives::{Address, Bytes, U256},
     sol_types::{Panic, Revert, SolError as _},
@@ -21,8 +22,8 @@ pub enum Cause {
     CustomError {
         /// The name of the error.
         name: String,
-        /// The name and the value of each argument.
-        arguments: Vec<(String, String)>,
+        /// The arguments.
+        arguments: Vec<Argument>,
     },
     /// Revert data that matches no ABI.
     UnknownError(Bytes),
@@ -129,8 +130,7 @@ impl Cause {
                 None => format!("reverted with unknown panic code {code:#x}"),
             }),
             Self::CustomError { name, arguments } => {
-                let values: Vec<_> = arguments.iter().map(|(_, value)| value.as_str()).collect();
-                let values = values.join(", ");
+                let values = Notation::Hardhat.list(arguments);
                 exception(&format!("reverted with custom error '{name}({values})'"))
             }
             Self::UnknownError(data) => exception(&format!(
@@ -171,11 +171,7 @@ impl fmt::Display for Cause {
                 None => write!(f, "panicked with code {code:#x}"),
             },
             Self::CustomError { name, arguments } => {
-                let shown = arguments.iter().map(|(name, value)| match name.as_str() {
-                    "" => value.clone(),
-                    name => format!("{name}: {value}"),
-                });
-                let shown = shown.collect::<Vec<_>>().join(", ");
+                let shown = Notation::Named.list(arguments);
                 write!(f, "reverted with {name}({shown})")
             }
             Self::UnknownError(data) => write!(f, "reverted with the unknown error {data}"),

@@ -3,8 +3,9 @@
 //! ```text
 //! artifacts/  directory → contracts, source maps    code_map     instruction → source span; path → call stack
 //! outline     source text → functions               infer        failed frames → cause and stack trace
-//! abi         functions and errors                  stack_trace  the result, and its text
-//! cause       the causes and their messages
+//! abi         functions, errors and events          stack_trace  the result, and its text
+//! cause       the causes and their messages         decode/      calls, logs and proxies → names
+//! values      bytes → values → text
 //! ```
 //!
 //! *Invariants.* If the artifacts are ambiguous, a stack trace omits the line, function or cause; it never guesses. The
@@ -14,17 +15,21 @@ mod abi;
 mod artifacts;
 mod cause;
 mod code_map;
+mod decode;
 mod infer;
 mod outline;
 mod stack_trace;
 mod suspects;
 #[cfg(test)]
 mod tests;
+mod values;
 
 pub use artifacts::{
     Artifact, ArtifactError, Artifacts, Bundle, Compiled, ContractNames, Directories,
     FILE_BYTES_MAX, Index, Listed, Project, Record, SourceFile, Sources, project_around,
 };
 pub use cause::Cause;
+pub use decode::{Accounts, Creation, Decoded, Decoder, Identity, Narrative, ProxyKind, Unit};
 pub use infer::{explain, locate};
 pub use stack_trace::{Location, StackFrame, StackTrace};
+pub use values::{Argument, Value};

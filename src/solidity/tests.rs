@@ -131,7 +131,7 @@ fn an_invalid_item_hides_no_other() {
 }
 
 #[test]
-fn a_struct_in_an_error_is_shown_as_a_list() {
+fn a_struct_in_an_error_has_the_names_of_its_fields_except_for_hardhat() {
     sol! { error Late((uint256, bool) order); }
     let components = json!([{"name": "id", "type": "uint256"}, {"name": "open", "type": "bool"}]);
     let order = json!({"name": "order", "type": "tuple", "internalType": "struct Book.Order", "components": components});
@@ -141,5 +141,11 @@ fn a_struct_in_an_error_is_shown_as_a_list() {
     }
     .abi_encode();
     let arguments = abi.error(&data).unwrap().arguments(&data).unwrap();
-    assert_eq!(arguments, [("order".to_owned(), "[7, true]".to_owned())]);
+    let name = "Late".to_owned();
+    let cause = Cause::CustomError { name, arguments };
+    assert_eq!(
+        cause.to_string(),
+        "reverted with Late(order: {id: 7, open: true})"
+    );
+    assert!(cause.hardhat_message().ends_with("'Late([7, true])'"));
 }

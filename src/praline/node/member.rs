@@ -92,6 +92,11 @@ impl Member {
         self.rpc.as_ref().map(RpcServer::embedded)
     }
 
+    /// Returns the narration of its chain, while it serves clients.
+    pub(crate) fn narration(&self) -> Option<praline_rpc::Narration> {
+        self.rpc.as_ref().map(RpcServer::narration)
+    }
+
     /// Returns its name.
     pub fn name(&self) -> &str {
         &self.name

@@ -266,9 +266,10 @@ impl Nodes {
             return;
         };
         let printer = self.shared.printer.clone();
-        if printer.format() != Format::Quiet {
-            let narrating =
-                telemetry::narrate(printer.clone(), member.events(), member.failure_reasons());
+        if printer.format() != Format::Quiet
+            && let Some(narration) = member.narration()
+        {
+            let narrating = telemetry::follow(narration, member.events());
             self.observers.push(tokio::spawn(narrating).abort_handle());
         }
         let (dumps, backend) = (self.dumps.clone(), member.backend().clone());

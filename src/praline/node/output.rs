@@ -1,14 +1,14 @@
 //! Selects and labels the output of nodes: requests, `console.log` and traces.
 //!
-//! The node that handles a request prints it, its console output and its traces. In a process with several nodes,
-//! the node's name precedes the request. The first node of a process prints blocks.
+//! The node that handles a request prints it and its traces. In a process with several nodes, the node's name precedes
+//! the request. The first node of a process prints blocks, with what their transactions did.
 
 use crate::{
     config::{ClusterConfig, DisplayConfig},
-    telemetry::{Format, Printer},
+    telemetry::{Format, Origin, Printer},
 };
-use praline_chain::evm::trace::tree::TreeStyle;
-use praline_rpc::{OnRequest, Print, RequestLog, Traces, Trees};
+use praline_chain::{block::BlockRecord, evm::trace::tree::TreeStyle};
+use praline_rpc::{Narrator, OnRequest, Print, RequestLog, Traces, TransactionReport, Trees};
 use std::sync::Arc;
 
 /// The selected output beside blocks and the names of requests.
@@ -49,6 +49,7 @@ impl Output {
 pub(super) struct NodeOutput {
     printer: Printer,
     node: Option<String>,
+    branch: Option<String>,
     output: Output,
 }
 
@@ -62,7 +63,15 @@ impl NodeOutput {
         Self {
             printer: printer.clone(),
             node: (config.members.len() > 1).then(|| name.to_owned()),
+            branch: None,
             output,
+        }
+    }
+
+    fn origin(&self) -> Origin<'_> {
+        Origin {
+            node: self.node.as_deref(),
+            branch: self.branch.as_deref(),
         }
     }
 
@@ -107,7 +116,7 @@ impl NodeOutput {
 
 impl RequestLog for NodeOutput {
     fn called(&self, method: &str) {
-        self.printer.request(self.node.as_deref(), method);
+        self.printer.request_of(self.origin(), method);
     }
 
     fn wants_bodies(&self) -> bool {
@@ -115,12 +124,52 @@ impl RequestLog for NodeOutput {
     }
 
     fn answered(&self, method: &str, params: &str, response: &str) {
-        self.printer
-            .bodies(self.node.as_deref(), method, params, response);
+        (self.printer).bodies_of(self.origin(), (method, params), response);
     }
 
     fn failed(&self, method: &str, params: &str, message: &str) {
-        self.printer
-            .failed_request(self.node.as_deref(), method, params, message);
+        (self.printer).failed_request_of(self.origin(), (method, params), message, None);
+    }
+
+    fn narrator(&self) -> Option<Arc<dyn Narrator>> {
+        if self.printer.format() == Format::Quiet {
+            return None;
+        }
+        Some(Arc::new(self.clone()))
+    }
+}
+
+impl Narrator for NodeOutput {
+    fn of_branch(&self, name: &str) -> Arc<dyn Narrator> {
+        Arc::new(Self {
+            branch: Some(name.to_owned()),
+            ..self.clone()
+        })
+    }
+
+    /// In JSON, `console` and `trace` are events of their own.
+    fn wants_details(&self) -> bool {
+        self.printer.format() == Format::Text
+    }
+
+    fn console(&self, line: &str) {
+        self.printer.console_of(self.origin(), line);
+    }
+
+    fn trace(&self, text: &str) {
+        self.printer.trace_of(self.origin(), text);
+    }
+
+    fn block(&self, block: &BlockRecord, transactions: &[TransactionReport]) {
+        self.printer.block_of(self.origin(), block, transactions);
+    }
+
+    fn removed(&self, blocks: &[Arc<BlockRecord>]) {
+        self.printer.removed_of(self.origin(), blocks);
+    }
+
+    fn explained(&self, method: &str, params: &str, message: &str, explanation: &str) {
+        let request = (method, params);
+        (self.printer).failed_request_of(self.origin(), request, message, Some(explanation));
     }
 }

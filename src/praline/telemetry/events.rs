@@ -1,14 +1,18 @@
 //! Prints requests, transactions and blocks while nodes run, with anvil's texts.
+//!
+//! anvil's lines stay together and unchanged, because tools parse them. What a transaction did stands before them.
 
 use super::{
     clean::quoted,
     printer::{Format, Printer},
+    style::Style,
     time::rfc_2822,
 };
 use futures::future::BoxFuture;
 use praline_chain::block::BlockRecord;
 use praline_replica::api::ChainEvent;
-use serde_json::json;
+use praline_rpc::{Narration, TransactionReport};
+use serde_json::{Value, json};
 use std::{borrow::Cow, collections::BTreeMap, fmt::Write as _, sync::Arc};
 use tokio::sync::broadcast::{self, error::RecvError};
 
@@ -46,6 +50,46 @@ pub async fn narrate(
     }
 }
 
+/// Prints the events of a node's main chain with the names that it knows, until it stops.
+pub(crate) async fn follow(mut narration: Narration, mut events: broadcast::Receiver<ChainEvent>) {
+    loop {
+        match events.recv().await {
+            Ok(event) => narration.event(event).await,
+            // Missed events are not printed.
+            Err(RecvError::Lagged(_)) => {}
+            Err(RecvError::Closed) => return,
+        }
+    }
+}
+
+/// The node and the chain that a line is about.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Origin<'a> {
+    /// `None` where there is only one node, so that the lines are anvil's.
+    pub(crate) node: Option<&'a str>,
+    /// `None` for the main chain.
+    pub(crate) branch: Option<&'a str>,
+}
+
+impl<'a> Origin<'a> {
+    fn main(node: Option<&'a str>) -> Self {
+        Self { node, branch: None }
+    }
+
+    /// Returns what precedes a line of a branch.
+    fn mark(self) -> String {
+        (self.branch).map_or_else(String::new, |name| format!("[{name}] "))
+    }
+
+    /// Adds the branch to an event.
+    fn event(self, mut event: Value) -> Value {
+        if let Some(name) = self.branch {
+            event["branch"] = name.into();
+        }
+        event
+    }
+}
+
 /// Returns the reasons of failed transactions, by index.
 async fn failures(block: &Arc<BlockRecord>, reasons: &FailureReasons) -> BTreeMap<usize, String> {
     let failed = (0..block.receipts.len()).filter(|index| !block.receipts[*index].receipt.status());
@@ -58,114 +102,176 @@ async fn failures(block: &Arc<BlockRecord>, reasons: &FailureReasons) -> BTreeMa
     found
 }
 
+/// The lines of the main chain.
 impl Printer {
     /// Prints a request. `node` is `None` where there is only one, so that the line is anvil's.
     pub fn request(&self, node: Option<&str>, method: &str) {
-        match (self.format(), node) {
-            (Format::Text, Some(node)) => self.text(format!("{node} {method}")),
-            (Format::Text, None) => self.text(method),
+        self.request_of(Origin::main(node), method);
+    }
+
+    /// Prints a failed request as anvil does: the request on one line, the error on the next.
+    pub fn failed_request(&self, node: Option<&str>, method: &str, params: &str, message: &str) {
+        self.failed_request_of(Origin::main(node), (method, params), message, None);
+    }
+
+    /// Prints parameters and response of a request.
+    pub fn bodies(&self, node: Option<&str>, method: &str, params: &str, response: &str) {
+        self.bodies_of(Origin::main(node), (method, params), response);
+    }
+
+    /// Prints the trace of a transaction or a call.
+    pub fn trace(&self, node: Option<&str>, text: &str) {
+        self.trace_of(Origin::main(node), text);
+    }
+
+    /// Prints output of `console.log` as anvil and Hardhat do.
+    pub fn console(&self, node: Option<&str>, line: &str) {
+        self.console_of(Origin::main(node), line);
+    }
+
+    /// Prints a new block.
+    pub fn block(&self, block: &BlockRecord, failures: &BTreeMap<usize, String>) {
+        let mut reports = vec![TransactionReport::default(); block.transactions.len()];
+        for (index, report) in reports.iter_mut().enumerate() {
+            report.reason = failures.get(&index).cloned();
+        }
+        self.block_of(Origin::default(), block, &reports);
+    }
+
+    /// Prints that `evm_revert` removed blocks, highest first.
+    pub fn removed(&self, blocks: &[Arc<BlockRecord>]) {
+        self.removed_of(Origin::default(), blocks);
+    }
+}
+
+impl Printer {
+    pub(crate) fn request_of(&self, origin: Origin<'_>, method: &str) {
+        match (self.format(), origin.node) {
+            (Format::Text, Some(node)) => {
+                self.request_line(format!("{node} {}{method}", origin.mark()));
+            }
+            (Format::Text, None) => self.request_line(origin.mark() + method),
             (Format::Json, node) => {
-                self.json(&json!({ "event": "request", "node": node, "method": method }));
+                let event = json!({ "event": "request", "node": node, "method": method });
+                self.json(&origin.event(event));
             }
             (Format::Quiet, _) => {}
         }
     }
 
-    /// Prints a failed request as anvil does: the request on one line, the error on the next.
-    pub fn failed_request(&self, node: Option<&str>, method: &str, params: &str, message: &str) {
+    pub(crate) fn failed_request_of(
+        &self,
+        origin: Origin<'_>,
+        (method, params): (&str, &str),
+        message: &str,
+        explanation: Option<&str>,
+    ) {
         let message = cut(message);
         match self.format() {
             Format::Text => {
-                let (asked, message) = (shortened(params), quoted(&message));
-                self.text(format!(
-                    "RPC request failed:\n    Request: {method} {asked}\n    Error: {message}\n"
-                ));
+                let (mark, asked, message) = (origin.mark(), shortened(params), quoted(&message));
+                let mut text = format!(
+                    "{mark}RPC request failed:\n    Request: {method} {asked}\n    Error: {message}\n"
+                );
+                if let Some(explanation) = explanation {
+                    let _ = writeln!(text, "    {explanation}");
+                }
+                self.text(text);
             }
-            Format::Json => self.json(&json!({
-                "event": "requestFailed", "node": node, "method": method, "error": message,
-            })),
+            Format::Json => self.json(&origin.event(json!({
+                "event": "requestFailed", "node": origin.node, "method": method, "error": message,
+            }))),
             Format::Quiet => {}
         }
     }
 
-    /// Prints parameters and response of a request.
-    pub fn bodies(&self, node: Option<&str>, method: &str, params: &str, response: &str) {
+    pub(crate) fn bodies_of(&self, origin: Origin<'_>, request: (&str, &str), response: &str) {
+        let (method, params, response) = (request.0, shortened(request.1), shortened(response));
         match self.format() {
-            Format::Text => self.text(format!(
-                "   > {method} {}\n   < {}",
-                shortened(params),
-                shortened(response)
-            )),
-            Format::Json => self.json(&json!({
-                "event": "bodies", "node": node, "method": method,
-                "params": shortened(params), "answer": shortened(response),
-            })),
+            Format::Text => {
+                let mark = origin.mark();
+                self.text(format!("   > {mark}{method} {params}\n   < {response}"));
+            }
+            Format::Json => self.json(&origin.event(json!({
+                "event": "bodies", "node": origin.node, "method": method,
+                "params": params, "answer": response,
+            }))),
             Format::Quiet => {}
         }
     }
 
-    /// Prints the trace of a transaction or a call.
-    pub fn trace(&self, node: Option<&str>, text: &str) {
+    pub(crate) fn trace_of(&self, origin: Origin<'_>, text: &str) {
         match self.format() {
-            Format::Text => self.text(text),
+            Format::Text => self.text(origin.mark() + text),
             Format::Json => {
-                self.json(&json!({ "event": "trace", "node": node, "text": text }));
+                let event = json!({ "event": "trace", "node": origin.node, "text": text });
+                self.json(&origin.event(event));
             }
             Format::Quiet => {}
         }
     }
 
-    /// Prints output of `console.log` as anvil and Hardhat do.
-    pub fn console(&self, node: Option<&str>, line: &str) {
+    pub(crate) fn console_of(&self, origin: Origin<'_>, line: &str) {
         match self.format() {
-            // Harnesses would parse a contract's `Listening on` line as the node's address.
-            Format::Text if line.starts_with("Listening on") => {
-                self.text(format!(" {}", quoted(line)));
-            }
-            Format::Text => self.text(quoted(line)),
+            Format::Text => self.text(origin.mark() + &console_line(line)),
             Format::Json => {
-                self.json(&json!({ "event": "console", "node": node, "line": line }));
+                let event = json!({ "event": "console", "node": origin.node, "line": line });
+                self.json(&origin.event(event));
             }
             Format::Quiet => {}
         }
     }
 
-    /// Prints a new block.
-    pub fn block(&self, block: &BlockRecord, failures: &BTreeMap<usize, String>) {
+    pub(crate) fn block_of(
+        &self,
+        origin: Origin<'_>,
+        block: &BlockRecord,
+        reports: &[TransactionReport],
+    ) {
+        let hashes = || block.transactions.iter().map(|mined| mined.hash());
         match self.format() {
-            Format::Text => self.text(block_text(block, failures)),
-            Format::Json => self.json(&json!({
-                "event": "block",
+            Format::Text => self.text(block_text(origin, block, reports, self.style())),
+            Format::Json => self.json(&origin.event(json!({
+                // A tool that follows the `block` events follows one chain.
+                "event": if origin.branch.is_some() { "branchBlock" } else { "block" },
                 "number": block.header.number,
                 "hash": block.hash,
                 "timestamp": block.header.timestamp,
-                "transactions": block.transactions.iter().map(|t| t.hash()).collect::<Vec<_>>(),
-                "failures": failures
-                    .iter()
-                    .filter_map(|(index, reason)| {
-                        let transaction = block.transactions.get(*index)?;
-                        Some(json!({ "transaction": transaction.hash(), "reason": reason }))
+                "transactions": hashes().collect::<Vec<_>>(),
+                "calls": reports.iter().map(|report| &report.headline).collect::<Vec<_>>(),
+                "failures": hashes()
+                    .zip(reports)
+                    .filter_map(|(hash, report)| {
+                        Some(json!({ "transaction": hash, "reason": report.reason.as_ref()? }))
                     })
                     .collect::<Vec<_>>(),
-            })),
+            }))),
             Format::Quiet => {}
         }
     }
 
-    /// Prints that `evm_revert` removed blocks, highest first.
-    pub fn removed(&self, blocks: &[Arc<BlockRecord>]) {
+    pub(crate) fn removed_of(&self, origin: Origin<'_>, blocks: &[Arc<BlockRecord>]) {
         let (Some(last), Some(first)) = (blocks.first(), blocks.last()) else {
             return;
         };
-        let (first, last) = (first.header.number, last.header.number);
+        let (first, last, mark) = (first.header.number, last.header.number, origin.mark());
         match self.format() {
-            Format::Text => self.text(format!("\n    Blocks removed: {first} to {last}\n")),
-            Format::Json => {
-                self.json(&json!({ "event": "removed", "first": first, "last": last }));
-            }
+            Format::Text => self.text(format!("\n    {mark}Blocks removed: {first} to {last}\n")),
+            Format::Json => self.json(&origin.event(json!({
+                "event": if origin.branch.is_some() { "branchRemoved" } else { "removed" },
+                "first": first, "last": last,
+            }))),
             Format::Quiet => {}
         }
     }
+}
+
+fn console_line(line: &str) -> Cow<'_, str> {
+    // Harnesses would parse a contract's `Listening on` line as the node's address.
+    if line.starts_with("Listening on") {
+        return Cow::Owned(format!(" {}", quoted(line)));
+    }
+    quoted(line)
 }
 
 /// The longest body or error that is printed, in characters.
@@ -184,24 +290,44 @@ fn cut(text: &str) -> Cow<'_, str> {
     }
 }
 
-/// Formats transactions, then their block, as anvil does.
-fn block_text(block: &BlockRecord, failures: &BTreeMap<usize, String>) -> String {
-    let mut out = String::new();
+/// Formats transactions, then their block. A branch has one line for its block, which no tool takes for the main chain's.
+fn block_text(
+    origin: Origin<'_>,
+    block: &BlockRecord,
+    reports: &[TransactionReport],
+    style: Style,
+) -> String {
+    let (mut out, mark, unknown) = (String::new(), origin.mark(), TransactionReport::default());
+    // In a pipe, a line of `console.log` is a whole line, as with anvil.
+    let indent = if style.is_watched() { "      " } else { "" };
     let mined = block.transactions.iter().zip(&block.receipts);
     for (index, (transaction, receipt)) in mined.enumerate() {
-        let _ = writeln!(out, "\n    Transaction: {}", transaction.hash());
+        let report = reports.get(index).unwrap_or(&unknown);
+        out.push('\n');
+        if !report.headline.is_empty() {
+            let _ = writeln!(out, "    {mark}{}", quoted(&report.headline));
+        }
+        for line in &report.console {
+            let _ = writeln!(out, "{indent}{}", console_line(line));
+        }
+        let _ = writeln!(out, "    Transaction: {}", transaction.hash());
         if let Some(address) = receipt.contract_address {
             let _ = writeln!(out, "    Contract created: {address}");
         }
         let _ = writeln!(out, "    Gas used: {}", receipt.gas_used);
         if !receipt.receipt.status() {
-            let _ = match failures.get(&index) {
-                Some(reason) => writeln!(out, "    Error: reverted with: {}", quoted(reason)),
-                None => writeln!(out, "    Status: failed"),
+            let _ = match (&report.failure, &report.reason) {
+                (Some(failure), _) => writeln!(out, "    Error: {failure}"),
+                (_, Some(reason)) => writeln!(out, "    Error: reverted with: {}", quoted(reason)),
+                _ => writeln!(out, "    Status: failed"),
             };
         }
     }
     let (number, hash) = (block.header.number, block.hash);
+    if origin.branch.is_some() {
+        let _ = writeln!(out, "\n    {mark}Block {number}: {hash}");
+        return out;
+    }
     let time = rfc_2822(block.header.timestamp);
     let _ = writeln!(out, "\n    Block Number: {number}\n    Block Hash: {hash}");
     let _ = writeln!(out, "    Block Time: \"{time}\"");

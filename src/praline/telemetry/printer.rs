@@ -4,7 +4,7 @@
 //! and `println!` would panic when the pipe closes. So lines wait in a queue with a limit in lines and in bytes. Lines
 //! beyond it are dropped and counted, and write errors are ignored. A file may get the same lines, each with its time.
 
-use super::{clean::printable, style::Style, time::rfc_3339};
+use super::{clean::printable, folding::Folding, style::Style, time::rfc_3339};
 use crate::config::append_private;
 use praline_types::{ByteBudget, Reservation};
 use std::{
@@ -52,6 +52,8 @@ pub enum Target {
 
 enum Job {
     Line(Target, Text),
+    /// The line of a request on a terminal, where repetitions are folded.
+    Request(Text),
     Flush(SyncSender<()>),
 }
 
@@ -152,10 +154,23 @@ impl Printer {
 
     /// Prints text with a line break in every format.
     pub fn print(&self, target: Target, text: impl Into<String>) {
-        let text = printable(text.into());
+        self.send(text.into(), |text| Job::Line(target, text));
+    }
+
+    /// Prints the line of a request.
+    pub(super) fn request_line(&self, line: String) {
+        if self.style.is_watched() {
+            self.send(line, Job::Request);
+        } else {
+            self.text(line);
+        }
+    }
+
+    fn send(&self, text: String, job: impl FnOnce(Text) -> Job) {
+        let text = printable(text);
         let sent = self.bytes.reserve(text.len()).map(|room| {
             let text = Text { text, _room: room };
-            self.queue.try_send(Job::Line(target, text))
+            self.queue.try_send(job(text))
         });
         match sent {
             Some(Ok(()) | Err(TrySendError::Disconnected(_))) => {}
@@ -219,13 +234,18 @@ fn write_all(
     mut file: Option<Box<dyn Write + Send>>,
 ) {
     let mut batch = Vec::with_capacity(BATCH_BYTES_MAX);
+    let mut folding = Folding::default();
     while let Ok(first) = jobs.recv() {
         let mut next = Some(first);
         while let Some(job) = next.take() {
-            if let (Some(file), Job::Line(_, line)) = (&mut file, &job) {
+            if let (Some(file), Job::Line(_, line) | Job::Request(line)) = (&mut file, &job) {
                 put(file, &mut with_times(&line.text));
             }
+            if !matches!(job, Job::Request(_)) {
+                folding.end(&mut batch);
+            }
             match job {
+                Job::Request(line) => folding.request(&line.text, &mut batch),
                 Job::Line(Target::Stdout, line) => {
                     batch.extend_from_slice(line.text.as_bytes());
                     batch.push(b'\n');

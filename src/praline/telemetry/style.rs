@@ -8,6 +8,8 @@ use std::{env, ffi::OsStr, fmt::Display, io::IsTerminal as _};
 pub struct Style {
     is_colored: bool,
     is_piped: bool,
+    /// Whether a person watches a terminal. The default style assumes neither that nor a pipe.
+    is_watched: bool,
 }
 
 impl Style {
@@ -28,6 +30,7 @@ impl Style {
         Self {
             is_colored,
             is_piped: !is_terminal,
+            is_watched: is_terminal,
         }
     }
 
@@ -39,6 +42,11 @@ impl Style {
     /// Returns whether the text goes to a pipe or a file instead of a terminal.
     pub(super) fn is_piped(self) -> bool {
         self.is_piped
+    }
+
+    /// Returns whether lines may be arranged for a reader, because no tool parses them.
+    pub(super) fn is_watched(self) -> bool {
+        self.is_watched
     }
 
     /// Colours a text green, if colours are enabled.

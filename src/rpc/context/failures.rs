@@ -3,7 +3,7 @@
 use super::{
     call::Call,
     execution::at,
-    report::failed_calls::FailedCall,
+    report::{failed_calls::FailedCall, narration::explanation},
     traces::{find_transaction, run_traced, with_block},
 };
 use crate::protocol::error::{ErrorProfile, RpcError};
@@ -76,8 +76,8 @@ pub(crate) async fn report_call(
         input: request.input.input().cloned().unwrap_or_default(),
     };
     call.printer().failed_calls.add(&failed, &trace);
-    call.printer().print_stack_trace(&trace);
-    error.explained(trace.cause)
+    let logged = explanation(call, traced, &trace).await;
+    error.explained(trace.cause, logged)
 }
 
 /// Returns the call that estimates a write's gas, if the write has no gas limit and the node has artifacts.
@@ -98,7 +98,7 @@ pub(crate) async fn with_cause(call: &Call, hash: B256, error: RpcError) -> RpcE
         return error;
     }
     match of_transaction(call, hash).await {
-        Ok(Some(trace)) => error.explained(trace.cause),
+        Ok(Some(trace)) => error.explained(trace.cause, None),
         _ => error,
     }
 }

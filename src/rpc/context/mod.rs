@@ -35,7 +35,7 @@ use praline_replica::{
     api::Backend,
     branch::{BranchHandle, Watcher},
 };
-use report::printer::ExecutionPrinter;
+use report::{printer::ExecutionPrinter, request_log::RequestLog};
 use std::{sync::Arc, time::Duration};
 use tokio::sync::watch;
 
@@ -105,7 +105,7 @@ impl Context {
             node: Arc::clone(&self.node),
             backend,
             events,
-            printer: self.printer.beside(),
+            printer: self.printer.beside(name),
             clock_leads: ClockLeads::default(),
             cluster: ClusterWatch::default(),
             branch: Some(name.to_owned()),
@@ -135,6 +135,14 @@ impl Context {
         match self.branch {
             Some(_) => of_node.min(of_branch.max(BRANCH_REAL_BLOCKS_MIN)),
             None => of_node,
+        }
+    }
+
+    /// Returns the log of this chain's requests.
+    pub(crate) fn request_log(&self) -> &dyn RequestLog {
+        match &self.printer.narrator {
+            Some(narrator) => &**narrator,
+            None => &*self.node.on_request,
         }
     }
 

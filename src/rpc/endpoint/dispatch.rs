@@ -120,12 +120,12 @@ impl Endpoint {
         let Some((name, method)) = self.methods.get_key_value(&*request.method) else {
             let name = log::printable(&request.method);
             if !caller.is_quiet {
-                context.node.on_request.called(&name);
+                context.request_log().called(&name);
             }
             return self.refusal(RpcError::method_not_found(&name));
         };
         if !caller.is_quiet {
-            context.node.on_request.called(name);
+            context.request_log().called(name);
         }
         if let Err(error) = context.node.policy.check(name, method.access, caller) {
             return self.refusal(error);
@@ -133,6 +133,7 @@ impl Endpoint {
         #[cfg(feature = "server")]
         let begun = context.node.host.uptime();
         let result = self.run(name, method, request.params, caller).await;
+        let explanation = result.as_ref().err().and_then(RpcError::explanation);
         let result = result.map_err(|error| error.in_profile(context.node.errors).without_tokens());
         #[cfg(feature = "server")]
         if let Some(metrics) = &context.node.metrics {
@@ -148,11 +149,11 @@ impl Endpoint {
             .map(|error| error.message().to_owned());
         let payload = ResponsePayload::from(result);
         log::completed(
-            &context.node.on_request,
+            context,
             method,
             (name, request.params),
             &payload,
-            failure.as_deref(),
+            (failure.as_deref(), explanation.as_deref()),
         );
         payload
     }

@@ -1,9 +1,6 @@
 //! Reports calls to the program's log, without their secrets.
 
-use crate::{
-    context::report::request_log::OnRequest, methods::table::Method,
-    protocol::response::ResponsePayload,
-};
+use crate::{context::Context, methods::table::Method, protocol::response::ResponsePayload};
 use praline_chain::tokens::{PREFIX, hide};
 
 /// Replaces possible secrets in the log.
@@ -14,12 +11,13 @@ const MAX_SHOWN_NAME: usize = 80;
 
 /// Logs the payload of a call. An error message may contain part of a secret.
 pub(super) fn completed(
-    log: &OnRequest,
+    context: &Context,
     method: &Method,
     (name, params): (&str, Option<&str>),
     payload: &ResponsePayload,
-    failure: Option<&str>,
+    (failure, explanation): (Option<&str>, Option<&str>),
 ) {
+    let log = context.request_log();
     let is_hidden = method.has_secrets && failure.is_some();
     let params = if method.has_secrets {
         HIDDEN
@@ -43,7 +41,10 @@ pub(super) fn completed(
         Some(_) if is_hidden => {
             log.failed(name, params, "hidden, because it may contain a secret");
         }
-        Some(message) => log.failed(name, params, message),
+        Some(message) => match context.printer.narrator.as_ref().zip(explanation) {
+            Some((narrator, text)) => narrator.explained(name, params, message, text),
+            None => log.failed(name, params, message),
+        },
         None => {}
     }
 }

@@ -91,8 +91,8 @@ pub(crate) struct RpcError {
     object: ErrorObjectOwned,
     /// The cause, kept if another profile words it differently.
     cause: Option<Box<Cause>>,
-    /// The cause of a revert or halt as the artifacts explain it.
-    inferred: Option<Box<solidity::Cause>>,
+    /// The cause of a revert or halt as the artifacts explain it, and the text for the node's log.
+    inferred: Option<Box<(solidity::Cause, Option<String>)>>,
 }
 
 /// The structured cause of an error, from which a profile builds its message.
@@ -182,9 +182,14 @@ impl RpcError {
     }
 
     /// Adds what the artifacts say about a revert or a halt.
-    pub(crate) fn explained(self, inferred: solidity::Cause) -> Self {
-        let inferred = Some(Box::new(inferred));
+    pub(crate) fn explained(self, inferred: solidity::Cause, logged: Option<String>) -> Self {
+        let inferred = Some(Box::new((inferred, logged)));
         Self { inferred, ..self }
+    }
+
+    /// Returns the explanation for the node's log.
+    pub(crate) fn explanation(&self) -> Option<String> {
+        self.inferred.as_ref()?.1.clone()
     }
 
     /// Returns the error with another code and text, and the same data.

@@ -19,7 +19,7 @@ pub use http::page::{File as PageFile, page_files};
 pub(super) use shared::IsLocal;
 
 use crate::{
-    context::{access::Client, caller::Caller, cluster_watch},
+    context::{access::Client, caller::Caller, cluster_watch, report::narration::Narration},
     endpoint::{embedded::EmbeddedRpc, urls::Urls},
     protocol::limits::Group,
 };
@@ -86,6 +86,11 @@ impl RpcServer {
             ..Caller::local(main.context())
         };
         EmbeddedRpc::of(Arc::clone(main), caller)
+    }
+
+    /// Returns the narration of the main chain, for the [`Narrator`](crate::Narrator) of the server's log.
+    pub fn narration(&self) -> Narration {
+        Narration::new(self.urls.main.context())
     }
 
     /// Stops accepting connections, and gives running calls a limited time to finish.

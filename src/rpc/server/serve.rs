@@ -75,6 +75,7 @@ pub(crate) async fn serve_where(
     };
     let mut printer = ExecutionPrinter::new(config.console.clone(), config.traces.clone());
     printer.stack_traces = (config.stack_traces.take()).filter(|_| node.contracts.may_know());
+    printer.narrator = node.on_request.narrator();
     let urls = Urls::new(node, |node| {
         Context::new(node, backend, events.into(), printer)
     });

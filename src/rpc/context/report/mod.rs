@@ -3,6 +3,7 @@
 pub(crate) mod failed_calls;
 #[cfg(feature = "server")]
 pub(crate) mod metrics;
+pub(crate) mod narration;
 pub(crate) mod printer;
 pub(crate) mod printing;
 pub(crate) mod request_log;

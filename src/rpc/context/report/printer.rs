@@ -1,10 +1,16 @@
 //! Configures what is printed about executions: Solidity's `console.log`, and traces. `printing` handles mined
 //! transactions.
 
-use super::{failed_calls::RecentFailures, seen::SeenTransactions};
+use super::{failed_calls::RecentFailures, narration::Narrator, seen::SeenTransactions};
+use crate::context::Context;
 use praline_chain::evm::trace::tree::TreeStyle;
+use praline_replica::api::ChainEvent;
 use praline_solidity::StackTrace;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
+use tokio::sync::mpsc::Sender;
+
+/// Only a server prints. Testing this constant keeps the code of printing out of the node for tabs.
+pub(crate) const CAN_PRINT: bool = cfg!(feature = "server");
 
 /// Receives lines for the user's log.
 #[derive(Clone, derive_more::Debug)]
@@ -32,7 +38,7 @@ pub struct Trees {
 }
 
 /// Prints executions. By default, nothing is printed.
-#[derive(Debug, Default)]
+#[derive(derive_more::Debug, Default)]
 pub(crate) struct ExecutionPrinter {
     pub(crate) console: Option<Print>,
     pub(crate) traces: Option<Traces>,
@@ -45,6 +51,11 @@ pub(crate) struct ExecutionPrinter {
     /// Matches mined transactions that failed.
     pub(crate) failed: SeenTransactions,
     pub(crate) failed_calls: RecentFailures,
+    #[debug(skip)]
+    pub(crate) narrator: Option<Arc<dyn Narrator>>,
+    /// The events that a branch has yet to narrate. The queue and its task begin with the first of them. Each keeps
+    /// its context, so a branch that is deleted at once is still narrated.
+    pub(crate) queue: OnceLock<Sender<(ChainEvent, Arc<Context>)>>,
 }
 
 impl ExecutionPrinter {
@@ -57,12 +68,30 @@ impl ExecutionPrinter {
         }
     }
 
-    /// Creates a printer with the same receivers, for another chain.
-    pub(crate) fn beside(&self) -> Self {
+    /// Creates a printer of the same things for a branch.
+    pub(crate) fn beside(&self, branch: &str) -> Self {
+        let narrator = (self.narrator.as_ref()).map(|narrator| narrator.of_branch(branch));
+        let named = |same: &Print, print: fn(&dyn Narrator, &str)| match narrator.clone() {
+            Some(narrator) => Print(Arc::new(move |text: &str| print(&*narrator, text))),
+            None => same.clone(),
+        };
+        let console = |same: &Print| named(same, |narrator, line| narrator.console(line));
+        let trace = |same: &Print| named(same, |narrator, text| narrator.trace(text));
         Self {
-            stack_traces: self.stack_traces.clone(),
-            ..Self::new(self.console.clone(), self.traces.clone())
+            console: self.console.as_ref().map(console),
+            stack_traces: self.stack_traces.as_ref().map(trace),
+            traces: self.traces.as_ref().map(|traces| Traces {
+                print: trace(&traces.print),
+                ..*traces
+            }),
+            narrator: narrator.clone(),
+            ..Self::default()
         }
+    }
+
+    /// Returns whether `console.log` and stack traces appear in the narrator's reports, instead of by themselves.
+    pub(crate) fn is_narrated(&self) -> bool {
+        CAN_PRINT && (self.narrator.as_ref()).is_some_and(|narrator| narrator.wants_details())
     }
 
     /// Returns whether anything is printed.

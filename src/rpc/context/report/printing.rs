@@ -4,8 +4,13 @@
 //! ([`ChainEvent::Console`]). The server records the hashes of the transactions that its own clients sent. A
 //! transaction is executed again for printing only if it is in both sets. Traces work the same way, with the block
 //! event. The formats of console calls and traces are defined elsewhere.
+//!
+//! Where a narrator wants details, `console.log` and stack traces are part of its report of the block instead.
 
-use super::printer::{Traces, headed};
+use super::{
+    narration::{Narration, with_names},
+    printer::{CAN_PRINT, Traces, headed},
+};
 use crate::context::{
     Context,
     call::Call,
@@ -16,7 +21,8 @@ use alloy::primitives::B256;
 use praline_chain::{
     block::BlockRecord,
     evm::trace::{
-        self, StructLogOptions, TracerOptions, console::transaction_lines, tree::transaction_tree,
+        self, StructLogOptions, TracerOptions, console::transaction_lines,
+        tree::named_transaction_tree,
     },
 };
 use praline_replica::api::ChainEvent;
@@ -25,19 +31,28 @@ use std::{
     fmt::Write as _,
     sync::{Arc, Weak},
 };
-use tokio::sync::broadcast::{Receiver, error::RecvError};
+use tokio::sync::{
+    broadcast::{Receiver, error::RecvError},
+    mpsc,
+};
 
 /// The maximum number of printed instructions per transaction.
 const OPCODES_MAX: usize = 100_000;
+/// The number of a branch's events that wait to be narrated; further ones are not printed.
+const QUEUE_MAX: usize = 4_096;
 
 /// Records a transaction from a client of this node, so that it is printed once it is mined.
 pub(crate) fn sent(context: &Arc<Context>, hash: B256) {
+    if !CAN_PRINT {
+        return;
+    }
     let printer = &context.printer;
-    if printer.console.is_some() && printer.console_callers.sent(hash) {
+    let is_separate = !printer.is_narrated();
+    if is_separate && printer.console.is_some() && printer.console_callers.sent(hash) {
         let printing = print_console(Arc::clone(context), hash);
         context.node.host.spawn(Box::pin(printing));
     }
-    if printer.stack_traces.is_some() && printer.failed.sent(hash) {
+    if is_separate && printer.stack_traces.is_some() && printer.failed.sent(hash) {
         let printing = print_stack_trace(Arc::clone(context), hash);
         context.node.host.spawn(Box::pin(printing));
     }
@@ -65,12 +80,18 @@ pub(crate) async fn follow(context: Weak<Context>, mut events: Receiver<ChainEve
 
 /// Processes one event of a chain that has no [`follow`] task.
 pub(crate) fn happened(context: &Arc<Context>, event: &ChainEvent) {
+    if !CAN_PRINT {
+        return;
+    }
+    narrate(context, event);
+    let is_separate = !context.printer.is_narrated();
     let is_printed = match event {
-        ChainEvent::Console(_) => context.printer.wants_console(),
+        ChainEvent::Console(_) => is_separate && context.printer.wants_console(),
         ChainEvent::Block(block) => {
             let has_failure = || block.receipts.iter().any(|record| !record.receipt.status());
             let printer = &context.printer;
-            printer.traces.is_some() || (printer.stack_traces.is_some() && has_failure())
+            printer.traces.is_some()
+                || (is_separate && printer.stack_traces.is_some() && has_failure())
         }
         _ => false,
     };
@@ -78,6 +99,31 @@ pub(crate) fn happened(context: &Arc<Context>, event: &ChainEvent) {
         let printing = print(Arc::clone(context), event.clone());
         context.node.host.spawn(Box::pin(printing));
     }
+}
+
+/// Passes an event of a branch to its narration, in order.
+fn narrate(context: &Arc<Context>, event: &ChainEvent) {
+    let is_told = match event {
+        // An empty block of a branch is not worth five lines.
+        ChainEvent::Block(block) => !block.transactions.is_empty(),
+        ChainEvent::Console(_) | ChainEvent::Removed(_) => true,
+        _ => false,
+    };
+    if !is_told || context.printer.narrator.is_none() {
+        return;
+    }
+    let queue = context.printer.queue.get_or_init(|| {
+        let (queue, mut events) = mpsc::channel(QUEUE_MAX);
+        let mut narration = Narration::new(context);
+        // The task ends with the context, which has the sender.
+        context.node.host.spawn(Box::pin(async move {
+            while let Some((event, _context)) = events.recv().await {
+                narration.event(event).await;
+            }
+        }));
+        queue
+    });
+    let _ = queue.try_send((event.clone(), Arc::clone(context)));
 }
 
 async fn print(context: Arc<Context>, event: ChainEvent) {
@@ -139,7 +185,11 @@ async fn print_traces(context: Arc<Context>, hash: B256) {
             let mut texts = Vec::new();
             let failed = !record.receipts[index].receipt.status();
             if let Some(trees) = trees.filter(|trees| failed || !trees.failed_only) {
-                let tree = transaction_tree(block, index, trees.style, limits)?;
+                let tree = with_names(&context, Some(record.hash), |names| {
+                    let tree =
+                        named_transaction_tree(block, index, trees.style, Some(names), limits);
+                    Ok(tree?)
+                })?;
                 texts.push(headed(&tree));
             }
             if opcodes {

@@ -1,5 +1,6 @@
 //! Reports requests to the program's log.
 
+use super::narration::Narrator;
 use std::sync::Arc;
 
 /// Receives reports about requests. Also implemented for closures, which receive only the method name of each call.
@@ -17,6 +18,11 @@ pub trait RequestLog: Send + Sync {
 
     /// Reports a failed call: its parameters as JSON, and the text of the error.
     fn failed(&self, _method: &str, _params: &str, _message: &str) {}
+
+    /// Returns the receiver of all reports about the main chain, which also names branches and explains blocks.
+    fn narrator(&self) -> Option<Arc<dyn Narrator>> {
+        None
+    }
 }
 
 impl<F: Fn(&str) + Send + Sync> RequestLog for F {

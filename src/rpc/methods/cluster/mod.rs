@@ -2,6 +2,7 @@
 
 mod artifacts;
 mod contracts;
+mod decode;
 mod dev_keys;
 mod faults;
 mod import;
@@ -17,6 +18,7 @@ use super::table::Method;
 pub(super) static TABLES: &[&[Method]] = &[
     artifacts::METHODS,
     contracts::METHODS,
+    decode::METHODS,
     dev_keys::METHODS,
     faults::METHODS,
     import::METHODS,

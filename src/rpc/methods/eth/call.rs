@@ -6,6 +6,7 @@ use crate::{
         call::{Call, RpcResult},
         execution::at,
         failures::report_call,
+        report::{narration::with_names, printer::CAN_PRINT},
     },
     methods::table::{FromParam, Method, Parameter, methods},
     protocol::{
@@ -20,7 +21,7 @@ use alloy::{
 };
 use praline_chain::evm::{
     call::{self, CallContext, CallError, CallResult},
-    trace::{TracedCall, failure::call_failure, tree::call_with_tree},
+    trace::{TracedCall, failure::call_failure, tree::call_with_named_tree},
 };
 use std::sync::Arc;
 
@@ -112,10 +113,15 @@ async fn run_call(call: &Call, asked: Arc<TracedCall>, id: BlockId) -> RpcResult
         return Ok(Json::data(result.output));
     }
     let (style, console) = (call.printer().tree_style(), call.printer().wants_console());
+    let named = Arc::clone(&call.context);
     let (called, tree) = run_at(call, id, move |context| {
         let (request, state, block) = (&asked.request, asked.state.as_ref(), asked.block.as_ref());
-        if let Some(style) = style {
-            let (called, tree) = call_with_tree(context, request, state, block, style)?;
+        if let (true, Some(style)) = (CAN_PRINT, style) {
+            let (called, tree) = with_names(&named, None, |names| {
+                let run =
+                    call_with_named_tree(context, request, (state, block), style, Some(names));
+                Ok(run?)
+            })?;
             return Ok((called, Some(tree)));
         }
         let called = call::call_with_console(context, request, state, block, console);

@@ -12,7 +12,7 @@ impl RpcError {
     /// Returns the error with Hardhat's text.
     pub(super) fn into_hardhat(self) -> Self {
         let failure = match (self.inferred.as_deref(), self.cause.as_deref()) {
-            (Some(inferred), _) => inferred.clone(),
+            (Some((inferred, _)), _) => inferred.clone(),
             (_, Some(Cause::Reverted { data, .. })) => solidity::Cause::of_revert(data),
             (_, Some(Cause::Halted(text))) => solidity::Cause::of_halt(text),
             (_, Some(Cause::Rejected(rejection))) => {

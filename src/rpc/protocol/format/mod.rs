@@ -4,6 +4,7 @@
 //! transactions takes tens of microseconds. Looking up blocks and transactions does not belong here.
 
 mod block;
+pub(crate) mod decoded;
 mod entry;
 mod json;
 mod l2;

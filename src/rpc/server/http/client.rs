@@ -167,14 +167,28 @@ fn is_own_page(
         // Under DNS rebinding, `Origin` also equals `Host`, so check the name itself.
         return is_own_name(authority, hosts);
     }
-    members()
-        .iter()
-        .any(|member| is_same_server(member, authority))
+    // Members that listen on all interfaces have loopback addresses. Their pages have the name that reached this one.
+    let is_this_machine = text(header::HOST)
+        .is_some_and(|host| host_name(host) == host_name(authority) && is_own_name(host, hosts));
+    members().iter().any(|member| {
+        is_same_server(member, authority)
+            || (is_this_machine && is_loopback(member) && port(member) == port(authority))
+    })
+}
+
+/// Returns whether a page that this server has served sent the request. This grants no right.
+pub(super) fn is_same_origin(headers: &HeaderMap) -> bool {
+    let text = |name| headers.get(name).and_then(|value| value.to_str().ok());
+    let origin = text(header::ORIGIN).and_then(|origin| origin.split_once("://"));
+    origin.is_some_and(|(_, authority)| text(header::HOST) == Some(authority))
+}
+
+fn port(address: &str) -> Option<&str> {
+    address.rsplit_once(':').map(|(_, port)| port)
 }
 
 /// Returns whether two addresses belong to the same server, such as `localhost:8545` and `127.0.0.1:8545`.
 fn is_same_server(one: &str, other: &str) -> bool {
-    let port = |address: &str| address.rsplit_once(':').map(|(_, port)| port.to_owned());
     one.eq_ignore_ascii_case(other)
         || (is_loopback(one) && is_loopback(other) && port(one) == port(other))
 }

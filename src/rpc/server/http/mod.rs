@@ -134,7 +134,7 @@ async fn route(
     if *request.method() == Method::OPTIONS && target != Target::Unknown {
         return plain(StatusCode::OK, Bytes::new(), None);
     }
-    if let Some(file) = page.filter(|_| !is_chain) {
+    if let Some(file) = page.filter(|file| !is_chain || !file.is_index()) {
         return page::respond(file, request.headers());
     }
     let is_get = matches!(*request.method(), Method::GET | Method::HEAD);
@@ -151,7 +151,8 @@ async fn route(
         let (main, _cancel) = Call::new(shared.main(), "", &caller);
         return pool_response(pool::lease(&main, &shared.urls.branches, path).await);
     }
-    let endpoint = match route::endpoint(target, &caller, shared).await {
+    let is_page = client::is_same_origin(request.headers());
+    let endpoint = match route::endpoint(target, &caller, is_page, shared).await {
         Ok(endpoint) => endpoint,
         Err(error) => return error.into(),
     };

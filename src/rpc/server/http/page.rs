@@ -34,6 +34,11 @@ impl File {
         self.name
     }
 
+    /// Returns whether this is the HTML, which belongs to the URL of a chain.
+    pub(super) fn is_index(&self) -> bool {
+        self.name == INDEX
+    }
+
     /// Returns the text.
     pub fn text(&self) -> Vec<u8> {
         let mut text = Vec::new();
@@ -74,19 +79,19 @@ pub(super) fn find(
         return None;
     }
     let path = request.uri().path();
-    if is_chain {
+    // A script's path may look like that of a chain: `/branch/page/…`.
+    asset(path).or_else(|| {
         // Tools that wait for a server send `HEAD` and accept any type.
         let is_wanted = is_head || names(request.headers(), &header::ACCEPT, "text/html");
-        return FILES.iter().find(|file| is_wanted && file.name == INDEX);
-    }
-    asset(path)
+        (FILES.iter()).find(|file| is_chain && is_wanted && file.is_index())
+    })
 }
 
 /// Returns the script or style at a path. They are the same on every node, so they need no token.
 pub(super) fn asset(path: &str) -> Option<&'static File> {
-    let (_, path) = path.split_once("/page/")?;
-    let name = path.strip_prefix(DIGEST)?.strip_prefix('/')?;
-    FILES.iter().find(|file| file.name == name)
+    let (before, name) = path.rsplit_once(DIGEST)?;
+    let name = name.strip_prefix('/')?;
+    (FILES.iter()).find(|file| file.name == name && before.ends_with("/page/"))
 }
 
 fn names(headers: &HeaderMap, header: &HeaderName, word: &str) -> bool {
@@ -111,7 +116,7 @@ pub(crate) fn respond(file: &'static File, headers: &HeaderMap) -> Response<Part
     if is_gzipped {
         headers.insert(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"));
     }
-    let (kept, varies) = if file.name == INDEX {
+    let (kept, varies) = if file.is_index() {
         ("no-cache", "accept, accept-encoding")
     } else {
         ("public, max-age=31536000, immutable", "accept-encoding")

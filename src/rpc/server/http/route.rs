@@ -105,10 +105,12 @@ impl From<BranchesError> for RouteError {
     }
 }
 
-/// Returns the endpoint of a target.
+/// Returns the endpoint of a target. `is_page`: the node's own page asks, which watches a chaos URL without suffering its
+/// faults or using up its random numbers.
 pub(super) async fn endpoint(
     target: Target<'_>,
     caller: &Caller,
+    is_page: bool,
     shared: &Shared,
 ) -> Result<Arc<Endpoint>, RouteError> {
     let urls = &shared.urls;
@@ -123,6 +125,9 @@ pub(super) async fn endpoint(
                 status: StatusCode::NOT_FOUND,
                 message: error.message().to_owned(),
             })?;
+            if is_page {
+                return Ok(urls.chain(provider.branch.as_deref())?);
+            }
             Ok(urls.chaos(provider)?)
         }
         Target::Instance(name) => {

@@ -253,6 +253,11 @@ fn trace(name: &str) -> Row {
                 {"after": "x"}, {"fromBlock": "newest"},
             ]),
         ),
+        "Vec<Encoded>" => (
+            "calls, logs and addresses",
+            json!([{"address": ADDRESS}]),
+            json!([1, true, {}, "0x0", [1], [{}], [{"topics": []}], [{"input": "0x", "abi": 1}]]),
+        ),
         "Vec<u64>" => (
             "indexes",
             json!(["0x0"]),

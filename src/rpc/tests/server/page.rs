@@ -140,6 +140,26 @@ async fn the_page_is_guarded_as_the_rpc_is_and_can_be_taken_away() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_links_of_the_page_lead_to_its_files_from_each_kind_of_url() {
+    let servers = Servers::configured(|config, _| config.numbered_branches = true).await;
+    let dir = dir(&servers).await;
+    let name = json!([{"name": "page"}]);
+    servers.call(1, "branch_create", name.clone()).await;
+    servers.call(1, "chaos_create", name).await;
+    for url in ["/branch/page", "/branch/page/", "/chaos/page", "/1", "/1/"] {
+        let (status, ..) = servers.http(1, &get("GET", url, BROWSER)).await;
+        assert_eq!(status, 200, "{url}");
+        let (parent, _) = url.rsplit_once('/').unwrap();
+        let script = get("GET", &format!("{parent}{dir}pages/block.js"), "");
+        let (status, head, _) = servers.http(1, &script).await;
+        assert!(
+            status == 200 && head.contains("javascript"),
+            "{url}: {head}"
+        );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn tools_that_wait_find_a_server_without_the_page() {
     let servers = Servers::configured(|config, node| {
         config.page = false;

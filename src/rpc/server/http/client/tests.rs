@@ -221,6 +221,17 @@ fn the_page_of_another_member_is_an_own_one() {
         let is_own = is_own_page(&headers, &Allowed::Any, members);
         assert_eq!(is_own, expected, "{origin}");
     }
+    // Members on all interfaces, seen from another machine.
+    for (host, origin, expected) in [
+        ("192.168.0.7", "192.168.0.7:8546", true),
+        ("192.168.0.7", "192.168.0.7:3000", false),
+        ("192.168.0.7", "192.168.0.7:8547", false),
+        ("evil.example", "evil.example:8546", false),
+    ] {
+        let headers = headers(&format!("host: {host}:8545|origin: http://{origin}"));
+        let is_own = is_own_page(&headers, &Allowed::Any, members);
+        assert_eq!(is_own, expected, "{origin}");
+    }
 }
 
 #[test]

@@ -1,0 +1,287 @@
+//! Reports each new block with what its transactions did: the call by name, its `console.log`, and its failure.
+//!
+//! *Invariant.* A report waits for no quorum, and fetches no facts on a fork, so the chain is the same with and without
+//! output.
+
+use super::request_log::RequestLog;
+use crate::{
+    context::{
+        Context,
+        call::Call,
+        execution::with_context,
+        failures::reason_in,
+        traces::{Deadline, with_block},
+    },
+    protocol::{error::RpcError, limits::CallGas},
+};
+use alloy::{
+    consensus::Transaction as _,
+    primitives::{B256, KECCAK256_EMPTY, map::B256Set},
+};
+use praline_chain::{
+    block::BlockRecord,
+    cancel::NEVER_CANCELLED,
+    evm::trace::{TraceLimits, TracedCall, console::transaction_lines, failed_run},
+    state::StateRead,
+    transaction::SignedTransaction,
+    view::View,
+};
+use praline_replica::api::ChainEvent;
+use praline_solidity::{Cause, Decoder, Narrative, Project, StackTrace, explain};
+use std::sync::{Arc, Weak};
+
+/// The number of failed transactions of a block that are explained. Each is executed again.
+const FAILURES_MAX: usize = 64;
+
+/// Receives everything that is printed about one chain.
+pub trait Narrator: RequestLog {
+    /// Returns the narrator for a branch.
+    fn of_branch(&self, name: &str) -> Arc<dyn Narrator>;
+
+    /// Returns whether `console.log` and stack traces are part of the reports below. Otherwise the node that received
+    /// a request prints them separately.
+    fn wants_details(&self) -> bool;
+
+    /// Reports a line of a call's `console.log`.
+    fn console(&self, line: &str);
+
+    /// Reports a call tree or a stack trace.
+    fn trace(&self, text: &str);
+
+    /// Reports a new block, with a report for each transaction.
+    fn block(&self, block: &BlockRecord, transactions: &[TransactionReport]);
+
+    /// Reports that blocks left the chain, the highest first.
+    fn removed(&self, blocks: &[Arc<BlockRecord>]);
+
+    /// Replaces [`RequestLog::failed`] for a call whose failure has an explanation.
+    fn explained(&self, method: &str, params: &str, message: &str, explanation: &str);
+}
+
+/// What a mined transaction did.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct TransactionReport {
+    /// The call in one line: `Router.route(amount: 5) from Account 0`.
+    pub headline: String,
+    /// The lines of `console.log`.
+    pub console: Vec<String>,
+    /// Why it failed, with anvil's text.
+    pub reason: Option<String>,
+    /// The lines that take the place of anvil's `Error:` line, if a known contract failed.
+    pub failure: Option<String>,
+}
+
+/// Turns the events of a chain into reports for its [`Narrator`].
+#[derive(Debug)]
+pub struct Narration {
+    context: Weak<Context>,
+    /// The transactions of the next blocks that may have called the console.
+    console_callers: B256Set,
+}
+
+impl Narration {
+    pub(crate) fn new(context: &Arc<Context>) -> Self {
+        Self {
+            context: Arc::downgrade(context),
+            console_callers: B256Set::default(),
+        }
+    }
+
+    /// Processes the next event.
+    pub async fn event(&mut self, event: ChainEvent) {
+        let Some(context) = self.context.upgrade() else {
+            return;
+        };
+        let Some(narrator) = &context.printer.narrator else {
+            return;
+        };
+        match event {
+            ChainEvent::Console(hash) if context.printer.wants_console() => {
+                self.console_callers.insert(hash);
+            }
+            ChainEvent::Block(block) => {
+                let hashes = block.transactions.iter().map(|mined| *mined.hash());
+                let callers = hashes.filter(|hash| self.console_callers.remove(hash));
+                let callers: B256Set = callers.collect();
+                let reports = reports(&context, &block, callers).await;
+                narrator.block(&block, &reports);
+            }
+            // The blocks of an entry precede it, unless their events were missed.
+            ChainEvent::Entry(_) => self.console_callers.clear(),
+            ChainEvent::Removed(blocks) => narrator.removed(&blocks),
+            _ => {}
+        }
+    }
+}
+
+async fn reports(
+    context: &Arc<Context>,
+    block: &Arc<BlockRecord>,
+    console_callers: B256Set,
+) -> Vec<TransactionReport> {
+    if block.transactions.is_empty() {
+        return Vec::new();
+    }
+    let reports = if has_only_payments(context, block) {
+        // Without code there is nothing to look up, and a thread switch would cost more than the work.
+        describe(context, block, &Project::default(), &console_callers)
+    } else {
+        let (own, block) = (Arc::clone(context), Arc::clone(block));
+        let work = move || {
+            describe(
+                &own,
+                &block,
+                &own.node.contracts.project(),
+                &console_callers,
+            )
+        };
+        Call::own(context).run(work).await
+    };
+    reports.unwrap_or_default()
+}
+
+/// Returns whether all transactions succeeded, and paid accounts without code.
+fn has_only_payments(context: &Context, block: &BlockRecord) -> bool {
+    let chain = context.backend.local();
+    let is_payment = |transaction: &Arc<SignedTransaction>| {
+        let account = (transaction.envelope.to()).map(|to| chain.state().account(to));
+        transaction.envelope.input().is_empty()
+            && matches!(account, Some(Ok(account)) if account.is_none_or(|it| it.code_hash == KECCAK256_EMPTY))
+    };
+    block.transactions.iter().all(is_payment)
+        && block.receipts.iter().all(|record| record.receipt.status())
+}
+
+fn local_view(context: &Context) -> View {
+    let backend = &context.backend;
+    let archive = Arc::clone(backend.archive());
+    View::new(backend.local(), archive, backend.now_ms())
+}
+
+/// Calls `run` with the names after a block. Without that block or its state, the newest state gives them. This blocks.
+pub(crate) fn with_names<T>(
+    context: &Context,
+    block: Option<B256>,
+    run: impl FnOnce(&Narrative<'_>) -> Result<T, RpcError>,
+) -> Result<T, RpcError> {
+    names_in(
+        &local_view(context),
+        &context.node.contracts.project(),
+        block,
+        run,
+    )
+}
+
+fn names_in<T>(
+    view: &View,
+    project: &Project,
+    block: Option<B256>,
+    run: impl FnOnce(&Narrative<'_>) -> Result<T, RpcError>,
+) -> Result<T, RpcError> {
+    let chain = view.chain();
+    let older = block.filter(|hash| *hash != chain.head().hash);
+    let older = older.and_then(|hash| view.block_and_state(hash.into()).ok());
+    let (header, state): (_, &dyn StateRead) = match &older {
+        Some(at) => (&at.block.header, at.state.as_ref()),
+        None => (&chain.head().header, chain.state()),
+    };
+    let accounts = chain.accounts();
+    with_context(view, header, state, CallGas::default(), |evm| {
+        run(&Narrative::new(Decoder::new(project, evm), &accounts))
+    })
+}
+
+fn describe(
+    context: &Context,
+    block: &BlockRecord,
+    project: &Project,
+    console_callers: &B256Set,
+) -> Result<Vec<TransactionReport>, RpcError> {
+    let view = local_view(context);
+    // Without artifacts no name depends on the block, whose state may be on disk.
+    let at = context.node.contracts.may_know().then_some(block.hash);
+    let mut reports: Vec<_> = names_in(&view, project, at, |names| {
+        let report = |mined: &Arc<SignedTransaction>| {
+            let (envelope, sender) = (&mined.envelope, &mined.sender);
+            let (to, input, value) = (envelope.to(), envelope.input(), envelope.value());
+            TransactionReport {
+                headline: names.headline(Some(*sender), to, input, value),
+                ..TransactionReport::default()
+            }
+        };
+        Ok(block.transactions.iter().map(report).collect())
+    })?;
+    let (host, node_limits) = (Arc::clone(&context.node.host), &context.node.limits);
+    let stopwatch = Deadline::new(host, node_limits, None, NEVER_CANCELLED.clone());
+    let limits = TraceLimits {
+        bytes: node_limits.response_bytes,
+        stopwatch: &stopwatch,
+        memory: None,
+    };
+    let (has_details, mut failures) = (context.printer.is_narrated(), 0);
+    for (index, report) in reports.iter_mut().enumerate() {
+        if has_details && console_callers.contains(block.transactions[index].hash()) {
+            let lines = with_block(&view, block, |block| {
+                Ok(transaction_lines(block, index, limits)?)
+            });
+            report.console = lines.unwrap_or_default();
+        }
+        if block.receipts[index].receipt.status() || failures == FAILURES_MAX {
+            continue;
+        }
+        failures += 1;
+        report.reason = reason_in(&view, block, index, limits).ok().flatten();
+        if has_details && context.node.contracts.may_know() {
+            let frame = with_block(&view, block, |block| {
+                Ok(failed_run::of_transaction(block, index, limits)?)
+            });
+            let trace = frame.ok().flatten().map(|frame| explain(&frame, project));
+            report.failure = trace.map(|trace| failure_text(&trace, report.reason.as_deref()));
+        }
+    }
+    Ok(reports)
+}
+
+/// Returns the lines that explain a failed call in the narrator's report of its request. Without such a report, it
+/// prints the stack trace.
+pub(crate) async fn explanation(
+    call: &Call,
+    traced: Arc<TracedCall>,
+    trace: &StackTrace,
+) -> Option<String> {
+    if !call.printer().is_narrated() {
+        call.printer().print_stack_trace(trace);
+        return None;
+    }
+    let context = Arc::clone(&call.context);
+    let headline = call.run(move || {
+        let request = &traced.request;
+        let to = request.to.and_then(|to| to.to().copied());
+        let input = request.input.input().map_or(&[][..], |input| &input[..]);
+        let from = request.from.filter(|from| !from.is_zero());
+        with_names(&context, None, |names| {
+            Ok(names.headline(from, to, input, request.value.unwrap_or_default()))
+        })
+    });
+    let headline = headline.await.ok()?;
+    Some(format!("{headline}\n    {trace}"))
+}
+
+/// Joins anvil's reason and a stack trace, so that the cause appears once.
+fn failure_text(trace: &StackTrace, reason: Option<&str>) -> String {
+    let text = trace.to_string();
+    // A line break would look like the next frame.
+    let reason = reason.map(|reason| reason.replace(['\n', '\r'], " "));
+    match (&trace.cause, reason) {
+        (Cause::CustomError { .. }, _) | (_, None) => text,
+        (
+            Cause::Reason(_) | Cause::Panic(_) | Cause::NoReason | Cause::UnknownError(_),
+            Some(reason),
+        ) => {
+            let frames = text.strip_prefix(&trace.message()).unwrap_or_default();
+            format!("reverted with: {reason}{frames}")
+        }
+        (_, Some(reason)) => format!("reverted with: {reason}\n    {text}"),
+    }
+}

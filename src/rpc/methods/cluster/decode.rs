@@ -1,0 +1,167 @@
+//! `cluster_decode` and `cluster_artifactAt`: names contracts, and decodes calls, results, errors and events.
+//!
+//! A caller without the right to read names gets what its own ABI and the standard ones give.
+
+use crate::{
+    context::{
+        access::Access,
+        call::{Call, RpcResult},
+        execution::at,
+    },
+    methods::{
+        forked::with_facts,
+        table::{Method, methods},
+    },
+    protocol::{
+        error::RpcError,
+        format::{Json, List, Object, decoded},
+        params::{Argument, Fields, Input},
+        response::too_large,
+    },
+};
+use alloy::{
+    eips::BlockId,
+    primitives::{Address, B256, Bytes, LogData},
+};
+use praline_chain::evm::trace::console::line_of_call;
+use praline_solidity::{Decoder, Project};
+use serde_json::Value;
+use std::sync::Arc;
+
+pub(super) const METHODS: &[Method] = methods![
+    read own "cluster_decode" => decode;
+    names "cluster_artifactAt" => artifact_at;
+];
+
+/// The limit on the items of a call.
+const ITEMS_MAX: usize = 1_000;
+
+/// Something to decode, with the ABI that its sender has for it.
+struct Encoded {
+    subject: Subject,
+    abi: Value,
+}
+
+enum Subject {
+    Contract(Address),
+    Log(Address, LogData),
+    Call {
+        to: Option<Address>,
+        input: Bytes,
+        output: Option<Bytes>,
+        has_failed: bool,
+    },
+}
+
+impl Argument for Encoded {
+    fn read(json: Input<'_>) -> Result<Self, String> {
+        let fields = Fields::parse(json)?;
+        let topics: Option<Vec<B256>> = fields.get(&["topics"])?;
+        let subject = match (fields.get(&["address"])?, topics) {
+            (Some(address), None) => Subject::Contract(address),
+            (Some(address), Some(topics)) => {
+                let data = fields.get(&["data"])?.unwrap_or_default();
+                let log = LogData::new(topics, data).ok_or("topics: a log has at most 4")?;
+                Subject::Log(address, log)
+            }
+            (None, Some(_)) => return Err("address is missing".to_owned()),
+            (None, None) => Subject::Call {
+                to: fields.get(&["to"])?,
+                input: (fields.get(&["input", "data"])?).ok_or("input or address is missing")?,
+                output: fields.get(&["output"])?,
+                has_failed: fields.raw(&["error"]).is_some_and(|error| error != "false"),
+            },
+        };
+        let abi = fields.raw(&["abi"]).map(serde_json::from_str);
+        let abi = abi.transpose().map_err(|_| "abi: not an array")?;
+        let abi = Value::Array(abi.unwrap_or_default());
+        Ok(Self { subject, abi })
+    }
+}
+
+/// Returns a result for each item, with the proxies as they were after `block`.
+async fn decode(call: Call, items: Vec<Encoded>, block: Option<BlockId>) -> RpcResult {
+    if items.len() > ITEMS_MAX {
+        let problem = format!("{} items, and the limit is {ITEMS_MAX}", items.len());
+        return Err(RpcError::invalid_argument(0, problem));
+    }
+    let has_names = call.check_access_for(call.method, Access::Names).is_ok();
+    let contracts = Arc::clone(&call.node.contracts);
+    let call_gas = call.node.limits.call_gas.of(call.group());
+    let bytes_max = call.node.limits.response_bytes;
+    call.run_on_view(move |view| {
+        let project = if has_names {
+            contracts.project()
+        } else {
+            Project::default()
+        };
+        at(view, block.unwrap_or_default(), call_gas, |evm| {
+            let mut decoder = Decoder::new(&project, evm);
+            let mut is_whole = true;
+            let json = Json::build(|out| {
+                List::write(out, |list| {
+                    is_whole = items.iter().all(|item| {
+                        decoder.supply(&item.abi);
+                        let out = list.next();
+                        write(out, &decoder, &item.subject);
+                        out.len() <= bytes_max
+                    });
+                });
+            });
+            is_whole.then_some(json).ok_or_else(|| too_large(bytes_max))
+        })
+    })
+    .await
+}
+
+/// Returns `{name, abi, storageLayout, sources}` of the code that an address runs; `null` if it is not known.
+async fn artifact_at(call: Call, address: Address, with_sources: Option<bool>) -> RpcResult {
+    with_facts(&call, None, |call| async move {
+        let contracts = Arc::clone(&call.node.contracts);
+        let call_gas = call.node.limits.call_gas.of(call.group());
+        let read = call.run_on_view(move |view| {
+            let project = contracts.project();
+            at(view, BlockId::latest(), call_gas, |evm| {
+                let contract = Decoder::new(&project, evm).contract(address);
+                let write = |contract| decoded::artifact(contract, with_sources == Some(true));
+                Ok(contract.map_or_else(Json::null, write))
+            })
+        });
+        read.await
+    })
+    .await
+}
+
+fn write(out: &mut Vec<u8>, decoder: &Decoder<'_>, subject: &Subject) {
+    match subject {
+        Subject::Contract(address) => match decoder.identity(*address) {
+            Some(identity) => decoded::contract(out, &identity, &decoder.unit(*address)),
+            None => out.extend_from_slice(b"null"),
+        },
+        Subject::Log(address, log) => match decoder.event(*address, log) {
+            Some(event) => Object::write(out, |o| decoded::item_fields(o, &event)),
+            None => out.extend_from_slice(b"null"),
+        },
+        Subject::Call {
+            to,
+            input,
+            output,
+            has_failed,
+        } => Object::write(out, |o| {
+            let returned = output.as_ref().filter(|_| !has_failed);
+            if let Some(creation) = decoder.creation(*to, input) {
+                o.object("creates", |o| decoded::creation_fields(o, &creation));
+            } else if let Some(line) = to.and_then(|to| line_of_call(to, input)) {
+                o.text("console", &line);
+            } else if let Some(function) =
+                to.and_then(|to| decoder.call(to, input, returned.map(|data| &data[..])))
+            {
+                decoded::item_fields(o, &function);
+            }
+            if let Some(data) = output.as_ref().filter(|_| *has_failed) {
+                let cause = decoder.failure(*to, data);
+                o.object("error", |o| decoded::cause_fields(o, &cause));
+            }
+        }),
+    }
+}

@@ -1,0 +1,342 @@
+//! Decodes calls, results, errors and events, and names the contract at an address.
+//!
+//! A selector or a topic is not unique: `Transfer` of ERC-20 and of ERC-721 differ only in their number of topics. So
+//! the ABIs are tried in this order, and the first item that fits the data is taken:
+//!
+//! 1. the contract's own, then those of the implementations behind it;
+//! 2. the one that the caller supplies;
+//! 3. all other known ones;
+//! 4. [`COMMON`].
+
+mod proxy;
+#[cfg(test)]
+mod tests;
+mod text;
+
+pub use {proxy::ProxyKind, text::Narrative};
+
+use crate::{
+    Cause,
+    abi::{Abi, Item},
+    artifacts::{Compiled, Project},
+    values::{Argument, Value},
+};
+use alloy::{
+    primitives::{Address, B256, Bytes, LogData, U256, address, hex, keccak256, map::AddressMap},
+    rpc::types::TransactionRequest,
+};
+use praline_chain::evm::call::{CallContext, call};
+use std::{cell::RefCell, rc::Rc, sync::LazyLock};
+
+/// The items that need no artifact.
+const COMMON: &str = "\
+function transfer(address to, uint256 value) returns (bool)
+function transferFrom(address from, address to, uint256 value) returns (bool)
+function approve(address spender, uint256 value) returns (bool)
+function balanceOf(address account) returns (uint256)
+function allowance(address owner, address spender) returns (uint256)
+function totalSupply() returns (uint256)
+function name() returns (string)
+function symbol() returns (string)
+function decimals() returns (uint8)
+function owner() returns (address)
+function mint(address to, uint256 value)
+function deposit()
+function withdraw(uint256 value)
+function ownerOf(uint256 id) returns (address)
+function safeTransferFrom(address from, address to, uint256 id)
+function setApprovalForAll(address operator, bool approved)
+function multicall(bytes[] data) returns (bytes[])
+function upgradeToAndCall(address implementation, bytes data)
+event Transfer(address indexed from, address indexed to, uint256 value)
+event Transfer(address indexed from, address indexed to, uint256 indexed id)
+event TransferSingle(address indexed operator, address indexed from, address indexed to, uint256 id, uint256 value)
+event TransferBatch(address indexed operator, address indexed from, address indexed to, uint256[] ids, uint256[] values)
+event Approval(address indexed owner, address indexed spender, uint256 value)
+event Approval(address indexed owner, address indexed approved, uint256 indexed id)
+event ApprovalForAll(address indexed owner, address indexed operator, bool approved)
+event OwnershipTransferred(address indexed previousOwner, address indexed newOwner)
+event Deposit(address indexed account, uint256 value)
+event Withdrawal(address indexed account, uint256 value)
+event Upgraded(address indexed implementation)";
+
+static COMMON_ABI: LazyLock<Abi> = LazyLock::new(|| Abi::of_signatures(COMMON));
+
+/// The contract through which Foundry deploys with CREATE2. Its input is a salt and the init code.
+const CREATE2_DEPLOYER: Address = address!("0x4e59b44847b379578588920ca78fbf26c0b4956c");
+const SYMBOL: [u8; 4] = hex!("95d89b41");
+const DECIMALS: [u8; 4] = hex!("313ce567");
+/// The gas of the decoder's own calls, which only read a variable.
+const GETTER_GAS: u64 = 200_000;
+
+/// The state that a decoder reads. What cannot be read counts as empty.
+pub trait Accounts {
+    /// Returns the code at an address.
+    fn code(&self, address: Address) -> Bytes;
+    /// Returns the value of a slot.
+    fn storage(&self, address: Address, slot: U256) -> U256;
+    /// Returns the output of a getter, unless it fails.
+    fn call(&self, to: Address, input: &[u8]) -> Option<Bytes>;
+}
+
+impl Accounts for CallContext<'_> {
+    fn code(&self, address: Address) -> Bytes {
+        let account = self.state.account(address).ok().flatten();
+        let code = account.and_then(|account| self.state.code(account.code_hash).ok());
+        code.map(|code| code.original_bytes()).unwrap_or_default()
+    }
+
+    fn storage(&self, address: Address, slot: U256) -> U256 {
+        self.state.storage(address, slot).unwrap_or_default()
+    }
+
+    fn call(&self, to: Address, input: &[u8]) -> Option<Bytes> {
+        let request = TransactionRequest {
+            to: Some(to.into()),
+            gas: Some(GETTER_GAS),
+            input: Bytes::copy_from_slice(input).into(),
+            ..TransactionRequest::default()
+        };
+        Some(call(self, &request, None, None).ok()?.output)
+    }
+}
+
+/// A function or an event with its arguments.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Decoded {
+    /// The name.
+    pub name: String,
+    /// `None` if the data does not fit the function's parameters.
+    pub arguments: Option<Vec<Argument>>,
+    /// The results of a function, if its return data was given and fits.
+    pub results: Option<Vec<Argument>>,
+}
+
+/// What runs at an address.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Identity {
+    /// The name of the innermost known code: for a proxy, that of its implementation.
+    pub name: Option<String>,
+    /// The name of the address's own code.
+    pub own_name: Option<String>,
+    /// For a proxy, its kind and the address of its last implementation.
+    pub proxy: Option<(ProxyKind, Address)>,
+    /// The hash of the last implementation's code, or else of its own.
+    pub code_hash: B256,
+}
+
+/// The unit of a token.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Unit {
+    /// The result of `symbol()`.
+    pub symbol: Option<String>,
+    /// The result of `decimals()`.
+    pub decimals: Option<u8>,
+}
+
+/// The creation of a contract.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Creation {
+    /// The name of the contract, if its init code is known.
+    pub name: Option<String>,
+    /// The new address, if the CREATE2 deployer creates it.
+    pub address: Option<Address>,
+    /// The arguments, if the contract has a constructor.
+    pub arguments: Option<Vec<Argument>>,
+}
+
+/// The codes that an address runs, its own first.
+struct Resolved<'a> {
+    contracts: Vec<Option<&'a Compiled>>,
+    proxy: Option<(ProxyKind, Address)>,
+    last_code: Bytes,
+}
+
+/// Decodes with the known contracts, on one state.
+pub struct Decoder<'a> {
+    project: &'a Project,
+    accounts: &'a dyn Accounts,
+    supplied: Abi,
+    resolved: RefCell<AddressMap<Rc<Resolved<'a>>>>,
+}
+
+impl std::fmt::Debug for Decoder<'_> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Decoder").finish_non_exhaustive()
+    }
+}
+
+impl Compiled {
+    /// Returns the path and the text of each source that the code was compiled from, by the paths of stack traces.
+    pub fn source_texts(&self) -> impl Iterator<Item = (&str, &str)> {
+        (self.sources()).map(|source| (source.path.as_str(), source.text.as_str()))
+    }
+}
+
+impl<'a> Decoder<'a> {
+    /// Creates a decoder.
+    pub fn new(project: &'a Project, accounts: &'a dyn Accounts) -> Self {
+        Self {
+            project,
+            accounts,
+            supplied: Abi::default(),
+            resolved: RefCell::default(),
+        }
+    }
+
+    /// Replaces the ABI that the caller supplies.
+    pub fn supply(&mut self, abi: &serde_json::Value) {
+        self.supplied = Abi::new(abi);
+    }
+
+    fn resolve(&self, address: Address) -> Rc<Resolved<'a>> {
+        let mut resolved = self.resolved.borrow_mut();
+        Rc::clone(resolved.entry(address).or_insert_with(|| {
+            let steps = proxy::steps(self.accounts, address);
+            let kind = steps.iter().find_map(|step| step.kind);
+            let project = self.project;
+            Rc::new(Resolved {
+                contracts: (steps
+                    .iter()
+                    .map(|step| project.contract_at(&step.code, Some(step.address))))
+                .collect(),
+                proxy: kind.zip(steps.last().map(|step| step.address)),
+                last_code: steps
+                    .last()
+                    .map(|step| step.code.clone())
+                    .unwrap_or_default(),
+            })
+        }))
+    }
+
+    /// Returns the ABIs of the codes that an address runs.
+    fn own(&self, address: Option<Address>) -> Vec<&Abi> {
+        let Some(resolved) = address.map(|address| self.resolve(address)) else {
+            return Vec::new();
+        };
+        let known = resolved.contracts.iter().copied().flatten();
+        known.map(|contract| &*contract.abi).collect()
+    }
+
+    /// Returns the ABIs in the order of their precedence. `others` are the known contracts that are worth trying.
+    fn abis<'s>(
+        &'s self,
+        address: Option<Address>,
+        others: impl Iterator<Item = &'s Compiled>,
+    ) -> impl Iterator<Item = &'s Abi> {
+        (self.own(address).into_iter())
+            .chain([&self.supplied])
+            .chain(others.map(|contract| &*contract.abi))
+            .chain([&*COMMON_ABI])
+    }
+
+    /// Returns the innermost known code that an address runs.
+    pub fn contract(&self, address: Address) -> Option<&'a Compiled> {
+        let resolved = self.resolve(address);
+        resolved.contracts.iter().rev().find_map(|known| *known)
+    }
+
+    /// Returns what runs at an address; `None` if it has no code.
+    pub fn identity(&self, address: Address) -> Option<Identity> {
+        let resolved = self.resolve(address);
+        let name = |contract: &Option<&Compiled>| Some(contract.as_ref()?.name.clone());
+        Some(Identity {
+            own_name: name(resolved.contracts.first()?),
+            name: resolved.contracts.iter().rev().find_map(name),
+            proxy: resolved.proxy,
+            code_hash: keccak256(&resolved.last_code),
+        })
+    }
+
+    /// Asks a contract for its symbol and its decimals.
+    pub fn unit(&self, address: Address) -> Unit {
+        let get = |selector: [u8; 4]| {
+            let output = self.accounts.call(address, &selector)?;
+            let mut results = COMMON_ABI.function(&selector)?.results(&output)?;
+            Some(results.pop()?.value)
+        };
+        Unit {
+            symbol: match get(SYMBOL) {
+                Some(Value::Text(symbol)) => Some(symbol),
+                _ => None,
+            },
+            decimals: match get(DECIMALS) {
+                Some(Value::Number(digits)) => digits.parse().ok(),
+                _ => None,
+            },
+        }
+    }
+
+    /// Returns the creation that a call is: one without a recipient, or one of the CREATE2 deployer.
+    pub fn creation(&self, to: Option<Address>, input: &[u8]) -> Option<Creation> {
+        let (code, address) = match to {
+            None => (input, None),
+            Some(to) if to == CREATE2_DEPLOYER => {
+                let (salt, code) = input.split_first_chunk::<32>()?;
+                (code, Some(to.create2_from_code(salt, code)))
+            }
+            Some(_) => return None,
+        };
+        let contract = self.project.contract(code, true);
+        let name = contract.map(|contract| contract.name.clone());
+        let arguments = contract.and_then(|contract| {
+            let constructor = contract.abi.constructor()?;
+            constructor.inputs(code.get(contract.creation_bytes()..)?)
+        });
+        Some(Creation {
+            name,
+            address,
+            arguments,
+        })
+    }
+
+    /// Decodes a call, and its return data if it succeeded.
+    pub fn call(&self, to: Address, input: &[u8], output: Option<&[u8]>) -> Option<Decoded> {
+        let decoded = |item: &Item, arguments| Decoded {
+            name: item.name().to_owned(),
+            arguments,
+            results: output.and_then(|output| item.results(output)),
+        };
+        let own = self.own(Some(to));
+        if let Some(item) = own.iter().find_map(|abi| abi.function(input)) {
+            return Some(decoded(item, item.arguments(input)));
+        }
+        self.abis(None, self.project.declaring(input))
+            .find_map(|abi| {
+                let item = abi.function(input)?;
+                let arguments = item.arguments(input);
+                // Lists of transactions have only the selector.
+                (arguments.is_some() || input.len() == 4).then(|| decoded(item, arguments))
+            })
+    }
+
+    /// Decodes the revert data of a contract.
+    pub fn failure(&self, of: Option<Address>, data: &Bytes) -> Cause {
+        let plain = Cause::of_revert(data);
+        if !matches!(plain, Cause::UnknownError(_)) {
+            return plain;
+        }
+        let custom = self.abis(of, self.project.declaring(data)).find_map(|abi| {
+            let error = abi.error(data)?;
+            let (name, arguments) = (error.name().to_owned(), error.arguments(data)?);
+            Some(Cause::CustomError { name, arguments })
+        });
+        custom.unwrap_or(plain)
+    }
+
+    /// Decodes a log.
+    pub fn event(&self, emitter: Address, log: &LogData) -> Option<Decoded> {
+        let (item, arguments) = self
+            .abis(Some(emitter), self.project.contracts())
+            .find_map(|abi| abi.event(log))?;
+        Some(Decoded {
+            name: item.name().to_owned(),
+            arguments: Some(arguments),
+            results: None,
+        })
+    }
+}

@@ -1,0 +1,146 @@
+//! Describes transactions and call trees for a terminal.
+
+use super::{Creation, Decoded, Decoder};
+use crate::{
+    Cause,
+    values::{Argument, Notation},
+};
+use alloy::primitives::{Address, Bytes, LogData, U256, hex, utils::format_ether};
+use praline_chain::evm::trace::tree::{NamedCall, TreeNames};
+
+/// The limit on the characters of a call's arguments.
+const ARGUMENTS_MAX: usize = 1_000;
+
+/// Writes texts with the names of contracts and of dev accounts.
+#[derive(Debug)]
+pub struct Narrative<'a> {
+    decoder: Decoder<'a>,
+    accounts: &'a [Address],
+}
+
+impl<'a> Narrative<'a> {
+    /// `accounts` are the dev accounts, in their order.
+    pub fn new(decoder: Decoder<'a>, accounts: &'a [Address]) -> Self {
+        Self { decoder, accounts }
+    }
+
+    /// Describes a transaction or a call in one line: `Router.route(amount: 5) with 1 ETH from Account 0`.
+    pub fn headline(
+        &self,
+        from: Option<Address>,
+        to: Option<Address>,
+        input: &[u8],
+        value: U256,
+    ) -> String {
+        let ether = format_ether(value);
+        let ether = ether.trim_end_matches('0').trim_end_matches('.');
+        let paid = if value.is_zero() {
+            String::new()
+        } else {
+            format!(" with {ether} ETH")
+        };
+        let action = match (self.decoder.creation(to, input), to) {
+            (None, Some(to)) if input.is_empty() => format!("{ether} ETH to {}", self.address(to)),
+            (None, Some(to)) => format!("{}.{}{paid}", self.address(to), self.function(to, input)),
+            (Some(creation), _) => format!("{}{paid}", self.deployment(&creation)),
+            (None, None) => String::new(),
+        };
+        match from {
+            Some(from) => format!("{action} from {}", self.address(from)),
+            None => action,
+        }
+    }
+
+    fn deployment(&self, creation: &Creation) -> String {
+        let name = creation.name.as_deref().unwrap_or("a contract");
+        let arguments = creation.arguments.as_deref().unwrap_or_default();
+        let text = match arguments {
+            [] => format!("deploy {name}"),
+            _ => format!("deploy {name}({})", self.list(arguments)),
+        };
+        match creation.address {
+            Some(address) => format!("{text} by CREATE2 at {address}"),
+            None => text,
+        }
+    }
+
+    fn function(&self, to: Address, input: &[u8]) -> String {
+        let (selector, rest) = input.split_at(input.len().min(4));
+        let (name, arguments) = match self.decoder.call(to, input, None) {
+            Some(Decoded {
+                name, arguments, ..
+            }) => (name, arguments),
+            None => (hex::encode_prefixed(selector), None),
+        };
+        match (arguments, rest.len()) {
+            (Some(arguments), _) => format!("{name}({})", self.list(&arguments)),
+            (None, 0) => format!("{name}()"),
+            (None, 1) => format!("{name}(1 byte)"),
+            (None, bytes) => format!("{name}({bytes} bytes)"),
+        }
+    }
+
+    fn name(&self, address: Address) -> Option<String> {
+        match self.accounts.iter().position(|own| *own == address) {
+            Some(index) => Some(format!("Account {index}")),
+            None => self.decoder.identity(address)?.name,
+        }
+    }
+
+    fn address(&self, address: Address) -> String {
+        self.name(address).unwrap_or_else(|| address.to_string())
+    }
+
+    fn list(&self, arguments: &[Argument]) -> String {
+        let mut text = Notation::Brief(&|address| self.address(address)).list(arguments);
+        if let Some((end, _)) = text.char_indices().nth(ARGUMENTS_MAX) {
+            text.replace_range(end.., "…");
+        }
+        text
+    }
+}
+
+impl TreeNames for Narrative<'_> {
+    fn contract(&self, address: Address) -> Option<String> {
+        self.name(address)
+    }
+
+    fn creation(&self, code: &[u8]) -> Option<String> {
+        self.decoder.creation(None, code)?.name
+    }
+
+    fn call(&self, to: Address, input: &[u8], output: Option<&[u8]>) -> Option<NamedCall> {
+        let decoded = self.decoder.call(to, input, output)?;
+        let results = decoded.results.filter(|results| !results.is_empty());
+        Some(NamedCall::new(
+            decoded.name,
+            self.list(&decoded.arguments?),
+            results.map(|results| self.list(&results)),
+        ))
+    }
+
+    fn error(&self, of: Address, data: &Bytes) -> Option<String> {
+        match self.decoder.failure(Some(of), data) {
+            Cause::CustomError { name, arguments } => {
+                Some(format!("{name}({})", self.list(&arguments)))
+            }
+            _ => None,
+        }
+    }
+
+    fn event(&self, emitter: Address, log: &LogData) -> Option<(String, Vec<(String, String)>)> {
+        let Decoded {
+            name, arguments, ..
+        } = self.decoder.event(emitter, log)?;
+        let named = |address| self.address(address);
+        let field = |(index, Argument { param, value }): (usize, Argument)| {
+            let text = Notation::Brief(&named).value(&param.ty, &param.components, &value);
+            let name = Some(param.name).filter(|name| !name.is_empty());
+            (name.unwrap_or_else(|| format!("param{index}")), text)
+        };
+        Some((
+            name,
+            arguments?.into_iter().enumerate().map(field).collect(),
+        ))
+    }
+}
