@@ -32,7 +32,8 @@ needs() {
     case $1 in
     check | js-tracer | build) echo tab ;;
     rust) echo "$program old proxy" ;;
-    page | tabs) echo "$program browser" ;;
+    page) echo "$program browser proxy projects-install" ;;
+    tabs) echo "$program browser" ;;
     clients-on-* | web3-own) echo "$program pip" ;;
     recipes) echo "$program pip recipes-install" ;;
     npm) echo tab build npm-install ;;

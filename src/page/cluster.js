@@ -7,6 +7,7 @@
 
 import { redraw } from './draw.js';
 import { counted } from './format.js';
+import { peerUrl, place } from './place.js';
 import { home, isAttached, nodeAt, via } from './rpc.js';
 import { inTab } from './tabs.js';
 
@@ -26,16 +27,23 @@ const views = new Map(); // what the member at an address says; `null` while it 
 const stops = new Map(); // the subscriptions, by address
 const tried = new Map(); // when each began
 const listeners = [];
-let served; // the name of the member that served this page
+let served; // the member that served this page, as it describes itself
 
 /** Calls `listener` after each change of the cluster. */
 export const onCluster = (listener) => listeners.push(listener);
 
-/** Returns the URL of a member; `null` for one in another browser, whose state only the other members report. */
-function urlOf({ name, rpcAddress }) {
-  if (name === served) return home;
-  if (rpcAddress) return `${location.protocol}//${rpcAddress}${location.pathname}`;
-  return isAttached(inTab(name)) ? inTab(name) : null;
+/** Returns the URL of a member; `null` for one that this browser cannot reach, whose state only the other members report. */
+function urlOf(member) {
+  if (member.name === served?.name) return home;
+  if (member.rpcAddress) return peerUrl(member, served);
+  return isAttached(inTab(member.name)) ? inTab(member.name) : null;
+}
+
+/** Returns whether a view is that of the member at this address. Through a tunnel, the viewer's own cluster may answer there. */
+function isOfMember(url, view) {
+  const own = view.members.find(({ name }) => name === view.node);
+  const known = views.get(home)?.members.find(({ name }) => name === view.node);
+  return url === home || !url.startsWith('http') || !known || (known.publicKey === own?.publicKey && known.peerAddress === own.peerAddress);
 }
 
 export function watchCluster() {
@@ -50,8 +58,8 @@ function hear(url) {
   tried.set(url, performance.now());
   const tell = (view) => {
     if (!view) stops.delete(url);
-    if (url === home && view) served = view.node;
-    views.set(url, view);
+    if (url === home && view) served = view.members.find(({ name }) => name === view.node) ?? { name: view.node };
+    views.set(url, view && isOfMember(url, view) ? view : null);
     settle();
   };
   if (!views.has(url)) views.set(url, null);
@@ -100,18 +108,20 @@ function describe(member, own, truth) {
   const alone = cut ? cut.peers.length >= others.length : !own && cluster.faults.some(({ fault, peers }) => fault === 'partition' && peers.includes(member.name));
   const leads = hearsMajority(truth) && (own ? own.role === 'leader' : truth.leader === member.name); // alone, nobody leads
   const url = urlOf(member);
+  // A member that has the log up to here has the same head. A leader knows that of all, and a follower of its leader.
+  const isReported = !own && member.reachable && (member.name === truth.leader || member.matchIndex >= truth.appliedIndex);
   return {
     name: member.name,
     url,
     port: member.rpcAddress?.split(':').at(-1), // a browser tab has none
-    address: member.rpcAddress,
     voter: member.role !== 'learner',
     state: !own && !heard ? 'down' : has('pause') ? 'paused' : alone || !heard ? 'cut' : leads ? 'leader' : member.role === 'learner' ? 'learner' : 'follower',
     believesToLead: own?.role === 'leader',
     term: own?.term ?? truth.term,
-    applied: own?.appliedIndex,
+    applied: own?.appliedIndex ?? (isReported ? truth.appliedIndex : undefined),
     behind: own ? Math.max(0, truth.commitIndex - own.appliedIndex) : undefined,
-    head: own?.head,
+    head: own?.head ?? (isReported ? truth.head : undefined),
+    reporter: isReported ? truth.node : undefined,
     delay: faults.find((fault) => fault.fault === 'delay')?.milliseconds,
   };
 }
@@ -119,7 +129,7 @@ function describe(member, own, truth) {
 const isWell = ({ state }) => state === 'leader' || state === 'follower' || state === 'learner';
 
 function finish() {
-  const well = cluster.members.filter((member) => isWell(member) && member.head);
+  const well = cluster.members.filter((member) => isWell(member) && member.head && !member.reporter);
   const own = cluster.members.find((member) => member.url === home);
   via.url = !own || isWell(own) ? home : (well.find((member) => member === cluster.leader) ?? well[0] ?? own).url;
   keepJournal();
@@ -136,6 +146,11 @@ export function verdict() {
   const sick = members.filter((member) => !isWell(member));
   const alive = voters.filter(isWell).length;
   const majority = Math.floor(voters.length / 2) + 1;
+  if (place.branch) {
+    const isGone = sick.length > 0;
+    const detail = isGone ? 'It was deleted, or its node is down. A branch does not outlive a restart.' : `A copy of the chain in the memory of ${members[0].name}.`;
+    return { title: `Branch ${place.branch}${isGone ? ' is gone' : ''}`, detail, tone: isGone ? 'bad' : undefined };
+  }
   if (sick.length === members.length) {
     return { title: members.length === 1 ? 'The node is down' : 'No node answers', detail: 'The page shows what was known, and goes on when one is back.', tone: 'bad' };
   }

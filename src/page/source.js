@@ -4,6 +4,9 @@
 
 import { call } from './rpc.js';
 
+/** The line to which a frame of a stack trace leads: `{address, file, line}`. */
+export const wanted = {};
+
 /** Adds to each inner call of a trace its place in the caller. */
 async function placeCalls(frame) {
   const calls = (frame.calls ?? []).filter(({ calledAt }) => calledAt !== undefined);
@@ -19,8 +22,10 @@ async function placeCalls(frame) {
  * Adds the places of calls (`place`) to a trace, and the stack trace (`stack`) to a failed one. `run` is the hash or the
  * call. Both stay away if the node keeps its artifacts from this browser.
  */
-export async function findPlaces(root, run) {
-  if (root.error) root.stack = await call('debug_stackTrace', run).catch(() => null);
+export async function findPlaces(root, run, block) {
+  const stack = root.error && (await call('debug_stackTrace', run, block).catch(() => null));
+  // A call inside a block may have met another state.
+  if (stack?.data === (root.output ?? '0x')) root.stack = stack;
   await placeCalls(root).catch(() => {});
   return root;
 }

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { encodeAbiParameters, parseAbiItem, toFunctionSelector } from 'viem';
 import { decode, encode, integerOf, readList, readSignature, selector } from '../../../src/page/abi.js';
+import { rpc } from './browser.mjs';
 
 let seed = 7;
 const below = (limit) => (seed = (seed * 1_103_515_245 + 12_345) % 2 ** 31) % limit;
@@ -46,6 +47,17 @@ test('3,000 random types are encoded as viem does it, and decoded back', () => {
     assert.equal(data, encodeAbiParameters(params, params.map((param, at) => asViem(param, values[at]))));
     assert.deepEqual(decode(params, data), values);
   }
+});
+
+test('the node decodes 1,000 random types to the values that were encoded', async () => {
+  const plain = (value) => (Array.isArray(value) ? value.map(plain) : typeof value === 'bigint' ? String(value) : value);
+  const cases = Array.from({ length: 1000 }, () => {
+    const item = { type: 'function', name: 'f', inputs: Array.from({ length: 1 + below(4) }, () => anyParam()) };
+    const values = item.inputs.map(anyValue);
+    return { values, call: { to: hex(20), input: selector(item) + encode(item.inputs, values).slice(2), abi: [item] } };
+  });
+  const decoded = await rpc(process.env.PRALINE_PAGE, 'cluster_decode', cases.map(({ call }) => call));
+  assert.deepEqual(decoded.map((call) => call.arguments.map(({ value }) => value)), cases.map(({ values }) => plain(values)));
 });
 
 test('no input makes the decoder throw anything but a RangeError, or work for long', () => {

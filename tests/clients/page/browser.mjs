@@ -11,7 +11,7 @@ export function chromiumPath() {
   return path;
 }
 
-export const openBrowser = () => chromium.launch({ executablePath: chromiumPath(), args: ['--no-sandbox'] });
+export const openBrowser = (...args) => chromium.launch({ executablePath: chromiumPath(), args: ['--no-sandbox', ...args] });
 
 export async function openPage(browser, options) {
   const page = await browser.newPage({ viewport: { width: 1280, height: 900 }, ...options });

@@ -2,7 +2,7 @@
 //
 //   node tests/clients/page/run.mjs [NAME…]
 //
-// Needs `npm ci` in the folder above and a Chromium (`apt-get install chromium`, or CHROMIUM names one). Environment:
+// Needs `npm ci` in the folder above, `node tests/projects/install.mjs`, nginx on the PATH, and a Chromium (`apt-get install chromium`, or CHROMIUM names one). Environment:
 // PRALINE: the program (default: target/debug/praline). PRALINE_COUNTS: see lib/runner.mjs. Exits with 1 if a test failed or
 // none was run.
 

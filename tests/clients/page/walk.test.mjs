@@ -37,7 +37,7 @@ test('dropped artifacts name the contracts', async () => {
     return transfer;
   }, files);
   await page.dispatchEvent('body', 'drop', { dataTransfer });
-  await page.getByRole('link', { name: 'COCOA' }).first().waitFor();
+  await page.getByRole('row').filter({ hasText: 'COCOA' }).filter({ hasText: 'Token' }).first().waitFor();
 });
 
 test('strings from the chain stay strings', async () => {
@@ -58,7 +58,7 @@ test('the console reads, writes, and says why not', async () => {
   const balance = form('balanceOf');
   await balance.locator('input').fill(BOB);
   await button('Read', balance).click();
-  await balance.locator('output', { hasText: 'e18' }).waitFor();
+  await balance.locator('output', { hasText: /\d COCOA/ }).waitFor();
 
   const transfer = form('transfer(');
   await transfer.locator('input').nth(0).fill(BOB);
@@ -74,7 +74,7 @@ test('a call that was not sent shows what it would do', async () => {
   await open(`address/${traffic.cocoa.address}`);
   const transfer = form('transfer(');
   const nonce = await rpc(NODE, 'eth_getTransactionCount', ACCOUNT, 'latest');
-  for (const [amount, outcome] of [['1e18', 'event Transfer(from Account 0, to Account 1, value 1e18)'], ['1e30', 'InsufficientBalance']]) {
+  for (const [amount, outcome] of [['1e18', 'event Transfer(from Account 0, to Account 1, value 1 COCOA)'], ['1e30', 'InsufficientBalance']]) {
     await transfer.locator('input').nth(0).fill(BOB);
     await transfer.locator('input').nth(1).fill(amount);
     await button('Trace', transfer).click();
@@ -88,7 +88,7 @@ test('variables are read as they were at any block, and events by their kind', a
   const { blockNumber } = await rpc(NODE, 'eth_getTransactionReceipt', traffic.swap);
   const storage = form('at block');
   for (const [place, block, value] of [
-    ['totalSupply', 'latest', '1,000,000e18'],
+    ['totalSupply', 'latest', '1,000,000 COCOA'],
     ['symbol', 'latest', 'COCOA'],
     [`balanceOf[${BOB}]`, '1', '0'],
     [`allowance[${BOB}][${traffic.pool.address}]`, String(Number(blockNumber)), 'max'],
@@ -168,7 +168,7 @@ test('the node that served the page is killed, and comes back', async () => {
   await page.getByRole('heading', { name: 'Three nodes, one chain' }).waitFor();
 });
 
-const everyPage = () => ['', 'block/9', `tx/${traffic.swap}`, `address/${traffic.pool.address}`, 'accounts', 'contracts', 'time', 'faults'];
+const everyPage = () => ['', 'block/9', `tx/${traffic.swap}`, `address/${traffic.pool.address}`, 'accounts', `again/${traffic.swap}`, 'contracts', 'branches', 'time', 'faults'];
 
 test('contrast, names and roles are as axe wants them, in both themes', async () => {
   const axe = await readFile(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
