@@ -169,7 +169,8 @@ impl DevAccount {
         self.sign_hash(hash)
     }
 
-    fn sign_hash(&self, hash: B256) -> Result<Signature, AccountError> {
+    /// Signs a hash as it is.
+    pub fn sign_hash(&self, hash: B256) -> Result<Signature, AccountError> {
         secp256k1::sign_message(self.key, hash)
             .map_err(|error| AccountError::Signing(error.to_string()))
     }

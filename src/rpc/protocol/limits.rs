@@ -50,7 +50,7 @@ macro_rules! table {
             tracer_option_bytes: usize, tracer_option_bytes_max: NonZeroU32 = 1 << 20, [1, 1, 1];
             /// Signing: Memory for the typed data (EIP-712) of `eth_signTypedData`.
             typed_data_bytes: usize, typed_data_bytes_max: NonZeroU32 = 32 << 20, [1, 1, 1];
-            /// Signing: Struct types in typed data (EIP-712).
+            /// Signing: Struct types that the message of typed data (EIP-712) uses. Unused ones do not count.
             typed_data_types: usize, typed_data_types_max: NonZeroU32 = 64, [1, 1, 1];
             /// Signing: Size of the types of typed data (EIP-712), expanded at each use.
             typed_data_type_bytes: usize, typed_data_type_bytes_max: NonZeroU32 = 256 << 10, [1, 1, 1];

@@ -12,13 +12,12 @@ use crate::{
         format::{self, Json},
         jsonrpc,
         limits::CallGas,
-        params::{Anything, Argument, Input, Message},
+        params::{Anything, Argument, Input, Message, TypedDataHash},
         response::too_large,
     },
 };
 use alloy::{
     consensus::{SignableTransaction as _, TxEip4844Variant, TypedTransaction},
-    dyn_abi::TypedData,
     eips::BlockId,
     primitives::{Address, Bytes, Signature, eip191_hash_message},
     rpc::types::{AccessList, TransactionRequest},
@@ -103,9 +102,9 @@ async fn sign_typed_data(call: Call, address: Address, TypedText(text): TypedTex
     let account = account_of(&call, address).await;
     let quota = std::sync::Arc::clone(&call.caller.quota);
     call.run(move || {
-        let data = TypedData::read(quota.budget().input(&text))
+        let TypedDataHash(hash) = TypedDataHash::read(quota.budget().input(&text))
             .map_err(|problem| RpcError::invalid_argument(1, problem))?;
-        Ok(Json::data(account?.sign_typed_data(&data)?.as_bytes()))
+        Ok(Json::data(account?.sign_hash(hash)?.as_bytes()))
     })
     .await
 }

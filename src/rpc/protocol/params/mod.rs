@@ -28,6 +28,7 @@ pub(crate) use trace::{
     CallAndTypes, TraceCallConfig, TraceConfig, TraceCriteria, TraceKinds, parse_go_duration,
 };
 pub(crate) use transaction::CallRequest;
+pub(crate) use typed_data::TypedDataHash;
 
 use super::{error::RpcError, jsonrpc::list};
 use serde_json::value::RawValue;

@@ -1,28 +1,30 @@
-//! Measures typed data (EIP-712) before its types are expanded.
+//! Reads typed data (EIP-712), and measures its types before they are hashed.
 //!
-//! alloy expands the types of a message recursively into a tree, and re-encodes a type for each value. The client
-//! controls both. Two members of the next type on each level double the tree, and a long chain of types or dimensions
-//! overflows the stack, which aborts the whole process.
+//! The client controls the types. A long chain of types or dimensions would overflow the stack, which aborts the whole
+//! process.
 //!
-//! *Invariant.* No recursive code sees a client's data before [`Types::check`] has limited it.
+//! *Invariant.* No recursive code sees a client's types before [`Types::check`] has limited them.
+
+mod hash;
 
 use super::{Argument, Budget, Input, check_values};
 use crate::protocol::limits::Limits;
-use alloy::{
-    dyn_abi::{Eip712Types, PropertyDef, TypedData},
-    sol_types::Eip712Domain,
-};
+use alloy::primitives::B256;
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 /// The maximum depth of types and array dimensions. JSON itself is limited to a depth of 128.
 const MAX_DEPTH: usize = 128;
 
-/// The data as the client sent it. Unlike alloy's type, it does not accept JSON nested in a string.
+/// The hash that is signed for typed data.
+#[derive(Debug)]
+pub(crate) struct TypedDataHash(pub(crate) B256);
+
+/// The data as the client sent it.
 #[derive(Deserialize)]
 struct Written {
     #[serde(default)]
-    domain: Eip712Domain,
+    domain: serde_json::Value,
     types: Types,
     #[serde(rename = "primaryType")]
     primary_type: String,
@@ -48,8 +50,8 @@ struct Size {
 }
 
 impl Types {
-    /// Refuses types that are too many, too deep or too large, and invalid names.
-    fn check(&self, primary: &str, objects: usize, budget: &Budget<'_>) -> Result<(), String> {
+    /// Refuses invalid names.
+    fn check_names(&self) -> Result<(), String> {
         for (name, members) in &self.0 {
             let mut seen = BTreeSet::new();
             // alloy would parse the brackets of a tuple recursively, and EIP-712 has no tuples.
@@ -62,6 +64,11 @@ impl Types {
                 return Err(format!("types: {name} has two members named {twice}"));
             }
         }
+        Ok(())
+    }
+
+    /// Refuses a type if those that it uses are too many, too deep or too large.
+    fn check(&self, primary: &str, objects: usize, budget: &Budget<'_>) -> Result<(), String> {
         let mut known = HashMap::new();
         let size = self.measure(primary, 0, &mut known, budget)?;
         budget
@@ -71,7 +78,6 @@ impl Types {
             .keys()
             .filter_map(|name| self.0.get(*name).map(|members| text_len(name, members)))
             .sum();
-        // Signing encodes and hashes the type definitions once per object.
         let hashed = definitions.saturating_mul(objects);
         Ok(budget
             .limit(Limits::typed_data_hashed_bytes)
@@ -89,10 +95,9 @@ impl Types {
         let Some(members) = self.0.get(name) else {
             return Ok(Size::default());
         };
-        match known.get(name) {
-            Some(Some(size)) => return Ok(*size),
-            Some(None) => return Err(format!("types: circular dependency: {}", brief(name))),
-            None => {}
+        // Only values expand a type that contains itself, and JSON bounds their depth.
+        if let Some(size) = known.get(name) {
+            return Ok(size.unwrap_or_default());
         }
         budget
             .limit(Limits::typed_data_types)
@@ -139,7 +144,7 @@ fn brief(name: &str) -> String {
 const EXPECTED: &str =
     "not typed data: an object with types, primaryType, domain and message is expected";
 
-impl Argument for TypedData {
+impl Argument for TypedDataHash {
     fn read(json: Input<'_>) -> Result<Self, String> {
         if !json.trim_start().starts_with('{') {
             return Err(EXPECTED.to_owned());
@@ -149,25 +154,15 @@ impl Argument for TypedData {
             json.budget.limit(Limits::typed_data_bytes),
             "typed data",
         )?;
-        let written: Written = serde_json::from_str(json.text).map_err(|_| EXPECTED.to_owned())?;
+        let mut written: Written =
+            serde_json::from_str(json.text).map_err(|_| EXPECTED.to_owned())?;
+        written.types.complete(&written.domain);
+        written.types.check_names()?;
         let objects = json.matches('{').count();
-        written
-            .types
-            .check(&written.primary_type, objects, json.budget)?;
-        let mut types = BTreeMap::new();
-        for (name, members) in written.types.0 {
-            let members = members
-                .into_iter()
-                .map(|member| PropertyDef::new(member.kind, member.name));
-            let members = members.collect::<Result<Vec<_>, _>>();
-            types.insert(name, members.map_err(|_| EXPECTED.to_owned())?);
+        for name in [written.primary_type.as_str(), hash::DOMAIN] {
+            written.types.check(name, objects, json.budget)?;
         }
-        Ok(Self {
-            domain: written.domain,
-            resolver: Eip712Types::from(types).into(),
-            primary_type: written.primary_type,
-            message: written.message,
-        })
+        hash::signing_hash(&written).map(Self)
     }
 }
 
