@@ -48,7 +48,7 @@ use std::sync::Arc;
 
 pub use accounts::keyring;
 pub use archive::audit;
-pub use build::{BuiltBlock, Payload, PayloadAttributes};
+pub use build::{BlockRules, BuiltBlock, Payload, PayloadAttributes};
 pub use cheats::{
     finality,
     rewind::{LaterCheats, REORG_DEPTH_MAX, RewindError},

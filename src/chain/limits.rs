@@ -31,8 +31,8 @@ macro_rules! node_limits {
             /// Transactions and the pool: Size of a transaction's logs. A block that has more takes no further
             /// transaction.
             log_bytes: usize, log_bytes_max: NonZeroU32 = 64 << 20, [1, 1, 1];
-            /// Transactions and the pool: Gas for one call of MODEXP, BLAKE2F, a pairing or an MSM in a transaction. No
-            /// timeout interrupts these precompiles.
+            /// Transactions and the pool: Gas for one call of MODEXP, BLAKE2F, a pairing or an MSM in a transaction. The
+            /// [time of a block](#time-of-a-block) may allow less.
             precompile_gas: usize, precompile_gas_max: NonZeroU64 = 1_000_000_000, [1, 1, 1];
             /// Transactions and the pool: Transactions in the pool.
             pool_transactions: usize, pool_transactions_max: NonZeroU32 = $crate::pool::MAX_TRANSACTIONS as u64, [1, 1, 1];
@@ -168,6 +168,10 @@ impl fmt::Display for Limit {
 pub struct Exceeded(String);
 
 impl Exceeded {
+    pub(crate) fn new(message: String) -> Self {
+        Self(message)
+    }
+
     /// Adds what the client can do about it.
     #[must_use]
     pub fn advising(self, advice: &str) -> Self {

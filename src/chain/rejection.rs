@@ -181,7 +181,7 @@ pub enum Rejection {
         /// The data that the call returned.
         data: alloy::primitives::Bytes,
     },
-    /// The timestamp is not after the newest block's.
+    /// The timestamp is before the newest block's, or equal to it where that is not allowed.
     #[error("timestamp {got} is not after the previous block's timestamp {previous}{}", count_advice(*got, *previous))]
     TimestampInPast {
         /// The requested timestamp.

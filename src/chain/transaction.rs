@@ -33,6 +33,10 @@ use std::sync::Arc;
 
 pub use blob_error::BlobError;
 pub use blobs::completed_sidecar;
+#[cfg(not(feature = "native-crypto"))]
+pub use blobs::pending_kzg_setup;
+#[cfg(feature = "native-crypto")]
+pub use kzg::pending_kzg_setup;
 
 /// The canonical form of a transaction, as in a block: without a blob sidecar (EIP-2718, EIP-4844).
 pub type Envelope = EthereumTxEnvelope<TxEip4844>;

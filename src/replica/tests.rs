@@ -4,6 +4,7 @@ mod branch_limits;
 mod branches;
 mod divergence;
 mod extensions;
+mod fees;
 mod forking;
 mod mining;
 mod older;

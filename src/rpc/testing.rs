@@ -175,7 +175,8 @@ impl Servers {
         Self::serving(spec, crate::server::is_local, |_, _| {}).await
     }
 
-    async fn serving(
+    /// Starts the servers of another chain, with changed configs.
+    pub(crate) async fn serving(
         spec: &Arc<ChainSpec>,
         is_local: IsLocal,
         change: impl Fn(&mut RpcConfig, usize),

@@ -125,8 +125,10 @@ test('configs, genesis files and dumps load with a byte order mark and in UTF-16
 test('a file that cannot be used names its cause', (t) => {
   for (const [flag, text, cause] of [
     ['--genesis', '{}', 'no `config.chainId`'],
-    ['--genesis', '{"config": {"chainID": 4242}, "alloc": {}}', 'no `config.chainId`'],
-    ['--genesis', '{"config": {"chainId": 4242}, "Alloc": {}}', 'no `alloc`'],
+    ['--genesis', '{"config": {"chain_id": 4242}, "alloc": {}}', 'no `config.chainId`'],
+    ['--genesis', '{"config": {"chainId": 4242}, "accounts": {}}', 'no `alloc`'],
+    ['--genesis', '{"config": {"chainId": "4242"}, "alloc": {}}', '`config.chainId` is "4242"'],
+    ['--init', '```json\n{}\n```', 'Markdown fence'],
     ['--config', '[chain]\nchain_id\u00a0= 7', 'no-break space'],
     ['--config', '[chain]\nhardfork = “cancun”', 'curly quotes'],
     ['--config', '[storage]\ndata_dir = "C:\\Users\\me"', 'single ones'],

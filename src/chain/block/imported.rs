@@ -58,6 +58,11 @@ impl RawBlock {
         Ok(Self(Block::decode(bytes)?))
     }
 
+    /// Returns the header.
+    pub fn header(&self) -> &Header {
+        &self.0.header
+    }
+
     /// Returns the gas that the block used according to its header.
     pub fn gas_used(&self) -> u64 {
         self.0.header.gas_used

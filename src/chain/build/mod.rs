@@ -5,9 +5,11 @@
 
 mod payload;
 pub(crate) mod pool_transactions;
+mod rules;
 mod seal;
 
 pub use payload::{Payload, PayloadAttributes};
+pub use rules::BlockRules;
 
 use crate::{
     Chain,
@@ -316,7 +318,7 @@ impl Chain {
         let parent = &self.head.header;
         // London is activated by block number, so the timestamp does not matter.
         let rules = self.next_rules(parent.timestamp);
-        if rules.is_active(Hardfork::London) {
+        if rules.is_active(Hardfork::London) && !self.stays_free(parent.base_fee_per_gas) {
             expected_base_fee(parent, &self.spec)
         } else {
             0

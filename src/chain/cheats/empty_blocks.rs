@@ -57,9 +57,7 @@ impl Chain {
     ) -> Result<(), Rejection> {
         self.check_room(count)?;
         let parent = &self.head.header;
-        let seconds = count
-            .checked_mul(interval_seconds)
-            .filter(|seconds| *seconds > 0);
+        let seconds = count.checked_mul(interval_seconds).filter(|_| count > 0);
         if seconds.is_none_or(|seconds| parent.timestamp.checked_add(seconds).is_none()) {
             return Err(self.past_end());
         }

@@ -1,11 +1,12 @@
 //! The chain's clock: real time, passed in by the caller, plus an offset.
 //!
 //! The timestamp of a block is the first of these that is set: the one that `evm_mine` or `evm_setNextBlockTimestamp`
-//! named; the parent's plus the fixed interval; the clock. It is always later than the parent's (Yellow Paper 4.4.4),
-//! so a second block within one second gets the next second. A named timestamp also moves the clock.
+//! named; the parent's plus the fixed interval; the clock. It is later than the parent's (Yellow Paper 4.4.4), so a
+//! second block within one second gets the next second, unless the user has asked for the parent's time or
+//! [`Chain::shares_seconds`]. A named timestamp also moves the clock.
 //!
-//! The clock can move anywhere, also back (a negative `evm_increaseTime`). Until it has caught up, each block is one
-//! second after its parent. Blocks that follow each other within a second run ahead of the clock, which does not follow
+//! The clock can move anywhere, also back (a negative `evm_increaseTime`). Until it has caught up, each block has the
+//! earliest time that it may have. Blocks that get the next second run ahead of the clock, which does not follow
 //! them, so nothing drifts. An increase counts from the newest block if that is ahead of the clock. Only the leader has
 //! the real time, so it writes the sum into the log entry ([`Chain::resolve_cheat`]). Until a block has used an
 //! increase, the head records it: a fixed interval and a restart from a dump do not take it back.
@@ -65,6 +66,21 @@ impl Chain {
         } else {
             self.settings.clock(self.real_time(now_ms))
         }
+    }
+
+    /// Returns whether blocks that are mined within one second have the same timestamp: by a rule of the chain, by a
+    /// block time below a second, or by a fixed interval of 0.
+    pub fn shares_seconds(&self) -> bool {
+        self.appendix.block_rules.shares_seconds
+            || (1..1000).contains(&self.settings.interval_mining_ms)
+            || self.settings.block_timestamp_interval == Some(0)
+    }
+
+    /// Returns the seconds by which the newest block is ahead of the clock; 0 if blocks do not follow the clock.
+    pub fn clock_lead(&self, now_ms: u64) -> u64 {
+        let clock = self.clock(now_ms);
+        let clock = clock.filter(|_| self.settings.block_timestamp_interval.is_none());
+        clock.map_or(0, |clock| self.head.header.timestamp.saturating_sub(clock))
     }
 
     /// Returns the time from which an interval counts: the newest block's if it is ahead of the clock. If blocks have a
@@ -160,10 +176,9 @@ impl Chain {
         } else {
             self.time(now_ms)
         };
-        // A block is later than its parent, even if `seconds` is 0.
-        let timestamp = start.and_then(|start| start.checked_add(seconds));
-        timestamp
-            .and_then(|timestamp| Some(timestamp.max(newest.checked_add(1)?)))
+        start
+            .and_then(|start| start.checked_add(seconds))
+            .filter(|_| newest < u64::MAX)
             .ok_or_else(|| self.past_end())
     }
 
@@ -178,7 +193,9 @@ impl Chain {
             (None, Some(seconds)) => newest.checked_add(seconds)?.max(self.increased_time()),
             (None, None) => self.clock(now_ms)?,
         };
-        Some(wanted.max(newest.checked_add(1)?))
+        let later = newest.checked_add(1)?;
+        let may_share = self.shares_seconds() || settings.next_block_timestamp == Some(newest);
+        Some(wanted.max(if may_share { newest } else { later }))
     }
 
     /// Checks that `blocks` more blocks can be numbered. The highest number stays unused, because readers add one to
@@ -211,7 +228,7 @@ impl Chain {
     /// Checks that a client may set this timestamp for the next block.
     pub fn check_timestamp(&self, timestamp: u64) -> Result<(), Rejection> {
         let previous = self.head.header.timestamp;
-        if timestamp > previous {
+        if timestamp >= previous {
             return Ok(());
         }
         Err(Rejection::TimestampInPast {

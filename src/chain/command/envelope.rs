@@ -5,7 +5,7 @@
 
 use super::{Cheat, CodecError, Entry, Write};
 use crate::{
-    Applied, ApplyError, Chain, Rejection,
+    Applied, ApplyError, BlockRules, Chain, Rejection,
     archive::StateChanges,
     fork::facts::FactKey,
     history::{History, NoHistory},
@@ -34,6 +34,8 @@ pub enum Extension {
         /// The highest id that is removed.
         last: u64,
     },
+    /// Sets where later blocks depart from Ethereum's rules.
+    SetBlockRules(BlockRules),
 }
 
 /// A change that a node sends to the leader.
@@ -100,7 +102,9 @@ impl Envelope {
     /// Returns whether applying the envelope may take more than some milliseconds.
     pub fn is_long(&self) -> bool {
         match &self.extension {
-            None | Some(Extension::SeparateSnapshots) => self.entry.body.is_long(),
+            None | Some(Extension::SeparateSnapshots | Extension::SetBlockRules(_)) => {
+                self.entry.body.is_long()
+            }
             Some(Extension::DropSnapshots { first, last }) => first != last,
             Some(Extension::AccountCheats(cheats)) => cheats.len() > LONG_CHEATS,
         }
@@ -116,7 +120,9 @@ impl Chain {
     pub fn check_extension(&self, extension: &Extension) -> Result<(), Rejection> {
         match extension {
             Extension::AccountCheats(cheats) => self.check_account_cheats(cheats),
-            Extension::SeparateSnapshots | Extension::DropSnapshots { .. } => Ok(()),
+            Extension::SeparateSnapshots
+            | Extension::DropSnapshots { .. }
+            | Extension::SetBlockRules(_) => Ok(()),
         }
     }
 
@@ -141,6 +147,7 @@ impl Chain {
             }
             Extension::SeparateSnapshots => chain.appendix.separate_snapshots = true,
             Extension::DropSnapshots { first, last } => chain.drop_snapshots(*first, *last),
+            Extension::SetBlockRules(rules) => chain.appendix.block_rules = *rules,
         }
         changes.version = chain.version;
         Ok(applied)

@@ -289,6 +289,16 @@ pub enum ReorgTransaction {
     Unsigned(#[serde(with = "wire::json")] Box<TransactionRequest>),
 }
 
+impl ReorgTransaction {
+    /// Returns whether the transaction carries blobs.
+    pub fn has_blobs(&self) -> bool {
+        match self {
+            Self::Signed(signed) => signed.sidecar.is_some(),
+            Self::Unsigned(request) => request.sidecar.is_some(),
+        }
+    }
+}
+
 /// A client's write, before the leader turns it into log entries.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Write {

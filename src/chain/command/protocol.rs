@@ -104,6 +104,7 @@ impl Command {
             Self::Extension(Extension::SeparateSnapshots | Extension::DropSnapshots { .. }) => {
                 since(3, "drop snapshots")
             }
+            Self::Extension(Extension::SetBlockRules(_)) => since(3, "change the rules of blocks"),
         }
     }
 
@@ -115,7 +116,11 @@ impl Command {
             Self::Extension(Extension::AccountCheats(cheats)) => {
                 cheats.iter().cloned().map(Write::Cheat).collect()
             }
-            Self::Extension(Extension::SeparateSnapshots | Extension::DropSnapshots { .. }) => {
+            Self::Extension(
+                Extension::SeparateSnapshots
+                | Extension::DropSnapshots { .. }
+                | Extension::SetBlockRules(_),
+            ) => {
                 return None;
             }
         };

@@ -205,9 +205,9 @@ pub(crate) fn execute_recording(
     ecrecover::impersonate(evm.precompiles_mut(), input.signatures);
     let (most, spec) = (most_gas(evm.cfg_env(), input.header), evm.cfg_env().spec);
     if let Some(limit) = input.limit
-        && most > limit.limits.precompile_gas.value as u64
+        && most > limit.precompile_gas()
     {
-        limit_precompiles(evm.precompiles_mut(), spec, limit.limits, &stopped);
+        limit_precompiles(evm.precompiles_mut(), spec, limit, &stopped);
     }
     let evm = BlockEvm::new(evm, StrictRules::new(input.validation, input.spec, &rules));
     let mut executor = EthBlockExecutor::new(evm, execution_context(input), rules, Receipts);

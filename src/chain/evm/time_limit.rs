@@ -31,6 +31,8 @@ const UNWATCHED_GAS: u64 = 30_000_000;
 const STEPS_PER_CHECK: u32 = 1024;
 /// Gas between two checks of the clock: a few opcodes can copy gigabytes, so counting steps is not enough.
 const GAS_PER_CHECK: u64 = 1_000_000;
+/// The gas that the slowest precompile, a pairing, spends in a millisecond on a slow machine.
+const PRECOMPILE_GAS_PER_MS: u64 = 20_000;
 const MODEXP: Address = Address::with_last_byte(0x05);
 const BLAKE2F: Address = Address::with_last_byte(0x09);
 /// The precompiles that need much time for their gas or their input, and cannot be interrupted.
@@ -62,6 +64,8 @@ pub(super) fn log_bytes(log: &Log) -> usize {
 pub struct TimeLimit<'a> {
     is_over: &'a (dyn Fn() -> bool + Sync),
     pub(super) limits: &'a NodeLimits,
+    /// The length of the time, if the caller has named it.
+    length_ms: Option<u64>,
 }
 
 impl<'a> TimeLimit<'a> {
@@ -70,6 +74,7 @@ impl<'a> TimeLimit<'a> {
         Self {
             is_over,
             limits: &DEFAULT,
+            length_ms: None,
         }
     }
 
@@ -77,6 +82,21 @@ impl<'a> TimeLimit<'a> {
     #[must_use]
     pub fn within(self, limits: &'a NodeLimits) -> Self {
         Self { limits, ..self }
+    }
+
+    /// Returns the same with the length of its time, which bounds the precompiles that no clock can interrupt.
+    #[must_use]
+    pub fn lasting(self, length_ms: u64) -> Self {
+        let length_ms = Some(length_ms);
+        Self { length_ms, ..self }
+    }
+
+    /// Returns the gas for one call of a slow precompile.
+    pub(super) fn precompile_gas(self) -> u64 {
+        let in_time = self.length_ms.map_or(u64::MAX, |length_ms| {
+            (length_ms.saturating_mul(PRECOMPILE_GAS_PER_MS)).max(UNWATCHED_GAS)
+        });
+        in_time.min(self.limits.precompile_gas.value as u64)
     }
 
     pub(super) fn is_over(self) -> bool {
@@ -259,11 +279,19 @@ fn price(address: Address, input: &[u8], spec: SpecId) -> u64 {
 pub(super) fn limit_precompiles(
     precompiles: &mut PrecompilesMap,
     spec: SpecId,
-    limits: &NodeLimits,
+    limit: TimeLimit<'_>,
     stopped: &StopFlag,
 ) {
-    let limit = limits.precompile_gas;
-    let most = limit.value as u64;
+    let (most, limit) = (limit.precompile_gas(), limit.limits.precompile_gas);
+    let exceeded = move || {
+        let what = "units of gas for one call of a precompile";
+        if most == limit.value as u64 {
+            return limit.reached(what);
+        }
+        Exceeded::new(format!(
+            "too many {what}: {most} fit into the time of a block; raise `cluster.write_timeout_ms`, for up to {limit}"
+        ))
+    };
     for address in SLOW_PRECOMPILES {
         let stopped = stopped.clone();
         precompiles.map_precompile(&address, move |real| {
@@ -276,7 +304,7 @@ pub(super) fn limit_precompiles(
                 input.gas = most;
                 let output = real.call(input)?;
                 if output.status.halt_reason() == Some(&PrecompileHalt::OutOfGas) {
-                    stopped.exceed(limit.reached("units of gas for one call of a precompile"));
+                    stopped.exceed(exceeded());
                     return Err(PrecompileError::Fatal("limit exceeded".to_owned()));
                 }
                 Ok(output)

@@ -1,4 +1,4 @@
-//! Puts the accounts of a genesis file (`--genesis`) on a fork, as anvil does.
+//! Puts the accounts of a genesis file (`--genesis`, `--init`) on a fork, as anvil does.
 //!
 //! A listed account gets the file's balance, nonce and code, also where these are zero, and the file's slots. Its other
 //! slots are the upstream network's. Dev accounts that the file omits are funded.
@@ -14,7 +14,7 @@ use crate::{
     state::{AccountInfo, State, StateRead as _},
 };
 use alloy::primitives::{Address, Bytes, U256, keccak256, uint};
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 /// The balance of a dev account that the file omits: anvil's 10,000 ether.
 const DEV_BALANCE: U256 = uint!(10_000_000_000_000_000_000_000_U256);
@@ -37,10 +37,11 @@ pub fn genesis_parts(chain: &Chain, dump: Option<&Dump>) -> Result<Vec<Arc<LoadP
     let state = chain.state();
     // The config adds this stub to the file's accounts. It must not replace the network's contract.
     let predeploy = spec.forks.family.predeploy();
+    let added: BTreeSet<&Address> = spec.added_accounts().into_iter().flatten().collect();
     let mut changes = Vec::new();
     for (address, account) in &spec.genesis.alloc {
         let is_stub = predeploy == Some((*address, account.code.clone()));
-        if !is_stub && !is_applied(state, *address, account) {
+        if !is_stub && !added.contains(address) && !is_applied(state, *address, account) {
             changes.extend(replacement(*address, account));
         }
     }
@@ -62,9 +63,9 @@ pub(super) fn omitted_dev_accounts(spec: &ChainSpec) -> impl Iterator<Item = Add
     addresses.filter(|address| has_genesis_file(spec) && !spec.genesis.alloc.contains_key(address))
 }
 
-/// Returns whether the genesis state is a file's. Only then are the system contracts not added to it.
+/// Returns whether the genesis state is a file's: as it is, or with the config's accounts.
 fn has_genesis_file(spec: &ChainSpec) -> bool {
-    !spec.genesis.system_contracts
+    !spec.genesis.system_contracts || spec.added_accounts().is_some()
 }
 
 fn info_of(account: &GenesisAccount) -> AccountInfo {

@@ -43,8 +43,9 @@ pub(super) fn descends(
             Err(bad(number, field, wanted, got))
         }
     };
+    let may_share = chain.appendix.block_rules.imports_shared_seconds;
     must(
-        header.timestamp > parent.timestamp,
+        header.timestamp > parent.timestamp || (may_share && header.timestamp == parent.timestamp),
         "timestamp",
         format!("above {}", parent.timestamp),
         header.timestamp.to_string(),
@@ -122,7 +123,9 @@ fn fork_fields(
     let number = header.number;
     let from = |fork: Hardfork| rules.is_active(fork);
     let base_fee = from(Hardfork::London).then(|| expected_base_fee(parent, chain.spec()));
-    must_be(number, "baseFeePerGas", &base_fee, &header.base_fee_per_gas)?;
+    if !(header.base_fee_per_gas == Some(0) && chain.stays_free(parent.base_fee_per_gas)) {
+        must_be(number, "baseFeePerGas", &base_fee, &header.base_fee_per_gas)?;
+    }
     let excess = rules
         .blobs
         .map(|params| next_excess_blob_gas(parent, params));

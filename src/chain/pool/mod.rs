@@ -15,6 +15,7 @@ mod ready;
 #[cfg(test)]
 mod tests;
 pub mod validate;
+mod waiting;
 
 use super::{
     Rejection,

@@ -1,7 +1,9 @@
 //! The pooled transactions of one sender, and where their first nonce gap is.
 
 use super::Waiting;
+use crate::transaction::SignedTransaction;
 use imbl::OrdMap;
+use std::sync::Arc;
 
 /// The transactions of one sender, by nonce.
 ///
@@ -64,9 +66,14 @@ impl Queue {
         stale + (self.first_gap - self.account_nonce) as usize
     }
 
+    /// Returns the transaction with the sender's next nonce.
+    pub(super) fn next_transaction(&self) -> Option<&Arc<SignedTransaction>> {
+        Some(&self.waiting.get(&self.account_nonce)?.transaction)
+    }
+
     /// Returns the highest base fee that the sender's next transaction pays; `None` if there is no such transaction.
     pub(super) fn next_fee_cap(&self) -> Option<u128> {
-        let next = &self.waiting.get(&self.account_nonce)?.transaction;
+        let next = self.next_transaction()?;
         Some(if next.is_deposit() {
             u128::MAX
         } else {

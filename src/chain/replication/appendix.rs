@@ -6,6 +6,7 @@
 //! *Invariants.* Each field's default is the behaviour of 0.2.0. Only an entry that all members understand changes a
 //! field, because older members drop the appendix. Reverts and resets keep it, unless a field says otherwise.
 
+use crate::BlockRules;
 use serde::{Deserialize, Serialize};
 
 /// The values of a chain that are newer than version 0.2.0.
@@ -15,6 +16,9 @@ use serde::{Deserialize, Serialize};
 pub struct Appendix {
     /// Whether each snapshot has an entry of its own in the store, instead of a place in each checkpoint.
     pub separate_snapshots: bool,
+    /// Where blocks depart from Ethereum's rules.
+    #[serde(skip_serializing_if = "BlockRules::is_default")]
+    pub block_rules: BlockRules,
 }
 
 impl crate::Chain {

@@ -7,7 +7,7 @@
 //! Sources: geth's `params/config.go` for the fields of a genesis file, EIP-3675 for the merge, EIP-7840 and EIP-7892
 //! for blob schedules.
 
-use super::Hardfork;
+use super::{Hardfork, LocalOptions};
 use crate::l2::{ArbitrumRules, Details, Family, L2Rules, OpRules};
 use alloy::{
     eips::eip7840::BlobParams,
@@ -42,6 +42,9 @@ pub struct ForkSchedule {
     details: Option<Details>,
     /// Whether the genesis block has the consolidation contract without padding.
     exact_consolidation_code: bool,
+    /// The accounts that the config has added to those of a genesis file; `None` if it adds none to such a file.
+    pub(super) added_accounts: Option<Vec<Address>>,
+    pub(super) local: LocalOptions,
 }
 
 /// A [`ForkSchedule`] in `rules.json` and in the config's digest, which depends on the order of fields and variants.
@@ -59,6 +62,8 @@ struct StoredSchedule {
     /// `false` is left out, so that chains of earlier versions keep their digest.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     exact_consolidation_code: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    added_accounts: Option<Vec<Address>>,
 }
 
 /// A [`Family`] with its details. Version 0.2.0 would ignore a new field, but it refuses an unknown variant.
@@ -87,6 +92,7 @@ impl From<ForkSchedule> for StoredSchedule {
             blobs: schedule.blobs,
             deposit_contract: schedule.deposit_contract,
             exact_consolidation_code: schedule.exact_consolidation_code,
+            added_accounts: schedule.added_accounts,
             family: match (schedule.family, schedule.details) {
                 (Family::Ethereum, _) => StoredFamily::Ethereum,
                 (family, Some(details)) => StoredFamily::WithDetails(family, details),
@@ -115,6 +121,8 @@ impl From<StoredSchedule> for ForkSchedule {
             family,
             details,
             exact_consolidation_code: stored.exact_consolidation_code,
+            added_accounts: stored.added_accounts,
+            local: LocalOptions::default(),
         }
     }
 }
@@ -180,6 +188,8 @@ impl ForkSchedule {
         // A chain of version 0.2.0 has no details, and continues with the same config.
         schedule.details = None;
         schedule.exact_consolidation_code = false;
+        // Accounts may change from start to start.
+        schedule.added_accounts = None;
         if let Some(at) = schedule.activations.remove(&Hardfork::AmsterdamDraft) {
             schedule.activate(Hardfork::Amsterdam, at);
         }

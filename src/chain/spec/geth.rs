@@ -3,12 +3,11 @@
 //! The file contains the whole state. No dev account or system contract is added, so the genesis hash equals geth's.
 //! Format: geth's `core/genesis.go` and `params/config.go`.
 
-use super::{BlobSchedule, ForkOrderError, ForkSchedule, GenesisAccount, GenesisSpec, Hardfork};
-use alloy::{
-    genesis::{ChainConfig, Genesis},
-    primitives::{B64, U256},
+use super::{
+    BlobSchedule, ForkOrderError, ForkSchedule, GenesisJson, GenesisSpec, Hardfork,
+    genesis_json::Object,
 };
-use serde::{Deserialize, de::IgnoredAny};
+use alloy::primitives::{B64, U256};
 
 /// A chain that a genesis file describes.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -28,15 +27,15 @@ pub enum GenesisFileError {
     #[error("it is not a genesis file as geth reads it: {0}")]
     Json(#[from] serde_json::Error),
     /// A key is missing for which any default would be a surprise.
-    #[error("it is not a genesis file: it has no `{0}` (keys are case-sensitive)")]
+    #[error("it is not a genesis file: it has no `{0}`")]
     Missing(&'static str),
     /// The forks are out of order.
     #[error(transparent)]
     Order(#[from] ForkOrderError),
-    /// The blob schedule names an unknown fork.
+    /// The blob schedule names a fork before Cancun.
     #[error("`config.blobSchedule` names `{0}`, which is not a fork with blobs")]
     BlobFork(String),
-    /// A number does not fit into its field.
+    /// Never returned; kept for compatibility.
     #[error("`{0}` is too large")]
     TooLarge(&'static str),
     /// Never returned; kept for compatibility.
@@ -54,144 +53,137 @@ const DEFAULT_GAS_LIMIT: u64 = 4_712_388;
 /// The base fee of the first London block, wei (EIP-1559).
 const INITIAL_BASE_FEE: u64 = 1_000_000_000;
 
+/// The keys of `config` that activate a fork. Spurious Dragon has two, of which the later one counts.
+const ACTIVATIONS: [(Hardfork, &str); 23] = [
+    (Hardfork::Homestead, "homesteadBlock"),
+    (Hardfork::Tangerine, "eip150Block"),
+    (Hardfork::SpuriousDragon, "eip155Block"),
+    (Hardfork::SpuriousDragon, "eip158Block"),
+    (Hardfork::Byzantium, "byzantiumBlock"),
+    (Hardfork::Constantinople, "constantinopleBlock"),
+    (Hardfork::Petersburg, "petersburgBlock"),
+    (Hardfork::Istanbul, "istanbulBlock"),
+    (Hardfork::MuirGlacier, "muirGlacierBlock"),
+    (Hardfork::Berlin, "berlinBlock"),
+    (Hardfork::London, "londonBlock"),
+    (Hardfork::ArrowGlacier, "arrowGlacierBlock"),
+    (Hardfork::GrayGlacier, "grayGlacierBlock"),
+    (Hardfork::Shanghai, "shanghaiTime"),
+    (Hardfork::Cancun, "cancunTime"),
+    (Hardfork::Prague, "pragueTime"),
+    (Hardfork::Osaka, "osakaTime"),
+    (Hardfork::Bpo1, "bpo1Time"),
+    (Hardfork::Bpo2, "bpo2Time"),
+    (Hardfork::Bpo3, "bpo3Time"),
+    (Hardfork::Bpo4, "bpo4Time"),
+    (Hardfork::Bpo5, "bpo5Time"),
+    (Hardfork::Amsterdam, "amsterdamTime"),
+];
+/// The key of `config` that activates Paris.
+const MERGE: &str = "terminalTotalDifficulty";
+
 impl GenesisFile {
     /// Parses the text of a file.
     pub fn parse(text: &str) -> Result<Self, GenesisFileError> {
-        let text = with_long_numbers_quoted(text);
-        let keys: RequiredKeys = serde_json::from_str(&text)?;
-        let chain_id = keys.config.and_then(|config| config.chain_id);
-        chain_id.ok_or(GenesisFileError::Missing("config.chainId"))?;
-        keys.alloc.ok_or(GenesisFileError::Missing("alloc"))?;
-        let file: Genesis = serde_json::from_str(&text)?;
-        let forks = forks(&file.config)?;
-        let base_fee = match file.base_fee_per_gas {
-            None => INITIAL_BASE_FEE,
-            Some(fee) => {
-                u64::try_from(fee).map_err(|_| GenesisFileError::TooLarge("baseFeePerGas"))?
-            }
-        };
-        let alloc = file.alloc.into_iter().map(|(address, account)| {
-            let storage = account.storage.unwrap_or_default();
-            let account = GenesisAccount {
-                balance: account.balance,
-                nonce: account.nonce.unwrap_or_default(),
-                code: account.code.unwrap_or_default(),
-                storage: storage.into_iter().collect(),
-            };
-            (address, account)
-        });
-        Ok(Self {
-            chain_id: file.config.chain_id,
-            forks,
-            genesis: GenesisSpec {
-                number: file.number.unwrap_or_default(),
-                timestamp: file.timestamp,
-                gas_limit: match file.gas_limit {
-                    0 => DEFAULT_GAS_LIMIT,
-                    limit => limit,
-                },
-                base_fee,
-                coinbase: file.coinbase,
-                extra_data: file.extra_data,
-                difficulty: file.difficulty,
-                nonce: B64::from(file.nonce),
-                mix_hash: file.mix_hash,
-                parent_hash: file.parent_hash.unwrap_or_default(),
-                excess_blob_gas: file.excess_blob_gas.unwrap_or_default(),
-                blob_gas_used: file.blob_gas_used.unwrap_or_default(),
-                alloc: alloc.collect(),
-                system_contracts: false,
-                slot_number: file.slot_number,
+        GenesisJson::parse(text)?.to_geth()
+    }
+}
+
+impl GenesisJson {
+    /// Returns the chain that geth makes of the file.
+    pub fn to_geth(&self) -> Result<GenesisFile, GenesisFileError> {
+        chain(&self.root(true))
+    }
+
+    /// Returns the chain that version 0.2.0 made of the file. It skipped keys in another case than geth's own.
+    pub fn to_geth_with_exact_keys(&self) -> Result<GenesisFile, GenesisFileError> {
+        chain(&self.root(false))
+    }
+
+    /// Returns whether `config` activates a fork.
+    pub fn names_hardfork(&self) -> bool {
+        let config = self.root(true).object("config").ok().flatten();
+        let mut keys = ACTIVATIONS.iter().map(|(_, key)| *key).chain([MERGE]);
+        config.is_some_and(|config| keys.any(|key| config.get(key).is_some()))
+    }
+}
+
+fn chain(file: &Object<'_>) -> Result<GenesisFile, GenesisFileError> {
+    let (Some(config), Some(chain_id)) = (file.object("config")?, file.chain_id()?) else {
+        return Err(GenesisFileError::Missing("config.chainId"));
+    };
+    let alloc = file.alloc()?.ok_or(GenesisFileError::Missing("alloc"))?;
+    let number = |name| file.number::<u64>(name).map(Option::unwrap_or_default);
+    Ok(GenesisFile {
+        chain_id,
+        forks: forks(&config)?,
+        genesis: GenesisSpec {
+            number: number("number")?,
+            timestamp: number("timestamp")?,
+            gas_limit: match number("gasLimit")? {
+                0 => DEFAULT_GAS_LIMIT,
+                limit => limit,
             },
-        })
-    }
+            base_fee: file.number("baseFeePerGas")?.unwrap_or(INITIAL_BASE_FEE),
+            coinbase: file.hex("coinbase")?.unwrap_or_default(),
+            extra_data: file.hex("extraData")?.unwrap_or_default(),
+            difficulty: file.number("difficulty")?.unwrap_or_default(),
+            nonce: B64::from(number("nonce")?),
+            mix_hash: file.hex("mixHash")?.unwrap_or_default(),
+            parent_hash: file.hex("parentHash")?.unwrap_or_default(),
+            excess_blob_gas: number("excessBlobGas")?,
+            blob_gas_used: number("blobGasUsed")?,
+            alloc,
+            system_contracts: false,
+            slot_number: file.number("slotNumber")?,
+        },
+    })
 }
 
-/// The keys for which alloy has defaults: mainnet's chain id, and an empty state.
-#[derive(Deserialize)]
-struct RequiredKeys {
-    config: Option<RequiredConfig>,
-    alloc: Option<IgnoredAny>,
-}
-
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct RequiredConfig {
-    chain_id: Option<IgnoredAny>,
-}
-
-/// Puts quotes around whole numbers above `u64`. geth reads them exactly, and `serde_json` as floating point.
-fn with_long_numbers_quoted(json: &str) -> String {
-    let mut out = String::with_capacity(json.len());
-    for piece in json.split_inclusive([':', ',', '}']) {
-        let number = piece.trim_end_matches([',', '}']).trim();
-        let is_long =
-            number.parse::<u64>().is_err() && number.bytes().all(|byte| byte.is_ascii_digit());
-        if is_long && !number.is_empty() && out.trim_end_matches([':', ' ']).ends_with('"') {
-            out.push_str(&piece.replacen(number, &format!("\"{number}\""), 1));
-        } else {
-            out.push_str(piece);
-        }
-    }
-    out
-}
-
-fn forks(config: &ChainConfig) -> Result<ForkSchedule, GenesisFileError> {
-    if config.clique.is_some() && config.terminal_total_difficulty != Some(U256::ZERO) {
+fn forks(config: &Object<'_>) -> Result<ForkSchedule, GenesisFileError> {
+    let mut forks = ForkSchedule::default();
+    forks.terminal_total_difficulty = config.number(MERGE)?;
+    if config.get("clique").is_some() && forks.terminal_total_difficulty != Some(U256::ZERO) {
         return Err(GenesisFileError::Consensus("clique"));
     }
-    let mut forks = ForkSchedule::default();
-    forks.terminal_total_difficulty = config.terminal_total_difficulty;
-    forks.dao_fork_block = config.dao_fork_block.filter(|_| config.dao_fork_support);
-    forks.merge_netsplit_block = config.merge_netsplit_block;
-    forks.deposit_contract = config.deposit_contract_address;
-    // Spurious Dragon has two fields: EIP-155 and EIP-158.
-    let spurious_dragon = config.eip158_block.or(config.eip155_block);
-    let activations = [
-        (Hardfork::Homestead, config.homestead_block),
-        (Hardfork::Tangerine, config.eip150_block),
-        (Hardfork::SpuriousDragon, spurious_dragon),
-        (Hardfork::Byzantium, config.byzantium_block),
-        (Hardfork::Constantinople, config.constantinople_block),
-        (Hardfork::Petersburg, config.petersburg_block),
-        (Hardfork::Istanbul, config.istanbul_block),
-        (Hardfork::MuirGlacier, config.muir_glacier_block),
-        (Hardfork::Berlin, config.berlin_block),
-        (Hardfork::London, config.london_block),
-        (Hardfork::ArrowGlacier, config.arrow_glacier_block),
-        (Hardfork::GrayGlacier, config.gray_glacier_block),
-        (Hardfork::Shanghai, config.shanghai_time),
-        (Hardfork::Cancun, config.cancun_time),
-        (Hardfork::Prague, config.prague_time),
-        (Hardfork::Osaka, config.osaka_time),
-        (Hardfork::Bpo1, config.bpo1_time),
-        (Hardfork::Bpo2, config.bpo2_time),
-        (Hardfork::Bpo3, config.bpo3_time),
-        (Hardfork::Bpo4, config.bpo4_time),
-        (Hardfork::Bpo5, config.bpo5_time),
-        (Hardfork::Amsterdam, config.amsterdam_time),
-    ];
-    for (fork, at) in activations {
-        if let Some(at) = at {
+    let supports_dao_fork = config.flag("daoForkSupport")? == Some(true);
+    forks.dao_fork_block = config.number("daoForkBlock")?.filter(|_| supports_dao_fork);
+    forks.merge_netsplit_block = config.number("mergeNetsplitBlock")?;
+    forks.deposit_contract = config.hex("depositContractAddress")?;
+    for (fork, key) in ACTIVATIONS {
+        if let Some(at) = config.number(key)? {
             forks.activate(fork, at);
         }
     }
-    for (name, params) in &config.blob_schedule {
-        let fork = name.parse::<Hardfork>().ok();
-        let fork = fork.filter(|fork| *fork >= Hardfork::Cancun);
-        let schedule = BlobSchedule {
-            target: params.target_blob_count,
-            max: params.max_blob_count,
-            base_fee_update_fraction: u64::try_from(params.update_fraction)
-                .map_err(|_| GenesisFileError::TooLarge("baseFeeUpdateFraction"))?,
-        };
-        match fork {
-            Some(fork) => forks.set_blobs(fork, schedule),
-            // Many files have an entry for this planned fork.
-            None if name == "bogota" => {}
-            None => return Err(GenesisFileError::BlobFork(name.clone())),
-        }
+    if let Some(schedules) = config.object("blobSchedule")? {
+        add_blobs(&schedules, &mut forks)?;
     }
     forks.check()?;
     Ok(forks)
+}
+
+fn add_blobs(schedules: &Object<'_>, forks: &mut ForkSchedule) -> Result<(), GenesisFileError> {
+    for name in schedules.names() {
+        // Many files have entries for planned forks.
+        let Ok(fork) = name.parse::<Hardfork>() else {
+            continue;
+        };
+        if fork < Hardfork::Cancun {
+            return Err(GenesisFileError::BlobFork(name.clone()));
+        }
+        let Some(entry) = schedules.object(name)? else {
+            continue;
+        };
+        let number = |name| {
+            let number = entry.number::<u64>(name)?;
+            number.ok_or_else(|| entry.error(name, "is missing"))
+        };
+        let schedule = BlobSchedule {
+            target: number("target")?,
+            max: number("max")?,
+            base_fee_update_fraction: number("baseFeeUpdateFraction")?,
+        };
+        forks.set_blobs(fork, schedule);
+    }
+    Ok(())
 }

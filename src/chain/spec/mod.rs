@@ -3,17 +3,21 @@
 mod forks;
 mod gas;
 pub(crate) mod genesis;
+mod genesis_json;
 mod geth;
 pub(crate) mod hardfork;
 pub(crate) mod hardfork_config;
+mod local;
 mod options;
 #[cfg(test)]
 mod tests;
 
 pub use forks::{BlobSchedule, ForkOrderError, ForkRules, ForkSchedule};
 pub use gas::{CALL_GAS_MIN, GasCaps};
+pub use genesis_json::{AnvilGenesis, GenesisJson};
 pub use geth::{GenesisFile, GenesisFileError};
 pub use hardfork::{Hardfork, UnknownHardfork};
+pub use local::{GenesisSource, LocalOptions};
 pub use options::{DevOptions, PRICE_BUMP_PERCENT};
 
 use crate::accounts::DevAccount;
@@ -215,6 +219,16 @@ impl ChainSpec {
             },
             dev: DevOptions::default(),
         }
+    }
+
+    /// Records that the genesis state is that of a file, to which the config has added these accounts.
+    pub fn set_added_accounts(&mut self, addresses: Vec<Address>) {
+        self.forks.added_accounts = Some(addresses);
+    }
+
+    /// Returns the accounts of [`Self::set_added_accounts`].
+    pub(crate) fn added_accounts(&self) -> Option<&[Address]> {
+        self.forks.added_accounts.as_deref()
     }
 
     /// Returns the rules of an existing block.

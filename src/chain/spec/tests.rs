@@ -97,3 +97,73 @@ fn every_fork_can_be_there_from_the_start() {
         );
     }
 }
+
+#[test]
+fn keys_are_read_as_go_reads_them() {
+    let loose = FILE
+        .replace("chainId", "chainID")
+        .replace("byzantiumBlock", "ByzantiumBlock")
+        .replace(
+            "\"alloc\"",
+            "\"nonce\": \"\", \"coinbase\": null, \"Alloc\"",
+        )
+        .replace("\"balance\"", "\"comment\": [1], \"Balance\"")
+        .replace("\"0x01\": \"0x02\"", "\"01\": \"0x2\"")
+        .replace("\"cancun\":", "\"verkle\": 1, \"cancun\":");
+    let wanted = GenesisFile::parse(FILE).unwrap();
+    assert_eq!(GenesisFile::parse(&(loose + "\n```")).unwrap(), wanted);
+    let json = GenesisJson::parse(&FILE.replace("londonBlock", "LondonBlock")).unwrap();
+    let earlier = json.to_geth_with_exact_keys().unwrap();
+    assert_eq!(earlier.forks.activation(Hardfork::London), None);
+    for total in ["58750000000000000000000", "5.875e22"] {
+        let file = GenesisFile::parse(&FILE.replace("4732352", total)).unwrap();
+        let total = file.forks.terminal_total_difficulty.unwrap();
+        assert_eq!(total.to_string(), "58750000000000000000000");
+    }
+}
+
+#[test]
+fn an_error_names_the_key_or_the_cause() {
+    let account = "alloc.00000961ef480eb55e80d19ad83579a64c007002";
+    for (text, wanted) in [
+        (
+            FILE.replace(": 7,", ": \"7\","),
+            "`config.chainId` is \"7\", but must be a whole number without quotes",
+        ),
+        (FILE.replace("0x6162", "0x616"), "`extraData` is \"0x616\""),
+        (FILE.replace("0x5f5e100", "-1"), "`gasLimit` is \"-1\""),
+        (
+            FILE.replace("balance", "wei"),
+            format!("`{account}.balance` is missing").as_str(),
+        ),
+        (
+            FILE.replace("0x02", "0xzz"),
+            format!("`{account}.storage.0x01` is").as_str(),
+        ),
+        (FILE.replace("00000961", ""), "is not an address"),
+        (format!("```json\n{FILE}\n```"), "a Markdown fence"),
+        (format!("// mine\n{FILE}"), "begins with a comment"),
+        (
+            FILE.replacen('\n', "\n // mine\n", 1),
+            "line 2 has a comment",
+        ),
+        (String::new(), "it is empty"),
+    ] {
+        let error = GenesisFile::parse(&text).unwrap_err().to_string();
+        assert!(error.contains(wanted), "{error}");
+    }
+}
+
+#[test]
+fn added_accounts_are_stored_and_local_options_are_not() {
+    let plain = ChainSpec::dev(Hardfork::LATEST, 0, Vec::new(), U256::ZERO);
+    let mut spec = plain.clone();
+    spec.local_mut().shares_seconds = Some(true);
+    let bytes = |spec: &ChainSpec| postcard::to_allocvec(spec).unwrap();
+    assert_eq!(bytes(&spec), bytes(&plain));
+    spec.set_added_accounts(vec![Address::repeat_byte(0x11)]);
+    let text = serde_json::to_string(&spec).unwrap();
+    let stored = format!(r#""added_accounts":["0x{}"]"#, "11".repeat(20));
+    assert!(text.contains(&stored), "{text}");
+    assert_eq!(serde_json::from_str::<ChainSpec>(&text).unwrap(), spec);
+}

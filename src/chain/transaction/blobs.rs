@@ -96,6 +96,12 @@ pub fn completed_sidecar(
     Ok(made)
 }
 
+/// Returns `None`, because this build has no KZG library.
+#[cfg(not(feature = "native-crypto"))]
+pub fn pending_kzg_setup() -> Option<fn()> {
+    None
+}
+
 #[cfg(not(feature = "native-crypto"))]
 fn made_sidecar(_: Vec<Blob>, _: bool) -> Result<BlobTransactionSidecarVariant, BlobError> {
     Err(BlobError::Proof(

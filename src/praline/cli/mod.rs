@@ -17,6 +17,7 @@ mod backup;
 mod browser;
 mod client;
 mod compat;
+mod departures;
 mod flags;
 pub(crate) mod foreground;
 mod ganache;

@@ -3,6 +3,7 @@
 use super::{
     CliError,
     client::{self, CallError, Node},
+    departures::Departures,
     flags::{ExportFlags, ForkExportFlags, TransferFlags},
     start,
 };
@@ -134,16 +135,21 @@ async fn export_file(flags: &ExportFlags, printer: &Printer) -> Result<(), Trans
         .map_err(unusable)?;
     let mut out = BufWriter::new(file);
     let mut progress = Progress::new(printer.clone(), "Exporting", 0);
+    let mut departures = Departures::default();
+    // The chain may lack the first block's parent.
+    if let Some(parent) = first.checked_sub(1)
+        && let Ok(block) = raw_block(&node, to, parent).await
+    {
+        departures.add(&block);
+    }
     for number in first..=last {
-        let params = json!([format!("0x{number:x}")]);
-        let response = work(&node, to, "debug_getRawBlock", &params).await;
-        let response = response.map_err(|source| TransferError::Incomplete {
+        let block = raw_block(&node, to, number).await;
+        let block = block.map_err(|source| TransferError::Incomplete {
             path: to.file.clone(),
             number,
             source: Box::new(source),
         })?;
-        let block: Bytes =
-            serde_json::from_value(response.clone()).map_err(|_| unexpected(to, &response))?;
+        departures.add(&block);
         out.write_all(&block).map_err(unusable)?;
         progress.advance(block.len() as u64, 1, 0);
     }
@@ -153,7 +159,20 @@ async fn export_file(flags: &ExportFlags, printer: &Printer) -> Result<(), Trans
     file.sync_all().map_err(unusable)?;
     sync_name(&to.file).map_err(unusable)?;
     progress.finish();
+    for warning in departures.warnings() {
+        printer.warning(&warning);
+    }
     Ok(())
+}
+
+async fn raw_block(
+    node: &Node,
+    flags: &TransferFlags,
+    number: u64,
+) -> Result<Bytes, TransferError> {
+    let params = json!([format!("0x{number:x}")]);
+    let response = work(node, flags, "debug_getRawBlock", &params).await?;
+    serde_json::from_value(response.clone()).map_err(|_| unexpected(flags, &response))
 }
 
 async fn number(node: &Node, flags: &TransferFlags, method: &str) -> Result<u64, TransferError> {

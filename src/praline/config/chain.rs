@@ -4,18 +4,19 @@ use super::{
     GenesisTime, SEPARATE_GENESIS_TIMESTAMP, Wallet,
     accounts::{self, Accounts},
     document::Key,
-    error::{ConfigError, Problem},
+    error::ConfigError,
     file::{ChainSection, Clock, File, MiningSection},
+    genesis::{self as genesis_file, ANVIL_CHAIN_ID, Origin, Reading},
     settings::Provenance,
     values::{AccountAddress, Gas, GenesisTimestamp, Increment, SizeLimit, number},
 };
 use alloy::primitives::{Address, B64, B256, Bytes, U256};
 use praline_chain::l2::Family;
 use praline_chain::spec::{
-    ChainSpec, DevOptions, EvmLimits, ForkSchedule, GenesisAccount, GenesisFile, GenesisSpec,
-    Hardfork, MiningMode, PRICE_BUMP_PERCENT,
+    AnvilGenesis, ChainSpec, DevOptions, EvmLimits, ForkSchedule, GenesisAccount, GenesisFile,
+    GenesisSource, GenesisSpec, Hardfork, MiningMode, PRICE_BUMP_PERCENT,
 };
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
 pub(super) const DEFAULT_CHAIN_ID: u64 = 31_337;
 pub(super) const DEFAULT_BASE_FEE: u64 = 1_000_000_000;
@@ -29,13 +30,96 @@ pub(super) struct Resolved {
 
 /// Checks all settings that the members share.
 pub(super) fn resolve(file: &File, origins: &Provenance<'_>) -> Result<Resolved, ConfigError> {
+    let accounts = accounts::resolve(file.accounts.as_ref(), &file.account, origins)?;
+    let Some(reading) = genesis_file::read(file, origins)? else {
+        return resolve_from(Origin::Dev, file, &accounts, origins);
+    };
+    let Reading {
+        origin,
+        mut source,
+        earlier,
+    } = reading;
     let section = &file.chain;
-    let Accounts {
-        signers,
-        alloc,
-        wallet,
-    } = accounts::resolve(file.accounts.as_ref(), &file.account, origins)?;
-    let from_file = genesis_file(section, origins)?;
+    if let Some(earlier) = earlier {
+        let mut spec =
+            resolve_from(Origin::Geth(Box::new(earlier)), file, &accounts, origins)?.spec;
+        let mut own = GenesisSource::default();
+        own.name.clone_from(&source.name);
+        own.has_hardforks = section.hardfork.is_none();
+        spec.local_mut().genesis_source = Some(Arc::new(own));
+        source.earlier = Some(spec);
+    }
+    source.has_hardforks = matches!(origin, Origin::Geth(_)) && section.hardfork.is_none();
+    if matches!(&origin, Origin::Anvil(genesis, _) if genesis.chain_id.is_none())
+        && section.chain_id.is_none()
+    {
+        source.warnings.push(format!(
+            "`{}` has no `config.chainId`, so the chain id is {ANVIL_CHAIN_ID}, as in anvil; `--chain-id` sets another",
+            source.name
+        ));
+    }
+    let mut resolved = resolve_from(origin, file, &accounts, origins)?;
+    resolved.spec.local_mut().genesis_source = Some(Arc::new(source));
+    Ok(resolved)
+}
+
+fn resolve_from(
+    origin: Origin,
+    file: &File,
+    accounts: &Accounts,
+    origins: &Provenance<'_>,
+) -> Result<Resolved, ConfigError> {
+    let (anvil, more_signers) = match origin {
+        Origin::Dev => return resolve_with(None, file, accounts, origins),
+        Origin::Geth(chain) => return resolve_with(Some(*chain), file, accounts, origins),
+        Origin::Anvil(anvil, signers) => (*anvil, signers),
+    };
+    let funded = accounts.alloc.keys().copied();
+    let added = funded.filter(|address| !anvil.alloc.contains_key(address));
+    let added = added.collect();
+    let fork = file.chain.hardfork.unwrap_or(Hardfork::LATEST);
+    let chain = dev_chain_of(anvil, fork, accounts.alloc.clone());
+    let mut resolved = resolve_with(Some(chain), file, accounts, origins)?;
+    let spec = &mut resolved.spec;
+    spec.set_added_accounts(added);
+    spec.dev.clock_from_genesis = file.chain.clock != Some(Clock::Real);
+    for signer in more_signers {
+        if !spec.accounts.contains(&signer) {
+            spec.accounts.push(signer);
+        }
+    }
+    Ok(resolved)
+}
+
+/// Returns the dev chain that anvil makes of a file. Its accounts replace those of `alloc`.
+fn dev_chain_of(
+    anvil: AnvilGenesis,
+    fork: Hardfork,
+    mut alloc: BTreeMap<Address, GenesisAccount>,
+) -> GenesisFile {
+    alloc.extend(anvil.alloc);
+    GenesisFile {
+        chain_id: anvil.chain_id.unwrap_or(ANVIL_CHAIN_ID),
+        forks: ForkSchedule::at_genesis(fork),
+        genesis: GenesisSpec {
+            number: anvil.number,
+            timestamp: anvil.timestamp,
+            base_fee: anvil.base_fee.unwrap_or(DEFAULT_BASE_FEE),
+            coinbase: anvil.coinbase,
+            excess_blob_gas: anvil.excess_blob_gas,
+            ..dev_genesis(fork, alloc)
+        },
+    }
+}
+
+/// Creates the chain spec. A file has the whole initial state: dev accounts keep their keys, with its balances.
+fn resolve_with(
+    from_file: Option<GenesisFile>,
+    file: &File,
+    accounts: &Accounts,
+    origins: &Provenance<'_>,
+) -> Result<Resolved, ConfigError> {
+    let section = &file.chain;
     let default_id = from_file
         .as_ref()
         .map_or(DEFAULT_CHAIN_ID, |file| file.chain_id);
@@ -48,7 +132,7 @@ pub(super) fn resolve(file: &File, origins: &Provenance<'_>) -> Result<Resolved,
     let fork = section.hardfork.unwrap_or(Hardfork::LATEST);
     let mut base = match &from_file {
         Some(file) => file.genesis.clone(),
-        None => dev_genesis(fork, alloc),
+        None => dev_genesis(fork, accounts.alloc.clone()),
     };
     let mut forks = match from_file {
         Some(file) if section.hardfork.is_none() => file.forks,
@@ -64,12 +148,12 @@ pub(super) fn resolve(file: &File, origins: &Provenance<'_>) -> Result<Resolved,
     }
     let mining = &file.mining;
     let interval_ms = number(mining.interval_ms).unwrap_or(0);
-    let spec = ChainSpec {
+    let mut spec = ChainSpec {
         chain_id,
         network_id: number(section.network_id).unwrap_or(chain_id),
         forks,
         genesis: genesis(section, base, genesis_time),
-        accounts: signers,
+        accounts: accounts.signers.clone(),
         mining: MiningMode {
             automine: mining.automine.unwrap_or(interval_ms == 0),
             interval_ms,
@@ -87,10 +171,11 @@ pub(super) fn resolve(file: &File, origins: &Provenance<'_>) -> Result<Resolved,
         },
         dev: dev_options(section, mining, origins)?,
     };
+    spec.local_mut().shares_seconds = Some(mining.share_timestamps);
     Ok(Resolved {
         spec,
         genesis_time,
-        wallet,
+        wallet: accounts.wallet.clone(),
     })
 }
 
@@ -135,25 +220,6 @@ fn dev_genesis(fork: Hardfork, alloc: BTreeMap<Address, GenesisAccount>) -> Gene
     }
 }
 
-/// Reads `genesis_file`, which has the whole initial state. Dev accounts keep their keys, with the balances of the
-/// file.
-fn genesis_file(
-    section: &ChainSection,
-    origins: &Provenance<'_>,
-) -> Result<Option<GenesisFile>, ConfigError> {
-    let Some(path) = &section.genesis_file else {
-        return Ok(None);
-    };
-    let refuse = |reason: String| {
-        let path = path.clone();
-        let key = Key::of("chain", "genesis_file");
-        origins.invalid(key, Problem::GenesisFile { path, reason })
-    };
-    let text = super::text::read(path).map_err(|error| refuse(error.to_string()))?;
-    let file = GenesisFile::parse(&text).map_err(|error| refuse(error.to_string()))?;
-    Ok(Some(file))
-}
-
 fn extra_data(section: &ChainSection) -> Option<Bytes> {
     section.extra_data.as_ref().map(|data| data.0.clone())
 }
@@ -189,7 +255,7 @@ fn dev_options(
             Some(Increment::Number(seconds)) => Some(seconds),
             Some(Increment::Clock) | None => None,
         },
-        clock_from_genesis: section.clock == Clock::Genesis,
+        clock_from_genesis: section.clock == Some(Clock::Genesis),
         extra_data: extra_data(section).unwrap_or_default(),
         create2_deployer: section.create2_deployer.unwrap_or(true),
         initcode_size: section.initcode_size_limit.map(bytes),

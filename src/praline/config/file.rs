@@ -91,7 +91,8 @@ pub(super) struct ChainSection {
     pub(super) pool_balance_checks: Option<bool>,
     #[serde(deserialize_with = "list")]
     pub(super) unlocked: Option<Vec<String>>,
-    pub(super) clock: Clock,
+    pub(super) clock: Option<Clock>,
+    pub(super) genesis_as: GenesisAs,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -107,6 +108,7 @@ pub(super) struct MiningSection {
     pub(super) timestamp_increment_seconds: Option<Increment>,
     pub(super) price_bump_percent: Option<Number<0, 1000>>,
     pub(super) slots_in_an_epoch: Option<Number>,
+    pub(super) share_timestamps: bool,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -158,12 +160,22 @@ pub(super) struct MemberSection {
 }
 
 /// The time of the chain's clock.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum Clock {
-    #[default]
     Real,
     Genesis,
+}
+
+/// The program whose meaning a genesis file has.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum GenesisAs {
+    #[default]
+    Geth,
+    Anvil,
+    /// anvil with `--like anvil`, and for a file that gives geth no hardforks.
+    Auto,
 }
 
 /// Reads the order in the config's spelling, which differs from the chain's own format.

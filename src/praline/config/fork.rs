@@ -203,7 +203,7 @@ impl ForkSection {
             network: _, min_gas_price: _, coinbase: _, extra_data: _, auto_impersonate: _, code_size_limit: _,
             enforce_transaction_gas_limit: _, enforce_block_gas_limit: _, initcode_size_limit: _,
             memory_limit_bytes: _, default_gas_price: _, default_transaction_gas: _, suggested_tip: _,
-            pool_balance_checks: _, unlocked: _,
+            pool_balance_checks: _, unlocked: _, genesis_as: _,
         } = chain;
         // The shipped configs spell out defaults, and a flag sets both keys.
         let differs = |set: Option<u64>, usual| set.is_some_and(|value| value != usual);
@@ -216,7 +216,7 @@ impl ForkSection {
             (differs(number(*gas_limit), usual_limit) && self.own_gas_limit.is_none(), "`chain.gas_limit` (a fork's is `fork.own_gas_limit`)"),
             (differs(number(*base_fee), DEFAULT_BASE_FEE) && self.own_base_fee.is_none(), "`chain.base_fee` (a fork's is `fork.own_base_fee`)"),
             (genesis_file.is_some(), "the block and the hardforks of `--genesis` (its accounts are applied)"),
-            (matches!(genesis_timestamp, Some(GenesisTimestamp::At(_))) || *clock == Clock::Genesis, "`--timestamp`"),
+            (matches!(genesis_timestamp, Some(GenesisTimestamp::At(_))) || *clock == Some(Clock::Genesis), "`--timestamp`"),
             (genesis_number.is_some(), "`--number`"),
             (difficulty.is_some(), "`--difficulty`"),
             (*create2_deployer == Some(false), "`--disable-default-create2-deployer`"),

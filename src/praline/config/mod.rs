@@ -14,6 +14,7 @@ mod error;
 mod ether;
 mod file;
 mod fork;
+mod genesis;
 mod identity;
 mod members;
 mod original;
@@ -354,6 +355,7 @@ impl ClusterConfig {
                     .to_owned(),
             );
         }
+        warnings.extend(genesis::warnings(self));
         warnings
     }
 

@@ -8,7 +8,7 @@ use super::{printer::Printer, style::Style};
 use crate::config::ClusterConfig;
 use alloy::primitives::{Address, U256, utils::format_ether};
 use praline_chain::accounts::{DEFAULT_MNEMONIC, GANACHE_MNEMONIC};
-use praline_chain::{Fork, l2::Family};
+use praline_chain::{Fork, l2::Family, spec::ChainSpec};
 use praline_rpc::Anonymous;
 use serde_json::json;
 use std::{fmt::Write as _, net::SocketAddr, path::PathBuf, sync::Arc};
@@ -128,6 +128,8 @@ impl Banner<'_> {
         if let Some((fork, _)) = &self.fork {
             fields.push(("Rules", chain_spec(fork)));
             fields.extend(dev_accounts(fork));
+        } else {
+            fields.extend(rules_with_file(&self.config.chain).map(|rules| ("Rules", rules)));
         }
         if self.config.members.len() > 1 {
             let nodes = self.nodes.iter();
@@ -246,6 +248,19 @@ impl Banner<'_> {
             "members": self.config.members.iter().map(|m| &m.member.name).collect::<Vec<_>>(),
         })
     }
+}
+
+/// Returns the hardforks of a chain with a genesis file, and whether they come from it.
+fn rules_with_file(spec: &ChainSpec) -> Option<String> {
+    let source = spec.local().genesis_source.as_ref()?;
+    let (file, first) = (&source.name, spec.genesis_rules().fork);
+    let has_merge = spec.forks.terminal_total_difficulty.is_some();
+    let last = spec.forks.rules(u64::MAX, u64::MAX, has_merge).fork;
+    Some(match (source.has_hardforks, first.name()) {
+        (false, name) => format!("{name}, with the accounts of {file}"),
+        (true, name) if last == first => format!("{name}, from {file}"),
+        (true, name) => format!("{name}, later up to {}, from {file}", last.name()),
+    })
 }
 
 /// Returns a fork's hardfork and network family, and how they were determined.

@@ -169,7 +169,8 @@ impl Producer {
         let chain = chain.filter(|chain| chain.settings().block_timestamp_interval.is_none());
         let interval_seconds = chain.map(|chain| {
             let newest = chain.head().header.timestamp;
-            chain.next_timestamp(last_ms).saturating_sub(newest) / count
+            let even = chain.next_timestamp(last_ms).saturating_sub(newest) / count;
+            even.max((!chain.shares_seconds()).into())
         });
         MiningPlan::new(count, interval_seconds, None)
     }

@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use praline_chain::{
     ForkBase, Rejection,
     command::{Answer, Body},
-    evm::{execute::ExecutionError, time_limit::TimeLimit},
+    evm::execute::ExecutionError,
     facts::{FactKey, Facts},
 };
 use praline_types::task::block_in_place;
@@ -159,7 +159,7 @@ impl Producer {
             return;
         }
         let is_over = self.time_to_build();
-        let limit = Some(TimeLimit::new(&is_over).within(&self.limits));
+        let limit = Some(self.block_limit(&is_over));
         match block_in_place(|| chain.replay_block(limit)) {
             Ok(built) => {
                 let answer = Answer {

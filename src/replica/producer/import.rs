@@ -4,7 +4,6 @@ use super::{Producer, Submission, Submitted};
 use praline_chain::{
     Rejection,
     command::{Answer, Body, Outcome},
-    evm::time_limit::TimeLimit,
     import::ImportedBlock,
 };
 use praline_types::task::block_in_place;
@@ -14,6 +13,7 @@ impl Producer {
     /// Imports the blocks before the first one that is not valid, or as many as the time to build a block allows.
     /// Clients send the others again. A follower that refuses one of the blocks has another chain.
     pub(super) async fn import(&mut self, submission: Submission, blocks: &[Arc<ImportedBlock>]) {
+        self.adopt_block_rules(blocks).await;
         self.take_finished().await;
         let now_ms = self.environment.now_ms();
         let Some(mut chain) = self.tip_chain().cloned() else {
@@ -24,7 +24,7 @@ impl Producer {
         let enough = self.time_to_build();
         for block in blocks {
             let is_over = self.time_to_build();
-            let limit = Some(TimeLimit::new(&is_over).within(&self.limits));
+            let limit = Some(self.block_limit(&is_over));
             match block_in_place(|| chain.import_new_block(block, limit)) {
                 Ok(imported) => {
                     if let Err(error) = chain.append_block(&imported, now_ms) {

@@ -4,7 +4,7 @@ use super::{BATCH_BYTES, Producer, Submission, Submitted, refuse_without_leader}
 use praline_chain::{
     BuiltBlock, Chain, Rejection,
     command::{Answer, Body, Outcome},
-    evm::{execute::ExecutionError, time_limit::TimeLimit},
+    evm::execute::ExecutionError,
     facts::FactKey,
 };
 use praline_types::{
@@ -61,7 +61,8 @@ impl MiningPlan {
     /// Returns the minimum number of seconds between two blocks.
     fn step(&self, chain: &Chain) -> u64 {
         let fixed = chain.settings().block_timestamp_interval;
-        self.interval_seconds.or(fixed).unwrap_or(0).max(1)
+        let least = u64::from(!chain.shares_seconds());
+        self.interval_seconds.or(fixed).unwrap_or(least)
     }
 
     /// Returns the next block's timestamp, and whether a client chose it. With an interval, each timestamp is that much
@@ -73,7 +74,8 @@ impl MiningPlan {
         }
         match self.interval_seconds {
             Some(seconds) if chain.settings().next_block_timestamp.is_none() => {
-                Ok((chain.timestamp_after(seconds, !first, now_ms)?, true))
+                // Blocks of one second do not hold the clock back.
+                Ok((chain.timestamp_after(seconds, !first, now_ms)?, seconds > 0))
             }
             _ => Ok((chain.mining_timestamp(now_ms)?, false)),
         }
@@ -154,7 +156,12 @@ impl Producer {
     }
 
     /// Mines a plan for a request, or without one for interval mining.
-    pub(super) async fn mine(&mut self, mut submission: Option<Submission>, plan: MiningPlan) {
+    pub(super) async fn mine(&mut self, submission: Option<Submission>, plan: MiningPlan) {
+        self.adopt_block_rules(&[]).await;
+        self.mine_by_rules(submission, plan).await;
+    }
+
+    async fn mine_by_rules(&mut self, mut submission: Option<Submission>, plan: MiningPlan) {
         let Some(chain) = self.tip_chain() else {
             return;
         };
@@ -237,15 +244,21 @@ impl Producer {
         first_number: u64,
         left: u64,
     ) -> u64 {
+        let step = self.tip_chain().map_or(1, |chain| plan.step(chain));
+        // An older member refuses a range within one second.
+        let interval_seconds = if step == 0 && !self.all_know_block_rules().await {
+            1
+        } else {
+            step
+        };
         let Some(chain) = self.tip_chain().filter(|chain| stays_empty(chain)) else {
             return 0;
         };
-        let interval_seconds = plan.step(chain);
         let (head, wanted) = (&chain.head().header, left.saturating_sub(1));
         // Other requests may have used up numbers or time since the plan was checked.
         let wanted = wanted
             .min((u64::MAX - 1).saturating_sub(head.number))
-            .min((u64::MAX - head.timestamp) / interval_seconds);
+            .min((u64::MAX - head.timestamp) / interval_seconds.max(1));
         let count = chain.empty_blocks_room(wanted, interval_seconds);
         if count > 0 {
             let answers = answers(submission, first_number, head.number + count, left - count);
@@ -281,7 +294,7 @@ impl Producer {
             }
             let (timestamp, named) = plan.timestamp(&chain, now_ms, first && at == 0)?;
             let is_over = self.time_to_build();
-            let limit = Some(TimeLimit::new(&is_over).within(&self.limits));
+            let limit = Some(self.block_limit(&is_over));
             let built = chain.build_block_within(chain.pool(), timestamp, limit);
             let built = built.and_then(|mut built| {
                 // An explicit timestamp moves the clock for the next block.

@@ -15,6 +15,7 @@ mod panics;
 mod propose;
 mod refusals;
 mod rewind;
+mod rules;
 mod start;
 mod submission;
 mod tip;
@@ -26,6 +27,7 @@ use panics::Panics;
 use praline_chain::{
     Chain, Rejection,
     command::{Cheat, Command, Write},
+    evm::time_limit::TimeLimit,
     facts::FactKey,
     limits::NodeLimits,
 };
@@ -89,6 +91,7 @@ pub(super) fn start(
         tip: None,
         in_flight: FuturesUnordered::new(),
         next_interval_ms: None,
+        next_probe_ms: 0,
         refusals: submissions.refusals(),
         refused: Vec::new(),
         postponed: VecDeque::new(),
@@ -125,6 +128,8 @@ struct Producer {
     in_flight: FuturesUnordered<Proposal>,
     /// The time of the next interval block, on the monotonic clock.
     next_interval_ms: Option<u64>,
+    /// The time from which members are asked for their versions again, on the monotonic clock.
+    next_probe_ms: u64,
     refusals: Refusals,
     /// The refused transactions of the current group.
     refused: Vec<(Reply, Rejection)>,
@@ -165,6 +170,7 @@ impl Producer {
                     () = changed.fuse() => {}
                 }
             }
+            let lead = self.lead();
             if was_busy && !batch.is_empty() {
                 // Several clients write. A block costs more than a transfer, so their writes should share one.
                 self.environment.yield_to_requests().await;
@@ -185,6 +191,7 @@ impl Producer {
             self.resume_mining().await;
             let mined = AssertUnwindSafe(self.mine_on_time()).catch_unwind().await;
             self.recover(&[], mined);
+            self.warn_of_lead(lead);
         }
     }
 
@@ -428,6 +435,12 @@ impl Producer {
         let environment = Arc::clone(&self.environment);
         let end_ms = environment.monotonic_ms().saturating_add(self.build_ms);
         move || environment.monotonic_ms() >= end_ms
+    }
+
+    /// Returns the limits of a block whose time is that of [`Self::time_to_build`].
+    fn block_limit<'a>(&'a self, is_over: &'a (dyn Fn() -> bool + Sync)) -> TimeLimit<'a> {
+        let limit = TimeLimit::new(is_over).within(&self.limits);
+        limit.lasting(self.build_ms)
     }
 
     /// Collects the results of decided entries before an execution, which would delay their responses.

@@ -15,7 +15,7 @@ use praline_chain::{
     load::LoadPart,
     pending::PendingBlock,
     spec::ForkRules,
-    transaction::SignedTransaction,
+    transaction::{SignedTransaction, pending_kzg_setup},
 };
 use praline_types::task::block_in_place;
 use std::{collections::HashMap, sync::Arc, time::Duration};
@@ -119,9 +119,16 @@ impl Producer {
         let Some(chain) = self.tip_chain() else {
             return refuse_unproposed(vec![submission.reply]);
         };
+        let has_blobs = transactions
+            .iter()
+            .any(|(transaction, _)| transaction.has_blobs());
+        // The setup is a cost of the process, not of these blocks.
+        if let Some(load) = pending_kzg_setup().filter(|_| has_blobs) {
+            block_in_place(load);
+        }
         let now_ms = self.environment.now_ms();
         let is_over = self.time_to_build();
-        let limit = TimeLimit::new(&is_over).within(&self.limits);
+        let limit = self.block_limit(&is_over);
         let history = &*self.shared.archive;
         // An estimate does not read the clock, so a timer cancels it.
         let cancel = CancelFlag::within(&self.limits);

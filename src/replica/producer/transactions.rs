@@ -7,7 +7,7 @@ use praline_chain::{
     BuiltBlock, Chain, Rejection,
     accounts::impersonate,
     command::{Answer, Body, Cheat, Outcome, Permission, SHORT_GAS, Write},
-    evm::{execute::ExecutionError, time_limit::TimeLimit},
+    evm::execute::ExecutionError,
     pool::{Pool, validate},
     spec::{Hardfork, Instamine},
     state::StateRead,
@@ -29,6 +29,7 @@ impl Producer {
         if group.is_empty() {
             return;
         }
+        self.adopt_block_rules(&[]).await;
         let Some(chain) = self.tip_chain().cloned() else {
             return;
         };
@@ -111,8 +112,35 @@ impl Producer {
         }
     }
 
-    /// Mines all transactions that are ready, in as many blocks as necessary.
+    /// Mines all transactions that are ready, in as many blocks as necessary. Empty blocks lower the fees for those that
+    /// cannot pay them.
     async fn mine_ready(&mut self, pool: &mut Pool, accepted: &mut Accepted) {
+        while self.mine_paying(pool, accepted).await && self.lower_fees(pool).await {}
+    }
+
+    /// Mines empty blocks until one more transaction of `pool` can pay the fees. Returns whether it has done so.
+    async fn lower_fees(&mut self, pool: &Pool) -> bool {
+        let (chain, now_ms) = (self.tip_chain(), self.environment.now_ms());
+        let Some(count) = chain.and_then(|chain| chain.empty_blocks_for_pool(pool, now_ms)) else {
+            return false;
+        };
+        for _ in 0..count {
+            let built = self.tip_chain().and_then(|chain| {
+                let timestamp = chain.mining_timestamp(self.environment.now_ms()).ok()?;
+                chain.build_block_of(&[], timestamp, None).ok()
+            });
+            let Some(built) = built.filter(|_| self.log.check_room().is_ok()) else {
+                return false;
+            };
+            let body = Body::Blocks(vec![built.proposal()]);
+            self.propose(Vec::new(), body, vec![built], Vec::new())
+                .await;
+        }
+        true
+    }
+
+    /// Mines the ready transactions that pay the fees. Returns `false` if no block can be built.
+    async fn mine_paying(&mut self, pool: &mut Pool, accepted: &mut Accepted) -> bool {
         let taken_gas = accepted
             .values()
             .map(|(transaction, _)| transaction.envelope.gas_limit());
@@ -120,37 +148,32 @@ impl Producer {
         let may_be_long = accepted.is_empty() || most_gas > SHORT_GAS;
         loop {
             self.take_finished().await;
-            // The errors of their clients say that these transactions did not happen.
-            accepted.retain(|hash, (_, submission)| {
-                let is_awaited = !submission.reply.is_canceled();
-                if !is_awaited {
-                    pool.remove(hash);
-                }
-                is_awaited
-            });
+            remove_canceled(pool, accepted);
             let now_ms = self.environment.now_ms();
             let Some(chain) = self.tip_chain() else {
-                return;
+                return false;
             };
             // The timestamp may have reached its maximum since the transactions were accepted.
             let Ok(timestamp) = chain.mining_timestamp(now_ms) else {
-                return;
+                return false;
             };
             let is_over = self.time_to_build();
-            let limit = Some(TimeLimit::new(&is_over).within(&self.limits));
+            let limit = Some(self.block_limit(&is_over));
             let build = || chain.build_block_if_ready(pool, timestamp, limit);
             let built = match block_in_place_if(may_be_long, build) {
                 Ok(Some(built)) => built,
-                Ok(None) => return,
+                Ok(None) => return true,
                 Err(ExecutionError::MissingFacts(keys)) => {
-                    return self.request_facts(
+                    self.request_facts(
                         keys,
                         accepted.drain().map(|(_, (_, submission))| submission),
                     );
+                    return false;
                 }
                 Err(error) => {
                     let rejection = unbuildable(chain, &error);
-                    return self.refuse_all(accepted, &rejection);
+                    self.refuse_all(accepted, &rejection);
+                    return false;
                 }
             };
             for (hash, keys) in &built.missing_facts {
@@ -161,7 +184,7 @@ impl Producer {
             self.refuse_evicted(&built, pool, accepted);
             if built.block.transactions.is_empty() {
                 if built.evicted.is_empty() && built.missing_facts.is_empty() {
-                    return;
+                    return true;
                 }
                 // The block would have removed them.
                 self.drop_evicted(&built.evicted).await;
@@ -277,6 +300,17 @@ impl Producer {
     }
 }
 
+/// Removes the transactions whose clients have an error, which says that they did not happen.
+fn remove_canceled(pool: &mut Pool, accepted: &mut Accepted) {
+    accepted.retain(|hash, (_, submission)| {
+        let is_awaited = !submission.reply.is_canceled();
+        if !is_awaited {
+            pool.remove(hash);
+        }
+        is_awaited
+    });
+}
+
 fn acknowledged(submission: Submission, transaction: &SignedTransaction) -> (Answer, Reply) {
     let answer = Answer {
         request: submission.request,
@@ -335,8 +369,7 @@ fn admit(
     }
     if settings.automine {
         chain.mining_timestamp(now_ms)?;
-        let blob_base_fee = chain.next_blob_base_fee().unwrap_or_default();
-        validate::against_fees(&transaction, chain.next_base_fee(), blob_base_fee)?;
+        chain.check_automine_fees(&transaction, now_ms)?;
     }
     let nonce = account.map_or(0, |account| account.nonce);
     let waiting = pool.by_nonce(transaction.sender, transaction.nonce());

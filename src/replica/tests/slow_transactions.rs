@@ -181,3 +181,24 @@ async fn a_precompile_is_not_refused_for_its_price() {
         assert_one_chain(&cluster);
     }
 }
+
+/// 990 million rounds of BLAKE2F are within `precompile_gas_max`, and take 20 seconds.
+#[tokio::test]
+async fn a_precompile_gets_no_more_gas_than_fits_into_the_time_of_a_block() {
+    let cluster = TestCluster::new(&spec(Hardfork::Cancun), 5_000);
+    let node = cluster.node(2);
+    let gas_limit = Cheat::SetBlockGasLimit { gas_limit: 1 << 40 };
+    node.write(Write::Cheat(gas_limit)).await.unwrap();
+    let input = [&990_000_000_u32.to_be_bytes()[..], &[0; 209]].concat();
+    let from = node.local().spec().accounts[0].address;
+    let request = TransactionRequest::default()
+        .from(from)
+        .gas_limit(1_000_000_000);
+    let request = request.to(Address::with_last_byte(9)).input(input.into());
+    let refused = node.write(Write::Unsigned(Box::new(request))).await;
+    let refused = refused.unwrap_err().to_string();
+    assert!(
+        refused.contains("50000000 fit into the time of a block"),
+        "{refused}"
+    );
+}

@@ -5,7 +5,6 @@
 pub(crate) mod access;
 pub(crate) mod call;
 pub(crate) mod caller;
-mod clock_leads;
 pub(crate) mod cluster_watch;
 pub(crate) mod contracts;
 pub(crate) mod event_bus;
@@ -22,7 +21,6 @@ pub(crate) mod traces;
 pub(crate) mod work;
 
 use crate::protocol::error::RpcError;
-use clock_leads::ClockLeads;
 use cluster_watch::ClusterWatch;
 use event_bus::EventBus;
 use filters::Filters;
@@ -53,7 +51,6 @@ pub(crate) struct Context {
     pub(crate) events: EventBus,
     pub(crate) filters: Filters,
     pub(crate) printer: ExecutionPrinter,
-    pub(crate) clock_leads: ClockLeads,
     /// The subscriptions to the state of the cluster.
     pub(crate) cluster: ClusterWatch,
     /// The name of the branch, or `None` for the main chain.
@@ -83,7 +80,6 @@ impl Context {
             backend,
             events,
             printer,
-            clock_leads: ClockLeads::default(),
             cluster: ClusterWatch::default(),
             branch: None,
             handle: None,
@@ -106,7 +102,6 @@ impl Context {
             backend,
             events,
             printer: self.printer.beside(name),
-            clock_leads: ClockLeads::default(),
             cluster: ClusterWatch::default(),
             branch: Some(name.to_owned()),
             handle: Some(handle),

@@ -47,6 +47,20 @@ pub struct Persona {
     /// How much lower the reported snapshot ids are than the chain's, which start at 1.
     pub(crate) snapshot_id_shift: u64,
     pub(crate) time_offset: OffsetForm,
+    pub(crate) waiting: Waiting,
+    /// Whether a client may not name the parent's timestamp, unless blocks share seconds anyway.
+    pub(crate) needs_later_timestamps: bool,
+}
+
+/// What automine does with transactions that are not mined at once.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Waiting {
+    /// They stay in the pool. When automine is switched on, the next transaction takes them along.
+    Pooled,
+    /// They stay in the pool, and are mined when automine is switched on.
+    MinedWithAutomine,
+    /// A new transaction that the next block cannot take is refused.
+    Refused,
 }
 
 /// The result of `evm_increaseTime`.
@@ -56,9 +70,6 @@ pub(crate) enum OffsetForm {
     Number,
     /// The same as a decimal string.
     Decimal,
-    /// The sum of the requested increases, as a number. This is the offset without the lead that fast mining has over
-    /// the clock.
-    WithoutLead,
 }
 
 /// Praline without `--like`. Hardhat's network helpers accept only client versions that begin with a known name.
@@ -78,13 +89,18 @@ pub(crate) const OWN: Persona = Persona {
     suggests_genesis_fee: false,
     snapshot_id_shift: 0,
     time_offset: OffsetForm::Number,
+    waiting: Waiting::Pooled,
+    needs_later_timestamps: false,
 };
 
 const ANVIL: Persona = Persona {
     name: "anvil",
     programs: &["anvil"],
     version: "anvil Version: 1.7.1",
-    defaults: &[("server.errors", "anvil")],
+    defaults: &[
+        ("server.errors", "anvil"),
+        ("mining.share_timestamps", "true"),
+    ],
     has_random_accounts: false,
     finds_artifacts: false,
     client: "anvil/v1.7.1",
@@ -95,7 +111,9 @@ const ANVIL: Persona = Persona {
     shows_total_difficulty: true,
     suggests_genesis_fee: true,
     snapshot_id_shift: 1,
-    time_offset: OffsetForm::WithoutLead,
+    time_offset: OffsetForm::Number,
+    waiting: Waiting::MinedWithAutomine,
+    needs_later_timestamps: false,
 };
 
 const GANACHE: Persona = Persona {
@@ -104,6 +122,7 @@ const GANACHE: Persona = Persona {
     version: "ganache v7.9.2",
     defaults: &[
         ("server.errors", "ganache"),
+        ("mining.share_timestamps", "true"),
         ("chain.chain_id", "1337"),
         ("fork.own_chain_id", "1337"),
         ("chain.hardfork", "shanghai"),
@@ -122,7 +141,9 @@ const GANACHE: Persona = Persona {
     shows_total_difficulty: true,
     suggests_genesis_fee: false,
     snapshot_id_shift: 0,
-    time_offset: OffsetForm::WithoutLead,
+    time_offset: OffsetForm::Number,
+    waiting: Waiting::MinedWithAutomine,
+    needs_later_timestamps: false,
 };
 
 const HARDHAT: Persona = Persona {
@@ -153,6 +174,8 @@ const HARDHAT: Persona = Persona {
     suggests_genesis_fee: false,
     snapshot_id_shift: 0,
     time_offset: OffsetForm::Decimal,
+    waiting: Waiting::Refused,
+    needs_later_timestamps: true,
 };
 
 impl Like {

@@ -134,7 +134,11 @@ async fn timestamp(servers: &Servers) -> u64 {
 #[tokio::test(flavor = "multi_thread")]
 async fn like_anvil_and_ganache_an_increase_returns_the_requested_sum() {
     for node in [Like::Anvil, Like::Ganache] {
-        let servers = like(node).await;
+        let mut spec =
+            (*praline_chain::testing::spec(praline_chain::spec::Hardfork::LATEST)).clone();
+        spec.local_mut().shares_seconds = Some(true);
+        let imitate = move |config: &mut crate::RpcConfig, _| config.like = Some(node);
+        let servers = Servers::serving(&spec.into(), crate::server::is_local, imitate).await;
         let increase = async || {
             servers.call(1, "evm_mine", json!([{"blocks": 60}])).await;
             let before = timestamp(&servers).await;

@@ -3,4 +3,5 @@
 mod amsterdam;
 mod cheats;
 mod execution_apis;
+mod habits;
 pub(crate) mod methods;

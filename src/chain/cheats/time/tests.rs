@@ -149,3 +149,39 @@ fn seconds_of_version_0_1_0_are_the_same_bytes() {
         assert_eq!(postcard::from_bytes::<i128>(&old).unwrap(), seconds.into());
     }
 }
+
+#[test]
+fn blocks_share_a_second_only_where_that_is_asked_for() {
+    for (cheat, ahead) in [
+        (Cheat::SetIntervalMining { interval_ms: 999 }, 0),
+        (Cheat::SetMixedMining { interval_ms: 100 }, 0),
+        (Cheat::SetBlockTimestampInterval { seconds: Some(0) }, 0),
+        (Cheat::SetIntervalMining { interval_ms: 1000 }, 3),
+        (Cheat::SetAutomine { enabled: true }, 3),
+    ] {
+        let mut node = node();
+        node.mine(&[]);
+        node.cheat(cheat.clone());
+        let mut node = node.restarted();
+        for _ in 0..3 {
+            node.mine(&[]);
+        }
+        assert_eq!(node.newest(), NOW + ahead, "{cheat:?}");
+        node.settle(Cheat::IncreaseTime { seconds: 20 }, NOW_MS);
+        node.mine(&[]);
+        assert_eq!(node.newest(), NOW + ahead + 20, "{cheat:?}");
+    }
+}
+
+#[test]
+fn the_parents_own_time_holds_for_one_block() {
+    let mut node = node();
+    node.mine(&[]);
+    assert!(node.chain.check_timestamp(NOW - 1).is_err());
+    node.settle(Cheat::SetNextBlockTimestamp { timestamp: NOW }, NOW_MS);
+    assert_eq!(node.chain.next_timestamp(NOW_MS + 5000), NOW);
+    node.mine(&[]);
+    assert_eq!(node.newest(), NOW);
+    node.mine(&[]);
+    assert_eq!((node.newest(), node.chain.clock_lead(NOW_MS)), (NOW + 1, 1));
+}

@@ -16,7 +16,7 @@ use crate::{
     node::{
         NodeError,
         dir::{data_dir::NodeDir, generated::store_keys, survey::DirSurvey},
-        start::settings::{self, Difference, difference, follow_config},
+        start::settings::{self, Difference, difference, follow_config, keep_earlier_reading},
     },
     telemetry::{Printer, Progress},
 };
@@ -294,6 +294,7 @@ fn adopt_spec(
     manifest: &Manifest,
 ) -> Result<(), RestoreError> {
     config.settle_genesis_time(manifest.rules.genesis.timestamp);
+    keep_earlier_reading(config, &manifest.rules);
     if let Some(Difference { what, made, asked }) = difference(&manifest.rules, &config.chain) {
         return Err(RestoreError::OtherRules {
             path: path.to_owned(),

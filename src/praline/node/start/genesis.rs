@@ -4,6 +4,7 @@
 //! members of a running cluster and exported blocks depend on that. A chain whose genesis time is that of its start has
 //! a new hash anyway, and gets the exact code. Its stored chain spec records this.
 
+use super::settings::earlier_reading;
 use crate::{
     config::{ClusterConfig, GenesisTime},
     node::{dir::survey::DirSurvey, offline::chain_file::first_header},
@@ -20,10 +21,10 @@ pub(super) fn settle_new(config: &mut ClusterConfig) {
 
 /// Decides by the digest in a directory that has lost its chain spec.
 pub(in crate::node) fn settle_by_digest(config: &mut ClusterConfig, survey: &DirSurvey) {
-    let exact = exact(config);
     let digest = survey.identity.and_then(|identity| identity.config_id());
-    if digest == Some(config.digest_with(&exact)) {
-        config.chain = exact;
+    let mut others = other_specs(config).into_iter();
+    if let Some(spec) = others.find(|spec| digest == Some(config.digest_with(spec))) {
+        config.chain = spec;
     }
 }
 
@@ -34,11 +35,19 @@ pub(super) fn settle_by_import(config: &mut ClusterConfig) {
     let Some(first) = path.and_then(first_header) else {
         return;
     };
-    let exact = exact(config);
-    let genesis = Chain::genesis(Arc::new(exact.clone())).0.genesis_hash();
-    if [first.parent_hash, first.hash_slow()].contains(&genesis) {
-        config.chain = exact;
+    let is_named = |spec: &ChainSpec| {
+        let genesis = Chain::genesis(Arc::new(spec.clone())).0.genesis_hash();
+        [first.parent_hash, first.hash_slow()].contains(&genesis)
+    };
+    if let Some(spec) = other_specs(config).into_iter().find(is_named) {
+        config.chain = spec;
     }
+}
+
+/// Returns the other chain specs with which a chain of this config may have begun.
+fn other_specs(config: &ClusterConfig) -> Vec<ChainSpec> {
+    let earlier = earlier_reading(&config.chain).cloned();
+    [exact(config)].into_iter().chain(earlier).collect()
 }
 
 fn exact(config: &ClusterConfig) -> ChainSpec {

@@ -122,8 +122,9 @@ pub(in crate::node) fn resume(
     config: &mut ClusterConfig,
     first: &InitialSpec<'_>,
 ) -> Result<Changes, NodeError> {
+    let mut spec = first.spec(&config.chain)?;
+    keep_earlier_reading(config, &spec);
     let asked = config.chain.clone();
-    let mut spec = first.spec(&asked)?;
     if let Some(Difference { what, made, asked }) = difference(&spec, &asked) {
         return Err(NodeError::OtherChain {
             path: first.source.to_owned(),
@@ -155,6 +156,24 @@ pub(in crate::node) fn resume(
         funded,
     };
     Ok(Changes { change, stored })
+}
+
+/// Gives the genesis file the meaning that it had in version 0.2.0, if the chain `made` began with that.
+pub(in crate::node) fn keep_earlier_reading(config: &mut ClusterConfig, made: &ChainSpec) {
+    let asked = &config.chain;
+    let is_earlier = |earlier: &&ChainSpec| {
+        asked.genesis.system_contracts
+            || (difference(made, asked).is_some() && difference(made, earlier).is_none())
+    };
+    let earlier = earlier_reading(asked).filter(|_| !made.genesis.system_contracts);
+    if let Some(earlier) = earlier.filter(is_earlier).cloned() {
+        config.chain = earlier;
+    }
+}
+
+/// Returns the chain spec that version 0.2.0 made of the same genesis file, if that is another one.
+pub(super) fn earlier_reading(spec: &ChainSpec) -> Option<&ChainSpec> {
+    spec.local().genesis_source.as_ref()?.earlier.as_ref()
 }
 
 /// Returns whether a config can continue the chain of its `cluster.first_rules`.
@@ -288,6 +307,7 @@ fn properties(spec: &ChainSpec) -> Vec<(&'static str, String)> {
 pub(in crate::node) fn follow_config(spec: &mut ChainSpec, config: &ChainSpec) {
     spec.network_id = config.network_id;
     spec.order = config.order;
+    spec.local_mut().shares_seconds = config.local().shares_seconds;
     spec.limits.transactions_per_block = config.limits.transactions_per_block;
     let (dev, config) = (&mut spec.dev, &config.dev);
     dev.default_gas_price = config.default_gas_price;

@@ -3,7 +3,10 @@
 use super::{anvil, outcome::unexpected};
 use crate::{
     context::call::{Call, RpcResult},
-    methods::table::{Method, methods},
+    methods::{
+        eth::waiting,
+        table::{Method, methods},
+    },
     protocol::{
         error::RpcError,
         format::{self, BlockBody, Json, Object},
@@ -16,7 +19,10 @@ use alloy::{
     eips::BlockId,
     primitives::{Address, Bytes},
 };
-use praline_chain::command::{Cheat, Outcome, Write};
+use praline_chain::{
+    Rejection,
+    command::{Cheat, Outcome, Write},
+};
 
 pub(super) const METHODS: &[Method] = methods![
     cheat "evm_mine" => mine;
@@ -73,6 +79,9 @@ async fn mine_blocks(
 ) -> Result<Option<Outcome>, RpcError> {
     let options = options.unwrap_or_default();
     let count = options.blocks.unwrap_or(1);
+    if let Some(timestamp) = options.timestamp {
+        check_timestamp(call, timestamp).await?;
+    }
     call.mine(count, None, options.timestamp).await
 }
 
@@ -146,21 +155,10 @@ async fn seconds(call: &Call, cheat: Cheat) -> Result<i128, RpcError> {
 
 /// Returns the total offset of the chain's clock.
 async fn increase_time(call: Call, more: i128) -> RpcResult {
-    let increase = || seconds(&call, Cheat::IncreaseTime { seconds: more });
+    let offset = seconds(&call, Cheat::IncreaseTime { seconds: more }).await?;
     Ok(match call.node.persona().time_offset {
-        OffsetForm::Number => Json::number(increase().await?),
-        OffsetForm::Decimal => Json::text(&increase().await?.to_string()),
-        OffsetForm::WithoutLead => {
-            let chain = call.chain().await?;
-            let before = chain.settings().time_offset_seconds;
-            let clock = i128::from(call.backend.now_ms() / 1000).saturating_add(before);
-            let lead = i128::from(chain.head().header.timestamp).saturating_sub(clock);
-            let after = increase().await?;
-            // Anything beyond the lead comes from another client's concurrent increase.
-            let surplus = after.saturating_sub(before).saturating_sub(more);
-            let lead = (call.clock_leads).record(before, after, surplus.min(lead).max(0));
-            Json::number(after.saturating_sub(lead))
-        }
+        OffsetForm::Number => Json::number(offset),
+        OffsetForm::Decimal => Json::text(&offset.to_string()),
     })
 }
 
@@ -180,11 +178,30 @@ async fn set_time(call: Call, Number(time): Number<u64>) -> RpcResult {
 }
 
 async fn set_next_timestamp(call: Call, Number(timestamp): Number<u64>) -> RpcResult {
+    check_timestamp(&call, timestamp).await?;
     call.done(Cheat::SetNextBlockTimestamp { timestamp }).await
 }
 
+/// Refuses the parent's own time, if the imitated node does.
+async fn check_timestamp(call: &Call, got: u64) -> Result<(), RpcError> {
+    if !call.node.persona().needs_later_timestamps {
+        return Ok(());
+    }
+    let chain = call.chain().await?;
+    let previous = chain.head().header.timestamp;
+    let may_share = chain.shares_seconds() || chain.wanted_block_rules(&[]).shares_seconds;
+    if got == previous && !may_share {
+        return Err(Rejection::TimestampInPast { got, previous }.into());
+    }
+    Ok(())
+}
+
 async fn set_automine(call: Call, enabled: bool) -> RpcResult {
-    call.done(Cheat::SetAutomine { enabled }).await
+    call.cheat(Cheat::SetAutomine { enabled }).await?;
+    if enabled {
+        waiting::after_automine(&call).await?;
+    }
+    Ok(call.nothing())
 }
 
 /// A mining interval. anvil uses seconds, with millisecond precision. Hardhat uses milliseconds under the same method
@@ -223,7 +240,9 @@ async fn set_block_gas_limit(call: Call, Number(gas_limit): Number<u64>) -> RpcR
 
 /// Enables automine (ganache). The number of threads has no effect.
 async fn miner_start(call: Call, _threads: Option<Anything>) -> RpcResult {
-    accepted(&call, Cheat::SetAutomine { enabled: true }).await
+    call.cheat(Cheat::SetAutomine { enabled: true }).await?;
+    waiting::after_automine(&call).await?;
+    Ok(Json::bool(true))
 }
 
 /// Disables automine and interval mining until `miner_start`.

@@ -88,9 +88,16 @@ impl Argument for Branch {
 }
 
 async fn reorg(call: Call, branch: Branch, transactions: Option<Pairs>) -> RpcResult {
+    let Pairs(transactions) = branch.transactions.or(transactions).unwrap_or_default();
+    if transactions
+        .iter()
+        .any(|(transaction, _)| transaction.has_blobs())
+    {
+        crate::methods::eth::transactions::load_kzg_setup(&call).await;
+    }
     let write = Write::Reorg {
         depth: branch.depth,
-        transactions: branch.transactions.or(transactions).unwrap_or_default().0,
+        transactions,
     };
     call.write(write).await?;
     Ok(Json::null())

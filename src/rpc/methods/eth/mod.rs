@@ -17,6 +17,7 @@ mod state;
 mod subscribe;
 pub(crate) mod transactions;
 mod txpool;
+pub(crate) mod waiting;
 pub(crate) mod web3;
 
 use super::table::Method;

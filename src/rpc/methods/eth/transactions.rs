@@ -2,7 +2,7 @@
 
 use super::{
     deposits::{self, Sent},
-    persona_gas, txpool,
+    persona_gas, txpool, waiting,
 };
 use crate::{
     context::{
@@ -23,7 +23,10 @@ use alloy::{
     primitives::{Address, B256, Bytes},
     rpc::types::TransactionRequest,
 };
-use futures::future::{Either, select};
+use futures::{
+    channel::oneshot,
+    future::{Either, select},
+};
 use praline_chain::{
     Rejection,
     block::BlockRecord,
@@ -31,7 +34,7 @@ use praline_chain::{
     keyring::passphrase_hash,
     l2::DEPOSIT_TYPE,
     spec::{ForkRules, Hardfork},
-    transaction::{SignedTransaction, completed_sidecar},
+    transaction::{SignedTransaction, completed_sidecar, pending_kzg_setup},
     view::View,
 };
 use praline_replica::api::ChainEvent;
@@ -75,12 +78,28 @@ impl FromParam for Signed {
     }
 }
 
+/// Loads the trusted setup of KZG proofs. It is a cost of the process, so no time limit of a request covers it.
+pub(crate) async fn load_kzg_setup(call: &Call) {
+    let Some(load) = pending_kzg_setup() else {
+        return;
+    };
+    let (done, loaded) = oneshot::channel::<()>();
+    call.node.host.spawn_blocking(Box::new(move || {
+        load();
+        drop(done);
+    }));
+    let _ = loaded.await;
+}
+
 /// Replaces blob proofs with cell proofs, which Osaka requires (EIP-7594), as geth does. The computation runs on a
 /// blocking thread.
 async fn with_cell_proofs(
     call: &Call,
     transaction: Arc<SignedTransaction>,
 ) -> Result<Arc<SignedTransaction>, RpcError> {
+    if transaction.sidecar.is_some() {
+        load_kzg_setup(call).await;
+    }
     let has_cells = next_rules(call).await?.is_active(Hardfork::Osaka);
     match (&transaction.sidecar, has_cells) {
         (Some(sidecar), true) if sidecar.is_eip4844() => {
@@ -128,6 +147,7 @@ pub(super) async fn with_blob_proofs(
         )));
     }
     let has_cells = rules.is_active(Hardfork::Osaka);
+    load_kzg_setup(call).await;
     let complete =
         move || completed_sidecar(sidecar, has_cells).map_err(|error| refuse(error.to_string()));
     request.sidecar = Some(call.run(complete).await?);
@@ -159,6 +179,7 @@ pub(crate) async fn submit(call: &Call, write: Write) -> Result<B256, RpcError> 
         }
         write => write,
     };
+    waiting::check(call, &write).await?;
     let default_gas = call.backend.local().spec().dev.default_transaction_gas;
     let _preparation = if has_long_preparation(&write, default_gas) {
         call.caller.quota.preparations.acquire().await.ok()
@@ -183,6 +204,7 @@ pub(crate) async fn submit(call: &Call, write: Write) -> Result<B256, RpcError> 
     match outcome {
         Outcome::Transaction(hash) => {
             printing::sent(&call.context, hash);
+            waiting::watch(call, hash);
             Ok(hash)
         }
         outcome => Err(RpcError::internal(format!(
@@ -300,7 +322,7 @@ async fn sync_receipt(call: &Call, hash: B256, timeout_ms: Option<u64>) -> RpcRe
 
 /// Returns a receiver that is notified of each new block. A separate task drains the events: a call is not polled while
 /// its client does not read, and would retain all events in the shared queue.
-fn new_blocks(call: &Call) -> watch::Receiver<()> {
+pub(super) fn new_blocks(call: &Call) -> watch::Receiver<()> {
     let (sender, blocks) = watch::channel(());
     let (mut events, watcher) = (call.events.subscribe(), call.watch());
     call.node.host.spawn(Box::pin(async move {

@@ -54,6 +54,12 @@ fn rejected(rejection: &Rejection) -> Option<String> {
         Rejection::GasLimitTooHigh { cap, gas } => {
             format!("Transaction gas limit is {gas} and exceeds transaction gas cap of {cap}")
         }
+        Rejection::TimestampInPast { got, previous } if got == previous => format!(
+            "Timestamp {got} is equal to the previous block's timestamp. Start with `--share-timestamps` to allow this"
+        ),
+        Rejection::TimestampInPast { got, previous } => {
+            format!("Timestamp {got} is lower than the previous block's timestamp {previous}")
+        }
         Rejection::UnknownAccount(address) => format!("Unknown account {address:#x}"),
         _ => return None,
     })

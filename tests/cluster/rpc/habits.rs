@@ -1,0 +1,158 @@
+//! Tests what users bring from anvil and Hardhat: quick blocks, free chains, genesis files, waiting transactions.
+
+use crate::harness::{Connection, Running, eventually, network::DEV, quantity, run};
+use serde_json::{Value, json};
+use std::fs;
+
+async fn head(node: &mut Connection) -> Value {
+    let latest = json!(["latest", false]);
+    node.ask("eth_getBlockByNumber", latest).await
+}
+
+/// A free transaction that burns most of a block's gas.
+fn burn() -> Value {
+    json!([{"from": DEV[0], "data": "0xfe", "gas": "0x1c00000", "gasPrice": "0x0"}])
+}
+
+#[tokio::test]
+async fn free_blocks_of_one_second_survive_a_kill_an_export_and_a_dump() {
+    let dir = tempfile::tempdir().unwrap();
+    let chain = ["--timestamp=2000000000", "--base-fee=0"];
+    let flags = [&chain[..], &["--like=anvil", "--data-dir=data"]].concat();
+    let mut from = Running::start(dir.path(), 3, &flags).await;
+    from.ask("anvil_mine", json!([100])).await;
+    from.nodes[1].ask("eth_sendTransaction", burn()).await;
+    from.kill().await;
+    let flags = [&flags[..], &["--dump-state=dump.json"]].concat();
+    let mut from = Running::start(dir.path(), 3, &flags).await;
+    from.nodes[2].ask("eth_sendTransaction", burn()).await;
+    from.ask("anvil_reorg", json!([1, [[burn()[0], 0]]])).await;
+    let exported = head(&mut from.nodes[1]).await;
+    assert_eq!(exported["baseFeePerGas"], "0x0");
+    assert!(quantity(&exported["timestamp"]) < 2_000_000_090);
+    let url = format!("http://127.0.0.1:{}", from.port);
+    let ended = run(dir.path(), ["export", "chain.rlp", "--url", &url]).await;
+    for warning in [
+        "has its parent's timestamp",
+        "block 102 keeps a base fee of 0",
+    ] {
+        assert!(ended.stderr.contains(warning), "{}", ended.stderr);
+    }
+    from.ask("anvil_mine", json!([1_000_000_000])).await;
+    let dumped = head(&mut from.nodes[2]).await;
+    assert!(quantity(&dumped["timestamp"]) < 2_000_000_090);
+    let printed = from.stop().await;
+    assert!(!printed.contains("ahead of the clock"), "{printed}");
+    for (flag, wanted) in [
+        ("--import-chain=chain.rlp", exported),
+        ("--load-state=dump.json", dumped),
+    ] {
+        let flags = [&chain[..], &[flag, "--ephemeral"]].concat();
+        let mut into = Running::start(dir.path(), 1, &flags).await;
+        assert_eq!(
+            head(&mut into.nodes[0]).await["hash"],
+            wanted["hash"],
+            "{flag}"
+        );
+        into.ask("eth_sendTransaction", burn()).await;
+    }
+}
+
+#[tokio::test]
+async fn like_hardhat_refuses_what_would_wait_and_says_once_that_it_runs_ahead() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut node = Running::start(dir.path(), 1, &["--like=hardhat", "--ephemeral"]).await;
+    node.ask("anvil_mine", json!([200])).await;
+    node.ask("anvil_rollback", json!([200])).await;
+    node.ask("anvil_mine", json!([200])).await;
+    let time = head(&mut node.nodes[0]).await["timestamp"].clone();
+    let send = |key: &str| json!([{"from": DEV[0], "to": DEV[1], key: "0x5"}]);
+    for (method, params, wanted) in [
+        ("evm_mine", json!([time]), "is equal to the previous"),
+        (
+            "eth_sendTransaction",
+            send("gasPrice"),
+            "gasPrice (5) is too low",
+        ),
+        (
+            "eth_sendTransaction",
+            send("nonce"),
+            "Expected nonce to be 0 but got 5",
+        ),
+    ] {
+        let error = node.nodes[0].call(method, params).await.unwrap_err();
+        assert!(format!("{error:?}").contains(wanted), "{error:?}");
+    }
+    let printed = node.stop().await;
+    assert_eq!(
+        printed.matches("ahead of the clock").count(),
+        1,
+        "{printed}"
+    );
+}
+
+#[tokio::test]
+async fn like_anvil_mines_the_pool_with_automine_and_says_why_the_rest_waits() {
+    let dir = tempfile::tempdir().unwrap();
+    let flags = [
+        "--like=anvil",
+        "--no-mining",
+        "--ephemeral",
+        "--log-file=log",
+    ];
+    let mut node = Running::start(dir.path(), 1, &flags).await;
+    let send = |nonce: u64| json!([{"from": DEV[0], "to": DEV[1], "nonce": nonce}]);
+    node.ask("eth_sendTransaction", send(0)).await;
+    node.ask("evm_setAutomine", json!([true])).await;
+    assert_eq!(node.ask("eth_blockNumber", json!([])).await, "0x1");
+    // The gap before nonce 2 closes in time.
+    for nonce in [2, 1, 7, 8] {
+        node.ask("eth_sendTransaction", send(nonce)).await;
+    }
+    let log = || fs::read_to_string(dir.path().join("log")).unwrap();
+    assert!(eventually(async || log().contains("its nonce is 7")).await);
+    assert!(log().contains("has not sent nonce 3"), "{}", log());
+    assert_eq!(node.stop().await.matches("waits in the pool").count(), 1);
+}
+
+/// `--genesis` makes the directory that `--init` made in version 0.2.0.
+#[tokio::test]
+async fn a_chain_keeps_the_meaning_that_its_genesis_file_had() {
+    let dir = tempfile::tempdir().unwrap();
+    let file = json!({"config": {"chainId": 111_111}, "alloc": {DEV[1]: {"balance": "7"}}});
+    fs::write(dir.path().join("g.json"), file.to_string()).unwrap();
+    for (flag, data, rules, is_funded) in [
+        (
+            "--genesis=g.json",
+            "--data-dir=old",
+            "frontier, from g.json",
+            false,
+        ),
+        (
+            "--init=g.json",
+            "--data-dir=old",
+            "frontier, from g.json",
+            false,
+        ),
+        (
+            "--init=g.json",
+            "--data-dir=new",
+            "with the accounts of g.json",
+            true,
+        ),
+        (
+            "--init=g.json",
+            "--data-dir=new",
+            "with the accounts of g.json",
+            true,
+        ),
+    ] {
+        let mut node = Running::start(dir.path(), 1, &[flag, data]).await;
+        node.ask("evm_mine", json!([])).await;
+        assert_eq!(node.ask("eth_getBalance", json!([DEV[1]])).await, "0x7");
+        let balance = node.ask("eth_getBalance", json!([DEV[0]])).await;
+        assert_eq!(balance != "0x0", is_funded);
+        let printed = node.stop().await;
+        assert!(printed.contains(rules), "{printed}");
+    }
+}
