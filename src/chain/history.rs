@@ -4,15 +4,19 @@
 //! that of the chain to which the entry is applied, so the result is the same on every node.
 
 use crate::{
-    archive::store::{Order, StoreError},
+    archive::{
+        Horizon,
+        store::{Order, StoreError},
+    },
     block::BlockRecord,
     state::State,
 };
+use alloy::primitives::B256;
 use std::{ops::RangeInclusive, sync::Arc};
 
 /// Old blocks and states of one chain.
 pub trait History {
-    /// Returns a block of the chain.
+    /// Returns a block of the chain. Pruned blocks are like a gap.
     fn block(&self, number: u64) -> Result<Option<Arc<BlockRecord>>, StoreError>;
 
     /// Returns the number of the nearest stored block from `number` on.
@@ -20,6 +24,21 @@ pub trait History {
 
     /// Returns the whole state at a version; `head` is the newest state, of `head_version`.
     fn state(&self, head: &State, head_version: u64, version: u64) -> Result<State, StoreError>;
+
+    /// Returns the beginning of the kept history.
+    fn horizon(&self) -> Horizon {
+        Horizon::default()
+    }
+
+    /// Returns the hash of a block, also of a pruned one that BLOCKHASH reaches from a kept one.
+    fn block_hash(&self, number: u64) -> Result<Option<B256>, StoreError> {
+        Ok(self.block(number)?.map(|block| block.hash))
+    }
+
+    /// Returns the newest block of a snapshot, which stays when its number is pruned.
+    fn snapshot_block(&self, number: u64) -> Result<Option<Arc<BlockRecord>>, StoreError> {
+        self.block(number)
+    }
 }
 
 /// Returns the blocks with numbers in a range. A loaded dump may leave a gap of any length, which costs one search. A

@@ -50,7 +50,7 @@ pub use accounts::keyring;
 pub use archive::audit;
 pub use build::{BlockRules, BuiltBlock, Payload, PayloadAttributes};
 pub use cheats::{
-    finality,
+    finality, pruning,
     rewind::{LaterCheats, REORG_DEPTH_MAX, RewindError},
     settings,
     snapshot::{DROP_SNAPSHOTS, SNAPSHOTS_MAX},

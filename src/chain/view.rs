@@ -7,6 +7,7 @@ use crate::{
     build::BuiltBlock,
     cancel::{CancelFlag, NEVER_CANCELLED},
     evm::execute::ExecutionError,
+    history::History as _,
     spec::ForkRules,
     state::{AccountInfo, State, StateError, StateRead, hashed_address},
 };
@@ -89,6 +90,19 @@ impl View {
     pub fn archive(&self) -> &Arc<Archive> {
         &self.archive
     }
+    /// Returns the block from which on all blocks, receipts and logs are kept.
+    pub fn first_block(&self) -> u64 {
+        self.within_chain(self.archive.horizon().first_block())
+    }
+    /// Returns the block from which on all states are kept.
+    pub fn first_state_block(&self) -> u64 {
+        self.within_chain(self.archive.horizon().first_state_block())
+    }
+    /// Limits a number of the archive, which may be ahead of the chain.
+    fn within_chain(&self, number: u64) -> u64 {
+        let number = number.min(self.chain.head().header.number);
+        number.max(self.chain.spec().genesis.number)
+    }
     /// Resolves a tag to a block number; `pending` is the number after the head.
     pub fn number_of(&self, tag: BlockNumberOrTag) -> u64 {
         let head = self.chain.head().header.number;
@@ -97,7 +111,7 @@ impl View {
             BlockNumberOrTag::Safe => self.chain.safe_number(),
             BlockNumberOrTag::Finalized => self.chain.finalized_number(),
             BlockNumberOrTag::Pending => head + 1,
-            BlockNumberOrTag::Earliest => self.chain.spec().genesis.number,
+            BlockNumberOrTag::Earliest => self.first_block(),
             BlockNumberOrTag::Number(number) => number,
         }
     }
@@ -149,6 +163,7 @@ impl View {
             let state = self.whole_state_after(&block)?;
             return Ok((block, state));
         }
+        self.archive.horizon().check_state(block.header.number)?;
         let version = self.archive.last_version(&block)?;
         let base = self
             .archive
@@ -202,11 +217,12 @@ impl View {
         ) else {
             return Ok(None);
         };
-        let known = self.archive.block_by_number(parent)?;
+        let known = self.archive.block(parent)?;
         // Both blocks may come from a dump without states.
         if !block.has_state() || known.is_some_and(|parent| !parent.has_state()) {
             return Ok(Some(Arc::new(UnknownState(parent))));
         }
+        self.archive.horizon().check_version(version)?;
         let chain = &self.chain;
         let state = self
             .archive
@@ -342,11 +358,12 @@ impl View {
         } else if !block.has_state() {
             Arc::new(UnknownState(block.header.number))
         } else {
-            self.archive.state_at(
-                chain.state(),
-                chain.version(),
-                self.archive.last_version(block)?,
-            )
+            let version = self.archive.last_version(block)?;
+            let horizon = self.archive.horizon();
+            horizon.check_state(block.header.number)?;
+            horizon.check_version(version)?;
+            self.archive
+                .state_at(chain.state(), chain.version(), version)
         })
     }
 }

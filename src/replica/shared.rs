@@ -7,6 +7,7 @@ use praline_chain::{
     AdvancedChain, BuiltBlock, Chain, ChainPoint, Difference, Divergence, Positions,
     archive::{Archive, StoreError},
     command::{Cheat, Entry},
+    pruning::KeepHistory,
 };
 use praline_consensus::Progress;
 use praline_types::{
@@ -81,6 +82,8 @@ pub(super) struct Shared {
     is_initializing: AtomicBool,
     /// The cheats that follow a reset; see [`crate::Replica::set_after_reset`].
     pub(super) after_reset: OnceLock<Vec<Cheat>>,
+    /// The history that is kept while this node leads; see [`crate::Replica::set_keep_history`].
+    pub(super) keep_history: OnceLock<KeepHistory>,
 }
 
 impl fmt::Debug for Shared {
@@ -124,6 +127,7 @@ impl Shared {
             outage: Mutex::default(),
             is_initializing: AtomicBool::new(false),
             after_reset: OnceLock::new(),
+            keep_history: OnceLock::new(),
         }
     }
 

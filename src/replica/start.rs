@@ -295,6 +295,12 @@ impl Replica {
         let _ = self.0.shared.after_reset.set(cheats);
     }
 
+    /// Sets how much history the cluster keeps while this node leads, once.
+    pub fn set_keep_history(&self, keep: praline_chain::pruning::KeepHistory) {
+        // A second call has no effect.
+        let _ = self.0.shared.keep_history.set(keep);
+    }
+
     /// Lets requests fail at once with this reason; `None`: they wait for a leader.
     pub fn set_outage(&self, outage: Option<String>) {
         self.0.shared.set_outage(outage);

@@ -227,6 +227,8 @@ pub(super) struct ClusterConfig {
     pub(super) trials: Vec<Trial>,
     /// Whether the chain runs the Amsterdam hardfork.
     pub(super) is_amsterdam: bool,
+    /// The number of blocks that leaders keep; `None`: all.
+    pub(super) kept_blocks: Option<u64>,
 }
 
 /// Returns three nodes with a fast network and fast disks.
@@ -253,6 +255,7 @@ impl Default for ClusterConfig {
             responds_in_time: false,
             trials: Vec::new(),
             is_amsterdam: false,
+            kept_blocks: None,
         }
     }
 }

@@ -81,6 +81,7 @@ pub(super) async fn scenario(plan: RunPlan, ended: Rc<RefCell<Option<Cluster>>>)
         consensus: plan.config.consensus.clone(),
         sizes: plan.config.sizes,
         timeout_ms: plan.config.timeout_ms,
+        kept_blocks: plan.config.kept_blocks,
         newest: NewestBlocks::default(),
     };
     let foreign = match plan.config.foreign_writes {

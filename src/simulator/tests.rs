@@ -56,6 +56,28 @@ fn a_cluster_runs_amsterdam() {
 }
 
 #[test]
+fn a_cluster_prunes_its_history() {
+    let pruned = |settings: &Settings| {
+        let mut plan = plan::RunPlan::new(settings.seed, settings.steps, &settings.conditions);
+        plan.config.kept_blocks = Some(2);
+        simulation::run_plan(settings, plan)
+    };
+    let with = |conditions: &str, seed| Settings {
+        conditions: conditions.parse().unwrap(),
+        ..Settings::new(seed, STEPS)
+    };
+    let calm = with("none", 0);
+    assert!(pruned(&calm).entries > run(&calm).entries);
+    let seeds = std::env::var("PRALINE_PRUNING_SEEDS").map_or(3, |count| count.parse().unwrap());
+    for seed in 0..seeds {
+        for conditions in ["+contracts", "+fork", "+wipe,+restore,+power-loss"] {
+            let report = pruned(&with(conditions, seed));
+            assert_eq!(report.violation, None, "{report}");
+        }
+    }
+}
+
+#[test]
 fn a_failing_run_is_made_smaller_and_fails_again() {
     run_with(Failpoint::AppliedTwice, || {
         let failed = run(&Settings::new(0, STEPS));

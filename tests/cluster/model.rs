@@ -14,6 +14,7 @@
 
 mod branches;
 mod lagging;
+mod pruned;
 mod reads;
 mod steps;
 

@@ -14,6 +14,7 @@ mod ports;
 mod process;
 mod running;
 mod skip;
+mod small_disk;
 mod wait;
 
 pub(crate) use anvil::Anvil;
@@ -23,4 +24,5 @@ pub(crate) use ports::free_ports;
 pub(crate) use process::{Ended, PATIENCE, Program, assert_refused, program_under_test, run};
 pub(crate) use running::{Running, alone, alone_with, listening, single};
 pub(crate) use skip::skip;
+pub(crate) use small_disk::SmallDisk;
 pub(crate) use wait::{eventually, eventually_before};

@@ -248,7 +248,13 @@ pub fn audit_block(
         return Ok(block);
     }
     auditor.header(parent)?;
-    if parent.is_none() {
+    let horizon = archive.horizon();
+    if let Some(hash) = horizon.hash(number.wrapping_sub(1)) {
+        let by = "is its pruned parent's hash";
+        auditor.same("parentHash", &block.header.parent_hash, &hash, by)?;
+    }
+    let follows_pruned = horizon.origin < horizon.block && block.first_number() <= horizon.block;
+    if parent.is_none() && (number == horizon.origin || !follows_pruned) {
         let (genesis, ..) = genesis::genesis(chain.spec());
         let by = "is the genesis block of the chain's rules";
         auditor.same("hash", &block.hash, &genesis.hash, by)?;
@@ -269,11 +275,12 @@ pub fn audit_states(
 ) -> Result<u64, AuditError> {
     let (mut state, mut version): (State, u64) = (chain.state().clone(), chain.version());
     let first = chain.spec().genesis.number;
+    let first_kept = archive.horizon().first_state_block().max(first);
     let mut compared = 0;
     // `audit_block` has checked that a dump may leave the gaps.
     for block in blocks(
         archive,
-        first..=chain.head().header.number,
+        first_kept..=chain.head().header.number,
         Order::Descending,
     ) {
         let block = block?;
@@ -304,6 +311,7 @@ pub fn audit_states(
 pub fn audit_reads(chain: &Chain, archive: &Arc<Archive>, count: u64) -> Result<(), AuditError> {
     let head = chain.head().header.number;
     let first = head.saturating_sub(count).max(chain.spec().genesis.number);
+    let first = first.max(archive.horizon().first_state_block());
     for block in blocks(&**archive, first..=head, Order::Ascending) {
         let block = block?;
         if block.has_state() {

@@ -2,7 +2,8 @@
 
 use super::{
     Archive,
-    encoding::{corrupt, decode_block, decode_place, decode_places, decode_u64},
+    encoding::{blob_key, corrupt, decode_block, decode_place, decode_places, decode_u64},
+    horizon::Horizon,
     layer::Lookup,
     store::{Order, StoreError, Table},
 };
@@ -27,11 +28,36 @@ pub type RemovedBlocks = Vec<Arc<BlockRecord>>;
 
 impl History for Archive {
     fn block(&self, number: u64) -> Result<Option<Arc<BlockRecord>>, StoreError> {
-        self.block_by_number(number)
+        match self.block_by_number(number) {
+            Err(error) if error.pruned().is_some() => Ok(None),
+            found => found,
+        }
     }
 
     fn nearest_block(&self, number: u64, order: Order) -> Result<Option<u64>, StoreError> {
-        self.nearest(number, order)
+        let found = self.nearest(number, order)?;
+        let horizon = self.horizon();
+        match order {
+            // A pruned block may still be stored.
+            _ if !found.is_some_and(|found| horizon.hides(found)) => Ok(found),
+            Order::Ascending => self.nearest(horizon.block, order),
+            Order::Descending => self.nearest(horizon.origin, order),
+        }
+    }
+
+    fn horizon(&self) -> Horizon {
+        Archive::horizon(self)
+    }
+
+    fn block_hash(&self, number: u64) -> Result<Option<B256>, StoreError> {
+        Ok(match self.block(number)? {
+            Some(block) => Some(block.hash),
+            None => self.horizon().hash(number),
+        })
+    }
+
+    fn snapshot_block(&self, number: u64) -> Result<Option<Arc<BlockRecord>>, StoreError> {
+        self.stored_block(number)
     }
 
     fn state(&self, head: &State, head_version: u64, version: u64) -> Result<State, StoreError> {
@@ -40,8 +66,16 @@ impl History for Archive {
 }
 
 impl Archive {
-    /// Returns a block of the chain by its number.
+    /// Returns a block of the chain by its number. A pruned block is an [error](StoreError::pruned).
     pub fn block_by_number(&self, number: u64) -> Result<Option<Arc<BlockRecord>>, StoreError> {
+        let block = self.stored_block(number)?;
+        // The horizon moves before anything is deleted, so it is read last.
+        self.horizon().check_blocks(number, number)?;
+        Ok(block)
+    }
+
+    /// Returns a block, also a pruned one that is not deleted.
+    fn stored_block(&self, number: u64) -> Result<Option<Arc<BlockRecord>>, StoreError> {
         let epoch = {
             let inner = self.read();
             match inner.block(number) {
@@ -77,17 +111,20 @@ impl Archive {
         Ok(last.transpose()?.and_then(|last| last.in_range(number)))
     }
 
-    /// Returns the records that keep a range if a revert ends it at this block, and their log index.
-    pub(super) fn cut_range(
+    /// Returns the records that are added again if a revert ends the chain at this block, and their log index. They
+    /// keep the rest of a range, and in a branch a pruned block that the main chain may delete.
+    pub(super) fn last_records(
         &self,
         number: u64,
     ) -> Result<(Vec<Arc<BlockRecord>>, u64), StoreError> {
-        let block = self.block_by_number(number)?;
-        let Some(block) = block.filter(|block| block.range.is_some()) else {
-            return Ok((Vec::new(), 0));
+        let records = match self.stored_block(number)? {
+            Some(block) if block.range.is_some() => {
+                block.cut_range().into_iter().map(Arc::new).collect()
+            }
+            Some(block) if self.hold.is_some() && self.horizon().hides(number) => vec![block],
+            _ => return Ok((Vec::new(), 0)),
         };
-        let rest = block.cut_range().into_iter().map(Arc::new).collect();
-        Ok((rest, self.log_index(number)?.unwrap_or_default()))
+        Ok((records, self.log_index(number)?.unwrap_or_default()))
     }
 
     /// Returns the number of the nearest stored block from `number` on.
@@ -166,16 +203,21 @@ impl Archive {
         let number = self.number_of(&hash)?;
         let number = number.unwrap_or_else(|| EmptyRange::number_of(&hash));
         // After a revert, the stored index may still name a removed block.
-        Ok(self
-            .block_by_number(number)?
-            .filter(|block| block.hash == hash))
+        let block = self.block(number)?.filter(|block| block.hash == hash);
+        if block.is_none() {
+            let horizon = self.horizon();
+            if let Some(number) = horizon.number_of(hash) {
+                horizon.check_blocks(number, number)?;
+            }
+        }
+        Ok(block)
     }
 
     /// Returns the index of the log entry with a block of the chain. Returns `None` if the block is unknown, or if an
     /// older version stored it without this index.
     pub fn log_index(&self, mut number: u64) -> Result<Option<u64>, StoreError> {
         if self
-            .block_by_number(number)?
+            .stored_block(number)?
             .is_some_and(|block| block.range.is_some())
         {
             number = self.nearest(number, Order::Ascending)?.unwrap_or(number);
@@ -241,7 +283,7 @@ impl Archive {
     /// Returns the first place that has the transaction. After a revert, the index may still name removed blocks.
     fn first_valid(&self, hash: B256, places: Vec<(u64, usize)>) -> Result<IndexEntry, StoreError> {
         for (number, index) in places {
-            let block = self.block_by_number(number)?;
+            let block = self.block(number)?;
             let found = block
                 .as_ref()
                 .and_then(|block| block.transactions.get(index));
@@ -270,11 +312,35 @@ impl Archive {
             let bytes = self.store.get(Table::Blobs, &versioned_hash[..])?;
             bytes.map(|bytes| decode_place(&bytes)).transpose()?
         };
-        let Some((number, index)) = place else {
-            return Ok(None);
-        };
-        // After a revert, the stored index may still name a removed block.
-        let block = self.block_by_number(number)?;
+        if let Some(place) = place
+            && let Some(carrier) = self.carrier_at(place, versioned_hash)?
+        {
+            return Ok(Some(carrier));
+        }
+        // The oldest carrier may be pruned.
+        let (first, last) = (
+            blob_key(&versioned_hash, 0),
+            blob_key(&versioned_hash, u64::MAX),
+        );
+        let range = (Bound::Included(&first[..]), Bound::Included(&last[..]));
+        let mut places = Vec::new();
+        self.store.each(Table::Blobs, range, |_, place| {
+            places.push(decode_place(place)?);
+            Ok(())
+        })?;
+        let mut carriers = places
+            .into_iter()
+            .filter_map(|place| self.carrier_at(place, versioned_hash).transpose());
+        carriers.next().transpose()
+    }
+
+    /// Returns the transaction at a place if it has the blob. After a revert, the index may still name a removed block.
+    fn carrier_at(
+        &self,
+        (number, index): (u64, usize),
+        versioned_hash: B256,
+    ) -> Result<Option<Arc<SignedTransaction>>, StoreError> {
+        let block = self.block(number)?;
         let transaction = block.and_then(|block| block.transactions.get(index).cloned());
         Ok(
             transaction
@@ -283,7 +349,7 @@ impl Archive {
     }
 
     /// Returns the numbers, ascending, of the blocks from `from` to `to` whose bloom `accepts` matches. Blocks without
-    /// logs are skipped.
+    /// logs are skipped. A range with a pruned block is an error.
     pub fn bloom_candidates(
         &self,
         from: u64,
@@ -309,23 +375,27 @@ impl Archive {
                     .map_or(top, |point| top.min(point.block_number));
             }
         }
-        if from > top {
-            return Ok(found.into_iter().collect());
+        if from <= top {
+            let (first, last) = (from.to_be_bytes(), top.to_be_bytes());
+            let range = (Bound::Included(&first[..]), Bound::Included(&last[..]));
+            self.store.each(Table::Blooms, range, |key, bloom| {
+                let (number, bloom) = stored_bloom(key, bloom)?;
+                if accepts(&bloom) {
+                    found.insert(number);
+                }
+                Ok(())
+            })?;
         }
-        let (first, last) = (from.to_be_bytes(), top.to_be_bytes());
-        let range = (Bound::Included(&first[..]), Bound::Included(&last[..]));
-        self.store.each(Table::Blooms, range, |key, bloom| {
-            let (number, bloom) = stored_bloom(key, bloom)?;
-            if accepts(&bloom) {
-                found.insert(number);
-            }
-            Ok(())
-        })?;
+        self.horizon().check_blocks(from, to)?;
         Ok(found.into_iter().collect())
     }
 
-    /// Returns the blocks above a number, highest first; `None` if they have more than [`REMOVED_BYTES_MAX`].
+    /// Returns the blocks above a number, highest first; `None` if they have more than [`REMOVED_BYTES_MAX`], or if
+    /// some are pruned.
     pub(super) fn blocks_above(&self, number: u64) -> Result<Option<RemovedBlocks>, StoreError> {
+        if self.horizon().check_blocks(number + 1, u64::MAX).is_err() {
+            return Ok(None);
+        }
         let (mut blocks, mut bytes) = (Vec::new(), 0);
         for block in history::blocks(self, number + 1..=u64::MAX, Order::Ascending) {
             let block = block?;

@@ -1,39 +1,99 @@
 //! Branches of an archive: copies in constant time, which live in memory.
 //!
-//! A branch reads a snapshot of the store, under copies of the layers, and never flushes. So later changes of the
-//! original do not affect it, and both share all code.
+//! A branch reads the original's store through a hold (`hold.rs`), under copies of the layers, and never flushes. So
+//! later changes of the original do not affect it, and both share all code. Only pruning does: a branch loses old
+//! history with the main chain, except for the last [`super::BRANCH_KEPT_BLOCKS`] blocks before it began.
 
 use super::{
-    Archive, Inner,
+    Archive, Inner, RevertPoint, StateChanges,
     cache::BlockCache,
+    encoding::decode_u64,
+    hold::{Border, Held, Hold},
+    horizon::Retention,
     layer::Layer,
     store::{Batch, Entry, KeyRange, Order, Store, StoreError, StoreSnapshot, Table, Visit},
 };
 use parking_lot::{Mutex, RwLock};
-use std::{mem, sync::Arc};
+use std::{
+    mem,
+    ops::{Bound, ControlFlow},
+    sync::Arc,
+};
 
 /// The memory for a branch's decoded blocks, bytes. There may be thousands of branches.
 const CACHE_BYTES: usize = 256 << 10;
 
 impl Archive {
-    /// Returns a copy with everything that was appended. As long as it exists, data that this archive deletes or
-    /// replaces keeps its disk space. No snapshot may be installed during the call.
+    /// Returns a copy with everything that was appended. What it needs of the store is deleted after its end. No
+    /// snapshot may be installed during the call.
     pub fn branch(&self) -> Result<Self, StoreError> {
+        // A flush drops its layer under the write lock, so the layers have all that the store lacks.
+        let inner = self.read();
+        let hold = if let Some(hold) = &self.hold {
+            hold.attic.add(&hold.store, || hold.held.lock().clone())
+        } else {
+            let reverts = inner.layers().filter_map(|layer| layer.revert);
+            let top = reverts
+                .map(Border::above)
+                .fold(self.stored_top()?, Border::lowest);
+            self.attic.add(&self.store, || Held {
+                horizon: inner.horizon.clone(),
+                top,
+                shared: top,
+                copies: Vec::new(),
+            })
+        };
+        Ok(Self::over(hold).under(Inner::clone(&inner)))
+    }
+
+    /// Returns a copy for one long read, which not even pruning affects. As long as it exists, data that this archive
+    /// deletes or replaces keeps its disk space.
+    pub fn pinned(&self) -> Result<Self, StoreError> {
         let (mut inner, snapshot) = {
-            // A flush drops its layer under the write lock, so the layers have all that the snapshot lacks.
             let inner = self.read();
             (Inner::clone(&inner), self.store.snapshot()?)
         };
+        if let Some(hold) = &self.hold {
+            inner.horizon = hold.horizon();
+        }
+        Ok(Self::new(Arc::new(ReadOnly(snapshot))).under(inner))
+    }
+
+    /// Returns the archive of a branch, without layers.
+    pub(super) fn over(hold: Arc<Hold>) -> Self {
+        Self {
+            hold: Some(Arc::clone(&hold)),
+            ..Self::new(hold)
+        }
+    }
+
+    /// Returns this archive under the layers of another one.
+    fn under(self, mut inner: Inner) -> Self {
         inner.installed = 0;
         if inner.frozen.is_none() {
             // With a new active layer, appends need not copy the shared ones.
             inner.frozen = Some(Arc::<Layer>::new(mem::take(&mut inner.active)));
         }
-        Ok(Self {
+        Self {
             inherited_bytes: Some(inner.pending_bytes()),
             inner: RwLock::new(inner),
             cache: Mutex::new(BlockCache::with_bytes(CACHE_BYTES)),
-            ..Self::new(Arc::new(ReadOnly(snapshot)))
+            ..self
+        }
+    }
+
+    /// Returns the border above everything in the store.
+    fn stored_top(&self) -> Result<Border, StoreError> {
+        let (all, mut last) = ((Bound::Unbounded, Bound::Unbounded), None);
+        self.store
+            .scan(Table::Blocks, all, Order::Descending, &mut |key, _| {
+                last = Some(decode_u64(Table::Blocks, key));
+                ControlFlow::Break(())
+            })?;
+        let above = |last: Option<u64>| last.map_or(0, |last| last.saturating_add(1));
+        Ok(Border {
+            block: above(last.transpose()?),
+            version: above(self.stored_version()?),
         })
     }
 
@@ -44,11 +104,34 @@ impl Archive {
     }
 }
 
+impl Hold {
+    /// Follows a revert of the branch. `chain` is the branch after it.
+    pub(super) fn revert(
+        &self,
+        point: RevertPoint,
+        changes: &StateChanges,
+        chain: Option<&dyn Retention>,
+    ) {
+        let mut held = self.held.lock();
+        held.release(Border::above(point));
+        let Some(chain) = chain else { return };
+        held.horizon = if point.version == 0 {
+            chain.horizon()
+        } else {
+            // The blocks of a dump may follow a gap.
+            let loaded = changes.blocks.first().filter(|block| block.from_dump);
+            let first = loaded.map_or(point.block_number, |block| block.first_number());
+            let hash = |number| chain.recent_hash(number);
+            held.horizon.lowered(first, point.version, hash)
+        };
+    }
+}
+
 /// A read-only store over a snapshot.
 #[derive(Debug)]
 struct ReadOnly(Arc<dyn StoreSnapshot>);
 
-fn refusal() -> StoreError {
+pub(super) fn refusal() -> StoreError {
     StoreError::Backend("a branch lives in memory, and is never stored".to_owned())
 }
 

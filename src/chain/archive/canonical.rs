@@ -7,6 +7,7 @@
 
 use super::{
     Archive,
+    attic::is_in_attic,
     encoding::{Changed, corrupt, decode_account, decode_block, encode_place},
     flush::{put_blobs, put_block},
     snapshot::{ArchiveSnapshot, Chunks, entries as entries_of_chunks, is_checkpoint},
@@ -50,6 +51,7 @@ pub(super) fn entries(
         entry => Some(entry),
     };
     let primary = source.entries_of(&Table::PRIMARY)?;
+    let primary = primary.filter(|entry| !is_in_attic(entry));
     Ok(Box::new(primary.filter_map(canonical).chain(of_facts)))
 }
 

@@ -10,7 +10,13 @@ pub(super) struct Changed {
     pub(super) accounts: Vec<Address>,
     pub(super) slots: Vec<(Address, U256)>,
     pub(super) codes: Vec<B256>,
+    /// The previous values of `slots`, if they have no entries of their own. That is so in a pruned version, which
+    /// then has no `codes`.
+    pub(super) values: Vec<U256>,
 }
+
+/// The first byte of a [`Changed`] with values. No count of accounts begins with it.
+const WITH_VALUES: u8 = 0xff;
 
 /// The keys of the table `Meta`.
 pub(super) mod meta {
@@ -65,6 +71,11 @@ pub(super) fn slot_history_key(address: Address, slot: U256, version: u64) -> [u
     key[..52].copy_from_slice(&slot_key(address, slot));
     key[52..].copy_from_slice(&version.to_be_bytes());
     key
+}
+
+/// Returns the key of a blob in one block.
+pub(super) fn blob_key(hash: &B256, number: u64) -> Vec<u8> {
+    [&hash[..], &number.to_be_bytes()[..]].concat()
 }
 
 /// Returns the version at the end of a history key.
@@ -185,6 +196,9 @@ pub(super) fn decode_account(
 impl Changed {
     /// Encodes two counts, then accounts, slots and codes.
     pub(super) fn encode(&self) -> Vec<u8> {
+        if !self.values.is_empty() {
+            return self.encode_with_values();
+        }
         let bytes = 8 + self.accounts.len() * 20 + self.slots.len() * 52 + self.codes.len() * 32;
         let mut out = Vec::with_capacity(bytes);
         out.extend_from_slice(&(self.accounts.len() as u32).to_be_bytes());
@@ -200,7 +214,52 @@ impl Changed {
         out
     }
 
+    /// Encodes a mark, the count of accounts, the accounts, and each slot with its value. Numbers follow their lengths.
+    fn encode_with_values(&self) -> Vec<u8> {
+        let mut out = vec![WITH_VALUES];
+        out.extend_from_slice(&(self.accounts.len() as u32).to_be_bytes());
+        for address in &self.accounts {
+            out.extend_from_slice(&address[..]);
+        }
+        for ((address, slot), value) in self.slots.iter().zip(&self.values) {
+            out.extend_from_slice(&address[..]);
+            for number in [encode_value(*slot), encode_value(*value)] {
+                out.push(number.len() as u8);
+                out.extend(number);
+            }
+        }
+        out
+    }
+
+    fn decode_with_values(bytes: &[u8]) -> Option<Self> {
+        fn number(bytes: &[u8]) -> Option<(U256, &[u8])> {
+            let (length, rest) = bytes.split_first()?;
+            let (digits, rest) = rest.split_at_checked(usize::from(*length))?;
+            Some((U256::try_from_be_slice(digits)?, rest))
+        }
+        let (count, rest) = bytes.split_first_chunk::<4>()?;
+        let length = (u32::from_be_bytes(*count) as usize).checked_mul(20)?;
+        let (accounts, mut rest) = rest.split_at_checked(length)?;
+        let mut changed = Self {
+            accounts: accounts.chunks_exact(20).map(Address::from_slice).collect(),
+            ..Self::default()
+        };
+        while !rest.is_empty() {
+            let (address, after) = rest.split_at_checked(20)?;
+            let (slot, after) = number(after)?;
+            let (value, after) = number(after)?;
+            changed.slots.push((Address::from_slice(address), slot));
+            changed.values.push(value);
+            rest = after;
+        }
+        Some(changed)
+    }
+
     pub(super) fn decode(bytes: &[u8]) -> Result<Self, StoreError> {
+        if let Some(rest) = bytes.strip_prefix(&[WITH_VALUES]) {
+            let changed = Self::decode_with_values(rest);
+            return changed.ok_or_else(|| wrong_length(Table::Changes, bytes));
+        }
         let count = |bytes: &[u8; 4]| u32::from_be_bytes(*bytes) as usize;
         let split = |bytes: &[u8]| -> Option<Self> {
             let (accounts, rest) = bytes.split_first_chunk()?;
@@ -215,6 +274,7 @@ impl Changed {
                     .chunks(32)
                     .map(|hash| B256::try_from(hash).ok())
                     .collect::<Option<_>>()?,
+                values: Vec::new(),
             })
         };
         split(bytes).ok_or_else(|| wrong_length(Table::Changes, bytes))

@@ -3,11 +3,12 @@
 use super::{
     RevertPoint,
     encoding::{
-        Changed, account_history_key, corrupt, decode_block, decode_place, decode_places,
+        Changed, account_history_key, blob_key, corrupt, decode_block, decode_place, decode_places,
         encode_account, encode_place, encode_places, encode_value, meta, slot_history_key,
         slot_key, version_of,
     },
     layer::{Head, Layer},
+    rows::keys_of_version,
     store::{Batch, KeyRange, Store, StoreError, Table},
 };
 use crate::{block::BlockRecord, state::State};
@@ -144,6 +145,8 @@ pub(super) fn put_blobs(block: &BlockRecord, batch: &mut Batch) {
     for (index, transaction) in block.transactions.iter().enumerate() {
         for hash in transaction.sidecar_hashes() {
             batch.put(Table::Blobs, &hash[..], encode_place(number, index));
+            let key = blob_key(hash, number);
+            batch.put(Table::Blobs, &key, encode_place(number, index));
         }
     }
 }
@@ -223,17 +226,11 @@ fn remove_changes(
     let last = point.version.to_be_bytes();
     batch.remove_above(Table::Changes, &last, |key, value| {
         let version = version_of(Table::Changes, key)?;
-        let changed = Changed::decode(value)?;
-        let accounts = changed.accounts.into_iter().map(|address| {
-            let key = account_history_key(address, version);
-            (Table::AccountHistory, key.to_vec())
-        });
-        let slots = changed.slots.into_iter().map(|(address, slot)| {
-            let key = slot_history_key(address, slot, version);
-            (Table::SlotHistory, key.to_vec())
-        });
-        Ok(accounts.chain(slots).collect())
+        Ok(keys_of_version(version, &Changed::decode(value)?))
     });
+    if point.version == 0 {
+        return replace_state(state, store, batch);
+    }
     store.each(Table::Changes, above(&last), |_, value| {
         let changed = Changed::decode(value)?;
         for address in changed.accounts {
@@ -244,6 +241,26 @@ fn remove_changes(
         }
         for hash in changed.codes.iter().filter(|hash| !state.has_code(hash)) {
             batch.delete(Table::Codes, &hash[..]);
+        }
+        Ok(())
+    })
+}
+
+/// Stores a whole state in place of the stored one. After pruning, no list has all keys that changed since the genesis.
+fn replace_state(state: &State, store: &dyn Store, batch: &mut Batch) -> Result<(), StoreError> {
+    for table in [Table::Accounts, Table::Slots] {
+        batch.remove_above(table, &[], |_, _| Ok(Vec::new()));
+    }
+    for (address, _) in state.accounts() {
+        put_account(state, address, batch);
+        for (slot, value) in state.stored_storage_of(address) {
+            batch.put(Table::Slots, &slot_key(address, slot), encode_value(value));
+        }
+    }
+    let all = (Bound::Unbounded, Bound::Unbounded);
+    store.each(Table::Codes, all, |hash, _| {
+        if !B256::try_from(hash).is_ok_and(|hash| state.has_code(&hash)) {
+            batch.delete(Table::Codes, hash);
         }
         Ok(())
     })

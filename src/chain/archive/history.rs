@@ -34,7 +34,8 @@ struct OldState {
 #[derive(Default)]
 struct FirstChanges {
     accounts: HashMap<Address, u64>,
-    slots: HashMap<(Address, U256), u64>,
+    /// A pruned version also has the previous value here.
+    slots: HashMap<(Address, U256), (u64, Option<U256>)>,
 }
 
 impl Archive {
@@ -78,12 +79,24 @@ impl Archive {
         if version > head_version || self.read().is_reverted(head_version) {
             return Err(StoreError::Stale);
         }
-        let state = self.rewind_unchecked(head, head_version, version)?;
-        // Another history may have replaced this one during the read.
+        if version < head_version {
+            self.horizon().check_version(version)?;
+        }
+        let state = self.rewind_unchecked(head, head_version, version);
+        self.check_read(head_version, version)?;
+        state
+    }
+
+    /// Fails if another history has replaced this one during a read of the changes after a version, or if they were
+    /// pruned.
+    fn check_read(&self, head_version: u64, after: u64) -> Result<(), StoreError> {
         if self.read().is_reverted(head_version) {
             return Err(StoreError::Stale);
         }
-        Ok(state)
+        if after < head_version {
+            self.horizon().check_version(after)?;
+        }
+        Ok(())
     }
 
     /// Does the same as [`Archive::rewind`] without checking for reverts. The caller guarantees that no revert happens
@@ -96,6 +109,7 @@ impl Archive {
         version: u64,
     ) -> Result<State, StoreError> {
         let (mut state, mut from) = (head.clone(), head_version);
+        let kept_versions = self.horizon().version..=head_version;
         let epoch = {
             let inner = self.read();
             // Start from the nearest recent state, if it is nearer than the head.
@@ -106,7 +120,7 @@ impl Archive {
                 state = recent.state.clone().informed_by(head);
                 from = recent.version;
             }
-            if let Some((known, kept)) = inner.rewound.nearest(version, head_version)
+            if let Some((known, kept)) = inner.rewound.nearest(version, &kept_versions)
                 && known.abs_diff(version) < from.abs_diff(version)
                 && kept.forked_at() == head.forked_at()
             {
@@ -116,7 +130,12 @@ impl Archive {
             (!inner.is_reverted(head_version)).then(|| self.epoch.load(Ordering::Acquire))
         };
         if version > from {
-            self.wind_forward(&mut state, from..version, head, head_version)?;
+            let wound = self.wind_forward(&mut state, from..version, head, head_version);
+            // The nearest state may have been pruned meanwhile, and is then not taken again.
+            if self.horizon().check_version(from).is_err() {
+                return self.rewind_unchecked(head, head_version, version);
+            }
+            wound?;
         }
         if version < from {
             let mut diff = self.changes_since(version, from)?;
@@ -159,11 +178,9 @@ impl Archive {
         after: u64,
         until: u64,
     ) -> Result<StateDiff, StoreError> {
-        let diff = self.changes_since(after, until)?;
-        if self.read().is_reverted(head_version) {
-            return Err(StoreError::Stale);
-        }
-        Ok(diff)
+        let diff = self.changes_since(after, until);
+        self.check_read(head_version, after)?;
+        diff
     }
 
     /// Returns the values at version `after` of all keys that changed later, up to version `until`.
@@ -199,11 +216,10 @@ impl Archive {
                 accounts.insert(address, (version, before));
             }
         }
-        for (key, version) in stored.slots {
+        for (key, (version, before)) in stored.slots {
             if slots.get(&key).is_none_or(|(known, _)| version < *known) {
-                let history_key = slot_history_key(key.0, key.1, version);
-                let bytes = self.stored_history(Table::SlotHistory, &history_key)?;
-                slots.insert(key, (version, decode_value(Table::SlotHistory, &bytes)?));
+                let before = before.map_or_else(|| self.stored_slot_before(key, version), Ok)?;
+                slots.insert(key, (version, before));
             }
         }
         Ok(StateDiff {
@@ -217,6 +233,12 @@ impl Archive {
                 .collect(),
             ..StateDiff::default()
         })
+    }
+
+    fn stored_slot_before(&self, key: (Address, U256), version: u64) -> Result<U256, StoreError> {
+        let key = slot_history_key(key.0, key.1, version);
+        let bytes = self.stored_history(Table::SlotHistory, &key)?;
+        decode_value(Table::SlotHistory, &bytes)
     }
 
     fn stored_history(&self, table: Table, key: &[u8]) -> Result<Vec<u8>, StoreError> {
@@ -243,8 +265,9 @@ impl Archive {
             for address in changed.accounts {
                 changes.accounts.entry(address).or_insert(version);
             }
-            for key in changed.slots {
-                changes.slots.entry(key).or_insert(version);
+            for (index, key) in changed.slots.into_iter().enumerate() {
+                let before = changed.values.get(index).copied();
+                changes.slots.entry(key).or_insert((version, before));
             }
             Ok(())
         })?;
@@ -390,8 +413,9 @@ fn keep_first<K: Eq + std::hash::Hash, T>(
 }
 
 impl OldState {
-    /// Fails if the history of the head was replaced or reverted.
+    /// Fails if the history of the head was replaced or reverted, or if the state is pruned.
     fn check(&self) -> Result<(), StoreError> {
+        self.archive.horizon().check_version(self.version)?;
         let Some(epoch) = self.epoch else {
             return Err(StoreError::Stale);
         };

@@ -6,7 +6,7 @@
 //!
 //! A layer is a persistent value, so that a branch copies it in constant time.
 
-use super::{Checkpoint, RevertPoint, StateChanges, encoding::Changed};
+use super::{Checkpoint, RevertPoint, StateChanges, encoding::Changed, hold::Border};
 use crate::{
     block::BlockRecord,
     fork::facts::Facts,
@@ -114,6 +114,7 @@ impl Layer {
                 accounts: diff.accounts.keys().copied().collect(),
                 slots: diff.storage.keys().copied().collect(),
                 codes: diff.codes.keys().copied().collect(),
+                values: Vec::new(),
             };
             self.bytes += previous_bytes(&changed);
             self.changes.insert(version, Arc::new(changed));
@@ -196,6 +197,15 @@ impl Layer {
                 version: before.version.min(point.version),
             },
         });
+    }
+
+    /// Returns the border from which on this layer deletes or replaces what is below it.
+    pub(super) fn replaces_from(&self) -> Border {
+        let mut border = self.revert.map_or(Border::TOP, Border::above);
+        if let Some((first, _)) = self.blocks.get_min() {
+            border.block = border.block.min(*first);
+        }
+        border
     }
 
     pub(super) fn block(&self, number: u64) -> Lookup<Arc<BlockRecord>> {

@@ -8,10 +8,13 @@
 //! it is the head's value. Versions increase and are never reused, not even after `evm_revert`. A stored change of a
 //! reverted version is therefore still correct for every version that is left. The next flush deletes it.
 //!
+//! A pruned chain has a [`Horizon`]. Reads before it fail, and `sweep.rs` deletes their data in the background.
+//!
 //! *Invariants.* One caller appends, while any number of readers read and one thread flushes. No lock is held during
 //! disk I/O. No read returns a mix of two histories: after a revert below the read's head, it fails with
 //! [`StoreError::Stale`].
 
+mod attic;
 pub mod audit;
 mod blocks;
 mod branch;
@@ -20,16 +23,22 @@ mod canonical;
 mod encoding;
 mod flush;
 mod history;
+mod hold;
+pub(crate) mod horizon;
 mod layer;
 mod load;
 mod memory;
 mod rewound;
+mod rows;
 mod snapshot;
 pub(crate) mod store;
+mod sweep;
 #[cfg(test)]
 pub(crate) mod tests;
 
+pub use attic::BRANCH_KEPT_BLOCKS;
 pub use blocks::RemovedBlocks;
+pub use horizon::{Horizon, Pruned, Retention};
 pub use memory::MemoryStore;
 pub use snapshot::ArchiveSnapshot;
 pub use store::{
@@ -115,6 +124,11 @@ pub trait Checkpoint: Send + Sync {
     fn write_parts(&self, _store: &dyn Store, _batch: &mut Batch) -> Result<(), StoreError> {
         Ok(())
     }
+
+    /// Returns what the chain needs of its history; `None`: all of it.
+    fn retention(&self) -> Option<&dyn Retention> {
+        None
+    }
 }
 
 /// Stores the history of a chain, and serves reads of it.
@@ -133,6 +147,10 @@ pub struct Archive {
     /// The unflushed bytes with which a branch began; `None`: this archive is no branch.
     inherited_bytes: Option<usize>,
     pending_block: PendingBlock,
+    /// The store of a branch, which also has its horizon.
+    hold: Option<Arc<hold::Hold>>,
+    attic: Arc<attic::Attic>,
+    sweeper: Mutex<sweep::Sweeper>,
 }
 
 /// The data in memory above the store.
@@ -146,6 +164,7 @@ struct Inner {
     installed: u64,
     recent: VecDeque<Recent>,
     rewound: rewound::Rewound,
+    horizon: Horizon,
 }
 
 /// The whole state at a recent version.
@@ -169,13 +188,16 @@ impl Archive {
             checkpoint_bytes: AtomicUsize::new(0),
             inherited_bytes: None,
             pending_block: PendingBlock::default(),
+            hold: None,
+            attic: Arc::default(),
+            sweeper: Mutex::default(),
         }
     }
 
     /// Appends the changes of an entry; `head` is the state after it. Readers see them at once. They are on disk after
     /// the next [`Archive::flush`], which this method calls if more than [`MAX_PENDING_BYTES`] are unflushed. Returns
-    /// the blocks that `revert` removed, or `None` if they are too large. If that flush fails, the changes are appended
-    /// all the same.
+    /// the blocks that `revert` removed, or `None` if they are too large or pruned. If that flush fails, the changes
+    /// are appended all the same.
     pub fn append(
         &self,
         changes: &StateChanges,
@@ -188,8 +210,8 @@ impl Archive {
         };
         let cut = changes
             .revert
-            .map(|point| self.cut_range(point.block_number));
-        let (rest_of_range, its_log_index) = cut.transpose()?.unwrap_or_default();
+            .map(|point| self.last_records(point.block_number));
+        let (last_records, their_log_index) = cut.transpose()?.unwrap_or_default();
         if changes.revert.is_some() {
             self.pending_block.clear();
         }
@@ -203,12 +225,18 @@ impl Archive {
             if let Some(point) = changes.revert {
                 self.epoch.fetch_add(1, Ordering::AcqRel);
                 inner.revert(point, changes.first_version(), &head.state);
+                if let Some(hold) = &self.hold {
+                    hold.revert(point, changes, head.checkpoint.retention());
+                }
                 let mut cache = self.cache.lock();
                 cache.remove_above(point.block_number);
-                for block in rest_of_range {
-                    inner.active.add_block(&block, its_log_index);
+                for block in last_records {
+                    inner.active.add_block(&block, their_log_index);
                     cache.insert(block);
                 }
+            }
+            if let Some(chain) = head.checkpoint.retention() {
+                inner.horizon = chain.horizon();
             }
             inner.keep_recent(changes, &head.state);
             inner.active.add(changes, head);
@@ -251,9 +279,15 @@ impl Archive {
     }
 
     /// Writes everything that was appended, and the newest checkpoint, in one durable transaction. The data stays
-    /// readable meanwhile. After an error, the next flush writes it.
+    /// readable meanwhile. After an error, the next flush writes it. A step of [`Archive::sweep`] follows.
     pub fn flush(&self) -> Result<(), StoreError> {
         let _one = self.flushing.lock();
+        self.write_layers()?;
+        self.sweep_step().map(drop)
+    }
+
+    /// Writes the layers. The caller holds the `flushing` lock.
+    fn write_layers(&self) -> Result<(), StoreError> {
         // The rest of a failed flush.
         let left = self.read().frozen.clone();
         if let Some(left) = left {
@@ -277,7 +311,13 @@ impl Archive {
             let bytes = checkpoint.len();
             let mut batch = flush::batch(layer, head, checkpoint, &*self.store)?;
             head.checkpoint.write_parts(&*self.store, &mut batch)?;
+            if self.inherited_bytes.is_none() {
+                self.attic.save_from(&*self.store, layer.replaces_from())?;
+            }
             self.store.write(&batch)?;
+            if let Some(chain) = head.checkpoint.retention() {
+                self.sweeper.lock().follow(chain, layer.revert);
+            }
             self.checkpoint_bytes.store(bytes, Ordering::Relaxed);
         }
         let written = self.write().frozen.take();
@@ -322,6 +362,7 @@ impl Archive {
         entries: &mut dyn Iterator<Item = Result<Entry, StoreError>>,
     ) -> Result<(), StoreError> {
         let _one = self.flushing.lock();
+        let mut entries = entries.chain(self.attic.save_all(&*self.store)?);
         // Readers would otherwise see a mix of two histories.
         let reverted = {
             let mut inner = self.write();
@@ -330,7 +371,7 @@ impl Archive {
         };
         let installed = self
             .store
-            .replace_all(entries)
+            .replace_all(&mut entries)
             .and_then(|()| self.stored_version());
         let mut inner = self.write();
         match installed {
@@ -338,9 +379,12 @@ impl Archive {
                 *inner = Inner {
                     reverted: iter::once(0..version.unwrap_or(0)).collect(),
                     installed: self.epoch.fetch_add(1, Ordering::AcqRel) + 1,
+                    // It is nearer to the new one than none is, until the chain is restored.
+                    horizon: inner.horizon.clone(),
                     ..Inner::default()
                 };
                 self.cache.lock().clear();
+                *self.sweeper.lock() = sweep::Sweeper::default();
                 Ok(())
             }
             Err(error) => {

@@ -3,7 +3,7 @@
 
 use super::{Archive, store::StoreError};
 use crate::state::State;
-use std::{collections::VecDeque, sync::atomic::Ordering};
+use std::{collections::VecDeque, ops::RangeInclusive, sync::atomic::Ordering};
 
 /// The number of cached states. So many concurrent walks do not evict each other.
 const STATES_MAX: usize = 4;
@@ -13,9 +13,13 @@ const STATES_MAX: usize = 4;
 pub(super) struct Rewound(VecDeque<(u64, State)>);
 
 impl Rewound {
-    /// Returns the state that is nearest to `version`, among those up to `head_version`.
-    pub(super) fn nearest(&self, version: u64, head_version: u64) -> Option<&(u64, State)> {
-        let known = self.0.iter().filter(|(known, _)| *known <= head_version);
+    /// Returns the state that is nearest to `version`, among those of some versions.
+    pub(super) fn nearest(
+        &self,
+        version: u64,
+        among: &RangeInclusive<u64>,
+    ) -> Option<&(u64, State)> {
+        let known = self.0.iter().filter(|(known, _)| among.contains(known));
         known.min_by_key(|(known, _)| known.abs_diff(version))
     }
 
@@ -26,8 +30,11 @@ impl Rewound {
 }
 
 impl Archive {
-    /// Keeps a state, unless the history has changed since `epoch`, or the state is from before its fork.
+    /// Keeps a state, unless the history has changed since `epoch`, or the state is pruned or from before its fork.
     pub(super) fn keep_rewound(&self, epoch: u64, version: u64, state: &State) {
+        if self.horizon().check_version(version).is_err() {
+            return;
+        }
         let mut inner = self.write();
         if state.forked_at().is_some_and(|first| version <= first)
             || self.epoch.load(Ordering::Acquire) != epoch

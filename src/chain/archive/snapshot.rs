@@ -4,6 +4,7 @@
 //! The stream is cut into chunks of a fixed size, each preceded by the CRC-32 of its content.
 
 use super::{
+    attic::is_in_attic,
     encoding::meta,
     store::{Entries, Entry, StoreError, StoreSnapshot, Table},
 };
@@ -35,7 +36,8 @@ impl ArchiveSnapshot {
     /// Returns the chunks, of at most 1 MiB, in order. Every call returns the same ones.
     pub fn chunks(&self) -> io::Result<Box<dyn Iterator<Item = io::Result<Vec<u8>>> + Send>> {
         let entries = self.source.entries().map_err(io::Error::other)?;
-        Ok(Box::new(Chunks::new(entries)))
+        let entries = entries.filter(|entry| !is_in_attic(entry));
+        Ok(Box::new(Chunks::new(Box::new(entries))))
     }
 
     /// Returns the snapshot's checkpoint; `None` if the store was empty.

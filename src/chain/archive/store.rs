@@ -1,7 +1,7 @@
 //! The interface of a disk for the archive: ordered tables of bytes with atomic writes.
 //!
-//! *Invariants.* The keys of a table have one length, except in `Meta`. Numbers in keys are big-endian, so bytes and
-//! numbers have the same order. Only the archive interprets keys and values.
+//! *Invariants.* The keys of a table have one length, except in `Meta` and `Blobs`. Numbers in keys are big-endian, so
+//! bytes and numbers have the same order. Only the archive interprets keys and values.
 
 use std::{
     collections::BTreeMap,
@@ -30,9 +30,16 @@ pub enum StoreError {
     /// A snapshot from a peer is incomplete or damaged.
     #[error("the snapshot of the chain is damaged ({0}); nothing was changed, request another one")]
     DamagedSnapshot(String),
-    /// A snapshot from a peer cannot be read.
-    #[error("the snapshot of the chain cannot be read: {0}")]
+    /// A snapshot from a peer cannot be read, or the history is [pruned](StoreError::pruned).
+    #[error("{}", unreadable(.0))]
     Snapshot(#[from] io::Error),
+}
+
+fn unreadable(error: &io::Error) -> String {
+    match super::horizon::pruned_in(error) {
+        Some(pruned) => pruned.to_string(),
+        None => format!("the snapshot of the chain cannot be read: {error}"),
+    }
 }
 
 /// The tables. Their numbers are part of the snapshot format, their names part of the format on disk.
@@ -60,7 +67,8 @@ pub enum Table {
     Changes = 9,
     /// The checkpoint and properties of the whole store.
     Meta = 10,
-    /// Versioned hash of a blob (EIP-4844) → the place of a transaction with this blob, as in `Transactions`.
+    /// Versioned hash of a blob (EIP-4844) → the place of a transaction with this blob, as in `Transactions`. Each
+    /// block with the blob also has an entry under the hash and its number.
     Blobs = 11,
     /// Number → index of the log entry with the block.
     LogIndexes = 12,
@@ -188,6 +196,11 @@ impl Batch {
             above: above.to_vec(),
             dependents,
         });
+    }
+
+    /// Returns whether the batch changes nothing.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.removals.is_empty() && self.tables.iter().all(BTreeMap::is_empty)
     }
 
     /// Returns the removals, which precede the changes.

@@ -3,6 +3,7 @@
 mod earlier;
 mod empty_blocks;
 pub mod finality;
+pub mod pruning;
 pub(crate) mod rewind;
 pub mod settings;
 pub(crate) mod snapshot;

@@ -73,6 +73,13 @@ impl Chain {
                 "{what} depth must not exceed current chain height: current height {height}, depth {depth}"
             )));
         };
+        let first_kept = history.horizon().first_state_block();
+        if depth > 0 && number < first_kept {
+            return Err(refuse(format!(
+                "pruned history unavailable: the chain cannot go back to block {number}, because states are kept from \
+                 block {first_kept} on"
+            )));
+        }
         let block = history.block(number)?.ok_or_else(|| {
             refuse(format!(
                 "block {number} is not in the chain; choose a smaller depth"
@@ -157,6 +164,10 @@ impl Chain {
             return Ok(total);
         }
         let first = block.header.number + 1;
+        // Only the chain's first block is followed by pruned ones.
+        if history.horizon().hides(first) {
+            return Ok(block.header.difficulty);
+        }
         for removed in blocks(history, first..=self.head.header.number, Order::Ascending) {
             let removed = removed?;
             let count = removed.header.number - removed.first_number().max(first) + 1;
@@ -176,9 +187,9 @@ impl Chain {
         hashes.insert(head, self.head.hash);
         for number in lowest..head {
             if !hashes.contains_key(&number)
-                && let Some(block) = history.block(number)?
+                && let Some(hash) = history.block_hash(number)?
             {
-                hashes.insert(number, block.hash);
+                hashes.insert(number, hash);
             }
         }
         self.hashes = hashes;

@@ -36,6 +36,13 @@ pub enum Extension {
     },
     /// Sets where later blocks depart from Ethereum's rules.
     SetBlockRules(BlockRules),
+    /// Gives up the history before two blocks. The leader proposes it by its own config.
+    Prune {
+        /// The block from which on blocks, receipts and logs stay.
+        first_block: u64,
+        /// The block from which on states stay.
+        first_state_block: u64,
+    },
 }
 
 /// A change that a node sends to the leader.
@@ -106,6 +113,7 @@ impl Envelope {
                 self.entry.body.is_long()
             }
             Some(Extension::DropSnapshots { first, last }) => first != last,
+            Some(Extension::Prune { .. }) => true,
             Some(Extension::AccountCheats(cheats)) => cheats.len() > LONG_CHEATS,
         }
     }
@@ -122,7 +130,8 @@ impl Chain {
             Extension::AccountCheats(cheats) => self.check_account_cheats(cheats),
             Extension::SeparateSnapshots
             | Extension::DropSnapshots { .. }
-            | Extension::SetBlockRules(_) => Ok(()),
+            | Extension::SetBlockRules(_)
+            | Extension::Prune { .. } => Ok(()),
         }
     }
 
@@ -145,6 +154,10 @@ impl Chain {
                     chain.apply_account_cheat(cheat, changes)?;
                 }
             }
+            Extension::Prune {
+                first_block,
+                first_state_block,
+            } => chain.prune(*first_block, *first_state_block, history)?,
             Extension::SeparateSnapshots => chain.appendix.separate_snapshots = true,
             Extension::DropSnapshots { first, last } => chain.drop_snapshots(*first, *last),
             Extension::SetBlockRules(rules) => chain.appendix.block_rules = *rules,

@@ -105,6 +105,7 @@ impl Command {
                 since(3, "drop snapshots")
             }
             Self::Extension(Extension::SetBlockRules(_)) => since(3, "change the rules of blocks"),
+            Self::Extension(Extension::Prune { .. }) => since(3, "prune the history"),
         }
     }
 
@@ -119,7 +120,8 @@ impl Command {
             Self::Extension(
                 Extension::SeparateSnapshots
                 | Extension::DropSnapshots { .. }
-                | Extension::SetBlockRules(_),
+                | Extension::SetBlockRules(_)
+                | Extension::Prune { .. },
             ) => {
                 return None;
             }

@@ -1,7 +1,9 @@
 //! Translates redb's errors into messages for operators, which name the file and the remedy.
 
 use crate::archive::store::StoreError;
-use redb::{CommitError, CursorError, Error, StorageError, TableError, TransactionError};
+use redb::{
+    CommitError, CompactionError, CursorError, Error, StorageError, TableError, TransactionError,
+};
 use std::{
     io,
     panic::{AssertUnwindSafe, catch_unwind},
@@ -77,6 +79,7 @@ macro_rules! failure_from {
 failure_from!(
     Error,
     CommitError,
+    CompactionError,
     CursorError,
     StorageError,
     TableError,
@@ -146,7 +149,9 @@ pub(super) fn store_error(path: &Path, failure: Failure) -> StoreError {
         Failure::Store(error) => error,
         Failure::Panic => damaged(UNREADABLE),
         Failure::Redb(Error::Io(error)) if error.kind() == io::ErrorKind::StorageFull => {
-            StoreError::Backend(format!("the disk of {path} is full: free some room on it"))
+            StoreError::Backend(format!(
+                "the disk of {path} is full: free some room on it, or run `praline compact`"
+            ))
         }
         Failure::Redb(Error::Io(error)) => StoreError::Backend(format!(
             "{path} cannot be read or written ({error}): check its disk"

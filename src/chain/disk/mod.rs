@@ -9,6 +9,7 @@
 #[cfg(any(unix, windows))]
 mod cow_file;
 mod errors;
+mod shrink;
 #[cfg(test)]
 mod tests;
 
@@ -29,7 +30,7 @@ use std::{
     io,
     ops::Bound,
     path::{Path, PathBuf},
-    sync::Arc,
+    sync::{Arc, atomic::AtomicU64},
 };
 
 /// The name of the file in the data directory.
@@ -76,6 +77,8 @@ pub struct ChainStore {
     opener: Opener,
     /// The database; `None` between an I/O error and the next successful opening.
     database: RwLock<Option<Database>>,
+    /// The highest number of entries since the file was opened or compacted.
+    most_entries: AtomicU64,
 }
 
 impl ChainStore {
@@ -132,6 +135,7 @@ impl ChainStore {
             path,
             opener,
             database: RwLock::new(Some(database)),
+            most_entries: AtomicU64::new(0),
         })
     }
 
@@ -366,7 +370,7 @@ impl Store for ChainStore {
     }
 
     fn write(&self, batch: &Batch) -> Result<(), StoreError> {
-        self.run(|database| {
+        self.shrinking(|database| {
             write_durably(database, |transaction| {
                 for removal in batch.removals() {
                     while remove_some(transaction, removal)? {}
@@ -391,7 +395,7 @@ impl Store for ChainStore {
         &self,
         entries: &mut dyn Iterator<Item = Result<Entry, StoreError>>,
     ) -> Result<(), StoreError> {
-        self.run(|database| {
+        self.shrinking(|database| {
             write_durably(database, |transaction| {
                 for table in Table::ALL {
                     transaction.delete_table(definition(table))?;

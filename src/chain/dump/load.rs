@@ -218,10 +218,14 @@ impl Chain {
         let first = self.spec.genesis.number;
         let head = self.head.header.number;
         // The first block is replaced, not removed, because a chain always has one.
-        let stays = number.saturating_sub(1).max(first);
+        let mut stays = number.saturating_sub(1).max(first);
         if stays >= head {
             return Ok(());
         }
+        if history.horizon().hides(stays) {
+            stays = first;
+        }
+        self.load_horizon(number);
         changes.revert = Some(RevertPoint {
             block_number: stays,
             version: base,

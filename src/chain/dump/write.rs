@@ -64,6 +64,8 @@ pub fn write_with(
     cancel: &CancelFlag,
     out: &mut dyn Write,
 ) -> Result<(), DumpError> {
+    // The blocks are read more than once, and pruning must not come between.
+    let archive = &archive.pinned()?;
     let mut buffered = BufWriter::with_capacity(BUFFER_BYTES, out);
     write_all(chain, archive, options, cancel, &mut buffered).map_err(|error| match error {
         DumpError::Json(error) if error.is_io() => DumpError::Write(error.into()),
@@ -228,7 +230,8 @@ fn each_block(
 ) -> Result<(), DumpError> {
     let mut list = Separator(false);
     let mut before: Option<B256> = None;
-    let all = chain.spec().genesis.number..=chain.head().header.number;
+    let first = archive.horizon().first_block();
+    let all = first.max(chain.spec().genesis.number)..=chain.head().header.number;
     for block in blocks(archive, all, Order::Ascending) {
         let block = block?;
         // A block from a dump may follow any other one.
@@ -256,7 +259,8 @@ fn states(
 ) -> Result<(), DumpError> {
     let mut found: VecDeque<(u64, B256, State)> = VecDeque::new();
     let (mut state, mut version) = (chain.state().clone(), chain.version());
-    let first = chain.spec().genesis.number;
+    let first = archive.horizon().first_state_block();
+    let first = first.max(chain.spec().genesis.number);
     let head = chain.head().header.number;
     for block in blocks(archive, first..=head, Order::Descending) {
         if cancel.is_cancelled() {

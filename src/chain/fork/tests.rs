@@ -3,6 +3,7 @@
 mod histories;
 mod kept;
 mod members;
+mod pruned;
 mod start;
 
 use super::*;

@@ -19,6 +19,9 @@ pub struct Appendix {
     /// Where blocks depart from Ethereum's rules.
     #[serde(skip_serializing_if = "BlockRules::is_default")]
     pub block_rules: BlockRules,
+    /// The beginning of the kept history, if the chain is pruned. A revert may lower it, and a reset removes it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) horizon: Option<crate::archive::Horizon>,
 }
 
 impl crate::Chain {

@@ -122,6 +122,11 @@ impl Chain {
         let mut changes = StateChanges::default();
         let mut admitted = Vec::new();
         let outcome = next.apply_body(entry, history, &mut changes, &mut admitted)?;
+        if let Some(point) = changes.revert
+            && !matches!(entry.body, Body::Load(_))
+        {
+            next.revert_horizon(point, history)?;
+        }
         changes.version = next.version;
         let answers = next.record_outcomes(entry, &outcome);
         Ok(Applied {

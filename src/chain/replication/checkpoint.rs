@@ -169,6 +169,10 @@ impl Checkpoint for Chain {
         }
         snapshots::write(&self.snapshots, store, batch)
     }
+
+    fn retention(&self) -> Option<&dyn crate::archive::Retention> {
+        Some(self)
+    }
 }
 
 impl Chain {
@@ -339,7 +343,7 @@ impl Chain {
             snapshots::share(wire.snapshots)
         };
         let live = snapshots::restore(decoded, &state, wire.version, origin, percent)?;
-        Ok(Self {
+        let chain = Self {
             genesis_hash: configured,
             head: head(&wire.head, base.as_deref())?,
             hashes: wire.hashes.into_iter().collect(),
@@ -359,7 +363,9 @@ impl Chain {
                 .as_ref()
                 .map_or_else(|| Arc::clone(&spec), |base| Arc::new(base.rules(&spec))),
             fork: base.map(|base| Arc::new(Fork::new(base, spec))),
-        })
+        };
+        archive.resume(&chain);
+        Ok(chain)
     }
 }
 

@@ -151,7 +151,10 @@ impl State {
     }
 
     /// Returns all slots of an account in the trie, in the order of their hashes.
-    fn stored_storage_of(&self, address: Address) -> impl Iterator<Item = (U256, U256)> + '_ {
+    pub(crate) fn stored_storage_of(
+        &self,
+        address: Address,
+    ) -> impl Iterator<Item = (U256, U256)> + '_ {
         let slots = self.leaf(address).map(|account| account.storage.iter());
         slots
             .into_iter()

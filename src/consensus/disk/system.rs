@@ -5,8 +5,11 @@ use super::{
     dir::{Folder, LogFile},
     direct::DirectFile,
     error::LogError,
+    writer::Op,
 };
+use crate::payload_of;
 use openraft::AsyncRuntime;
+use praline_types::LogPosition;
 use std::{
     fs::{self, File, TryLockError},
     io,
@@ -63,6 +66,21 @@ impl<RT: AsyncRuntime> DiskLog<RT> {
         let held = lock_dir(dir)?;
         let dir = Arc::new(SystemDir(dir.to_owned()));
         Self::open_in(dir, Sizes::default(), Some(held))
+    }
+
+    /// Purges the log of a stopped node up to an entry, if it has that one, and closes it.
+    ///
+    /// # Errors
+    /// Reading or writing fails.
+    pub fn purge_and_close(&self, through: LogPosition) -> io::Result<()> {
+        let entry = self
+            .read(through.index, through.index + 1, usize::MAX)?
+            .pop();
+        if let Some(entry) = entry.filter(|entry| payload_of(entry).0 == through) {
+            self.0.queue.lock().ops.push_back(Op::Purge(entry.log_id));
+        }
+        self.close();
+        self.0.state.lock().check()
     }
 }
 

@@ -16,6 +16,7 @@
 mod backup;
 mod browser;
 mod client;
+mod compact;
 mod compat;
 mod departures;
 mod flags;
@@ -79,6 +80,8 @@ enum CliError {
     Replay(#[from] crate::node::offline::replay::ReplayError),
     #[error(transparent)]
     Verify(#[from] verify::VerifyError),
+    #[error(transparent)]
+    Compact(#[from] crate::node::offline::compact::CompactError),
     #[error(transparent)]
     Member(#[from] member::MemberError),
     #[error(transparent)]
@@ -239,6 +242,7 @@ fn run(task: Task, printer: &Printer) -> Result<(), CliError> {
         Command::Export(export) => transfer::export(&export, printer),
         Command::Fork(ForkAction::Export(export)) => transfer::export_fork(&export, printer),
         Command::Verify(verify) => verify::run(&verify, printer),
+        Command::Compact(flags) => compact::run(flags, printer),
         Command::Replay(replay) => replay::run(&replay, printer),
         Command::Backup(backup) => backup::backup(&backup, printer),
         Command::Restore(restore) => backup::restore(*restore, printer),

@@ -53,7 +53,7 @@ fn print(replayed: &Replayed, printer: &Printer) -> Result<(), ReplayError> {
     let is_json = printer.format() == Format::Json;
     let chain = replayed.chain();
     let archive: &Archive = replayed.archive();
-    let all = chain.spec().genesis.number..=chain.head().header.number;
+    let all = chain.first_kept_block()..=chain.head().header.number;
     for block in history::blocks(archive, all, Order::Ascending) {
         let block = block?;
         let header = &block.header;

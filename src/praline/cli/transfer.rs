@@ -13,7 +13,7 @@ use crate::{
     node::{dir::new_file::replace, offline::chain_file::BlockReader},
     telemetry::{Printer, Progress},
 };
-use alloy::primitives::{Bytes, hex};
+use alloy::primitives::{Bytes, U64, hex};
 use praline_chain::{dump::DumpError, import::RawBlock};
 use serde_json::{Value, json};
 use std::{
@@ -115,7 +115,10 @@ async fn export_file(flags: &ExportFlags, printer: &Printer) -> Result<(), Trans
     let to = &flags.transfer;
     let node = connect(to)?;
     let head = number(&node, to, "eth_blockNumber").await?;
-    let first = flags.first.unwrap_or(1);
+    let first = match flags.first {
+        Some(first) => first,
+        None => first_kept(&node, to).await.max(1),
+    };
     let last = flags.last.unwrap_or(head);
     if last > head {
         return Err(TransferError::BeyondHead {
@@ -173,6 +176,16 @@ async fn raw_block(
     let params = json!([format!("0x{number:x}")]);
     let response = work(node, flags, "debug_getRawBlock", &params).await?;
     serde_json::from_value(response.clone()).map_err(|_| unexpected(flags, &response))
+}
+
+/// Returns the first block that a node has not pruned; 0 if it does not tell.
+async fn first_kept(node: &Node, flags: &TransferFlags) -> u64 {
+    if raw_block(node, flags, 1).await.is_ok() {
+        return 0;
+    }
+    let response = work(node, flags, "eth_capabilities", &json!([])).await;
+    let oldest = response.unwrap_or_default()["blocks"]["oldestBlock"].take();
+    serde_json::from_value::<U64>(oldest).map_or(0, |number| number.to())
 }
 
 async fn number(node: &Node, flags: &TransferFlags, method: &str) -> Result<u64, TransferError> {

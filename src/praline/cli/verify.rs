@@ -80,7 +80,7 @@ pub(super) fn run(flags: &VerifyFlags, printer: &Printer) -> Result<(), CliError
 }
 
 /// Returns the directory itself, or the directories of all members in it.
-fn member_dirs(path: &Path) -> Vec<PathBuf> {
+pub(super) fn member_dirs(path: &Path) -> Vec<PathBuf> {
     let is_node = |path: &Path| path.join("log").is_dir();
     let below = std::fs::read_dir(path).into_iter().flatten().flatten();
     let mut nodes: Vec<_> = below

@@ -1,4 +1,5 @@
-//! Writes applied blocks and states to the archive, about once a second, on a thread of its own.
+//! Writes applied blocks and states to the archive, about once a second, on a thread of its own. The same thread
+//! deletes pruned history.
 //!
 //! A write is durable in the log. The archive only limits how much of the log a restart applies again.
 
@@ -14,6 +15,8 @@ use tokio::sync::oneshot;
 const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
 /// The interval at which the unwritten data is measured.
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
+/// The pause between two steps of a long deletion, in which others may write.
+const SWEEP_PAUSE: Duration = Duration::from_millis(5);
 /// The size from which it is written early. A write needs several times as much memory.
 const EARLY_BYTES: usize = 8 << 20;
 
@@ -51,14 +54,19 @@ impl Flusher {
 }
 
 fn run(archive: &Archive, stopped: &mpsc::Receiver<()>) -> Result<(), StoreError> {
-    let mut last = Instant::now();
+    let (mut last, mut pause) = (Instant::now(), CHECK_INTERVAL);
     loop {
-        if stopped.recv_timeout(CHECK_INTERVAL) != Err(mpsc::RecvTimeoutError::Timeout) {
+        if stopped.recv_timeout(pause) != Err(mpsc::RecvTimeoutError::Timeout) {
             return archive.flush();
         }
         let is_due = last.elapsed() >= FLUSH_INTERVAL || archive.pending_bytes() >= EARLY_BYTES;
         if is_due && archive.flush_if_due(last.elapsed())? {
             last = Instant::now();
         }
+        pause = if archive.sweep()? {
+            SWEEP_PAUSE
+        } else {
+            CHECK_INTERVAL
+        };
     }
 }

@@ -17,6 +17,10 @@ impl Producer {
         let Some(tip) = &self.tip else { return };
         let (chain, now_ms) = (tip.chain(), self.environment.now_ms());
         let room = chain.check_room_for(&cheat, &self.limits);
+        let room = room.and_then(|()| match self.shared.branch {
+            Some(_) => chain.check_kept(&cheat, &*self.shared.archive),
+            None => Ok(()),
+        });
         let (cheat, outcome) = match room.and_then(|()| chain.resolve_cheat(cheat, now_ms)) {
             Ok(settled) => settled,
             Err(rejection) => {

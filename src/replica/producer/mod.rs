@@ -13,6 +13,7 @@ mod kv;
 pub(crate) mod mine;
 mod panics;
 mod propose;
+mod prune;
 mod refusals;
 mod rewind;
 mod rules;
@@ -96,6 +97,7 @@ pub(super) fn start(
         refused: Vec::new(),
         postponed: VecDeque::new(),
         panics: Panics::default(),
+        pruning: prune::LastCheck::default(),
     };
     let running = AssertUnwindSafe(producer.run(queue)).catch_unwind();
     environment.spawn_producer(Box::pin(running.map(move |ended| {
@@ -136,6 +138,7 @@ struct Producer {
     /// Requests for many blocks that have mined some. They continue between the other writes.
     postponed: VecDeque<Submission>,
     panics: Panics,
+    pruning: prune::LastCheck,
 }
 
 impl Producer {
@@ -144,7 +147,7 @@ impl Producer {
         loop {
             let changed = self.log.changed();
             self.follow_leadership().await;
-            let timer = self.next_timer();
+            let timer = futures::future::select(self.next_timer(), self.prune_timer());
             let full = self.in_flight.len() >= PIPELINE_MAX;
             let mut batch = Vec::new();
             if self.postponed.is_empty() {
@@ -166,7 +169,7 @@ impl Producer {
                         None if idle => return,
                         None => {}
                     },
-                    () = timer.fuse() => {}
+                    _ = timer.fuse() => {}
                     () = changed.fuse() => {}
                 }
             }
@@ -192,6 +195,7 @@ impl Producer {
             let mined = AssertUnwindSafe(self.mine_on_time()).catch_unwind().await;
             self.recover(&[], mined);
             self.warn_of_lead(lead);
+            self.prune_if_due().await;
         }
     }
 

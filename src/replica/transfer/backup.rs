@@ -56,7 +56,7 @@ pub struct Manifest {
     pub head_number: u64,
     /// The hash of the last block.
     pub head_hash: B256,
-    /// The number of blocks, with the genesis block.
+    /// The number of blocks, with the genesis block and pruned ones.
     pub blocks: u64,
     /// The chain spec, without the dev accounts and their keys.
     pub rules: ChainSpec,
@@ -113,8 +113,7 @@ pub fn backup(
     archive: &Archive,
     spec: &ChainSpec,
 ) -> Result<impl Iterator<Item = io::Result<Vec<u8>>> + Send + use<>, BackupError> {
-    archive.flush()?;
-    let snapshot = archive.snapshot()?;
+    let snapshot = archive.swept_snapshot()?;
     let checkpoint = snapshot.checkpoint()?.ok_or(BackupError::Empty)?;
     let (stored, _) = WireStored::decode(&checkpoint).map_err(malformed)?;
     let position = stored.applied_state().position.unwrap_or_default();

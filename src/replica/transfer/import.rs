@@ -109,11 +109,11 @@ fn count_existing(
 ) -> Result<usize, StoreError> {
     let head = backend.local().head().header.number;
     for (index, block) in blocks.iter().enumerate() {
-        let is_known = block.header.number <= head
-            && backend
-                .archive()
-                .block_by_hash(block.header.hash_slow())?
-                .is_some();
+        let (number, archive) = (block.header.number, backend.archive());
+        // A pruned block cannot be compared. The first block that is kept, or imported, names its parent.
+        let is_known = number <= head
+            && (archive.horizon().hides(number)
+                || archive.block_by_hash(block.header.hash_slow())?.is_some());
         if !is_known {
             return Ok(index);
         }

@@ -3,7 +3,7 @@
 use alloy::primitives::Bytes;
 use praline_chain::{
     Chain, ChainPoint, CheckpointError, Positions,
-    archive::{Archive, ArchiveSnapshot, Batch, Checkpoint, Store, StoreError},
+    archive::{Archive, ArchiveSnapshot, Batch, Checkpoint, Retention, Store, StoreError},
     spec::ChainSpec,
 };
 use praline_consensus::{AppliedState, SnapshotSource};
@@ -107,6 +107,10 @@ impl Checkpoint for StoredChain {
 
     fn write_parts(&self, store: &dyn Store, batch: &mut Batch) -> Result<(), StoreError> {
         self.chain.write_parts(store, batch)
+    }
+
+    fn retention(&self) -> Option<&dyn Retention> {
+        self.chain.retention()
     }
 }
 

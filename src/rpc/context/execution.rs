@@ -4,6 +4,7 @@ use crate::protocol::{error::RpcError, limits::CallGas};
 use alloy::{consensus::Header, eips::BlockId, primitives::B256};
 use praline_chain::{
     evm::call::CallContext,
+    history::History as _,
     state::{StateError, StateRead},
     view::View,
 };
@@ -15,10 +16,9 @@ pub(crate) fn block_hash_in(view: &View, number: u64) -> Result<B256, StateError
         return Ok(recent);
     }
     let head = view.chain().head().header.number;
-    let block = view.archive().block_by_number(number)?;
-    let block = block.filter(|block| block.header.number <= head);
-    match block {
-        Some(block) => Ok(block.hash),
+    let hash = view.archive().block_hash(number)?;
+    match hash.filter(|_| number <= head) {
+        Some(hash) => Ok(hash),
         None => view.chain().ancestor_hash(number),
     }
 }

@@ -557,7 +557,15 @@ impl From<StateError> for RpcError {
 
 impl From<StoreError> for RpcError {
     fn from(error: StoreError) -> Self {
-        Self::internal(error.to_string())
+        match error.pruned() {
+            Some(pruned) => {
+                let data = serde_json::json!({"oldestBlock": format!("{:#x}", pruned.first_block)});
+                // The message is geth's.
+                let message = "pruned history unavailable";
+                Self::with_data(access_list::PRUNED_HISTORY, message, data)
+            }
+            None => Self::internal(error.to_string()),
+        }
     }
 }
 

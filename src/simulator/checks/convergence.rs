@@ -10,6 +10,7 @@ use crate::{
     },
 };
 use alloy::primitives::B256;
+use praline_chain::history::History as _;
 use praline_replica::api::Backend as _;
 use praline_types::{LogPosition, MemberId};
 use std::{fmt::Write as _, time::Duration};
@@ -175,11 +176,12 @@ fn inspect(cluster: &Cluster, id: MemberId) -> Result<(), String> {
     // Blocks before the fork point exist only upstream.
     let first = chain.fork().map_or(0, |fork| fork.point().number);
     for number in first.max(head.saturating_sub(255))..=head {
-        let block = process.replica.archive().block_by_number(number);
-        let block =
-            block.map_err(|error| format!("node {id} cannot read block {number}: {error}"))?;
-        let hash = block.map(|block| block.hash);
-        if hash != Some(chain.recent_hash(number)) {
+        let hash = process.replica.archive().block_hash(number);
+        let hash =
+            hash.map_err(|error| format!("node {id} cannot read block {number}: {error}"))?;
+        // A dump that replaces pruned blocks leaves a gap.
+        let is_gap = number < chain.first_kept_block() && hash.is_none();
+        if hash != Some(chain.recent_hash(number)) && !is_gap {
             return Err(format!(
                 "node {id} has block {number} with hash {hash:?} in its archive and {} in its chain",
                 chain.recent_hash(number)

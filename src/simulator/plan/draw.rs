@@ -58,6 +58,11 @@ const AMSTERDAM: u64 = 100;
 /// The random stream that selects these runs, chosen like [`RARE_STREAM`].
 const AMSTERDAM_STREAM: u64 = 902;
 
+/// The share of runs that prune their history, in thousandths. They count as runs with checkpoints.
+const PRUNED: u64 = 100;
+/// The random stream that selects these runs, chosen like [`RARE_STREAM`].
+const PRUNED_STREAM: u64 = 947;
+
 impl ClusterConfig {
     fn draw(random: &mut Random, conditions: &Conditions, kinds: &[Condition]) -> Self {
         let nodes = if kinds.contains(&Condition::InterruptedChange) {
@@ -105,6 +110,7 @@ impl ClusterConfig {
             responds_in_time: conditions.has(Condition::AnsweredInTime),
             trials: trials(random, conditions, timeout_ms),
             is_amsterdam: false,
+            kept_blocks: None,
         }
     }
 }
@@ -207,6 +213,8 @@ impl RunPlan {
         let contracts = has(Condition::Contracts, 12, CONTRACTS);
         let has_rare = has(Condition::AllWrites, RARE_STREAM, RARE);
         config.is_amsterdam = has(Condition::Amsterdam, AMSTERDAM_STREAM, AMSTERDAM);
+        let prunes = has(Condition::Checkpoint, PRUNED_STREAM, PRUNED);
+        config.kept_blocks = prunes.then_some(1 + seed % 8);
         for number in 0..steps {
             let mut random = Random::new(seed, 1_000 + number);
             let step = if random.chance(faults) {

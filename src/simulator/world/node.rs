@@ -17,6 +17,7 @@ use crate::{
 use futures::future::{BoxFuture, FutureExt};
 use praline_chain::{
     archive::{Archive, MemoryStore, Store, StoreError},
+    pruning::{KeepHistory, Window},
     spec::ChainSpec,
 };
 use praline_consensus::{
@@ -51,6 +52,8 @@ pub(crate) struct Common {
     pub(crate) consensus: ConsensusConfig,
     pub(crate) sizes: Sizes,
     pub(crate) timeout_ms: u64,
+    /// The number of blocks that the first member keeps as the leader. Others keep one or two more.
+    pub(crate) kept_blocks: Option<u64>,
     /// The newest blocks, for `view`.
     pub(crate) newest: NewestBlocks,
 }
@@ -246,6 +249,12 @@ pub(crate) async fn start(
     let running = started.run(config, &environment);
     let upstream = SimUpstream::new(hardware.id);
     running.replica.set_upstream(Arc::new(upstream));
+    let window = common
+        .kept_blocks
+        .map(|count| Window::Blocks(count + (hardware.id - 1) % 3));
+    running
+        .replica
+        .set_keep_history(KeepHistory::new(window, None));
     executor::spawn(flush(running.archive, owner));
     executor::spawn(watch(running.consensus.clone(), owner));
     Ok(Process {

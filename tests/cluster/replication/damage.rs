@@ -1,12 +1,13 @@
 //! Tests damaged and full disks, and wrong keys: the affected node reports the error, and the others lose nothing.
 
-use crate::harness::{Cluster, Options, assert_refused, config, free_ports, identity, load::Load};
+use crate::harness::{
+    Cluster, Options, SmallDisk, assert_refused, config, free_ports, identity, load::Load,
+};
 use serde_json::json;
 use std::{
     fs,
     io::{Seek as _, SeekFrom, Write as _},
     path::{Path, PathBuf},
-    process::Command,
 };
 
 fn files_below(dir: &Path) -> Vec<PathBuf> {
@@ -62,29 +63,6 @@ async fn a_damaged_file_is_reported_and_the_others_lose_nothing() {
         }
     }
     cluster.agree().await;
-}
-
-/// A small file system, unmounted when this is dropped.
-struct SmallDisk(PathBuf);
-
-impl SmallDisk {
-    fn mount(path: PathBuf, size: &str) -> Option<Self> {
-        fs::create_dir_all(&path).unwrap();
-        let options = format!("size={size}");
-        let mounted = Command::new("mount")
-            .args(["-t", "tmpfs", "-o", &options, "praline-test"])
-            .arg(&path)
-            .output();
-        mounted
-            .is_ok_and(|done| done.status.success())
-            .then_some(Self(path))
-    }
-}
-
-impl Drop for SmallDisk {
-    fn drop(&mut self) {
-        let _ = Command::new("umount").arg("-l").arg(&self.0).status();
-    }
 }
 
 #[tokio::test]

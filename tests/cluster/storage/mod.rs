@@ -3,6 +3,7 @@
 mod backup;
 mod chain_spec;
 mod dumps;
+mod pruning;
 mod ranges;
 mod replay;
 mod snapshots;

@@ -36,6 +36,7 @@ fn changed_keys_come_back() {
         accounts: vec![Address::repeat_byte(1), Address::repeat_byte(2)],
         slots: vec![(Address::repeat_byte(1), U256::from(7))],
         codes: vec![B256::repeat_byte(3)],
+        values: Vec::new(),
     };
     let bytes = changed.encode();
     assert_eq!(Changed::decode(&bytes).unwrap(), changed);
@@ -44,6 +45,21 @@ fn changed_keys_come_back() {
         Changed::decode(&Changed::default().encode()).unwrap(),
         Changed::default()
     );
+}
+
+#[test]
+fn a_pruned_version_has_its_values_and_keeps_its_bytes() {
+    let changed = Changed {
+        accounts: vec![Address::repeat_byte(1)],
+        slots: vec![(Address::repeat_byte(2), U256::from(0x0708))],
+        codes: Vec::new(),
+        values: vec![U256::ZERO],
+    };
+    let bytes = changed.encode();
+    let parts: [&[u8]; 4] = [&[0xff, 0, 0, 0, 1], &[1; 20], &[2; 20], &[2, 7, 8, 0]];
+    assert_eq!(bytes, parts.concat());
+    assert_eq!(Changed::decode(&bytes).unwrap(), changed);
+    assert!(Changed::decode(&bytes[..bytes.len() - 1]).is_err());
 }
 
 #[test]

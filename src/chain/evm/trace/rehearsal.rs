@@ -120,8 +120,9 @@ pub fn rehearse(
     let chain = view.chain();
     let state = view.state_before(block).map_err(StateError::from)?;
     let state = state.ok_or(TraceError::Genesis)?;
-    let block_hash = |number| match view.archive().block_by_number(number)? {
-        Some(block) => Ok(block.hash),
+    let block_hash = |number| match crate::history::History::block_hash(&**view.archive(), number)?
+    {
+        Some(hash) => Ok(hash),
         None => chain.ancestor_hash(number),
     };
     let traced = TracedBlock {

@@ -135,6 +135,8 @@ pub(super) enum Command {
     Replay(ReplayFlags),
     /// Create the data directories of a cluster from a backup
     Restore(Box<RestoreFlags>),
+    /// Return the free space in the data directories of stopped nodes to the file system
+    Compact(super::compact::CompactFlags),
     /// Add, promote, remove and list the members of a running cluster
     Member(MemberFlags),
     /// Create, list and revoke the tokens of a running cluster

@@ -156,7 +156,7 @@ pub(in crate::cli) struct OneNode {
 pub(in crate::cli) struct ExportFlags {
     #[command(flatten)]
     pub(in crate::cli) transfer: TransferFlags,
-    /// The first block [default: the one after the genesis block]
+    /// The first block [default: the one after the genesis block, or the first that is not pruned]
     #[arg(long, value_name = "NUMBER")]
     pub(in crate::cli) first: Option<u64>,
     /// The last block [default: the head]

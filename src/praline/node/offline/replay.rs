@@ -177,7 +177,7 @@ pub struct StoppedNode {
     pub spec: Arc<ChainSpec>,
     /// Its log.
     pub log: LogReader,
-    _lock: Option<File>,
+    lock: Option<File>,
 }
 
 impl StoppedNode {
@@ -199,7 +199,7 @@ impl StoppedNode {
             path: path.to_owned(),
             spec: Arc::new(spec),
             log: LogReader::open(&path.join("log"))?,
-            _lock: lock,
+            lock,
         })
     }
 
@@ -207,6 +207,16 @@ impl StoppedNode {
     pub fn archive(&self) -> Result<Arc<Archive>, ReplayError> {
         let store = ChainStore::open_read_only(&self.path)?;
         Ok(Arc::new(Archive::new(Arc::new(store))))
+    }
+
+    /// Closes the log, and returns the chain spec with a lock that keeps all other commands from the directory.
+    pub(super) fn into_exclusive(self) -> Result<(Arc<ChainSpec>, Option<File>), ReplayError> {
+        if let Some(lock) = &self.lock
+            && (lock.unlock().is_err() || lock.try_lock().is_err())
+        {
+            return Err(ReplayError::InUse(self.path));
+        }
+        Ok((self.spec, self.lock))
     }
 
     /// Returns whether the log reaches back to the first entry.

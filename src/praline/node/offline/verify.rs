@@ -5,7 +5,7 @@
 //! 2. The accounts and slots at the head have the state root that was stored with them.
 //! 3. Each block: hash, parent link, roots of transactions, ommers, withdrawals and receipts, bloom, gas, signatures,
 //!    indexes.
-//! 4. Each block's state root is recomputed from the history of the state, from the head back to the genesis block.
+//! 4. Each block's state root is recomputed from the history of the state, from the head back to the first kept one.
 //! 5. The log is executed again, from the genesis block or, where it was purged, from the checkpoint; each block must
 //!    be what the leader put into the log, and what the archive holds.
 //!
@@ -54,7 +54,7 @@ pub enum VerifyError {
 /// The numbers of checked items.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Verified {
-    /// Blocks that were checked, the genesis block included.
+    /// Blocks that were checked, from the first kept one on.
     pub blocks: u64,
     /// The number of blocks with a confirmed state root. Blocks from dumps have no comparable one.
     pub state_roots: u64,
@@ -136,13 +136,15 @@ pub fn backup(path: &Path, printer: &Printer) -> Result<Verified, VerifyError> {
 
 /// Does steps 3 and 4, and returns the numbers of blocks and of state roots.
 fn audit(chain: &Chain, archive: &Archive, printer: &Printer) -> Result<(u64, u64), AuditError> {
-    let first = chain.spec().genesis.number;
+    let first = chain.first_kept_block();
     let last = chain.head().header.number;
     let mut progress = Progress::new(printer.clone(), "Checking blocks", last - first + 1);
     let (mut blocks, mut parent, mut expected) = (0, None, first);
     for found in history::blocks(archive, first..=last, Order::Ascending) {
         let found = found?;
-        let (number, is_next) = (found.header.number, found.first_number() == expected);
+        // The first kept block may be in a range.
+        let start = found.first_number().max(first);
+        let (number, is_next) = (found.header.number, start == expected);
         if !is_next {
             parent = None;
         }
@@ -152,7 +154,7 @@ fn audit(chain: &Chain, archive: &Archive, printer: &Printer) -> Result<(u64, u6
             return Err(AuditError::Missing(expected));
         }
         expected = number + 1;
-        progress.advance(expected - found.first_number(), 1, block.header.gas_used);
+        progress.advance(expected - start, 1, block.header.gas_used);
         blocks += 1;
         parent = Some(block);
     }
@@ -197,7 +199,7 @@ fn same_chain(stored: &Chain, index: LogIndex, executed: &Chain) -> Result<(), V
 
 /// Checks that the archive holds the blocks that the log gives, and returns their number.
 fn same_blocks(chain: &Chain, archive: &Archive, replayed: &Replayed) -> Result<u64, AuditError> {
-    let all = || chain.spec().genesis.number..=chain.head().header.number;
+    let all = || chain.first_kept_block()..=chain.head().header.number;
     let mut executed = history::blocks(&**replayed.archive(), all(), Order::Ascending);
     let mut same = 0;
     for stored in history::blocks(archive, all(), Order::Ascending) {

@@ -73,6 +73,7 @@ pub(crate) async fn check(call: Call, provider: &Provider, check: LogCheck) -> R
         let first = view.chain().spec().genesis.number;
         // The first block of a fork belongs to the upstream network.
         let first = first + u64::from(view.chain().fork().is_some());
+        let first = first.max(view.first_block());
         let last = view.number_of(to.unwrap_or_default());
         let start = from.map_or(first.min(last), |tag| view.number_of(tag));
         // Without `toBlock`, include blocks above the head: their logs were removed by a revert.

@@ -5,7 +5,7 @@ use crate::{
     methods::table::{Method, methods},
     protocol::format::{Json, Object},
 };
-use praline_chain::{Chain, ForkConfig};
+use praline_chain::{Chain, ForkConfig, view::View};
 use std::sync::Arc;
 
 pub(super) const METHODS: &[Method] = methods![
@@ -50,15 +50,22 @@ fn fork(o: &mut Object<'_>, config: &ForkConfig) {
     });
 }
 
-/// Reports that the node keeps all data since the first block.
-async fn capabilities(chain: Arc<Chain>) -> RpcResult {
-    let oldest = chain.spec().genesis.number;
+/// Reports the first block for which the node keeps each kind of data.
+async fn capabilities(view: View) -> RpcResult {
+    let (chain, blocks, states) = (view.chain(), view.first_block(), view.first_state_block());
     Ok(Json::object(|o| {
         o.object("head", |o| {
             o.quantity("number", chain.head().header.number);
             o.data("hash", chain.head().hash);
         });
-        for resource in ["state", "tx", "logs", "receipts", "blocks", "stateproofs"] {
+        for (resource, oldest) in [
+            ("state", states),
+            ("tx", blocks),
+            ("logs", blocks),
+            ("receipts", blocks),
+            ("blocks", blocks),
+            ("stateproofs", states),
+        ] {
             o.object(resource, |o| {
                 o.bool("disabled", false);
                 o.quantity("oldestBlock", oldest);

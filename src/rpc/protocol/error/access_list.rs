@@ -5,7 +5,7 @@ use super::RpcError;
 /// EIP-1474's "resource not found".
 const RESOURCE_NOT_FOUND: i32 = -32001;
 /// The code for history that a node does not keep (EIP-4444).
-const PRUNED_HISTORY: i32 = 4444;
+pub(super) const PRUNED_HISTORY: i32 = 4444;
 
 /// Why a block's access list is unavailable.
 #[derive(Debug, thiserror::Error)]

@@ -112,7 +112,7 @@ impl<'a> Rehearser<'a> {
 
     /// Rehearses the chain's blocks that are new.
     fn catch_up(&mut self, chain: Arc<Chain>, archive: &Arc<Archive>) -> Result<(), ReplayError> {
-        let all = chain.spec().genesis.number..=chain.head().header.number;
+        let all = archive.horizon().first_state_block()..=chain.head().header.number;
         let mut numbers = Vec::new();
         for block in history::blocks(&**archive, all, Order::Descending) {
             let block = block?;
