@@ -5,6 +5,10 @@
 #   scripts/bench.sh --fork [--target 'NAME=COMMAND']…    forks of a live network that is 50 ms away
 #   scripts/bench.sh --branches [ROUNDS]                  a vitest suite with a clean chain for each test
 #   scripts/bench.sh --growth [--quick] [SCENE…]          the cost of requests at ten times the size; fails above its floors
+#   scripts/bench.sh --month [--days N] [--blocks N] [--no-anvil] [--short]
+#                                                         a team's chain for 30 days of 86,400 blocks; fails above its floors
+#
+# With PRALINE=PROGRAM, the last three measure that program and build nothing.
 #
 # Needs Rust, Node and npm; anvil and Hardhat come from npm, pinned by lock files. With strace it also measures a slow disk. No
 # other load should run on the machine meanwhile. All traffic stays on the loopback interface.
@@ -23,6 +27,14 @@ if [[ "${1:-}" == --growth ]]; then
     shift
     program
     exec node benches/growth/main.mjs "$@"
+fi
+if [[ "${1:-}" == --month ]]; then
+    shift
+    if [[ ! " $* " =~ \ --(short|no-anvil)\  && ! -d tests/clients/node_modules ]]; then
+        npm ci --prefix tests/clients --ignore-scripts --no-audit --no-fund >&2
+    fi
+    program
+    exec node benches/month/main.mjs "$@"
 fi
 for project in tests/clients tests/projects/hardhat2; do
   npm ci --prefix "$project" --ignore-scripts --no-audit --no-fund >&2

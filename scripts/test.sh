@@ -22,7 +22,7 @@ builds='check js-tracer old build'
 installs='lints clients-install pip proxy browser recipes-install npm-install projects-install'
 timed='rust page tabs web3-own'
 shared=('projects-on-one projects-on-three drop-in' clients-on-three clients-on-one clients-on-two-of-three clients-on-anvil npm
-    clients-on-branch clients-on-three-in-one recipes)
+    clients-on-branch clients-on-three-in-one recipes month)
 weekly='js-tracer clients-on-two-of-three clients-on-three-in-one'
 known="$first $builds $installs $timed ${shared[*]}"
 
@@ -36,6 +36,7 @@ needs() {
     tabs) echo "$program browser" ;;
     clients-on-* | web3-own) echo "$program pip" ;;
     recipes) echo "$program pip recipes-install" ;;
+    month) echo tab build ;;
     npm) echo tab build npm-install ;;
     projects-on-* | drop-in) echo "$program projects-install" ;;
     esac
@@ -66,6 +67,7 @@ perform() {
     projects-on-*) node tests/projects/run.mjs "${1#projects-on-}" ;;
     drop-in) node tests/projects/alone.mjs drop-in.test.mjs stacks/test.mjs ;;
     recipes) node --test tests/recipes/recipes.test.mjs ;;
+    month) scripts/bench.sh --month --short ;;
     npm) node tests/npm/run.mjs ;;
     *) false ;;
     esac

@@ -110,6 +110,27 @@ pub struct Status {
     pub members: Vec<Member>,
     /// Why it cannot write at present.
     pub reason: Option<String>,
+    /// Its data directory; `None`: its data is in memory. Versions before 0.3.0 lack this field and the following.
+    pub disk: Option<Disk>,
+    /// The number of the first block that it keeps.
+    pub first_block: Option<u64>,
+    /// The number of its branches.
+    pub branches: Option<u64>,
+    /// The number of snapshots to which the chain can revert.
+    pub snapshots: Option<u64>,
+}
+
+/// A node's data directory.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct Disk {
+    /// The size of its files.
+    pub used_bytes: u64,
+    /// The room on its file system; `None` on Windows.
+    pub free_bytes: Option<u64>,
+    /// Whether that room is so small that the node warns.
+    pub is_low: bool,
 }
 
 /// A node's newest block.

@@ -39,6 +39,7 @@ pub use context::{
         narration::{Narration, Narrator, TransactionReport},
         printer::{Print, Traces, Trees},
         request_log::{OnRequest, RequestLog},
+        usage::DiskUsage,
     },
 };
 pub use endpoint::{

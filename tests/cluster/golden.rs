@@ -24,6 +24,7 @@
 
 mod fork;
 mod formats;
+mod identity;
 mod make;
 mod tokens;
 

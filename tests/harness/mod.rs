@@ -15,6 +15,7 @@ mod process;
 mod running;
 mod skip;
 mod small_disk;
+pub(crate) mod tls;
 mod wait;
 
 pub(crate) use anvil::Anvil;

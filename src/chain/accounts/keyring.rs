@@ -153,16 +153,19 @@ impl Chain {
         let Some(account) = configured.find(|account| account.address == address) else {
             return changed.cloned();
         };
+        // Zero stands for the key of a first account that the config lacks.
+        let mut known = [account].into_iter().chain(self.random_accounts());
+        let known = known.find(|known| known.address == address && !known.key.is_zero());
         Some(Entry {
-            // Zero stands for the key of a first account that the config no longer has.
-            key: Some(account.key).filter(|key| !key.is_zero()),
+            key: known.map(|known| known.key),
             passphrase: None,
             unlocked_until_ms: changed.map_or(FOREVER, |entry| entry.unlocked_until_ms),
             form: Form::Plain,
         })
     }
 
-    /// Returns the accounts of the chain, also locked ones: first those of the config, then added ones by address.
+    /// Returns the accounts of the chain, also locked ones: first those of the config, then those of a random mnemonic,
+    /// then added ones by address.
     pub fn accounts(&self) -> Vec<Address> {
         let changed = &self.settings.keyring.changed;
         let configured = self.spec.accounts.iter().map(|account| account.address);
@@ -175,6 +178,13 @@ impl Chain {
                 accounts.push(*address);
             }
         }
+        let random = self.random_accounts();
+        accounts[known..].sort_by_cached_key(|address| {
+            let position = random
+                .iter()
+                .position(|account| account.address == *address);
+            position.unwrap_or(usize::MAX)
+        });
         accounts
     }
 

@@ -6,6 +6,7 @@
 use super::{Cheat, CodecError, Entry, Write};
 use crate::{
     Applied, ApplyError, BlockRules, Chain, Rejection,
+    appendix::identity::Identity,
     archive::StateChanges,
     fork::facts::FactKey,
     history::{History, NoHistory},
@@ -43,6 +44,8 @@ pub enum Extension {
         /// The block from which on states stay.
         first_state_block: u64,
     },
+    /// A part of the chain's identity, which stays unless the chain has one.
+    Identity(Identity),
 }
 
 /// A change that a node sends to the leader.
@@ -115,6 +118,7 @@ impl Envelope {
             Some(Extension::DropSnapshots { first, last }) => first != last,
             Some(Extension::Prune { .. }) => true,
             Some(Extension::AccountCheats(cheats)) => cheats.len() > LONG_CHEATS,
+            Some(Extension::Identity(_)) => false,
         }
     }
 }
@@ -131,7 +135,8 @@ impl Chain {
             Extension::SeparateSnapshots
             | Extension::DropSnapshots { .. }
             | Extension::SetBlockRules(_)
-            | Extension::Prune { .. } => Ok(()),
+            | Extension::Prune { .. }
+            | Extension::Identity(_) => Ok(()),
         }
     }
 
@@ -149,6 +154,7 @@ impl Chain {
         };
         let Applied { chain, changes, .. } = &mut applied;
         match extension {
+            Extension::Identity(identity) => chain.keep_identity(identity),
             Extension::AccountCheats(cheats) => {
                 for cheat in cheats {
                     chain.apply_account_cheat(cheat, changes)?;

@@ -98,6 +98,7 @@ impl Command {
                 Write::Token(_) => since(2, "keep tokens"),
                 Write::MineRange { .. } => since(2, "mine a range of empty blocks"),
             },
+            Self::Extension(Extension::Identity(_)) => since(3, "keep the chain's identity"),
             Self::Extension(Extension::AccountCheats(_)) => {
                 since(3, "change several accounts at once")
             }
@@ -121,7 +122,8 @@ impl Command {
                 Extension::SeparateSnapshots
                 | Extension::DropSnapshots { .. }
                 | Extension::SetBlockRules(_)
-                | Extension::Prune { .. },
+                | Extension::Prune { .. }
+                | Extension::Identity(_),
             ) => {
                 return None;
             }

@@ -6,8 +6,12 @@
 //! *Invariants.* Each field's default is the behaviour of 0.2.0. Only an entry that all members understand changes a
 //! field, because older members drop the appendix. Reverts and resets keep it, unless a field says otherwise.
 
+pub mod identity;
+
 use crate::BlockRules;
+use identity::{Instance, RandomAccounts};
 use serde::{Deserialize, Serialize};
+use std::sync::Arc;
 
 /// The values of a chain that are newer than version 0.2.0.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,6 +26,13 @@ pub struct Appendix {
     /// The beginning of the kept history, if the chain is pruned. A revert may lower it, and a reset removes it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) horizon: Option<crate::archive::Horizon>,
+    /// The accounts of `--mnemonic-random`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub random_accounts: Option<Arc<RandomAccounts>>,
+    /// The instance id of a restored or upgraded chain. No other value depends on it, so it also changes without an
+    /// entry.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub instance: Option<Instance>,
 }
 
 impl crate::Chain {

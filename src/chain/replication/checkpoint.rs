@@ -3,7 +3,7 @@
 mod snapshots;
 
 use super::{
-    appendix::Appendix,
+    appendix::{Appendix, identity::Instance},
     kv::KvEntry,
     session::{Session, Sessions},
     startup::Startup,
@@ -244,6 +244,18 @@ pub fn without_plain_keys(checkpoint: &[u8]) -> Result<Vec<u8>, CheckpointError>
     encode(&wire, fork.as_ref()).map_err(malformed)
 }
 
+impl Instance {
+    /// Returns the checkpoint of a cluster with what a restore into another cluster needs.
+    pub fn carry(checkpoint: &[u8], cluster: B256) -> Result<Vec<u8>, CheckpointError> {
+        let (mut wire, fork) = decode(checkpoint)?;
+        let (kept, last_reset) = (wire.appendix.instance, wire.startup.last_reset);
+        wire.appendix.instance = Some(Self::of(kept, cluster, wire.genesis, last_reset));
+        // A backup locks the accounts that a config has added, so the first start must apply its config again.
+        wire.startup.settings = None;
+        encode(&wire, fork.as_ref()).map_err(malformed)
+    }
+}
+
 impl Sessions {
     /// Decodes the sessions of a checkpoint.
     pub fn read(checkpoint: &[u8]) -> Result<Self, CheckpointError> {
@@ -293,6 +305,8 @@ fn decode(checkpoint: &[u8]) -> Result<(WireChain, Option<Arc<ForkBase>>), Check
     } else {
         (None, rest)
     };
+    // Releases before 0.2.0 write no trailer.
+    wire.appendix.instance = Some(Instance::before_0_2(wire.genesis));
     if rest.is_empty() {
         return Ok((wire, fork));
     }
@@ -302,6 +316,7 @@ fn decode(checkpoint: &[u8]) -> Result<(WireChain, Option<Arc<ForkBase>>), Check
     }
     if !rest.is_empty() {
         let (trailer, rest): (Trailer, _) = postcard::take_from_bytes(rest).map_err(malformed)?;
+        wire.appendix.instance = None;
         if !rest.is_empty() {
             let (tokens, rest) = postcard::take_from_bytes(rest).map_err(malformed)?;
             wire.tokens = tokens;

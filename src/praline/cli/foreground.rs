@@ -3,7 +3,7 @@
 use crate::{
     config::{ClusterConfig, create_private},
     node::{
-        Event, Instance, Members, NodeError, Nodes,
+        Event, Instance, Members, Mnemonic, NodeError, Nodes,
         dir::data_dir::{DataRoot, TemporaryRoot},
         signals::{ANSWER_LIMIT, STOP_LIMIT, Signals},
         start,
@@ -64,6 +64,15 @@ pub struct RunMember {
 
 /// Runs all members until a signal arrives.
 pub async fn run_cluster(run: RunCluster, printer: &Printer) -> Result<(), NodeError> {
+    run_cluster_with(run, Mnemonic::Named, printer).await
+}
+
+/// Does the same with what the flags say about the mnemonic.
+pub(super) async fn run_cluster_with(
+    run: RunCluster,
+    mnemonic: Mnemonic,
+    printer: &Printer,
+) -> Result<(), NodeError> {
     let mut signals = Signals::catch(run.exit_with_stdin)?;
     let (root, place) = match run.storage {
         StorageMode::Memory => (DataRoot::Memory, DataPlace::Memory),
@@ -78,7 +87,15 @@ pub async fn run_cluster(run: RunCluster, printer: &Printer) -> Result<(), NodeE
         root,
         restore: run.restore,
     };
-    let nodes = start_or_exit(run.config, members, Some(&place), printer, &mut signals).await?;
+    let nodes = start_or_exit(
+        run.config,
+        members,
+        mnemonic,
+        Some(&place),
+        printer,
+        &mut signals,
+    )
+    .await?;
     serve(
         nodes,
         &place,
@@ -91,13 +108,23 @@ pub async fn run_cluster(run: RunCluster, printer: &Printer) -> Result<(), NodeE
 
 /// Runs one member until a signal arrives.
 pub async fn run_member(run: RunMember, printer: &Printer) -> Result<(), NodeError> {
+    run_member_with(run, Mnemonic::Named, printer).await
+}
+
+/// Does the same with what the flags say about the mnemonic.
+pub(super) async fn run_member_with(
+    run: RunMember,
+    mnemonic: Mnemonic,
+    printer: &Printer,
+) -> Result<(), NodeError> {
     let mut signals = Signals::catch(run.exit_with_stdin)?;
     let members = Members::One {
         root: run.data_root.clone(),
         name: run.node,
     };
     let running = async {
-        let nodes = start_or_exit(run.config, members, None, printer, &mut signals).await?;
+        let nodes =
+            start_or_exit(run.config, members, mnemonic, None, printer, &mut signals).await?;
         let dir = nodes.rows.first().map(|row| run.data_root.join(&row.name));
         let place = dir.map_or(DataPlace::Memory, DataPlace::Kept);
         serve(nodes, &place, None, printer, &mut signals).await
@@ -114,11 +141,12 @@ pub async fn run_member(run: RunMember, printer: &Printer) -> Result<(), NodeErr
 async fn start_or_exit(
     config: ClusterConfig,
     members: Members,
+    mnemonic: Mnemonic,
     place: Option<&DataPlace>,
     printer: &Printer,
     signals: &mut Signals,
 ) -> Result<Nodes, NodeError> {
-    let mut starting = Box::pin(start(config, members, printer));
+    let mut starting = Box::pin(start(config, members, mnemonic, printer));
     tokio::select! {
         started = &mut starting => started,
         () = signals.next() => {

@@ -3,11 +3,12 @@
 use super::{
     CliError,
     flags::{NodeFlags, RunFlags},
+    foreground::{run_cluster_with, run_member_with},
     instances, like,
 };
 use crate::{
     config::{BUILTIN_CONFIG, ClusterConfig, ConfigError, DEFAULT_CONFIG_PATH, Settings},
-    node::{self, INSTANCE_VARIABLE, RunCluster, RunMember, StorageMode},
+    node::{self, INSTANCE_VARIABLE, Mnemonic, RunCluster, RunMember, StorageMode},
     telemetry::Printer,
 };
 use std::{
@@ -27,6 +28,7 @@ pub(super) struct Cluster {
     flags: RunFlags,
     pub(super) config: ClusterConfig,
     storage: StorageMode,
+    mnemonic: Mnemonic,
 }
 
 impl Cluster {
@@ -63,6 +65,7 @@ impl Cluster {
         };
         Ok(Self {
             flags,
+            mnemonic: Mnemonic::of(&config, settings),
             config,
             storage,
         })
@@ -81,7 +84,7 @@ impl Cluster {
             // A background program must outlive its parent.
             exit_with_stdin: self.flags.embedding.exit_with_stdin && !instances::is_instance(),
         };
-        block_on_threads(threads, node::run_cluster(run, printer))
+        block_on_threads(threads, run_cluster_with(run, self.mnemonic, printer))
     }
 }
 
@@ -89,16 +92,26 @@ impl Cluster {
 pub(super) struct Member {
     flags: NodeFlags,
     pub(super) config: ClusterConfig,
+    mnemonic: Mnemonic,
 }
 
 impl Member {
     pub(super) fn new(flags: NodeFlags, settings: &Settings) -> Result<Self, CliError> {
         let config = load(flags.config.path.as_deref(), settings)?;
-        Ok(Self { flags, config })
+        let mnemonic = Mnemonic::of(&config, settings);
+        Ok(Self {
+            flags,
+            config,
+            mnemonic,
+        })
     }
 
     pub(super) fn run(self, printer: &Printer) -> Result<(), CliError> {
-        let Self { flags, config } = self;
+        let Self {
+            flags,
+            config,
+            mnemonic,
+        } = self;
         let threads = config.process.threads;
         let run = RunMember {
             data_root: data_root(&config),
@@ -106,7 +119,7 @@ impl Member {
             node: flags.node,
             exit_with_stdin: flags.embedding.exit_with_stdin,
         };
-        block_on_threads(threads, node::run_member(run, printer))
+        block_on_threads(threads, run_member_with(run, mnemonic, printer))
     }
 }
 

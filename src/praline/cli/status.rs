@@ -4,7 +4,7 @@ use super::{CliError, client, flags::StatusFlags, start};
 use crate::{
     api::{ClusterApiClient as _, Member, Status},
     config::Settings,
-    telemetry::{Format, Printer, Target},
+    telemetry::{Format, Printer, Target, bytes_text},
 };
 use futures::future::join_all;
 use serde_json::{Value, json};
@@ -240,19 +240,38 @@ fn check_agreement(rows: &[Row]) -> Result<(), StatusError> {
     }
 }
 
-const TITLES: [&str; 10] = [
-    "NODE", "ROLE", "TERM", "LEADER", "COMMIT", "APPLIED", "HEAD", "HASH", "LAG", "PEERS",
+const TITLES: [&str; 15] = [
+    "NODE",
+    "ROLE",
+    "TERM",
+    "LEADER",
+    "COMMIT",
+    "APPLIED",
+    "HEAD",
+    "HASH",
+    "LAG",
+    "PEERS",
+    "DISK",
+    "FREE",
+    "FIRST",
+    "BRANCHES",
+    "SNAPSHOTS",
 ];
 
 fn table(rows: &[Row]) -> String {
     let newest = newest_commit(rows);
-    let mut cells: Vec<[String; 10]> = vec![TITLES.map(str::to_owned)];
+    let mut cells: Vec<[String; TITLES.len()]> = vec![TITLES.map(str::to_owned)];
     let mut notes = Vec::new();
     for row in rows {
         match &row.response {
-            Ok(status) => cells.push(line(row, status, newest)),
+            Ok(status) => {
+                cells.push(line(row, status, newest));
+                if status.disk.is_some_and(|disk| disk.is_low) {
+                    notes.push(format!("{} is low on disk space", row.name));
+                }
+            }
             Err(reason) => {
-                let mut line = [(); 10].map(|()| "-".to_owned());
+                let mut line = TITLES.map(|_| "-".to_owned());
                 line[0].clone_from(&row.name);
                 "down".clone_into(&mut line[1]);
                 cells.push(line);
@@ -289,12 +308,15 @@ pub(super) fn aligned<const N: usize>(rows: &[[String; N]]) -> String {
     lines.join("\n")
 }
 
-fn line(row: &Row, status: &Status, newest: u64) -> [String; 10] {
+fn line(row: &Row, status: &Status, newest: u64) -> [String; TITLES.len()] {
     let others = status
         .members
         .iter()
         .filter(|member| member.name != status.node);
     let reachable = others.clone().filter(|member| member.reachable).count();
+    let size = |bytes: Option<u64>| bytes.map_or_else(|| "-".to_owned(), bytes_text);
+    let count =
+        |count: Option<u64>| count.map_or_else(|| "-".to_owned(), |count| count.to_string());
     [
         row.name.clone(),
         status.role.clone().unwrap_or_else(|| "-".to_owned()),
@@ -306,6 +328,11 @@ fn line(row: &Row, status: &Status, newest: u64) -> [String; 10] {
         status.head.hash.to_string().chars().take(10).collect(),
         newest.saturating_sub(status.applied_index).to_string(),
         format!("{reachable}/{}", others.count()),
+        size(status.disk.map(|disk| disk.used_bytes)),
+        size(status.disk.and_then(|disk| disk.free_bytes)),
+        count(status.first_block),
+        count(status.branches),
+        count(status.snapshots),
     ]
 }
 
@@ -331,6 +358,8 @@ fn as_json(rows: &[Row]) -> Value {
                 "reachable": status.members.iter()
                     .filter(|member| member.reachable && member.name != status.node)
                     .map(|member| &member.name).collect::<Vec<_>>(),
+                "disk": status.disk, "firstBlock": status.first_block,
+                "branches": status.branches, "snapshots": status.snapshots,
             }),
             Err(reason) => {
                 json!({ "node": row.name, "url": row.url, "up": false, "reason": reason })

@@ -3,7 +3,7 @@
 use super::Error;
 use crate::{
     config::ClusterConfig,
-    node::{Event, Members, NodeError, Nodes, Requests, dir::data_dir::DataRoot, start},
+    node::{Event, Members, Mnemonic, NodeError, Nodes, Requests, dir::data_dir::DataRoot, start},
     telemetry::{Format, NodeRow, Printer, Style},
 };
 use praline_rpc::EmbeddedRpc;
@@ -120,7 +120,7 @@ async fn run(
         restore: None,
     };
     let mut nodes = tokio::select! {
-        started = Box::pin(start(config, members, &printer)) => started?,
+        started = Box::pin(start(config, members, Mnemonic::Named, &printer)) => started?,
         _ = &mut stopped => return Ok(()),
     };
     nodes.watch();

@@ -112,6 +112,14 @@ impl Settings {
         last?.value.as_ref()
     }
 
+    /// Returns the flag that sets a key.
+    pub(crate) fn flag_of(&self, key: &str) -> Option<&'static str> {
+        let key = key.split_once('.').unwrap_or((key, ""));
+        let mut settings = self.0.iter();
+        let last = settings.rfind(|setting| (setting.table, setting.name) == key)?;
+        last.value.as_ref().map(|_| last.flag)
+    }
+
     /// Reads a config that has only these keys.
     fn as_file(&self) -> Result<File, toml::de::Error> {
         let mut table = Table::new();

@@ -74,6 +74,19 @@ pub struct Process<'a> {
 pub async fn start_member(
     config: &Arc<ClusterConfig>,
     member: MemberId,
+    place: (DataLocation, Option<ClusterId>),
+    listeners: Listeners,
+    process: Process<'_>,
+) -> Result<Member, NodeError> {
+    let member = Box::pin(assemble(config, member, place, listeners, process)).await?;
+    member.replica.set_after_reset(after_reset(config));
+    Ok(member)
+}
+
+/// Does the same, but leaves it to the caller to set what follows a reset.
+pub(super) async fn assemble(
+    config: &Arc<ClusterConfig>,
+    member: MemberId,
     (data, cluster): (DataLocation, Option<ClusterId>),
     listeners: Listeners,
     process: Process<'_>,
@@ -119,7 +132,6 @@ pub async fn start_member(
     follow_members(started.consensus(), members, &environment, on_change);
     let running = started.run(replica_config, &environment);
     let (replica, consensus) = (running.replica, running.consensus);
-    replica.set_after_reset(after_reset(config));
     let key = signer(config, me).map_err(failed)?;
     replica.set_key_and_upstream((config.cluster_id(), key), Arc::clone(process.upstream));
     let (flusher, flush_failure) =
@@ -144,7 +156,7 @@ pub async fn start_member(
         failure: Some(failure),
         killed: Some(killed),
         request: environment.request_id(),
-        _data: data,
+        data,
     })
 }
 

@@ -46,7 +46,7 @@ pub struct Member {
     pub(super) killed: Option<oneshot::Receiver<()>>,
     pub(super) request: RequestId,
     // Dropped last, because its lock must outlive all other parts.
-    pub(super) _data: DataLocation,
+    pub(super) data: DataLocation,
 }
 
 impl Member {
@@ -68,10 +68,14 @@ impl Member {
             backend = lagging;
         }
         let server = praline_rpc::serve(rpc_parts.config, backend, events, rpc_parts.on_request);
-        self.rpc = Some(server.await.map_err(|error| NodeError::Start {
+        let server = server.await.map_err(|error| NodeError::Start {
             member: self.name.clone(),
             source: Box::new(error),
-        })?);
+        })?;
+        if let Some(dir) = self.data.path() {
+            server.show_disk(super::disk::watch_disk(self.name.clone(), dir.to_owned()));
+        }
+        self.rpc = Some(server);
         Ok(())
     }
 

@@ -10,6 +10,7 @@
 pub mod assemble;
 pub mod clock;
 pub(crate) mod dir;
+mod disk;
 mod dump;
 mod engine;
 mod error;
@@ -43,7 +44,7 @@ pub use offline::{chain_file, replay, restore, verify};
 pub use output::Output;
 pub(crate) use {
     nodes::{Event, Nodes, Requests},
-    start::{Members, settings::continues_first_rules, start},
+    start::{Members, Mnemonic, settings::continues_first_rules, start},
 };
 // The paths of release 5780f8d.
 pub use crate::cli::foreground::{RunCluster, RunMember, StorageMode, run_cluster, run_member};

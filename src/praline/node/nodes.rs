@@ -11,6 +11,7 @@ use super::{
     engine::EngineThread,
     listeners::{Listeners, PortChoice},
     slot::Slot,
+    start::settings::after_reset,
 };
 use crate::{
     config::ClusterConfig,
@@ -57,6 +58,10 @@ pub(super) struct Shared {
     pub(super) output: Output,
     /// The location of the data, if this process runs all members.
     pub(super) root: Option<DataRoot>,
+    /// Whether the config has its final accounts.
+    pub(super) has_accounts: bool,
+    /// Whether the chain is a fork that another member has read from upstream, during this start.
+    pub(super) is_forked_by_other: bool,
 }
 
 impl Shared {
@@ -69,14 +74,18 @@ impl Shared {
             upstream: &self.upstream,
         };
         let (id, place) = (slot.member, (slot.data, self.cluster));
-        Box::pin(assemble::start_member(
+        let member = Box::pin(assemble::assemble(
             &self.config,
             id,
             place,
             slot.listeners,
             process,
         ))
-        .await
+        .await?;
+        if self.has_accounts {
+            member.backend().set_after_reset(after_reset(&self.config));
+        }
+        Ok(member)
     }
 
     /// Starts a member's RPC server.
@@ -240,9 +249,10 @@ impl Nodes {
         self.members.first().map(|member| member.backend().local())
     }
 
-    /// Returns the scheme and host of the upstream network, if there is a URL.
+    /// Returns the scheme and host of the upstream network, if there is a URL and no other member's was used.
     pub(crate) fn upstream_host(&self) -> Option<String> {
-        self.shared.upstream.host()
+        let host = self.shared.upstream.host();
+        host.filter(|_| !self.shared.is_forked_by_other)
     }
 
     pub(crate) fn requests(&self) -> Requests {

@@ -70,7 +70,7 @@ impl Banner<'_> {
         if self.has_public_keys_behind_roles() {
             printer.warning(
                 "the keys of the dev accounts are public, so roles do not protect them: any client that may send \
-                 transactions can spend their ether; start a new chain with `--mnemonic-random`",
+                 transactions can spend their ether; start a new chain with `--mnemonic-random` and `--data-dir`",
             );
         }
         if let Some((fork, _)) = &self.fork {

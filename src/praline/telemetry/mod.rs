@@ -13,9 +13,11 @@ mod config_out;
 mod events;
 mod folding;
 mod log;
+mod log_file;
 mod notice;
 mod printer;
 mod progress;
+mod size;
 mod style;
 mod time;
 
@@ -30,4 +32,5 @@ pub use log::start_tracing;
 pub(crate) use notice::Notice;
 pub use printer::{Format, Printer, Target};
 pub use progress::Progress;
+pub(crate) use size::bytes_text;
 pub use style::Style;

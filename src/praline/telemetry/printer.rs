@@ -4,8 +4,7 @@
 //! and `println!` would panic when the pipe closes. So lines wait in a queue with a limit in lines and in bytes. Lines
 //! beyond it are dropped and counted, and write errors are ignored. A file may get the same lines, each with its time.
 
-use super::{clean::printable, folding::Folding, style::Style, time::rfc_3339};
-use crate::config::append_private;
+use super::{clean::printable, folding::Folding, log_file::LogFile, style::Style, time::rfc_3339};
 use praline_types::{ByteBudget, Reservation};
 use std::{
     fmt,
@@ -92,8 +91,7 @@ impl Printer {
 
     /// Does the same, and appends everything to a file. With the quiet format, the file alone gets the text.
     pub fn start_with_file(format: Format, style: Style, path: &Path) -> io::Result<Self> {
-        // The banner has the keys of the accounts.
-        let file = append_private(path)?;
+        let file = LogFile::open(path)?;
         let file: Option<Box<dyn Write + Send>> = Some(Box::new(file));
         Ok(match format {
             Format::Quiet => Self {

@@ -12,7 +12,7 @@
 //!
 //! *Invariants.* Equal chains at equal log indexes give equal bytes on every node, because parts that differ between
 //! nodes are left out and created again: the indexes of blocks and the record of the consensus. Memory holds only a few
-//! chunks at a time. A backup has no readable secrets: the config has the dev accounts' keys, and clients' keys are
+//! chunks at a time. A backup's only readable secret is a random mnemonic, which no config has. Clients' keys are
 //! encrypted (`chain::keyring`). A truncated or changed backup is detected before it is used. Files and sockets do not
 //! belong here.
 
@@ -20,6 +20,7 @@ use super::snapshot::{StartError, WireStored, load};
 use alloy::primitives::{B256, Keccak256};
 use praline_chain::{
     Chain, CheckpointError, CheckpointSummary,
+    appendix::identity::Instance,
     archive::{Archive, StoreError},
     spec::ChainSpec,
     without_plain_keys,
@@ -113,6 +114,15 @@ pub fn backup(
     archive: &Archive,
     spec: &ChainSpec,
 ) -> Result<impl Iterator<Item = io::Result<Vec<u8>>> + Send + use<>, BackupError> {
+    backup_of_cluster(archive, spec, None)
+}
+
+/// Does the same. With the id of the chain's cluster, a restored chain keeps its [instance id](Chain::instance_id).
+pub fn backup_of_cluster(
+    archive: &Archive,
+    spec: &ChainSpec,
+    cluster: Option<B256>,
+) -> Result<impl Iterator<Item = io::Result<Vec<u8>>> + Send + use<>, BackupError> {
     let snapshot = archive.swept_snapshot()?;
     let checkpoint = snapshot.checkpoint()?.ok_or(BackupError::Empty)?;
     let (stored, _) = WireStored::decode(&checkpoint).map_err(malformed)?;
@@ -130,7 +140,10 @@ pub fn backup(
         rules: public_rules(spec),
     };
     let manifest = serde_json::to_vec(&manifest).map_err(malformed)?;
-    let chain = without_plain_keys(&stored.chain)?;
+    let mut chain = without_plain_keys(&stored.chain)?;
+    if let Some(cluster) = cluster {
+        chain = Instance::carry(&chain, cluster)?;
+    }
     let chunks = snapshot.canonical_chunks(WireStored::portable(position, chain))?;
     Ok(sealed(manifest, chunks))
 }

@@ -1,7 +1,11 @@
 //! The settings and resources shared by all chains of a node. Immutable after startup.
 
 use super::{
-    access::Policy, contracts::Contracts, host::Host, report::request_log::OnRequest, work::Workers,
+    access::Policy,
+    contracts::Contracts,
+    host::Host,
+    report::{request_log::OnRequest, usage::Usage},
+    work::Workers,
 };
 use crate::protocol::{
     error::{ErrorProfile, Failures},
@@ -58,6 +62,8 @@ pub(crate) struct Node {
     pub(crate) metrics: Option<super::report::metrics::Metrics>,
     /// The contracts whose artifacts are known.
     pub(crate) contracts: Arc<Contracts>,
+    /// What the node uses beside its chain.
+    pub(crate) usage: Arc<Usage>,
     /// Fault injection, if the node allows it.
     pub(crate) faults: Option<Arc<Control>>,
     /// Restarts killed members of this process.
@@ -84,6 +90,7 @@ impl Node {
             #[cfg(feature = "server")]
             metrics: None,
             contracts: Arc::default(),
+            usage: Arc::default(),
             faults: None,
             restart: None,
             urls: None,

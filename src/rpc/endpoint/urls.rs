@@ -53,7 +53,11 @@ impl Urls {
 
     /// Sends the cluster's status to its subscribers on all chains, if it has changed.
     pub(crate) fn publish_status(&self) {
-        self.each_chain(|chain| chain.cluster.update(|| status_json(chain)));
+        // The status counts the branches, so their lock must be free.
+        let branches = self.branches.map(|_, _, branch| Arc::clone(branch));
+        for chain in branches.iter().chain([self.main.context()]) {
+            chain.cluster.update(|| status_json(chain));
+        }
     }
 
     /// Removes expired filters and branches, and frees what subscribers of branches have left.
@@ -62,10 +66,5 @@ impl Urls {
         self.branches
             .map(|_, _, branch| branch.events.free_unused());
         self.branches.expire(self.main.node().host.uptime());
-    }
-
-    fn each_chain(&self, visit: impl Fn(&Context)) {
-        visit(self.main.context());
-        self.branches.map(|_, _, branch| visit(branch));
     }
 }

@@ -321,6 +321,7 @@ where
         .timer(TokioTimer::new())
         .header_read_timeout(limits.idle)
         .max_buf_size(limits.head_bytes.max(HEAD_BYTES_MIN))
+        .max_header_size(limits.head_bytes.max(HEAD_BYTES_MIN))
         .serve_connection(TokioIo::new(stream), service)
         .with_upgrades();
     tokio::pin!(connection);

@@ -7,7 +7,13 @@ use crate::{
         access::Policy,
         contracts::Contracts,
         node::Node,
-        report::{metrics::Metrics, printer::ExecutionPrinter, printing, request_log::OnRequest},
+        report::{
+            metrics::Metrics,
+            printer::ExecutionPrinter,
+            printing,
+            request_log::OnRequest,
+            usage::{DiskUsage, Usage},
+        },
     },
     endpoint::{registry, urls::Urls},
     protocol::limits::Group,
@@ -17,7 +23,7 @@ use futures::{FutureExt as _, future::BoxFuture};
 use praline_replica::api::{Backend, ChainEvent};
 use praline_solidity::{Directories, project_around};
 use std::{io, sync::Arc};
-use tokio::sync::broadcast;
+use tokio::sync::{broadcast, watch};
 
 /// Starts a server in front of `backend`.
 ///
@@ -36,6 +42,13 @@ pub fn serve(
     serve_where(config, backend, events, on_request, server::is_local).boxed()
 }
 
+impl RpcServer {
+    /// Shows the figures of the node's data directory in `cluster_status` and the metrics. A second call has no effect.
+    pub fn show_disk(&self, disk: watch::Receiver<DiskUsage>) {
+        self.urls.main.node().usage.follow_disk(disk);
+    }
+}
+
 /// Like [`serve`], but with a custom check for local clients.
 pub(crate) async fn serve_where(
     mut config: RpcConfig,
@@ -51,6 +64,7 @@ pub(crate) async fn serve_where(
     });
     let directories = dir.map(|dir| Arc::new(Directories::new(dir, limit)));
     let collectors = std::mem::take(&mut config.collectors);
+    let usage = Arc::<Usage>::default();
     let node = Node {
         policy: Policy {
             cheats: config.cheats,
@@ -66,9 +80,11 @@ pub(crate) async fn serve_where(
         metrics: Some(Metrics::new(
             registry::names(),
             Arc::clone(&backend),
+            Arc::clone(&usage),
             collectors,
         )),
         contracts: Arc::new(Contracts::new(directories)),
+        usage: Arc::clone(&usage),
         faults: config.faults.clone(),
         restart: config.restart.take(),
         ..Node::new(config.limits.clone(), Arc::new(Tokio::default()))
@@ -78,6 +94,12 @@ pub(crate) async fn serve_where(
     printer.narrator = node.on_request.narrator();
     let urls = Urls::new(node, |node| {
         Context::new(node, backend, events.into(), printer)
+    });
+    let weak = Arc::downgrade(&urls);
+    usage.count_branches_with(move || {
+        weak.upgrade()
+            .map(|urls| urls.branches.usage())
+            .unwrap_or_default()
     });
     let context = urls.main.context();
     if context.printer.is_active() {

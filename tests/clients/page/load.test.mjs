@@ -78,6 +78,16 @@ test('a block of 1,000 transactions and 300 artifacts make no endless lists', as
   assert.ok((await page.evaluate(() => document.querySelectorAll('*').length)) < 1500);
 });
 
+test('the overview shows what the node stores', async () => {
+  await open('');
+  const { snapshots, branches } = await rpc(node, 'cluster_status');
+  await rpc(node, 'evm_snapshot');
+  const { name } = await rpc(node, 'branch_create');
+  const shown = new RegExp(`keeps blocks from 0 on in .*, ${snapshots + 1} snapshots?\\s+and ${branches + 1} branch`);
+  await page.locator('.usage', { hasText: shown }).waitFor();
+  await rpc(node, 'branch_delete', name);
+});
+
 test('a long chain costs what a short one does', async () => {
   await rpc(node, 'anvil_mine', 600);
   const head = Number(await rpc(node, 'eth_blockNumber'));

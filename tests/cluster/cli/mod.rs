@@ -5,3 +5,4 @@ mod earlier_programs;
 mod first_hour;
 mod flags;
 mod node_bindings;
+mod operator;

@@ -66,6 +66,14 @@ async fn a_majority_with_failing_urls_waits_for_the_last_member() {
     }
     launch(&mut cluster, 2, &network.url);
     assert_forked(&mut cluster).await;
+    let sources = ["an upstream network", "an upstream network", &network.url];
+    for (node, source) in cluster.nodes.iter_mut().zip(sources) {
+        let banner = node.program().stdout();
+        assert!(
+            banner.contains(&format!("of {source} at block")),
+            "{banner}"
+        );
+    }
     cluster.nodes[0].kill().await;
     launch(&mut cluster, 0, &cut.url());
     assert_forked(&mut cluster).await;

@@ -2,6 +2,7 @@
 
 mod examples;
 mod links;
+mod operating;
 mod properties;
 mod readme;
 mod tools;

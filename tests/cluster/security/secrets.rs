@@ -40,6 +40,7 @@ async fn secrets_are_in_no_log_or_backup_and_their_files_are_private() {
             "personal_sendTransaction",
             json!([transfer, almost(PASSPHRASE)]),
         ),
+        ("eth_signTransaction", json!([transfer, almost(PASSPHRASE)])),
         ("personal_newAccount", json!([[PASSPHRASE]])),
         ("evm_addAccount", json!(["0x12", PASSPHRASE])),
         ("evm_removeAccount", json!([account, almost(PASSPHRASE)])),

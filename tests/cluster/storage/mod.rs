@@ -3,6 +3,7 @@
 mod backup;
 mod chain_spec;
 mod dumps;
+mod identity;
 mod pruning;
 mod ranges;
 mod replay;

@@ -100,7 +100,7 @@ const GROUPS: &[(&str, Of, &[Row])] = &[
         ("accounts.balance_ether", "-e --balance <ETHER>", "Balance of each dev account, in ether [default: 10000]"),
         ("accounts.funded", "--fund-accounts <ADDRESS:ETHER>...", "Balances of further accounts, in ether"),
         ("accounts.mnemonic", "-m --mnemonic <PHRASE>", "BIP-39 mnemonic of the dev accounts [default: test test … junk]"),
-        ("accounts.mnemonic", "--mnemonic-random [WORDS=12]", "Generate a mnemonic with this number of words [default: 12]"),
+        ("accounts.mnemonic", "--mnemonic-random [WORDS=12]", "Generate a mnemonic with this number of words, which the chain keeps [default: 12]"),
         ("accounts.mnemonic", "--mnemonic-seed-unsafe <SEED>", "Generate the mnemonic as anvil does with this seed"),
         ("accounts.mnemonic", "--seed <TEXT>", "Generate the mnemonic as ganache does with this seed"),
         ("accounts.mnemonic", "-d --deterministic", "Use the mnemonic of `ganache --deterministic`: myth like … collect"),

@@ -11,6 +11,7 @@
 //!     .gitignore        excludes the directory from repositories
 //!     restoring         exists until a backup is restored completely (see `restore`)
 //!     node.keys         the secret keys of all members, if `praline --nodes N` generated them (mode 0600)
+//!     mnemonic          the phrase of `--mnemonic-random` (mode 0600)
 //!     last-dump.json    the files that the member has loaded or dumped last
 //!     …                 the files of `storage`
 //! ```
@@ -21,6 +22,7 @@ pub use super::root::{DataRoot, TemporaryRoot};
 
 use super::{
     atomic::{self, Access},
+    mnemonic::MNEMONIC_FILE,
     survey::{Content, DirSurvey},
 };
 use crate::{
@@ -318,7 +320,13 @@ impl NodeDir {
     /// removal.
     pub(super) fn remove_chain(&self) -> Result<(), NodeError> {
         let chain = praline_chain::disk::FILE_NAME;
-        for name in [chain, SETTINGS_FILE, RULES_FILE, IDENTITY_FILE] {
+        for name in [
+            chain,
+            MNEMONIC_FILE,
+            SETTINGS_FILE,
+            RULES_FILE,
+            IDENTITY_FILE,
+        ] {
             let path = self.path.join(name);
             if path.exists() {
                 let removed = fs::remove_file(&path).and_then(|()| sync_name(&path));

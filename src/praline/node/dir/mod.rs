@@ -5,6 +5,7 @@ pub mod data_dir;
 pub(crate) mod generated;
 pub(crate) mod identity;
 pub(crate) mod instance;
+pub(crate) mod mnemonic;
 pub(crate) mod new_file;
 mod root;
 pub(crate) mod survey;

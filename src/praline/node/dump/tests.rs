@@ -61,6 +61,7 @@ impl Fixture {
         first
             .initialize(&config, self.cluster.node(node), dumps, &quiet())
             .await
+            .map(drop)
     }
 
     fn dumped(&self, node: u64) -> Dumped {

@@ -15,13 +15,14 @@ use crate::{
     config::{ClusterConfig, Resumed},
     node::{
         NodeError,
-        dir::{data_dir::NodeDir, generated::store_keys, survey::DirSurvey},
+        dir::{data_dir::NodeDir, generated::store_keys, mnemonic, survey::DirSurvey},
         start::settings::{self, Difference, difference, follow_config, keep_earlier_reading},
     },
     telemetry::{Printer, Progress},
 };
 use alloy::primitives::B256;
 use praline_chain::{
+    Chain,
     accounts::DevAccount,
     archive::{Archive, StoreError},
     disk::{ChainStore, FILE_NAME, OpenError},
@@ -341,7 +342,10 @@ async fn write_dirs(
     let Some((first, others)) = dirs.split_first() else {
         return Ok(());
     };
-    write_chain(file, config, first.path(), position)?;
+    let chain = write_chain(file, config, first.path(), position)?;
+    warn_of_tokens(&chain, printer);
+    let random = chain.appendix().random_accounts.clone();
+    drop(chain);
     progress.advance(1, manifest.blocks, 0);
     let written = first.path().join(FILE_NAME);
     for dir in others {
@@ -372,6 +376,9 @@ async fn write_dirs(
             });
         }
         store_keys(config, dir)?;
+        if let Some(random) = &random {
+            mnemonic::store(dir.path(), &random.mnemonic)?;
+        }
         let spec = config.rules();
         settings::begin(&spec, &spec, dir.path());
         dir.claim(config, None)?;
@@ -380,13 +387,24 @@ async fn write_dirs(
     Ok(())
 }
 
-/// Writes the chain's store in a directory, and closes it.
+/// Names the tokens of a backup, which knows of no later revocation.
+fn warn_of_tokens(chain: &Chain, printer: &Printer) {
+    let names: Vec<&str> = chain.tokens().iter().map(|token| &*token.name).collect();
+    if !names.is_empty() {
+        printer.warning(&format!(
+            "the backup's tokens are valid, also those that were revoked after it was made: {}",
+            names.join(", ")
+        ));
+    }
+}
+
+/// Writes the chain's store in a directory, closes it, and returns the chain.
 fn write_chain(
     file: &Path,
     config: &ClusterConfig,
     dir: &Path,
     position: LogPosition,
-) -> Result<(), RestoreError> {
+) -> Result<Chain, RestoreError> {
     let of_file = |source| RestoreError::File {
         path: file.to_owned(),
         source,
@@ -401,7 +419,7 @@ fn write_chain(
     // Recomputes the state's root.
     let stored = stored_chain(&config.rules(), &archive).map_err(|error| of_file(error.into()))?;
     match stored {
-        Some(_) => Ok(()),
+        Some((chain, _)) => Ok(chain),
         None => Err(of_file(BackupError::Empty)),
     }
 }

@@ -87,16 +87,16 @@ impl InitialData {
     }
 
     /// Applies `--fork-url`, `--import-chain` and `--load-state` to a new chain. A chain that already has writes is
-    /// kept.
+    /// kept. Returns whether another member was first with a chain that this one was to begin.
     pub(in crate::node) async fn initialize(
         mut self,
         config: &ClusterConfig,
         backend: &dyn Backend,
         dumps: &DumpFiles,
         printer: &Printer,
-    ) -> Result<(), NodeError> {
+    ) -> Result<bool, NodeError> {
         if !self.replaces_chain(config) && config.files.import_chain.is_none() {
-            return Ok(());
+            return Ok(false);
         }
         let initializer = Initializer {
             config,
@@ -106,10 +106,11 @@ impl InitialData {
         };
         loop {
             if let Some(Err(_)) = self.dump {
-                return self.join_without_dump(initializer).await;
+                return self.join_without_dump(initializer).await.map(|()| true);
             }
             if self.wait_for_turn(initializer).await?.is_none() {
-                return self.continue_chain(initializer).await;
+                self.continue_chain(initializer).await?;
+                return Ok(self.is_first_start);
             }
             let (None, Some(path)) = (&self.dump, &self.path) else {
                 break;
@@ -117,11 +118,11 @@ impl InitialData {
             self.dump = Some(ReadDump::read(path.clone(), printer).await);
         }
         match self.try_initialize(initializer).await {
-            Ok(true) => return Ok(()),
+            Ok(true) => return Ok(false),
             Ok(false) => {}
             Err(error) => self.leave_to_others(initializer, error).await?,
         }
-        self.continue_chain(initializer).await
+        self.continue_chain(initializer).await.map(|()| true)
     }
 
     /// Prepares the fork, claims the chain and initializes it. Returns `false` if another member or a client was first.

@@ -1,13 +1,14 @@
 //! Starts the members of this process, one or all, by one path.
 //!
 //! ```text
-//! lock dirs, bind sockets ─► survey ─► plan (pure) ─► mark ─► members ─► initialize ─► settings ─► serve
+//! lock dirs, bind sockets ─► survey ─► plan (pure) ─► mark ─► members ─► initialize ─► identity, settings ─► serve
 //! ```
 //!
 //! *Invariants.* A start that the plan rejects marks no directory. No client is served before the chain is initialized.
 //! Signals, the banner and the end of the process are the caller's.
 
 pub(super) mod genesis;
+mod identity;
 mod initialize;
 mod plan;
 pub(super) mod settings;
@@ -16,7 +17,7 @@ use super::{
     DumpFiles, NodeError, Output,
     assemble::Member,
     clock,
-    dir::{data_dir::DataRoot, generated::store_keys, identity, survey::DirSurvey},
+    dir::{self, data_dir::DataRoot, generated::store_keys, survey::DirSurvey},
     engine::{EngineThread, run_long},
     forking,
     listeners::{Listeners, PortChoice},
@@ -28,10 +29,14 @@ use crate::{
     config::ClusterConfig,
     telemetry::{NodeRow, Notice, Printer},
 };
+pub(crate) use identity::Mnemonic;
+use identity::Phrase;
 pub(super) use initialize::InitialData;
 use plan::{Scope, StartPlan, plan};
 use praline_net::LocalPeers;
+use praline_replica::Replica;
 use praline_types::task::set_blocking_runner;
+use settings::Changes;
 use std::{path::PathBuf, sync::Arc, time::Duration};
 
 /// The time after which a start watches the cluster, and prints which members it waits for.
@@ -61,6 +66,7 @@ pub(crate) enum Members {
 pub(crate) async fn start(
     mut config: ClusterConfig,
     members: Members,
+    mnemonic: Mnemonic,
     printer: &Printer,
 ) -> Result<Nodes, NodeError> {
     let slots = open(&mut config, &members, printer).await?;
@@ -68,19 +74,8 @@ pub(crate) async fn start(
     let surveys = dirs
         .map(DirSurvey::of_locked)
         .collect::<Result<Vec<_>, _>>()?;
-    let (plan, root) = match members {
-        Members::All { root, .. } => {
-            let (now, random_id) = (clock::now_seconds(), identity::draw()?);
-            (
-                plan(config, &surveys, Scope::All { now, random_id })?,
-                Some(root),
-            )
-        }
-        Members::One { root, .. } => {
-            let siblings = &DirSurvey::of_members(&config, &root);
-            (plan(config, &surveys, Scope::One { siblings })?, None)
-        }
-    };
+    let (plan, root, mut phrase) = decide(config, members, mnemonic, &surveys)?;
+    phrase.note_plan(&plan);
     let StartPlan {
         mut config,
         cluster,
@@ -100,7 +95,7 @@ pub(crate) async fn start(
     }
     set_blocking_runner(run_long);
     let has_peers = slots.iter().any(|slot| slot.listeners.peer.is_some());
-    let shared = Arc::new(Shared {
+    let mut shared = Shared {
         engine: EngineThread::start(has_peers).map_err(NodeError::Threads)?,
         local_peers: LocalPeers::default(),
         upstream: forking::upstream(&config.fork),
@@ -109,29 +104,90 @@ pub(crate) async fn start(
         config: Arc::new(config),
         cluster,
         root,
-    });
+        has_accounts: !phrase.is_open(),
+        is_forked_by_other: false,
+    };
     let (rows, members) = start_members(&shared, slots, &surveys).await?;
     let continues = changes.is_some();
     if let Some(member) = members.first() {
+        let replica = member.backend();
         let initialization = async {
-            initial_data
-                .initialize(&shared.config, member.backend(), &dumps, printer)
+            let is_late = initial_data
+                .initialize(&shared.config, replica, &dumps, printer)
                 .await?;
-            if let Some(changes) = changes {
-                let paths = surveys.into_iter().map(|survey| survey.path).collect();
-                let applying = changes.apply(member.backend().clone(), paths, printer.clone());
-                if shared.root.is_some() {
-                    Box::pin(applying).await;
-                } else {
-                    // The other members may start later.
-                    tokio::spawn(applying);
-                }
-            }
-            Ok(())
+            let config = configure(&shared, replica, &surveys, phrase, changes).await?;
+            Ok((is_late, config))
         };
-        while_initializing(&shared, &members, Box::pin(initialization)).await?;
+        let initialized = while_initializing(&shared, &members, Box::pin(initialization)).await?;
+        (shared.is_forked_by_other, shared.config) = initialized;
     }
-    Nodes::serve(shared, members, rows, dumps, continues).await
+    shared.has_accounts = true;
+    for member in &members {
+        member
+            .backend()
+            .set_after_reset(settings::after_reset(&shared.config));
+    }
+    Nodes::serve(Arc::new(shared), members, rows, dumps, continues).await
+}
+
+/// Chooses the mnemonic and plans the start. Also returns the location of the data, if this process runs all members.
+fn decide(
+    mut config: ClusterConfig,
+    members: Members,
+    mnemonic: Mnemonic,
+    surveys: &[DirSurvey],
+) -> Result<(StartPlan, Option<DataRoot>, Phrase), NodeError> {
+    match members {
+        Members::All { root, .. } => {
+            let phrase = Phrase::choose(mnemonic, &mut config, surveys, None)?;
+            let (now, random_id) = (clock::now_seconds(), dir::identity::draw()?);
+            let plan = plan(config, surveys, Scope::All { now, random_id })?;
+            Ok((plan, Some(root), phrase))
+        }
+        Members::One { root, .. } => {
+            let siblings = &DirSurvey::of_members(&config, &root)[..];
+            let phrase = Phrase::choose(mnemonic, &mut config, surveys, Some(siblings))?;
+            Ok((
+                plan(config, surveys, Scope::One { siblings })?,
+                None,
+                phrase,
+            ))
+        }
+    }
+}
+
+/// Brings the chain in line with the config, and returns the config with its final accounts.
+async fn configure(
+    shared: &Shared,
+    replica: &Replica,
+    surveys: &[DirSurvey],
+    mut phrase: Phrase,
+    changes: Option<Changes>,
+) -> Result<Arc<ClusterConfig>, NodeError> {
+    let (printer, is_alone) = (&shared.printer, shared.root.is_none());
+    // The other members may start later, unless this one has heard from them.
+    let is_in_background = is_alone && !phrase.is_open();
+    let (config, changes) = match phrase
+        .settle(&shared.config, replica, surveys, printer)
+        .await?
+    {
+        Some((config, changes)) => (Arc::new(config), changes),
+        None => (Arc::clone(&shared.config), changes),
+    };
+    let paths = surveys.iter().map(|survey| survey.path.clone()).collect();
+    let (replica, printer) = (replica.clone(), printer.clone());
+    let applying = Box::pin(async move {
+        if let Some(changes) = changes {
+            changes.apply(replica.clone(), paths, printer).await;
+        }
+        phrase.share(replica, is_in_background).await;
+    });
+    if is_in_background {
+        tokio::spawn(applying);
+    } else {
+        applying.await;
+    }
+    Ok(config)
 }
 
 /// Locks the members' directories and binds their sockets. A backup is restored into the directories.
@@ -204,11 +260,11 @@ async fn start_members(
 }
 
 /// Awaits `initialization` with interval mining paused. Fails if the first member stops.
-async fn while_initializing(
+async fn while_initializing<T>(
     shared: &Shared,
     members: &[Member],
-    initialization: impl Future<Output = Result<(), NodeError>>,
-) -> Result<(), NodeError> {
+    initialization: impl Future<Output = Result<T, NodeError>>,
+) -> Result<T, NodeError> {
     let watch = async {
         tokio::time::sleep(SILENT_START).await;
         let is_alone = shared.root.is_none();
@@ -225,10 +281,10 @@ async fn while_initializing(
         }
     };
     set_initializing(true);
-    tokio::select! {
+    let initialized = tokio::select! {
         result = initialization => result?,
         Some(error) = watch => return Err(error),
-    }
+    };
     set_initializing(false);
-    Ok(())
+    Ok(initialized)
 }

@@ -166,7 +166,20 @@ pub(in crate::node) fn keep_earlier_reading(config: &mut ClusterConfig, made: &C
             || (difference(made, asked).is_some() && difference(made, earlier).is_none())
     };
     let earlier = earlier_reading(asked).filter(|_| !made.genesis.system_contracts);
-    if let Some(earlier) = earlier.filter(is_earlier).cloned() {
+    if let Some(mut earlier) = earlier.filter(is_earlier).cloned() {
+        // The chain's random mnemonic may have replaced the accounts since the file was read.
+        for account in asked
+            .accounts
+            .iter()
+            .filter(|account| !earlier.accounts.contains(account))
+        {
+            let funded = asked.genesis.alloc.get(&account.address).cloned();
+            earlier
+                .genesis
+                .alloc
+                .extend(funded.map(|funded| (account.address, funded)));
+        }
+        earlier.accounts.clone_from(&asked.accounts);
         config.chain = earlier;
     }
 }

@@ -6,6 +6,7 @@
 
 mod chain;
 
+use super::usage::Usage;
 use praline_replica::api::Backend;
 use prometheus_client::{
     collector::Collector,
@@ -51,6 +52,7 @@ impl Metrics {
     pub(crate) fn new(
         names: impl Iterator<Item = &'static str>,
         backend: Arc<dyn Backend>,
+        usage: Arc<Usage>,
         more: Vec<Box<dyn Collector>>,
     ) -> Self {
         let mut registry = Registry::with_prefix("praline");
@@ -78,6 +80,7 @@ impl Metrics {
             seconds,
         );
         registry.register_collector(Box::new(chain::ChainCollector(backend)));
+        registry.register_collector(Box::new(chain::UsageCollector(usage)));
         for collector in more {
             registry.register_collector(collector);
         }

@@ -8,3 +8,4 @@ pub(crate) mod printer;
 pub(crate) mod printing;
 pub(crate) mod request_log;
 mod seen;
+pub(crate) mod usage;

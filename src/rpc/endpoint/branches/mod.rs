@@ -191,6 +191,13 @@ impl Branches {
         drop(expired);
     }
 
+    /// Counts the branches and their memory.
+    #[cfg(feature = "server")]
+    pub(crate) fn usage(&self) -> crate::context::report::usage::BranchUsage {
+        let (count, bytes) = (self.by_name.lock().len(), self.memory.used());
+        crate::context::report::usage::BranchUsage { count, bytes }
+    }
+
     /// Maps each branch with `read`, in name order. This does not reset their idle time.
     pub(crate) fn map<T>(&self, read: impl Fn(&str, &Origin, &Arc<Context>) -> T) -> Vec<T> {
         let by_name = self.by_name.lock();

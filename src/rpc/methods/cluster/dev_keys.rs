@@ -14,15 +14,16 @@ pub(super) const METHODS: &[Method] = methods![
 
 /// Returns the dev accounts as `[{address, privateKey}]`, in order.
 async fn dev_keys(chain: Arc<Chain>) -> RpcResult {
+    // The config may lack the key of a genesis account.
+    let mut accounts = chain.spec().accounts.clone();
+    accounts.retain(|account| !account.key.is_zero());
+    // A chain of separate processes begins without the accounts of its random mnemonic.
+    let mut random = chain.random_accounts().to_vec();
+    random.retain(|account| chain.has_account(account.address) && !accounts.contains(account));
+    accounts.append(&mut random);
     Ok(Json::build(|out| {
         List::write(out, |list| {
-            // The config may lack the key of a genesis account.
-            for account in chain
-                .spec()
-                .accounts
-                .iter()
-                .filter(|account| !account.key.is_zero())
-            {
+            for account in &accounts {
                 Object::write(list.next(), |o| {
                     o.data("address", account.address);
                     o.data("privateKey", account.key);

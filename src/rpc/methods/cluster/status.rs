@@ -6,6 +6,7 @@ use crate::{
     context::{
         Context,
         call::{Call, RpcResult, is_pending},
+        report::usage::{Usage, first_block},
     },
     methods::{
         dev::outcome::unexpected,
@@ -83,7 +84,27 @@ pub(crate) fn status_json(context: &Context) -> Json {
             None => o.null("reason"),
         }
         super::faults::own(o, "faults", context.node.faults.as_deref());
+        o.number("firstBlock", first_block(&*context.backend));
+        o.number("snapshots", chain.snapshot_count());
+        usage_fields(o, &context.node.usage);
     })
+}
+
+fn usage_fields(o: &mut Object<'_>, usage: &Usage) {
+    let branches = usage.branches();
+    o.number("branches", branches.count);
+    o.number("branchBytes", branches.bytes);
+    let Some(disk) = usage.disk() else {
+        return o.null("disk");
+    };
+    o.object("disk", |o| {
+        o.number("usedBytes", disk.used_bytes);
+        match disk.free_bytes {
+            Some(bytes) => o.number("freeBytes", bytes),
+            None => o.null("freeBytes"),
+        }
+        o.bool("isLow", disk.is_low);
+    });
 }
 
 /// Returns whether this node votes. A late or new node first recovers the log from the leader.

@@ -12,7 +12,7 @@ use crate::{
         params::{Number, Slot, Word},
     },
 };
-use alloy::primitives::{Address, B256, Bytes, U256, keccak256};
+use alloy::primitives::{Address, B256, Bytes, U256};
 use praline_chain::{
     Chain,
     command::{Cheat, Outcome},
@@ -270,13 +270,10 @@ async fn node_info(call: Call) -> RpcResult {
     }))
 }
 
-/// Identifies a chain's history. The id is equal on all nodes and across restarts, and differs for each cluster and
-/// after each reset. Hardhat Ignition discards its journal when the id changes.
+/// Identifies a chain's history. Hardhat Ignition discards its journal when the id changes.
 fn instance_id(call: &Call, chain: &Chain) -> B256 {
     let cluster = call.backend.cluster_id().unwrap_or_default();
-    let reset = chain.startup().last_reset.to_be_bytes();
-    let branch = call.branch_started.as_nanos().to_be_bytes();
-    keccak256([&cluster[..], &chain.genesis_hash()[..], &reset, &branch].concat())
+    chain.instance_id(cluster, call.branch_started.as_nanos())
 }
 
 /// Returns the union of anvil's and Hardhat's metadata fields.

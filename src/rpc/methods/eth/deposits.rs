@@ -98,11 +98,12 @@ pub(super) async fn check(call: &Call, deposit: &SignedTransaction) -> Result<()
         return Err(TransactionError::TypeNotSupported(DEPOSIT_TYPE).into());
     }
     // A deposit mints ether without a signature, so it counts as a cheat.
-    if call.check_access_for(call.method, Access::Cheat).is_err() {
+    if !call.node.policy.cheats {
         return Err(RpcError::unauthorized(
             "a deposit is a cheat, and this node runs with `--no-cheats`",
         ));
     }
+    call.check_access_for("a deposit", Access::Cheat)?;
     if view.transaction(*deposit.hash())?.is_some() {
         return Err(Rejection::AlreadyKnown.into());
     }

@@ -36,7 +36,7 @@ pub(super) const METHODS: &[Method] = methods![
     sign secret "personal_sign" => personal_sign;
     read "personal_ecRecover" => ec_recover;
     sign "eth_signTypedData_v4" | "eth_signTypedData_v3" | "eth_signTypedData" => sign_typed_data;
-    sign "eth_signTransaction" => sign_transaction;
+    sign secret "eth_signTransaction" => sign_transaction;
     sign secret "personal_signTransaction" => sign_transaction;
     read "eth_fillTransaction" => fill_transaction;
 ];

@@ -38,8 +38,12 @@ pub(super) async fn admit(
     let context = shared.main();
     // The page at `/t/TOKEN` finds its scripts at `/t/page/…`.
     let is_asset = shared.page && page::asset(request.uri().path()).is_some();
-    let is_in_path = request.uri().path().starts_with(token::PATH);
-    let secret = if is_asset { None } else { token::take(request) };
+    let is_in_path = token::is_in_path(request.uri().path(), shared.endpoint.as_deref());
+    let secret = if is_asset {
+        None
+    } else {
+        token::take(request, is_in_path)
+    };
     let is_probe = is_asset || [HEALTH, READY].contains(&request.uri().path());
     let is_public = match *request.method() {
         // A browser sends no credentials with a preflight.

@@ -94,9 +94,9 @@ pub(super) async fn respond(
     let chain = chain.map_err(|error| (StatusCode::SERVICE_UNAVAILABLE, error.to_string()))?;
     let archive = Arc::clone(context.backend.archive());
     let limit = context.node.limits.send;
-    let made =
-        tokio::task::spawn_blocking(move || backup::backup(&archive, chain.configured_spec()))
-            .await;
+    let cluster = Some(context.backend.cluster_id().unwrap_or_default());
+    let make = move || backup::backup_of_cluster(&archive, chain.configured_spec(), cluster);
+    let made = tokio::task::spawn_blocking(make).await;
     let internal = |error: String| (StatusCode::INTERNAL_SERVER_ERROR, error);
     let source = made
         .map_err(|error| internal(error.to_string()))?

@@ -17,8 +17,15 @@ use http_body_util::{BodyExt as _, LengthLimitError, Limited};
 use hyper::{
     Request, Response, StatusCode,
     body::{Body as _, Bytes, Incoming},
+    header::{CONNECTION, HeaderValue},
 };
+use std::time::Duration;
 use tokio::time::timeout;
+
+/// The time for which the rest of a refused body is read.
+const DISCARD_LIMIT: Duration = Duration::from_secs(10);
+/// The pause in such a body after which its connection is closed.
+const DISCARD_PAUSE_MAX: Duration = Duration::from_millis(500);
 
 /// Responds to a JSON-RPC message.
 pub(super) async fn respond(
@@ -65,20 +72,15 @@ type ReservedBody = (Vec<u8>, Room);
 
 /// Reads a complete body into `memory`, or returns the error response.
 async fn read_body(
-    body: Incoming,
+    mut body: Incoming,
     memory: &incoming::Incoming,
     limits: &Limits,
 ) -> Result<ReservedBody, Response<Parts>> {
     let limit = limits.request_bytes;
-    match timeout(limits.idle, receive(body, limit, memory)).await {
+    let received = timeout(limits.idle, receive(&mut body, limit, memory)).await;
+    match received {
         Ok(Ok(whole)) => Ok(whole),
-        Ok(Err(Unread::TooLarge)) => Err(plain(
-            StatusCode::PAYLOAD_TOO_LARGE,
-            Bytes::from(format!(
-                "The request is larger than {limit} bytes (`server.request_bytes_max`).\n"
-            )),
-            Some(TEXT),
-        )),
+        Ok(Err(Unread::TooLarge)) => Err(too_large(body, limit)),
         Ok(Err(Unread::Broken)) => Err(text(
             StatusCode::BAD_REQUEST,
             "The body could not be read.\n",
@@ -94,9 +96,23 @@ async fn read_body(
     }
 }
 
+/// Refuses a body, and discards its rest for a while. Many clients read only after they have sent everything, and would
+/// see a broken pipe instead of the response.
+fn too_large(mut body: Incoming, limit: usize) -> Response<Parts> {
+    tokio::spawn(timeout(DISCARD_LIMIT, async move {
+        while let Ok(Some(Ok(_))) = timeout(DISCARD_PAUSE_MAX, body.frame()).await {}
+    }));
+    let message =
+        format!("The request is larger than {limit} bytes (`server.request_bytes_max`).\n");
+    let mut response = plain(StatusCode::PAYLOAD_TOO_LARGE, message.into(), Some(TEXT));
+    let close = HeaderValue::from_static("close");
+    response.headers_mut().insert(CONNECTION, close);
+    response
+}
+
 /// Reads a body, and waits for its memory.
 async fn receive(
-    body: Incoming,
+    body: &mut Incoming,
     limit: usize,
     memory: &incoming::Incoming,
 ) -> Result<ReservedBody, Unread> {

@@ -75,14 +75,24 @@ pub(crate) fn caller(
 /// Returns the URL to which a request was sent, without its path. A proxy may have terminated TLS.
 fn server_url(headers: &HeaderMap) -> Option<Arc<str>> {
     let host = headers.get(header::HOST)?.to_str().ok()?;
-    let is_secure = headers
-        .get("x-forwarded-proto")
-        .is_some_and(|value| value == "https");
-    Some(
-        [if is_secure { "https://" } else { "http://" }, host]
-            .concat()
-            .into(),
-    )
+    let scheme = if is_secure(headers) { "https" } else { "http" };
+    Some(format!("{scheme}://{host}").into())
+}
+
+/// Returns whether a proxy says that its client used TLS. Of several proxies, the first one has met the client.
+fn is_secure(headers: &HeaderMap) -> bool {
+    let first = |name: &str| headers.get(name)?.to_str().ok()?.split(',').next();
+    // RFC 7239: `for=192.0.2.1;proto=https`.
+    let pairs = first("forwarded").unwrap_or_default().split(';');
+    let pairs = pairs.filter_map(|pair| pair.trim().split_once('='));
+    let forwarded = pairs.filter(|(name, _)| name.eq_ignore_ascii_case("proto"));
+    let mut schemes = forwarded
+        .map(|(_, scheme)| scheme)
+        .chain(first("x-forwarded-proto"));
+    schemes.any(|scheme| {
+        let scheme = scheme.trim().trim_matches('"');
+        scheme.eq_ignore_ascii_case("https") || scheme.eq_ignore_ascii_case("wss")
+    })
 }
 
 /// The files that Docker and Podman create in containers.

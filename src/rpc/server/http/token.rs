@@ -41,11 +41,21 @@ impl Denied {
     }
 }
 
+/// Returns whether a path begins with a token. The path of `--rpc-endpoint` may begin with `/t`, too.
+pub(super) fn is_in_path(path: &str, endpoint: Option<&str>) -> bool {
+    let rest = endpoint.and_then(|own| path.strip_prefix(own.trim_end_matches('/')));
+    let is_of_endpoint = rest.is_some_and(|rest| {
+        let below = rest.strip_prefix('/');
+        rest.is_empty() || below.is_some_and(|below| !below.starts_with(PREFIX))
+    });
+    path.starts_with(PATH) && !is_of_endpoint
+}
+
 /// Removes the token from a request, and returns it. A token in the path takes precedence over the header, which may be
 /// meant for a proxy.
-pub(crate) fn take<B>(request: &mut Request<B>) -> Option<String> {
+pub(crate) fn take<B>(request: &mut Request<B>, is_in_path: bool) -> Option<String> {
     let header = request.headers_mut().remove(header::AUTHORIZATION);
-    if let Some((secret, rest)) = split_path(request.uri()) {
+    if is_in_path && let Some((secret, rest)) = split_path(request.uri()) {
         *request.uri_mut() = rest;
         return Some(secret);
     }

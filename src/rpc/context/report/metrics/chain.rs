@@ -1,5 +1,6 @@
 //! Reads the metrics of the chain, the pool and the cluster at scrape time.
 
+use crate::context::report::usage::{Usage, first_block};
 use praline_replica::api::{Backend, ClusterStatus};
 use praline_types::Role;
 use prometheus_client::{
@@ -74,8 +75,55 @@ impl Collector for ChainCollector {
         ] {
             gauge(&mut encoder, name, help, value)?;
         }
+        let first = number(first_block(&*self.0));
+        gauge(
+            &mut encoder,
+            "chain_first_block",
+            "The number of the first kept block",
+            first,
+        )?;
+        let snapshots = count(chain.snapshot_count());
+        gauge(
+            &mut encoder,
+            "chain_snapshots",
+            "Snapshots to which the chain can revert",
+            snapshots,
+        )?;
         roles(&mut encoder, &status)?;
         members(&mut encoder, &status)
+    }
+}
+
+/// Collects what a node uses beside its chain.
+#[derive(Debug)]
+pub(super) struct UsageCollector(pub(super) Arc<Usage>);
+
+impl Collector for UsageCollector {
+    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
+        let (disk, branches) = (self.0.disk(), self.0.branches());
+        let used = disk.map(|disk| number(disk.used_bytes));
+        let free = disk.and_then(|disk| disk.free_bytes).map(number);
+        let is_low = disk.map(|disk| i64::from(disk.is_low));
+        for (name, help, value) in [
+            (
+                "branches",
+                "The branches of this node",
+                Some(count(branches.count)),
+            ),
+            (
+                "branch_bytes",
+                "The memory of all branches",
+                Some(count(branches.bytes)),
+            ),
+            ("disk_used_bytes", "The size of the data directory", used),
+            ("disk_free_bytes", "The room on its file system", free),
+            ("disk_low", "1 if the node warns of too little room", is_low),
+        ] {
+            if let Some(value) = value {
+                gauge(&mut encoder, name, help, value)?;
+            }
+        }
+        Ok(())
     }
 }
 

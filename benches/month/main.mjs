@@ -1,0 +1,199 @@
+// Lives through a month of a team's chain as fast as it goes, prints Markdown tables, and fails if a floor is missed.
+//
+//   PRALINE=PROGRAM node benches/month/main.mjs [--days 30] [--blocks 86400] [--idle-seconds 120] [--no-anvil] [--short]
+//
+// Three processes keep a day of history, and build each block. A day has transactions, reverts, snapshots that are dropped a day
+// later, branches that are forgotten, and a `kill -9` under load; the members take turns. Figures are those of the largest member.
+//
+// `--short` is a test of some seconds. It judges bytes on disk and counts, and only prints times and memory.
+
+import { appendFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { startAlone, startAnvil, startCluster, until } from './processes.mjs';
+import { Team } from './team.mjs';
+
+/** @typedef {import('./processes.mjs').Server} Server */
+
+/** The floor: how many times as much the last day may take as the base day, and a node beside idle branches as one without. */
+const RATIO_MAX = 1.2;
+const BASE_DAY = 3;
+const IDLE_BRANCHES = 100;
+/** The transfers around a kill. */
+const RACING = 10;
+/** The time in which a node writes its chain's file, with a margin. */
+const FLUSH_MS = 1200;
+
+const text = /** @type {const} */ ({ type: 'string' });
+const flag = /** @type {const} */ ({ type: 'boolean' });
+const { values } = parseArgs({ options: { days: text, blocks: text, 'idle-seconds': text, 'no-anvil': flag, short: flag } });
+const form = values.short
+  ? { days: 6, blocks: 600, idleSeconds: 12, parts: 3, transfers: 5, restarts: 1 }
+  : { days: 30, blocks: 86_400, idleSeconds: 120, parts: 24, transfers: 201, restarts: 5 };
+const days = Number(values.days ?? form.days);
+const blocks = Number(values.blocks ?? form.blocks);
+const idleSeconds = Number(values['idle-seconds'] ?? form.idleSeconds);
+if (![days, blocks, idleSeconds].every(Number.isSafeInteger) || days <= BASE_DAY || blocks < 300 || idleSeconds < 1) {
+  console.error(`--days is above ${BASE_DAY}, --blocks at least 300, and --idle-seconds at least 1`);
+  process.exit(2);
+}
+
+const median = (/** @type {number[]} */ list) => list.toSorted((one, other) => one - other)[Math.floor(list.length / 2)];
+const shown = (/** @type {number} */ number) => (number >= 100 ? Math.round(number).toLocaleString('en') : `${Number(number.toPrecision(3))}`);
+const mib = (/** @type {number} */ bytes) => bytes / 2 ** 20;
+const row = (/** @type {(string | number)[]} */ cells) => console.log(`| ${cells.map((cell) => (typeof cell === 'number' ? shown(cell) : cell)).join(' | ')} |`);
+
+/**
+ * Returns the median of a time that is measured several times in a row.
+ * @param {number} count
+ * @param {() => Promise<number>} measure
+ */
+async function medianOf(count, measure) {
+  const samples = [];
+  while (samples.length < count) samples.push(await measure());
+  return median(samples);
+}
+
+/**
+ * Kills a member while a team writes, and returns the milliseconds from its start until it serves the newest block.
+ * @param {Team} team
+ * @param {Server} victim
+ * @param {Server} survivor
+ */
+async function crash(team, victim, survivor) {
+  await team.pay(victim);
+  const writing = medianOf(RACING - 1, () => team.pay(survivor));
+  await victim.kill();
+  await writing;
+  const began = performance.now();
+  await victim.start();
+  return performance.now() - began;
+}
+
+/** Returns anvil's memory on each day of the same work, without branches and kills. */
+async function anvilMemory() {
+  const [anvil, team] = [await startAnvil(blocks), new Team()];
+  /** @type {number[]} */
+  const memory = [];
+  await team.begin(anvil);
+  while (memory.length < days) {
+    for (let part = 0; part < form.parts; part += 1) await team.work(anvil, Math.floor(blocks / form.parts));
+    await medianOf(form.transfers, () => team.pay(anvil));
+    memory.push(mib(anvil.memoryBytes()));
+  }
+  await anvil.kill();
+  return memory;
+}
+
+/**
+ * Lives through one day, and returns its figures.
+ * @param {Server[]} members
+ * @param {Team} team
+ * @param {number} day
+ */
+async function live(members, team, day) {
+  const [victim, survivor] = [members[day % 3], members[(day + 1) % 3]];
+  const snapshots = [];
+  for (let part = 0; part < form.parts; part += 1) {
+    // The branch ends with its node.
+    await victim.call('branch_create', { ttl: 0 });
+    snapshots.push(await team.work(members[part % 3], Math.floor(blocks / form.parts)));
+  }
+  await survivor.call('evm_dropSnapshot', snapshots[0], { before: true });
+  await sleep(FLUSH_MS);
+  const largest = (/** @type {(member: Server) => number} */ figure) => Math.max(...members.map(figure));
+  const memory = mib(largest((member) => member.memoryBytes()));
+  const transfer = await medianOf(form.transfers, () => team.pay(survivor));
+  const restarts = day === BASE_DAY || day === days ? form.restarts : 1;
+  const restart = await medianOf(restarts, () => crash(team, victim, survivor));
+  const lost = await team.lost(members, RACING * restarts);
+  const statuses = await Promise.all(members.map((member) => member.call('cluster_status')));
+  return {
+    disk: mib(largest((member) => member.diskBytes())),
+    file: mib(largest((member) => member.diskBytes('chain.redb'))),
+    kept: Math.max(...statuses.map((status) => status.head.number - status.firstBlock + 1)),
+    snapshots: statuses[0].snapshots,
+    memory,
+    restart,
+    transfer,
+    lost,
+  };
+}
+
+/** @param {number[]} anvil Its memory on each day, if it was measured. */
+async function month(anvil) {
+  // The log has an entry for each block. It must reach its bound before the base day, also if a day is short.
+  const [members, team] = [await startCluster(blocks, Math.min(16_000, Math.floor(blocks / 5))), new Team()];
+  await team.begin(members[0]);
+  row(['day', 'disk, MiB', 'of it `chain.redb`', 'kept blocks', 'memory, MiB', "anvil's", 'restart, ms', 'transfer, ms']);
+  row(Array(8).fill('--:'));
+  const all = [];
+  for (let day = 1; day <= days; day += 1) {
+    const figures = await live(members, team, day);
+    row([day, figures.disk, figures.file, figures.kept, figures.memory, anvil[day - 1] ?? '–', figures.restart, figures.transfer]);
+    all.push(figures);
+  }
+  await Promise.all(members.map((member) => member.kill()));
+  return { all, sent: team.sent };
+}
+
+/**
+ * Returns the bytes by which the chain's file grows for each block that is mined by the clock.
+ * @param {number} branches
+ */
+async function growthBeside(branches) {
+  const node = await startAlone(['--block-time', '0.05']);
+  for (let made = 0; made < branches; made += 1) await node.call('branch_create', { ttl: 0 });
+  const after = async (/** @type {number} */ seconds) => {
+    const wanted = (await node.head()) + 20 * seconds;
+    await sleep(1000 * seconds);
+    await until('the blocks are mined', async () => (await node.head()) >= wanted);
+    return [node.diskBytes('chain.redb'), await node.head()];
+  };
+  // The first writes allocate the pages that later ones reuse.
+  const [[bytes, head], [laterBytes, laterHead]] = [await after(3), await after(idleSeconds)];
+  await node.kill();
+  return (laterBytes - bytes) / (laterHead - head);
+}
+
+const anvil = values.short || values['no-anvil'] ? [] : await anvilMemory();
+const growths = () => Promise.all([growthBeside(0), growthBeside(IDLE_BRANCHES)]);
+// Only the short form may disturb its own times.
+const [{ all, sent }, early] = await Promise.all([month(anvil), values.short ? growths() : undefined]);
+const [without, beside] = early ?? (await growths());
+
+const [base, last] = [all[BASE_DAY - 1], all[days - 1]];
+/** @type {[string, number, number][]} */
+const timed = [
+  ['memory, MiB', base.memory, last.memory],
+  ['restart, ms', base.restart, last.restart],
+  ['transfer, ms', base.transfer, last.transfer],
+];
+/** @type {[string, number, number][]} */
+const floors = [
+  ['disk, MiB', base.disk, last.disk],
+  ['`chain.redb`, MiB', base.file, last.file],
+  ['kept blocks', base.kept, last.kept],
+  ['snapshots', base.snapshots, last.snapshots],
+  ...(values.short ? [] : timed),
+  [`bytes a block without, and beside ${IDLE_BRANCHES} idle branches`, without, beside],
+];
+console.log();
+row(['floor', `day ${BASE_DAY}`, `day ${days}`, 'ratio', 'at most']);
+row(['---', '--:', '--:', '--:', '--:']);
+const results = floors.map(([name, before, after]) => {
+  const holds = after <= RATIO_MAX * before;
+  row([name, before, after, (after / before).toFixed(2), `${RATIO_MAX}${holds ? '' : ', **missed**'}`]);
+  return holds;
+});
+const lost = all.reduce((sum, day) => sum + day.lost, 0);
+row([`lost or doubled, of ${shown(sent)} acknowledged writes`, '', lost, '', lost === 0 ? '0' : '0, **missed**']);
+results.push(lost === 0);
+if (anvil.length > 0) {
+  const better = all.filter((day, index) => day.memory < anvil[index]).length;
+  console.log(`\nThe aim: a member has less memory than anvil on ${better} of ${days} days.`);
+}
+
+const missed = results.filter((holds) => !holds).length;
+if (process.env.PRALINE_COUNTS) appendFileSync(process.env.PRALINE_COUNTS, `month ${results.length - missed} ${missed} 0\n`);
+process.exit(missed > 0 ? 1 : 0);

@@ -1,0 +1,159 @@
+//! Tests what a team's clients meet at a shared node: TLS, proxies, paths, and the limits of a request.
+
+use crate::harness::{Connection, Ended, Program, assert_refused, node_at, run, single, tls};
+use serde_json::json;
+use std::path::Path;
+use tokio::{
+    io::{AsyncReadExt as _, AsyncWriteExt as _},
+    net::TcpStream,
+};
+
+async fn new_token(port: &str, role: &str) -> String {
+    let params = json!([{"name": role, "role": role}]);
+    let created = node_at(port).ask("cluster_createToken", params).await;
+    created["token"].as_str().unwrap().to_owned()
+}
+
+async fn run_trusting(dir: &Path, line: &str) -> Ended {
+    let trusted = [("SSL_CERT_FILE", tls::CERTIFICATE)];
+    Program::start_with(dir, line.split(' '), &trusted)
+        .ended()
+        .await
+}
+
+/// Sends a whole request before it reads the response.
+async fn post(port: &str, path: &str, headers: &str, body: &str) -> String {
+    let mut stream = TcpStream::connect(format!("127.0.0.1:{port}"))
+        .await
+        .unwrap();
+    let length = body.len();
+    let request = format!(
+        "POST {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n{headers}Content-Length: {length}\r\n\r\n{body}"
+    );
+    stream.write_all(request.as_bytes()).await.unwrap();
+    let mut response = Vec::new();
+    // The server may reset a connection with unread bytes, after its response.
+    let _ = stream.read_to_end(&mut response).await;
+    String::from_utf8(response).unwrap()
+}
+
+#[tokio::test]
+async fn every_command_takes_https_and_prints_no_token() {
+    let (_program, dir, port) = single(&[], &[]).await;
+    let (dir, token) = (dir.path(), new_token(&port, "admin").await);
+    node_at(&port).ask("evm_mine", json!([])).await;
+    let front = tls::encrypted(port.parse().unwrap()).await;
+    let url = format!("https://localhost:{front}/t/{token}");
+    let hidden = |ended: &Ended| {
+        let printed = format!("{}{}", ended.stdout, ended.stderr);
+        assert!(!printed.contains(&token[..24]), "{printed}");
+    };
+    for command in [
+        "status",
+        "status --json",
+        "token list",
+        "member list",
+        "backup b",
+        "export e",
+        "import e",
+    ] {
+        let ended = run_trusting(dir, &format!("{command} --url {url}")).await;
+        assert!(ended.status.success(), "{command}: {}", ended.stderr);
+        hidden(&ended);
+    }
+    for (line, words) in [
+        (
+            format!("fork export f --url {url}"),
+            "forks no live network",
+        ),
+        (format!("status {url}"), "unexpected argument"),
+        (format!("status --json --url ws{url}"), "no node responds"),
+        (format!("backup c --url {url}0"), "401"),
+    ] {
+        let ended = run_trusting(dir, &line).await;
+        assert!(
+            !ended.status.success() && ended.stderr.contains(words),
+            "{line}: {}",
+            ended.stderr
+        );
+        hidden(&ended);
+    }
+    let untrusted = run(dir, ["token", "list", "--url", &url]).await;
+    assert_refused(&untrusted, 1, &["certificate", "SSL_CERT_FILE"]);
+    hidden(&untrusted);
+}
+
+#[tokio::test]
+async fn urls_have_the_scheme_that_a_proxy_names() {
+    let (_program, _dir, port) = single(&[], &[]).await;
+    for (header, scheme) in [
+        (
+            "Forwarded: for=192.0.2.1; Proto=\"https\", proto=http",
+            "https",
+        ),
+        ("X-Forwarded-Proto: https, http", "https"),
+        ("X-Forwarded-Proto: HTTPS", "https"),
+        ("X-Forwarded-Proto: http, https", "http"),
+        ("Forwarded: for=192.0.2.1", "http"),
+    ] {
+        let create = r#"{"id":1,"method":"branch_create"}"#;
+        let response = post(&port, "/", &format!("{header}\r\n"), create).await;
+        assert!(
+            response.contains(&format!("\"{scheme}://localhost/branch/")),
+            "{header}: {response}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn an_endpoint_may_look_like_the_path_of_a_token() {
+    let (_program, _dir, port) = single(&["--rpc-endpoint", "/t/secret"], &[]).await;
+    let create = r#"{"id":1,"method":"cluster_createToken","params":[{"name":"a","role":"read"}]}"#;
+    let response = post(&port, "/t/secret", "", create).await;
+    let token = response
+        .split('"')
+        .find(|word| word.starts_with("praline_"))
+        .unwrap();
+    let mine = r#"{"id":1,"method":"evm_mine"}"#;
+    for (path, expected) in [
+        ("/t/secret", "\"result\""),
+        (&format!("/t/{token}/t/secret"), "which this token lacks"),
+        ("/t/secrets", "401"),
+    ] {
+        let response = post(&port, path, "", mine).await;
+        assert!(response.contains(expected), "{path}: {response}");
+    }
+}
+
+#[tokio::test]
+async fn a_request_above_a_limit_gets_its_status() {
+    let (_program, _dir, port) = single(&[], &[]).await;
+    for (bytes, status) in [(65_000, "200"), (66_000, "431")] {
+        let header = format!("X-Long: {}\r\n", "a".repeat(bytes));
+        let response = post(&port, "/", &header, r#"{"id":1,"method":"eth_chainId"}"#).await;
+        assert!(
+            response.starts_with(&format!("HTTP/1.1 {status}")),
+            "{response}"
+        );
+    }
+    let response = post(&port, "/", "", &" ".repeat(51 << 20)).await;
+    assert!(response.starts_with("HTTP/1.1 413"), "{response}");
+}
+
+#[tokio::test]
+async fn a_deposit_names_the_role_that_it_needs() {
+    let (_program, _dir, port) = single(&["--optimism"], &[]).await;
+    let path = format!("/t/{}", new_token(&port, "send").await);
+    let (hash, address) = ("11".repeat(32), "22".repeat(20));
+    let deposit = format!("0x7ef852a0{hash}94{address}94{address}80808252088080");
+    let sender = Connection::open(node_at(&port).rpc).await.unwrap();
+    let refusal = sender
+        .at(path)
+        .call("eth_sendRawTransaction", json!([deposit]))
+        .await;
+    let refusal = refusal.unwrap_err().to_string();
+    assert!(
+        refusal.contains("a deposit needs the role `cheat`"),
+        "{refusal}"
+    );
+}
