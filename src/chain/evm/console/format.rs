@@ -3,7 +3,7 @@
 //! The functions are those of Hardhat's `console.sol`: `log` with up to four values of `uint256`, `string`, `bool` and
 //! `address`, and one function for each other type. Old versions have `uint` and `int` in their signatures, so each
 //! function has two selectors. If the first value is a string, it is a format (`%s`, `%d`, `%i`, `%o`, `%x`, `%%`) as
-//! in Node's `util.format`.
+//! in Node's `util.format`, with forge-std's `%e` and `%18e`.
 
 use alloy::{
     dyn_abi::{DynSolType, DynSolValue},
@@ -129,10 +129,46 @@ fn fill<'a>(
         {
             rest.next();
             out.push_str(&format_value(value, specifier));
+        } else if let Some((decimals, length)) = exponential(rest.clone())
+            && let Some(value) = values.next()
+        {
+            rest.nth(length - 1);
+            out.push_str(&scaled(value, decimals));
         } else {
             out.push('%');
         }
     }
+}
+
+/// Reads `e` or `18e` after a percent sign. Returns the decimals, up to 255, and the number of characters.
+fn exponential(mut rest: impl Iterator<Item = char> + Clone) -> Option<(Option<u8>, usize)> {
+    let digits: String = rest
+        .clone()
+        .take(3)
+        .take_while(char::is_ascii_digit)
+        .collect();
+    let decimals = (!digits.is_empty()).then(|| digits.parse::<u8>());
+    let decimals = decimals.transpose().ok()?;
+    (rest.nth(digits.len())? == 'e').then_some((decimals, digits.len() + 1))
+}
+
+/// Returns a number divided by a power of ten, or else in scientific notation, without rounding.
+fn scaled(value: &DynSolValue, decimals: Option<u8>) -> String {
+    let (sign, digits) = match value {
+        DynSolValue::Uint(number, _) => ("", number.to_string()),
+        DynSolValue::Int(number, _) if number.is_negative() => {
+            ("-", number.unsigned_abs().to_string())
+        }
+        DynSolValue::Int(number, _) => ("", number.to_string()),
+        _ => return "NaN".to_owned(),
+    };
+    let places = decimals.map_or(digits.len() - 1, usize::from);
+    let digits = format!("{digits:0>width$}", width = places + 1);
+    let (whole, fraction) = digits.split_at(digits.len() - places);
+    let fraction = fraction.trim_end_matches('0');
+    let point = if fraction.is_empty() { "" } else { "." };
+    let exponent = decimals.map_or_else(|| format!("e{places}"), |_| String::new());
+    format!("{sign}{whole}{point}{fraction}{exponent}")
 }
 
 fn format_value(value: &DynSolValue, specifier: char) -> String {

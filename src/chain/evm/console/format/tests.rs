@@ -90,6 +90,31 @@ fn a_first_string_is_a_format() {
 }
 
 #[test]
+fn numbers_are_scaled_as_forge_std_scales_them() {
+    let cases = [
+        ("%e", 1_230_000_i64, "1.23e6"),
+        ("%e", 0, "0e0"),
+        ("%e wei", -1000, "-1e3 wei"),
+        ("%18e ETH", 1_500_000_000_000_000_000, "1.5 ETH"),
+        ("%18e", -25, "-0.000000000000000025"),
+        ("%2e", 300, "3"),
+        ("%0e", 7, "7"),
+        ("%18x", 7, "%18x 7"),
+        ("%99999e", 7, "%99999e 7"),
+    ];
+    for (format, value, wanted) in cases {
+        let value = V::Int(I256::try_from(value).unwrap(), 256);
+        let line = said("log(string,int256)", vec![text(format), value]);
+        assert_eq!(line.as_deref(), Some(wanted), "{format}");
+    }
+    let line = said(
+        "log(string,uint256,string)",
+        vec![text("%6e %e"), number(2_500_000), text("x")],
+    );
+    assert_eq!(line.as_deref(), Some("2.5 NaN"));
+}
+
+#[test]
 fn other_calls_are_not_printed_as_console_lines() {
     assert_eq!(format_call(&[]), None);
     assert_eq!(format_call(&[1, 2, 3, 4]), None);
