@@ -437,6 +437,19 @@ async fn an_impersonated_signature_authorizes() {
     let options = json!([hash, {"tracer": "prestateTracer", "tracerConfig": {"diffMode": true}}]);
     let diff = servers.call(1, "debug_traceTransaction", options).await;
     assert_eq!(diff["post"][authority]["nonce"], 1);
+    // go-ethereum#34675: the removal of the delegation is a change, too.
+    let removal = json!([{
+        "from": servers.account(0), "to": EMPTY_ACCOUNT,
+        "authorizationList": [{
+            "chainId": "0x0", "address": format!("{:#042x}", 0), "nonce": "0x1",
+            "yParity": "0x0", "r": format!("0x{r}"), "s": format!("0x{s}"),
+        }],
+    }]);
+    let hash = servers.call(2, "eth_sendTransaction", removal).await;
+    let options = json!([hash, {"tracer": "prestateTracer", "tracerConfig": {"diffMode": true}}]);
+    let diff = servers.call(1, "debug_traceTransaction", options).await;
+    assert_eq!(diff["pre"][authority]["code"], code);
+    assert_eq!(diff["post"][authority], json!({"code": "0x", "nonce": 2}));
 }
 
 /// The proofs are computed first, then the gas is estimated: two blocking jobs in one call.

@@ -1,14 +1,14 @@
 //! Implements `prestateTracer`: returns the accounts before a transaction, or its changes, with geth's newest options.
 //!
 //! Only responses to `disableCode` and `includeEmpty`, which older releases of geth lack, have hashes of code. All
-//! other responses are equal to those of anvil and of all releases of geth.
+//! other responses are equal to those of anvil and of all releases of geth, but show a removed delegation as the newest do.
 
 use super::{
     super::{database::StateDatabase, overlay_database::DatabaseError},
     TraceError, TraceLimits,
 };
 use alloy::{
-    primitives::{Address, B256, KECCAK256_EMPTY, map::AddressMap},
+    primitives::{Address, B256, Bytes, KECCAK256_EMPTY, map::AddressMap},
     rpc::types::trace::geth::{AccountState, DiffMode, PreStateConfig, PreStateFrame},
 };
 use revm::{
@@ -90,7 +90,18 @@ pub(super) fn json(
             })?;
             Ok(serde_json::to_string(&shown)?)
         }
-        PreStateFrame::Diff(DiffMode { pre, post }) => {
+        PreStateFrame::Diff(DiffMode { pre, mut post }) => {
+            // An authorization may remove a delegation (EIP-7702), which revm-inspectors does not show.
+            for (address, shown) in &mut post {
+                let after = outcome.state.get(address);
+                let had_code = code_hash(&before(*address)?).is_some();
+                if had_code
+                    && !options.disable_code
+                    && after.is_some_and(|account| code_hash(&account.info).is_none())
+                {
+                    shown.code = Some(Bytes::new());
+                }
+            }
             let changed = |address| {
                 let changed = changed_code_hash(&outcome.state, address, &before(address)?);
                 Ok(changed.filter(|_| options.shows_hashes()))
