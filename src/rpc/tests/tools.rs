@@ -279,3 +279,17 @@ async fn tenderlys_cheats_take_lists() {
         .await;
     assert_eq!(block["hash"], hash);
 }
+
+/// The library compares the part before the first slash, unless it knows the chain id.
+#[tokio::test(flavor = "multi_thread")]
+async fn openzeppelins_upgrades_library_sees_a_dev_chain_with_any_chain_id() {
+    let servers = Servers::start().await;
+    for (chain_id, start) in [
+        (31337, "anvil-compatible/praline/"),
+        (4242, "anvil/compatible/praline/"),
+    ] {
+        servers.call(1, "anvil_setChainId", json!([chain_id])).await;
+        let version = servers.call(1, "web3_clientVersion", json!([])).await;
+        assert!(version.as_str().unwrap().starts_with(start), "{version}");
+    }
+}

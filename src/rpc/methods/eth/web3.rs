@@ -12,11 +12,20 @@ pub(super) const METHODS: &[Method] = methods![
     read "web3_sha3" => sha3;
 ];
 
+/// The chain ids by which `@openzeppelin/upgrades-core` knows a dev chain. With any other, the version must have
+/// exactly a dev node's name before its first slash.
+const DEV_CHAIN_IDS: [u64; 2] = [1337, 31337];
+
 /// Returns the node's name and version, after those of the client that it emulates.
 pub(crate) fn version(call: &Call) -> String {
+    let client = call.node.persona().client;
+    let chain_id = call.backend.local().settings().chain_id;
+    let client = match client.split_once('-') {
+        Some(("anvil", rest)) if !DEV_CHAIN_IDS.contains(&chain_id) => format!("anvil/{rest}"),
+        _ => client.to_owned(),
+    };
     format!(
-        "{}/praline/v{}/{}-{}/rust",
-        call.node.persona().client,
+        "{client}/praline/v{}/{}-{}/rust",
         env!("CARGO_PKG_VERSION"),
         std::env::consts::OS,
         std::env::consts::ARCH
