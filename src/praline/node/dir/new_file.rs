@@ -12,11 +12,17 @@ use std::{
     io::{self, BufWriter},
     path::{Path, PathBuf},
     sync::LazyLock,
+    time::Duration,
 };
 
 /// Makes the temporary names of this process. Other processes may write the same file, and process ids are not unique
 /// across containers.
 static NAMES: LazyLock<RandomState> = LazyLock::new(RandomState::new);
+
+/// The extension of a file that is being written.
+const UNFINISHED: &str = "unfinished";
+/// The time within which a writer locks the file that it has created.
+const LOCK_DELAY: Duration = Duration::from_secs(10);
 
 /// A complete file that has not replaced the old one yet. It is removed on drop.
 #[derive(Debug)]
@@ -34,7 +40,10 @@ impl NewFile {
         write: impl FnOnce(&mut BufWriter<File>) -> Result<(), DumpError>,
     ) -> Result<Self, DumpError> {
         let path = temporary_path(target);
-        let temp = TempFile::create(path.with_added_extension("unfinished"), Access::Default)?;
+        remove_leftovers(target);
+        let temp = TempFile::create(path.with_added_extension(UNFINISHED), Access::Default)?;
+        // The lock ends with the process. Where the file system has none, no leftover is removed.
+        let _ = temp.file().try_lock();
         let mut out = BufWriter::new(temp.file().try_clone()?);
         write(&mut out)?;
         let file = out.into_inner().map_err(io::IntoInnerError::into_error)?;
@@ -86,6 +95,7 @@ pub(crate) fn check_target(target: &Path) -> io::Result<()> {
     if target.as_os_str().as_encoded_bytes().ends_with(b"/") {
         return Err(io::ErrorKind::NotADirectory.into());
     }
+    remove_leftovers(target);
     let temporary = temporary_path(target);
     File::create(&temporary)?;
     fs::remove_file(&temporary)?;
@@ -108,6 +118,33 @@ fn temporary_path(target: &Path) -> PathBuf {
     let mut name = target.file_name().unwrap_or_default().to_owned();
     name.push(format!(".part-{:016x}", NAMES.hash_one(target)));
     target.with_file_name(name)
+}
+
+/// Removes the incomplete files that killed processes have left beside `target`.
+fn remove_leftovers(target: &Path) {
+    let name = target.file_name().unwrap_or_default().to_string_lossy();
+    let (prefix, suffix) = (format!("{name}.part-"), format!(".{UNFINISHED}"));
+    let Ok(siblings) = fs::read_dir(target.with_file_name(".")) else {
+        return;
+    };
+    for sibling in siblings.flatten() {
+        let name = sibling.file_name().to_string_lossy().into_owned();
+        let id = name.strip_prefix(&prefix);
+        let id = id.and_then(|rest| rest.strip_suffix(&suffix));
+        let is_ours = id.is_some_and(|id| id.len() == 16 && u64::from_str_radix(id, 16).is_ok());
+        if is_ours && is_abandoned(&sibling.path()).unwrap_or(false) {
+            // A leftover that stays does no harm.
+            let _ = fs::remove_file(sibling.path());
+        }
+    }
+}
+
+/// Returns whether no process writes an incomplete file. A writer locks it before the first byte.
+fn is_abandoned(path: &Path) -> io::Result<bool> {
+    let file = File::open(path)?;
+    let found = file.metadata()?;
+    let age = found.modified()?.elapsed().unwrap_or_default();
+    Ok((found.len() > 0 || age > LOCK_DELAY) && file.try_lock_shared().is_ok())
 }
 
 /// Writes the content of a file to another one, and makes it durable.
@@ -145,6 +182,32 @@ mod tests {
         new(&target).finish(|new| new.put_after(busy)).unwrap();
         assert_eq!(fs::read(&target).unwrap(), b"new");
         assert_eq!(fs::read_dir(&dir).unwrap().count(), 1);
+    }
+
+    #[test]
+    fn leftovers_of_killed_writers_are_removed() {
+        let dir = tempfile::tempdir().unwrap();
+        let target = dir.path().join("chain.json");
+        let [left, complete, foreign] = [
+            "chain.json.part-00000000000000aa.unfinished",
+            "chain.json.part-00000000000000bb",
+            "chain.json.part-mine.unfinished",
+        ]
+        .map(|name| dir.path().join(name));
+        for path in [&left, &complete, &foreign] {
+            fs::write(path, "{").unwrap();
+        }
+        check_target(&target).unwrap();
+        assert!(!left.exists() && complete.exists() && foreign.exists());
+        // A file that is being written stays.
+        let written = NewFile::write(&target, |out| {
+            out.write_all(b"new")?;
+            out.flush()?;
+            remove_leftovers(&target);
+            Ok(())
+        });
+        written.unwrap().finish(NewFile::put).unwrap();
+        assert_eq!(fs::read(&target).unwrap(), b"new");
     }
 
     /// In a container, the user often has no write permission.
