@@ -7,7 +7,7 @@ use super::{
 };
 use crate::protocol::{
     error::RpcError,
-    format::{self, Json},
+    format::{self, Json, List},
     jsonrpc,
     params::LogFilter,
 };
@@ -15,7 +15,7 @@ use alloy::primitives::B256;
 use parking_lot::Mutex;
 use praline_chain::{block::BlockRecord, transaction::SignedTransaction};
 use praline_replica::api::ChainEvent;
-use std::{fmt::Debug, sync::Arc};
+use std::{collections::BTreeSet, fmt::Debug, sync::Arc};
 
 /// The topic of a subscription.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -24,6 +24,8 @@ pub(crate) enum Topic {
     Heads,
     /// New logs, and the logs of removed blocks.
     Logs(LogFilter),
+    /// The receipts of new blocks: those of the transactions with these hashes, or all if there are none.
+    Receipts(BTreeSet<B256>),
     /// Hashes of new transactions.
     TransactionHashes,
     /// New transactions in full.
@@ -50,6 +52,8 @@ impl Topic {
     pub(crate) fn bytes(&self) -> usize {
         match self {
             Self::Logs(filter) => filter.bytes(),
+            // The nodes of a tree are at least half full.
+            Self::Receipts(hashes) => 2 * size_of::<B256>() * hashes.len(),
             _ => 0,
         }
     }
@@ -182,6 +186,8 @@ impl Subscription {
                 let blocks = blocks.iter();
                 Box::new(blocks.flat_map(move |block| self.logs(filter, block, true)))
             }
+            (Topic::Receipts(hashes), ChainEvent::Block(block)) => receipts(context, block, hashes)
+                .map_or_else(|| Box::new(std::iter::empty()) as _, one),
             (Topic::Entries, ChainEvent::Entry(entry)) => {
                 let committed = context.backend.status().commit_index;
                 one(format::entry(entry, committed))
@@ -205,6 +211,23 @@ impl Subscription {
         logs::matching(block, filter, removed)
             .map(|(entry, place)| self.message(&Json::build(|out| format::log(out, entry, &place))))
     }
+}
+
+/// Returns a list of a block's wanted receipts, if there are any.
+fn receipts(context: &Context, block: &BlockRecord, hashes: &BTreeSet<B256>) -> Option<Json> {
+    let is_wanted =
+        |index: &usize| hashes.is_empty() || hashes.contains(block.transactions[*index].hash());
+    let mut wanted = (0..block.receipts.len()).filter(is_wanted).peekable();
+    wanted.peek()?;
+    let pricing = format::Pricing::of(context.backend.local().spec(), block);
+    Some(Json::build(|out| {
+        List::write(out, |list| {
+            for index in wanted {
+                let receipt = format::receipt(block, index, pricing);
+                list.next().extend_from_slice(receipt.as_bytes());
+            }
+        });
+    }))
 }
 
 /// Returns a pending transaction, without a block.

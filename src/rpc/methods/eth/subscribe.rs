@@ -9,9 +9,10 @@ use crate::{
     protocol::{
         error::RpcError,
         format::Json,
-        params::{Anything, Argument, FilterCriteria, FilterRange},
+        params::{Anything, Argument, Fields, FilterCriteria, FilterRange, Input},
     },
 };
+use alloy::primitives::B256;
 use std::sync::Arc;
 
 pub(super) const METHODS: &[Method] = methods![
@@ -24,6 +25,7 @@ async fn subscribe(call: Call, topic: String, options: Option<Anything>) -> RpcR
     let topic = match topic.as_str() {
         "newHeads" => Topic::Heads,
         "logs" => logs(&call, options)?,
+        "transactionReceipts" => receipts(&call, options)?,
         "newPendingTransactions" if read(&call, options)? == Some(true) => Topic::Transactions,
         "newPendingTransactions" => Topic::TransactionHashes,
         "syncing" => Topic::Syncing,
@@ -67,6 +69,24 @@ fn logs(call: &Call, options: Option<Anything>) -> Result<Topic, RpcError> {
         ));
     }
     Ok(Topic::Logs(Arc::unwrap_or_clone(criteria.filter)))
+}
+
+/// The options of `transactionReceipts`: the hashes of the wanted transactions.
+#[derive(Default)]
+struct ReceiptsQuery(Vec<B256>);
+
+impl Argument for ReceiptsQuery {
+    fn read(json: Input<'_>) -> Result<Self, String> {
+        let hashes = Fields::parse(json)?.get(&["transactionHashes", "TransactionHashes"])?;
+        Ok(Self(hashes.unwrap_or_default()))
+    }
+}
+
+fn receipts(call: &Call, options: Option<Anything>) -> Result<Topic, RpcError> {
+    let ReceiptsQuery(hashes) = read(call, options)?.unwrap_or_default();
+    let limit = call.node.limits.log_alternatives(call.group());
+    limit.check(hashes.len(), "transaction hashes")?;
+    Ok(Topic::Receipts(hashes.into_iter().collect()))
 }
 
 async fn unsubscribe(session: Arc<Session>, id: String) -> RpcResult {

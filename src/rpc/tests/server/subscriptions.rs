@@ -69,6 +69,40 @@ async fn log_something(servers: &Servers, node: usize) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn receipts_are_sent_for_all_transactions_or_for_named_ones() {
+    let servers = Servers::start().await;
+    let (mut all, mut named) = (
+        Socket::open(&servers, 2).await,
+        Socket::open(&servers, 3).await,
+    );
+    let of_all = all
+        .call("eth_subscribe", json!(["transactionReceipts"]))
+        .await;
+    // An empty block has no notification.
+    servers.call(1, "evm_mine", json!([])).await;
+    servers.call(1, "evm_setAutomine", json!([false])).await;
+    let hashes = [
+        log_something(&servers, 1).await,
+        log_something(&servers, 1).await,
+    ];
+    let query = |hash: &Value| json!(["transactionReceipts", {"transactionHashes": [hash]}]);
+    assert!(
+        named
+            .call("eth_subscribe", query(&json!("0x12")))
+            .await
+            .is_null()
+    );
+    let of_named = named.call("eth_subscribe", query(&hashes[1])).await;
+    servers.call(1, "evm_mine", json!([])).await;
+    let receipts = servers
+        .call(1, "eth_getBlockReceipts", json!(["latest"]))
+        .await;
+    assert_eq!(receipts[1]["transactionHash"], hashes[1]);
+    assert_eq!(all.event(&of_all).await, receipts);
+    assert_eq!(named.event(&of_named).await, json!([receipts[1]]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn filters_have_all_acknowledged_events() {
     let servers = Servers::start().await;
     let blocks = servers.call(2, "eth_newBlockFilter", json!([])).await;
