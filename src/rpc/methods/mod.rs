@@ -6,7 +6,7 @@
 mod cluster;
 mod debug;
 mod dev;
-mod eth;
+pub(crate) mod eth;
 pub(crate) mod forked;
 pub(crate) mod table;
 mod wallet;

@@ -2,6 +2,7 @@
 //! Integration tests: servers on real sockets, in front of three replicas.
 
 mod bad_input;
+mod beacon;
 mod branches;
 mod chain_changes;
 mod chaos;

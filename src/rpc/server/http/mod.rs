@@ -198,18 +198,18 @@ async fn serve_beacon(
 ) -> Response<Parts> {
     let context = endpoint.context();
     let (call, _cancel) = Call::new(context, "", caller);
-    let (status, json) = beacon::respond(request.uri(), &call).await;
+    let (status, (kind, body)) = beacon::respond(request.uri(), request.headers(), &call).await;
     let memory = ResponseMemory::new(&caller.quota.responses, usize::MAX);
-    if memory.take(json.len()).is_err() {
+    if memory.take(body.len()).is_err() {
         return text(
             StatusCode::SERVICE_UNAVAILABLE,
             "Too many answers are unread (`server.answer_bytes_max`); try again.\n",
         );
     }
     let parts = parts(
-        Reply::text(json).holding(memory),
+        Reply::text(body).holding(memory),
         &context.node.limits,
         caller,
     );
-    plain(status, Bytes::new(), Some(JSON)).map(|_| parts)
+    plain(status, Bytes::new(), Some(kind)).map(|_| parts)
 }
