@@ -2,7 +2,7 @@
 
 use crate::{
     Chain,
-    archive::{Archive, store::StoreError},
+    archive::{Archive, Order, store::StoreError},
     block::BlockRecord,
     build::BuiltBlock,
     cancel::{CancelFlag, NEVER_CANCELLED},
@@ -124,6 +124,15 @@ impl View {
         }
         match id {
             BlockId::Number(BlockNumberOrTag::Pending) => Ok(Some(self.build_pending()?.block)),
+            BlockId::Number(tag @ (BlockNumberOrTag::Safe | BlockNumberOrTag::Finalized)) => {
+                let number = self.number_of(tag);
+                if let Some(block) = self.block_by_number(number)? {
+                    return Ok(Some(block));
+                }
+                // The number is in a gap.
+                let before = self.archive.nearest_block(number, Order::Descending)?;
+                self.block_by_number(before.unwrap_or(number))
+            }
             BlockId::Number(tag) => self.block_by_number(self.number_of(tag)),
             BlockId::Hash(hash) => {
                 let block = self.archive.block_by_hash(hash.block_hash)?;
@@ -218,8 +227,12 @@ impl View {
             return Ok(None);
         };
         let known = self.archive.block(parent)?;
+        // A dump may lack the parent of a block with transactions.
+        let is_orphan = block.from_dump
+            && !block.transactions.is_empty()
+            && self.archive.block_hash(parent)? != Some(block.header.parent_hash);
         // Both blocks may come from a dump without states.
-        if !block.has_state() || known.is_some_and(|parent| !parent.has_state()) {
+        if !block.has_state() || is_orphan || known.is_some_and(|parent| !parent.has_state()) {
             return Ok(Some(Arc::new(UnknownState(parent))));
         }
         self.archive.horizon().check_version(version)?;

@@ -11,7 +11,7 @@ use alloy::primitives::keccak256;
 use praline_chain::{
     Applied, ApplyError, Chain, ChainPoint, Difference, Positions,
     archive::StoreError,
-    command::{Entry, Envelope},
+    command::{Entry, Envelope, Extension},
     session::Sessions,
     spec::ChainSpec,
 };
@@ -77,7 +77,7 @@ impl Applier {
             self.check_history(&envelope.entry)?;
             let history = &*self.shared.archive;
             let is_long = envelope.is_long();
-            block_in_place_if(is_long, || {
+            let applied = block_in_place_if(is_long, || {
                 chain.apply_envelope(&envelope, digest, at, history)
             })
             .map_err(|error| {
@@ -86,7 +86,12 @@ impl Applier {
                     (self.shared.events)(ChainEvent::Diverged(divergence));
                 }
                 fatal(error)
-            })?
+            })?;
+            if let (Some(Extension::Traces(traces)), false) = (&envelope.extension, applied.skipped)
+            {
+                history.add_traces(traces);
+            }
+            applied
         };
         if !applied.skipped {
             applied.chain.set_log_position(at);

@@ -68,6 +68,7 @@ pub(super) fn batch(
         batch.put(Table::Changes, &version.to_be_bytes(), changed.encode());
     }
     put_facts(layer, state, store, &mut batch)?;
+    super::traces::put(layer, store, &mut batch)?;
     batch.put(Table::Meta, meta::CHECKPOINT, checkpoint);
     batch.put(
         Table::Meta,

@@ -58,6 +58,8 @@ pub(super) struct Layer {
     pub(super) changes: OrdMap<u64, Arc<Changed>>,
     /// Facts of a fork, by the version that brought them.
     pub(super) facts: OrdMap<u64, Arc<Facts>>,
+    /// The call traces that dumps have brought, by block.
+    pub(super) traces: OrdMap<u64, Bytes>,
     /// The newest chain; `None` if nothing was appended.
     pub(super) head: Option<Head>,
     /// The approximate size in memory.
@@ -156,6 +158,9 @@ impl Layer {
     pub(super) fn revert(&mut self, point: RevertPoint, state: &State) {
         take_above(&mut self.log_indexes, point.block_number);
         let mut freed = 0;
+        for (_, traces) in take_above(&mut self.traces, point.block_number) {
+            freed += traces.len();
+        }
         for (number, block) in take_above(&mut self.blocks, point.block_number) {
             debug_assert_eq!(number, block.header.number);
             freed += block.size_estimate();

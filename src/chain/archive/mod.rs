@@ -35,6 +35,7 @@ pub(crate) mod store;
 mod sweep;
 #[cfg(test)]
 pub(crate) mod tests;
+mod traces;
 
 pub use attic::BRANCH_KEPT_BLOCKS;
 pub use blocks::RemovedBlocks;
@@ -151,6 +152,7 @@ pub struct Archive {
     hold: Option<Arc<hold::Hold>>,
     attic: Arc<attic::Attic>,
     sweeper: Mutex<sweep::Sweeper>,
+    trace_cache: Mutex<traces::TraceCache>,
 }
 
 /// The data in memory above the store.
@@ -191,6 +193,7 @@ impl Archive {
             hold: None,
             attic: Arc::default(),
             sweeper: Mutex::default(),
+            trace_cache: Mutex::default(),
         }
     }
 

@@ -49,6 +49,9 @@ pub(super) fn keys_of_block(block: &BlockRecord) -> Vec<(Table, Vec<u8>)> {
     if !block.header.logs_bloom.is_zero() {
         keys.push((Table::Blooms, number.to_be_bytes().to_vec()));
     }
+    if block.from_dump && !block.transactions.is_empty() {
+        keys.push((Table::Meta, super::traces::key(number)));
+    }
     for transaction in &block.transactions {
         keys.push((Table::Transactions, transaction.hash().to_vec()));
         for hash in transaction.sidecar_hashes() {

@@ -11,7 +11,7 @@ use crate::{
     fork::facts::FactKey,
     history::{History, NoHistory},
 };
-use alloy::primitives::{Address, B256};
+use alloy::primitives::{Address, B256, Bytes};
 use praline_types::LogPosition;
 use serde::{Deserialize, Serialize};
 
@@ -46,6 +46,8 @@ pub enum Extension {
     },
     /// A part of the chain's identity, which stays unless the chain has one.
     Identity(Identity),
+    /// The encoded call traces of loaded blocks, by number. They do not change the chain, and go to its archive.
+    Traces(Vec<(u64, Bytes)>),
 }
 
 /// A change that a node sends to the leader.
@@ -116,7 +118,7 @@ impl Envelope {
                 self.entry.body.is_long()
             }
             Some(Extension::DropSnapshots { first, last }) => first != last,
-            Some(Extension::Prune { .. }) => true,
+            Some(Extension::Prune { .. } | Extension::Traces(_)) => true,
             Some(Extension::AccountCheats(cheats)) => cheats.len() > LONG_CHEATS,
             Some(Extension::Identity(_)) => false,
         }
@@ -134,6 +136,7 @@ impl Chain {
             Extension::AccountCheats(cheats) => self.check_account_cheats(cheats),
             Extension::SeparateSnapshots
             | Extension::DropSnapshots { .. }
+            | Extension::Traces(_)
             | Extension::SetBlockRules(_)
             | Extension::Prune { .. }
             | Extension::Identity(_) => Ok(()),
@@ -164,6 +167,7 @@ impl Chain {
                 first_block,
                 first_state_block,
             } => chain.prune(*first_block, *first_state_block, history)?,
+            Extension::Traces(_) => {}
             Extension::SeparateSnapshots => chain.appendix.separate_snapshots = true,
             Extension::DropSnapshots { first, last } => chain.drop_snapshots(*first, *last),
             Extension::SetBlockRules(rules) => chain.appendix.block_rules = *rules,

@@ -99,6 +99,7 @@ impl Command {
                 Write::MineRange { .. } => since(2, "mine a range of empty blocks"),
             },
             Self::Extension(Extension::Identity(_)) => since(3, "keep the chain's identity"),
+            Self::Extension(Extension::Traces(_)) => since(3, "load call traces"),
             Self::Extension(Extension::AccountCheats(_)) => {
                 since(3, "change several accounts at once")
             }
@@ -115,6 +116,8 @@ impl Command {
     pub fn downgrade(&self) -> Option<Vec<Write>> {
         let writes = match self {
             Self::Write(write) => vec![older_write(write)?],
+            // A chain works without them.
+            Self::Extension(Extension::Traces(_)) => Vec::new(),
             Self::Extension(Extension::AccountCheats(cheats)) => {
                 cheats.iter().cloned().map(Write::Cheat).collect()
             }

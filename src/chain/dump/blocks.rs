@@ -6,7 +6,7 @@
 use super::{Dump, DumpError, DumpedBlock, MinedTransaction};
 use crate::{
     ForkBase,
-    block::{BlockRecord, ReceiptRecord},
+    block::{BlockRecord, EmptyRange, ReceiptRecord},
     transaction::{Envelope, SignedTransaction},
 };
 use alloy::{
@@ -57,17 +57,25 @@ impl Dump {
             return chain;
         };
         let (mut hash, mut below) = (*hash, u64::MAX);
-        while let Some(block) = by_hash
-            .get(&hash)
-            .filter(|block| block.header.number <= below)
-        {
-            chain.insert(block.header.number, (hash, *block));
+        loop {
+            let named = by_hash.get(&hash).map(|block| (hash, *block));
+            let found = named.or_else(|| in_or_before_range(&by_hash, hash, below));
+            let Some((own, block)) = found.filter(|(_, block)| block.header.number <= below) else {
+                return chain;
+            };
+            chain.insert(block.header.number, (own, block));
             let Some(number) = block.header.number.checked_sub(1) else {
-                break;
+                return chain;
             };
             (hash, below) = (block.header.parent_hash, number);
         }
-        chain
+    }
+
+    /// Returns the mined transactions.
+    pub(super) fn mined(&self) -> Mined<'_> {
+        let all = self.transactions.iter();
+        all.map(|mined| ((mined.block_hash, mined.info.transaction_index), mined))
+            .collect()
     }
 
     /// Returns the blocks by their hashes. A header that its writer hashed differently gets the hash by which the next
@@ -97,6 +105,30 @@ impl Dump {
         }
         by_hash
     }
+}
+
+/// Returns the newest block up to `number`, if `hash` is that of this block in a range of empty blocks. anvil writes
+/// the last block of a range again, but neither its hash nor the other blocks.
+fn in_or_before_range<'a>(
+    by_hash: &HashMap<B256, &'a DumpedBlock>,
+    hash: B256,
+    number: u64,
+) -> Option<(B256, &'a DumpedBlock)> {
+    if EmptyRange::number_of(&hash) != number {
+        return None;
+    }
+    let candidates = by_hash.iter().map(|(own, block)| (*own, *block));
+    let (own, block) = candidates
+        .filter(|(_, block)| block.header.number <= number)
+        .max_by_key(|(own, block)| (block.header.number, *own))?;
+    Some((
+        if block.header.number == number {
+            hash
+        } else {
+            own
+        },
+        block,
+    ))
 }
 
 /// Fills the fields that a header lacks before later ones, because RLP has no gaps.

@@ -15,9 +15,11 @@
 //! | `praline.format` | [`FORMAT`], 3 with a `range`, 4 for a fork of an L2; a dump without it has format 1, or is anvil's |
 //! | `praline.marks`, `marks` of an old state | see `marks` |
 //! | `praline.fork` | the block from which the chain forks, with all facts, so that a load needs no network |
+//! | `praline.rules` | the values of the flags that decide the results of transactions |
+//! | `gas_by_kind` of a transaction, `error` and `precompile` of a call | what `callTracer` shows beyond anvil's traces |
 //! | `praline.fork_flags` | a digest of the fork flags of the run that wrote the file |
 //!
-//! *Limits of the format.* A mined transaction has no call traces. An impersonated account's transaction has the hash
+//! *Limits of the format.* Traces have calls, but no instructions. An impersonated account's transaction has the hash
 //! of its bytes here (EIP-2718), while anvil derives another one. After a load, both hashes identify the transaction.
 
 mod blocks;
@@ -29,9 +31,11 @@ mod read;
 mod records;
 #[cfg(test)]
 mod tests;
+mod traces;
+mod warnings;
 mod write;
 
-use crate::{Chain, ForkRecord, archive::store::StoreError};
+use crate::{Chain, ForkRecord, archive::store::StoreError, evm::trace::recorded::Trace};
 use alloy::{
     consensus::{Header, ReceiptEnvelope},
     eips::eip4895::Withdrawals,
@@ -41,10 +45,13 @@ use marks::Marks;
 use praline_types::parsed_json_bytes;
 use serde::{Deserialize, Deserializer, Serialize, de};
 use serde_json::{Value, value::RawValue};
-use std::{collections::BTreeMap, io};
+use std::{
+    collections::BTreeMap,
+    io::{self, Read as _},
+};
 
 pub use facts::{FACTS_FORMAT, FactsFile};
-pub use write::{Options, write, write_with};
+pub use write::{Options, write, write_traced, write_with};
 
 /// The number of the format that this version writes.
 pub const FORMAT: u32 = 2;
@@ -104,6 +111,8 @@ struct Extension {
     fork: Option<ForkRecord>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     fork_flags: Option<B256>,
+    #[serde(default)]
+    rules: warnings::Rules,
 }
 
 fn known_format<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u32, D::Error> {
@@ -184,6 +193,10 @@ struct TransactionInfo {
     contract_address: Option<Address>,
     #[serde(deserialize_with = "number")]
     gas_used: u64,
+    #[serde(default, deserialize_with = "traces::read")]
+    traces: Option<Trace>,
+    #[serde(default)]
+    gas_by_kind: Option<[u64; 3]>,
 }
 
 /// The whole state after a block.
@@ -208,12 +221,18 @@ struct HistoricalAccount {
 impl Dump {
     /// Reads a dump from JSON text.
     pub fn parse(json: &[u8]) -> Result<Self, DumpError> {
+        refuse_wrapping(json)?;
         Ok(serde_json::from_slice(json)?)
     }
 
     /// Reads a dump from a stream of JSON text.
-    pub fn read(json: impl io::Read) -> Result<Self, DumpError> {
-        Ok(serde_json::from_reader(json)?)
+    pub fn read(mut json: impl io::Read) -> Result<Self, DumpError> {
+        let mut start = Vec::new();
+        let read = json.by_ref().take(START_BYTES).read_to_end(&mut start);
+        read.map_err(serde_json::Error::io)?;
+        refuse_wrapping(&start)?;
+        let whole = io::BufReader::new(start.as_slice().chain(json));
+        Ok(serde_json::from_reader(whole)?)
     }
 
     /// Returns the fork that the dumped chain is, if the dump records one.
@@ -261,6 +280,26 @@ impl Dump {
         own.base.chain_id == other.base.chain_id
             && (own.base.hash != other.base.hash || self.accounts.iter().any(is_destroyed))
     }
+}
+
+/// The number of bytes in which [`Dump::read`] looks for text before the JSON.
+const START_BYTES: u64 = 1024;
+
+/// Refuses the forms in which dumps are copied from pages and repositories, for which JSON's errors say nothing.
+fn refuse_wrapping(start: &[u8]) -> Result<(), DumpError> {
+    let problem = match start.trim_ascii_start() {
+        [b'`', b'`', b'`', ..] | [b'~', b'~', b'~', ..] => {
+            "it begins with a Markdown fence; remove that line, and the fence at the end"
+        }
+        [b'/', b'/' | b'*', ..] | [b'#', ..] | [b'<', b'!', b'-', b'-', ..] => {
+            "it begins with a comment, which JSON does not allow; remove everything before the dump's first `{`"
+        }
+        text if text.starts_with(b"version https://git-lfs") => {
+            "it is a pointer of Git LFS; get its content with `git lfs pull`"
+        }
+        _ => return Ok(()),
+    };
+    Err(DumpError::Malformed(problem.to_owned()))
 }
 
 /// The memory of a receipt as a tree of JSON values, bytes. One with 80,000 logs takes a third of it.

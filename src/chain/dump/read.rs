@@ -12,7 +12,7 @@
 
 use super::{
     BlockEnv, Dump, DumpError, HistoricalState,
-    blocks::{self, Mined},
+    blocks::{self, Canonical},
     bytecode,
     marks::Marks,
 };
@@ -75,13 +75,17 @@ impl Dump {
         (*first < fork.base.header.number).then_some(*last)
     }
 
+    /// Returns the blocks that a load brings to this chain.
+    pub(super) fn blocks_for(&self, chain: &Chain) -> Canonical<'_> {
+        match self.height_without_blocks(chain) {
+            Some(_) => Canonical::new(),
+            None => self.canonical(chain.fork().map(|fork| &*fork.base)),
+        }
+    }
+
     fn plan(&self, fork: Option<&Chain>) -> Result<Vec<LoadStep>, DumpError> {
         let chain = self.canonical(fork.and_then(Chain::fork).map(|fork| &*fork.base));
-        let mined: Mined<'_> = self
-            .transactions
-            .iter()
-            .map(|mined| ((mined.block_hash, mined.info.transaction_index), mined))
-            .collect();
+        let mined = self.mined();
         let states: HashMap<B256, &HistoricalState> = self
             .historical_states
             .iter()

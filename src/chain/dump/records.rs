@@ -1,7 +1,9 @@
 //! Blocks and mined transactions in the form that a dump writes.
 
+use super::traces::{Node, nodes};
 use crate::{
-    block::{BlockRecord, EmptyRange},
+    block::{BlockRecord, EmptyRange, ReceiptRecord},
+    evm::trace::recorded::Trace,
     l2::L2Receipt,
     transaction::{Envelope, SignedTransaction},
 };
@@ -50,11 +52,13 @@ struct Info {
     from: Address,
     to: Option<Address>,
     contract_address: Option<Address>,
-    traces: [(); 0],
-    exit: &'static str,
-    out: Option<()>,
+    traces: Vec<Node>,
+    exit: String,
+    out: Option<Bytes>,
     nonce: u64,
     gas_used: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    gas_by_kind: Option<[u64; 3]>,
 }
 
 impl<'a> Block<'a> {
@@ -76,30 +80,50 @@ impl<'a> Block<'a> {
 }
 
 impl<'a> Mined<'a> {
-    pub(super) fn all_of(block: &'a BlockRecord) -> impl Iterator<Item = Self> {
-        let executed = block.transactions.iter().zip(&block.receipts).enumerate();
-        executed.map(move |(transaction_index, (transaction, record))| Self {
-            info: Info {
-                transaction_hash: anvil_hash(transaction),
-                transaction_index,
-                from: transaction.sender,
-                to: transaction.envelope.to(),
-                contract_address: record.contract_address,
-                traces: [],
-                exit: if record.receipt.status() {
-                    "Stop"
-                } else {
-                    "Revert"
-                },
-                out: None,
-                nonce: transaction.nonce(),
-                gas_used: record.gas_used,
-            },
+    /// Returns the transactions of a block. `traces` has an element for each of them.
+    pub(super) fn all_of(
+        block: &'a BlockRecord,
+        traces: Vec<Option<Trace>>,
+    ) -> impl Iterator<Item = Self> {
+        let executed = block.transactions.iter().zip(&block.receipts);
+        let traced = executed.zip(traces).enumerate();
+        traced.map(move |(index, ((transaction, record), trace))| Self {
+            info: Info::new(index, transaction, record, trace),
             receipt: &record.receipt,
             block_hash: block.hash,
             block_number: block.header.number,
             l2: record.l2.as_deref(),
         })
+    }
+}
+
+impl Info {
+    fn new(
+        transaction_index: usize,
+        transaction: &SignedTransaction,
+        record: &ReceiptRecord,
+        trace: Option<Trace>,
+    ) -> Self {
+        let top = trace.as_ref().and_then(|trace| trace.calls.first());
+        let by_receipt = if record.receipt.status() {
+            "Stop"
+        } else {
+            "Revert"
+        };
+        let (input, logs) = (transaction.envelope.input(), record.receipt.logs());
+        Self {
+            transaction_hash: anvil_hash(transaction),
+            transaction_index,
+            from: transaction.sender,
+            to: transaction.envelope.to(),
+            contract_address: record.contract_address,
+            exit: top.map_or(by_receipt, |top| top.status.as_str()).to_owned(),
+            out: top.map(|top| top.output.clone()),
+            nonce: transaction.nonce(),
+            gas_used: record.gas_used,
+            gas_by_kind: trace.as_ref().and_then(|trace| trace.gas_by_kind),
+            traces: trace.map_or_else(Vec::new, |trace| nodes(trace, input, logs)),
+        }
     }
 }
 

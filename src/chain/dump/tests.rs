@@ -264,6 +264,96 @@ fn a_transaction_that_would_take_much_memory_is_refused() {
     );
 }
 
+#[test]
+fn text_before_the_json_is_named() {
+    for (start, problem) in [
+        ("```json\n", "Markdown fence"),
+        ("\n  // state.json\n", "a comment"),
+        ("/* made by anvil */", "a comment"),
+        ("# state\n", "a comment"),
+        (
+            "version https://git-lfs.github.com/spec/v1\n",
+            "git lfs pull",
+        ),
+    ] {
+        let text = [start.as_bytes(), ANVIL].concat();
+        for refused in [Dump::parse(&text), Dump::read(&text[..])] {
+            let error = refused.unwrap_err().to_string();
+            assert!(error.contains(problem), "{error}");
+        }
+    }
+    assert_eq!(Dump::read(ANVIL).unwrap().blocks(), 4);
+}
+
+#[test]
+fn a_load_under_other_rules_warns() {
+    let warnings = |json: &[u8], hardfork| {
+        let chain = TestNode::new(spec(hardfork)).chain;
+        Dump::parse(json).unwrap().warnings(&chain)
+    };
+    let json = dumped(&source(), true);
+    assert_eq!(warnings(&json, Hardfork::LATEST), [""; 0]);
+    let other = warnings(&json, Hardfork::Amsterdam).concat();
+    assert!(
+        other.contains("(`--hardfork` was bpo2, and is amsterdam)"),
+        "{other}"
+    );
+    // anvil's dumps name no rules.
+    assert_eq!(warnings(ANVIL, Hardfork::Amsterdam), [""; 0]);
+    let without = warnings(&dumped(&source(), false), Hardfork::LATEST).concat();
+    assert!(
+        without.contains("no call traces of 5 transactions"),
+        "{without}"
+    );
+}
+
+/// anvil drops the fields that it does not know.
+#[test]
+fn blocks_before_a_range_survive_a_dump_that_anvil_has_written_again() {
+    let mut source = source();
+    for _ in 0..2 {
+        source.apply(Body::EmptyBlocks {
+            count: 1000,
+            interval_seconds: 1,
+        });
+        source.mine(&[]);
+    }
+    let mut json: Value = serde_json::from_slice(&dumped(&source, false)).unwrap();
+    json.as_object_mut().unwrap().remove("praline");
+    for block in json["blocks"].as_array_mut().unwrap() {
+        let block = block.as_object_mut().unwrap();
+        block.retain(|name, _| name != "hash" && name != "range");
+    }
+    let json = json.to_string().into_bytes();
+    let mut node = TestNode::new(spec(Hardfork::LATEST));
+    load(&mut node, &json);
+    for number in [0, 1, 5, 1005, 1006, 2006, 2007] {
+        let [old, new] = [&source, &node].map(|node| {
+            let block = node.archive.block_by_number(number).unwrap().unwrap();
+            (block.hash, block.receipts.clone())
+        });
+        assert_eq!(old, new, "block {number}");
+    }
+    let warnings = Dump::parse(&json).unwrap().warnings(&node.chain).concat();
+    assert!(
+        warnings.contains("blocks 6 to 1004 and 1 more"),
+        "{warnings}"
+    );
+}
+
+#[test]
+fn transactions_before_a_missing_block_are_reported() {
+    let mut json: Value = serde_json::from_slice(ANVIL).unwrap();
+    let blocks = json["blocks"].as_array_mut().unwrap();
+    blocks.retain(|block| block["header"]["number"] != "0x2");
+    let dump = Dump::parse(json.to_string().as_bytes()).unwrap();
+    let warnings = dump.warnings(&source().chain).concat();
+    assert!(
+        warnings.contains("1 transactions of the dump were not loaded"),
+        "{warnings}"
+    );
+}
+
 /// The dump replaces the first block by one without a state.
 #[test]
 fn after_a_load_and_a_reset_the_first_state_is_known_again() {

@@ -5,21 +5,28 @@ use super::{
     DumpError, Extension, FORMAT, FORMAT_WITH_L2_DETAILS, FORMAT_WITH_RANGES, bytecode,
     marks::{Listing, Origin},
     records::{Block, Mined},
+    warnings::rules,
 };
 use crate::{
     Chain, ForkRecord,
-    archive::{Archive, Order},
+    archive::{Archive, Order, StoreError},
     block::BlockRecord,
     cancel::CancelFlag,
+    evm::trace::{
+        Stopwatch,
+        recorded::{Trace, loaded, loaded_or_recorded},
+    },
     fork::facts::FACTS_BYTES_MAX,
     history::blocks,
     state::{AccountInfo, State, StateRead as _},
+    view::View,
 };
 use alloy::primitives::{Address, B256, KECCAK256_EMPTY, hex};
 use serde_json::{Value, json};
 use std::{
     collections::VecDeque,
     io::{BufWriter, ErrorKind, IntoInnerError, Write},
+    sync::Arc,
 };
 
 /// The number of block hashes in a historical state, for BLOCKHASH.
@@ -56,7 +63,7 @@ pub fn write(
     write_with(chain, archive, options, cancel, out)
 }
 
-/// Does the same with all options.
+/// Does the same with all options. Of call traces, it writes only those that a dump has brought.
 pub fn write_with(
     chain: &Chain,
     archive: &Archive,
@@ -66,8 +73,43 @@ pub fn write_with(
 ) -> Result<(), DumpError> {
     // The blocks are read more than once, and pruning must not come between.
     let archive = &archive.pinned()?;
+    let traces = |block: &BlockRecord| loaded(archive, block);
+    write_buffered((chain, archive, &traces), options, cancel, out)
+}
+
+/// Writes the chain of a view with call traces. Blocks that no earlier dump has traced are executed again; those that
+/// remain when `stopwatch` is over get no traces.
+pub fn write_traced(
+    view: &View,
+    options: Options,
+    stopwatch: &dyn Stopwatch,
+    out: &mut dyn Write,
+) -> Result<(), DumpError> {
+    let (chain, cancel, cache) = (view.chain(), view.cancel_flag(), view.archive());
+    cache.keep_cached_traces(&(view.first_block()..=chain.head().header.number));
+    // The time is that of the pending block, which no dump has.
+    let pinned = View::new(Arc::clone(chain), Arc::new(cache.pinned()?), 0);
+    let pinned = pinned.cancelled_by(cancel.clone());
+    let traces = |block: &BlockRecord| loaded_or_recorded(&pinned, cache, block, stopwatch);
+    let (chain, archive): (&Chain, &Archive) = (chain, pinned.archive());
+    write_buffered((chain, archive, &traces), options, cancel, out)
+}
+
+/// A chain, its archive, and a function that returns the trace of each transaction of a block.
+type Source<'a> = (
+    &'a Chain,
+    &'a Archive,
+    &'a dyn Fn(&BlockRecord) -> Result<Vec<Option<Trace>>, StoreError>,
+);
+
+fn write_buffered(
+    source: Source<'_>,
+    options: Options,
+    cancel: &CancelFlag,
+    out: &mut dyn Write,
+) -> Result<(), DumpError> {
     let mut buffered = BufWriter::with_capacity(BUFFER_BYTES, out);
-    write_all(chain, archive, options, cancel, &mut buffered).map_err(|error| match error {
+    write_all(source, options, cancel, &mut buffered).map_err(|error| match error {
         DumpError::Json(error) if error.is_io() => DumpError::Write(error.into()),
         other => other,
     })?;
@@ -76,8 +118,7 @@ pub fn write_with(
 }
 
 fn write_all(
-    chain: &Chain,
-    archive: &Archive,
+    (chain, archive, traces): Source<'_>,
     options: Options,
     cancel: &CancelFlag,
     out: &mut Out<'_>,
@@ -103,7 +144,7 @@ fn write_all(
     })?;
     out.write_all(b"],\"transactions\":[")?;
     each_block(chain, archive, out, |block, list, out| {
-        for mined in Mined::all_of(block) {
+        for mined in Mined::all_of(block, traces(block)?) {
             list.next(out)?;
             serde_json::to_writer(&mut *out, &mined)?;
         }
@@ -126,6 +167,7 @@ fn write_all(
         marks: listing.marks,
         fork: fork_record(chain),
         fork_flags: options.fork_flags,
+        rules: rules(chain, &head.header),
     };
     serde_json::to_writer(&mut *out, &extension)?;
     Ok(out.write_all(b"}")?)

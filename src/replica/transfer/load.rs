@@ -120,6 +120,11 @@ async fn load_with(
     let chain = backend.read().await.map_err(WriteError::from)?;
     let parts = block_in_place(|| prepare_for(dump, &chain))?;
     write_parts(backend, &parts, write).await?;
+    let is_start = matches!(write(Arc::default()), Write::LoadFirst { .. });
+    for traces in block_in_place(|| dump.traces_for(&chain)) {
+        let written = retried(is_start, || backend.write_extension(traces.clone())).await;
+        written.map_err(|error| interrupted(error, "its blocks"))?;
+    }
     if let Some(height) = block_in_place(|| dump.height_without_blocks(&chain)) {
         let mined = mine_to(backend, height).await;
         mined.map_err(|error| interrupted(error, "its accounts"))?;
@@ -182,7 +187,9 @@ async fn write_parts(
         }
     }
     for (done, part) in parts.iter().enumerate() {
-        match write_part(backend, write(Arc::clone(part))).await {
+        let write = write(Arc::clone(part));
+        let is_start = matches!(write, Write::LoadFirst { .. });
+        match retried(is_start, || backend.write(write.clone())).await {
             Ok(_) => {}
             Err(error) if done == 0 => return Err(error),
             Err(error) => {
@@ -194,17 +201,20 @@ async fn write_parts(
     Ok(())
 }
 
-/// Writes a part. A start retries it, because it has no client that would; loading a part twice is harmless.
-async fn write_part(backend: &dyn Backend, write: Write) -> Result<Outcome, WriteError> {
-    if matches!(write, Write::LoadFirst { .. }) {
+/// Makes a write. A start retries it, because it has no client that would; loading a part twice is harmless.
+async fn retried<F: Future<Output = Result<Outcome, WriteError>>>(
+    is_start: bool,
+    write: impl Fn() -> F,
+) -> Result<Outcome, WriteError> {
+    if is_start {
         for _ in 1..START_TRIES {
-            match backend.write(write.clone()).await {
+            match write().await {
                 Err(WriteError::Unavailable(_)) => {}
                 decided => return decided,
             }
         }
     }
-    backend.write(write).await
+    write().await
 }
 
 /// Returns the error of a load that has already changed the chain; `done` names the change.

@@ -14,6 +14,7 @@ pub(crate) mod filters;
 pub(crate) mod host;
 pub(crate) mod logs;
 pub(crate) mod node;
+pub(crate) mod old_states;
 pub(crate) mod quota;
 pub(crate) mod report;
 pub(crate) mod session;

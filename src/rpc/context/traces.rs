@@ -9,8 +9,8 @@ use alloy::{eips::BlockId, primitives::B256};
 use praline_chain::{
     block::BlockRecord,
     cancel::CancelFlag,
-    evm::trace::{Stopwatch, TraceError, TraceLimits, TraceMemory, TracedBlock},
-    state::{StateError, StateRead},
+    evm::trace::{RecordedBlock, Stopwatch, TraceError, TraceLimits, TraceMemory, TracedBlock},
+    state::{State, StateError, StateRead},
     view::View,
 };
 use std::{cell::Cell, sync::Arc, time::Duration};
@@ -98,17 +98,119 @@ pub(crate) async fn trace_mined<T: Send + 'static, E: Into<RpcError>>(
     .await
 }
 
+/// Traces the calls of a mined transaction; see [`with_calls`]. Both functions get the transaction's index.
+pub(crate) async fn trace_calls<T: Send + 'static>(
+    call: &Call,
+    hash: B256,
+    executed: fn(&TracedBlock<'_>, usize, TraceLimits<'_>) -> Result<T, TraceError>,
+    recorded: fn(&RecordedBlock<'_>, usize, TraceLimits<'_>) -> Result<T, TraceError>,
+) -> Result<T, RpcError> {
+    run_traced(call, None, move |view, limits, _| {
+        let (block, index) = find_transaction(view, hash)?;
+        with_calls(
+            view,
+            &block,
+            Tolerance::None,
+            |block| executed(block, index, limits),
+            |block| recorded(block, index, limits),
+        )
+    })
+    .await
+}
+
+/// The failures of a block's execution after which a search continues with the block's receipts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Tolerance {
+    /// None, because the request is about this block alone.
+    None,
+    /// A transaction that is invalid under this chain's rules.
+    Rules,
+    /// Also a transaction that exceeds the limits of a trace.
+    Limits,
+}
+
+impl Tolerance {
+    fn covers(self, error: &TraceError) -> bool {
+        match error {
+            TraceError::Execution(_) => self != Self::None,
+            TraceError::Timeout | TraceError::TooLarge { .. } | TraceError::TooMuchState { .. } => {
+                self == Self::Limits
+            }
+            _ => false,
+        }
+    }
+}
+
+/// Traces the calls of a block. They come from the traces of a dump if it has brought all of them, else from an
+/// execution. Without the state for that, receipts stand in for missing traces.
+pub(crate) fn with_calls<T>(
+    view: &View,
+    block: &BlockRecord,
+    tolerance: Tolerance,
+    executed: impl FnOnce(&TracedBlock<'_>) -> Result<T, TraceError>,
+    recorded: impl FnOnce(&RecordedBlock<'_>) -> Result<T, TraceError>,
+) -> Result<T, RpcError> {
+    let stored = RecordedBlock::read(view, block)?;
+    // Only a load can warn that traces are incomplete, so a request about a pruned block gets its error.
+    let is_strict = tolerance == Tolerance::None && !block.from_dump;
+    if !stored.is_complete() && (is_strict || has_state_before(view, block)?) {
+        match with_block(view, block, |block| Ok(executed(block)))? {
+            Err(error) if tolerance.covers(&error) => {
+                let number = block.header.number;
+                tracing::debug!(%error, number, "a search uses the receipts of a block");
+            }
+            traced => return Ok(traced?),
+        }
+    }
+    Ok(recorded(&stored)?)
+}
+
+/// Returns the state on which a block was executed, unless it is absent.
+fn state_before(
+    view: &View,
+    block: &BlockRecord,
+) -> Result<Arc<dyn StateRead + Send + Sync>, TraceError> {
+    let state = view.state_before(block).map_err(StateError::from)?;
+    let state = state.ok_or(TraceError::Genesis)?;
+    // Check this first, because the EVM would wrap the error in its own message.
+    match state.account(block.header.beneficiary) {
+        Err(unknown @ StateError::Unknown(_)) => Err(unknown.into()),
+        _ => Ok(state),
+    }
+}
+
+/// Returns whether a block can be executed again.
+pub(crate) fn has_state_before(view: &View, block: &BlockRecord) -> Result<bool, RpcError> {
+    match state_before(view, block) {
+        Ok(_) => Ok(true),
+        Err(TraceError::Genesis) => Ok(false),
+        Err(TraceError::State(error)) if is_absent(&error) => Ok(false),
+        Err(error) => Err(error.into()),
+    }
+}
+
+/// Returns whether a read failed because its state was never loaded, or is pruned.
+pub(crate) fn is_absent(error: &StateError) -> bool {
+    match error {
+        StateError::Unknown(_) => true,
+        StateError::Store(error) => error.pruned().is_some(),
+        StateError::Missing(_) => false,
+    }
+}
+
+/// Returns the whole state on which a block was executed, with its trie.
+pub(crate) fn whole_state_before(view: &View, block: &BlockRecord) -> Result<State, RpcError> {
+    state_before(view, block)?;
+    Ok(view.whole_state_before(block)?.ok_or(TraceError::Genesis)?)
+}
+
 /// Calls `run` with a block and the state before it.
 pub(crate) fn with_block<T>(
     view: &View,
     block: &BlockRecord,
     run: impl FnOnce(&TracedBlock<'_>) -> Result<T, RpcError>,
 ) -> Result<T, RpcError> {
-    let state = view.state_before(block)?.ok_or(TraceError::Genesis)?;
-    // Check this first, because the EVM would wrap the error in its own message.
-    if let Err(unknown @ StateError::Unknown(_)) = state.account(block.header.beneficiary) {
-        return Err(unknown.into());
-    }
+    let state = state_before(view, block)?;
     on_state(view, block, Some(block.hash), state.as_ref(), run)
 }
 

@@ -1,6 +1,8 @@
 //! Tests dumps: `--state`, `--load-state`, `--dump-state`, `--state-interval`, `--preserve-historical-states`, and the
 //! exchange with anvil.
 
+mod traces;
+
 use crate::harness::{
     Anvil, Cluster, Node, Options, PATIENCE, Program, eventually, free_ports, listening, node_at,
     quantity,

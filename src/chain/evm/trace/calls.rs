@@ -8,6 +8,7 @@
 
 mod flat;
 mod otterscan;
+mod recorded;
 mod tree;
 
 use super::super::call::{
@@ -91,6 +92,7 @@ struct Frame {
     gas_used: u64,
     input: Bytes,
     output: Bytes,
+    status: InstructionResult,
     error: Option<String>,
     revert_reason: Option<String>,
     logs: Vec<FrameLog>,
@@ -139,6 +141,7 @@ impl Frame {
             gas_used: 0,
             input: Bytes::new(),
             output: Bytes::new(),
+            status: InstructionResult::Stop,
             error: None,
             revert_reason: None,
             logs: Vec::new(),
@@ -240,12 +243,27 @@ impl CallRecorder {
         };
         frame.gas_used = result.gas.total_gas_spent();
         let outcome = failure.unwrap_or(result.result);
+        frame.status = outcome;
         if outcome.is_ok() {
             frame.output = result.output.clone();
         } else {
             fail(frame, outcome, result);
         }
         self.bytes += frame.output.len() + frame.revert_reason.as_ref().map_or(0, String::len);
+    }
+
+    /// Adds a SELFDESTRUCT to the running frame.
+    fn add_destruction(&mut self, contract: Address, target: Address, value: U256) {
+        if self.options.only_top_call {
+            return;
+        }
+        let mut frame = Frame::new("SELFDESTRUCT", contract, Some(target), 0);
+        frame.value = Some(value);
+        let index = self.frames.len();
+        if let Some(parent) = self.running() {
+            parent.children.push(index);
+            self.frames.push(frame);
+        }
     }
 
     /// Completes the frames with the transaction's result, and removes the logs of failed frames.
@@ -280,6 +298,7 @@ fn never_begun(transaction: &TxEnv) -> Frame {
     let mut frame = Frame::new(kind, transaction.caller, to, transaction.gas_limit);
     frame.value = Some(transaction.value);
     frame.input = transaction.data.clone();
+    frame.status = InstructionResult::OutOfGas;
     frame.error = Some("out of gas".to_owned());
     frame
 }
@@ -420,15 +439,6 @@ impl<C: ContextTr<Journal: JournalExt>> Inspector<C> for CallRecorder {
     }
 
     fn selfdestruct(&mut self, contract: Address, target: Address, value: U256) {
-        if self.options.only_top_call {
-            return;
-        }
-        let mut frame = Frame::new("SELFDESTRUCT", contract, Some(target), 0);
-        frame.value = Some(value);
-        let index = self.frames.len();
-        if let Some(parent) = self.running() {
-            parent.children.push(index);
-            self.frames.push(frame);
-        }
+        self.add_destruction(contract, target, value);
     }
 }

@@ -11,8 +11,9 @@ use super::{
     replay::{Replay, transaction_environment},
     tracer::{TraceContext, Tracer, TracerOptions},
 };
+use crate::transaction::SignedTransaction;
 use alloy::rpc::types::{BlockOverrides, TransactionRequest, state::StateOverride};
-use std::fmt::Write as _;
+use std::{fmt::Write as _, sync::Arc};
 
 /// Traces a transaction of a block (`debug_traceTransaction`), as JSON.
 pub fn trace_transaction(
@@ -34,11 +35,21 @@ pub fn trace_block(
     limits: TraceLimits<'_>,
 ) -> Result<String, TraceError> {
     let mut replay = Replay::new(block)?;
+    list_of_block(block.transactions, limits, &mut |index, bytes| {
+        one(&mut replay, block, index, options, limits, bytes)
+    })
+}
+
+/// Returns a JSON list of `{txHash, result}`. `trace` gets a transaction's index and the size of the list so far.
+pub(super) fn list_of_block(
+    transactions: &[Arc<SignedTransaction>],
+    limits: TraceLimits<'_>,
+    trace: &mut dyn FnMut(usize, usize) -> Result<String, TraceError>,
+) -> Result<String, TraceError> {
     let mut out = String::from("[");
-    for (index, transaction) in block.transactions.iter().enumerate() {
+    for (index, transaction) in transactions.iter().enumerate() {
         limits.next_transaction()?;
-        let traced = one(&mut replay, block, index, options, limits, out.len());
-        let (member, text) = match traced {
+        let (member, text) = match trace(index, out.len()) {
             Ok(text) => ("result", text),
             // As in geth, a script that fails for one transaction still traces the others.
             Err(TraceError::JavaScript(problem)) => ("error", serde_json::to_string(&problem)?),

@@ -12,7 +12,7 @@
 //! otterscan    ots_*                                position     the state between two transactions
 //! console      Solidity's console.log               failure      the reason of a failure
 //! tree         frames as text, as in anvil          rehearsal    the same transaction under other rules
-//! failed_run   the way to a failure, for stack traces
+//! failed_run   the way to a failure, for stacks     recorded     calls from dumps, without a state
 //! ```
 //!
 //! Struct logs are written as JSON while the transaction runs, so a trace needs no more memory than its text. Where
@@ -35,6 +35,7 @@ pub mod otterscan;
 pub mod parity;
 pub mod position;
 mod prestate;
+pub(crate) mod recorded;
 pub mod rehearsal;
 mod replay;
 mod struct_log;
@@ -59,6 +60,7 @@ pub use erc7562::Erc7562Options;
 pub use geth::{TracedCall, trace_block, trace_call, trace_transaction};
 pub use limits::{Stopwatch, TraceLimits, TraceMemory};
 pub use prestate::PrestateTracerOptions;
+pub use recorded::RecordedBlock;
 pub(super) use replay::replay_to;
 pub use struct_log::{StructLogForm, StructLogOptions};
 pub use tracer::TracerOptions;

@@ -14,10 +14,10 @@ use super::{
     limits::{LimitedInspector, RecordedSize, TraceLimits},
     replay::Replay,
 };
-use crate::transaction::SignedTransaction;
+use crate::{spec::ForkRules, transaction::SignedTransaction};
 use alloy::{
     consensus::{Header, Transaction as _},
-    primitives::{U256, map::HashSet},
+    primitives::{B256, U256, map::HashSet},
     rpc::types::{
         TransactionInfo,
         trace::parity::{
@@ -86,8 +86,14 @@ pub fn block_traces(
     limits: TraceLimits<'_>,
 ) -> Result<Vec<LocalizedTransactionTrace>, TraceError> {
     let (mut traces, mut bytes) = (Vec::new(), 0);
+    let rewards = rewards(
+        block.spec.rules(block.header),
+        block.header,
+        block.hash,
+        ommers,
+    );
     if block.transactions.is_empty() {
-        return Ok(rewards(block, ommers));
+        return Ok(rewards);
     }
     let mut replay = Replay::new(block)?;
     for index in 0..block.transactions.len() {
@@ -97,7 +103,7 @@ pub fn block_traces(
         limits.check(bytes)?;
         traces.extend(frames);
     }
-    traces.extend(rewards(block, ommers));
+    traces.extend(rewards);
     Ok(traces)
 }
 
@@ -285,14 +291,19 @@ pub fn calls(
 }
 
 /// Returns the rewards for the authors of a block and its ommers (Yellow Paper 11.3); none after the merge.
-fn rewards(block: &TracedBlock<'_>, ommers: &[Header]) -> Vec<LocalizedTransactionTrace> {
-    if block.header.difficulty.is_zero() {
+pub(super) fn rewards(
+    rules: ForkRules,
+    header: &Header,
+    hash: Option<B256>,
+    ommers: &[Header],
+) -> Vec<LocalizedTransactionTrace> {
+    if header.difficulty.is_zero() {
         return Vec::new();
     }
-    let number = block.header.number;
-    let base = calc::base_block_reward_pre_merge(block.spec.rules(block.header), number);
+    let number = header.number;
+    let base = calc::base_block_reward_pre_merge(rules, number);
     let author = RewardAction {
-        author: block.header.beneficiary,
+        author: header.beneficiary,
         reward_type: RewardType::Block,
         value: U256::from(calc::block_reward(base, ommers.len())),
     };
@@ -308,7 +319,7 @@ fn rewards(block: &TracedBlock<'_>, ommers: &[Header]) -> Vec<LocalizedTransacti
                 action: Action::Reward(reward),
                 ..TransactionTrace::default()
             },
-            block_hash: block.hash,
+            block_hash: hash,
             block_number: Some(number),
             transaction_hash: None,
             transaction_position: None,

@@ -102,17 +102,18 @@ impl TraceContext<'_, '_> {
 
     /// Returns the same as members of a JSON object, each after a comma; none before Amsterdam.
     fn gas_members(&self, number: fn(u64) -> String) -> String {
-        if !self.has_state_gas {
-            return String::new();
-        }
         let gas = self.gas();
-        format!(
-            r#","executionGasUsed":{},"stateGasUsed":{},"gasRefund":{}"#,
-            number(gas.execution_gas_used),
-            number(gas.state_gas_used),
-            number(gas.gas_refund),
-        )
+        let by_kind = [gas.execution_gas_used, gas.state_gas_used, gas.gas_refund];
+        gas_members(self.has_state_gas.then_some(by_kind), number)
     }
+}
+
+/// Returns the gas for execution, the gas for state and the refund as members of a JSON object, each after a comma.
+pub(super) fn gas_members(by_kind: Option<[u64; 3]>, number: fn(u64) -> String) -> String {
+    by_kind.map_or_else(String::new, |by_kind| {
+        let [execution, state, refund] = by_kind.map(number);
+        format!(r#","executionGasUsed":{execution},"stateGasUsed":{state},"gasRefund":{refund}"#)
+    })
 }
 
 impl Tracer {

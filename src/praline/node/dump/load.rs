@@ -1,6 +1,11 @@
 //! Reads and loads the dump of a start.
 
-use super::{DumpFileError, DumpFiles, file_at, last::Stamp, saved};
+use super::{
+    DumpFileError, DumpFiles, file_at,
+    last::{ExistingFile, Stamp},
+    saved,
+    write::is_one_file,
+};
 use crate::{
     node::NodeError,
     telemetry::{Notice, Printer},
@@ -59,7 +64,17 @@ impl DumpFiles {
             dump.accounts(),
             path.display()
         ));
+        for warning in dump.warnings(&backend.local()) {
+            printer.warning(&format!("`{}`: {warning}", path.display()));
+        }
         Ok(())
+    }
+
+    /// Returns whether `path` is the file of `--state`, and holds a dump of this directory's chain.
+    pub(in crate::node) async fn is_own_state(&self, path: &Path) -> bool {
+        let written = self.dump.as_deref().map(file_at);
+        written.is_some_and(|written| is_one_file(&written, path))
+            && self.last.lock().await.find(path, 0) != ExistingFile::Foreign
     }
 }
 

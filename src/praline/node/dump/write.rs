@@ -18,6 +18,7 @@ use praline_chain::{
     archive::Archive,
     cancel::NEVER_CANCELLED,
     dump::{self, DumpError},
+    view::View,
 };
 use praline_replica::api::Backend;
 use praline_types::task::block_in_place;
@@ -108,7 +109,8 @@ impl DumpFiles {
             fork_flags: self.fork_flags,
         };
         let writing = self.write(&path, move |out| {
-            dump::write_with(&chain, &archive, options, &NEVER_CANCELLED, out)
+            let view = View::new(chain, archive, 0);
+            dump::write_traced(&view, options, &NEVER_CANCELLED, out)
         });
         let mut written = writing.await?;
         // There is no `await` from here on, so a signal cannot interrupt the replacement of the file.
@@ -200,7 +202,7 @@ impl DumpFiles {
 }
 
 /// Returns whether two names are of one file, which exists.
-fn is_one_file(one: &Path, other: &Path) -> bool {
+pub(super) fn is_one_file(one: &Path, other: &Path) -> bool {
     let [one, other] = [one, other].map(|path| fs::canonicalize(path).ok());
     one.is_some() && one == other
 }

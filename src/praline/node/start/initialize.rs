@@ -242,7 +242,9 @@ impl InitialData {
     /// Warns about the flags that have no effect on a chain that is not new, and applies the others.
     async fn continue_chain(&self, initializer: Initializer<'_>) -> Result<(), NodeError> {
         let printer = initializer.printer;
-        if let Some(path) = &self.path {
+        if let Some(path) = &self.path
+            && !initializer.dumps.is_own_state(path).await
+        {
             let reason = if self.is_first_start {
                 "the chain has begun, by another member's dump, a fork or a client"
             } else {

@@ -3,27 +3,17 @@
 use crate::{
     context::{
         call::{Call, RpcResult},
-        traces::{run_traced, with_block},
+        old_states::creations,
+        traces::run_traced,
     },
-    methods::{
-        debug::ots::block_of_code,
-        table::{Method, methods},
-    },
-    protocol::{
-        error::RpcError,
-        format::{Json, Object},
-    },
+    methods::table::{Method, methods},
+    protocol::format::{Json, Object},
 };
 use alloy::{
     primitives::{Address, B256, KECCAK256_EMPTY},
     rpc::types::trace::otterscan::ContractCreator,
 };
-use praline_chain::{
-    block::BlockRecord,
-    evm::trace::{TraceLimits, otterscan},
-    view::View,
-};
-use std::{collections::BTreeMap, sync::Arc};
+use praline_chain::view::View;
 
 pub(super) const METHODS: &[Method] = methods![
     read "cluster_contracts" => contracts;
@@ -51,7 +41,11 @@ async fn contracts(call: Call, after: Option<Address>, count: Option<u64>) -> Rp
         let next = found.get(count).and(found.get(count - 1));
         let next = next.map(|contract| contract.address);
         found.truncate(count);
-        find_creations(view, &mut found, limits)?;
+        let addresses = found.iter().map(|contract| contract.address);
+        let mut created = creations(view, addresses, limits)?;
+        for contract in &mut found {
+            contract.created = created.remove(&contract.address);
+        }
         Ok(json(&found, next))
     })
     .await
@@ -70,55 +64,6 @@ fn page(view: &View, after: Option<Address>, count: usize) -> Vec<Contract> {
             created: None,
         })
         .collect()
-}
-
-/// Finds the transactions that created contracts. Receipts name most of them. For contracts created by contracts, the
-/// block is executed again, once for all of them.
-fn find_creations(
-    view: &View,
-    contracts: &mut [Contract],
-    limits: TraceLimits<'_>,
-) -> Result<(), RpcError> {
-    let mut blocks: BTreeMap<u64, (Arc<BlockRecord>, Vec<&mut Contract>)> = BTreeMap::new();
-    for contract in contracts {
-        if let Some(block) = block_of_code(view, contract.address)? {
-            let number = block.header.number;
-            let known = blocks.entry(number).or_insert_with(|| (block, Vec::new()));
-            known.1.push(contract);
-        }
-    }
-    for (number, (block, contracts)) in blocks {
-        let mut inner = Vec::new();
-        for contract in contracts {
-            match created_directly(&block, contract.address) {
-                Some(creator) => contract.created = Some((number, creator)),
-                None => inner.push(contract),
-            }
-        }
-        if inner.is_empty() {
-            continue;
-        }
-        let creations = with_block(view, &block, |traced| {
-            Ok(otterscan::creations(traced, limits)?)
-        })?;
-        for contract in inner {
-            let creator = creations.get(&contract.address).copied();
-            contract.created = creator.map(|creator| (number, creator));
-        }
-    }
-    Ok(())
-}
-
-fn created_directly(block: &BlockRecord, address: Address) -> Option<ContractCreator> {
-    let mut receipts = block.receipts.iter();
-    let is_its = |receipt: &praline_chain::block::ReceiptRecord| {
-        receipt.contract_address == Some(address) && receipt.receipt.status()
-    };
-    let transaction = block.transactions.get(receipts.position(is_its)?)?;
-    Some(ContractCreator {
-        hash: *transaction.hash(),
-        creator: transaction.sender,
-    })
 }
 
 fn json(contracts: &[Contract], next: Option<Address>) -> Json {

@@ -6,12 +6,10 @@
 use crate::{
     context::{
         call::{Call, RpcResult},
-        traces::{run_traced, trace_mined, with_block},
+        old_states::{creations, transaction_of_nonce},
+        traces::{Tolerance, run_traced, trace_calls, with_calls},
     },
-    methods::{
-        eth::transactions::block_of_nonce,
-        table::{Method, methods},
-    },
+    methods::table::{Method, methods},
     protocol::{
         block_size::block_bytes,
         error::RpcError,
@@ -32,7 +30,6 @@ use praline_chain::{
     evm::trace::{TraceLimits, otterscan},
     history::blocks,
     state::StateRead,
-    transaction::SignedTransaction,
     view::View,
 };
 use std::{ops::RangeInclusive, sync::Arc};
@@ -142,22 +139,30 @@ async fn transaction_by_sender_and_nonce(
     Number(nonce): Number<u64>,
 ) -> RpcResult {
     call.run_on_view(move |view| {
-        let ours = |tx: &&Arc<SignedTransaction>| tx.sender == sender && tx.nonce() == nonce;
-        let block = block_of_nonce(view, sender, nonce)?;
-        let transactions = block.as_ref().map_or(&[][..], |block| &block.transactions);
-        let found = transactions.iter().find(ours);
-        Ok(found.map_or_else(Json::null, |tx| Json::data(tx.hash())))
+        let found = transaction_of_nonce(view, sender, nonce)?;
+        Ok(found.map_or_else(Json::null, |(block, index)| {
+            Json::data(block.transactions[index].hash())
+        }))
     })
     .await
 }
 
 async fn transaction_error(call: Call, hash: B256) -> RpcResult {
-    let error = trace_mined(&call, None, hash, otterscan::error).await?;
+    let error = trace_calls(&call, hash, otterscan::error, |block, index, limits| {
+        block.error(index, limits)
+    })
+    .await?;
     Ok(Json::data(error))
 }
 
 async fn internal_operations(call: Call, hash: B256) -> RpcResult {
-    let operations = trace_mined(&call, None, hash, otterscan::internal_operations).await?;
+    let operations = trace_calls(
+        &call,
+        hash,
+        otterscan::internal_operations,
+        |block, index, limits| block.internal_operations(index, limits),
+    )
+    .await?;
     Ok(Json::build(|out| {
         List::write(out, |list| {
             for operation in &operations {
@@ -173,7 +178,10 @@ async fn internal_operations(call: Call, hash: B256) -> RpcResult {
 }
 
 async fn trace_transaction(call: Call, hash: B256) -> RpcResult {
-    let frames = trace_mined(&call, None, hash, otterscan::frames).await?;
+    let frames = trace_calls(&call, hash, otterscan::frames, |block, index, limits| {
+        block.frames(index, limits)
+    })
+    .await?;
     Ok(Json::raw(frames))
 }
 
@@ -181,13 +189,8 @@ async fn trace_transaction(call: Call, hash: B256) -> RpcResult {
 /// or that a cheat or the genesis block created it.
 async fn contract_creator(call: Call, address: Address) -> RpcResult {
     run_traced(&call, None, move |view, limits, _| {
-        let Some(block) = block_of_code(view, address)? else {
-            return Ok(Json::null());
-        };
-        let creator = with_block(view, &block, |traced| {
-            Ok(otterscan::creator(traced, address, limits)?)
-        })?;
-        Ok(creator.map_or_else(Json::null, |creator| {
+        let created = creations(view, [address], limits)?.remove(&address);
+        Ok(created.map_or_else(Json::null, |(_, creator)| {
             Json::object(|o| {
                 o.data("hash", creator.hash);
                 o.data("creator", creator.creator);
@@ -195,31 +198,6 @@ async fn contract_creator(call: Call, address: Address) -> RpcResult {
         }))
     })
     .await
-}
-
-/// Finds a block at which the account's code appears.
-pub(crate) fn block_of_code(
-    view: &View,
-    address: Address,
-) -> Result<Option<Arc<BlockRecord>>, RpcError> {
-    let has_code_at = |number: u64| -> Result<bool, RpcError> {
-        let at = view.block_and_state(BlockId::from(number))?;
-        has_code_in(at.state.as_ref(), address)
-    };
-    let mut without = view.chain().spec().genesis.number;
-    let mut with = view.chain().head().header.number;
-    if !has_code_at(with)? || has_code_at(without)? {
-        return Ok(None);
-    }
-    while with - without > 1 {
-        let middle = without + (with - without) / 2;
-        if has_code_at(middle)? {
-            with = middle;
-        } else {
-            without = middle;
-        }
-    }
-    Ok(view.block(BlockId::from(with))?)
 }
 
 /// A search for transactions with an address.
@@ -255,9 +233,13 @@ impl Search {
                     server.trace_filter_blocks
                 )));
             }
-            let indexes = with_block(view, &block, |traced| {
-                Ok(otterscan::transactions_with(traced, self.address, limits)?)
-            })?;
+            let indexes = with_calls(
+                view,
+                &block,
+                Tolerance::Limits,
+                |traced| otterscan::transactions_with(traced, self.address, limits),
+                |recorded| recorded.transactions_with(self.address, limits),
+            )?;
             if indexes.is_empty() {
                 continue;
             }

@@ -8,7 +8,10 @@ use crate::{
     context::{
         call::{Call, RpcResult},
         execution::at,
-        traces::{find_block, run_traced, trace_mined, with_block},
+        traces::{
+            Tolerance, find_block, find_transaction, run_traced, trace_mined, with_block,
+            with_calls,
+        },
     },
     methods::{
         eth::transactions::Signed,
@@ -32,12 +35,15 @@ use alloy::{
     },
 };
 use praline_chain::{
+    archive::Order,
+    block::BlockRecord,
     evm::{
         call::WithConsole,
-        trace::{TraceLimits, TracedCall, opcode_gas, parity},
+        trace::{RecordedBlock, TraceLimits, TracedBlock, TracedCall, opcode_gas, parity},
     },
+    history::blocks,
     transaction::SignedTransaction,
-    view::View,
+    view::{View, ViewError},
 };
 use serde::Serialize;
 
@@ -68,38 +74,54 @@ fn serialize(result: &impl Serialize, limit: usize) -> RpcResult {
 
 fn frames_of_block(
     view: &View,
-    id: BlockId,
+    block: &BlockRecord,
+    tolerance: Tolerance,
     limits: TraceLimits<'_>,
 ) -> Result<Vec<LocalizedTransactionTrace>, RpcError> {
-    let block = find_block(view, id)?;
-    if view.state_before(&block)?.is_none() {
-        // The genesis block has no traces.
-        return Ok(Vec::new());
-    }
-    with_block(view, &block, |traced| {
-        Ok(parity::block_traces(traced, &block.ommers, limits)?)
-    })
+    with_calls(
+        view,
+        block,
+        tolerance,
+        |traced| parity::block_traces(traced, &block.ommers, limits),
+        |recorded| recorded.block_traces(limits),
+    )
 }
 
 async fn block(call: Call, block: BlockId) -> RpcResult {
     run_traced(&call, None, move |view, limits, _| {
-        serialize(&frames_of_block(view, block, limits)?, limits.bytes)
+        let block = find_block(view, block)?;
+        let frames = frames_of_block(view, &block, Tolerance::None, limits)?;
+        serialize(&frames, limits.bytes)
     })
     .await
 }
 
+fn frames_of_transaction(
+    view: &View,
+    hash: B256,
+    limits: TraceLimits<'_>,
+) -> Result<Vec<LocalizedTransactionTrace>, RpcError> {
+    let (block, index) = find_transaction(view, hash)?;
+    with_calls(
+        view,
+        &block,
+        Tolerance::None,
+        |traced| parity::transaction_traces(traced, index, limits),
+        |recorded| recorded.transaction_traces(index, limits),
+    )
+}
+
 async fn transaction(call: Call, hash: B256) -> RpcResult {
-    trace_mined(&call, None, hash, |block, index, limits| {
-        let frames = parity::transaction_traces(block, index, limits)?;
-        serialize(&frames, limits.bytes)
+    run_traced(&call, None, move |view, limits, _| {
+        serialize(&frames_of_transaction(view, hash, limits)?, limits.bytes)
     })
     .await
 }
 
 /// Returns the frame with an index in the transaction's list. More than one index gives `null`, as in Erigon and reth.
 async fn get(call: Call, hash: B256, indexes: Vec<u64>) -> RpcResult {
-    trace_mined(&call, None, hash, move |block, index, limits| {
-        let frames = parity::transaction_traces(block, index, limits)?;
+    run_traced(&call, None, move |view, limits, _| {
+        let frames = frames_of_transaction(view, hash, limits)?;
         let frame = match indexes.as_slice() {
             [index] => usize::try_from(*index).ok().and_then(|i| frames.get(i)),
             _ => None,
@@ -107,6 +129,19 @@ async fn get(call: Call, hash: B256, indexes: Vec<u64>) -> RpcResult {
         serialize(&frame, limits.bytes)
     })
     .await
+}
+
+/// Refuses a range with more than `most` blocks. Numbers in a gap do not count, and a range of empty blocks counts once.
+fn check_range(view: &View, first: u64, last: u64, most: u64) -> Result<(), RpcError> {
+    let mut stored = blocks(&**view.archive(), first..=last, Order::Ascending);
+    let beyond = usize::try_from(most).unwrap_or(usize::MAX);
+    if last.saturating_sub(first) < most || stored.nth(beyond).is_none() {
+        return Ok(());
+    }
+    Err(RpcError::invalid_params(format!(
+        "block range is too large: {} blocks, at most {most} are searched at once (`server.trace_filter_blocks_max`)",
+        last - first + 1
+    )))
 }
 
 async fn filter(call: Call, criteria: TraceCriteria) -> RpcResult {
@@ -120,20 +155,18 @@ async fn filter(call: Call, criteria: TraceCriteria) -> RpcResult {
                 "invalid parameters: fromBlock cannot be greater than toBlock",
             ));
         }
-        let most = server.trace_filter_blocks;
-        if last.saturating_sub(first) >= most {
-            return Err(RpcError::invalid_params(format!(
-                "block range is too large: {} blocks, at most {most} are searched at once (`server.trace_filter_blocks_max`)",
-                last - first + 1
-            )));
-        }
+        view.archive().horizon().check_blocks(first, last)?;
+        check_range(view, first, last, server.trace_filter_blocks)?;
         let matcher = criteria.filter.matcher();
         let mut skip = criteria.filter.after.unwrap_or_default();
         let count = criteria.filter.count.unwrap_or(u64::MAX);
         let mut found = vec![b'['];
         let mut matches = 0;
-        'blocks: for number in first..=last {
-            for frame in frames_of_block(view, BlockId::from(number), limits)? {
+        'blocks: for block in blocks(&**view.archive(), first..=last, Order::Ascending) {
+            if view.cancel_flag().is_cancelled() {
+                return Err(ViewError::Cancelled.into());
+            }
+            for frame in frames_of_block(view, &*block?, Tolerance::Rules, limits)? {
                 if matches >= count {
                     break 'blocks;
                 }
@@ -246,8 +279,17 @@ fn request_of(transaction: &SignedTransaction) -> TransactionRequest {
 }
 
 async fn replay_transaction(call: Call, hash: B256, TraceKinds(kinds): TraceKinds) -> RpcResult {
-    trace_mined(&call, None, hash, move |block, index, limits| {
-        let results = parity::replay_transaction(block, index, &kinds, limits)?;
+    run_traced(&call, None, move |view, limits, _| {
+        let (block, index) = find_transaction(view, hash)?;
+        let executed =
+            |traced: &TracedBlock<'_>| parity::replay_transaction(traced, index, &kinds, limits);
+        let results = if RecordedBlock::serves_types(&kinds) {
+            with_calls(view, &block, Tolerance::None, executed, |recorded| {
+                recorded.replay_transaction(index, &kinds, limits)
+            })?
+        } else {
+            with_block(view, &block, |traced| Ok(executed(traced)?))?
+        };
         serialize(&results, limits.bytes)
     })
     .await
@@ -256,9 +298,14 @@ async fn replay_transaction(call: Call, hash: B256, TraceKinds(kinds): TraceKind
 async fn replay_block(call: Call, block: BlockId, TraceKinds(kinds): TraceKinds) -> RpcResult {
     run_traced(&call, None, move |view, limits, _| {
         let block = find_block(view, block)?;
-        let results = with_block(view, &block, |traced| {
-            Ok(parity::replay_block(traced, &kinds, limits)?)
-        })?;
+        let executed = |traced: &TracedBlock<'_>| parity::replay_block(traced, &kinds, limits);
+        let results = if RecordedBlock::serves_types(&kinds) || block.transactions.is_empty() {
+            with_calls(view, &block, Tolerance::None, executed, |recorded| {
+                recorded.replay_block(&kinds, limits)
+            })?
+        } else {
+            with_block(view, &block, |traced| Ok(executed(traced)?))?
+        };
         serialize(&results, limits.bytes)
     })
     .await
@@ -279,11 +326,12 @@ async fn transaction_opcode_gas(call: Call, hash: B256) -> RpcResult {
 async fn block_opcode_gas(call: Call, block: BlockId) -> RpcResult {
     run_traced(&call, None, move |view, limits, _| {
         let block = find_block(view, block)?;
-        let transactions = match view.state_before(&block)? {
-            None => Vec::new(),
-            Some(_) => with_block(view, &block, |traced| {
+        let transactions = if block.transactions.is_empty() {
+            Vec::new()
+        } else {
+            with_block(view, &block, |traced| {
                 Ok(opcode_gas::block(traced, limits)?)
-            })?,
+            })?
         };
         let gas = BlockOpcodeGas {
             block_hash: block.hash,

@@ -5,7 +5,7 @@ use crate::{
     context::{
         call::{Call, RpcResult, is_pending},
         execution::block_hash_in,
-        traces::{find_block, run_traced, with_block},
+        traces::{find_block, run_traced, whole_state_before, with_block},
     },
     methods::table::{Method, methods},
     protocol::{
@@ -21,12 +21,8 @@ use alloy::{
 use praline_chain::{
     Chain,
     block::BlockRecord,
-    evm::{
-        execute::ExecutionError,
-        time_limit::TimeLimit,
-        trace::{TraceError, position},
-        witness::witness,
-    },
+    evm::{execute::ExecutionError, time_limit::TimeLimit, trace::position, witness::witness},
+    state::StateError,
     view::View,
 };
 use std::sync::Arc;
@@ -78,9 +74,7 @@ async fn storage_range_at(
         usize::try_from(limit.min(call.node.limits.storage_page_slots)).unwrap_or(usize::MAX);
     run_traced(&call, None, move |view, limits, _| {
         let block = find_block(view, block)?;
-        let Some(before) = view.whole_state_before(&block)? else {
-            return Err(TraceError::Genesis.into());
-        };
+        let before = whole_state_before(view, &block)?;
         if view.chain().state().has_unread_slots(address) {
             return Err(RpcError::server(format!(
                 "this fork has read a part of the storage of {address}; ask the live network for all of it"
@@ -164,6 +158,9 @@ async fn modified<B: Argument + Into<BlockId>>(
                 "start block height ({low}) must be less than end block height ({high})"
             )));
         }
+        if let Some(block) = [&from, &to].into_iter().find(|block| !block.has_state()) {
+            return Err(StateError::Unknown(block.header.number).into());
+        }
         Ok(Json::data_list(view.modified_accounts(&from, &to)?))
     })
     .await
@@ -187,9 +184,7 @@ async fn execution_witness(call: Call, block: BlockId) -> RpcResult {
                 block.header.number
             )));
         }
-        let Some(before) = view.whole_state_before(&block)? else {
-            return Err(TraceError::Genesis.into());
-        };
+        let before = whole_state_before(view, &block)?;
         let chain = view.chain();
         let witness = witness(
             chain.spec(),

@@ -7,7 +7,10 @@ use crate::{
     context::{
         call::{Call, RpcResult, is_pending},
         execution::with_context,
-        traces::{find_block, on_state, run_traced, trace_mined, with_block},
+        traces::{
+            Tolerance, find_block, find_transaction, has_state_before, on_state, run_traced,
+            with_block, with_calls,
+        },
     },
     methods::table::{Method, methods},
     protocol::{
@@ -24,7 +27,9 @@ use alloy::{
 use alloy_rlp::{Decodable as _, Header};
 use praline_chain::{
     block::BlockRecord,
-    evm::trace::{self, TraceError, TracedBlock, TracedCall},
+    evm::trace::{
+        self, RecordedBlock, TraceError, TraceLimits, TracedBlock, TracedCall, TracerOptions,
+    },
     transaction::{Envelope, SignedTransaction},
     view::View,
 };
@@ -50,15 +55,55 @@ async fn trace_transaction(call: Call, hash: B256, config: Option<TraceConfig>) 
     let config = config
         .unwrap_or_default()
         .in_form(call.node.persona().struct_logs);
-    trace_mined(
-        &call,
-        timeout(&config)?,
-        hash,
-        move |block, index, limits| {
-            trace::trace_transaction(block, index, &config.tracer, limits).map(Json::raw)
-        },
-    )
+    run_traced(&call, timeout(&config)?, move |view, limits, _| {
+        let ((block, index), tracer) = (find_transaction(view, hash)?, &config.tracer);
+        with_tracer(
+            view,
+            &block,
+            tracer,
+            |traced| trace::trace_transaction(traced, index, tracer, limits),
+            |recorded| recorded.trace_transaction(index, tracer, limits),
+        )
+    })
     .await
+}
+
+/// Executes a block for a tracer, unless recorded calls serve it.
+fn with_tracer(
+    view: &View,
+    block: &BlockRecord,
+    tracer: &TracerOptions,
+    executed: impl FnOnce(&TracedBlock<'_>) -> Result<String, TraceError>,
+    recorded: impl FnOnce(&RecordedBlock<'_>) -> Result<String, TraceError>,
+) -> RpcResult {
+    let needs_execution = match tracer {
+        // Only an execution has positions. Without a state, the calls are still of use.
+        TracerOptions::Call(options) if options.with_positions => has_state_before(view, block)?,
+        tracer => !RecordedBlock::serves_tracer(tracer),
+    };
+    // Unlike geth, return an empty list for the genesis block too: an error there stops indexers such as Ponder.
+    let text = if needs_execution && !block.transactions.is_empty() {
+        with_block(view, block, |traced| Ok(executed(traced)?))?
+    } else {
+        with_calls(view, block, Tolerance::None, executed, recorded)?
+    };
+    Ok(Json::raw(text))
+}
+
+/// Traces all transactions of a block of the chain.
+fn trace_stored(
+    view: &View,
+    block: &BlockRecord,
+    tracer: &TracerOptions,
+    limits: TraceLimits<'_>,
+) -> RpcResult {
+    with_tracer(
+        view,
+        block,
+        tracer,
+        |traced| trace::trace_block(traced, tracer, limits),
+        |recorded| recorded.trace_block(tracer, limits),
+    )
 }
 
 async fn trace_block<B: Argument + Into<BlockId>>(
@@ -78,12 +123,7 @@ async fn trace_block<B: Argument + Into<BlockId>>(
             let block = view.build_pending()?.block;
             return on_state(view, &block, None, view.chain().state(), traced);
         }
-        let block = find_block(view, id)?;
-        // Unlike geth, return an empty list for the genesis block too: an error there stops indexers such as Ponder.
-        if block.transactions.is_empty() {
-            return Ok(Json::raw("[]".to_owned()));
-        }
-        with_block(view, &block, traced)
+        trace_stored(view, &*find_block(view, id)?, &config.tracer, limits)
     })
     .await
 }
@@ -111,7 +151,7 @@ async fn trace_raw_block(call: Call, bytes: Bytes, config: Option<TraceConfig>) 
         let hash = block.header.hash_slow();
         // Prefer the stored block: it may have impersonated senders, and cheats may have been applied before it.
         if let Some(known) = view.block(BlockId::from(hash))? {
-            return with_block(view, &known, traced);
+            return trace_stored(view, &known, &config.tracer, limits);
         }
         if block.header.number == 0 {
             return Err(TraceError::Genesis.into());

@@ -1,7 +1,10 @@
 //! `anvil_dumpState` and `anvil_loadState`: the chain in anvil's JSON format, compressed (RFC 1952) and in hex.
 
 use crate::{
-    context::call::{Call, RpcResult},
+    context::{
+        call::{Call, RpcResult},
+        traces::Deadline,
+    },
     methods::table::{Method, methods},
     protocol::{
         error::RpcError,
@@ -46,13 +49,20 @@ async fn dump_state(call: Call, historical: Option<bool>) -> RpcResult {
     let limit = call.node.limits.response_bytes;
     let blocks_max = call.node.limits.dump_blocks(call.group());
     for _ in 0..TRIES {
-        let chain = call.chain().await?;
-        let archive = Arc::clone(call.backend.archive());
+        let view = call.view().await?;
+        let host = Arc::clone(&call.node.host);
         let cancel = call.cancel_flag().clone();
+        // The dump is worth more than its traces, so they get half of the time.
+        let mut for_traces = call.node.limits.clone();
+        for_traces.run /= 2;
         let work = move || {
+            let chain = view.chain();
             if historical && blocks_max.value < Limit::NONE {
                 let all = chain.spec().genesis.number..=chain.head().header.number;
-                refuse_long_history(blocks(&*archive, all, Order::Descending), blocks_max)?;
+                refuse_long_history(
+                    blocks(&**view.archive(), all, Order::Descending),
+                    blocks_max,
+                )?;
             }
             // The response has two digits for each byte, in quotation marks.
             let out = Limited::new(limit / 2 - 4);
@@ -61,7 +71,12 @@ async fn dump_state(call: Call, historical: Option<bool>) -> RpcResult {
                 out: encoder,
                 cancel: cancel.clone(),
             };
-            let written = dump::write(&chain, &archive, historical, &cancel, &mut out)
+            let stopwatch = Deadline::new(host, &for_traces, Some(for_traces.run), cancel.clone());
+            let options = dump::Options {
+                historical_states: historical,
+                fork_flags: None,
+            };
+            let written = dump::write_traced(&view, options, &stopwatch, &mut out)
                 .and_then(|()| Ok(out.out.finish()?.bytes));
             match written {
                 Ok(bytes) => Ok(Some(Json::data(bytes))),
@@ -121,7 +136,14 @@ async fn load_state(call: Call, bytes: Bytes) -> RpcResult {
         refuse_dense(&json, memory)?;
         Ok(Dump::parse(&json).map_err(LoadError::from)?)
     };
-    load_dump(&*call.backend, &call.run(work).await?).await?;
+    let dump = call.run(work).await?;
+    load_dump(&*call.backend, &dump).await?;
+    let chain = call.backend.local();
+    // The load has happened, so a busy node must not turn it into an error.
+    let warnings = call.run(move || Ok(dump.warnings(&chain))).await;
+    for warning in warnings.unwrap_or_default() {
+        tracing::warn!("`{}`: {warning}", call.method);
+    }
     Ok(Json::bool(true))
 }
 

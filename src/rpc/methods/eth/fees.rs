@@ -120,43 +120,43 @@ fn history(view: &View, count: u64, newest: BlockNumberOrTag, percentiles: &[f64
         }
         tag => view.number_of(tag),
     };
-    let genesis = view.chain().spec().genesis.number;
-    let oldest = (last + 1).saturating_sub(count).max(genesis);
+    let oldest = (last + 1)
+        .saturating_sub(count)
+        .max(view.first_block().min(last));
     // Wallets use these rewards as tips, so none is below the pool's minimum.
     let least = suggested_tip(
         0,
         view.chain().settings().min_gas_price,
         view.chain().next_base_fee(),
     );
-    let block = |number: u64| -> Result<Arc<BlockRecord>, RpcError> {
-        let id = if number > head {
+    let block = |number: u64| {
+        view.block(if number > head {
             BlockId::from(BlockNumberOrTag::Pending)
         } else {
             BlockId::from(number)
-        };
-        let block: Option<Arc<BlockRecord>> = view.block(id)?;
-        block.ok_or_else(|| RpcError::server("header not found"))
+        })
     };
+    let newest_block = block(last)?.ok_or_else(|| RpcError::server("header not found"))?;
     let mut lines = Vec::new();
-    let mut newest_block = None;
-    for number in oldest..=last {
-        let block = block(number)?;
+    // The history begins after the newest gap, as it does after the genesis block.
+    for number in (oldest..=last).rev() {
+        let Some(block) = block(number)? else { break };
         let mut line = line(&block, view.chain().spec(), percentiles);
         for reward in &mut line.rewards {
             *reward = least.max(*reward);
         }
         lines.push(line);
-        newest_block = Some(block);
     }
-    let Some(newest_block) = newest_block else {
-        return Err(RpcError::server("header not found"));
-    };
+    lines.reverse();
+    let oldest = last + 1 - lines.len() as u64;
     let next = match last.cmp(&head) {
-        Ordering::Less => {
-            let next = block(last + 1)?;
-            let next = line(&next, view.chain().spec(), &[]);
-            (next.base_fee, next.blob_base_fee)
-        }
+        Ordering::Less => match block(last + 1)? {
+            Some(next) => {
+                let next = line(&next, view.chain().spec(), &[]);
+                (next.base_fee, next.blob_base_fee)
+            }
+            None => fees_after(&newest_block, view.chain().spec()),
+        },
         Ordering::Equal => {
             let chain = view.chain();
             (
@@ -169,7 +169,7 @@ fn history(view: &View, count: u64, newest: BlockNumberOrTag, percentiles: &[f64
     Ok(write_history(oldest, &lines, next, !percentiles.is_empty()))
 }
 
-/// Returns the fees after a block that is not in the chain yet.
+/// Returns the fees after a block that has no child in the chain.
 fn fees_after(block: &BlockRecord, spec: &ChainSpec) -> (u128, u128) {
     let base = spec.forks.l2().next_base_fee(&block.header);
     let blob = spec

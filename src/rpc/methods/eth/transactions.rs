@@ -8,6 +8,7 @@ use crate::{
     context::{
         call::{Call, RpcResult, is_pending},
         failures,
+        old_states::transaction_of_nonce,
         report::printing,
     },
     methods::table::{FromParam, Method, Parameter, methods},
@@ -398,45 +399,14 @@ async fn at<B: Argument + Into<BlockId>>(call: Call, block: B, index: u64) -> Rp
 /// Finds a sender's transaction with a nonce, in the pool or in a block.
 async fn by_sender_and_nonce(call: Call, sender: Address, nonce: u64) -> RpcResult {
     let view = call.view().await?;
-    let ours = move |tx: &SignedTransaction| tx.sender == sender && tx.nonce() == nonce;
     if let Some(tx) = view.chain().pool().by_nonce(sender, nonce) {
         return Ok(waiting(tx));
     }
     call.run(move || {
-        let Some(block) = block_of_nonce(&view, sender, nonce)? else {
-            return Ok(Json::null());
-        };
-        let index = block.transactions.iter().position(|tx| ours(tx));
-        Ok(index.map_or_else(Json::null, |index| mined(&block, index, false)))
+        let found = transaction_of_nonce(&view, sender, nonce)?;
+        Ok(found.map_or_else(Json::null, |(block, index)| mined(&block, index, false)))
     })
     .await
-}
-
-/// Finds the first block after which the sender's nonce is above `nonce`.
-pub(crate) fn block_of_nonce(
-    view: &View,
-    sender: Address,
-    nonce: u64,
-) -> Result<Option<Arc<BlockRecord>>, RpcError> {
-    let used = |number: u64| -> Result<bool, RpcError> {
-        let at = view.block_and_state(BlockId::from(number))?;
-        let account = at.state.account(sender)?;
-        Ok(account.is_some_and(|account| account.nonce > nonce))
-    };
-    let mut low = view.chain().spec().genesis.number;
-    let mut high = view.chain().head().header.number;
-    if !used(high)? {
-        return Ok(None);
-    }
-    while low < high {
-        let middle = low + (high - low) / 2;
-        if used(middle)? {
-            high = middle;
-        } else {
-            low = middle + 1;
-        }
-    }
-    Ok(view.block(BlockId::from(low))?)
 }
 
 /// Encodes a transaction of the chain or of its pool.

@@ -15,7 +15,7 @@ pub(crate) struct Kind {
     /// The name in the docs.
     pub(crate) word: &'static str,
     /// A valid value.
-    pub(super) fitting: Value,
+    pub(crate) fitting: Value,
     /// Invalid values.
     pub(super) unfitting: Vec<Value>,
 }

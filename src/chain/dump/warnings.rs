@@ -1,0 +1,118 @@
+//! Finds what a user must know about a load: other rules, blocks that are left out, and missing traces.
+
+use super::{Dump, blocks::Canonical};
+use crate::{Chain, block::EmptyRange, l2::Family};
+use alloy::consensus::Header;
+use std::collections::BTreeMap;
+
+/// The rules that decide the result of a transaction, by the names of their flags.
+pub(super) type Rules = BTreeMap<String, String>;
+
+/// Returns the rules that a chain has for a block.
+pub(super) fn rules(chain: &Chain, header: &Header) -> Rules {
+    let spec = chain.spec();
+    let rules = spec.rules(header);
+    let network = match rules.family {
+        Family::Ethereum => "ethereum",
+        Family::Optimism(_) => "optimism",
+        Family::Arbitrum(_) => "arbitrum",
+    };
+    let code_size = spec.limits.code_size;
+    let code_size = code_size.map_or_else(|| "default".to_owned(), |bytes| bytes.to_string());
+    let named = [
+        ("hardfork", rules.fork.name().to_owned()),
+        ("network", network.to_owned()),
+        ("chain-id", chain.settings().chain_id.to_string()),
+        ("code-size-limit", code_size),
+    ];
+    named.map(|(flag, value)| (flag.to_owned(), value)).into()
+}
+
+impl Dump {
+    /// Returns the warnings about a load into this chain.
+    pub fn warnings(&self, chain: &Chain) -> Vec<String> {
+        let blocks = self.blocks_for(chain);
+        let warnings = [
+            self.other_rules(chain, &blocks),
+            lost_ranges(&blocks),
+            self.unconnected_blocks(&blocks),
+            self.missing_traces(&blocks),
+        ];
+        warnings.into_iter().flatten().collect()
+    }
+
+    fn other_rules(&self, chain: &Chain, blocks: &Canonical<'_>) -> Option<String> {
+        let (_, head) = blocks.values().next_back()?;
+        let own = rules(chain, &head.header);
+        let dumped = self.praline.as_ref()?.rules.iter();
+        let differences = dumped.filter_map(|(flag, dumped)| {
+            let own = own.get(flag).filter(|own| *own != dumped)?;
+            Some(format!("`--{flag}` was {dumped}, and is {own}"))
+        });
+        let differences: Vec<String> = differences.collect();
+        (!differences.is_empty()).then(|| {
+            format!(
+                "the dumped chain had other rules than this one ({}), so calls and traces of instructions may \
+                 contradict its receipts; start with the dump's rules to continue it unchanged",
+                differences.join("; ")
+            )
+        })
+    }
+
+    fn unconnected_blocks(&self, blocks: &Canonical<'_>) -> Option<String> {
+        let first = *blocks.keys().next()?;
+        let earlier = self.blocks.iter();
+        let earlier = earlier.filter(|block| block.header.number < first);
+        let count: usize = earlier.map(|block| block.transactions.len()).sum();
+        (count > 0).then(|| {
+            format!(
+                "{count} transactions of the dump were not loaded, because their blocks are no ancestors of its block \
+                 {first}; the accounts have their effects"
+            )
+        })
+    }
+
+    fn missing_traces(&self, blocks: &Canonical<'_>) -> Option<String> {
+        let has_states = self.historical_states.as_ref();
+        if has_states.is_some_and(|states| !states.is_empty()) {
+            return None;
+        }
+        let mined = self.mined();
+        let lacks_trace = |key| {
+            mined
+                .get(&key)
+                .is_none_or(|mined| mined.info.traces.is_none())
+        };
+        let keys = blocks.values().flat_map(|(hash, block)| {
+            let indices = 0..block.transactions.len() as u64;
+            indices.map(|index| (*hash, index))
+        });
+        let count = keys.filter(|key| lacks_trace(*key)).count();
+        (count > 0).then(|| {
+            format!(
+                "the dump has no call traces of {count} transactions, so their traces show only what their receipts \
+                 say: one call, without output"
+            )
+        })
+    }
+}
+
+/// anvil keeps only the last block of a range.
+fn lost_ranges(blocks: &Canonical<'_>) -> Option<String> {
+    let pairs = blocks.keys().zip(blocks.iter().skip(1));
+    let gaps = pairs.filter_map(|(before, (number, (_, block)))| {
+        let (first, last) = (before + 1, number - 1);
+        let was_range = EmptyRange::number_of(&block.header.parent_hash) == last;
+        (first <= last && block.range.is_none() && was_range).then_some((first, last))
+    });
+    let gaps: Vec<_> = gaps.collect();
+    let (first, last) = gaps.first()?;
+    let more = match gaps.len() - 1 {
+        0 => String::new(),
+        more => format!(" and {more} more ranges"),
+    };
+    Some(format!(
+        "the dump lacks the empty blocks {first} to {last}{more}, which anvil drops when it loads a dump of Praline; \
+         the chain has a gap there, and all other blocks"
+    ))
+}
