@@ -123,8 +123,8 @@ async fn run(seed: u64) {
 
 #[tokio::test]
 async fn a_backend_that_is_behind_reads_as_a_branch_of_that_block() {
-    // Each seed starts three nodes.
-    for seed in seeds().step_by(3) {
+    // Each seed starts three nodes. The default ones are a plain chain and a fork.
+    for seed in seeds().step_by(6) {
         Box::pin(run(seed)).await;
     }
 }

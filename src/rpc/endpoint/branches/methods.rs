@@ -26,6 +26,9 @@ pub(crate) const METHODS: &[Method] = methods![
     read "branch_list" => list;
 ];
 
+/// The measured memory of a new branch: its tasks, queues and context. `branches_max` bounds the sum.
+const NEW_BRANCH_BYTES: usize = 36 << 10;
+
 /// The settings of a new branch.
 #[derive(Debug, Default)]
 struct BranchOptions {
@@ -124,7 +127,7 @@ async fn list(call: Call) -> RpcResult {
             "from": origin.parent,
             "block": origin.point.chain().head().header.number,
             "head": context.backend.local().head().header.number,
-            "bytes": context.branch_bytes(),
+            "bytes": NEW_BRANCH_BYTES + context.branch_bytes(),
             "ttl": origin.ttl.map_or(0, |ttl| ttl.as_secs()),
         })
     });

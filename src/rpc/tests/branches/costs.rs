@@ -24,8 +24,9 @@ async fn changes(servers: &Servers, path: &str, filter: &Value) -> Option<usize>
 async fn filters_get_more_blocks_than_a_channel_holds() {
     let servers = Servers::of_chain(&spec(Hardfork::Paris)).await;
     create(&servers, json!({"name": "a"})).await;
+    let new = listed(&servers, "bytes").await;
     let filter = call(&servers, A, "eth_newBlockFilter", json!([])).await;
-    assert!((1..4_096).contains(&listed(&servers, "bytes").await));
+    assert!((new + 1..new + 4_096).contains(&listed(&servers, "bytes").await));
     call(&servers, A, "anvil_mine", json!([4_200])).await;
     assert_eq!(changes(&servers, A, &filter).await, Some(4_200));
 }
@@ -50,7 +51,7 @@ async fn a_large_count_is_a_range_and_the_largest_branch_is_refused_alone() {
     create(&servers, json!({"name": "a"})).await;
     call(&servers, A, "hardhat_mine", json!([1_000_000])).await;
     assert_eq!(number(&head(&servers, A).await), 1_000_000);
-    assert!(listed(&servers, "bytes").await < 64 << 10);
+    assert!(listed(&servers, "bytes").await < 100 << 10);
 
     let refused = response(&servers, A, "anvil_mine", json!([256])).await;
     let message = refused["error"]["message"].as_str().unwrap();
