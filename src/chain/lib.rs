@@ -12,6 +12,7 @@ pub mod archive;
 pub mod block;
 mod build;
 pub mod cancel;
+pub mod chaos;
 mod cheats;
 pub mod command;
 #[cfg(feature = "disk")]

@@ -38,6 +38,10 @@ pub trait ChaosApi {
     #[method(name = "chaos_create")]
     async fn chaos_create(&self, options: &Options) -> RpcResult<ChaosUrl>;
 
+    /// Creates a URL with a `ttl` of its own; see [`Options::with_ttl`].
+    #[method(name = "chaos_create")]
+    async fn chaos_create_with_ttl(&self, options: &OptionsWithTtl) -> RpcResult<ChaosUrl>;
+
     /// Changes the faults that `options` has. A profile replaces all of them first.
     #[method(name = "chaos_set")]
     async fn chaos_set(&self, name: &str, options: &Options) -> RpcResult<ChaosUrl>;
@@ -180,6 +184,24 @@ options! {
     }
 }
 
+impl Options {
+    /// Adds the idle time after which a new URL is deleted, in seconds; 0: never.
+    pub fn with_ttl(self, seconds: u64) -> OptionsWithTtl {
+        OptionsWithTtl {
+            options: self,
+            ttl: seconds,
+        }
+    }
+}
+
+/// The result of [`Options::with_ttl`].
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub struct OptionsWithTtl {
+    #[serde(flatten)]
+    options: Options,
+    ttl: u64,
+}
+
 /// One specific fault.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Order {
@@ -203,6 +225,9 @@ pub struct ChaosUrl {
     pub calls: u64,
     /// The number of faults so far.
     pub injected: u64,
+    /// The idle time after which it is deleted, in seconds; 0: never.
+    #[serde(default)]
+    pub ttl: u64,
 }
 
 /// A fault that has happened.

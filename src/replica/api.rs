@@ -238,6 +238,8 @@ pub trait Backend: Send + Sync + fmt::Debug + 'static {
         drop(url);
         Box::pin(async { Err(UpstreamError::NoUrl) })
     }
+    /// Adds a chaos URL of this member, by the number of its id. It can change the chain while it lives.
+    fn add_chaos_url(&self, _number: u64, _url: std::sync::Weak<dyn crate::chaos::ChaosUrl>) {}
     /// Returns this member's own connection to the upstream network.
     fn upstream(&self) -> Option<Arc<dyn Upstream>> {
         None

@@ -87,9 +87,11 @@ impl Applier {
                 }
                 fatal(error)
             })?;
-            if let (Some(Extension::Traces(traces)), false) = (&envelope.extension, applied.skipped)
-            {
-                history.add_traces(traces);
+            match &envelope.extension {
+                _ if applied.skipped => {}
+                Some(Extension::Traces(traces)) => history.add_traces(traces),
+                Some(Extension::Chaos(step)) => self.shared.chaos_urls.applied(step),
+                _ => {}
             }
             applied
         };
@@ -168,7 +170,7 @@ impl Applier {
         if is_new {
             (self.shared.events)(ChainEvent::Entry(entry));
         }
-        self.shared.applied.advance(at.index);
+        self.shared.advance(at.index);
         for (request, _) in &answers {
             tracing::debug!(?request, index = at.index, "applied a write");
         }
@@ -269,7 +271,7 @@ impl Application for Applier {
             self.shared.set_head(Arc::new(chain), positions);
         }
         if let Some(position) = stored.position {
-            self.shared.applied.advance(position.index);
+            self.shared.advance(position.index);
         }
         if failpoint::is_enabled(Failpoint::SnapshotLeavesWritesOpen) {
             return Ok(());

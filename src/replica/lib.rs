@@ -14,6 +14,7 @@ mod applier;
 pub mod assemble;
 pub mod branch;
 pub mod certificate;
+pub mod chaos;
 pub mod environment;
 pub mod faults;
 mod fork;

@@ -63,6 +63,13 @@ pub(super) enum Request {
         /// The time for which the sender waits for the response.
         limit_ms: u64,
     },
+    /// Requests the chaos URLs that live at a member. Versions up to 0.2.0 refuse it.
+    ChaosUrls {
+        /// The entry that the member applies first, because it may revoke the token of a URL.
+        index: LogIndex,
+        /// The longest wait for that entry.
+        limit_ms: u64,
+    },
 }
 
 impl Request {
@@ -99,6 +106,8 @@ pub(super) enum Response {
     Upstream(Result<UpstreamResponse, UpstreamError>),
     /// The last entry that the member has applied.
     Applied(Option<LogIndex>),
+    /// The numbers of the chaos URLs that live at the member.
+    ChaosUrls(Vec<u64>),
 }
 
 /// A request of a member without a working URL. It may hold a URL with a key, so it is never printed.

@@ -84,6 +84,9 @@ pub(super) struct Shared {
     pub(super) after_reset: OnceLock<Vec<Cheat>>,
     /// The history that is kept while this node leads; see [`crate::Replica::set_keep_history`].
     pub(super) keep_history: OnceLock<KeepHistory>,
+    /// The last applied entry after which no work of a chaos URL was due.
+    pub(super) settled: Progress,
+    pub(super) chaos_urls: crate::chaos::ChaosUrls,
 }
 
 impl fmt::Debug for Shared {
@@ -128,6 +131,8 @@ impl Shared {
             is_initializing: AtomicBool::new(false),
             after_reset: OnceLock::new(),
             keep_history: OnceLock::new(),
+            settled: Progress::default(),
+            chaos_urls: crate::chaos::ChaosUrls::default(),
         }
     }
 
@@ -168,6 +173,14 @@ impl Shared {
         };
         let Applied { chain, positions } = self.applied().clone();
         Ok(Some((chain, positions, self.archive.branch()?)))
+    }
+
+    /// Wakes those who wait for an entry that the head includes.
+    pub(super) fn advance(&self, index: praline_types::LogIndex) {
+        self.applied.advance(index);
+        if self.head().due_chaos().is_none() {
+            self.settled.advance(index);
+        }
     }
 
     /// Returns the chain's earlier positions.

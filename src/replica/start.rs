@@ -229,6 +229,7 @@ async fn request_facts(weak: Weak<Inner>, mut missing: MissingLists) {
             is_known = true;
         }
         missing.postpone(&keys);
+        member.router.give_up_chaos(&error).await;
         let pause = member.environment.sleep(FACTS_PAUSE);
         drop(member);
         pause.await;
@@ -372,6 +373,13 @@ const COPY_PAUSE: Duration = Duration::from_millis(1);
 const CONFIRMED_WITHIN: Duration = Duration::from_secs(1);
 
 impl Replica {
+    /// Commits a client's command, and waits for what its blocks have made due.
+    async fn commit(&self, command: Command) -> Result<Outcome, WriteError> {
+        let outcome = self.0.router.write(command).await?;
+        self.0.router.after_chaos().await;
+        Ok(outcome)
+    }
+
     /// Returns why writes cannot succeed at the moment.
     fn blocked(&self, status: &LogStatus, membership: &Membership) -> Option<String> {
         let log = &self.0.log;
@@ -394,11 +402,11 @@ impl Replica {
 
 impl Backend for Replica {
     fn write(&self, write: Write) -> BoxFuture<'_, Result<Outcome, WriteError>> {
-        Box::pin(self.0.router.write(write.into()))
+        Box::pin(self.commit(write.into()))
     }
 
     fn write_extension(&self, extension: Extension) -> BoxFuture<'_, Result<Outcome, WriteError>> {
-        Box::pin(self.0.router.write(Command::Extension(extension)))
+        Box::pin(self.commit(Command::Extension(extension)))
     }
 
     fn read(&self) -> BoxFuture<'_, Result<Arc<Chain>, ReadError>> {
@@ -406,6 +414,7 @@ impl Backend for Replica {
             self.0.router.mine_missed().await;
             if self.0.config.reads == Reads::Linearizable {
                 self.0.read_index.wait().await?;
+                self.0.router.after_chaos().await;
             }
             Ok(self.0.shared.head())
         })
@@ -499,6 +508,10 @@ impl Backend for Replica {
         })
     }
 
+    fn add_chaos_url(&self, number: u64, url: Weak<dyn crate::chaos::ChaosUrl>) {
+        self.0.shared.chaos_urls.add(number, url);
+    }
+
     fn upstream(&self) -> Option<Arc<dyn Upstream>> {
         self.0.router.fetcher.own.get().cloned()
     }
@@ -518,7 +531,7 @@ impl Backend for Replica {
             let main = inner.router.main.clone();
             let branch = inner.shared.branch.as_ref();
             Ok(BranchPoint {
-                chain,
+                chain: Arc::new(chain.without_chaos()),
                 positions,
                 archive: Arc::new(archive),
                 config,

@@ -2,6 +2,7 @@
 
 mod branch_limits;
 mod branches;
+mod chaos;
 mod divergence;
 mod extensions;
 mod fees;

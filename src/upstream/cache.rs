@@ -1,7 +1,8 @@
 //! Caches the values of upstream networks in files, one for each block. All runs of this user share them.
 //!
 //! A file has a line for each list of facts: its checksum, a space, and JSON. Lines are added in one piece and never
-//! changed, so several programs can write at once. A line that a crash cut off is skipped.
+//! changed, so several programs can write at once. A line that a crash cut off is skipped. So are the hashes of
+//! ancestors in lines of versions up to 0.2.0, which may be those of another chain.
 //!
 //! *Invariants.* Only responses of the network are written here, never values that a chain has changed. The files can
 //! be deleted at any time.
@@ -12,6 +13,7 @@ use praline_chain::{
     facts::{FactKey, Facts},
     state::AccountInfo,
 };
+use serde::{Deserialize, Serialize};
 use std::{
     collections::HashMap,
     fmt::Write as _,
@@ -178,8 +180,22 @@ impl Block {
     }
 }
 
+/// What a line has beside its facts. Older versions ignore it.
+#[derive(Deserialize)]
+struct Marks {
+    /// Whether the hashes of ancestors were read together with the hash of the file's block.
+    #[serde(default)]
+    bound: bool,
+}
+
 fn encoded(facts: &Facts) -> io::Result<String> {
-    let json = serde_json::to_string(facts)?;
+    #[derive(Serialize)]
+    struct Line<'a> {
+        #[serde(flatten)]
+        facts: &'a Facts,
+        bound: bool,
+    }
+    let json = serde_json::to_string(&Line { facts, bound: true })?;
     let mut line = String::with_capacity(json.len() + 11);
     // A line of its own, also after one that was cut off. Writing into a string cannot fail.
     let _ = writeln!(line, "\n{:08x} {json}", crc32fast::hash(json.as_bytes()));
@@ -190,7 +206,11 @@ fn decoded(line: &[u8]) -> Option<Facts> {
     let (checksum, json) = std::str::from_utf8(line).ok()?.split_once(' ')?;
     let checksum = u32::from_str_radix(checksum, 16).ok()?;
     let is_whole = checksum == crc32fast::hash(json.as_bytes());
-    serde_json::from_str(json).ok().filter(|_| is_whole)
+    let mut facts: Facts = serde_json::from_str(json).ok().filter(|_| is_whole)?;
+    if !facts.block_hashes.is_empty() && !serde_json::from_str::<Marks>(json).ok()?.bound {
+        facts.block_hashes.clear();
+    }
+    Some(facts)
 }
 
 /// Removes the oldest files until the others fit.

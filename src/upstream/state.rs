@@ -1,7 +1,7 @@
 //! Reads the state at one block: keys become calls, and their responses facts.
 //!
-//! *Invariant.* All values are of one block. A server that reads the state by number alone is also asked for the
-//! block's hash with each list of calls, which detects a reorg.
+//! *Invariant.* All values are of one block. Ancestors are read by number, and on some servers the state is too. A list
+//! with such calls also asks for the block's hash, which detects a reorg and another network.
 
 use super::{
     fault::{NO_BLOCK, NO_STATE, says},
@@ -139,14 +139,19 @@ async fn facts_at(
     block: &Value,
     keys: &[FactKey],
 ) -> Result<Facts, UpstreamError> {
-    let mut all: Vec<RpcCall> = keys.iter().flat_map(|key| requests(key, block)).collect();
-    let is_by_number = block.is_string();
-    if is_by_number {
-        all.push(RpcCall::new("eth_getBlockByNumber", &json!([block, false])));
-    }
+    let has_ancestors = keys.iter().any(|key| matches!(key, FactKey::BlockHash(_)));
+    let is_by_number = has_ancestors || block.is_string();
+    // An ancestor is read between two checks, because the network may also return to the block meanwhile.
+    let check = requests(&FactKey::BlockHash(at.number), block).pop();
+    let mut all = Vec::from_iter(check.clone().filter(|_| has_ancestors));
+    all.extend(keys.iter().flat_map(|key| requests(key, block)));
+    all.extend(check.filter(|_| is_by_number));
     let mut responses = endpoint.call_all(&all).await?;
     if is_by_number && let Some(block) = responses.pop() {
         check_block(endpoint, at, &block)?;
+    }
+    if has_ancestors && !responses.is_empty() {
+        check_block(endpoint, at, &responses.remove(0))?;
     }
     let mut responses = responses.into_iter();
     let mut facts = Facts {

@@ -1,5 +1,6 @@
 #![allow(clippy::unwrap_used)]
 
+mod ancestors;
 mod headers;
 mod limits;
 mod providers;

@@ -10,6 +10,7 @@ mod anvil;
 mod boundary;
 mod chaos;
 mod dead_urls;
+mod delays;
 mod failures;
 mod proxy;
 mod purity;

@@ -6,13 +6,15 @@
 //! 3. a new node with the same flags and the dump gives the same responses, and writes the same dump;
 //! 4. a value that was never written equals the upstream value.
 //!
-//! `model/branches.rs` adds a law for branches, and `model/lagging.rs` one for lagging backends.
+//! `model/branches.rs` adds a law for branches, `model/lagging.rs` one for lagging backends, and `model/chaos.rs` two
+//! for chaos URLs.
 //!
 //! ```sh
 //! PRALINE_MODEL_SEEDS=100..400 cargo test --test cluster model::
 //! ```
 
 mod branches;
+mod chaos;
 mod lagging;
 mod pruned;
 mod reads;

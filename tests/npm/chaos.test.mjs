@@ -35,5 +35,7 @@ test('a URL makes one, too, and the logs of ethers can be checked', async () => 
   const seen = await reader.getLogs({ fromBlock: 0 });
   reader.destroy();
   assert.equal((await faulty.check({ seen: [...seen, seen[0]] })).doubled.length, 1);
+  const damaged = await faulty.check({ seen: [{ ...seen[0], data: '0x01' }, ...seen.slice(1)] });
+  assert.deepEqual([damaged.missing.length, damaged.removed.map((log) => log.data)], [1, ['0x01']]);
   await assert.rejects(faulty.set({ error: 1 }), { name: 'ProviderRpcError', message: /unknown key "error"/ });
 });

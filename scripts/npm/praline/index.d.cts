@@ -422,6 +422,8 @@ export interface ChaosOptions extends ChaosFaults {
   name?: string;
   /** The name of the branch that it serves. */
   branch?: string;
+  /** The seconds without a use after which it is deleted; 0: never. */
+  ttl?: number;
 }
 
 export type ChaosFault = 'rateLimit' | 'error' | 'hang' | 'behind' | 'lose' | 'failAfterAccept' | 'mute' | 'close' | 'reorg';
@@ -437,13 +439,19 @@ export interface ChaosEntry {
   readonly repetition?: number;
 }
 
-/** A log of viem, ethers or plain JSON-RPC. It needs its index and one of the hashes. */
+/** A log of viem, ethers or plain JSON-RPC. It needs its index and one of the hashes; each field that it has is compared. */
 export interface SeenLog {
   readonly blockNumber?: number | bigint | string | null;
   readonly blockHash?: string | null;
   readonly transactionHash?: string | null;
   readonly logIndex?: number | bigint | string | null;
   readonly index?: number;
+  readonly transactionIndex?: number | bigint | string | null;
+  readonly blockTimestamp?: number | bigint | string | null;
+  readonly address?: string;
+  readonly topics?: readonly string[];
+  readonly data?: unknown;
+  readonly removed?: boolean;
 }
 
 export interface ChaosCheck {

@@ -4,6 +4,7 @@ mod earlier;
 mod empty_blocks;
 pub mod finality;
 pub mod pruning;
+mod reorg;
 pub(crate) mod rewind;
 pub mod settings;
 pub(crate) mod snapshot;
@@ -193,6 +194,7 @@ impl Chain {
         let price_bump = self.pool.changed_price_bump;
         self.pool = snapshot.pool;
         self.pool.changed_price_bump = price_bump;
+        self.drop_orphans();
         snapshot.next_block.restore(&mut self.settings);
         Outcome::Flag(true)
     }

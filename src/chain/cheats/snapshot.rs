@@ -143,7 +143,7 @@ fn pool_size(pool: &Pool) -> usize {
 impl crate::Chain {
     /// Checks that a snapshot with the current pool fits into the checkpoints.
     pub(super) fn check_snapshot_room(&self, limit: crate::limits::Limit) -> Result<(), Rejection> {
-        if self.pool.is_empty() {
+        if pool_size(&self.pool) == 0 {
             return Ok(());
         }
         let held = self.snapshots.pool_bytes;

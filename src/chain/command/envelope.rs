@@ -8,6 +8,8 @@ use crate::{
     Applied, ApplyError, BlockRules, Chain, Rejection,
     appendix::identity::Identity,
     archive::StateChanges,
+    block::ProposedBlock,
+    chaos::ChaosStep,
     fork::facts::FactKey,
     history::{History, NoHistory},
 };
@@ -48,6 +50,11 @@ pub enum Extension {
     Identity(Identity),
     /// The encoded call traces of loaded blocks, by number. They do not change the chain, and go to its archive.
     Traces(Vec<(u64, Bytes)>),
+    /// Replaces as many of the newest blocks. Unlike [`Body::Rewind`](super::Body::Rewind), it leaves the settings for
+    /// the next block alone. The leader makes it of a [`Write::Reorg`].
+    Reorg(Vec<ProposedBlock>),
+    /// A change by a chaos URL.
+    Chaos(ChaosStep),
 }
 
 /// A change that a node sends to the leader.
@@ -118,9 +125,10 @@ impl Envelope {
                 self.entry.body.is_long()
             }
             Some(Extension::DropSnapshots { first, last }) => first != last,
-            Some(Extension::Prune { .. } | Extension::Traces(_)) => true,
+            Some(Extension::Prune { .. } | Extension::Traces(_) | Extension::Reorg(_)) => true,
             Some(Extension::AccountCheats(cheats)) => cheats.len() > LONG_CHEATS,
             Some(Extension::Identity(_)) => false,
+            Some(Extension::Chaos(step)) => matches!(step, ChaosStep::Reorg { .. }),
         }
     }
 }
@@ -140,6 +148,10 @@ impl Chain {
             | Extension::SetBlockRules(_)
             | Extension::Prune { .. }
             | Extension::Identity(_) => Ok(()),
+            Extension::Reorg(_) => Err(Rejection::InvalidValue(
+                "only the leader makes this entry".to_owned(),
+            )),
+            Extension::Chaos(step) => self.check_chaos(step),
         }
     }
 
@@ -168,6 +180,8 @@ impl Chain {
                 first_state_block,
             } => chain.prune(*first_block, *first_state_block, history)?,
             Extension::Traces(_) => {}
+            Extension::Reorg(blocks) => chain.replace_blocks(blocks, history, changes)?,
+            Extension::Chaos(step) => chain.apply_chaos(step, history, changes)?,
             Extension::SeparateSnapshots => chain.appendix.separate_snapshots = true,
             Extension::DropSnapshots { first, last } => chain.drop_snapshots(*first, *last),
             Extension::SetBlockRules(rules) => chain.appendix.block_rules = *rules,

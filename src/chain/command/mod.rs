@@ -280,7 +280,7 @@ pub enum Permission {
 }
 
 /// A transaction for a block of a reorg.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ReorgTransaction {
     /// A signed transaction.
     Signed(Arc<SignedTransaction>),
@@ -300,7 +300,7 @@ impl ReorgTransaction {
 }
 
 /// A client's write, before the leader turns it into log entries.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Write {
     /// A signed transaction, whose sender the receiving node has recovered.
     Transaction(Arc<SignedTransaction>),
@@ -366,8 +366,8 @@ pub enum Write {
     },
     /// Records what a member's start does once for the whole cluster.
     Start(Arc<StartStep>),
-    /// Replaces the newest blocks by others with the same transactions, as a reorg of a public network does. The leader
-    /// takes them from its own head, so that no transaction is lost to a race.
+    /// Replaces the newest blocks by others with the same transactions, as a reorg of a public network does. Members
+    /// of version 0.2.0 send it for their chaos URLs.
     Remine {
         /// The number of blocks; fewer are replaced if the others are finalized.
         depth: u64,

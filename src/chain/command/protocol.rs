@@ -103,6 +103,10 @@ impl Command {
             Self::Extension(Extension::AccountCheats(_)) => {
                 since(3, "change several accounts at once")
             }
+            Self::Extension(Extension::Reorg(_) | Extension::Chaos(_)) => since(
+                3,
+                "let a chaos URL make reorgs, or delay or lose transactions",
+            ),
             Self::Extension(Extension::SeparateSnapshots | Extension::DropSnapshots { .. }) => {
                 since(3, "drop snapshots")
             }
@@ -126,7 +130,9 @@ impl Command {
                 | Extension::DropSnapshots { .. }
                 | Extension::SetBlockRules(_)
                 | Extension::Prune { .. }
-                | Extension::Identity(_),
+                | Extension::Identity(_)
+                | Extension::Reorg(_)
+                | Extension::Chaos(_),
             ) => {
                 return None;
             }

@@ -170,7 +170,11 @@ impl Chain {
         };
         let sender = transaction.sender;
         if let Some(deposit) = transaction.deposit() {
-            let nonce = pool.next_nonce(sender, self.nonce(sender)?);
+            // Its hash has no nonce, so a second copy would leave a gap.
+            if pool.is_delayed(transaction.hash()) {
+                return Err(Rejection::AlreadyKnown);
+            }
+            let nonce = pool.free_nonce(sender, self.nonce(sender)?);
             return Ok(Arc::new(SignedTransaction::of_deposit(&deposit, nonce)));
         }
         let read = |slot| self.state.storage(optimism::L1_BLOCK, slot);

@@ -1,14 +1,16 @@
 //! Encodes the pool for checkpoints: a format byte, then postcard, with each transaction in its own stored form.
 
-use super::{Pool, Waiting};
+use super::{Delayed, Pool, Waiting};
 use crate::transaction::SignedTransaction;
 use alloy::primitives::Bytes;
 use praline_types::failpoint::{self, Failpoint};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// The format of this version.
+/// The format of a pool without delayed transactions, which all releases read.
 const FORMAT: u8 = 1;
+/// The format in which the delayed transactions follow the others.
+const DELAYED_FORMAT: u8 = 2;
 
 /// A stored pool that cannot be decoded.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -34,7 +36,13 @@ impl Pool {
             transactions,
         };
         // Writing into memory cannot fail. `decode` would reject the empty result.
-        let mut bytes = postcard::to_extend(&stored, vec![FORMAT]).unwrap_or_default();
+        let delayed: Vec<&Delayed> = self.delayed().collect();
+        let bytes = if delayed.is_empty() {
+            postcard::to_extend(&stored, vec![FORMAT])
+        } else {
+            postcard::to_extend(&(stored, delayed), vec![DELAYED_FORMAT])
+        };
+        let mut bytes = bytes.unwrap_or_default();
         // Only a changed price bump follows, so that other pools keep the bytes that release 9bdc5ad reads.
         if let Some(percent) = self.changed_price_bump {
             bytes.extend(percent.to_be_bytes());
@@ -44,10 +52,14 @@ impl Pool {
 
     /// Decodes the bytes of [`Pool::encode`]. They lack the nonces of the accounts, which a chain adds.
     pub fn decode(bytes: &[u8]) -> Result<Self, PoolDecodeError> {
-        let Some((&FORMAT, rest)) = bytes.split_first() else {
+        let Some((format @ &(FORMAT | DELAYED_FORMAT), rest)) = bytes.split_first() else {
             return Err(PoolDecodeError("unknown format".into()));
         };
         let (stored, rest): (StoredPool, _) = postcard::take_from_bytes(rest).map_err(corrupt)?;
+        let (delayed, rest): (Vec<Delayed>, _) = match *format {
+            DELAYED_FORMAT => postcard::take_from_bytes(rest).map_err(corrupt)?,
+            _ => (Vec::new(), rest),
+        };
         let changed_price_bump = rest.try_into().ok().map(u64::from_be_bytes);
         if changed_price_bump.is_none() && !rest.is_empty() {
             return Err(PoolDecodeError("bytes after its end".into()));
@@ -64,6 +76,9 @@ impl Pool {
                 transaction,
                 arrival,
             });
+        }
+        for delayed in delayed {
+            pool.delay(delayed);
         }
         Ok(pool)
     }

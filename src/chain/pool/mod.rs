@@ -9,6 +9,7 @@
 //! so a block need not look at the senders that wait behind a gap or for a lower base fee.
 
 mod codec;
+mod delayed;
 mod executable;
 mod queue;
 mod ready;
@@ -32,6 +33,7 @@ use queue::Queue;
 use std::sync::Arc;
 
 pub use codec::PoolDecodeError;
+pub use delayed::Delayed;
 pub use ready::ReadyTransactions;
 
 /// The default limit on the number of transactions.
@@ -63,6 +65,7 @@ pub struct Pool {
     price_bump_percent: Option<u64>,
     /// The percentage that a log entry has set. It overrides the config's, and is stored.
     pub(crate) changed_price_bump: Option<u64>,
+    delayed: delayed::DelayQueue,
 }
 
 /// A transaction in the pool.
@@ -89,8 +92,8 @@ impl Pool {
         limits: &crate::limits::NodeLimits,
     ) -> Result<(), Rejection> {
         let old = self.by_nonce(new.sender, new.nonce());
-        let count = self.len() + usize::from(old.is_none());
-        let bytes = self.bytes + new.size() - old.map_or(0, |old| old.size());
+        let count = self.len() + self.delayed.len() + usize::from(old.is_none());
+        let bytes = self.bytes() + new.size() - old.map_or(0, |old| old.size());
         let room = limits.pool_transactions.check(count, "transactions");
         room.and(limits.pool_bytes.check(bytes, "bytes"))
             .map_err(|exceeded| {
@@ -230,9 +233,9 @@ impl Pool {
         self.pending
     }
 
-    /// Returns the sum of all transactions in bytes, blobs included.
+    /// Returns the sum of all transactions in bytes, with blobs and delayed transactions.
     pub fn bytes(&self) -> usize {
-        self.bytes
+        self.bytes + self.delayed.bytes
     }
 
     /// Returns whether the pool is empty.

@@ -33,6 +33,9 @@ pub struct Appendix {
     /// entry.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub instance: Option<Instance>,
+    /// The chaos URLs that change the chain.
+    #[serde(skip_serializing_if = "crate::chaos::Chaos::is_empty")]
+    pub(crate) chaos: crate::chaos::Chaos,
 }
 
 impl crate::Chain {

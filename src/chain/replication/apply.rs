@@ -347,7 +347,7 @@ impl Chain {
     }
 
     /// Executes proposed blocks, each on the one before, and makes the last one the head.
-    fn apply_blocks(
+    pub(crate) fn apply_blocks(
         &mut self,
         blocks: &[ProposedBlock],
         proposed_at_ms: u64,
@@ -389,6 +389,7 @@ impl Chain {
             self.settings.block_gas_limit = block.header.gas_limit;
         }
         self.set_next_head(block, proposed_at_ms);
+        self.appendix.chaos.draw(block.header.number);
         self.pool.follow(&self.state, &built.diff);
         for hash in &built.evicted {
             self.pool.remove(hash);

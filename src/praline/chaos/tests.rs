@@ -60,6 +60,11 @@ async fn every_option_is_one_that_the_node_knows() {
     assert_eq!(made.seed, u64::MAX);
     assert_eq!(node.chaos_list().await.unwrap(), [made]);
     assert!(node.chaos_delete("all").await.unwrap());
+    let made = node.chaos_create_with_ttl(&options.with_ttl(90)).await;
+    assert_eq!(
+        made.map(|made| (made.seed, made.ttl)).unwrap(),
+        (u64::MAX, 90)
+    );
 }
 
 #[tokio::test]

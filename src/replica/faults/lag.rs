@@ -142,6 +142,10 @@ impl Backend for LaggingBackend {
         self.inner.set_upstream_url(url)
     }
 
+    fn add_chaos_url(&self, number: u64, url: std::sync::Weak<dyn crate::chaos::ChaosUrl>) {
+        self.inner.add_chaos_url(number, url);
+    }
+
     fn upstream(&self) -> Option<Arc<dyn Upstream>> {
         self.inner.upstream()
     }

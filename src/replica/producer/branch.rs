@@ -152,7 +152,10 @@ impl Producer {
             }
             done += 1;
             let left = missed.count - done;
-            if left >= BUILT_BLOCKS_MAX {
+            // A range draws no reorgs, so it would make a seed's chain depend on when the branch is used.
+            let chain = self.tip_chain();
+            let has_chaos = chain.is_some_and(|chain| chain.chaos_urls().next().is_some());
+            if left >= BUILT_BLOCKS_MAX && !has_chaos {
                 let plan = self.range_until(missed.time_ms(missed.count - 1), left);
                 done += self.add_range(None, &plan, 0, left).await;
             }

@@ -188,6 +188,10 @@ impl Producer {
         while left > 0 {
             self.take_finished().await;
             self.wait_for_slot(ENTRIES_MAX).await;
+            let lacked = self.after_block(None).await;
+            if !lacked.is_empty() {
+                return self.request_facts(lacked, submission);
+            }
             let is_over = self.environment.monotonic_ms() >= end_ms;
             if has_mined && is_over && submission.is_some() {
                 // Yield to the other writes.
@@ -208,8 +212,8 @@ impl Producer {
                 Ok(chunk) => chunk,
                 Err(rejection) => return refuse(submission, rejection),
             };
-            // Missing facts refuse a request that has not begun. One that has begun continues without them.
-            let asker = submission.take_if(|_| !missing.is_empty() && (first || chunk.is_none()));
+            // A request continues once the facts are known. Interval mining goes on without them.
+            let asker = submission.take_if(|_| !missing.is_empty());
             let Some(built) = chunk.filter(|_| asker.is_none()) else {
                 // The client's node must see what was mined so far.
                 if has_mined {
@@ -244,6 +248,8 @@ impl Producer {
         first_number: u64,
         left: u64,
     ) -> u64 {
+        // The blocks of a range draw no reorgs, but the one before it has.
+        self.after_block(None).await;
         let step = self.tip_chain().map_or(1, |chain| plan.step(chain));
         // An older member refuses a range within one second.
         let interval_seconds = if step == 0 && !self.all_know_block_rules().await {
@@ -257,6 +263,7 @@ impl Producer {
         let (head, wanted) = (&chain.head().header, left.saturating_sub(1));
         // Other requests may have used up numbers or time since the plan was checked.
         let wanted = wanted
+            .min(chain.blocks_until_chaos())
             .min((u64::MAX - 1).saturating_sub(head.number))
             .min((u64::MAX - head.timestamp) / interval_seconds.max(1));
         let count = chain.empty_blocks_room(wanted, interval_seconds);
@@ -289,7 +296,7 @@ impl Producer {
         let mut bytes = 0;
         for at in 0..count {
             let is_over = self.environment.monotonic_ms() >= deadline_ms;
-            if at > 0 && (is_over || bytes >= BATCH_BYTES) {
+            if at > 0 && (is_over || bytes >= BATCH_BYTES || chain.blocks_until_chaos() == 0) {
                 break;
             }
             let (timestamp, named) = plan.timestamp(&chain, now_ms, first && at == 0)?;

@@ -6,6 +6,7 @@
 //! and whenever no entry is in flight.
 
 mod branch;
+mod chaos;
 mod cheats;
 mod forking;
 mod import;
@@ -27,7 +28,8 @@ use futures::{FutureExt, StreamExt, future::BoxFuture, stream::FuturesUnordered}
 use panics::Panics;
 use praline_chain::{
     Chain, Rejection,
-    command::{Cheat, Command, Write},
+    chaos::ChaosStep,
+    command::{Cheat, Command, Extension, Write},
     evm::time_limit::TimeLimit,
     facts::FactKey,
     limits::NodeLimits,
@@ -98,6 +100,7 @@ pub(super) fn start(
         postponed: VecDeque::new(),
         panics: Panics::default(),
         pruning: prune::LastCheck::default(),
+        chaos: chaos::ChaosWork::default(),
     };
     let running = AssertUnwindSafe(producer.run(queue)).catch_unwind();
     environment.spawn_producer(Box::pin(running.map(move |ended| {
@@ -139,6 +142,7 @@ struct Producer {
     postponed: VecDeque<Submission>,
     panics: Panics,
     pruning: prune::LastCheck,
+    chaos: chaos::ChaosWork,
 }
 
 impl Producer {
@@ -151,6 +155,7 @@ impl Producer {
             let full = self.in_flight.len() >= PIPELINE_MAX;
             let mut batch = Vec::new();
             if self.postponed.is_empty() {
+                let timer = self.until_url_check(timer);
                 let mut next = async {
                     if full {
                         futures::future::pending().await
@@ -169,7 +174,7 @@ impl Producer {
                         None if idle => return,
                         None => {}
                     },
-                    _ = timer.fuse() => {}
+                    () = timer.fuse() => {}
                     () = changed.fuse() => {}
                 }
             }
@@ -199,7 +204,8 @@ impl Producer {
         }
     }
 
-    /// Drops the tip after a lost leadership, and creates one for a new leadership.
+    /// Drops the tip after a lost leadership, and creates one for a new leadership. A leader then does what is due for
+    /// chaos URLs.
     async fn follow_leadership(&mut self) {
         let view = self.log.view();
         let leads = view.leads();
@@ -233,6 +239,8 @@ impl Producer {
             // The applied chain is authoritative, and differs from the tip if an entry was skipped.
             tip.settle(&self.shared.head());
         }
+        self.check_urls().await;
+        self.finish_chaos().await;
     }
 
     /// Returns the tip of a new leadership, with all entries of earlier leaders applied.
@@ -281,6 +289,7 @@ impl Producer {
             }
             return;
         }
+        self.check_all_urls().await;
         let mut group = Vec::new();
         for submission in deduplicated(batch) {
             let Some(submission) = self.skip_decided(submission) else {
@@ -315,6 +324,9 @@ impl Producer {
         }
         let write = match &*command {
             Command::Write(write) => write,
+            Command::Extension(Extension::Chaos(ChaosStep::Send { url, write, blocks })) => {
+                return self.delay(submission, *url, write, *blocks).await;
+            }
             Command::Extension(extension) => {
                 return self.propose_extension(submission, extension).await;
             }

@@ -44,6 +44,11 @@ impl Panics {
 impl Producer {
     /// Processes transactions together.
     pub(super) async fn guarded_group(&mut self, group: Vec<Submission>) {
+        self.finish_chaos().await;
+        let group = group.into_iter();
+        let group: Vec<_> = group
+            .filter_map(|submission| self.behind_chaos(submission))
+            .collect();
         let requests: Vec<RequestId> = group.iter().map(|submission| submission.request).collect();
         let work = async {
             for submission in &group {
@@ -57,6 +62,10 @@ impl Producer {
 
     /// Processes a write by itself.
     pub(super) async fn guarded_single(&mut self, submission: Submission) {
+        self.finish_chaos().await;
+        let Some(submission) = self.behind_chaos(submission) else {
+            return;
+        };
         let request = submission.request;
         let work = async {
             panic_at_failpoint(&submission.command);

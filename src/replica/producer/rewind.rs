@@ -2,14 +2,17 @@
 //! be applied first.
 
 use super::{Producer, Reply, Submission, Submitted, refuse_unproposed, transactions::sign};
-use crate::router::prepare::{Estimator, estimate, sender_of};
+use crate::{
+    log::versions,
+    router::prepare::{Estimator, estimate, sender_of},
+};
 use alloy::{consensus::Transaction as _, rpc::types::TransactionRequest};
 use praline_chain::{
     BuiltBlock, Chain, LaterCheats, Rejection, RewindError,
     archive::StoreError,
     block::ProposedBlock,
     cancel::CancelFlag,
-    command::{Answer, Body, Cheat, Outcome, ReorgTransaction},
+    command::{Answer, Body, Cheat, Command, Extension, Outcome, ReorgTransaction},
     evm::time_limit::TimeLimit,
     history::History,
     load::LoadPart,
@@ -113,12 +116,51 @@ impl Producer {
         outcome: Option<Outcome>,
     ) {
         let cheats = self.later_cheats().await;
+        let extension = Command::Extension(Extension::Reorg(Vec::new()));
+        let keeps_next_block = versions::outdated(&*self.log, &extension).await.is_empty();
         if !self.settle().await {
             return refuse_unproposed(vec![submission.reply]);
         }
-        let Some(chain) = self.tip_chain() else {
-            return refuse_unproposed(vec![submission.reply]);
+        let blocks = match self.new_blocks(depth, transactions, cheats, keeps_next_block) {
+            Ok(blocks) => blocks,
+            Err(error) => return refuse(submission.reply, error),
         };
+        let (body, extension) = match cheats {
+            _ if keeps_next_block => (Body::Admit(Vec::new()), Some(Extension::Reorg(blocks))),
+            LaterCheats::Kept => (Body::Rewind { depth, blocks }, None),
+            LaterCheats::Removed => (Body::Reorg { depth, blocks }, None),
+        };
+        let answers = vec![Answer {
+            request: submission.request,
+            outcome,
+            complete: true,
+        }];
+        self.propose_envelope(answers, body, extension, Vec::new(), vec![submission.reply])
+            .await;
+    }
+
+    /// Builds the blocks that replace the newest ones that are not final, with the same transactions.
+    pub(super) fn moved_blocks(
+        &self,
+        depth: u64,
+        earlier: bool,
+    ) -> Result<Vec<ProposedBlock>, RewindError> {
+        let chain = self.tip_chain().ok_or(StoreError::Stale)?;
+        let last = chain.head().header.number;
+        let depth = depth.min(last - chain.finalized_number());
+        let transactions = moved(last, depth, earlier, &*self.shared.archive)?;
+        self.new_blocks(depth, &transactions, LaterCheats::Kept, true)
+    }
+
+    /// Builds the blocks that replace the newest ones. All entries must be applied.
+    fn new_blocks(
+        &self,
+        depth: u64,
+        transactions: &[(ReorgTransaction, u64)],
+        cheats: LaterCheats,
+        keeps_next_block: bool,
+    ) -> Result<Vec<ProposedBlock>, RewindError> {
+        let chain = self.tip_chain().ok_or(StoreError::Stale)?;
         let has_blobs = transactions
             .iter()
             .any(|(transaction, _)| transaction.has_blobs());
@@ -144,18 +186,10 @@ impl Producer {
             cancel,
             depth,
             cheats,
+            keeps_next_block,
             transactions,
         };
-        match block_in_place(|| branch.build(chain, history, now_ms, limit)) {
-            Err(error) => refuse(submission.reply, error),
-            Ok(blocks) => {
-                let body = match cheats {
-                    LaterCheats::Kept => Body::Rewind { depth, blocks },
-                    LaterCheats::Removed => Body::Reorg { depth, blocks },
-                };
-                self.propose_with(submission, body, outcome).await;
-            }
-        }
+        block_in_place(|| branch.build(chain, history, now_ms, limit))
     }
 
     /// Loads a part of a dump.
@@ -174,13 +208,9 @@ impl Producer {
     }
 
     pub(super) async fn propose_one(&mut self, submission: Submission, body: Body) {
-        self.propose_with(submission, body, None).await;
-    }
-
-    async fn propose_with(&mut self, submission: Submission, body: Body, outcome: Option<Outcome>) {
         let answer = Answer {
             request: submission.request,
-            outcome,
+            outcome: None,
             complete: true,
         };
         self.propose(vec![answer], body, Vec::new(), vec![submission.reply])
@@ -236,6 +266,8 @@ struct Branch<'a> {
     cancel: CancelFlag,
     depth: u64,
     cheats: LaterCheats,
+    /// Whether the settings for the next block are left to it. Members up to version 0.2.0 use them up.
+    keeps_next_block: bool,
     /// Each with the index of its block.
     transactions: &'a [(ReorgTransaction, u64)],
 }
@@ -256,6 +288,9 @@ impl Branch<'_> {
             return Ok(Vec::new());
         }
         let mut branch = chain.rolled_back(depth, self.cheats, history)?;
+        if self.keeps_next_block {
+            branch.clear_next_block();
+        }
         let mut blocks = Vec::new();
         for index in 0..depth {
             let number = target.header.number + 1 + index;

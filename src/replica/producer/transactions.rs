@@ -20,7 +20,7 @@ use praline_types::task::block_in_place_if;
 use std::{collections::HashMap, sync::Arc};
 
 /// Accepted transactions that are in no entry yet, by hash, with their requests.
-type Accepted = HashMap<B256, (Arc<SignedTransaction>, Submission)>;
+pub(super) type Accepted = HashMap<B256, (Arc<SignedTransaction>, Submission)>;
 
 impl Producer {
     /// Processes a group of transactions in order. With automine they are mined at once, and the rest goes into the
@@ -114,7 +114,7 @@ impl Producer {
 
     /// Mines all transactions that are ready, in as many blocks as necessary. Empty blocks lower the fees for those that
     /// cannot pay them.
-    async fn mine_ready(&mut self, pool: &mut Pool, accepted: &mut Accepted) {
+    pub(super) async fn mine_ready(&mut self, pool: &mut Pool, accepted: &mut Accepted) {
         while self.mine_paying(pool, accepted).await && self.lower_fees(pool).await {}
     }
 
@@ -135,6 +135,12 @@ impl Producer {
             let body = Body::Blocks(vec![built.proposal()]);
             self.propose(Vec::new(), body, vec![built], Vec::new())
                 .await;
+            if self
+                .tip_chain()
+                .is_some_and(|chain| chain.blocks_until_chaos() == 0)
+            {
+                break;
+            }
         }
         true
     }
@@ -148,6 +154,11 @@ impl Producer {
         let may_be_long = accepted.is_empty() || most_gas > SHORT_GAS;
         loop {
             self.take_finished().await;
+            let lacked = self.after_block(Some(&mut *pool)).await;
+            if !lacked.is_empty() {
+                self.request_facts(lacked, askers(accepted));
+                return false;
+            }
             remove_canceled(pool, accepted);
             let now_ms = self.environment.now_ms();
             let Some(chain) = self.tip_chain() else {
@@ -164,10 +175,7 @@ impl Producer {
                 Ok(Some(built)) => built,
                 Ok(None) => return true,
                 Err(ExecutionError::MissingFacts(keys)) => {
-                    self.request_facts(
-                        keys,
-                        accepted.drain().map(|(_, (_, submission))| submission),
-                    );
+                    self.request_facts(keys, askers(accepted));
                     return false;
                 }
                 Err(error) => {
@@ -176,6 +184,11 @@ impl Producer {
                     return false;
                 }
             };
+            if waits_for_pool(chain, &built, accepted) {
+                let keys = built.missing_facts.into_iter().flat_map(|(_, keys)| keys);
+                self.request_facts(keys.collect(), askers(accepted));
+                return false;
+            }
             for (hash, keys) in &built.missing_facts {
                 pool.remove(hash);
                 let asker = accepted.remove(hash).map(|(_, submission)| submission);
@@ -190,20 +203,25 @@ impl Producer {
                 self.drop_evicted(&built.evicted).await;
                 continue;
             }
-            let (mut answers, mut replies) = (Vec::new(), Vec::new());
-            for transaction in &built.block.transactions {
-                pool.remove_stale(transaction.sender, transaction.nonce() + 1);
-                if let Some((_, submission)) = accepted.remove(transaction.hash()) {
-                    let (answer, reply) = acknowledged(submission, transaction);
-                    answers.push(answer);
-                    replies.push(reply);
-                }
-            }
-            pool.follow(&built.state, &built.diff);
-            self.fact_rounds = 0;
-            let body = Body::Blocks(vec![BuiltBlock::proposal(&built)]);
-            self.propose(answers, body, vec![built], replies).await;
+            self.propose_block(built, pool, accepted).await;
         }
+    }
+
+    /// Proposes a block with the responses to its accepted transactions, and takes them out of `pool`.
+    async fn propose_block(&mut self, built: BuiltBlock, pool: &mut Pool, accepted: &mut Accepted) {
+        let (mut answers, mut replies) = (Vec::new(), Vec::new());
+        for transaction in &built.block.transactions {
+            pool.remove_stale(transaction.sender, transaction.nonce() + 1);
+            if let Some((_, submission)) = accepted.remove(transaction.hash()) {
+                let (answer, reply) = acknowledged(submission, transaction);
+                answers.push(answer);
+                replies.push(reply);
+            }
+        }
+        pool.follow(&built.state, &built.diff);
+        self.fact_rounds = 0;
+        let body = Body::Blocks(vec![BuiltBlock::proposal(&built)]);
+        self.propose(answers, body, vec![built], replies).await;
     }
 
     /// Refuses all accepted transactions, because no block can be built.
@@ -211,13 +229,7 @@ impl Producer {
         if accepted.is_empty() {
             tracing::warn!(%rejection, "pooled transactions are not mined");
         }
-        // Sort by request, because a hash map's order differs from run to run.
-        let mut refused: Vec<_> = accepted
-            .drain()
-            .map(|(_, (_, submission))| submission)
-            .collect();
-        refused.sort_by_key(|submission| submission.request);
-        let refused = refused
+        let refused = askers(accepted)
             .into_iter()
             .map(|submission| (submission.reply, rejection.clone()));
         self.refused.extend(refused);
@@ -311,6 +323,22 @@ fn remove_canceled(pool: &mut Pool, accepted: &mut Accepted) {
     });
 }
 
+/// Takes the requests of all accepted transactions, sorted, because a hash map's order differs from run to run.
+fn askers(accepted: &mut Accepted) -> Vec<Submission> {
+    let askers = accepted.drain().map(|(_, (_, submission))| submission);
+    let mut askers: Vec<_> = askers.collect();
+    askers.sort_by_key(|submission| submission.request);
+    askers
+}
+
+/// Returns whether a block lacks facts for a pooled transaction while a client waits for it. Without that transaction,
+/// the network's delay would decide what the block holds.
+fn waits_for_pool(chain: &Chain, built: &BuiltBlock, accepted: &Accepted) -> bool {
+    let mut lacking = built.missing_facts.iter();
+    lacking.any(|(hash, _)| !accepted.contains_key(hash))
+        && (!accepted.is_empty() || chain.due_chaos().is_some())
+}
+
 fn acknowledged(submission: Submission, transaction: &SignedTransaction) -> (Answer, Reply) {
     let answer = Answer {
         request: submission.request,
@@ -321,7 +349,7 @@ fn acknowledged(submission: Submission, transaction: &SignedTransaction) -> (Ans
 }
 
 /// Checks a transaction and adds it to `pool`. Returns the transaction that it replaced.
-fn admit(
+pub(super) fn admit(
     chain: &Chain,
     pool: &mut Pool,
     write: Option<&Write>,
@@ -391,7 +419,7 @@ pub(super) fn sign(
     let sender = sender_of(chain, request, permission, now_ms)?;
     let defaults = Defaults {
         chain_id: chain.settings().chain_id,
-        nonce: pool.next_nonce(sender, chain.nonce(sender)?),
+        nonce: pool.free_nonce(sender, chain.nonce(sender)?),
         gas: chain.usable_gas_limit(chain.settings().block_gas_limit),
         base_fee: chain.next_base_fee(),
         tip: chain.suggested_tip(),

@@ -3,6 +3,7 @@
 
 mod attempts;
 mod branch;
+mod chaos;
 mod forking;
 mod peers;
 pub(crate) mod pending_requests;
@@ -213,11 +214,7 @@ impl Router {
     async fn attempt(&self, attempts: &Attempts, command: &Command) -> Result<Outcome, WriteError> {
         let request = attempts.request;
         let now_ms = self.environment.monotonic_ms();
-        let prepared = match command {
-            Command::Write(write) => self.prepared(write).await.map(Command::Write),
-            Command::Extension(_) => Ok(command.clone()),
-        };
-        let command = match prepared {
+        let command = match self.prepared_command(command).await {
             Ok(command) => Arc::new(command),
             // An earlier attempt may have taken effect, and so caused this error.
             Err(error) if attempts.may_happen() && !lacks_facts(&error) => {

@@ -115,9 +115,12 @@ impl Router {
                 return message::encode(&(Response::Upstream(response), data)).unwrap_or_default();
             }
             Ok((Request::Applied { index, limit_ms }, _)) => {
-                let time_is_over = self.environment.sleep(Duration::from_millis(limit_ms));
-                select(Box::pin(self.shared.applied.wait(index)), time_is_over).await;
+                self.wait_for(&self.shared.applied, index, limit_ms).await;
                 Response::Applied(self.shared.applied.applied())
+            }
+            Ok((Request::ChaosUrls { index, limit_ms }, _)) => {
+                self.wait_for(&self.shared.applied, index, limit_ms).await;
+                Response::ChaosUrls(self.shared.chaos_urls.alive())
             }
             Err(error) => {
                 tracing::warn!(%error, "refused a peer's message");

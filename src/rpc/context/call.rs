@@ -7,8 +7,15 @@ use super::{
 use crate::protocol::{error::RpcError, format::Json, limits::Group, params::Budget};
 use alloy::eips::{BlockId, BlockNumberOrTag};
 use praline_chain::{
-    Chain, archive::StoreError, block::BlockRecord, cancel::CancelFlag, facts::MissingFacts,
-    state::StateRead, view::View,
+    Chain,
+    archive::StoreError,
+    block::BlockRecord,
+    cancel::CancelFlag,
+    chaos::{ChaosStep, UrlId},
+    command::{Extension, Outcome, Write},
+    facts::MissingFacts,
+    state::StateRead,
+    view::View,
 };
 use std::{
     ops::Deref,
@@ -34,6 +41,8 @@ pub(crate) struct Call {
     pub(crate) context: Arc<Context>,
     /// How many blocks the call's reads lag behind the head. Set by a chaos URL.
     pub(crate) behind: u64,
+    /// The chaos URL that delays the call's transaction by some blocks, or with `None` drops it.
+    pub(crate) held: Option<(UrlId, Option<u64>)>,
     /// Cancels the blocking work of this call.
     cancel: CancelFlag,
     /// Collects the upstream values that a fork has not fetched yet; see [`Self::collecting`].
@@ -60,6 +69,7 @@ impl Call {
             caller: caller.clone(),
             context: Arc::clone(context),
             behind: 0,
+            held: None,
             cancel: CancelFlag::within(&caller.quota.node_limits),
             missing: None,
         };
@@ -77,6 +87,7 @@ impl Call {
             },
             context: Arc::clone(context),
             behind: 0,
+            held: None,
             cancel: CancelFlag::within(&context.node.workers.quota(Group::Local).node_limits),
             missing: None,
         }
@@ -177,6 +188,16 @@ impl Call {
         let archive = Arc::clone(self.backend.archive());
         let view = View::new(chain, archive, self.backend.now_ms());
         Ok(view.cancelled_by(self.cancel.clone()))
+    }
+
+    /// Writes a transaction, which a chaos URL may hold back.
+    pub(crate) async fn send(&self, write: Write) -> Result<Outcome, RpcError> {
+        let Some((url, blocks)) = self.held else {
+            return self.write(write).await;
+        };
+        let write = Box::new(write);
+        let extension = Extension::Chaos(ChaosStep::Send { url, write, blocks });
+        Ok(self.backend.write_extension(extension).await?)
     }
 
     /// Returns the flag that cancels this call's work.

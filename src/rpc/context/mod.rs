@@ -147,6 +147,11 @@ impl Context {
         self.is_closed.send_replace(true);
     }
 
+    /// Returns whether this chain is a branch that was deleted or reset.
+    pub(crate) fn is_closed(&self) -> bool {
+        *self.is_closed.borrow()
+    }
+
     /// Waits for [`Self::close`].
     pub(crate) async fn closed(&self) {
         // The sender lives as long as `self`.

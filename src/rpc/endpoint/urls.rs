@@ -48,7 +48,9 @@ impl Urls {
     /// Returns the endpoint of a chaos URL. It is built per request, because a reset replaces the underlying branch.
     pub(crate) fn chaos(&self, provider: Arc<Provider>) -> Result<Arc<Endpoint>, BranchesError> {
         let plain = self.chain(provider.branch.as_deref())?;
-        Ok(Arc::new(plain.with_layer(Arc::new(ChaosLayer(provider)))))
+        Ok(Arc::new(
+            plain.with_layer(Arc::new(ChaosLayer::new(provider))),
+        ))
     }
 
     /// Sends the cluster's status to its subscribers on all chains, if it has changed.
@@ -60,11 +62,12 @@ impl Urls {
         }
     }
 
-    /// Removes expired filters and branches, and frees what subscribers of branches have left.
+    /// Removes expired filters, branches and chaos URLs, and frees what subscribers of branches have left.
     pub(crate) fn tick(&self) {
         self.main.context().filters.tick();
         self.branches
             .map(|_, _, branch| branch.events.free_unused());
         self.branches.expire(self.main.node().host.uptime());
+        self.providers.tick();
     }
 }

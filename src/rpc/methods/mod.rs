@@ -12,10 +12,7 @@ pub(crate) mod table;
 mod wallet;
 
 pub(crate) use cluster::status::status_json;
-pub(crate) use eth::{
-    filters::{find as find_logs, remove_drained_filter},
-    transactions::submit,
-};
+pub(crate) use eth::filters::{find as find_logs, remove_drained_filter};
 
 use table::Method;
 

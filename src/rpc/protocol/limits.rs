@@ -108,8 +108,8 @@ macro_rules! table {
             /// Branches and chaos URLs: Estimated size of the blocks, state, pools, snapshots and pushed values that
             /// all branches have added. Beyond it, writes fail in the largest branch; smaller ones may add a quarter.
             branch_bytes: usize, branch_bytes_max: u64 = 1 << 30, [1, 1, 1];
-            /// Branches and chaos URLs: Time after which an unused branch is deleted, unless it has its own `ttl`; 0:
-            /// never.
+            /// Branches and chaos URLs: Time after which an unused branch or chaos URL is deleted, unless it has its own
+            /// `ttl`; 0: never.
             branch_idle: Duration, branch_idle_seconds: u64 = 3_600, [1, 1, 1];
             /// Logs, filters and subscriptions: Installed filters of a node.
             filters: usize, filters_max: u32 = 10_000, [1, 2, 4];

@@ -3,6 +3,7 @@
 
 mod chain;
 mod indexers;
+mod lifetimes;
 mod sockets;
 
 use crate::testing::Servers;

@@ -6,7 +6,7 @@ use crate::harness::eventually_before;
 
 const UNREAD: &str = "0x00000000000000000000000000000000000000bb";
 
-async fn forked(dir: &Path, url: &str, more: &[&str]) -> (Program, Vec<Chain>) {
+pub(super) async fn forked(dir: &Path, url: &str, more: &[&str]) -> (Program, Vec<Chain>) {
     let flags = ["--ephemeral", "--retries", "0", "--fork-url", url];
     let flags: Vec<&str> = flags.iter().chain(more).copied().collect();
     let (program, port) = program(dir, "3", &flags).await;

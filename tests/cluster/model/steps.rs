@@ -32,7 +32,7 @@ impl Dice {
         (U256::from_be_bytes(hash.0) % U256::from(end)).to()
     }
 
-    fn pick<T: Copy>(&mut self, all: &[T]) -> T {
+    pub(super) fn pick<T: Copy>(&mut self, all: &[T]) -> T {
         all[self.below(all.len() as u64) as usize]
     }
 }

@@ -7,6 +7,9 @@ const { ProviderRpcError } = require('./provider.cjs');
 /** @typedef {(method: string, ...params: unknown[]) => Promise<any>} Call */
 /** @typedef {{ request(args: { method: string, params: unknown[] }): Promise<any> }} Requester */
 
+/** The fields of a log that the node compares, beside its index. */
+const LOG_FIELDS = ['address', 'topics', 'data', 'blockNumber', 'blockHash', 'blockTimestamp', 'transactionHash', 'transactionIndex', 'removed'];
+
 /**
  * Writes viem's bigints as quantities.
  * @param {string} _key
@@ -69,11 +72,9 @@ class Chaos {
   check({ filter, seen, ...unknown } = {}) {
     const block = (/** @type {unknown} */ tag) => (typeof tag === 'number' ? BigInt(tag) : tag);
     // The logs of ethers hold their provider, and those of viem their arguments.
-    const named = seen?.map(({ blockNumber, blockHash, transactionHash, logIndex, index }) => ({
-      blockNumber,
-      blockHash,
-      transactionHash,
-      logIndex: logIndex ?? index,
+    const named = seen?.map((log) => ({
+      ...Object.fromEntries(LOG_FIELDS.map((field) => [field, log[field]])),
+      logIndex: log.logIndex ?? log.index,
     }));
     const ranged = { ...filter, fromBlock: block(filter?.fromBlock), toBlock: block(filter?.toBlock) };
     return this.#call('chaos_check', this.name, { filter: ranged, seen: named, ...unknown });

@@ -106,9 +106,16 @@ async fn at_block(head: BranchPoint, id: BlockId) -> Result<BranchPoint, RpcErro
     }
 }
 
-/// Resets a branch to its initial state.
+/// Resets a branch and its chaos URLs to their initial state.
 async fn reset(call: Call, name: BranchName) -> RpcResult {
-    urls(&call)?.branches.reset(&call, &name.0)?;
+    let urls = urls(&call)?;
+    let reset = || {
+        urls.branches.reset(&call, &name.0)?;
+        Ok(Arc::clone(urls.branches.get(&name.0)?.context()))
+    };
+    for provider in urls.providers.across_reset(&name.0, reset)? {
+        provider.resume().await?;
+    }
     Ok(Json::bool(true))
 }
 

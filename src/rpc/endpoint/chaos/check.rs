@@ -1,26 +1,30 @@
 //! `chaos_check`: compares an app's logs with those of the canonical chain.
+//!
+//! *Invariant.* The chain is read through the methods that clients call, so a fork has its upstream logs here too.
 
-use super::{
-    Provider,
-    ledger::{LogId, Seen, Served},
-};
+use super::{Provider, seen::Seen};
 use crate::{
     context::call::{Call, RpcResult},
-    methods::find_logs,
+    endpoint::registry,
+    methods::{find_logs, forked},
     protocol::{
         error::RpcError,
         format::Json,
         params::{Argument, Fields, FilterCriteria, FilterRange, Input},
+        response::too_large,
     },
 };
 use alloy::{
-    eips::{BlockId, BlockNumberOrTag},
-    primitives::U64,
+    eips::BlockNumberOrTag,
+    primitives::{B256, U64},
 };
 use praline_chain::view::View;
-use serde::Serialize;
-use serde_json::value::RawValue;
-use std::{collections::HashMap, ops::RangeInclusive};
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
+use serde_json::{Value, json, value::RawValue};
+use std::{
+    collections::{BTreeMap, HashMap},
+    ops::RangeInclusive,
+};
 
 /// The logs to check: `{filter, seen}`.
 #[derive(Debug, Default)]
@@ -48,134 +52,176 @@ impl Argument for LogCheck {
 }
 
 #[derive(Serialize)]
-struct Report<'a, T> {
-    missing: Vec<&'a RawValue>,
-    doubled: Vec<&'a RawValue>,
+struct Report<T> {
+    missing: Vec<Box<RawValue>>,
+    doubled: Vec<Box<RawValue>>,
     removed: Vec<T>,
 }
 
 /// A log that the app has.
 struct Kept<T> {
-    /// `None` if its transaction is not in the chain.
-    place: Option<LogId>,
-    block_number: Option<U64>,
+    fields: Seen,
     times: u64,
     /// The log as it appears in the report.
-    log: T,
+    shown: T,
 }
 
 /// Checks the logs of a provider. `call` reads the provider's chain without faults.
 pub(crate) async fn check(call: Call, provider: &Provider, check: LogCheck) -> RpcResult {
     let LogCheck { mut criteria, seen } = check;
-    let view = call.view().await?;
-    let mut blocks = 0..=u64::MAX;
-    if let FilterRange::Blocks { from, to } = &mut criteria.range {
-        let first = view.chain().spec().genesis.number;
-        // The first block of a fork belongs to the upstream network.
-        let first = first + u64::from(view.chain().fork().is_some());
-        let first = first.max(view.first_block());
-        let last = view.number_of(to.unwrap_or_default());
-        let start = from.map_or(first.min(last), |tag| view.number_of(tag));
-        // Without `toBlock`, include blocks above the head: their logs were removed by a revert.
-        blocks = start..=to.map_or(u64::MAX, |_| last);
-        *from = Some(BlockNumberOrTag::Number(start));
-        *to = Some(BlockNumberOrTag::Number(last));
-    }
-    let served = provider.ledger.lock().matching(&criteria.filter);
-    let truth = find_logs(call.clone(), criteria).await?;
-    let limit = call.node.limits.response_bytes;
-    call.run(move || {
-        let truth = Truth {
-            logs: &truth,
-            view: &view,
-            blocks,
-        };
-        match (seen, served) {
-            (Some(seen), _) => {
-                let kept = seen.into_iter().map(|log| kept_by_app(log, &view));
-                truth.compare(kept.collect::<Result<_, _>>()?, limit)
-            }
-            (None, Some(served)) => {
-                let kept = served.into_iter().map(|(log, times)| Kept {
-                    place: Some(log.place()),
-                    block_number: Some(log.block_number),
-                    times,
-                    log,
-                });
-                truth.compare(kept.collect(), limit)
-            }
-            (None, None) => Err(RpcError::server(
-                "this URL has served more logs than the node records; pass the app's logs as `seen`",
-            )),
-        }
-    })
-    .await
-}
-
-fn kept_by_app(log: Seen, view: &View) -> Result<Kept<Seen>, RpcError> {
-    let block = match (log.block_hash, log.transaction_hash) {
-        (None, Some(hash)) => view.transaction(hash)?.map(|(block, _)| block.hash),
-        (hash, _) => hash,
+    let served = match seen {
+        Some(_) => None,
+        None => provider.ledger.lock().matching(&criteria.filter),
     };
-    Ok(Kept {
-        place: block.map(|hash| (hash, log.log_index.to())),
-        block_number: log.block_number,
-        times: 1,
-        log,
-    })
+    let (blocks, has_blocks) = resolve(&mut criteria.range, &call.view().await?, seen.is_some());
+    let truth = if has_blocks {
+        find_logs(call.clone(), criteria).await?
+    } else {
+        Json::raw("[]")
+    };
+    if let Some(seen) = seen {
+        let kept = seen.into_iter().map(|log| Kept {
+            fields: log.clone(),
+            times: 1,
+            shown: log,
+        });
+        return report(&call, truth, kept.collect(), blocks).await;
+    }
+    let served = served.ok_or_else(|| {
+        RpcError::server(
+            "this URL has served more logs than the node records; pass the app's logs as `seen`",
+        )
+    })?;
+    let kept = served.into_iter().map(|(log, times)| Kept {
+        fields: Seen::of(&log),
+        times,
+        shown: log,
+    });
+    report(&call, truth, kept.collect(), blocks).await
 }
 
-/// The logs of the canonical chain that match a filter.
-struct Truth<'a> {
-    logs: &'a Json,
-    view: &'a View,
+/// Gives a range its default start. Returns the blocks whose logs can count as removed, and whether there are blocks to
+/// search.
+fn resolve(range: &mut FilterRange, view: &View, has_seen: bool) -> (RangeInclusive<u64>, bool) {
+    let FilterRange::Blocks { from, to } = range else {
+        return (0..=u64::MAX, true);
+    };
+    let chain = view.chain();
+    let number = |tag: BlockNumberOrTag| match tag {
+        BlockNumberOrTag::Earliest if chain.fork().is_some() => 0,
+        tag => view.number_of(tag),
+    };
+    // The first block of a fork belongs to the upstream network.
+    let first = chain.spec().genesis.number + u64::from(chain.fork().is_some());
+    // The logs of pruned blocks cannot be judged.
+    let kept = Some(view.first_block()).filter(|kept| *kept > first);
+    let first = kept.unwrap_or(first);
+    let has_blocks = from.is_some() || first <= number(to.unwrap_or_default());
+    // An app's log may have any number. Without `toBlock`, a revert may have removed blocks above the head.
+    let lowest = from.map_or(if has_seen { 0 } else { first }, number);
+    let lowest = lowest.max(kept.unwrap_or(0));
+    let highest = to.map_or(u64::MAX, number);
+    from.get_or_insert(first.into());
+    (lowest..=highest, has_blocks)
+}
+
+async fn report<T: Serialize + Send + 'static>(
+    call: &Call,
+    truth: Json,
+    kept: Vec<Kept<T>>,
     blocks: RangeInclusive<u64>,
+) -> RpcResult {
+    let (mut report, mut others) = call.run(move || compare(&truth, kept)).await?;
+    others.retain(|kept| {
+        let number = kept.fields.block_number;
+        number.is_none_or(|number| blocks.contains(&number.to::<u64>()))
+    });
+    // Each of the others is either outside the filter, or not in the chain.
+    let mut by_hash = BTreeMap::<(bool, B256), Vec<usize>>::new();
+    for (index, Kept { fields, .. }) in others.iter().enumerate() {
+        let key = (fields.transaction_hash.is_some(), fields.hash());
+        by_hash.entry(key).or_default().push(index);
+    }
+    let mut is_removed = vec![false; others.len()];
+    for ((is_transaction, hash), indexes) in by_hash {
+        let logs = logs_of(call, hash, is_transaction).await?;
+        let logs: HashMap<U64, Seen> = logs.into_iter().map(|log| (log.log_index, log)).collect();
+        for index in indexes {
+            let fields = &others[index].fields;
+            is_removed[index] = !logs
+                .get(&fields.log_index)
+                .is_some_and(|log| fields.is(log));
+        }
+    }
+    let judged = others.into_iter().zip(is_removed);
+    let removed = judged.filter_map(|(kept, is_removed)| is_removed.then_some(kept.shown));
+    report.removed = removed.collect();
+    let limit = call.node.limits.response_bytes;
+    call.run(move || Json::of(&report, limit).map_err(|_| too_large(limit)))
+        .await
 }
 
-impl Truth<'_> {
-    fn compare<T: Serialize>(&self, kept: Vec<Kept<T>>, limit: usize) -> RpcResult {
-        let defect = |error: serde_json::Error| RpcError::internal(error.to_string());
-        let mut report = Report {
-            missing: Vec::new(),
-            doubled: Vec::new(),
-            removed: Vec::new(),
-        };
-        let mut times = HashMap::<LogId, u64>::new();
-        for entry in &kept {
-            if let Some(place) = entry.place {
-                *times.entry(place).or_default() += entry.times;
-            }
+/// Finds the missing and the doubled logs of `truth`, and returns the kept logs that are none of its logs.
+fn compare<T>(truth: &Json, kept: Vec<Kept<T>>) -> Result<(Report<T>, Vec<Kept<T>>), RpcError> {
+    let texts: Vec<&RawValue> = parse(truth.as_bytes())?;
+    let logs = texts.iter().map(|json| parse(json.get().as_bytes()));
+    let logs = logs.collect::<Result<Vec<Seen>, _>>()?;
+    let mut places = HashMap::new();
+    for (index, log) in logs.iter().enumerate() {
+        for hash in [log.block_hash, log.transaction_hash].into_iter().flatten() {
+            places.insert((hash, log.log_index), index);
         }
-        let logs: Vec<&RawValue> = serde_json::from_slice(self.logs.as_bytes()).map_err(defect)?;
-        for json in logs {
-            let log: Served = serde_json::from_str(json.get()).map_err(defect)?;
-            match times.remove(&log.place()) {
-                None => report.missing.push(json),
-                Some(1) => {}
-                Some(_) => report.doubled.push(json),
-            }
-        }
-        for entry in kept {
-            let is_true = entry.place.is_some_and(|place| !times.contains_key(&place));
-            if !is_true && self.is_removed(&entry)? {
-                report.removed.push(entry.log);
-            }
-        }
-        Json::of(&report, limit).map_err(|_| crate::protocol::response::too_large(limit))
     }
+    let (mut times, mut others) = (vec![0; logs.len()], Vec::new());
+    for kept in kept {
+        let fields = &kept.fields;
+        match places.get(&(fields.hash(), fields.log_index)) {
+            Some(&index) if fields.is(&logs[index]) => times[index] += kept.times,
+            _ => others.push(kept),
+        }
+    }
+    let with = |wanted: fn(u64) -> bool| {
+        let found = texts
+            .iter()
+            .zip(&times)
+            .filter(|(_, times)| wanted(**times));
+        found.map(|(json, _)| (*json).to_owned()).collect()
+    };
+    let report = Report {
+        missing: with(|times| times == 0),
+        doubled: with(|times| times > 1),
+        removed: Vec::new(),
+    };
+    Ok((report, others))
+}
 
-    /// Returns whether a log was removed from the chain, as opposed to merely being outside the filter.
-    fn is_removed<T>(&self, kept: &Kept<T>) -> Result<bool, RpcError> {
-        let number = kept.block_number.map(|number| number.to::<u64>());
-        if number.is_some_and(|number| !self.blocks.contains(&number)) {
-            return Ok(false);
-        }
-        let Some((hash, index)) = kept.place else {
-            return Ok(true);
-        };
-        let block = self.view.block(BlockId::from(hash))?;
-        let receipts = block.iter().flat_map(|block| &block.receipts);
-        let logs: usize = receipts.map(|record| record.receipt.logs().len()).sum();
-        Ok(index >= logs as u64)
+/// Returns all logs of a transaction or a block; none if the chain lacks it.
+async fn logs_of(call: &Call, hash: B256, is_transaction: bool) -> Result<Vec<Seen>, RpcError> {
+    #[derive(Deserialize)]
+    struct Receipt {
+        logs: Vec<Seen>,
     }
+    if is_transaction {
+        let receipt: Option<Receipt> =
+            ask(call, "eth_getTransactionReceipt", json!([hash])).await?;
+        return Ok(receipt.map(|receipt| receipt.logs).unwrap_or_default());
+    }
+    let block: Value = ask(call, "eth_getBlockByHash", json!([hash, false])).await?;
+    if block.is_null() {
+        return Ok(Vec::new());
+    }
+    ask(call, "eth_getLogs", json!([{"blockHash": hash}])).await
+}
+
+/// Calls a method as a client does.
+async fn ask<T: DeserializeOwned>(call: &Call, name: &str, params: Value) -> Result<T, RpcError> {
+    let method = registry::all().find(|method| method.names.contains(&name));
+    let method = method.ok_or_else(|| RpcError::method_not_found(name))?;
+    let params = params.to_string();
+    let response = Box::pin(forked::run(method, call.clone(), Some(&params))).await?;
+    parse(response.as_bytes())
+}
+
+fn parse<'a, T: Deserialize<'a>>(json: &'a [u8]) -> Result<T, RpcError> {
+    serde_json::from_slice(json).map_err(|error| RpcError::internal(error.to_string()))
 }

@@ -8,6 +8,7 @@ use crate::{
         params::{Argument, Budget, Fields, Input, Number},
     },
 };
+use praline_chain::chaos::Reorgs;
 use std::ops::RangeInclusive;
 
 /// The maximum lag of a backend and the maximum depth of a reorg, in blocks.
@@ -185,9 +186,9 @@ impl Faults {
         self.reorg_depth.unwrap_or(2)
     }
 
-    /// Returns the reorg settings in a form that can be compared.
-    pub(super) fn reorgs(&self) -> (u64, u64) {
-        (self.reorg_rate.to_bits(), self.reorg_depth())
+    /// Returns the reorg settings for the chain.
+    pub(super) fn reorgs(&self, seed: u64) -> Reorgs {
+        Reorgs::new(seed, self.reorg_rate, self.reorg_depth())
     }
 
     /// Writes all keys, as [`Self::changed`] reads them.

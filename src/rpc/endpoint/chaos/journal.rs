@@ -59,6 +59,13 @@ impl Journal {
         });
     }
 
+    /// Returns the request of the newest entry whose detail begins with a transaction's hash.
+    pub(super) fn subject_of(&self, hash: &str) -> Option<Subject> {
+        let mut entries = self.entries.iter().rev();
+        let entry = entries.find(|entry| entry.detail.starts_with(hash))?;
+        entry.subject.clone()
+    }
+
     pub(super) fn count(&self) -> usize {
         self.count
     }

@@ -3,7 +3,6 @@
 use super::{
     PastHead, Provider,
     dialect::ProviderError,
-    dice::identity,
     is_exempt,
     journal::Subject,
     ledger::{Served, Source},
@@ -11,10 +10,7 @@ use super::{
 };
 use crate::{
     context::call::{Call, RpcResult},
-    endpoint::{
-        layer::{Closed, Layer, Next, SocketFault},
-        registry,
-    },
+    endpoint::layer::{Closed, Layer, Next, SocketFault},
     methods,
     protocol::{
         error::RpcError,
@@ -22,9 +18,9 @@ use crate::{
         params::{FilterCriteria, FilterRange, Params},
     },
 };
-use alloy::{eips::BlockNumberOrTag, primitives::Bytes};
+use alloy::{eips::BlockNumberOrTag, primitives::B256};
 use futures::{FutureExt as _, future::BoxFuture};
-use praline_chain::transaction::SignedTransaction;
+use praline_chain::chaos::identity;
 use praline_replica::api::ChainEvent;
 use serde::Deserialize;
 use std::{sync::Arc, time::Duration};
@@ -45,9 +41,24 @@ const WITH_ID: [&str; 4] = [
 /// Finds the logs in a response.
 type ReadLogs = fn(&[u8]) -> Option<Vec<Served>>;
 
-/// Puts a provider in front of a chain.
+/// Puts a provider in front of a chain, for a request or a socket. The provider does not expire meanwhile.
 #[derive(Debug)]
-pub(crate) struct ChaosLayer(pub(crate) Arc<Provider>);
+pub(crate) struct ChaosLayer(Arc<Provider>);
+
+impl ChaosLayer {
+    pub(crate) fn new(provider: Arc<Provider>) -> Self {
+        provider.usage.lock().clients += 1;
+        Self(provider)
+    }
+}
+
+impl Drop for ChaosLayer {
+    fn drop(&mut self) {
+        let mut usage = self.0.usage.lock();
+        usage.clients -= 1;
+        usage.last = self.0.origin.host.uptime();
+    }
+}
 
 impl Layer for ChaosLayer {
     fn admit_batch(&self, calls: usize) -> Result<(), RpcError> {
@@ -93,12 +104,12 @@ impl Layer for ChaosLayer {
 
 impl Provider {
     /// Responds to a call, with the fault that the script draws for it.
-    async fn respond(self: &Arc<Self>, mut call: Call, next: Next<'_>) -> RpcResult {
+    async fn respond(&self, mut call: Call, next: Next<'_>) -> RpcResult {
         let (name, Next { method, params, .. }) = (call.method, next);
         if is_exempt(name) {
             return next.run(call).await;
         }
-        self.catch_up(&call.context).await;
+        self.read_steps(&call.context).await;
         let text = params.filter(|params| *params != "null").unwrap_or("[]");
         let arrival = Arrival {
             method: name,
@@ -173,6 +184,7 @@ impl Provider {
             let head = view.chain().head().header.number;
             let number = |tag: Option<BlockNumberOrTag>| match tag.unwrap_or_default() {
                 BlockNumberOrTag::Pending => head,
+                BlockNumberOrTag::Earliest if view.chain().fork().is_some() => 0,
                 tag => view.number_of(tag),
             };
             let (start, end) = (number(*from), number(*to));
@@ -207,48 +219,32 @@ impl Provider {
         Ok(response)
     }
 
-    /// Returns a transaction's hash immediately, and submits it after some blocks, or never if that is `None`.
+    /// Sends a transaction that reaches the pool after some blocks, or never if that is `None`.
     async fn hold(
-        self: &Arc<Self>,
-        call: Call,
+        &self,
+        mut call: Call,
         next: Next<'_>,
         subject: &Subject,
         blocks: Option<u64>,
     ) -> RpcResult {
-        // Fall back to the method, which reports invalid input and accepts transactions from senders without a key.
-        let Some(transaction) = signed(&call, next.params).await else {
-            return next.run(call).await;
-        };
-        let hash = *transaction.hash();
-        match blocks {
-            Some(blocks) => self.delay(&call, transaction, blocks, subject).await?,
-            None => self.note(Some(subject), "lose", format!("{hash} was dropped")),
+        call.held = Some((self.id, blocks));
+        let backend = Arc::clone(&call.backend);
+        let response = next.run(call).await?;
+        let hash: B256 = serde_json::from_slice(response.as_bytes())
+            .map_err(|error| RpcError::internal(error.to_string()))?;
+        if blocks.is_none() {
+            self.note(Some(subject), "lose", format!("{hash} was dropped"));
+            return Ok(response);
         }
-        Ok(Json::data(hash))
+        let chain = backend.local();
+        let mut newest_first = chain.pool().delayed().rev();
+        let delayed = newest_first.find(|delayed| *delayed.transaction.hash() == hash);
+        // Interval mining may have ended the delay already.
+        let due = delayed.map_or(chain.head().header.number, |delayed| delayed.due);
+        let detail = format!("{hash} waits for block {due}");
+        self.note(Some(subject), "delayBlocks", detail);
+        Ok(response)
     }
-}
-
-/// Returns the transaction that a call would send.
-async fn signed(call: &Call, params: Option<&str>) -> Option<SignedTransaction> {
-    #[derive(Deserialize)]
-    struct Signed {
-        raw: Bytes,
-    }
-    let raw = if call.method == "eth_sendRawTransaction" {
-        Params::parse(params, &call.budget())
-            .ok()?
-            .required(0)
-            .ok()?
-    } else {
-        let sign = registry::all().find(|method| method.names.contains(&"eth_signTransaction"))?;
-        let response = methods::forked::run(sign, call.clone(), params)
-            .await
-            .ok()?;
-        serde_json::from_slice::<Signed>(response.as_bytes())
-            .ok()?
-            .raw
-    };
-    SignedTransaction::decode_network(&raw).ok()
 }
 
 /// Returns a response with the logs that `read` finds in it.

@@ -1,6 +1,6 @@
 //! Records the logs that a provider has served to its clients, for comparison with the canonical chain.
 
-use crate::protocol::params::{Argument, Fields, Input, LogFilter, Number};
+use crate::protocol::params::LogFilter;
 use alloy::primitives::{Address, B256, Bytes, Log, U64};
 use praline_types::{ByteBudget, Reservation};
 use serde::{Deserialize, Serialize};
@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, btree_map::Entry};
 const LOG_BYTES: usize = 400;
 
 /// Identifies a log by block hash and log index. If a transaction moves to another block, its logs count as new ones.
-pub(super) type LogId = (B256, u64);
+type LogId = (B256, u64);
 
 /// A log in a response, without its data.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -18,8 +18,8 @@ pub(super) type LogId = (B256, u64);
 pub(super) struct Served {
     pub(super) block_number: U64,
     pub(super) block_hash: B256,
-    transaction_hash: B256,
-    log_index: U64,
+    pub(super) transaction_hash: B256,
+    pub(super) log_index: U64,
     address: Address,
     topics: Vec<B256>,
     /// Whether the response marks the log as removed.
@@ -28,7 +28,7 @@ pub(super) struct Served {
 }
 
 impl Served {
-    pub(super) fn place(&self) -> LogId {
+    fn place(&self) -> LogId {
         (self.block_hash, self.log_index.to())
     }
 
@@ -91,41 +91,5 @@ impl Ledger {
             logs.map(|entry| (entry.0.clone(), entry.1.max(1)))
                 .collect()
         })
-    }
-}
-
-/// A log stored by an app: in the format of viem, ethers or plain JSON-RPC, or just the fields that identify it.
-#[derive(Clone, Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub(super) struct Seen {
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) block_number: Option<U64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) block_hash: Option<B256>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) transaction_hash: Option<B256>,
-    pub(super) log_index: U64,
-}
-
-impl Argument for Seen {
-    fn read(json: Input<'_>) -> Result<Self, String> {
-        let fields = Fields::parse(json)?;
-        let number = |names| {
-            Ok::<_, String>(
-                fields
-                    .get::<Number<u64>>(names)?
-                    .map(|number| U64::from(number.0)),
-            )
-        };
-        let seen = Self {
-            block_number: number(&["blockNumber"])?,
-            block_hash: fields.get(&["blockHash"])?,
-            transaction_hash: fields.get(&["transactionHash"])?,
-            log_index: number(&["logIndex", "index"])?.ok_or("logIndex is missing")?,
-        };
-        if seen.block_hash.is_none() && seen.transaction_hash.is_none() {
-            return Err("a log needs a blockHash or a transactionHash".to_owned());
-        }
-        Ok(seen)
     }
 }

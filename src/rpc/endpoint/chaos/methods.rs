@@ -33,15 +33,10 @@ fn describe(o: &mut Object<'_>, provider: &Provider, base: &str) {
     provider.describe(o);
 }
 
-/// Finds a provider, with the URLs of its node.
-fn provider(call: &Call, name: &str) -> Result<(Arc<Provider>, Arc<Urls>), RpcError> {
-    let urls = Urls::of(&call.node).ok_or_else(|| unknown(name))?;
-    Ok((urls.providers.get(name)?, urls))
-}
-
 /// Finds a provider and its chain.
 fn find(call: &Call, name: &str) -> Result<(Arc<Provider>, Arc<Context>), RpcError> {
-    let (provider, urls) = provider(call, name)?;
+    let urls = Urls::of(&call.node).ok_or_else(|| unknown(name))?;
+    let provider = urls.providers.get(name)?;
     let chain = Arc::clone(urls.chain(provider.branch.as_deref())?.context());
     Ok((provider, chain))
 }
@@ -66,10 +61,11 @@ async fn next(call: Call, name: String, order: Order) -> RpcResult {
 }
 
 async fn delete(call: Call, name: String) -> RpcResult {
-    let urls = Urls::of(&call.node);
-    Ok(Json::bool(
-        urls.is_some_and(|urls| urls.providers.delete(&name)),
-    ))
+    let removed = Urls::of(&call.node).and_then(|urls| urls.providers.remove(&name));
+    if let Some(provider) = &removed {
+        provider.leave().await;
+    }
+    Ok(Json::bool(removed.is_some()))
 }
 
 async fn list(call: Call) -> RpcResult {
@@ -85,17 +81,13 @@ async fn list(call: Call) -> RpcResult {
 }
 
 async fn journal(call: Call, name: String) -> RpcResult {
-    let (provider, _) = provider(&call, &name)?;
-    // The journal stays readable after the provider's branch is deleted.
-    if let Ok((_, chain)) = find(&call, &name) {
-        provider.catch_up(&chain).await;
-    }
+    let (provider, chain) = find(&call, &name)?;
+    provider.read_steps(&chain).await;
     Ok(provider.journal())
 }
 
 async fn check(mut call: Call, name: String, logs: Option<LogCheck>) -> RpcResult {
     let (provider, chain) = find(&call, &name)?;
-    provider.catch_up(&chain).await;
     call.context = chain;
     chaos::check(call, &provider, logs.unwrap_or_default()).await
 }

@@ -4,27 +4,31 @@
 //! words, faults     a provider's faults
 //! dialect           the form of its errors
 //! rate              the rate limit
-//! dice, script      choose the fault of each call, socket and block: pure, from a seed
-//! layer, follow     apply that to calls, and to the chain
+//! dice, script      choose the fault of each call and socket: pure, from a seed
+//! layer             applies that to calls
+//! steps             hands reorgs to the chain's leader, and records what it has done
 //! journal, ledger   record the applied faults, and the served logs
-//! check             compares logs with the canonical chain
+//! seen, check       compare an app's logs with the canonical chain
+//! providers         the URLs of a node, and their ends
 //! ```
 //!
-//! *Invariants.* A provider lives in the memory of one node. Only its reorgs and delayed transactions change the chain,
-//! as ordinary writes. Requests to the plain URL bypass this code.
+//! *Invariants.* A provider lives in the memory of one node, and for one life of its chain. Its reorgs and delayed
+//! transactions are a part of that chain (see [`praline_chain::chaos`]). Requests to the plain URL bypass this code.
 
 mod check;
 mod dialect;
 mod dice;
 mod faults;
-mod follow;
 mod journal;
 mod layer;
 mod ledger;
 pub(super) mod methods;
 mod orders;
+mod providers;
 mod rate;
 mod script;
+mod seen;
+mod steps;
 #[cfg(test)]
 mod tests;
 mod words;
@@ -32,33 +36,53 @@ mod words;
 pub(crate) use check::{LogCheck, check};
 pub(crate) use layer::ChaosLayer;
 pub(crate) use orders::{Change, Creation, Order};
+pub(crate) use providers::Providers;
 pub use words::{Dialect, Fault, PastHead, Profile};
 
 use crate::{
-    context::Context,
+    context::{Context, caller::Grant, host::Host},
     protocol::{
         error::RpcError,
         format::{Json, Object},
     },
 };
-use follow::{Follower, Held};
 use ledger::Ledger;
 use parking_lot::Mutex;
-use praline_types::ByteBudget;
+use praline_chain::chaos::UrlId;
 use script::Script;
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    sync::{Arc, Weak, atomic::AtomicBool},
+    time::Duration,
+};
 use tokio::sync::watch;
 
 /// The path of a provider's URL, before its name.
 pub(crate) const PREFIX: &str = "/chaos/";
-/// The memory for the served logs and the delayed transactions of all providers, in bytes.
-const MEMORY_BYTES: usize = 64 << 20;
 
 /// Returns whether a method is exempt from faults, so that a test can control a chaos URL through that same URL.
 fn is_exempt(method: &str) -> bool {
     ["chaos_", "cluster_", "branch_"]
         .iter()
         .any(|prefix| method.starts_with(prefix))
+}
+
+/// The settings of a provider that a reset of its branch keeps, beside its faults and its seed.
+#[derive(Clone)]
+struct Origin {
+    host: Arc<dyn Host>,
+    /// The token with which it was made.
+    grant: Option<Arc<Grant>>,
+    /// The idle time after which it is deleted, or `None` to keep it.
+    ttl: Option<Duration>,
+}
+
+/// The use of a provider.
+#[derive(Clone, Copy)]
+struct Usage {
+    /// The number of its open requests and sockets.
+    clients: usize,
+    /// The uptime of the last use.
+    last: Duration,
 }
 
 /// A URL with faults.
@@ -68,11 +92,14 @@ pub(crate) struct Provider {
     pub(crate) name: String,
     /// The branch that it serves, or `None` for the main chain.
     pub(crate) branch: Option<String>,
+    id: UrlId,
+    chain: Weak<Context>,
+    origin: Origin,
+    usage: Mutex<Usage>,
     script: Mutex<Script>,
     ledger: Mutex<Ledger>,
-    held: Mutex<Vec<Held>>,
-    follower: Mutex<Option<Follower>>,
-    memory: ByteBudget,
+    /// Whether the chain got its reorgs.
+    is_planned: AtomicBool,
     is_deleted: watch::Sender<bool>,
 }
 
@@ -85,6 +112,16 @@ impl Provider {
             .subscribe()
             .wait_for(|is_deleted| *is_deleted)
             .await;
+    }
+
+    /// Returns whether it was deleted, has expired, or has lost its chain or its token.
+    fn has_ended(&self) -> bool {
+        let (Origin { host, grant, ttl }, usage) = (&self.origin, *self.usage.lock());
+        let idle = host.uptime().saturating_sub(usage.last);
+        *self.is_deleted.borrow()
+            || (usage.clients == 0 && ttl.is_some_and(|ttl| idle >= ttl))
+            || self.chain.upgrade().is_none_or(|chain| chain.is_closed())
+            || grant.as_ref().is_some_and(|grant| grant.is_revoked())
     }
 
     /// Writes its settings and counts.
@@ -101,6 +138,7 @@ impl Provider {
                 None => o.null(key),
             }
         }
+        o.number("ttl", self.origin.ttl.map_or(0, |ttl| ttl.as_secs()));
         o.object("faults", |o| script.faults.write(o));
         o.number("calls", script.calls);
         o.number("injected", script.journal.count());
@@ -112,81 +150,9 @@ impl Provider {
     }
 }
 
-/// The providers of a node.
-#[derive(Debug)]
-pub(crate) struct Providers {
-    by_name: Mutex<BTreeMap<String, Arc<Provider>>>,
-    memory: ByteBudget,
-}
-
-impl Default for Providers {
-    fn default() -> Self {
-        Self {
-            by_name: Mutex::default(),
-            memory: ByteBudget::new(MEMORY_BYTES),
-        }
-    }
-}
-
-impl Providers {
-    fn add(
-        &self,
-        name: String,
-        chain: &Context,
-        script: Script,
-    ) -> Result<Arc<Provider>, RpcError> {
-        let mut by_name = self.by_name.lock();
-        if by_name.contains_key(&name) {
-            return Err(RpcError::server(format!(
-                "the chaos URL \"{name}\" exists; change it with chaos_set, or delete it first"
-            )));
-        }
-        let limit = chain
-            .node
-            .limits
-            .chaos_urls(crate::protocol::limits::Group::Local);
-        limit.check(by_name.len() + 1, "chaos URLs")?;
-        let provider = Arc::new(Provider {
-            name: name.clone(),
-            branch: chain.branch.clone(),
-            script: Mutex::new(script),
-            ledger: Mutex::new(Ledger::new(self.memory.clone())),
-            held: Mutex::default(),
-            follower: Mutex::default(),
-            memory: self.memory.clone(),
-            is_deleted: watch::Sender::new(false),
-        });
-        by_name.insert(name, Arc::clone(&provider));
-        Ok(provider)
-    }
-
-    /// Finds a provider.
-    pub(crate) fn get(&self, name: &str) -> Result<Arc<Provider>, RpcError> {
-        self.by_name
-            .lock()
-            .get(name)
-            .cloned()
-            .ok_or_else(|| unknown(name))
-    }
-
-    /// Deletes a provider with its delayed transactions, and ends its sockets. Returns whether it existed.
-    pub(crate) fn delete(&self, name: &str) -> bool {
-        let removed = self.by_name.lock().remove(name);
-        let ended = removed.inspect(|provider| {
-            provider.is_deleted.send_replace(true);
-            *provider.follower.lock() = None;
-        });
-        ended.is_some()
-    }
-
-    /// Returns all providers, by name.
-    pub(crate) fn all(&self) -> Vec<Arc<Provider>> {
-        self.by_name.lock().values().cloned().collect()
-    }
-}
-
 fn unknown(name: &str) -> RpcError {
     RpcError::server(format!(
-        "this node has no chaos URL \"{name:.80}\"; each lives on the node that made it, until that node stops"
+        "this node has no chaos URL \"{name:.80}\"; each lives on the node that made it, until that node stops, \
+         or until its branch, its token or its ttl ends"
     ))
 }

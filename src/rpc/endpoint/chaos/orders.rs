@@ -1,7 +1,7 @@
 //! Parses and applies a test's commands: create a provider, change its faults, or schedule a single fault.
 
 use super::{
-    Fault, Profile, Provider,
+    Fault, Origin, Profile, Provider,
     dice::Dice,
     faults::{Faults, method_name, word},
     script::{Kind, Script},
@@ -15,7 +15,7 @@ use crate::{
     },
 };
 use alloy::primitives::hex;
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 /// The length of a name, in characters.
 const NAME_MAX: usize = 64;
@@ -31,7 +31,7 @@ pub(crate) struct Change {
 }
 
 impl Change {
-    const KEYS: [&str; 4] = ["profile", "seed", "name", "branch"];
+    const KEYS: [&str; 5] = ["profile", "seed", "name", "branch", "ttl"];
 
     fn read_with(json: Input<'_>, keys: &[&str]) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
@@ -69,11 +69,13 @@ impl Argument for Change {
     }
 }
 
-/// A new provider: `{name, branch, profile, seed, …faults}`.
+/// A new provider: `{name, branch, ttl, profile, seed, …faults}`.
 #[derive(Debug)]
 pub(crate) struct Creation {
     name: Option<String>,
     branch: Option<String>,
+    /// The idle timeout in seconds; 0 disables it.
+    ttl: Option<u64>,
     change: Change,
 }
 
@@ -87,6 +89,7 @@ impl Default for Creation {
         Self {
             name: None,
             branch: None,
+            ttl: None,
             change,
         }
     }
@@ -107,6 +110,7 @@ impl Argument for Creation {
         Ok(Self {
             name,
             branch: fields.get(&["branch"])?,
+            ttl: fields.get::<Number<u64>>(&["ttl"])?.map(|ttl| ttl.0),
             change,
         })
     }
@@ -174,8 +178,7 @@ impl Provider {
             None => Arc::clone(&call.context),
         };
         let faults = creation.change.applied_to(Faults::default(), call)?;
-        let has_reorgs = faults.reorg_rate > 0.0;
-        if has_reorgs {
+        if faults.reorg_rate > 0.0 {
             allow_reorgs(call, chain).await?;
         }
         // Use 32 bits, which a JavaScript number holds exactly.
@@ -185,28 +188,41 @@ impl Provider {
             Some(name) => name,
             None => hex::encode(random::<6>(&*call.node.host)?),
         };
-        let provider = urls.providers.add(name, chain, Script::new(faults, seed))?;
-        if has_reorgs {
-            provider.follow(chain);
+        let ttl = creation.ttl.map(Duration::from_secs);
+        let origin = Origin {
+            host: Arc::clone(&call.node.host),
+            grant: call.caller.grant.clone(),
+            ttl: Some(ttl.unwrap_or(call.node.limits.branch_idle)).filter(|ttl| !ttl.is_zero()),
+        };
+        let script = Script::new(faults, seed);
+        let provider = urls.providers.add(name, chain, origin, script)?;
+        if let Err(error) = provider.resume().await {
+            provider.is_deleted.send_replace(true);
+            return Err(error);
         }
         Ok(provider)
     }
 
     /// Changes the faults. Setting a seed restarts the draws.
     pub(crate) async fn change(
-        self: &Arc<Self>,
+        &self,
         call: &Call,
-        chain: &Arc<Context>,
+        chain: &Context,
         change: &Change,
     ) -> Result<(), RpcError> {
-        // Changing only the depth also affects the chain, so it needs the same permission as enabling reorgs.
-        let before = self.script.lock().faults.clone();
+        let (before, old_seed) = {
+            let script = self.script.lock();
+            (script.faults.clone(), script.dice.seed())
+        };
         let after = change.applied_to(before.clone(), call)?;
-        if after.reorg_rate > 0.0 && after.reorgs() != before.reorgs() {
+        let (seed, has_reorgs) = (change.seed.unwrap_or(old_seed), after.reorg_rate > 0.0);
+        // Changing only the depth also affects the chain, so it needs the same permission as enabling reorgs.
+        if has_reorgs && after.reorgs(seed) != before.reorgs(seed) {
             allow_reorgs(call, chain).await?;
-            self.follow(chain);
         }
-        self.catch_up(chain).await;
+        if after.reorgs(seed) != before.reorgs(old_seed) && (has_reorgs || self.is_listed(chain)) {
+            self.plan(after.reorgs(seed), false).await?;
+        }
         let mut script = self.script.lock();
         script.faults = change.applied_to(script.faults.clone(), call)?;
         if let Some(seed) = change.seed {
@@ -217,17 +233,16 @@ impl Provider {
 
     /// Schedules a fault to trigger once.
     pub(crate) async fn order(
-        self: &Arc<Self>,
+        &self,
         call: &Call,
-        chain: &Arc<Context>,
+        chain: &Context,
         order: Order,
     ) -> Result<(), RpcError> {
-        if order.fault == Fault::Reorg {
-            allow_reorgs(call, chain).await?;
-            self.follow(chain);
-            // Catch up first, so that the reorg applies to a future block.
-            self.catch_up(chain).await;
+        if order.fault != Fault::Reorg {
+            return self.script.lock().order(order.fault, order.method);
         }
-        self.script.lock().order(order.fault, order.method)
+        allow_reorgs(call, chain).await?;
+        let reorgs = self.script.lock().reorgs();
+        self.plan(reorgs, true).await
     }
 }

@@ -1,10 +1,10 @@
-//! Decides which fault applies to each request, socket and block, and records it in the journal. Time is passed in as
+//! Decides which fault applies to each request and socket, and records it in the journal. Time is passed in as
 //! an argument, and nothing here waits.
 
 use super::{
     Fault,
     dialect::ProviderError,
-    dice::{Dice, Draw, identity},
+    dice::Dice,
     faults::Faults,
     journal::{Journal, Subject},
     rate::RateLimiter,
@@ -16,12 +16,11 @@ use crate::{
     protocol::error::RpcError,
 };
 use alloy::primitives::B256;
+use praline_chain::chaos::{Draw, Reorgs, identity};
 use std::time::Duration;
 
 /// The maximum number of pending `chaos_next` faults.
 const CERTAIN_MAX: usize = 1_000;
-/// When many blocks arrive at once, only this many of the latest ones can trigger a reorg.
-const BLOCKS_DRAWN_MAX: u64 = 128;
 
 /// The methods whose transaction can be dropped or delayed, because its hash is known before it is submitted.
 const HOLDABLE: [&str; 2] = ["eth_sendRawTransaction", "eth_sendTransaction"];
@@ -50,6 +49,8 @@ pub(super) enum Kind {
 impl Kind {
     pub(super) fn of(method: &Method) -> Self {
         match method.concurrency {
+            // A filter lives on one backend, which has the canonical chain.
+            _ if method.names[0] == "eth_getFilterLogs" => Self::Other,
             Concurrency::Reads if method.access == Access::Read => Self::Read,
             Concurrency::Sends => Self::Send,
             _ if method.names[0].starts_with("eth_send") => Self::Send,
@@ -96,14 +97,6 @@ pub(super) enum Fate {
     FailsAfterAccept,
 }
 
-/// A reorg that is due.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Reorg {
-    pub(super) depth: u64,
-    /// Whether transactions move to an earlier block, or to a later one.
-    pub(super) earlier: bool,
-}
-
 /// A provider's fault settings, and the state needed to apply them.
 #[derive(Debug)]
 pub(super) struct Script {
@@ -129,7 +122,17 @@ impl Script {
         }
     }
 
-    /// Schedules a fault for the next call, socket or block to which it applies.
+    /// Returns a new script with the same faults and seed.
+    pub(super) fn restarted(&self) -> Self {
+        Self::new(self.faults.clone(), self.dice.seed())
+    }
+
+    /// Returns the reorgs, which the chain draws.
+    pub(super) fn reorgs(&self) -> Reorgs {
+        self.faults.reorgs(self.dice.seed())
+    }
+
+    /// Schedules a fault for the next call or socket to which it applies.
     pub(super) fn order(
         &mut self,
         fault: Fault,
@@ -156,8 +159,8 @@ impl Script {
     /// Decides on a call that arrives at `now`.
     pub(super) fn call(&mut self, call: Arrival<'_>, now: Duration) -> Decision {
         self.calls += 1;
-        let draw = self.dice.draw(call.identity);
-        let subject = Subject::new(call.method, call.params, draw.repetition);
+        let (draw, repetition) = self.dice.draw(call.identity);
+        let subject = Subject::new(call.method, call.params, repetition);
         let is_concerned = self.faults.concern(call.method);
         let ordered = self.take(|fault, method| {
             method.is_none_or(|method| method == call.method) && fault.fits(call.method, call.kind)
@@ -257,7 +260,7 @@ impl Script {
 
     /// Decides on a socket with subscriptions, before it is notified of a block.
     pub(super) fn socket(&mut self, block: u64) -> Option<SocketFault> {
-        let draw = self.dice.draw(identity("socket", &block.to_string()));
+        let (draw, _) = self.dice.draw(identity("socket", &block.to_string()));
         let drawn = [
             (Fault::Close, self.faults.close),
             (Fault::Mute, self.faults.mute),
@@ -274,21 +277,5 @@ impl Script {
         } else {
             SocketFault::Close
         })
-    }
-
-    /// Decides whether one of the blocks after `known`, up to `head`, triggers a reorg.
-    pub(super) fn blocks(&mut self, known: u64, head: u64) -> Option<Reorg> {
-        let mut due = None;
-        for before in known.max(head.saturating_sub(BLOCKS_DRAWN_MAX))..head {
-            let draw = self.dice.draw(identity("block", &(before + 1).to_string()));
-            let is_ordered = due.is_none() && self.take(|fault, _| fault == Fault::Reorg).is_some();
-            if is_ordered || draw.hits("reorg", self.faults.reorg_rate) {
-                due = Some(Reorg {
-                    depth: self.faults.reorg_depth(),
-                    earlier: draw.hits("earlier", 0.5),
-                });
-            }
-        }
-        due
     }
 }

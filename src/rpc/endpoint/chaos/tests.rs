@@ -3,7 +3,7 @@
 use super::{
     Profile,
     dialect::ProviderError,
-    dice::{Dice, identity},
+    dice::Dice,
     faults::Faults,
     journal::Journal,
     ledger::{Ledger, Served, Source},
@@ -17,6 +17,7 @@ use crate::{
     testing::input,
 };
 use alloy::primitives::{Address, B256};
+use praline_chain::chaos::identity;
 use praline_types::ByteBudget;
 use serde_json::{Value, json};
 use std::time::Duration;
@@ -66,7 +67,7 @@ fn the_order_of_arrival_does_not_matter_and_the_seed_does() {
 #[test]
 fn draws_keep_their_probability() {
     let mut dice = Dice::new(1);
-    let draws: Vec<_> = (0..10_000).map(|_| dice.draw(B256::ZERO)).collect();
+    let draws: Vec<_> = (0..10_000).map(|_| dice.draw(B256::ZERO).0).collect();
     let hits = |probability| {
         draws
             .iter()

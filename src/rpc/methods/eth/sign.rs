@@ -137,7 +137,7 @@ fn complete_at(
     let first = chain.accounts().first().copied();
     let sender = request.from.or(first).unwrap_or_default();
     request.from = Some(sender);
-    let nonce = chain.pool().next_nonce(sender, chain.nonce(sender)?);
+    let nonce = chain.pool().free_nonce(sender, chain.nonce(sender)?);
     request.nonce.get_or_insert(nonce);
     let gas = match request.gas {
         Some(gas) => gas,

@@ -62,7 +62,7 @@ async fn transaction_count(call: Call, address: Address, block: Option<BlockId>)
     if block.is_some_and(is_pending) {
         let chain = call.chain().await?;
         let mined = info(chain.state(), address)?.nonce;
-        return Ok(Json::quantity(chain.pool().next_nonce(address, mined)));
+        return Ok(Json::quantity(chain.pool().free_nonce(address, mined)));
     }
     let read = move |state: &dyn StateRead| Ok(info(state, address)?.nonce);
     Ok(Json::quantity(call.read_state(block, read).await?))

@@ -217,10 +217,10 @@ pub(crate) async fn submit(call: &Call, write: Write) -> Result<B256, RpcError> 
 /// Writes a transaction. If its gas estimate fails, anvil sends it anyway, with the block gas limit.
 async fn write_transaction(call: &Call, write: Write) -> Result<Outcome, RpcError> {
     if !call.node.persona().sends_failing {
-        return call.write(write).await;
+        return call.send(write).await;
     }
     let mut again = write.clone();
-    match (call.write(write).await, &mut again) {
+    match (call.send(write).await, &mut again) {
         (Err(error), Write::Unsigned(request) | Write::Permitted { request, .. })
             if request.gas.is_none() && error.failure_data().is_some() =>
         {
@@ -228,7 +228,7 @@ async fn write_transaction(call: &Call, write: Write) -> Result<Outcome, RpcErro
             let caps = chain.spec().gas_caps(&next_rules(call).await?);
             let whole_block = chain.usable_gas_limit(chain.settings().block_gas_limit);
             request.gas = Some(whole_block.min(caps.transaction));
-            call.write(again).await
+            call.send(again).await
         }
         (written, _) => written,
     }

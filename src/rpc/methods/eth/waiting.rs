@@ -135,7 +135,7 @@ pub(super) async fn check(call: &Call, write: &Write) -> Result<(), RpcError> {
 async fn check_nonce(call: &Call, sender: Address, nonce: u64) -> Result<(), RpcError> {
     let read = |call: Call| async move {
         let chain = call.chain().await?;
-        Ok(chain.pool().next_nonce(sender, chain.nonce(sender)?))
+        Ok(chain.pool().free_nonce(sender, chain.nonce(sender)?))
     };
     let mut next = with_facts(call, None, read).await?;
     if nonce <= next {

@@ -52,7 +52,6 @@ async fn a_transaction_is_lost_delayed_or_accepted_with_an_error() {
     assert_eq!(&url.ask("eth_sendRawTransaction", raw).await.unwrap(), hash);
     for is_due in [false, true] {
         servers.call(2, "evm_mine", json!([])).await;
-        url.journal().await;
         assert_eq!(is_mined(&servers, hash).await, is_due);
     }
 
@@ -158,12 +157,12 @@ async fn the_reorgs_of_a_branch_stay_there() {
         .call(1, "branch_create", json!([{"name": "test"}]))
         .await;
     let url = Url::new(&servers, json!({"branch": "test", "reorg": {"rate": 1}})).await;
-    for reorgs in 1..=2 {
+    for _ in 0..2 {
         url.ask("eth_sendTransaction", logging(&servers))
             .await
             .unwrap();
         assert_eq!(url.ask("eth_blockNumber", json!([])).await.unwrap(), "0x2");
-        assert_eq!(url.faults().await, vec!["reorg"; reorgs]);
+        assert_eq!(url.faults().await, ["reorg"]);
         assert_eq!(url.losses(json!({})).await, [1, 0, 0]);
         servers.call(1, "branch_reset", json!(["test"])).await;
     }
