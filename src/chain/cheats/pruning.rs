@@ -88,6 +88,32 @@ impl KeepHistory {
     }
 }
 
+/// The settings of a config that bound the history.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct HistoryOptions {
+    /// `--keep-history`.
+    pub keep: Option<Window>,
+    /// anvil's `--transaction-block-keeper` and `--prune-history`, which version 0.2.0 ignored.
+    pub of_anvil: KeepHistory,
+    /// Whether a version that follows anvil's flags began the chain. An older chain must not lose data by an upgrade.
+    pub is_new_chain: bool,
+}
+
+impl HistoryOptions {
+    /// Returns what is kept.
+    pub fn kept(self) -> KeepHistory {
+        let of_anvil = self.is_new_chain.then_some(self.of_anvil);
+        let of_anvil = of_anvil.unwrap_or_default();
+        KeepHistory::new(self.keep.or(of_anvil.blocks), of_anvil.states)
+    }
+
+    /// Returns whether anvil's flags are given, and have no effect.
+    pub fn ignores_anvil(self) -> bool {
+        !self.is_new_chain && self.of_anvil != KeepHistory::default()
+    }
+}
+
 impl Chain {
     /// Returns the block from which on all blocks, receipts and logs are kept.
     pub fn first_kept_block(&self) -> u64 {

@@ -14,6 +14,8 @@ pub struct LocalOptions {
     pub shares_seconds: Option<bool>,
     /// The genesis file, if the config has one.
     pub genesis_source: Option<Arc<GenesisSource>>,
+    /// The history that this node keeps as the leader.
+    pub history: crate::pruning::HistoryOptions,
 }
 
 impl PartialEq for LocalOptions {

@@ -42,9 +42,6 @@ const fn flag(name: &'static str, values: Values, verdict: Action) -> CompatFlag
     }
 }
 
-const ALL_KEPT: Action = Action::Warn(
-    "all blocks, receipts and old states are kept on disk; memory does not grow with them",
-);
 const LOCK: Action = Action::Warn(
     "dev accounts are unlocked at the start; personal_lockAccount locks one, on all nodes",
 );
@@ -67,9 +64,11 @@ const TABLE: &[CompatFlag] = &[
         Values::One,
         Action::Only("ethereum", OTHER_NETWORK),
     ),
-    flag("prune-history", Values::Optional, ALL_KEPT),
-    flag("max-persisted-states", Values::One, ALL_KEPT),
-    flag("transaction-block-keeper", Values::One, ALL_KEPT),
+    flag(
+        "max-persisted-states",
+        Values::One,
+        Action::Warn("all old states are kept on disk; `--keep-history` bounds them"),
+    ),
     flag(
         "cache-path",
         Values::One,

@@ -489,9 +489,7 @@ fn remote_admin_reaches_the_server_only_with_its_flag() {
 fn flags_without_effect_are_accepted_with_one_warning() {
     let said = |words: &[&str]| parse(words).unwrap().run.compat.warnings();
     for words in [
-        &["--prune-history"][..],
-        &["--prune-history", "5"],
-        &["--transaction-block-keeper", "5"],
+        &["--max-persisted-states", "5"][..],
         &["--steps-tracing"],
         &["--chain.asyncRequestProcessing", "false"],
         &["--server.wsBinary", "true"],

@@ -51,6 +51,11 @@ impl Builder {
         self.set("storage.data_dir", dir.as_ref().display())
     }
 
+    /// Keeps a number of blocks, or those of a time such as `"7d"`, and deletes older history.
+    pub fn keep_history(self, length: impl Display) -> Self {
+        self.set("storage.keep_history", length)
+    }
+
     /// Forks an upstream network; `URL@BLOCK` pins the block.
     pub fn fork(self, url: impl Display) -> Self {
         self.set("fork.url", url)

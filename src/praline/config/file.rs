@@ -13,6 +13,7 @@ use super::{
 };
 use praline_chain::{
     l2::FamilyName,
+    pruning::Window,
     spec::Order,
     spec::{Hardfork, Instamine},
 };
@@ -144,6 +145,10 @@ pub(super) struct StorageSection {
     pub(super) data_dir: Option<PathBuf>,
     pub(super) ephemeral: bool,
     pub(super) snapshot_interval_entries: Option<Number<10, 100_000_000>>,
+    #[serde(deserialize_with = "window")]
+    pub(super) keep_history: Option<Window>,
+    pub(super) prune_history: Option<Number>,
+    pub(super) transaction_block_keeper: Option<Number>,
 }
 
 #[derive(Clone, Debug, Deserialize)]
@@ -176,6 +181,24 @@ pub(super) enum GenesisAs {
     Anvil,
     /// anvil with `--like anvil`, and for a file that gives geth no hardforks.
     Auto,
+}
+
+/// Reads a number of blocks, or a duration.
+fn window<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Window>, D::Error> {
+    #[derive(Deserialize)]
+    #[serde(
+        untagged,
+        expecting = "expected a number of blocks, or a duration such as \"7d\""
+    )]
+    enum Given {
+        Number(i64),
+        Text(String),
+    }
+    let text = match Given::deserialize(deserializer)? {
+        Given::Number(number) => number.to_string(),
+        Given::Text(text) => text,
+    };
+    text.parse().map(Some).map_err(serde::de::Error::custom)
 }
 
 /// Reads the order in the config's spelling, which differs from the chain's own format.

@@ -356,6 +356,13 @@ impl ClusterConfig {
             );
         }
         warnings.extend(genesis::warnings(self));
+        if self.chain.local().history.ignores_anvil() {
+            warnings.push(
+                "`--prune-history` and `--transaction-block-keeper` delete nothing, because an earlier version may have \
+                 begun this chain; `--keep-history` prunes it"
+                    .to_owned(),
+            );
+        }
         warnings
     }
 

@@ -10,6 +10,7 @@ use super::{
     values::number,
 };
 use alloy::primitives::B256;
+use praline_chain::pruning::{HistoryOptions, KeepHistory, Window};
 use praline_consensus::is_initial_member;
 use praline_rpc::parse_host;
 use std::path::Path;
@@ -40,7 +41,8 @@ pub(super) fn resolve(
     let sections = std::mem::take(&mut file.member);
     let members = members::resolve(sections, dir, relay, &origins)?;
     let founders = founders(file.cluster.founders.as_deref(), &members, &origins)?;
-    let resolved = chain::resolve(&file, &origins)?;
+    let mut resolved = chain::resolve(&file, &origins)?;
+    resolved.spec.local_mut().history = history(&file.storage);
     let server = file.server;
     if server.vm_errors_on_rpc_response && server.throw_on_transaction_failures {
         let key = Key::of("server", "throw_on_transaction_failures");
@@ -117,6 +119,16 @@ fn timing(section: &ClusterSection, origins: &Provenance<'_>) -> Result<Timing, 
         return Err(origins.invalid(key, Problem::ElectionRange(timing)));
     }
     Ok(timing)
+}
+
+fn history(section: &StorageSection) -> HistoryOptions {
+    let blocks = number(section.transaction_block_keeper).map(|count| count.max(1));
+    // anvil counts the states before the newest one.
+    let states = number(section.prune_history).map(|count| count.saturating_add(1));
+    let mut options = HistoryOptions::default();
+    options.keep = section.keep_history;
+    options.of_anvil = KeepHistory::new(blocks.map(Window::Blocks), states.map(Window::Blocks));
+    options
 }
 
 fn storage(

@@ -132,6 +132,7 @@ pub(super) async fn assemble(
     follow_members(started.consensus(), members, &environment, on_change);
     let running = started.run(replica_config, &environment);
     let (replica, consensus) = (running.replica, running.consensus);
+    replica.set_keep_history(config.chain.local().history.kept());
     let key = signer(config, me).map_err(failed)?;
     replica.set_key_and_upstream((config.cluster_id(), key), Arc::clone(process.upstream));
     let (flusher, flush_failure) =

@@ -5,6 +5,7 @@ use crate::{
     config::{BUILTIN_CONFIG, ClusterConfig, FilesConfig},
     node::DumpFiles,
 };
+use praline_chain::pruning::{KeepHistory, Window};
 use std::{collections::BTreeSet, path::PathBuf};
 
 /// The keys that `chain-config/cluster.toml` shows, in a comment or not, with their tables.
@@ -140,5 +141,32 @@ fn a_fork_applies_each_flag_of_the_chain_or_says_that_it_does_not() {
                 "{flag}"
             ),
         }
+    }
+}
+
+#[test]
+fn flags_bound_the_history() {
+    let kept = |words: &[&str], is_new_chain| {
+        let mut history = config_of(words).unwrap().chain.local().history;
+        history.is_new_chain = is_new_chain;
+        history.kept()
+    };
+    let blocks = |count| Some(Window::Blocks(count));
+    let week = KeepHistory::new(Some(Window::Seconds(604_800)), None);
+    assert_eq!(kept(&[], true), KeepHistory::default());
+    assert_eq!(kept(&["--keep-history", "7d"], false), week);
+    for (words, wanted) in [
+        (&["--prune-history"][..], KeepHistory::new(None, blocks(1))),
+        (&["--prune-history", "5"], KeepHistory::new(None, blocks(6))),
+        (
+            &["--transaction-block-keeper", "5"],
+            KeepHistory::new(blocks(5), None),
+        ),
+    ] {
+        assert_eq!(kept(words, true), wanted, "{words:?}");
+        assert_eq!(kept(words, false), KeepHistory::default(), "{words:?}");
+    }
+    for wrong in ["0", "7y"] {
+        assert!(config_of(&["--keep-history", wrong]).is_err());
     }
 }

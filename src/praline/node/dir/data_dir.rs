@@ -102,6 +102,9 @@ pub struct Identity {
     /// Whether the directory began with a backup.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_restored: bool,
+    /// Whether version 0.3.0 or a later one began the chain, so that anvil's flags may prune it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_prunable: bool,
     /// Unix seconds.
     pub genesis_timestamp: u64,
 }
@@ -270,6 +273,7 @@ impl NodeDir {
             member_key: own_key(config, &self.path),
             founders: Some(config.initial_members_digest()),
             is_restored: survey.content == Content::HalfRestored,
+            is_prunable: config.chain.local().history.is_new_chain,
             genesis_timestamp: config.chain.genesis.timestamp,
         });
         let identity = Identity {

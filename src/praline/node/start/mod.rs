@@ -69,6 +69,7 @@ pub(crate) async fn start(
     mnemonic: Mnemonic,
     printer: &Printer,
 ) -> Result<Nodes, NodeError> {
+    let mut history = config.chain.local().history;
     let slots = open(&mut config, &members, printer).await?;
     let dirs = slots.iter().filter_map(|slot| slot.data.dir());
     let surveys = dirs
@@ -81,9 +82,13 @@ pub(crate) async fn start(
         cluster,
         changes,
     } = plan;
+    let is_new_chain = config.chain.local().history.is_new_chain;
     if root.is_some() && config.resumed.is_none() && !surveys.iter().any(DirSurvey::is_used) {
         genesis::settle_by_import(&mut config);
     }
+    // The spec may come from a backup or from another reading of the config.
+    history.is_new_chain = is_new_chain;
+    config.chain.local_mut().history = history;
     for message in config.warnings() {
         printer.warning(&message);
     }

@@ -74,6 +74,7 @@ pub(super) fn plan(
     if let Some(seconds) = time {
         config.settle_genesis_time(seconds);
     }
+    let is_new_chain = is_new_chain(&config, own, siblings);
     let mut with_digest = own.iter().filter(|survey| survey.identity.is_some());
     let mut changes = None;
     if let Some(first) = with_digest.find_map(InitialSpec::of) {
@@ -102,11 +103,29 @@ pub(super) fn plan(
     for survey in own {
         check_owner(&config, survey)?;
     }
+    config.chain.local_mut().history.is_new_chain = is_new_chain;
     Ok(StartPlan {
         config,
         cluster,
         changes,
     })
+}
+
+/// Returns whether the chain is known to have begun with version 0.3.0 or a later one.
+fn is_new_chain(config: &ClusterConfig, own: &[DirSurvey], siblings: &[DirSurvey]) -> bool {
+    let known = own
+        .iter()
+        .chain(siblings)
+        .filter_map(|survey| match survey.identity {
+            Some(identity) => Some(identity.is_prunable),
+            None => survey.is_used().then_some(false),
+        });
+    // An added member, or one with peers on other machines, may join a chain of any age.
+    let is_initial =
+        config.first_rules.is_none() && config.founders.is_none() && config.is_on_one_machine();
+    known
+        .reduce(|one, other| one && other)
+        .unwrap_or(is_initial)
 }
 
 /// Returns the config with a sibling's chain spec, unless the sibling has other members or another chain.
