@@ -97,6 +97,10 @@ impl Applier {
         };
         if !applied.skipped {
             applied.chain.set_log_position(at);
+            if let Some(change) = Envelope::contracts_in(&payload.0) {
+                let (archive, version) = (&self.shared.archive, applied.chain.version());
+                block_in_place(|| archive.change_contracts(&change, version)).map_err(fatal)?;
+            }
         }
         Ok(applied)
     }

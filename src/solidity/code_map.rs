@@ -15,6 +15,7 @@ use std::{
     collections::{BTreeMap, HashMap},
     ops::{Range, RangeInclusive},
     ptr,
+    sync::Arc,
 };
 
 const SLT: u8 = 0x12;
@@ -27,7 +28,7 @@ const PUSH32: u8 = 0x7f;
 #[derive(Debug)]
 pub(crate) struct CodeMap<'a> {
     instructions: Vec<Instruction<'a>>,
-    pub(crate) sources: &'a BTreeMap<u32, Source>,
+    pub(crate) sources: &'a BTreeMap<u32, Arc<Source>>,
     /// Whether solc's IR pipeline made the code. It alone maps its helpers to a whole contract, which otherwise has
     /// only the dispatcher: no jump into a function, no signed comparison, and no shift to the left.
     pub(crate) is_from_ir: bool,
@@ -79,7 +80,7 @@ impl Span<'_> {
 
 impl<'a> CodeMap<'a> {
     /// Reads solc's source map of a code: `start:length:source:…` for each instruction, where an empty field repeats.
-    pub(crate) fn new(code: &[u8], map: &str, sources: &'a BTreeMap<u32, Source>) -> Self {
+    pub(crate) fn new(code: &[u8], map: &str, sources: &'a BTreeMap<u32, Arc<Source>>) -> Self {
         let mut entries = map.split(';');
         let mut fields = [None::<usize>; 3];
         let mut instructions = Vec::new();

@@ -13,7 +13,7 @@ use crate::{
 };
 use alloy::primitives::Bytes;
 use praline_chain::evm::trace::failed_run::{End, Frame, Position};
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
 const RETURNDATASIZE: u8 = 0x3d;
 const JUMPI: u8 = 0x57;
@@ -53,7 +53,7 @@ pub fn locate(
     counters: &[u64],
 ) -> Vec<Option<Location>> {
     let contract = project.contract(code, is_creation);
-    let map = contract.and_then(|contract| project.source_map(contract, is_creation));
+    let map = contract.and_then(|contract| contract.source_map(is_creation));
     let map = map.map(|(map, sources)| CodeMap::new(code, map, sources));
     let location = |pc: &u64| {
         let span = map.as_ref()?.span(u32::try_from(*pc).ok()?)?;
@@ -73,11 +73,11 @@ struct Run<'a> {
 
 impl<'a> Run<'a> {
     fn new(frame: &'a Frame, project: &'a Project) -> Self {
-        static NO_SOURCES: BTreeMap<u32, Source> = BTreeMap::new();
+        static NO_SOURCES: BTreeMap<u32, Arc<Source>> = BTreeMap::new();
         let is_creation = frame.address.is_none();
-        let contract = project.contract(&frame.code, is_creation);
+        let contract = project.contract_at(&frame.code, frame.address);
         let (map, sources) = contract
-            .and_then(|contract| project.source_map(contract, is_creation))
+            .and_then(|contract| contract.source_map(is_creation))
             .unwrap_or(("", &NO_SOURCES));
         let entry = contract.and_then(|contract| match frame.address {
             Some(_) => contract.abi.called(&frame.input),
@@ -195,7 +195,7 @@ impl<'a> Run<'a> {
             _ if data.is_empty() => self.failed_check().unwrap_or(Cause::NoReason),
             _ => {
                 let own = self.contract.into_iter();
-                let mut errors = own.chain(project.contracts()).filter_map(|contract| {
+                let mut errors = own.chain(project.declaring(data)).filter_map(|contract| {
                     let error = contract.abi.error(data)?;
                     let (name, arguments) = (error.name().to_owned(), error.arguments(data)?);
                     Some(Cause::CustomError { name, arguments })

@@ -25,8 +25,9 @@ mod tests;
 mod values;
 
 pub use artifacts::{
-    Artifact, ArtifactError, Artifacts, Bundle, Compiled, ContractNames, Directories,
-    FILE_BYTES_MAX, Index, Listed, Project, Record, SourceFile, Sources, project_around,
+    Artifact, ArtifactError, Artifacts, Bundle, Compiled, ContractNames, DEFAULT_LIMIT,
+    Directories, FILE_BYTES_MAX, Index, Listed, Project, Publication, Record, SourceFile, Sources,
+    project_around,
 };
 pub use cause::Cause;
 pub use decode::{Accounts, Creation, Decoded, Decoder, Identity, Narrative, ProxyKind, Unit};

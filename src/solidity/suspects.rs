@@ -9,7 +9,7 @@ use crate::{
     code_map::Span,
     outline::{Function, Source},
 };
-use std::{collections::BTreeMap, ptr};
+use std::{collections::BTreeMap, ptr, sync::Arc};
 
 /// What a function did when the run failed.
 #[derive(Clone, Copy)]
@@ -69,7 +69,7 @@ impl<'a> Effect<'a> {
 }
 
 /// Corrects the spans of stacks by the sources of their code.
-pub(crate) struct Review<'a>(pub(crate) &'a BTreeMap<u32, Source>);
+pub(crate) struct Review<'a>(pub(crate) &'a BTreeMap<u32, Arc<Source>>);
 
 impl<'a> Review<'a> {
     /// Corrects a stack, the outermost span first. `cause`: the frame's own failure. `own`: the span of the instruction
@@ -152,7 +152,7 @@ impl<'a> Review<'a> {
     fn callees(&self, caller: &Function) -> impl Iterator<Item = (&'a Source, &'a Function)> {
         let functions = self.0.values().flat_map(|source| {
             let functions = source.functions.iter();
-            functions.map(move |function| (source, function))
+            functions.map(move |function| (&**source, function))
         });
         functions.filter(move |(_, function)| caller.mentions.contains(&function.name))
     }

@@ -53,7 +53,7 @@ fn functions_are_found_beside_comments_strings_and_function_types() {
 #[test]
 fn the_span_of_a_merged_block_is_skipped() {
     let text = "contract C { function f() { first; second; } }";
-    let sources = BTreeMap::from([(0, Source::new("C.sol", text.to_owned()))]);
+    let sources = BTreeMap::from([(0, Source::new("C.sol", text.to_owned()).into())]);
     let at = |word: &str| format!("{}:{}:0", text.find(word).unwrap(), word.len());
     // PUSH1 4, JUMP, INVALID, JUMPDEST, REVERT: the second statement jumps into the code of the first.
     let code = [0x60, 4, 0x56, 0xfe, 0x5b, 0xfd];

@@ -20,6 +20,7 @@ mod pace;
 mod proxy;
 mod rpc;
 mod secrets;
+mod sourcify;
 mod start;
 mod state;
 #[cfg(test)]
@@ -36,6 +37,7 @@ use praline_chain::{
 };
 use praline_replica::upstream::{ForkTarget, Upstream, UpstreamError};
 use rpc::{Endpoint, Need, RpcCall};
+use sourcify::Sourcify;
 use std::{path::PathBuf, sync::Arc, time::Duration};
 
 pub use http::tls_config;
@@ -104,6 +106,7 @@ pub struct Client {
     /// The hosts of the configured URLs.
     hosts: Vec<String>,
     cache: Option<Cache>,
+    sourcify: Option<Sourcify>,
     endpoints: RwLock<Endpoints>,
 }
 
@@ -121,7 +124,9 @@ struct Endpoints {
 impl Client {
     /// Creates a client. Without a URL, all requests fail until [`Upstream::set_url`]. A later URL is used where an
     /// earlier one fails.
-    pub fn new(urls: Vec<UpstreamUrl>, options: Options) -> Self {
+    pub fn new(mut urls: Vec<UpstreamUrl>, options: Options) -> Self {
+        let named = urls.iter_mut().map(|url| url.sourcify.take());
+        let sourcify = named.fold(None, Option::or).map(|url| Sourcify::new(&url));
         let cache = match &options.cache {
             CacheUse::None => None,
             CacheUse::OfRemotes(dir) | CacheUse::OfAll(dir) => Some(Cache::new(dir.clone())),
@@ -130,6 +135,7 @@ impl Client {
             hosts: urls.iter().map(ToString::to_string).collect(),
             options,
             cache,
+            sourcify,
             endpoints: RwLock::default(),
         };
         let last = urls.len().saturating_sub(1);
@@ -272,6 +278,19 @@ fn parsed(url: &str) -> Result<UpstreamUrl, UpstreamError> {
 }
 
 impl Upstream for Client {
+    fn has_sourcify(&self) -> bool {
+        self.sourcify.is_some()
+    }
+
+    fn ask_sourcify(&self, target: String) -> BoxFuture<'_, Result<Option<String>, UpstreamError>> {
+        Box::pin(async move {
+            match &self.sourcify {
+                Some(sourcify) => sourcify.get(&target).await,
+                None => Ok(None),
+            }
+        })
+    }
+
     fn uses(&self, url: &str) -> bool {
         let endpoints = self.endpoints.read();
         parsed(url).is_ok_and(|url| endpoints.list.iter().any(|endpoint| endpoint.url == url))

@@ -12,6 +12,8 @@ pub struct UpstreamUrl {
     target: String,
     /// `user:password`.
     user: Option<String>,
+    /// The Sourcify that knows the network's contracts.
+    pub(crate) sourcify: Option<Box<Self>>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -95,6 +97,13 @@ impl UpstreamUrl {
         (&self.target, self.user.as_deref())
     }
 
+    /// Returns the same URL with that of a Sourcify, which knows the network's contracts.
+    #[must_use]
+    pub fn with_sourcify(mut self, sourcify: Option<Self>) -> Self {
+        self.sourcify = sourcify.map(Box::new);
+        self
+    }
+
     /// Returns the same URL with another user.
     #[must_use]
     pub fn with_user(mut self, name: &str, password: &str) -> Self {
@@ -159,6 +168,7 @@ impl FromStr for UpstreamUrl {
                 format!("/{target}")
             },
             user,
+            sourcify: None,
         })
     }
 }

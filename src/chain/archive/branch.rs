@@ -43,7 +43,9 @@ impl Archive {
                 copies: Vec::new(),
             })
         };
-        Ok(Self::over(hold).under(Inner::clone(&inner)))
+        let mut branch = Self::over(hold).under(Inner::clone(&inner));
+        branch.remembered = self.remembered.beside();
+        Ok(branch)
     }
 
     /// Returns a copy for one long read, which not even pruning affects. As long as it exists, data that this archive

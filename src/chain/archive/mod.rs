@@ -28,6 +28,7 @@ pub(crate) mod horizon;
 mod layer;
 mod load;
 mod memory;
+mod remembered;
 mod rewound;
 mod rows;
 mod snapshot;
@@ -41,6 +42,7 @@ pub use attic::BRANCH_KEPT_BLOCKS;
 pub use blocks::RemovedBlocks;
 pub use horizon::{Horizon, Pruned, Retention};
 pub use memory::MemoryStore;
+pub use remembered::{CodeWatcher, ContractsChange, REMEMBERED_BYTES_MAX, RememberedSize};
 pub use snapshot::ArchiveSnapshot;
 pub use store::{
     Batch, Entries, Entry, KeyRange, Order, Removal, Store, StoreError, StoreSnapshot, Table, Visit,
@@ -153,6 +155,7 @@ pub struct Archive {
     attic: Arc<attic::Attic>,
     sweeper: Mutex<sweep::Sweeper>,
     trace_cache: Mutex<traces::TraceCache>,
+    remembered: remembered::Remembered,
 }
 
 /// The data in memory above the store.
@@ -194,6 +197,7 @@ impl Archive {
             attic: Arc::default(),
             sweeper: Mutex::default(),
             trace_cache: Mutex::default(),
+            remembered: remembered::Remembered::default(),
         }
     }
 
@@ -245,6 +249,7 @@ impl Archive {
             inner.active.add(changes, head);
             inner.pending_bytes()
         };
+        self.remembered.report_codes(changes);
         if !changes.blocks.is_empty() {
             let mut cache = self.cache.lock();
             changes
@@ -317,7 +322,9 @@ impl Archive {
             if self.inherited_bytes.is_none() {
                 self.attic.save_from(&*self.store, layer.replaces_from())?;
             }
+            (self.remembered).add_to(&mut batch, head.version, &*self.store)?;
             self.store.write(&batch)?;
+            self.remembered.written(head.version);
             if let Some(chain) = head.checkpoint.retention() {
                 self.sweeper.lock().follow(chain, layer.revert);
             }
@@ -388,6 +395,7 @@ impl Archive {
                 };
                 self.cache.lock().clear();
                 *self.sweeper.lock() = sweep::Sweeper::default();
+                self.remembered.replaced();
                 Ok(())
             }
             Err(error) => {

@@ -7,7 +7,7 @@ use super::{Cheat, CodecError, Entry, Write};
 use crate::{
     Applied, ApplyError, BlockRules, Chain, Rejection,
     appendix::identity::Identity,
-    archive::StateChanges,
+    archive::{ContractsChange, StateChanges},
     block::ProposedBlock,
     chaos::ChaosStep,
     fork::facts::FactKey,
@@ -16,6 +16,7 @@ use crate::{
 use alloy::primitives::{Address, B256, Bytes};
 use praline_types::LogPosition;
 use serde::{Deserialize, Serialize};
+use std::sync::Arc;
 
 /// The first byte of an entry with an extension. Versions up to 0.2.0 stop at it, and name the format.
 const FORMAT: u8 = 3;
@@ -55,6 +56,8 @@ pub enum Extension {
     Reorg(Vec<ProposedBlock>),
     /// A change by a chaos URL.
     Chaos(ChaosStep),
+    /// Changes the contracts that the cluster remembers. They are in the archive, so the chain stays as it is.
+    Contracts(Arc<ContractsChange>),
 }
 
 /// A change that a node sends to the leader.
@@ -118,6 +121,14 @@ impl Envelope {
         Ok(Self { entry, extension })
     }
 
+    /// Returns the change of the remembered contracts in a payload, which the applier passes to the archive.
+    pub fn contracts_in(bytes: &[u8]) -> Option<Arc<ContractsChange>> {
+        match postcard::take_from_bytes(bytes.strip_prefix(&[FORMAT])?) {
+            Ok((Extension::Contracts(change), _)) => Some(change),
+            _ => None,
+        }
+    }
+
     /// Returns whether applying the envelope may take more than some milliseconds.
     pub fn is_long(&self) -> bool {
         match &self.extension {
@@ -125,7 +136,12 @@ impl Envelope {
                 self.entry.body.is_long()
             }
             Some(Extension::DropSnapshots { first, last }) => first != last,
-            Some(Extension::Prune { .. } | Extension::Traces(_) | Extension::Reorg(_)) => true,
+            Some(
+                Extension::Prune { .. }
+                | Extension::Traces(_)
+                | Extension::Reorg(_)
+                | Extension::Contracts(_),
+            ) => true,
             Some(Extension::AccountCheats(cheats)) => cheats.len() > LONG_CHEATS,
             Some(Extension::Identity(_)) => false,
             Some(Extension::Chaos(step)) => matches!(step, ChaosStep::Reorg { .. }),
@@ -147,7 +163,8 @@ impl Chain {
             | Extension::Traces(_)
             | Extension::SetBlockRules(_)
             | Extension::Prune { .. }
-            | Extension::Identity(_) => Ok(()),
+            | Extension::Identity(_)
+            | Extension::Contracts(_) => Ok(()),
             Extension::Reorg(_) => Err(Rejection::InvalidValue(
                 "only the leader makes this entry".to_owned(),
             )),
@@ -170,6 +187,7 @@ impl Chain {
         let Applied { chain, changes, .. } = &mut applied;
         match extension {
             Extension::Identity(identity) => chain.keep_identity(identity),
+            Extension::Contracts(_) => {}
             Extension::AccountCheats(cheats) => {
                 for cheat in cheats {
                     chain.apply_account_cheat(cheat, changes)?;

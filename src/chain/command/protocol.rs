@@ -100,6 +100,7 @@ impl Command {
             },
             Self::Extension(Extension::Identity(_)) => since(3, "keep the chain's identity"),
             Self::Extension(Extension::Traces(_)) => since(3, "load call traces"),
+            Self::Extension(Extension::Contracts(_)) => since(3, "remember contracts"),
             Self::Extension(Extension::AccountCheats(_)) => {
                 since(3, "change several accounts at once")
             }
@@ -122,6 +123,7 @@ impl Command {
             Self::Write(write) => vec![older_write(write)?],
             // A chain works without them.
             Self::Extension(Extension::Traces(_)) => Vec::new(),
+            Self::Extension(Extension::Contracts(_)) => return None,
             Self::Extension(Extension::AccountCheats(cheats)) => {
                 cheats.iter().cloned().map(Write::Cheat).collect()
             }

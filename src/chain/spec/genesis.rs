@@ -75,7 +75,7 @@ pub(crate) fn consolidation_code(is_exact: bool) -> Bytes {
     code.into()
 }
 
-fn system_contracts(spec: &ChainSpec, rules: &ForkRules) -> Vec<(Address, Bytes)> {
+pub(crate) fn system_contracts(spec: &ChainSpec, rules: &ForkRules) -> Vec<(Address, Bytes)> {
     let mut contracts = Vec::new();
     if spec.dev.create2_deployer {
         contracts.push((DETERMINISTIC_DEPLOYER, DETERMINISTIC_DEPLOYER_CODE));

@@ -26,6 +26,8 @@ mod instances;
 mod keys;
 mod like;
 mod member;
+mod project;
+mod publish;
 mod replay;
 mod sim;
 mod snapshot;
@@ -70,6 +72,8 @@ enum CliError {
     Request(#[from] client::RequestError),
     #[error(transparent)]
     Snapshot(#[from] snapshot::SnapshotError),
+    #[error(transparent)]
+    Publish(#[from] publish::PublishError),
     #[error(transparent)]
     Instance(#[from] instances::InstanceError),
     #[error(transparent)]
@@ -237,6 +241,7 @@ fn run(task: Task, printer: &Printer) -> Result<(), CliError> {
         Command::Status(status) => status::run(&status, printer),
         Command::Member(member) => member::run(member, printer),
         Command::Snapshot(action) => snapshot::run(&action, printer),
+        Command::Publish(flags) => publish::run(&flags, printer),
         Command::Token(action) => token::run(&action, printer),
         Command::Import(import) => transfer::import(&import, printer),
         Command::Export(export) => transfer::export(&export, printer),

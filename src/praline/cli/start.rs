@@ -4,7 +4,7 @@ use super::{
     CliError,
     flags::{NodeFlags, RunFlags},
     foreground::{run_cluster_with, run_member_with},
-    instances, like,
+    instances, like, project,
 };
 use crate::{
     config::{BUILTIN_CONFIG, ClusterConfig, ConfigError, DEFAULT_CONFIG_PATH, Settings},
@@ -58,6 +58,7 @@ impl Cluster {
         if let Some(port) = flags.port.or(nodes.map(|_| DEFAULT_PORT)) {
             config.listen_from(port)?;
         }
+        project::complete(&mut config, settings)?;
         let storage = match config.storage.data_dir.clone() {
             Some(dir) => StorageMode::Folder(dir),
             None if config.storage.ephemeral => StorageMode::Memory,
@@ -97,7 +98,8 @@ pub(super) struct Member {
 
 impl Member {
     pub(super) fn new(flags: NodeFlags, settings: &Settings) -> Result<Self, CliError> {
-        let config = load(flags.config.path.as_deref(), settings)?;
+        let mut config = load(flags.config.path.as_deref(), settings)?;
+        project::complete(&mut config, settings)?;
         let mnemonic = Mnemonic::of(&config, settings);
         Ok(Self {
             flags,

@@ -51,6 +51,8 @@ pub(super) struct ForkSection {
     cache: Option<bool>,
     cache_path: Option<PathBuf>,
     offline: bool,
+    #[serde(deserialize_with = "parsed")]
+    sources: Option<UpstreamUrl>,
 }
 
 /// Reads URLs: a list, or text with commas between them.
@@ -264,6 +266,7 @@ impl From<ForkSection> for ForkConfig {
             None => source.url,
             Some((name, password)) => source.url.with_user(name, password),
         });
+        let urls = urls.map(|url| url.with_sourcify(section.sources.clone()));
         let cache = match (section.cache, section.cache_path) {
             (Some(false), _) => CacheUse::None,
             (_, Some(dir)) => CacheUse::OfAll(dir),

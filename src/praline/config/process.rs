@@ -82,7 +82,7 @@ pub struct FilesConfig {
     pub config_out: Option<PathBuf>,
     /// The file for accounts and keys in ganache's form.
     pub account_keys: Option<PathBuf>,
-    /// The directory of a compiler's artifacts.
+    /// A project, or a directory of a compiler's artifacts. An empty path means none.
     pub artifacts: Option<PathBuf>,
 }
 

@@ -143,6 +143,7 @@ impl Settings {
             if let Some(Value::String(path)) = table
                 .get_mut(section)
                 .and_then(|section| section.get_mut(name))
+                && !(path.is_empty() && name == "artifacts")
             {
                 *path = dir.join(&*path).display().to_string();
             }

@@ -4,7 +4,7 @@
 //! alloy's node bindings parse every line that starts with `(` after `Private Keys` as a key, the number after `Chain
 //! ID:` as the chain id, and the first `Listening on` as the address. prool waits for the latter.
 
-use super::{printer::Printer, style::Style};
+use super::{artifacts::FoundArtifacts, printer::Printer, style::Style};
 use crate::config::ClusterConfig;
 use alloy::primitives::{Address, U256, utils::format_ether};
 use praline_chain::accounts::{DEFAULT_MNEMONIC, GANACHE_MNEMONIC};
@@ -79,6 +79,9 @@ impl Banner<'_> {
                 printer.warning(warning);
             }
         }
+        if let Some(warning) = FoundArtifacts::of(self.config).and_then(|found| found.warning()) {
+            printer.warning(&warning);
+        }
         for node in self.nodes {
             printer.text(format!("Listening on {}", node.rpc));
             printer.json(&json!({
@@ -137,6 +140,7 @@ impl Banner<'_> {
             fields.push(("Nodes", nodes.collect::<Vec<_>>().join(", ")));
         }
         fields.push(("Data", self.data()));
+        fields.extend(FoundArtifacts::of(self.config).map(|found| ("Artifacts", found.line())));
         if let Some(file) = &self.config.file {
             fields.push(("Config", file.display().to_string()));
         }

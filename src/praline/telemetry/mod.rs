@@ -7,6 +7,7 @@
 //! contracts, clients and peers is cleaned (`clean`). Before the sockets are open, stderr has only warnings. `--quiet`
 //! prints nothing.
 
+mod artifacts;
 mod banner;
 mod clean;
 mod config_out;

@@ -132,6 +132,19 @@ pub trait Upstream: Send + Sync + fmt::Debug + 'static {
         false
     }
 
+    /// Returns whether a Sourcify knows the network's contracts.
+    fn has_sourcify(&self) -> bool {
+        false
+    }
+
+    /// Requests a path with its query from that Sourcify, and returns the body; `None` if there is nothing.
+    fn ask_sourcify(
+        &self,
+        _target: String,
+    ) -> BoxFuture<'_, Result<Option<String>, UpstreamError>> {
+        Box::pin(async { Ok(None) })
+    }
+
     /// Returns the pause before a failed request is repeated.
     fn retry_backoff(&self) -> Duration {
         Duration::ZERO

@@ -56,7 +56,11 @@ impl Producer {
         let Some(chain) = self.tip_chain() else {
             return refuse_without_leader(vec![submission.reply], false);
         };
-        if let Err(rejection) = block_in_place(|| chain.check_extension(extension)) {
+        let check = || match extension {
+            Extension::Contracts(change) => self.shared.archive.check_contracts(change),
+            _ => chain.check_extension(extension),
+        };
+        if let Err(rejection) = block_in_place(check) {
             return submission.reply.send(Submitted::Rejected(rejection));
         }
         let answers = vec![Answer {

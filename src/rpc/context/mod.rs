@@ -75,6 +75,7 @@ impl Context {
     ) -> Self {
         let filters = Filters::new(events.clone(), &node.limits, Arc::clone(&node.host));
         backend.after_each_event(filters.hook());
+        node.contracts.attach(&backend);
         Self {
             filters,
             node: Arc::new(node),

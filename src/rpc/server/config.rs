@@ -65,7 +65,7 @@ pub struct RpcConfig {
     pub page: bool,
     /// Whether paths such as `/1` are branches, as in prool's pool.
     pub numbered_branches: bool,
-    /// The directory of a compiler's artifacts.
+    /// A project, or a directory of a compiler's artifacts. An empty path means none, whatever `like` is.
     pub artifacts: Option<PathBuf>,
     /// Restarts killed members of this process.
     pub restart: Option<Restart>,
@@ -95,7 +95,7 @@ pub struct RpcConfig {
     pub console: Option<Print>,
     /// The settings for printed traces. With `None`, no traces are collected.
     pub traces: Option<Traces>,
-    /// The receiver of Solidity stack traces, which need `artifacts`.
+    /// The receiver of Solidity stack traces, which need known contracts.
     pub stack_traces: Option<Print>,
 }
 

@@ -4,6 +4,7 @@
 //! The content of messages does not belong here.
 
 pub(crate) mod config;
+mod contracts;
 mod host;
 mod http;
 mod incoming;

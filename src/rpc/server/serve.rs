@@ -5,7 +5,8 @@ use crate::{
     context::{
         Context,
         access::Policy,
-        contracts::Contracts,
+        contracts::keeper,
+        host::Host,
         node::Node,
         report::{
             metrics::Metrics,
@@ -16,12 +17,10 @@ use crate::{
         },
     },
     endpoint::{registry, urls::Urls},
-    protocol::limits::Group,
     server,
 };
 use futures::{FutureExt as _, future::BoxFuture};
 use praline_replica::api::{Backend, ChainEvent};
-use praline_solidity::{Directories, project_around};
 use std::{io, sync::Arc};
 use tokio::sync::{broadcast, watch};
 
@@ -57,12 +56,8 @@ pub(crate) async fn serve_where(
     on_request: OnRequest,
     is_local: server::IsLocal,
 ) -> io::Result<RpcServer> {
-    let limit = config.limits.artifact_bytes(Group::Local);
-    let dir = config.artifacts.take().or_else(|| {
-        config.like.filter(|like| like.persona().finds_artifacts)?;
-        Some(project_around(&std::env::current_dir().ok()?)?.to_owned())
-    });
-    let directories = dir.map(|dir| Arc::new(Directories::new(dir, limit)));
+    let host: Arc<dyn Host> = Arc::new(Tokio::default());
+    let contracts = super::contracts::open(&config, &*backend, &host);
     let collectors = std::mem::take(&mut config.collectors);
     let usage = Arc::<Usage>::default();
     let node = Node {
@@ -83,14 +78,14 @@ pub(crate) async fn serve_where(
             Arc::clone(&usage),
             collectors,
         )),
-        contracts: Arc::new(Contracts::new(directories)),
         usage: Arc::clone(&usage),
+        contracts,
         faults: config.faults.clone(),
         restart: config.restart.take(),
-        ..Node::new(config.limits.clone(), Arc::new(Tokio::default()))
+        ..Node::new(config.limits.clone(), host)
     };
     let mut printer = ExecutionPrinter::new(config.console.clone(), config.traces.clone());
-    printer.stack_traces = (config.stack_traces.take()).filter(|_| node.contracts.may_know());
+    printer.stack_traces = config.stack_traces.take();
     printer.narrator = node.on_request.narrator();
     let urls = Urls::new(node, |node| {
         Context::new(node, backend, events.into(), printer)
@@ -102,6 +97,7 @@ pub(crate) async fn serve_where(
             .unwrap_or_default()
     });
     let context = urls.main.context();
+    keeper::start(&context.node.contracts, &context.node.host);
     if context.printer.is_active() {
         let events = context.events.subscribe();
         tokio::spawn(printing::follow(Arc::downgrade(context), events));

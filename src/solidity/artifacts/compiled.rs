@@ -2,11 +2,13 @@
 
 use super::{Bundle, Record, names::Templates, value};
 use crate::{abi::Abi, outline::Source};
+use alloy::primitives::B256;
+use parking_lot::Mutex;
 use serde_json::{Value, value::RawValue};
 use std::{
     collections::BTreeMap,
     fmt,
-    sync::{Arc, LazyLock, OnceLock},
+    sync::{Arc, LazyLock, OnceLock, Weak},
 };
 
 /// Loads all about a contract from its files, or from the archive.
@@ -30,7 +32,7 @@ struct Details {
     storage_layout: Value,
     creation_map: Option<String>,
     runtime_map: Option<String>,
-    sources: BTreeMap<u32, Source>,
+    sources: BTreeMap<u32, Arc<Source>>,
     is_complete: bool,
 }
 
@@ -77,7 +79,7 @@ impl Compiled {
         Self::new(
             (record.name.clone(), record.source.clone()),
             abi.into(),
-            Templates::new([record.bytecode.as_str(), record.deployed_bytecode.as_str()]),
+            record.templates(),
             Arc::new(load),
         )
     }
@@ -111,10 +113,7 @@ impl Compiled {
     /// Reads all that is known, with the code as hex and the texts of the sources. Nothing of it is cached. Returns
     /// `None` if a compilation has replaced the artifact.
     pub fn bundle(&self) -> Option<Bundle> {
-        (self.load)().filter(|Bundle { record, .. }| {
-            Templates::new([record.bytecode.as_str(), record.deployed_bytecode.as_str()])
-                == self.code
-        })
+        (self.load)().filter(|bundle| bundle.record.templates() == self.code)
     }
 
     /// Returns the storage layout as the compiler wrote it, or `null`.
@@ -127,7 +126,10 @@ impl Compiled {
     }
 
     /// Returns the source map of the code or the init code, with the sources by number.
-    pub(crate) fn source_map(&self, is_creation: bool) -> Option<(&str, &BTreeMap<u32, Source>)> {
+    pub(crate) fn source_map(
+        &self,
+        is_creation: bool,
+    ) -> Option<(&str, &BTreeMap<u32, Arc<Source>>)> {
         let details = self.details();
         let map = if is_creation {
             &details.creation_map
@@ -139,7 +141,7 @@ impl Compiled {
 
     /// Returns the sources to which the maps refer.
     pub(crate) fn sources(&self) -> impl Iterator<Item = &Source> {
-        self.details().sources.values()
+        self.details().sources.values().map(|source| &**source)
     }
 
     fn details(&self) -> &Details {
@@ -148,8 +150,7 @@ impl Compiled {
                 return Details::default();
             };
             let mapped = bundle.mapped();
-            let sources =
-                mapped.map(|(id, path, _, text)| (id, Source::new(path, text.to_owned())));
+            let sources = mapped.map(|(id, path, hash, text)| (id, outlined(path, hash, text)));
             let sources = sources.collect();
             Details {
                 sources,
@@ -160,4 +161,18 @@ impl Compiled {
             }
         })
     }
+}
+
+/// Returns the outline of a source, which all contracts that import it share.
+fn outlined(path: &str, hash: B256, text: &str) -> Arc<Source> {
+    type Outlines = BTreeMap<(B256, String), Weak<Source>>;
+    static IN_USE: Mutex<Outlines> = Mutex::new(BTreeMap::new());
+    let (mut in_use, key) = (IN_USE.lock(), (hash, path.to_owned()));
+    if let Some(source) = in_use.get(&key).and_then(Weak::upgrade) {
+        return source;
+    }
+    let source = Arc::new(Source::new(path, text.to_owned()));
+    in_use.retain(|_, source| source.strong_count() > 0);
+    in_use.insert(key, Arc::downgrade(&source));
+    source
 }

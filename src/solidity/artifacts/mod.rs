@@ -10,6 +10,7 @@ mod directories;
 mod layout;
 mod names;
 mod project;
+mod publication;
 mod record;
 mod sources;
 mod truffle;
@@ -20,6 +21,7 @@ pub use {
     layout::project_around,
     names::ContractNames,
     project::{Index, Project},
+    publication::Publication,
     record::{Bundle, Record, SourceFile},
     sources::Sources,
 };
@@ -38,7 +40,7 @@ use std::{
 /// The default limit on the size of an artifact, a source or a build file, bytes.
 pub const FILE_BYTES_MAX: u64 = 256 << 20;
 /// The limit for readers without a config.
-const DEFAULT_LIMIT: Limit = Limit::new("artifact_bytes_max", FILE_BYTES_MAX, 1);
+pub const DEFAULT_LIMIT: Limit = Limit::new("artifact_bytes_max", FILE_BYTES_MAX, 1);
 
 /// An error in reading an artifact.
 #[derive(Debug, thiserror::Error)]

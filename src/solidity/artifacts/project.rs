@@ -1,11 +1,10 @@
 //! Finds the known contract of a code, at a cost that does not depend on the number of contracts.
 
 use super::Compiled;
-use crate::outline::Source;
 use alloy::primitives::{Address, B256, Selector, keccak256};
 use parking_lot::Mutex;
 use std::{
-    collections::{BTreeMap, HashMap, HashSet},
+    collections::{HashMap, HashSet},
     fmt, iter,
     sync::{Arc, OnceLock},
 };
@@ -35,6 +34,11 @@ impl Index {
     /// Returns all contracts.
     pub fn contracts(&self) -> &[Arc<Compiled>] {
         &self.contracts
+    }
+
+    /// Returns whether a contract has the same code and init code as another one.
+    pub fn has_code_of(&self, other: &Compiled) -> bool {
+        (self.contracts.iter()).any(|contract| contract.code == other.code)
     }
 
     /// Returns the contract with this code or init code, unless contracts of different names match.
@@ -135,16 +139,6 @@ impl Project {
     /// [`Self::contract`], this also finds the live contracts of a fork.
     pub fn contract_at(&self, code: &[u8], address: Option<Address>) -> Option<&Compiled> {
         self.find(code, address.is_none(), address)
-    }
-
-    /// Returns the source map of a contract's code or init code, with the sources by number.
-    #[allow(clippy::unused_self)]
-    pub(crate) fn source_map<'a>(
-        &self,
-        contract: &'a Compiled,
-        is_creation: bool,
-    ) -> Option<(&'a str, &'a BTreeMap<u32, Source>)> {
-        contract.source_map(is_creation)
     }
 
     fn find(&self, code: &[u8], is_creation: bool, address: Option<Address>) -> Option<&Compiled> {

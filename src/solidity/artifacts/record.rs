@@ -2,6 +2,7 @@
 //!
 //! *Invariant.* The JSON of a [`Record`] is a format: clusters store it, and `cluster_publish` takes it.
 
+use super::names::Templates;
 use alloy::primitives::{B256, keccak256};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -58,9 +59,13 @@ pub struct Bundle {
 
 impl Record {
     /// Returns the stored form.
-    pub fn encode(&self) -> Vec<u8> {
+    pub fn encode(&self) -> String {
         // All keys are strings, so this cannot fail.
-        serde_json::to_vec(self).unwrap_or_default()
+        serde_json::to_string(self).unwrap_or_default()
+    }
+
+    pub(super) fn templates(&self) -> Templates {
+        Templates::new([self.bytecode.as_str(), self.deployed_bytecode.as_str()])
     }
 
     /// Returns the numbers of the sources in the maps: the third field of their entries (`start:length:source:jump`).

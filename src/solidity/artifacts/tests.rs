@@ -224,7 +224,7 @@ fn a_remembered_contract_has_its_sources_after_they_have_changed() {
         r#"{{"name":"A","source":"src/A.sol","abi":{},"bytecode":"0x6001","deployedBytecode":"0x01","sourceMap":"0:5:1:-:0","deployedSourceMap":"1:2:1:-:0;;3:1:0","storageLayout":null,"metadata":{metadata},"sources":{{"src/A.sol":{{"id":1,"hash":"{hash}"}}}}}}"#,
         bundle.record.abi
     );
-    assert_eq!(String::from_utf8(bundle.record.encode()).unwrap(), expected);
+    assert_eq!(bundle.record.encode(), expected);
     project.write("src/A.sol", &SOURCE.replace("No", "Yes"));
     let remembered = Index::new(vec![Arc::new(Compiled::from(bundle))]);
     let known = super::Project::new(open(), Arc::new(remembered));

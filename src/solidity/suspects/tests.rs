@@ -29,7 +29,7 @@ const TEXT: &str = r#"contract C {
 
 /// Returns the lines of a stack whose last spans were these texts, the outermost first.
 fn lines(last_spans: &[&str], cause: &Cause) -> Vec<usize> {
-    let sources = BTreeMap::from([(0, Source::new("C.sol", TEXT.to_owned()))]);
+    let sources = BTreeMap::from([(0, Arc::new(Source::new("C.sol", TEXT.to_owned())))]);
     let source = &sources[&0];
     let span = |text: &&str| {
         let start = TEXT.find(text).unwrap();

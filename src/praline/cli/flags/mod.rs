@@ -29,7 +29,7 @@ pub(super) use member::{
 pub(super) use proof::{BackupFlags, ReplayFlags, RestoreFlags, VerifyFlags};
 pub(super) use tools::{
     BrowserFlags, ConfigFlag, ExportFlags, ForkAction, ForkExportFlags, InstancesAction, KeysFlags,
-    SimFlags, SnapshotAction, StatusFlags, TokenAction, TransferFlags,
+    PublishFlags, SimFlags, SnapshotAction, StatusFlags, TokenAction, TransferFlags,
 };
 pub(super) use values::random_phrase;
 
@@ -139,6 +139,8 @@ pub(super) enum Command {
     Compact(super::compact::CompactFlags),
     /// Add, promote, remove and list the members of a running cluster
     Member(MemberFlags),
+    /// Send compiled contracts and their sources to a running cluster, which remembers them
+    Publish(PublishFlags),
     /// Create, list and revoke the tokens of a running cluster
     #[command(subcommand)]
     Token(TokenAction),

@@ -93,6 +93,15 @@ pub(in crate::cli) struct TransferFlags {
     pub(in crate::cli) node: OneNode,
 }
 
+#[derive(Debug, Args)]
+pub(in crate::cli) struct PublishFlags {
+    /// A project, Foundry's out/, Hardhat's artifacts/ or Truffle's build/contracts/
+    #[arg(value_name = "DIR", default_value = ".")]
+    pub(in crate::cli) dir: PathBuf,
+    #[command(flatten)]
+    pub(in crate::cli) node: OneNode,
+}
+
 #[derive(Debug, Subcommand)]
 pub(in crate::cli) enum TokenAction {
     /// Create a token and print it; it cannot be shown again

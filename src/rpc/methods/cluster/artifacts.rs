@@ -1,20 +1,29 @@
-//! `cluster_artifacts` and related methods: the contracts in the directory of `--artifacts`. Web pages need a token,
-//! because the project may be private.
+//! `cluster_artifacts` and related methods: the contracts in the node's directories, and those that the cluster
+//! remembers. Web pages need a token to read them, because the project may be private.
 
 use crate::{
-    context::call::{Call, RpcResult},
+    context::{
+        call::{Call, RpcResult},
+        contracts::remembered::Additions,
+    },
     methods::table::{Method, methods},
     protocol::{
         error::RpcError,
         format::{self, Json},
+        params::{Argument, Input},
     },
 };
-use praline_solidity::{ArtifactError, Directories};
+use praline_chain::{archive::ContractsChange, command::Extension};
+use praline_replica::api::Backend;
+use praline_solidity::{ArtifactError, Directories, Publication};
+use std::sync::Arc;
 
 pub(super) const METHODS: &[Method] = methods![
     names "cluster_artifacts" => list;
     names "cluster_artifact" => artifact;
     names beside_reads "cluster_artifactSources" => sources;
+    cheat "cluster_publish" => publish;
+    admin "cluster_forgetContracts" => forget;
 ];
 
 impl From<ArtifactError> for RpcError {
@@ -53,4 +62,42 @@ async fn read<T: 'static>(
         RpcError::server("this node has no artifacts; start it with `--artifacts DIR`")
     })?;
     call.run(move || Ok(write(&read(&artifacts, &path)?))).await
+}
+
+impl Argument for Publication {
+    fn read(json: Input<'_>) -> Result<Self, String> {
+        let read = serde_json::from_str(&json).ok();
+        read.filter(|_| json.starts_with('{')).ok_or_else(|| {
+            "an object is expected, with a list of `contracts` and a list of the texts of their `sources`".to_owned()
+        })
+    }
+}
+
+/// Returns the backend whose log has the remembered contracts, also for a call to a branch.
+fn main_chain(call: &Call) -> Result<Arc<dyn Backend>, RpcError> {
+    let main = call.node.contracts.main();
+    main.ok_or_else(|| RpcError::server("the node is stopping"))
+}
+
+/// Lets the cluster remember contracts, and returns `{added}`: how many were new.
+async fn publish(call: Call, publication: Publication) -> RpcResult {
+    let main = main_chain(&call)?;
+    // An earlier request may have sent a source through another node.
+    main.read().await?;
+    let archive = Arc::clone(main.archive());
+    let select = move || Additions::of(&publication, &archive);
+    let additions = call.run(select).await?;
+    let added = additions.contracts();
+    additions.write(&*main).await?;
+    Ok(Json::object(|o| o.number("added", added)))
+}
+
+/// Removes all remembered contracts, and returns `{removed}`: their number.
+async fn forget(call: Call) -> RpcResult {
+    let main = main_chain(&call)?;
+    main.read().await?;
+    let removed = main.archive().remembered_size()?.contracts;
+    let change = Arc::new(ContractsChange::Forget);
+    main.write_extension(Extension::Contracts(change)).await?;
+    Ok(Json::object(|o| o.number("removed", removed)))
 }

@@ -40,12 +40,23 @@ pub(super) async fn respond(
         Ok(whole) => whole,
         Err(response) => return response,
     };
+    respond_to(&body, endpoint, caller, link).await
+}
+
+/// Responds to a message that was read.
+pub(super) async fn respond_to(
+    body: &[u8],
+    endpoint: &Endpoint,
+    caller: &Caller,
+    link: &Link,
+) -> Response<Parts> {
     if !link.slot.activate() {
         return crowded();
     }
-    let response = match endpoint.admit(&body).await {
+    let limits = &endpoint.node().limits;
+    let response = match endpoint.admit(body).await {
         Ok(()) => {
-            let reply = endpoint.dispatch(&body, caller).await.unwrap_or_default();
+            let reply = endpoint.dispatch(body, caller).await.unwrap_or_default();
             let status = reply.status;
             let parts = parts(reply, limits, caller);
             with_fault(
@@ -71,7 +82,7 @@ enum Unread {
 type ReservedBody = (Vec<u8>, Room);
 
 /// Reads a complete body into `memory`, or returns the error response.
-async fn read_body(
+pub(super) async fn read_body(
     mut body: Incoming,
     memory: &incoming::Incoming,
     limits: &Limits,

@@ -7,6 +7,7 @@ mod beacon;
 mod call;
 pub(crate) mod client;
 mod cors;
+mod explorer;
 pub(crate) mod page;
 pub(crate) mod parts;
 mod pool;
@@ -22,7 +23,6 @@ use super::{
 use crate::{
     context::{access::Client, call::Call, caller::Caller},
     endpoint::Endpoint,
-    protocol::response::{Reply, ResponseMemory},
 };
 use admission::{admit, deny, host_is_allowed, refusal};
 use backup::ResponseBody;
@@ -34,7 +34,7 @@ use hyper::{
 };
 use parts::Parts;
 use probes::{HEALTH, METRICS, READY, metrics, ready};
-use response::{JSON, TEXT, crowded, parts, plain, text};
+use response::{JSON, TEXT, crowded, plain, text};
 use route::{RouteError, Target};
 use std::{convert::Infallible, sync::Arc};
 
@@ -70,6 +70,9 @@ pub(super) async fn respond(
                 plain(status, line, Some(TEXT)).map(Either::Left)
             }
         }
+    } else if explorer::is_asked(&request, shared) {
+        let response = Box::pin(explorer::respond(request, &caller, shared, link)).await;
+        response.map(Either::Left)
     } else {
         let response = route(request, caller, shared, link).await;
         response.map(Either::Left)
@@ -190,7 +193,7 @@ async fn route(
     }
 }
 
-/// Handles a request for blobs. The response may be large, so its memory is reserved until it is sent.
+/// Handles a request for blobs.
 async fn serve_beacon(
     request: &Request<Incoming>,
     endpoint: &Endpoint,
@@ -199,17 +202,5 @@ async fn serve_beacon(
     let context = endpoint.context();
     let (call, _cancel) = Call::new(context, "", caller);
     let (status, (kind, body)) = beacon::respond(request.uri(), request.headers(), &call).await;
-    let memory = ResponseMemory::new(&caller.quota.responses, usize::MAX);
-    if memory.take(body.len()).is_err() {
-        return text(
-            StatusCode::SERVICE_UNAVAILABLE,
-            "Too many answers are unread (`server.answer_bytes_max`); try again.\n",
-        );
-    }
-    let parts = parts(
-        Reply::text(body).holding(memory),
-        &context.node.limits,
-        caller,
-    );
-    plain(status, Bytes::new(), Some(kind)).map(|_| parts)
+    response::reserved(status, (kind, body), &context.node.limits, caller)
 }

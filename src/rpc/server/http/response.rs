@@ -4,7 +4,10 @@ use super::parts::Parts;
 use crate::{
     context::caller::Caller,
     endpoint::layer::Rejected,
-    protocol::{limits::Limits, response::Reply},
+    protocol::{
+        limits::Limits,
+        response::{Reply, ResponseMemory},
+    },
 };
 use hyper::{
     Response, StatusCode,
@@ -33,6 +36,24 @@ pub(super) fn plain(status: StatusCode, body: Bytes, kind: Option<HeaderValue>) 
 pub(super) fn parts(reply: Reply, limits: &Limits, caller: &Caller) -> Parts {
     let parts: Parts = reply.into_pieces().map(Bytes::from_owner).collect();
     parts.within(limits.send, &caller.quota.responses)
+}
+
+/// Returns a body that is not of JSON-RPC, with its type. It may be large, so its memory is reserved until it is sent.
+pub(super) fn reserved(
+    status: StatusCode,
+    (kind, body): (HeaderValue, Vec<u8>),
+    limits: &Limits,
+    caller: &Caller,
+) -> Response<Parts> {
+    let memory = ResponseMemory::new(&caller.quota.responses, usize::MAX);
+    if memory.take(body.len()).is_err() {
+        return text(
+            StatusCode::SERVICE_UNAVAILABLE,
+            "Too many answers are unread (`server.answer_bytes_max`); try again.\n",
+        );
+    }
+    let parts = parts(Reply::text(body).holding(memory), limits, caller);
+    plain(status, Bytes::new(), Some(kind)).map(|_| parts)
 }
 
 /// Returns the response for a client that was evicted while it sent its request.

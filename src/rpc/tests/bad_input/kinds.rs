@@ -137,6 +137,11 @@ fn scalar(name: &str) -> Row {
         "Word" => ("word", json!(HASH), json!([true, {}, [], "0xzz", huge])),
         "bool" => ("flag", json!(true), json!([1, "true", {}, [], "0x1"])),
         "String" | "Message" => ("text", json!("text"), json!([1, true, {}, []])),
+        "Publication" => (
+            "contracts",
+            json!({"contracts": []}),
+            json!([1, true, "text", [], {}, {"contracts": 1}, {"contracts": [], "other": 1}]),
+        ),
         "Anything" => ("anything", json!({"a": [1, null]}), json!([])),
         _ => return None,
     })

@@ -1,5 +1,6 @@
 //! Tests the transports, and the rights and limits of their clients.
 
+mod contracts;
 #[cfg(unix)]
 mod endpoints;
 mod hostile;

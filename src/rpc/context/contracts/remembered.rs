@@ -1,0 +1,147 @@
+//! Reads the contracts that the cluster remembers from the archive, and adds to them through the log.
+
+use crate::protocol::error::RpcError;
+use alloy::primitives::{B256, keccak256};
+use parking_lot::Mutex;
+use praline_chain::{
+    archive::{Archive, ContractsChange, RememberedSize, StoreError},
+    command::Extension,
+};
+use praline_replica::api::{Backend, WriteError};
+use praline_solidity::{Bundle, Compiled, Index, Publication, Record};
+use std::{
+    collections::{BTreeMap, HashSet},
+    sync::Arc,
+};
+
+/// The size at which a log entry is full, and the limit on one source or contract. Together they fit into an entry.
+const PART_BYTES: usize = 1 << 20;
+const TEXT_BYTES_MAX: usize = 8 << 20;
+
+/// The index of the remembered contracts, with the size of the archive's list that it has read.
+#[derive(Debug, Default)]
+pub(super) struct Remembered(Mutex<(RememberedSize, Arc<Index>)>);
+
+impl Remembered {
+    /// Returns the contracts, the newest first. Each is read once.
+    pub(super) fn index(&self, archive: &Arc<Archive>) -> Arc<Index> {
+        let mut known = self.0.lock();
+        match extended(&known, archive) {
+            Ok(Some(newer)) => *known = newer,
+            Ok(None) => {}
+            Err(error) => tracing::warn!(%error, "cannot read the remembered contracts"),
+        }
+        Arc::clone(&known.1)
+    }
+}
+
+fn extended(
+    (read, index): &(RememberedSize, Arc<Index>),
+    archive: &Arc<Archive>,
+) -> Result<Option<(RememberedSize, Arc<Index>)>, StoreError> {
+    let size = archive.remembered_size()?;
+    let is_continued = size.generation == read.generation && size.contracts >= read.contracts;
+    if is_continued && size.contracts == read.contracts {
+        return Ok(None);
+    }
+    let first = if is_continued { read.contracts } else { 0 };
+    let mut contracts = Vec::new();
+    for position in (first..size.contracts).rev() {
+        let Some(hash) = archive.remembered_hash(position)? else {
+            continue;
+        };
+        if let Some(record) = record(archive, &hash)? {
+            let archive = Arc::downgrade(archive);
+            let load = move || bundle(&*archive.upgrade()?, &hash);
+            contracts.push(Arc::new(Compiled::of_record(&record, load)));
+        }
+    }
+    if is_continued {
+        contracts.extend_from_slice(index.contracts());
+    }
+    Ok(Some((size, Arc::new(Index::new(contracts)))))
+}
+
+fn record(archive: &Archive, hash: &B256) -> Result<Option<Record>, StoreError> {
+    let text = archive.remembered_contract(hash)?;
+    Ok(text.and_then(|text| serde_json::from_slice(&text).ok()))
+}
+
+fn bundle(archive: &Archive, hash: &B256) -> Option<Bundle> {
+    let text = |hash: &B256| String::from_utf8(archive.remembered_source(hash).ok()??).ok();
+    Some(Bundle::new(record(archive, hash).ok()??, text))
+}
+
+/// The log entries that add what an archive lacks of a publication. Each source precedes the contracts that name it.
+#[derive(Debug, Default)]
+pub(crate) struct Additions {
+    /// The sources and the contracts of each entry.
+    parts: Vec<[Vec<String>; 2]>,
+    /// The size of the last entry.
+    bytes: usize,
+}
+
+impl Additions {
+    /// Checks a publication, and selects what is new. Sources that no new contract names are left out.
+    pub(crate) fn of(publication: &Publication, archive: &Archive) -> Result<Self, RpcError> {
+        let texts = publication.sources.iter();
+        let texts: BTreeMap<_, _> = texts.map(|text| (keccak256(text), text)).collect();
+        let (mut additions, mut seen) = (Self::default(), HashSet::new());
+        for record in &publication.contracts {
+            if let Some(fault) = record.fault() {
+                return Err(RpcError::invalid_params(fault));
+            }
+            let text = record.encode();
+            let hash = keccak256(&text);
+            if !seen.insert(hash) || archive.remembered_contract(&hash)?.is_some() {
+                continue;
+            }
+            for (path, file) in &record.sources {
+                if !seen.insert(file.hash) || archive.remembered_source(&file.hash)?.is_some() {
+                    continue;
+                }
+                let source = texts.get(&file.hash).ok_or_else(|| {
+                    RpcError::invalid_params(format!("no source has the hash of `{path}`"))
+                })?;
+                additions.room(path, source)?[0].push((*source).clone());
+            }
+            let part = additions.room(&record.name, &text)?;
+            part[1].push(text);
+        }
+        Ok(additions)
+    }
+
+    /// Returns the entry that takes a text.
+    fn room(&mut self, name: &str, text: &str) -> Result<&mut [Vec<String>; 2], RpcError> {
+        if text.len() > TEXT_BYTES_MAX {
+            return Err(RpcError::invalid_params(format!(
+                "`{name}` has {} bytes, and the limit of a source or a contract is {TEXT_BYTES_MAX}",
+                text.len()
+            )));
+        }
+        if self.parts.is_empty() || self.bytes >= PART_BYTES {
+            self.parts.push([Vec::new(), Vec::new()]);
+            self.bytes = 0;
+        }
+        self.bytes += text.len();
+        let last = self.parts.len() - 1;
+        Ok(&mut self.parts[last])
+    }
+
+    /// Returns the number of new contracts.
+    pub(crate) fn contracts(&self) -> usize {
+        self.parts
+            .iter()
+            .map(|[_, contracts]| contracts.len())
+            .sum()
+    }
+
+    /// Writes the entries to the log of the main chain.
+    pub(crate) async fn write(self, main: &dyn Backend) -> Result<(), WriteError> {
+        for [sources, contracts] in self.parts {
+            let change = Arc::new(ContractsChange::Remember { sources, contracts });
+            main.write_extension(Extension::Contracts(change)).await?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,144 @@
+//! Finds the known contract at an address, and derives what explorers say about its compilation.
+
+use crate::{context::call::Call, methods::forked::with_facts, protocol::error::RpcError};
+use alloy::primitives::{Address, Bytes};
+use praline_chain::state::StateRead;
+use praline_solidity::Bundle;
+use serde_json::{Map, Value, json};
+use sha2::{Digest as _, Sha256};
+use std::sync::Arc;
+
+/// The size up to which a file is one block of IPFS.
+const BLOCK_BYTES: usize = 256 << 10;
+/// The number of bytes at the end of a code in which the compiler writes the metadata's hash.
+const TRAILER_BYTES: usize = 128;
+
+/// A known contract with its code on the chain.
+pub(super) struct Found {
+    pub(super) code: Bytes,
+    pub(super) bundle: Bundle,
+    /// The compiler's metadata, or `null`.
+    pub(super) metadata: Value,
+}
+
+fn code_in(state: &dyn StateRead, address: Address) -> Result<Bytes, RpcError> {
+    Ok(match state.account(address)? {
+        Some(account) => state.code(account.code_hash)?.original_bytes(),
+        None => Bytes::new(),
+    })
+}
+
+/// Returns what `describe` says about the contract at an address, if that is known.
+pub(super) async fn find<T: Send + 'static>(
+    call: &Call,
+    address: Address,
+    describe: impl FnOnce(&Found) -> T + Send + 'static,
+) -> Result<Option<T>, RpcError> {
+    let read = |call: Call| async move { code_in(call.chain().await?.state(), address) };
+    let code = with_facts(call, None, read).await?;
+    let contracts = Arc::clone(&call.node.contracts);
+    call.run(move || {
+        let project = contracts.project();
+        let contract = project.contract_at(&code, Some(address));
+        let Some(bundle) = contract.and_then(praline_solidity::Compiled::bundle) else {
+            return Ok(None);
+        };
+        let metadata = bundle.record.metadata.as_deref().unwrap_or_default();
+        let metadata = serde_json::from_str(metadata).unwrap_or_default();
+        Ok(Some(describe(&Found {
+            code,
+            bundle,
+            metadata,
+        })))
+    })
+    .await
+}
+
+impl Found {
+    /// Returns whether the sources are proven: the code has the metadata's hash, and the metadata has theirs.
+    pub(super) fn is_exact(&self) -> bool {
+        let record = &self.bundle.record;
+        let Some(hash) = record.metadata.as_deref().and_then(ipfs_hash) else {
+            return false;
+        };
+        let trailer = &self.code[self.code.len().saturating_sub(TRAILER_BYTES)..];
+        let is_present = |(path, source): (&String, &Value)| {
+            let file = record.sources.get(path);
+            let file = file.filter(|file| self.bundle.texts.contains_key(&file.hash));
+            file.is_some_and(|file| source["keccak256"] == file.hash.to_string())
+        };
+        let sources = self.metadata["sources"].as_object();
+        trailer.windows(hash.len()).any(|bytes| bytes == hash)
+            && sources.is_some_and(|sources| sources.iter().all(is_present))
+    }
+
+    /// Returns the path of the contract's file as the compiler saw it.
+    pub(super) fn path(&self) -> &str {
+        let targets = self.metadata["settings"]["compilationTarget"].as_object();
+        let target = targets.and_then(|targets| targets.keys().next());
+        let path = target.or(self.bundle.record.source.as_ref());
+        path.map_or("", String::as_str)
+    }
+
+    /// Returns the compiler's version, such as `0.8.30+commit.73712a01`.
+    pub(super) fn compiler(&self) -> &str {
+        let version = self.metadata["compiler"]["version"].as_str();
+        version.unwrap_or_default()
+    }
+
+    pub(super) fn language(&self) -> &str {
+        self.metadata["language"].as_str().unwrap_or("Solidity")
+    }
+
+    /// Returns the sources as `{path: {content}}`.
+    pub(super) fn sources(&self) -> Value {
+        let sources = self.bundle.sources();
+        let sources = sources.map(|(path, text)| (path.to_owned(), json!({"content": text})));
+        Value::Object(sources.collect())
+    }
+
+    /// Returns the settings in the form of the compiler's input, which differs from that of its metadata.
+    pub(super) fn settings(&self) -> Value {
+        let settings = self.metadata["settings"].as_object();
+        let mut settings = settings.cloned().unwrap_or_default();
+        settings.remove("compilationTarget");
+        if let Some(Value::Object(linked)) = settings.remove("libraries") {
+            let mut by_file = Map::new();
+            for (name, address) in linked {
+                let (path, name) = name.rsplit_once(':').unwrap_or(("", name.as_str()));
+                by_file.entry(path).or_insert_with(|| json!({}))[name] = address;
+            }
+            settings.insert("libraries".to_owned(), by_file.into());
+        }
+        settings.into()
+    }
+
+    /// Returns the compiler's standard input.
+    pub(super) fn input(&self) -> Value {
+        json!({"language": self.language(), "sources": self.sources(), "settings": self.settings()})
+    }
+}
+
+/// Returns the SHA-256 in the IPFS address of a small file: that of a DAG-PB node around a `UnixFS` file.
+fn ipfs_hash(text: &str) -> Option<[u8; 32]> {
+    let varint = |mut number: usize| {
+        let mut bytes = Vec::new();
+        while number >= 0x80 {
+            bytes.push(number.to_le_bytes()[0] | 0x80);
+            number >>= 7;
+        }
+        bytes.push(number.to_le_bytes()[0]);
+        bytes
+    };
+    let length = varint(text.len());
+    let file = [
+        &[0x08, 0x02, 0x12][..],
+        &length[..],
+        text.as_bytes(),
+        &[0x18][..],
+        &length[..],
+    ]
+    .concat();
+    let node = [&[0x0a][..], &varint(file.len())[..], &file[..]].concat();
+    (text.len() <= BLOCK_BYTES).then(|| Sha256::digest(node).into())
+}

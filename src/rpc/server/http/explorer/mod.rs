@@ -1,0 +1,167 @@
+//! Serves known contracts as Sourcify and Etherscan do, below the path of any chain.
+//!
+//! The node runs no compiler. Tools ask whether a contract is verified before they submit it, so for a known contract
+//! they end with success.
+//!
+//! *Invariant.* JSON-RPC and WebSockets at a path that ends with `/api` are not affected.
+
+mod etherscan;
+mod found;
+mod sourcify;
+
+use super::{
+    admission::refusal,
+    call::{self, read_body},
+    client::{is_browser, is_own_name},
+    parts::Parts,
+    response::{JSON, crowded, plain, reserved},
+    route::{self, RouteError, Target},
+};
+use crate::{
+    context::{access::Access, call::Call, caller::Caller},
+    endpoint::Endpoint,
+    protocol::error::RpcError,
+    server::{
+        shared::{Link, Shared},
+        socket::websocket,
+    },
+};
+use hyper::{
+    HeaderMap, Method, Request, Response, StatusCode,
+    body::{Bytes, Incoming},
+    header,
+};
+use percent_encoding::percent_decode_str;
+
+/// The advice for a contract that the node does not know.
+const PUBLISH: &str = "this node runs no compiler, and knows no artifact with the code at this address; \
+    run `praline publish DIR --url URL` with the compiler's output";
+
+/// A request for an explorer, with the rest of its path.
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum Route {
+    /// Sourcify's `/v2/contract/…`.
+    Contract(String),
+    /// Sourcify's `/v2/verify/…`.
+    Verify(String),
+    /// Etherscan's `/api`.
+    Api,
+}
+
+/// Returns the chain and the route of a request, if it is for an explorer.
+fn find<'a>(request: &'a Request<Incoming>, shared: &Shared) -> Option<(Target<'a>, Route)> {
+    let path = request.uri().path();
+    let (base, route) = if let Some((base, rest)) = path.rsplit_once("/v2/contract/") {
+        (base, Route::Contract(rest.to_owned()))
+    } else if let Some((base, rest)) = path.rsplit_once("/v2/verify/") {
+        (base, Route::Verify(rest.to_owned()))
+    } else {
+        let base = path.trim_end_matches('/').strip_suffix("/api")?;
+        (base, Route::Api)
+    };
+    let target = Target::of(if base.is_empty() { "/" } else { base }, shared);
+    let is_chain = matches!(
+        target,
+        Target::Main | Target::Branch(_) | Target::Chaos(_) | Target::Instance(_)
+    );
+    let is_asked = match *request.method() {
+        // A browser that opens `/api` gets what any other path has.
+        Method::GET => route != Route::Api || request.uri().query().is_some(),
+        Method::POST | Method::OPTIONS => true,
+        _ => false,
+    };
+    (is_chain && is_asked && !websocket::is_upgrade(request)).then_some((target, route))
+}
+
+/// Returns whether a request is for an explorer.
+pub(super) fn is_asked(request: &Request<Incoming>, shared: &Shared) -> bool {
+    find(request, shared).is_some()
+}
+
+/// Responds to a request for an explorer.
+pub(super) async fn respond(
+    request: Request<Incoming>,
+    caller: &Caller,
+    shared: &Shared,
+    link: &Link,
+) -> Response<Parts> {
+    let Some((target, asked)) = find(&request, shared) else {
+        return RouteError::no_resource().into();
+    };
+    if let Some(response) = refusal(&request, target, caller, false, shared) {
+        return response;
+    }
+    if *request.method() == Method::OPTIONS {
+        return plain(StatusCode::OK, Bytes::new(), None);
+    }
+    let endpoint = route::endpoint(target, caller, false, shared).await;
+    match endpoint {
+        Ok(endpoint) => serve(request, asked, (&*endpoint, caller), shared, link).await,
+        Err(error) => error.into(),
+    }
+}
+
+async fn serve(
+    request: Request<Incoming>,
+    route: Route,
+    (endpoint, caller): (&Endpoint, &Caller),
+    shared: &Shared,
+    link: &Link,
+) -> Response<Parts> {
+    let (head, body) = request.into_parts();
+    let limits = &endpoint.node().limits;
+    let (body, _room) = match read_body(body, shared.incoming(caller), limits).await {
+        Ok(whole) => whole,
+        Err(response) => return response,
+    };
+    let query = head.uri.query().unwrap_or_default();
+    let is_json = matches!(body.trim_ascii_start().first(), Some(b'{' | b'['));
+    let form = if is_json { &[][..] } else { &body[..] };
+    let fields = Fields([query, str::from_utf8(form).unwrap_or_default()]);
+    if route == Route::Api && head.method == Method::POST && fields.get("module").is_none() {
+        return call::respond_to(&body, endpoint, caller, link).await;
+    }
+    if !link.slot.activate() {
+        return crowded();
+    }
+    let (call, _cancel) = Call::new(endpoint.context(), "", caller);
+    let (status, value) = match (check_access(&call, &head.headers, shared), &route) {
+        (Err(error), Route::Api) => (StatusCode::FORBIDDEN, etherscan::failure(error.message())),
+        (Err(error), _) => sourcify::failure(StatusCode::FORBIDDEN, "forbidden", error.message()),
+        (Ok(()), Route::Api) => (StatusCode::OK, etherscan::respond(&call, &fields).await),
+        (Ok(()), Route::Contract(rest)) => sourcify::contract(&call, rest, &fields).await,
+        (Ok(()), Route::Verify(rest)) => sourcify::verify(&call, rest).await,
+    };
+    link.slot.park();
+    reserved(
+        status,
+        (JSON, value.to_string().into_bytes()),
+        limits,
+        caller,
+    )
+}
+
+fn check_access(call: &Call, headers: &HeaderMap, shared: &Shared) -> Result<(), RpcError> {
+    let host = headers.get(header::HOST);
+    let host = host.and_then(|host| host.to_str().ok()).unwrap_or_default();
+    // A page with a rebound name sends no `Origin` with a `GET`.
+    if call.caller.grant.is_none() && is_browser(headers) && !is_own_name(host, &shared.hosts) {
+        return Err(RpcError::unauthorized(
+            "contracts are not given to a name that may be a web page's: use a token or the node's address, or name it \
+             with `--allowed-hosts`",
+        ));
+    }
+    call.check_access_for("reading contracts", Access::Names)
+}
+
+/// The fields of a query, and of a form in the body.
+struct Fields<'a>([&'a str; 2]);
+
+impl Fields<'_> {
+    fn get(&self, name: &str) -> Option<String> {
+        let pairs = self.0.iter().flat_map(|text| text.split('&'));
+        let mut pairs = pairs.filter_map(|pair| pair.split_once('='));
+        let (_, value) = pairs.find(|(key, _)| key.eq_ignore_ascii_case(name))?;
+        Some(percent_decode_str(value).decode_utf8_lossy().into_owned())
+    }
+}
