@@ -19,6 +19,8 @@ import { Team } from './team.mjs';
 const RATIO_MAX = 1.2;
 const BASE_DAY = 3;
 const IDLE_BRANCHES = 100;
+/** The blocks after which system contracts reuse their slots (EIP-4788, EIP-2935). */
+const RING_BLOCKS = 8191;
 /** The transfers around a kill. */
 const RACING = 10;
 /** The time in which a node writes its chain's file, with a margin. */
@@ -122,8 +124,10 @@ async function live(members, team, day) {
 
 /** @param {number[]} anvil Its memory on each day, if it was measured. */
 async function month(anvil) {
-  // The log has an entry for each block. It must reach its bound before the base day, also if a day is short.
-  const [members, team] = [await startCluster(blocks, Math.min(16_000, Math.floor(blocks / 5))), new Team()];
+  // What is bounded must reach its bound before the base day, also if a day is short: the log, which has an entry for each
+  // block, and the state, to which each block adds slots from Cancun on.
+  const rules = blocks < RING_BLOCKS ? ['--hardfork', 'shanghai'] : [];
+  const [members, team] = [await startCluster(blocks, Math.min(16_000, Math.floor(blocks / 5)), rules), new Team()];
   await team.begin(members[0]);
   row(['day', 'disk, MiB', 'of it `chain.redb`', 'kept blocks', 'memory, MiB', "anvil's", 'restart, ms', 'transfer, ms']);
   row(Array(8).fill('--:'));
