@@ -126,8 +126,8 @@ async function live(members, team, day) {
 async function month(anvil) {
   // What is bounded must reach its bound before the base day, also if a day is short: the log, which has an entry for each
   // block, and the state, to which each block adds slots from Cancun on.
-  const rules = blocks < RING_BLOCKS ? ['--hardfork', 'shanghai'] : [];
-  const [members, team] = [await startCluster(blocks, Math.min(16_000, Math.floor(blocks / 5)), rules), new Team()];
+  const hardfork = blocks < RING_BLOCKS ? 'shanghai' : 'latest';
+  const [members, team] = [await startCluster(blocks, Math.min(16_000, Math.floor(blocks / 5)), hardfork), new Team()];
   await team.begin(members[0]);
   row(['day', 'disk, MiB', 'of it `chain.redb`', 'kept blocks', 'memory, MiB', "anvil's", 'restart, ms', 'transfer, ms']);
   row(Array(8).fill('--:'));

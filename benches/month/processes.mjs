@@ -97,18 +97,19 @@ export class Server {
  * Starts three members, each in a process of its own.
  * @param {number} keptBlocks
  * @param {number} logEntries The entries between two checkpoints of the log.
- * @param {string[]} more Further flags.
+ * @param {string} hardfork
  */
-export async function startCluster(keptBlocks, logEntries, more) {
+export async function startCluster(keptBlocks, logEntries, hardfork) {
   const [port, data] = [await freePorts(6), mkdtempSync(join(folders, 'cluster-'))];
   let config = readFileSync(join(root, 'chain-config/cluster.toml'), 'utf8');
   config = config.replace(/^snapshot_interval_entries = \S+/m, `snapshot_interval_entries = ${logEntries}`);
+  config = config.replace(/^# hardfork = \S+/m, `hardfork = "${hardfork}"`);
   for (const index of [0, 1, 2]) {
     config = config.replace(`127.0.0.1:${8545 + index}`, `127.0.0.1:${port + index}`);
     config = config.replace(`127.0.0.1:${30545 + index}`, `127.0.0.1:${port + 3 + index}`);
   }
   writeFileSync(join(data, 'cluster.toml'), config);
-  const flags = ['--config', join(data, 'cluster.toml'), '--data-dir', data, '--keep-history', `${keptBlocks}`, ...more];
+  const flags = ['--config', join(data, 'cluster.toml'), '--data-dir', data, '--keep-history', `${keptBlocks}`];
   const members = [0, 1, 2].map((index) => {
     const name = `node${index + 1}`;
     const command = [praline, 'node', '--node', name, '--silent', '--write-timeout', '60000', ...flags];

@@ -116,7 +116,6 @@ function describe(member, own, truth) {
     port: member.rpcAddress?.split(':').at(-1), // a browser tab has none
     voter: member.role !== 'learner',
     state: !own && !heard ? 'down' : has('pause') ? 'paused' : alone || !heard ? 'cut' : leads ? 'leader' : member.role === 'learner' ? 'learner' : 'follower',
-    status: own, // as it reports itself
     believesToLead: own?.role === 'leader',
     term: own?.term ?? truth.term,
     applied: own?.appliedIndex ?? (isReported ? truth.appliedIndex : undefined),

@@ -83,7 +83,7 @@ test('the overview shows what the node stores', async () => {
   const { snapshots, branches } = await rpc(node, 'cluster_status');
   await rpc(node, 'evm_snapshot');
   const { name } = await rpc(node, 'branch_create');
-  const shown = new RegExp(`keeps blocks from 0 on in .*, ${snapshots + 1} snapshots?\\s+and ${branches + 1} branch`);
+  const shown = new RegExp(`B on node1’s disk, .* ${branches + 1} branch.* ${snapshots + 1} snapshot`);
   await page.locator('.usage', { hasText: shown }).waitFor();
   await rpc(node, 'branch_delete', name);
 });

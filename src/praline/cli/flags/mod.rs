@@ -56,7 +56,7 @@ Examples:
   praline node --config lab.toml --node b --host 0.0.0.0 --peer-host 0.0.0.0
                                           one of several machines
 
-The chain is set by the config alone, because all nodes must agree on it. Data is always on disk:
+The chain is set by the config, because all nodes must agree on it. Data is always on disk:
 the node resumes where it stopped, also after SIGKILL.";
 
 /// The flags that `praline -h` shows.

@@ -110,6 +110,9 @@ const GROUPS: &[(&str, Of, &[Row])] = &[
         ("chain.auto_impersonate", "--auto-impersonate --auto-unlock", "Allow eth_sendTransaction from any address without its key"),
         ("files.account_keys", "--account-keys-path <FILE>", "Write addresses and private keys to a JSON file, in ganache's form"),
     ]),
+    ("Accounts", Of::Node, &[
+        ("accounts.mnemonic", "--mnemonic-random [WORDS=12]", "Agree with the other members on a new mnemonic with this number of words, which the chain keeps. All members need the flag [default: 12]"),
+    ]),
     ("Mining", Of::Cluster, &[
         ("~mining.automine mining.interval_ms", "-b --block-time --blockTime <SECONDS>", "Mine a block at this interval instead of one for each transaction"),
         ("mining.automine=false mining.interval_ms=0", "--no-mining --no-mine", "Mine only on request (evm_mine)"),
