@@ -33,6 +33,8 @@ async fn step(chain: &mut Connection, dice: &mut Dice, network: &Network) {
             on.unwrap();
             let wanted = before + 1 + dice.below(3);
             while head(chain).await < wanted {}
+            // A longer interval alone would leave the block that is already due.
+            chain.ask("anvil_setIntervalMining", json!([0])).await;
             ("anvil_setIntervalMining", json!([3_600]))
         }
         _ => match Step::draw(dice, network, false) {
