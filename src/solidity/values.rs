@@ -112,7 +112,9 @@ impl Reader {
             DynSolType::FixedArray(item, count) => {
                 self.sequence(std::iter::repeat_n(&**item, *count), data)
             }
-            DynSolType::Tuple(fields) => self.sequence(fields.iter(), data),
+            DynSolType::Tuple(tuple) | DynSolType::CustomStruct { tuple, .. } => {
+                self.sequence(tuple.iter(), data)
+            }
             _ => return word_value(kind, data.get(..WORD)?),
         };
         items.map(Value::List)

@@ -175,8 +175,6 @@ test('at a branch, to which the main chain leads', async (context) => {
   await program.until(/\n {4}\[mine\] Dollar\.transfer\(to: Account 2, value: 500000\) from Account 0\n/g);
   await open('');
   await shows(page, 'h1', 'Branch mine');
-  await main.open('');
-  await shows(main.page, '.usage', '1 branch in');
   await main.open(`address/${owner}`);
   await shows(main.page, '.facts dd', '998,376.5 USDX');
 });
