@@ -121,6 +121,7 @@ function describe(member, own, truth) {
     applied: own?.appliedIndex ?? (isReported ? truth.appliedIndex : undefined),
     behind: own ? Math.max(0, truth.commitIndex - own.appliedIndex) : undefined,
     head: own?.head ?? (isReported ? truth.head : undefined),
+    usage: own && { disk: own.disk, firstBlock: own.firstBlock, snapshots: own.snapshots, branches: own.branches, branchBytes: own.branchBytes },
     reporter: isReported ? truth.node : undefined,
     delay: faults.find((fault) => fault.fault === 'delay')?.milliseconds,
   };

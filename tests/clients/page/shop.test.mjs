@@ -96,7 +96,7 @@ const shows = async (page, selector, ...texts) => {
 async function tour(context, { at, customer, hashes }, url) {
   const { page, open } = await visit(context, url);
   await open('');
-  await shows(page, '.entry', 'Router.route(amount 250,000,000, bps 30)', 'USDX.transfer(to Account 1, value 1,623.5 USDX)', 'deploy BADGE');
+  await shows(page, '.entry', 'Router.route(amount 250,000,000, bps 30)', 'USDX.transfer(to Account 1, value 1,623.5 USDX)', 'deploy Badge', 'deploy Dollar');
 
   await open(`tx/${hashes.route}`);
   await shows(page, '.logs li', 'Transfer(from Account 1, to Router, value 250 USDX)', 'Transfer(from zero address, to Account 1, tokenId 1)', /Bank\s*Deposited\(/);
@@ -175,6 +175,8 @@ test('at a branch, to which the main chain leads', async (context) => {
   await program.until(/\n {4}\[mine\] Dollar\.transfer\(to: Account 2, value: 500000\) from Account 0\n/g);
   await open('');
   await shows(page, 'h1', 'Branch mine');
+  await main.open('');
+  await shows(main.page, '.usage', '1 branch in');
   await main.open(`address/${owner}`);
   await shows(main.page, '.facts dd', '998,376.5 USDX');
 });
