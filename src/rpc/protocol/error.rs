@@ -417,9 +417,10 @@ impl From<Rejection> for RpcError {
         match &rejection {
             Rejection::Reverted { reason, data } => Self::reverted(reason.as_deref(), data),
             Rejection::BadBlock(bad) => Self::bad_block(bad),
-            Rejection::TimestampInPast { .. } | Rejection::InvalidValue(_) => {
-                Self::new(INVALID_PARAMS, rejection.to_string())
+            Rejection::TimestampInPast { .. } => {
+                Self::new(INVALID_PARAMS, rejection.to_string()).because(Cause::Rejected(rejection))
             }
+            Rejection::InvalidValue(_) => Self::new(INVALID_PARAMS, rejection.to_string()),
             // These are not rejected transactions, so geth uses -32000.
             Rejection::WrongPassphrase(_) | Rejection::MissingFacts(_) => {
                 Self::server(rejection.to_string())

@@ -158,6 +158,7 @@ fn rejected(rejection: &Rejection, object: &ErrorObjectOwned) -> ErrorObjectOwne
         | Rejection::Underpriced { .. }
         | Rejection::AlreadyKnown => (TRANSACTION_REJECTED, "transaction underpriced".to_owned()),
         Rejection::UnknownAccount(_) => (PLAIN_ERROR, "sender account not recognized".to_owned()),
+        Rejection::TimestampInPast { .. } => (PLAIN_ERROR, object.message().to_owned()),
         _ => (SERVER_ERROR, object.message().to_owned()),
     };
     ErrorObjectOwned::owned(code, text, None::<()>)
