@@ -217,7 +217,7 @@ impl ForkSection {
             (hardfork.is_some() && self.rules.is_none(), "`chain.hardfork` (a fork's is `fork.rules`)"),
             (differs(number(*gas_limit), usual_limit) && self.own_gas_limit.is_none(), "`chain.gas_limit` (a fork's is `fork.own_gas_limit`)"),
             (differs(number(*base_fee), DEFAULT_BASE_FEE) && self.own_base_fee.is_none(), "`chain.base_fee` (a fork's is `fork.own_base_fee`)"),
-            (genesis_file.is_some(), "the block and the hardforks of `--genesis` (its accounts are applied)"),
+            (genesis_file.is_some(), "the block and the hardforks of `--genesis` or `--init` (its accounts are applied)"),
             (matches!(genesis_timestamp, Some(GenesisTimestamp::At(_))) || *clock == Some(Clock::Genesis), "`--timestamp`"),
             (genesis_number.is_some(), "`--number`"),
             (difficulty.is_some(), "`--difficulty`"),
