@@ -328,6 +328,11 @@ fn cheat(name: &str) -> Row {
             json!({"calls": [{"to": ADDRESS}]}),
             json!([1, true, [], {}, {"calls": []}, {"calls": [{"to": 1}]}, {"calls": [{}], "id": ""}]),
         ),
+        "DropOptions" => (
+            "options",
+            json!({"before": true}),
+            json!([true, [], "soon", 1, {"before": "x"}, {"after": true}]),
+        ),
         "MineOptions" => (
             "timestamp or options",
             json!({"blocks": 1}),

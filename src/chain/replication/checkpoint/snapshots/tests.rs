@@ -98,7 +98,10 @@ fn the_entry_of_a_snapshot_keeps_its_bytes() {
     node.archive.flush().unwrap();
     let key = b"snapshot/\0\0\0\0\0\0\0\x01\0\0\0\0\0\0\0\0";
     let value = node.store.get(Table::Meta, key).unwrap().unwrap();
-    assert_eq!(keccak256(value).to_string(), "PIN");
+    assert_eq!(
+        keccak256(value).to_string(),
+        "0x2857b79ad7ebc7a24395576648969091ac15359970a8b37aafd33d4200fe71b1"
+    );
 }
 
 proptest! {
