@@ -109,6 +109,12 @@ async function live(members, team, day) {
   const restarts = day === BASE_DAY || day === days ? form.restarts : 1;
   const restart = await medianOf(restarts, () => crash(team, victim, survivor));
   const lost = await team.lost(members, RACING * restarts);
+  const isPruned = async () => {
+    const status = await survivor.call('cluster_status');
+    return status.head.number - status.firstBlock < RATIO_MAX * blocks;
+  };
+  // The leader prunes by the clock. A node that does not has missed its floor by then.
+  for (let waits = 0; waits < 10 && !(await isPruned()); waits += 1) await sleep(FLUSH_MS);
   const statuses = await Promise.all(members.map((member) => member.call('cluster_status')));
   return {
     disk: mib(largest((member) => member.diskBytes())),
@@ -167,27 +173,30 @@ const [{ all, sent }, early] = await Promise.all([month(anvil), values.short ? g
 const [without, beside] = early ?? (await growths());
 
 const [base, last] = [all[BASE_DAY - 1], all[days - 1]];
-/** @type {[string, number, number][]} */
-const timed = [
-  ['memory, MiB', base.memory, last.memory],
-  ['restart, ms', base.restart, last.restart],
-  ['transfer, ms', base.transfer, last.transfer],
+const between = `day ${BASE_DAY} and day ${days}`;
+/** @typedef {[name: string, first: number, second: number, ratioMax?: number]} Floor */
+/** @type {Floor[]} */
+const ofLongDays = [
+  [`disk on ${between}, MiB`, base.disk, last.disk],
+  [`memory on ${between}, MiB`, base.memory, last.memory],
+  [`a restart on ${between}, ms`, base.restart, last.restart],
+  [`a transfer on ${between}, ms`, base.transfer, last.transfer],
 ];
-/** @type {[string, number, number][]} */
+/** @type {Floor[]} */
 const floors = [
-  ['disk, MiB', base.disk, last.disk],
-  ['`chain.redb`, MiB', base.file, last.file],
-  ['kept blocks', base.kept, last.kept],
-  ['snapshots', base.snapshots, last.snapshots],
-  ...(values.short ? [] : timed),
-  [`bytes a block without, and beside ${IDLE_BRANCHES} idle branches`, without, beside],
+  ...(values.short ? [] : ofLongDays),
+  // A short day passes between two rounds of pruning, so the file's size may differ by a day's blocks, and no more.
+  [`\`chain.redb\` on day 1, and its daily growth after day ${BASE_DAY}, MiB`, all[0].file, (last.file - base.file) / (days - BASE_DAY), 0.5],
+  [`kept blocks on ${between}`, base.kept, last.kept],
+  [`snapshots on ${between}`, base.snapshots, last.snapshots],
+  [`bytes a block without and with ${IDLE_BRANCHES} idle branches`, without, beside],
 ];
 console.log();
-row(['floor', `day ${BASE_DAY}`, `day ${days}`, 'ratio', 'at most']);
+row(['floor', 'first', 'second', 'ratio', 'at most']);
 row(['---', '--:', '--:', '--:', '--:']);
-const results = floors.map(([name, before, after]) => {
-  const holds = after <= RATIO_MAX * before;
-  row([name, before, after, (after / before).toFixed(2), `${RATIO_MAX}${holds ? '' : ', **missed**'}`]);
+const results = floors.map(([name, first, second, ratioMax = RATIO_MAX]) => {
+  const holds = second <= ratioMax * first;
+  row([name, first, second, (second / first).toFixed(2), `${ratioMax}${holds ? '' : ', **missed**'}`]);
   return holds;
 });
 const lost = all.reduce((sum, day) => sum + day.lost, 0);

@@ -56,6 +56,7 @@ fn methods_that_take_a_passphrase_or_a_key_are_marked() {
     // A URL often holds a key.
     let others = [
         "eth_sign",
+        "eth_signTransaction",
         "evm_addAccount",
         "evm_removeAccount",
         "cluster_devKeys",
