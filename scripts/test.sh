@@ -65,7 +65,7 @@ perform() {
     clients-on-three-in-one) node tests/clients/run.mjs three-in-one ethers ;;
     clients-on-*) node tests/clients/run.mjs "${1#clients-on-}" ;;
     projects-on-*) node tests/projects/run.mjs "${1#projects-on-}" ;;
-    drop-in) node tests/projects/alone.mjs drop-in.test.mjs stacks/test.mjs stacks/remembered.test.mjs ;;
+    drop-in) node tests/projects/alone.mjs drop-in.test.mjs stacks/test.mjs stacks/lines.test.mjs stacks/remembered.test.mjs ;;
     recipes) node --test tests/recipes/recipes.test.mjs ;;
     month) scripts/bench.sh --month --short ;;
     npm) node tests/npm/run.mjs ;;

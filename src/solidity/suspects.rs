@@ -93,7 +93,7 @@ impl<'a> Review<'a> {
         for index in 1..stack.len() {
             let callee = stack[index].function;
             let caller = &mut stack[index - 1];
-            let suspects = Effect::Named(&callee.name).suspects(caller.source, caller.function);
+            let suspects = calls(caller, callee);
             place(caller, &suspects);
         }
     }
@@ -103,7 +103,7 @@ impl<'a> Review<'a> {
         while let [.., caller, top] = &stack[..]
             && own.is_none_or(|own| !own.is_in(top.function))
         {
-            let calls = Effect::Named(&top.function.name).suspects(caller.source, caller.function);
+            let calls = calls(caller, top.function);
             let is_only_suspect = !self.suspects(top, effect).is_empty()
                 && (self.suspects(caller, effect).iter()).all(|suspect| calls.contains(suspect));
             if is_only_suspect {
@@ -122,10 +122,7 @@ impl<'a> Review<'a> {
         let mut suspects = effect.suspects(span.source, span.function);
         for (source, callee) in self.callees(span.function) {
             if self.reaches(source, callee, effect) {
-                let calls = Effect::Named(&callee.name).suspects(span.source, span.function);
-                // The header names a modifier.
-                let header = calls.is_empty().then_some(span.function.range.start);
-                suspects.extend(calls.into_iter().chain(header));
+                suspects.extend(calls(span, callee));
             }
         }
         suspects
@@ -156,6 +153,15 @@ impl<'a> Review<'a> {
         });
         functions.filter(move |(_, function)| caller.mentions.contains(&function.name))
     }
+}
+
+/// Returns the offsets at which a function calls another one. Its header stands for the call of a modifier.
+fn calls(caller: &Span<'_>, callee: &Function) -> Vec<usize> {
+    let calls = Effect::Named(&callee.name).suspects(caller.source, caller.function);
+    if calls.is_empty() {
+        return vec![caller.function.range.start];
+    }
+    calls
 }
 
 /// Moves a span to the line of the suspects, or widens it to its function unless that is one line.

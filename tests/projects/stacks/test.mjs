@@ -33,7 +33,7 @@ function isDeclarationIn(/** @type {string} */ frame, /** @type {string[]} */ ex
 }
 
 /** The least number of calls with Hardhat's top frame. The others must have a true frame, or no line. */
-const FLOORS = { plain: 42, optimized: 42, ir: 31 };
+const FLOORS = { plain: 42, optimized: 42, ir: 33 };
 
 for (const [build, floor] of Object.entries(FLOORS)) {
   test(`${build}: causes and frames are those of Hardhat's node`, async (t) => {
