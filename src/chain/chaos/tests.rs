@@ -166,6 +166,12 @@ fn the_stored_forms_stay() {
     ] {
         assert_eq!(bytes(&step), wanted);
     }
+    let extensions = [
+        Extension::Reorg(Vec::new()),
+        Extension::Chaos(ChaosStep::Mined),
+    ];
+    let extensions = postcard::to_stdvec(&extensions).unwrap();
+    assert_eq!(hex::encode(extensions), "07000805");
     assert_eq!(hex::encode(Pool::default().encode()), "010000");
     delay(&mut node, 0, 5);
     let pool = hex::encode(node.chain.pool().encode());

@@ -84,7 +84,7 @@ async fn a_new_leader_mines_a_delayed_transaction_before_the_response() {
     assert_eq!(received(&cluster, 2), U256::from(1));
 }
 
-#[tokio::test(start_paused = true)]
+#[tokio::test]
 async fn nothing_goes_on_after_a_restart_or_the_loss_of_the_node() {
     for is_restart in [false, true] {
         let (cluster, journal) = with_reorgs().await;
