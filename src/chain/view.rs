@@ -227,10 +227,9 @@ impl View {
             return Ok(None);
         };
         let known = self.archive.block(parent)?;
-        // A dump may lack the parent of a block with transactions.
-        let is_orphan = block.from_dump
-            && !block.transactions.is_empty()
-            && self.archive.block_hash(parent)? != Some(block.header.parent_hash);
+        // A dump may lack the parent of its first block.
+        let is_orphan =
+            block.from_dump && self.archive.block_hash(parent)? != Some(block.header.parent_hash);
         // Both blocks may come from a dump without states.
         if !block.has_state() || is_orphan || known.is_some_and(|parent| !parent.has_state()) {
             return Ok(Some(Arc::new(UnknownState(parent))));

@@ -184,6 +184,11 @@ async fn outcomes(
             }
         }
         if method.access != Access::Read {
+            if method.names[0].ends_with("IntervalMining") {
+                // Blocks that the clock mines would make the outcomes differ between the chains.
+                let off = json!([0]);
+                bench.servers.call(1, "evm_setIntervalMining", off).await;
+            }
             let last = json!([bench.block_hash]);
             let count = bench
                 .servers
