@@ -9,9 +9,9 @@ async fn head(node: &mut Connection) -> Value {
     node.ask("eth_getBlockByNumber", latest).await
 }
 
-/// A free transaction that burns most of a block's gas.
+/// A free transaction that burns more than half of a block's gas, within the cap that imports check.
 fn burn() -> Value {
-    json!([{"from": DEV[0], "data": "0xfe", "gas": "0x1c00000", "gasPrice": "0x0"}])
+    json!([{"from": DEV[0], "data": "0xfe", "gas": "0x1000000", "gasPrice": "0x0"}])
 }
 
 #[tokio::test]
