@@ -24,6 +24,7 @@ pub struct BlockRules {
 }
 
 impl BlockRules {
+    #[allow(clippy::trivially_copy_pass_by_ref)] // serde's signature
     pub(crate) fn is_default(&self) -> bool {
         *self == Self::default()
     }

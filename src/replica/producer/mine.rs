@@ -156,12 +156,8 @@ impl Producer {
     }
 
     /// Mines a plan for a request, or without one for interval mining.
-    pub(super) async fn mine(&mut self, submission: Option<Submission>, plan: MiningPlan) {
+    pub(super) async fn mine(&mut self, mut submission: Option<Submission>, plan: MiningPlan) {
         self.adopt_block_rules(&[]).await;
-        self.mine_by_rules(submission, plan).await;
-    }
-
-    async fn mine_by_rules(&mut self, mut submission: Option<Submission>, plan: MiningPlan) {
         let Some(chain) = self.tip_chain() else {
             return;
         };
@@ -182,6 +178,18 @@ impl Producer {
         let already = done.map_or(0, |(count, _)| count);
         // Other requests may have mined since.
         let first_number = first_number - already;
+        self.mine_rest(submission, plan, first_number, already)
+            .await;
+    }
+
+    /// Mines the blocks of a plan that begins at `first_number`, and of which `already` are mined.
+    async fn mine_rest(
+        &mut self,
+        mut submission: Option<Submission>,
+        plan: MiningPlan,
+        first_number: u64,
+        already: u64,
+    ) {
         let end_ms = self.environment.monotonic_ms().saturating_add(SLICE_MS);
         let mut left = plan.count.saturating_sub(already);
         let (mut first, mut has_mined) = (already == 0, false);
