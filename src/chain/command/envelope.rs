@@ -187,7 +187,7 @@ impl Chain {
         let Applied { chain, changes, .. } = &mut applied;
         match extension {
             Extension::Identity(identity) => chain.keep_identity(identity),
-            Extension::Contracts(_) => {}
+            Extension::Contracts(_) | Extension::Traces(_) => {}
             Extension::AccountCheats(cheats) => {
                 for cheat in cheats {
                     chain.apply_account_cheat(cheat, changes)?;
@@ -197,7 +197,6 @@ impl Chain {
                 first_block,
                 first_state_block,
             } => chain.prune(*first_block, *first_state_block, history)?,
-            Extension::Traces(_) => {}
             Extension::Reorg(blocks) => chain.replace_blocks(blocks, history, changes)?,
             Extension::Chaos(step) => chain.apply_chaos(step, history, changes)?,
             Extension::SeparateSnapshots => chain.appendix.separate_snapshots = true,

@@ -155,6 +155,7 @@ async fn transaction_error(call: Call, hash: B256) -> RpcResult {
     Ok(Json::data(error))
 }
 
+#[allow(clippy::redundant_closure_for_method_calls)] // the method's path names one lifetime, and all are needed
 async fn internal_operations(call: Call, hash: B256) -> RpcResult {
     let operations = trace_calls(
         &call,
