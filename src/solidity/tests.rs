@@ -5,7 +5,7 @@
 use crate::{
     Cause,
     abi::{Abi, Item},
-    code_map::CodeMap,
+    code_map::{CodeMap, Span},
     outline::{Owner, Source},
 };
 use alloy::{
@@ -60,10 +60,7 @@ fn the_span_of_a_merged_block_is_skipped() {
     let map = format!("{};;;{};", at("second"), at("first"));
     let map = CodeMap::new(&code, &map, &sources);
     let stack = map.stack([0..=2, 4..=5].into_iter(), Some("f"));
-    assert_eq!(
-        stack.iter().map(|span| span.text()).collect::<Vec<_>>(),
-        ["second"]
-    );
+    assert_eq!(stack.iter().map(Span::text).collect::<Vec<_>>(), ["second"]);
 }
 
 #[test]
