@@ -26,6 +26,7 @@ mod fork;
 mod formats;
 mod identity;
 mod make;
+mod pruned;
 mod tokens;
 
 use crate::harness::{

@@ -256,6 +256,15 @@ impl Instance {
     }
 }
 
+impl Appendix {
+    /// Returns whether the chain of a checkpoint would be another one without its appendix, which version 0.2.0 drops.
+    pub fn is_needed_by(checkpoint: &[u8]) -> Result<bool, CheckpointError> {
+        let mut appendix = decode(checkpoint)?.0.appendix;
+        appendix.instance = None;
+        Ok(appendix != Self::default())
+    }
+}
+
 impl Sessions {
     /// Decodes the sessions of a checkpoint.
     pub fn read(checkpoint: &[u8]) -> Result<Self, CheckpointError> {

@@ -1,7 +1,7 @@
 //! Writes and reads backups: a chain as one stream of bytes for `praline backup`, `restore`, `replay` and `verify`.
 //!
 //! ```text
-//! "PRALINE BACKUP 1\n"
+//! "PRALINE BACKUP 1\n", or 2 for a chain of which version 0.2.0 would lose a part
 //! frame: the manifest, JSON on one line: the chain spec, its head, the log index
 //! frames: the archive's canonical snapshot (see `chain::archive`), pieces of at most 1 MiB, each with its own checksum
 //! frame of length 0
@@ -20,7 +20,7 @@ use super::snapshot::{StartError, WireStored, load};
 use alloy::primitives::{B256, Keccak256};
 use praline_chain::{
     Chain, CheckpointError, CheckpointSummary,
-    appendix::identity::Instance,
+    appendix::{Appendix, identity::Instance},
     archive::{Archive, StoreError},
     spec::ChainSpec,
     without_plain_keys,
@@ -35,6 +35,7 @@ use std::{
 };
 
 const MAGIC: &[u8; 17] = b"PRALINE BACKUP 1\n";
+const MAGIC_2: &[u8; 17] = b"PRALINE BACKUP 2\n";
 /// The magic bytes of a backup of any version.
 pub const FILE_BEGINNING: &[u8; 14] = b"PRALINE BACKUP";
 const HASH_BYTES: usize = 32;
@@ -144,12 +145,18 @@ pub fn backup_of_cluster(
     if let Some(cluster) = cluster {
         chain = Instance::carry(&chain, cluster)?;
     }
+    let magic = if Appendix::is_needed_by(&chain)? {
+        MAGIC_2
+    } else {
+        MAGIC
+    };
     let chunks = snapshot.canonical_chunks(WireStored::portable(position, chain))?;
-    Ok(sealed(manifest, chunks))
+    Ok(sealed(*magic, manifest, chunks))
 }
 
 /// Frames the chunks and appends their hash.
 fn sealed(
+    magic: [u8; MAGIC.len()],
     manifest: Vec<u8>,
     chunks: impl Iterator<Item = io::Result<Vec<u8>>> + Send,
 ) -> impl Iterator<Item = io::Result<Vec<u8>>> + Send {
@@ -158,7 +165,7 @@ fn sealed(
     let frames = iter::once(Ok(manifest))
         .chain(chunks)
         .map(|chunk| chunk.map(|chunk| frame(&chunk)));
-    let pieces = iter::once(Ok(MAGIC.to_vec()))
+    let pieces = iter::once(Ok(magic.to_vec()))
         .chain(frames)
         .chain(iter::once(Ok(frame(&[]))));
     let mut pieces = pieces.map(Some).chain(iter::once(None));
@@ -215,7 +222,7 @@ impl BackupHasher {
     /// Adds bytes.
     pub fn update(&mut self, bytes: &[u8]) {
         let already = usize::try_from(self.bytes).unwrap_or(usize::MAX);
-        if let Some(due) = MAGIC.get(already..) {
+        if let Some(due) = FILE_BEGINNING.get(already..) {
             let common = due.len().min(bytes.len());
             self.has_magic &= due[..common] == bytes[..common];
         }
@@ -254,8 +261,11 @@ impl<R: Read> BackupReader<R> {
     pub fn open(mut input: R) -> Result<Self, BackupError> {
         let mut magic = [0; MAGIC.len()];
         read_exact(&mut input, &mut magic)?;
-        if magic != *MAGIC {
+        if !magic.starts_with(FILE_BEGINNING) {
             return Err(BackupError::NotABackup);
+        }
+        if magic != *MAGIC && magic != *MAGIC_2 {
+            return Err(malformed("a newer version has written it"));
         }
         let manifest = read_frame(&mut input, MANIFEST_BYTES_MAX)?;
         let manifest = serde_json::from_slice(&manifest).map_err(malformed)?;
