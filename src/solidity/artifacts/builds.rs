@@ -6,9 +6,9 @@
 use super::{ArtifactError, Artifacts};
 use parking_lot::Mutex;
 use serde::{Deserialize, de::DeserializeOwned};
-use serde_json::value::RawValue;
+use serde_json::{Map, Value, json, value::RawValue};
 use std::{
-    collections::HashMap,
+    collections::{HashMap, HashSet},
     fs,
     io::{Read as _, Seek as _, SeekFrom},
     ops::Range,
@@ -23,6 +23,12 @@ pub(super) struct Build {
     path: String,
     /// The number of each source, by path.
     pub(super) ids: HashMap<String, u32>,
+    /// The paths that each source imports, if the output has syntax trees.
+    imports: HashMap<String, Vec<String>>,
+    /// The compiler's version.
+    compiler: Option<String>,
+    /// The settings of the compiler's input.
+    settings: Map<String, Value>,
     /// The position of each source's entry in the compiler's input.
     sources: HashMap<String, Range<usize>>,
     /// The position of each contract's output, by path and name.
@@ -48,6 +54,8 @@ struct File<'a> {
     output: Output<'a>,
     /// Foundry's sources by number.
     source_id_to_path: HashMap<u32, String>,
+    #[serde(rename = "solcLongVersion")]
+    compiler: Option<String>,
 }
 
 #[derive(Default, Deserialize)]
@@ -55,6 +63,7 @@ struct File<'a> {
 struct Input<'a> {
     #[serde(borrow)]
     sources: HashMap<String, &'a RawValue>,
+    settings: Map<String, Value>,
 }
 
 #[derive(Default, Deserialize)]
@@ -68,6 +77,21 @@ struct Output<'a> {
 #[derive(Deserialize)]
 struct SourceId {
     id: u32,
+    #[serde(default)]
+    ast: Option<Tree>,
+}
+
+#[derive(Deserialize)]
+struct Tree {
+    #[serde(default)]
+    nodes: Vec<Import>,
+}
+
+/// A declaration; only imports have the field.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Import {
+    absolute_path: Option<String>,
 }
 
 impl Artifacts {
@@ -147,6 +171,28 @@ impl Artifacts {
 }
 
 impl Build {
+    /// Returns a source's path with all that it imports, directly or not.
+    pub(super) fn imported_by<'a>(&'a self, path: &'a str) -> HashSet<&'a str> {
+        let (mut all, mut pending) = (HashSet::new(), vec![path]);
+        while let Some(path) = pending.pop() {
+            if all.insert(path) {
+                let imports = self.imports.get(path).into_iter().flatten();
+                pending.extend(imports.map(String::as_str));
+            }
+        }
+        all
+    }
+
+    /// Returns the compiler's version and settings in the form of a contract's metadata, which Hardhat 3 leaves out.
+    pub(super) fn metadata(&self, path: &str, name: &str) -> Option<String> {
+        let (version, mut settings) = (self.compiler.as_ref()?, self.settings.clone());
+        settings.remove("outputSelection");
+        settings.insert("compilationTarget".to_owned(), json!({path: name}));
+        let metadata =
+            json!({"compiler": {"version": version}, "language": "Solidity", "settings": settings});
+        Some(metadata.to_string())
+    }
+
     fn parse(path: &str, text: &[u8]) -> Result<Self, serde_json::Error> {
         let file: File<'_> = serde_json::from_slice(text)?;
         let position = |part: &RawValue| {
@@ -155,7 +201,13 @@ impl Build {
         };
         let of_foundry = file.source_id_to_path.into_iter();
         let mut ids: HashMap<_, _> = of_foundry.map(|(id, path)| (path, id)).collect();
-        ids.extend((file.output.sources.into_iter()).map(|(path, source)| (path, source.id)));
+        let mut imports = HashMap::new();
+        for (path, SourceId { id, ast }) in file.output.sources {
+            let nodes = ast.into_iter().flat_map(|ast| ast.nodes);
+            let imported: Vec<_> = nodes.filter_map(|node| node.absolute_path).collect();
+            imports.insert(path.clone(), imported);
+            ids.insert(path, id);
+        }
         let mut contracts = HashMap::new();
         for (path, named) in file.output.contracts {
             for (name, part) in named {
@@ -166,6 +218,9 @@ impl Build {
         Ok(Self {
             path: path.to_owned(),
             ids,
+            imports,
+            compiler: file.compiler,
+            settings: file.input.settings,
             sources: sources.map(|(path, part)| (path, position(part))).collect(),
             contracts,
         })

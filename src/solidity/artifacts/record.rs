@@ -29,7 +29,8 @@ pub struct Record {
     pub deployed_source_map: Option<String>,
     /// The storage layout as the compiler wrote it, or `null`.
     pub storage_layout: Value,
-    /// The compiler's metadata as its exact text, whose hash is at the end of the code.
+    /// The compiler's metadata as its exact text, whose hash is at the end of the code. If the build has none, the
+    /// compiler's version and settings in the same form.
     pub metadata: Option<String>,
     /// The contract's file and all that it imports, by the paths that the compiler saw.
     pub sources: BTreeMap<String, SourceFile>,

@@ -4,7 +4,7 @@
 //! project; hashes in the metadata prove that a text was compiled. Hardhat keeps everything in `build-info/`.
 
 use super::{
-    ArtifactError, Artifacts, Bundle, Code, File, Metadata, Record, builds::Build, parse, read_file,
+    ArtifactError, Artifacts, Bundle, Code, File, Metadata, builds::Build, parse, read_file,
 };
 use alloy::primitives::{hex, keccak256};
 use serde::Deserialize;
@@ -180,13 +180,16 @@ impl Artifacts {
         if !contract.storage_layout.is_null() {
             record.storage_layout = contract.storage_layout;
         }
-        let (mapped, imported) = (record.mapped_ids(), imports(record));
+        let (mapped, imported) = (record.mapped_ids(), output.imported_by(own));
         let Some(input) = self.build(&input)? else {
             return Ok(false);
         };
+        if record.metadata.is_none() {
+            record.metadata = input.metadata(own, &record.name);
+        }
         let mut has_sources = true;
         for (source, id) in &output.ids {
-            if source == own || mapped.contains(id) || imported.sources.contains_key(source) {
+            if mapped.contains(id) || imported.contains(source.as_str()) {
                 match self.source_in(&input, source) {
                     Some(text) => bundle.add_source(source.clone(), Some(*id), text),
                     None => has_sources = false,
@@ -209,12 +212,6 @@ impl Artifacts {
         let name = Path::new(&debug.build_info).file_name()?.to_str()?;
         Some(format!("build-info/{name}"))
     }
-}
-
-/// Returns a record's metadata, which names all imported sources.
-fn imports(record: &Record) -> Metadata {
-    let text = record.metadata.as_deref().unwrap_or_default();
-    serde_json::from_str(text).unwrap_or_default()
 }
 
 /// Returns the path of a source in a form that cannot leave a directory. A leading `..` is dropped, because the

@@ -232,3 +232,35 @@ fn a_remembered_contract_has_its_sources_after_they_have_changed() {
     assert_eq!(contract.source_map(false).unwrap().1[&1].text, SOURCE);
     assert_eq!(known.all().len(), 1);
 }
+
+#[test]
+fn a_build_without_metadata_gives_the_imports_and_the_settings() {
+    let code = json!({"object": "01", "sourceMap": "0:1:0"});
+    let source =
+        |id: u32, import: &str| json!({"id": id, "ast": {"nodes": [{}, {"absolutePath": import}]}});
+    let sources = json!({"A": source(0, "I"), "I": source(1, "J"), "J": source(2, "A"), "Other": source(3, "A")});
+    let output =
+        json!({"contracts": {"A": {"A": {"evm": {"deployedBytecode": code}}}}, "sources": sources});
+    let text = json!({"content": SOURCE});
+    let input = json!({
+        "sources": {"A": text, "I": text, "J": text, "Other": text},
+        "settings": {"viaIR": true, "outputSelection": {}},
+    });
+    let artifact = json!({"contractName": "A", "sourceName": "A", "abi": [], "buildInfoId": "b"});
+    let project = Project::new(&[
+        ("out/A.json", artifact),
+        (
+            "out/build-info/b.json",
+            json!({"solcLongVersion": "0.8.37", "input": input}),
+        ),
+        ("out/build-info/b.output.json", json!({"output": output})),
+    ]);
+    let record = project.artifacts().bundle("A.json").unwrap().record;
+    assert_eq!(record.sources.keys().collect::<Vec<_>>(), ["A", "I", "J"]);
+    let metadata: Value = serde_json::from_str(&record.metadata.unwrap()).unwrap();
+    assert_eq!(metadata["compiler"]["version"], "0.8.37");
+    assert_eq!(
+        metadata["settings"],
+        json!({"viaIR": true, "compilationTarget": {"A": "A"}})
+    );
+}

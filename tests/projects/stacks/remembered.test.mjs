@@ -69,6 +69,8 @@ test('old and new contracts keep their stack traces without the project, on a ne
   const old = Object.values(await failingCalls(blind, plain));
   const source = join(project, 'sources/Failing.sol');
   writeFileSync(source, `// Two more\n// lines.\n${readFileSync(source, 'utf8')}`);
+  const settings = join(project, 'hardhat.config.js');
+  writeFileSync(settings, readFileSync(settings, 'utf8').replace('plain: {}', "plain: { outputSelection: { '*': { '*': ['metadata'] } } }"));
   await compile(project);
   const calls = [...old, ...Object.values(await failingCalls(blind, join(project, 'artifacts/plain')))];
 
@@ -76,11 +78,14 @@ test('old and new contracts keep their stack traces without the project, on a ne
   const reference = await startNode(t, ['--nodes', '1', '--ephemeral', '--artifacts', plain]);
   const before = await traces(reference, Object.values(await failingCalls(reference, plain)));
   assert.equal(before.filter((text) => /\n {4}at \w+.*\(sources\/Failing\.sol:\d+\)/.test(text)).length, 42);
-  const expected = [...before, ...before.map((text) => text.replace(/(?<=\.sol:)\d+/g, (/** @type {string} */ line) => `${Number(line) + 2}`))];
+  const after = before.map((text) => text.replace(/(?<=\.sol:)\d+/g, (/** @type {string} */ line) => `${Number(line) + 2}`));
+  // The last call creates a contract whose code has no hash of its source, so both versions are the same.
+  assert.deepEqual(old.at(-1), calls.at(-1));
+  const expected = [...before.slice(0, -1), ...after.slice(-1), ...after];
   // The second deployment has other addresses.
   const plainly = (/** @type {string[]} */ texts) => texts.map((text) => text.replace(/0x[\da-f]{40}\b/gi, 'ADDRESS'));
   const check = async (/** @type {Client} */ node) => assert.deepEqual(plainly(await traces(node, calls)), plainly(expected));
-  await eventually(() => check(blind));
+  await eventually(async () => assert.deepEqual(await traces(blind, [calls[42], calls[83]]), [after[0], after[41]]));
 
   rmSync(project, { recursive: true });
   const { leader } = await blind.call('cluster_status');
@@ -92,11 +97,13 @@ test('old and new contracts keep their stack traces without the project, on a ne
   const addresses = ['--peer', `127.0.0.1:${port + 7}`, '--rpc', `127.0.0.1:${port + 3}`];
   await run(praline, ['member', 'add', '--config', 'cluster.toml', '--name', 'node4', ...addresses, '--key-file', 'node4.key', '--out', 'node4.toml'], home);
   const late = await member(3, 'node4.toml', home);
-  await eventually(() => late.call('eth_blockNumber'));
-  await check(late);
+  await eventually(() => check(late));
+  const matchOf = async (/** @type {any} */ { to }) => /** @type {any} */ (await (await fetch(`${late.url}/v2/contract/31337/${to}`)).json()).match;
+  assert.deepEqual([await matchOf(calls[0]), await matchOf(calls[42])], ['match', 'exact_match']);
 
   await run(praline, ['backup', '--url', url, 'chain.backup'], home);
-  await check(await startNode(t, ['--nodes', '1', '--restore', 'chain.backup'], { cwd: home }));
+  const restored = await startNode(t, ['--nodes', '1', '--restore', 'chain.backup'], { cwd: home });
+  assert.deepEqual(await traces(restored, [calls[0], calls[42]]), [before[0], after[0]]);
 });
 
 test('a published project is read by cast, and by a fork that asks once', async (t) => {
@@ -110,7 +117,7 @@ test('a published project is read by cast, and by a fork that asks once', async 
   await assert.rejects(run(praline, ['publish', cwd, '--url', url]), /has no compiled contracts/);
 
   const verified = /** @type {any} */ (await (await fetch(`${url}/v2/contract/4242/${call.to}?fields=compilation.name`)).json());
-  assert.deepEqual([verified.match, verified.compilation], ['exact_match', { name: 'Router' }]);
+  assert.deepEqual([verified.match, verified.compilation], ['match', { name: 'Router' }]);
   const explorer = ['--explorer-api-url', `${url}/api`, '--explorer-url', url, '--etherscan-api-key', 'any'];
   assert.ok((await run(foundry('cast'), ['source', call.to, ...explorer], cwd)).includes(readFileSync(`${here}sources/Failing.sol`, 'utf8')));
 

@@ -3,7 +3,7 @@
 use crate::{context::call::Call, methods::forked::with_facts, protocol::error::RpcError};
 use alloy::primitives::{Address, Bytes};
 use praline_chain::state::StateRead;
-use praline_solidity::Bundle;
+use praline_solidity::{Bundle, Record};
 use serde_json::{Map, Value, json};
 use sha2::{Digest as _, Sha256};
 use std::sync::Arc;
@@ -17,7 +17,7 @@ const TRAILER_BYTES: usize = 128;
 pub(super) struct Found {
     pub(super) code: Bytes,
     pub(super) bundle: Bundle,
-    /// The compiler's metadata, or `null`.
+    /// The compiler's metadata, as far as it is known.
     pub(super) metadata: Value,
 }
 
@@ -26,6 +26,17 @@ fn code_in(state: &dyn StateRead, address: Address) -> Result<Bytes, RpcError> {
         Some(account) => state.code(account.code_hash)?.original_bytes(),
         None => Bytes::new(),
     })
+}
+
+/// Parses a record's metadata. Clients read the ABI and the list of sources there, so these are added if it lacks them.
+fn metadata(record: &Record) -> Value {
+    let text = record.metadata.as_deref().unwrap_or_default();
+    let mut metadata: Map<String, Value> = serde_json::from_str(text).unwrap_or_default();
+    let files = record.sources.iter();
+    let hashes = files.map(|(path, file)| (path.clone(), json!({"keccak256": file.hash})));
+    (metadata.entry("sources")).or_insert_with(|| Value::Object(hashes.collect()));
+    (metadata.entry("output")).or_insert_with(|| json!({"abi": record.abi}));
+    metadata.into()
 }
 
 /// Returns what `describe` says about the contract at an address, if that is known.
@@ -43,8 +54,7 @@ pub(super) async fn find<T: Send + 'static>(
         let Some(bundle) = contract.and_then(praline_solidity::Compiled::bundle) else {
             return Ok(None);
         };
-        let metadata = bundle.record.metadata.as_deref().unwrap_or_default();
-        let metadata = serde_json::from_str(metadata).unwrap_or_default();
+        let metadata = metadata(&bundle.record);
         Ok(Some(describe(&Found {
             code,
             bundle,
@@ -105,6 +115,10 @@ impl Found {
         if let Some(Value::Object(linked)) = settings.remove("libraries") {
             let mut by_file = Map::new();
             for (name, address) in linked {
+                if address.is_object() {
+                    by_file.insert(name, address);
+                    continue;
+                }
                 let (path, name) = name.rsplit_once(':').unwrap_or(("", name.as_str()));
                 by_file.entry(path).or_insert_with(|| json!({}))[name] = address;
             }

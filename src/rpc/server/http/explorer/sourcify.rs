@@ -109,7 +109,7 @@ fn select(mut details: Value, query: &Fields<'_>) -> Result<Value, String> {
             (Some(_), false) => selected[outer] = Value::Null,
             (None, true) => drop(details.as_object_mut().map(|all| all.remove(outer))),
             (Some(inner), true) => {
-                drop(details[outer].as_object_mut().map(|all| all.remove(inner)))
+                drop(details[outer].as_object_mut().map(|all| all.remove(inner)));
             }
         }
     }
