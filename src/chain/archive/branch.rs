@@ -99,6 +99,11 @@ impl Archive {
         })
     }
 
+    /// Returns whether this is the archive of a branch.
+    pub fn is_branch(&self) -> bool {
+        self.hold.is_some()
+    }
+
     /// Returns the approximate memory of what a branch has added to its history, bytes; 0 for another archive.
     pub fn branch_bytes(&self) -> usize {
         let inherited = self.inherited_bytes;

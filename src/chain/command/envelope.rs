@@ -40,7 +40,7 @@ pub enum Extension {
     },
     /// Sets where later blocks depart from Ethereum's rules.
     SetBlockRules(BlockRules),
-    /// Gives up the history before two blocks. The leader proposes it by its own config.
+    /// Gives up the history before two blocks. The leader proposes it by its own config, and a pruned dump brings it.
     Prune {
         /// The block from which on blocks, receipts and logs stay.
         first_block: u64,

@@ -15,6 +15,7 @@
 //! | `praline.format` | [`FORMAT`], 3 with a `range`, 4 for a fork of an L2; a dump without it has format 1, or is anvil's |
 //! | `praline.marks`, `marks` of an old state | see `marks` |
 //! | `praline.fork` | the block from which the chain forks, with all facts, so that a load needs no network |
+//! | `praline.first_block` | the first kept block, if earlier ones were pruned |
 //! | `praline.rules` | the values of the flags that decide the results of transactions |
 //! | `gas_by_kind` of a transaction, `error` and `precompile` of a call | what `callTracer` shows beyond anvil's traces |
 //! | `praline.fork_flags` | a digest of the fork flags of the run that wrote the file |
@@ -113,6 +114,8 @@ struct Extension {
     fork_flags: Option<B256>,
     #[serde(default)]
     rules: warnings::Rules,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    first_block: Option<u64>,
 }
 
 fn known_format<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u32, D::Error> {
@@ -263,6 +266,11 @@ impl Dump {
     /// Returns [`Options::fork_flags`] of the run that wrote the dump.
     pub fn fork_flags(&self) -> Option<B256> {
         self.praline.as_ref()?.fork_flags
+    }
+
+    /// Returns the first kept block of the dumped chain, if earlier ones were pruned.
+    pub fn first_kept_block(&self) -> Option<u64> {
+        self.praline.as_ref()?.first_block
     }
 
     /// Returns whether a fork must be reset to [`Dump::fork`] before it can load the dump: it is of another

@@ -168,6 +168,8 @@ fn write_all(
         fork: fork_record(chain),
         fork_flags: options.fork_flags,
         rules: rules(chain, &head.header),
+        first_block: Some(archive.horizon().first_block())
+            .filter(|first| *first > chain.spec().genesis.number),
     };
     serde_json::to_writer(&mut *out, &extension)?;
     Ok(out.write_all(b"}")?)

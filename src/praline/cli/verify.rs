@@ -123,7 +123,7 @@ fn print_summary(
     let dumped = match found.blocks - found.state_roots {
         0 => String::new(),
         count => format!(
-            " (the other {count} blocks came from a dump or a fork, whose states are taken as they are)"
+            " (the other {count} blocks came from a dump or a fork, whose states are taken as they are, or have pruned states)"
         ),
     };
     let text = if printer.format() == Format::Json {

@@ -53,6 +53,10 @@ impl Producer {
         submission: Submission,
         extension: &Extension,
     ) {
+        // Pruning reads the archive, which must have all blocks of the tip.
+        if matches!(extension, Extension::Prune { .. }) && !self.settle().await {
+            return refuse_without_leader(vec![submission.reply], false);
+        }
         let Some(chain) = self.tip_chain() else {
             return refuse_without_leader(vec![submission.reply], false);
         };

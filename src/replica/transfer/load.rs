@@ -3,9 +3,11 @@
 use crate::api::{Backend, ReadError, Unavailable, WriteError};
 use praline_chain::{
     Chain, ForkRecord, Rejection,
-    command::{Outcome, Write},
+    archive::Order,
+    command::{Extension, Outcome, Write},
     dump::{Dump, DumpError},
     genesis_parts,
+    history::History as _,
     load::{LoadPart, LoadStep, STEP_BYTES_MAX, parts},
     startup::taken,
 };
@@ -125,11 +127,36 @@ async fn load_with(
         let written = retried(is_start, || backend.write_extension(traces.clone())).await;
         written.map_err(|error| interrupted(error, "its blocks"))?;
     }
+    if let Some(first) = dump.first_kept_block() {
+        let marked = mark_pruned(backend, first, is_start).await;
+        marked.map_err(|error| interrupted(error, "its blocks"))?;
+    }
     if let Some(height) = block_in_place(|| dump.height_without_blocks(&chain)) {
         let mined = mine_to(backend, height).await;
         mined.map_err(|error| interrupted(error, "its accounts"))?;
     }
     Ok(())
+}
+
+/// Makes the gap before the first block of a pruned dump pruned history, unless the chain has its own blocks there.
+async fn mark_pruned(backend: &dyn Backend, first: u64, is_start: bool) -> Result<(), WriteError> {
+    let (chain, archive) = (backend.local(), backend.archive());
+    let before = archive.nearest_block(first.saturating_sub(1), Order::Descending);
+    let is_gap = before.is_ok_and(|before| before == Some(chain.spec().genesis.number));
+    let is_loaded = matches!(archive.block(first), Ok(Some(_)));
+    // A branch keeps all that it adds.
+    if !is_gap || !is_loaded || first <= archive.horizon().first_block() || archive.is_branch() {
+        return Ok(());
+    }
+    let prune = Extension::Prune {
+        first_block: first,
+        first_state_block: first,
+    };
+    match retried(is_start, || backend.write_extension(prune.clone())).await {
+        // With a member of an older version, the gap stays one.
+        Ok(_) | Err(WriteError::Rejected(_)) => Ok(()),
+        Err(error) => Err(error),
+    }
 }
 
 /// Mines empty blocks up to a dump's height, because its contracts may have stored block numbers.

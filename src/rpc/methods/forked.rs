@@ -75,6 +75,16 @@ async fn run_on_fork(method: &Method, call: Call, params: Option<&str>) -> RpcRe
     with_facts(&call, hint, |call| method.call(call, params)).await
 }
 
+/// Resolves `earliest`: the upstream network's first block, unless pruning has cut the chain off from it.
+fn earliest(view: &praline_chain::view::View) -> u64 {
+    let first = view.first_block();
+    if first > view.chain().spec().genesis.number {
+        first
+    } else {
+        0
+    }
+}
+
 /// Returns the first parameter if it is a call object, with `to`, `data` or `input`.
 fn called(params: &str) -> Option<String> {
     let list: Vec<&RawValue> = serde_json::from_str(params).ok()?;
@@ -126,7 +136,7 @@ async fn fee_history(
         return Ok(None);
     };
     let newest = match newest {
-        BlockNumberOrTag::Earliest => 0,
+        BlockNumberOrTag::Earliest => earliest(&view),
         tag => view.number_of(tag),
     };
     let count = count.min(call.node.limits.fee_history_blocks);

@@ -39,7 +39,11 @@ impl Reads {
         for number in ends.flat_map(near) {
             let number = format!("{number:#x}");
             let block = json!([number, false]);
-            let block = node.call("eth_getBlockByNumber", block).await.unwrap();
+            let block = match node.call("eth_getBlockByNumber", block).await {
+                // The chain has loaded a pruned dump.
+                Err(error) if error.code() == Some(4444) => Value::Null,
+                block => block.unwrap(),
+            };
             for hash in block["transactions"].as_array().into_iter().flatten() {
                 calls.push(("eth_getTransactionReceipt", json!([hash])));
             }

@@ -156,6 +156,9 @@ async fn dumps_forks_and_replays_work_from_the_first_kept_block() {
         let (program, copy) = alone_with(&[], own.path(), flags).await;
         if let Some(dump) = dump {
             copy.ask("anvil_loadState", json!([dump])).await;
+            assert_eq!(oldest(&copy, "blocks").await, 8);
+            let block = copy.call("eth_getBlockByNumber", json!(["0x7", false]));
+            assert_eq!(block.await.unwrap_err().code(), Some(PRUNED));
         }
         pay(&copy, 1).await;
         let balance = copy.ask("eth_getBalance", json!([RECIPIENT, "0x8"]));

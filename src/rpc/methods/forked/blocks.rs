@@ -93,7 +93,7 @@ pub(super) async fn earlier(
     };
     let number = match id {
         BlockId::Number(BlockNumberOrTag::Pending) => return Ok(None),
-        BlockId::Number(BlockNumberOrTag::Earliest) => 0,
+        BlockId::Number(BlockNumberOrTag::Earliest) => super::earliest(&view),
         BlockId::Number(tag) => view.number_of(tag),
         BlockId::Hash(hash) if hash.block_hash == fork.hash => fork.number,
         BlockId::Hash(_) if view.block(id)?.is_some() => return Ok(None),

@@ -31,7 +31,7 @@ pub(super) async fn filter(
         let tag = criteria.get(name).filter(|tag| !tag.is_null());
         let tag = tag.map_or(Ok(or), |tag| serde_json::from_value(tag.clone()));
         tag.map(|tag| match tag {
-            BlockNumberOrTag::Earliest => 0,
+            BlockNumberOrTag::Earliest => super::earliest(&view),
             tag => view.number_of(tag),
         })
     };
