@@ -39,6 +39,21 @@ pub trait History {
     fn snapshot_block(&self, number: u64) -> Result<Option<Arc<BlockRecord>>, StoreError> {
         self.block(number)
     }
+
+    /// Returns the state of a snapshot, which stays when its version is pruned; see [`History::state`].
+    fn snapshot_state(
+        &self,
+        head: &State,
+        head_version: u64,
+        version: u64,
+    ) -> Result<State, StoreError> {
+        self.state(head, head_version, version)
+    }
+
+    /// Returns whether the state of the snapshot with this version is there. Only a branch can lose one.
+    fn keeps_snapshot(&self, _version: u64) -> bool {
+        true
+    }
 }
 
 /// Returns the blocks with numbers in a range. A loaded dump may leave a gap of any length, which costs one search. A

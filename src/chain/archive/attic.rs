@@ -6,7 +6,7 @@
 //! *Invariant.* Only the holder of the archive's `flushing` lock writes or deletes copies.
 
 use super::{
-    Archive,
+    Archive, RevertPoint,
     encoding::{Changed, decode_block},
     hold::{Border, Held, Hold},
     horizon::Horizon,
@@ -82,13 +82,18 @@ impl Attic {
         Ok(())
     }
 
-    /// Prepares the branches for the deletion of what is before `horizon`. Their horizons follow it as far as they may,
-    /// and the rest is saved.
+    /// Prepares the branches for the deletion of what is before `horizon`, except for `snapshots`. Their horizons
+    /// follow it as far as they may, and the rest is saved.
     pub(super) fn save_before(
         self: &Arc<Self>,
         store: &Arc<dyn Store>,
         horizon: &Horizon,
+        snapshots: &Arc<Vec<RevertPoint>>,
     ) -> Result<(), StoreError> {
+        self.each(|held| {
+            held.swept.version = held.swept.version.max(horizon.version);
+            held.swept.snapshots = Arc::clone(snapshots);
+        });
         loop {
             let mut behind = None;
             self.each(|held| {

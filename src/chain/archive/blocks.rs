@@ -60,6 +60,26 @@ impl History for Archive {
         self.stored_block(number)
     }
 
+    fn snapshot_state(
+        &self,
+        head: &State,
+        head_version: u64,
+        version: u64,
+    ) -> Result<State, StoreError> {
+        let state = self.rewind_unchecked(head, head_version, version);
+        // A branch learns of a deletion before it happens, so this is asked last.
+        if self.keeps_snapshot(version) {
+            state
+        } else {
+            Err(StoreError::Stale)
+        }
+    }
+
+    fn keeps_snapshot(&self, version: u64) -> bool {
+        let hold = self.hold.as_ref();
+        hold.is_none_or(|hold| hold.held.lock().swept.spares(version))
+    }
+
     fn state(&self, head: &State, head_version: u64, version: u64) -> Result<State, StoreError> {
         self.rewind(head, head_version, version)
     }

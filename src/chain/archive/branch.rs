@@ -8,7 +8,7 @@ use super::{
     Archive, Inner, RevertPoint, StateChanges,
     cache::BlockCache,
     encoding::decode_u64,
-    hold::{Border, Held, Hold},
+    hold::{Border, Held, Hold, Swept},
     horizon::Retention,
     layer::Layer,
     store::{Batch, Entry, KeyRange, Order, Store, StoreError, StoreSnapshot, Table, Visit},
@@ -41,6 +41,7 @@ impl Archive {
                 top,
                 shared: top,
                 copies: Vec::new(),
+                swept: Swept::default(),
             })
         };
         let mut branch = Self::over(hold).under(Inner::clone(&inner));

@@ -91,6 +91,25 @@ pub(super) struct Held {
     pub(super) shared: Border,
     /// The segments above that, ascending.
     pub(super) copies: Vec<Segment>,
+    pub(super) swept: Swept,
+}
+
+/// The versions that the main chain has pruned since a branch began.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Swept {
+    /// The lowest version that is not among them.
+    pub(super) version: u64,
+    /// The snapshots below it that the main chain still has, ascending.
+    pub(super) snapshots: Arc<Vec<RevertPoint>>,
+}
+
+impl Swept {
+    /// Returns whether the store still has the state of a snapshot that the branch has inherited.
+    pub(super) fn spares(&self, version: u64) -> bool {
+        let snapshots = &self.snapshots;
+        let found = snapshots.binary_search_by_key(&version, |point| point.version);
+        version >= self.version || found.is_ok()
+    }
 }
 
 impl Held {

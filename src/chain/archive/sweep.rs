@@ -19,14 +19,14 @@ use super::{
 };
 use crate::block::BlockRecord;
 use alloy::primitives::{Address, U256, map::HashSet};
-use std::mem;
+use std::{mem, sync::Arc};
 
 /// What the stored checkpoint needs, and how much of the rest is deleted.
 #[derive(Default)]
 pub(super) struct Sweeper {
     horizon: Horizon,
     /// The snapshots before the horizon, ascending.
-    snapshots: Vec<RevertPoint>,
+    snapshots: Arc<Vec<RevertPoint>>,
     forked_at: Option<u64>,
     done: Done,
 }
@@ -72,7 +72,8 @@ impl Archive {
         if !sweeper.has_work() {
             return Ok(has_copies);
         }
-        self.attic.save_before(&self.store, &sweeper.horizon)?;
+        self.attic
+            .save_before(&self.store, &sweeper.horizon, &sweeper.snapshots)?;
         // After an error, the sweep starts again.
         let mut done = mem::take(&mut sweeper.done);
         let mut batch = Batch::default();
@@ -94,10 +95,10 @@ impl Sweeper {
         let is_undone = |point: RevertPoint| {
             point.version < self.done.version || point.block_number <= self.done.next_block
         };
-        if revert.is_some_and(is_undone) || !snapshots.starts_with(&self.snapshots) {
+        if revert.is_some_and(is_undone) || !snapshots.starts_with(self.snapshots.as_slice()) {
             self.done = Done::default();
         }
-        (self.horizon, self.snapshots) = (horizon, snapshots);
+        (self.horizon, self.snapshots) = (horizon, Arc::new(snapshots));
         self.forked_at = chain.forked_at();
     }
 

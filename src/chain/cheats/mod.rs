@@ -146,7 +146,7 @@ impl Chain {
                 return Ok(self.take_snapshot());
             }
             Cheat::FurtherSnapshot => return Ok(self.take_snapshot()),
-            Cheat::Revert { id } => return Ok(self.revert(*id, changes)),
+            Cheat::Revert { id } => return self.revert(*id, history, changes),
             Cheat::SetBalance { .. }
             | Cheat::AddBalance { .. }
             | Cheat::SetCode { .. }
@@ -169,7 +169,7 @@ impl Chain {
         let snapshot = Snapshot {
             head: self.head.clone(),
             hashes: self.hashes.clone(),
-            state: self.state.clone(),
+            state: Some(self.state.clone()),
             pool: self.pool.clone(),
             next_block: NextBlock::of(&self.settings),
             version: self.version,
@@ -177,9 +177,21 @@ impl Chain {
         Outcome::Snapshot(self.snapshots.take(snapshot))
     }
 
-    fn revert(&mut self, id: u64, changes: &mut StateChanges) -> Outcome {
-        let Some(snapshot) = self.snapshots.revert(id) else {
-            return Outcome::Flag(false);
+    fn revert(
+        &mut self,
+        id: u64,
+        history: &dyn History,
+        changes: &mut StateChanges,
+    ) -> Result<Outcome, ApplyError> {
+        let Some(mut snapshot) = self.snapshots.revert(id) else {
+            return Ok(Outcome::Flag(false));
+        };
+        let state = if let Some(state) = snapshot.state {
+            state
+        } else {
+            let state = history.snapshot_state(&self.state, self.version - 1, snapshot.version)?;
+            snapshot.pool.follow_all(&state);
+            state
         };
         changes.revert = Some(RevertPoint {
             block_number: snapshot.head.header.number,
@@ -188,7 +200,7 @@ impl Chain {
         changes.add_later_facts(&self.state, snapshot.version);
         self.head = snapshot.head;
         self.hashes = snapshot.hashes;
-        self.state = snapshot.state.informed_by(&self.state);
+        self.state = state.informed_by(&self.state);
         self.state.settle();
         // The price bump is a setting, which a revert leaves alone.
         let price_bump = self.pool.changed_price_bump;
@@ -196,7 +208,7 @@ impl Chain {
         self.pool.changed_price_bump = price_bump;
         self.drop_orphans();
         snapshot.next_block.restore(&mut self.settings);
-        Outcome::Flag(true)
+        Ok(Outcome::Flag(true))
     }
 
     fn change_state(

@@ -178,6 +178,7 @@ impl Chain {
     ) -> Result<(), StoreError> {
         let (head, horizon) = (self.head.header.number, Retention::horizon(self));
         let horizon = horizon.advanced(block.min(head), state_block.min(head), history)?;
+        self.snapshots.unload_below(horizon.state_block);
         self.appendix.horizon = Some(horizon);
         Ok(())
     }
@@ -210,24 +211,34 @@ impl Chain {
         }
     }
 
-    /// Refuses a revert to a snapshot whose block is deleted. That happens in a branch, to a snapshot that it has
-    /// inherited and the main chain has given up.
+    /// Returns whether a cheat is a revert that reads its state from the archive.
+    pub fn reverts_to_pruned(&self, cheat: &Cheat) -> bool {
+        let Cheat::Revert { id } = cheat else {
+            return false;
+        };
+        let snapshot = self.snapshots.live.get(id);
+        snapshot.is_some_and(|snapshot| snapshot.state.is_none())
+    }
+
+    /// Refuses a revert to a snapshot whose block or state is deleted. That happens in a branch, to a snapshot that it
+    /// has inherited and the main chain has given up.
     pub fn check_kept(&self, cheat: &Cheat, history: &dyn History) -> Result<(), Rejection> {
         let Cheat::Revert { id } = cheat else {
             return Ok(());
         };
-        let snapshot = self.snapshots.live.get(id);
-        match snapshot.map(|snapshot| snapshot.head.header.number) {
-            Some(number)
-                if history.horizon().hides(number)
-                    && matches!(history.snapshot_block(number), Ok(None)) =>
-            {
-                Err(Rejection::InvalidValue(format!(
-                    "pruned history unavailable: the main chain has dropped snapshot {id}, and its block {number}"
-                )))
-            }
-            _ => Ok(()),
+        let Some(snapshot) = self.snapshots.live.get(id) else {
+            return Ok(());
+        };
+        let number = snapshot.head.header.number;
+        let lacks_state = snapshot.state.is_none() && !history.keeps_snapshot(snapshot.version);
+        let lacks_block =
+            history.horizon().hides(number) && matches!(history.snapshot_block(number), Ok(None));
+        if lacks_state || lacks_block {
+            return Err(Rejection::InvalidValue(format!(
+                "pruned history unavailable: the main chain has given up snapshot {id} of block {number}"
+            )));
         }
+        Ok(())
     }
 }
 

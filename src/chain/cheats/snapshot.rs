@@ -41,7 +41,8 @@ impl Default for Snapshots {
 pub(crate) struct Snapshot {
     pub(crate) head: Arc<Head>,
     pub(crate) hashes: imbl::OrdMap<u64, B256>,
-    pub(crate) state: State,
+    /// `None` for a snapshot in pruned history. The archive has its state, so that memory does not grow with it.
+    pub(crate) state: Option<State>,
     pub(crate) pool: Pool,
     pub(crate) next_block: NextBlock,
     pub(crate) version: u64,
@@ -114,6 +115,18 @@ impl Snapshots {
         let later = later.take_while(|(_, snapshot)| snapshot.version > version);
         for id in later.map(|(id, _)| *id).collect::<Vec<_>>() {
             self.remove(id);
+        }
+    }
+
+    /// Frees the states of the snapshots whose block is below `number`.
+    pub(crate) fn unload_below(&mut self, number: u64) {
+        let below = self.live.iter();
+        let below = below.take_while(|(_, snapshot)| snapshot.head.header.number < number);
+        let loaded = below.filter(|(_, snapshot)| snapshot.state.is_some());
+        for id in loaded.map(|(id, _)| *id).collect::<Vec<_>>() {
+            if let Some(snapshot) = self.live.get_mut(&id) {
+                snapshot.state = None;
+            }
         }
     }
 

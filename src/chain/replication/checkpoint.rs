@@ -366,7 +366,9 @@ impl Chain {
         } else {
             snapshots::share(wire.snapshots)
         };
-        let live = snapshots::restore(decoded, &state, wire.version, origin, percent)?;
+        let horizon = wire.appendix.horizon.as_ref();
+        let kept = (wire.version, horizon.map_or(0, |kept| kept.state_block));
+        let live = snapshots::restore(decoded, &state, kept, origin, percent)?;
         let chain = Self {
             genesis_hash: configured,
             head: head(&wire.head, base.as_deref())?,

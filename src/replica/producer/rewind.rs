@@ -45,7 +45,10 @@ impl Producer {
         submission: Submission,
         cheat: &Cheat,
     ) -> Option<Submission> {
-        if !cheat.needs_history() || self.settle().await {
+        let chain = self.tip_chain();
+        let reads_archive =
+            cheat.needs_history() || chain.is_some_and(|chain| chain.reverts_to_pruned(cheat));
+        if !reads_archive || self.settle().await {
             return Some(submission);
         }
         refuse_unproposed(vec![submission.reply]);

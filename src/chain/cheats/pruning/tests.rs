@@ -244,10 +244,14 @@ fn an_old_snapshot_keeps_one_block_and_one_value_of_each_key() {
     let hash = reverted.archive.block_hash(1).unwrap();
     assert_eq!(hash, Some(taken.recent_hash(1)));
 
-    let heir = branch(&node);
-    heir.chain
-        .check_kept(&Cheat::Revert { id }, &*heir.archive)
+    assert!(node.chain.reverts_to_pruned(&Cheat::Revert { id }));
+    let (mut early, heir) = (branch(&node), branch(&node));
+    early
+        .chain
+        .check_kept(&Cheat::Revert { id }, &*early.archive)
         .unwrap();
+    early.cheat(Cheat::Revert { id });
+    assert_eq!(early.chain.state().root(), taken.state().root());
     node.extend(Extension::DropSnapshots {
         first: id,
         last: id,
@@ -257,6 +261,7 @@ fn an_old_snapshot_keeps_one_block_and_one_value_of_each_key() {
         (rows(&node, Table::Blocks), rows(&node, Table::Changes)),
         (2, 1)
     );
+    assert!(early.view().block(3.into()).unwrap().is_some());
     assert!(
         heir.chain
             .check_kept(&Cheat::Revert { id }, &*heir.archive)

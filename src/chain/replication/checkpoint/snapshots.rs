@@ -176,26 +176,35 @@ pub(super) fn share(list: Vec<(u64, WireSnapshot)>) -> Vec<Decoded> {
     list.into_iter().map(decode).collect()
 }
 
-/// Restores the states of the snapshots from the newest to the oldest, so that they share their common parts.
+/// Restores the states of the snapshots from the newest to the oldest, so that they share their common parts. Those
+/// whose block is below `first_state_block` stay in the archive.
 pub(super) fn restore(
     list: Vec<Decoded>,
     state: &State,
-    version: u64,
+    (version, first_state_block): (u64, u64),
     (archive, fork): (&Archive, Option<&ForkBase>),
     price_bump_percent: u64,
 ) -> Result<imbl::OrdMap<u64, Snapshot>, CheckpointError> {
     let mut live = imbl::OrdMap::new();
     let (mut state, mut version) = (state.clone(), version);
     for Decoded { id, wire, hashes } in list.into_iter().rev() {
-        state = archive.rewind_unchecked(&state, version, wire.version)?;
-        version = wire.version;
+        let head = head(&wire.head, fork)?;
+        let is_loaded = head.header.number >= first_state_block;
+        let pool = if is_loaded {
+            state = archive.rewind_unchecked(&state, version, wire.version)?;
+            version = wire.version;
+            pool(&wire.pool, &state, price_bump_percent)?
+        } else {
+            let pool = crate::pool::Pool::decode(&wire.pool).map_err(malformed)?;
+            pool.with_price_bump(price_bump_percent)
+        };
         let snapshot = Snapshot {
-            head: head(&wire.head, fork)?,
+            head,
             hashes,
-            state: state.clone(),
-            pool: pool(&wire.pool, &state, price_bump_percent)?,
+            state: is_loaded.then(|| state.clone()),
+            pool,
             next_block: wire.next_block,
-            version,
+            version: wire.version,
         };
         live.insert(id, snapshot);
     }

@@ -25,6 +25,8 @@ struct Seen {
 struct Line {
     node: TestNode,
     seen: BTreeMap<u64, Seen>,
+    /// The state roots of the snapshots, by id.
+    roots: BTreeMap<u64, B256>,
 }
 
 fn values(state: &dyn StateRead) -> (U256, U256) {
@@ -40,6 +42,7 @@ impl Line {
         let mut line = Self {
             node: TestNode::new(spec(Hardfork::LATEST)),
             seen: BTreeMap::new(),
+            roots: BTreeMap::new(),
         };
         line.note();
         line
@@ -49,6 +52,7 @@ impl Line {
         Self {
             node: branch(&self.node),
             seen: self.seen.clone(),
+            roots: self.roots.clone(),
         }
     }
 
@@ -74,11 +78,14 @@ impl Line {
                 slot: U256::from(pick % 2),
                 value: U256::from(pick % 5),
             })),
-            (4..=7, _) => drop(snapshot(node)),
+            (4..=7, _) => {
+                self.roots.insert(snapshot(node), node.chain.state().root());
+            }
             (8 | 9, Some(id)) => {
                 let cheat = Cheat::Revert { id };
                 if node.chain.check_kept(&cheat, &*node.archive).is_ok() {
                     assert_eq!(node.cheat(cheat), Outcome::Flag(true));
+                    assert_eq!(node.chain.state().root(), self.roots[&id]);
                 }
             }
             (10, Some(id)) => node.extend(Extension::DropSnapshots {
