@@ -6,7 +6,6 @@ mod tests;
 use super::{
     ChainStore, definition,
     errors::{Failure, guarded, is_io, store_error},
-    write_durably,
 };
 use crate::archive::{StoreError, Table};
 use redb::{CompactionError, Database, ReadableDatabase as _, ReadableTableMetadata as _};
@@ -21,6 +20,7 @@ const FILE_BYTES_MIN: u64 = 4 << 20;
 
 impl ChainStore {
     /// Moves all data to the beginning of the file, and cuts off the rest. Returns `false` if a read is in progress.
+    /// After a crash before the next write, the repair reads the whole file.
     pub fn compact(&self) -> Result<bool, StoreError> {
         // Reads nest, so a writer that waited for the lock would block them forever.
         let Some(mut slot) = self.database.try_write() else {
@@ -32,8 +32,7 @@ impl ChainStore {
         let result = guarded(|| match database.compact() {
             Err(CompactionError::TransactionInProgress) => Ok(false),
             Err(error) => Err(error.into()),
-            // The commits of a compaction lack what a quick repair needs.
-            Ok(_) => write_durably(database, |_| Ok(())).map(|()| true),
+            Ok(_) => Ok(true),
         });
         if matches!(&result, Err(Failure::Redb(error)) if is_io(error)) {
             *slot = None;

@@ -1,8 +1,8 @@
 //! Tests `--keep-history`, anvil's flags for it, and `praline compact`.
 
 use crate::harness::{
-    Cluster, Node, Options, Program, SmallDisk, alone, alone_with, assert_refused, eventually,
-    quantity, run, skip, unpack,
+    CallError, Cluster, Node, Options, Program, SmallDisk, alone, alone_with, assert_refused,
+    eventually, quantity, run, skip, unpack,
 };
 use serde_json::{Value, json};
 use std::{fs, path::Path};
@@ -67,7 +67,7 @@ async fn assert_begins_at(node: &Node, first: u128) {
             ("ots_getBlockDetails", json!([number])),
         ] {
             let response = node.call(method, params).await;
-            let code = response.as_ref().err().map(|error| error.code());
+            let code = response.as_ref().err().map(CallError::code);
             assert_eq!(
                 code,
                 is_pruned.then_some(Some(PRUNED)),

@@ -142,8 +142,7 @@ fn replace_from_elsewhere(
         let created = created.and_then(|()| sync_name(&temporary));
         created.map_err(unwritten(&temporary))?;
         write_chain(dir, &temporary, spec)?;
-        let new_bytes = file.metadata().map_err(unwritten(&file))?.len();
-        if !chain.is_symlink() && new_bytes >= disk_bytes(&chain) {
+        if !chain.is_symlink() && disk_bytes(&file) >= disk_bytes(&chain) {
             return Ok(false);
         }
         let _ = fs::remove_file(&next);
@@ -152,8 +151,7 @@ fn replace_from_elsewhere(
     };
     let copy_back = || {
         rename(&next, &chain)?;
-        fs::copy(&file, &next)?;
-        fs::File::open(&next)?.sync_all()?;
+        copy_with_holes(&file, &next)?;
         rename(&next, &chain)
     };
     let prepared = prepare();
@@ -168,6 +166,25 @@ fn replace_from_elsewhere(
     prepared.map(drop).map_err(|source| CompactError::NoRoom {
         source: Box::new(source),
     })
+}
+
+/// Copies a file durably. Pages of zeros take no space: redb doubles a file's length when it needs one more page.
+#[cfg(unix)]
+fn copy_with_holes(from: &Path, to: &Path) -> io::Result<()> {
+    use std::os::unix::fs::FileExt as _;
+    const PAGE_BYTES: usize = 4096;
+    let (source, target) = (fs::File::open(from)?, fs::File::create(to)?);
+    let (length, mut page) = (source.metadata()?.len(), [0; PAGE_BYTES]);
+    target.set_len(length)?;
+    for at in (0..length).step_by(PAGE_BYTES) {
+        let count = usize::try_from(length - at).map_or(PAGE_BYTES, |left| left.min(PAGE_BYTES));
+        let page = &mut page[..count];
+        source.read_exact_at(page, at)?;
+        if page.iter().any(|byte| *byte != 0) {
+            target.write_all_at(page, at)?;
+        }
+    }
+    target.sync_all()
 }
 
 /// Without links, the file cannot leave its place safely.
@@ -205,4 +222,41 @@ fn allocated(file: &Metadata) -> u64 {
 #[cfg(not(unix))]
 fn allocated(file: &Metadata) -> u64 {
     file.len()
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+
+    use super::*;
+    use praline_chain::{
+        archive::{Batch, Store as _, Table},
+        spec::Hardfork,
+        testing::{TestNode, spec},
+    };
+
+    #[test]
+    fn a_file_without_room_beside_it_is_replaced_from_elsewhere() {
+        let dir = tempfile::tempdir().unwrap();
+        let (dir, spec) = (dir.path(), spec(Hardfork::LATEST));
+        let store = Arc::new(ChainStore::open(dir).unwrap());
+        let archive = Arc::new(Archive::new(store.clone()));
+        let events: praline_replica::EventSink = Box::new(drop);
+        drop(praline_replica::prepare(Arc::clone(&spec), Arc::clone(&archive), events).unwrap());
+        archive.flush().unwrap();
+        // A branch has left this.
+        let mut batch = Batch::default();
+        batch.put(Table::Meta, b"\xffattic\0\0\0\0\0\0\0\0", vec![1; 2 << 20]);
+        store.write(&batch).unwrap();
+        drop((archive, store));
+
+        let chain = dir.join(FILE_NAME);
+        let before = disk_bytes(&chain);
+        let full = unwritten(dir)(io::ErrorKind::StorageFull.into());
+        replace_from_elsewhere(dir, &spec, full).unwrap();
+        assert!(!chain.is_symlink() && disk_bytes(&chain) < before / 4);
+        let archive = Archive::new(Arc::new(ChainStore::open(dir).unwrap()));
+        let (loaded, _) = stored_chain(&spec, &archive).unwrap().unwrap();
+        assert_eq!(loaded.head(), TestNode::new(spec).chain.head());
+    }
 }

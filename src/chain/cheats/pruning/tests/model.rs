@@ -209,7 +209,7 @@ fn reads_and_entries_do_not_depend_on_what_is_deleted() {
     let seeds =
         std::env::var("PRALINE_PRUNING_SEEDS").map_or(SEEDS, |count| count.parse().unwrap());
     for seed in 0..seeds {
-        println!("seed {seed}");
-        run(seed);
+        let outcome = std::panic::catch_unwind(|| run(seed));
+        assert!(outcome.is_ok(), "seed {seed}");
     }
 }
