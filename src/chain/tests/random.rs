@@ -325,7 +325,7 @@ impl Cluster {
                     .snapshots
                     .live
                     .iter()
-                    .map(|(id, snapshot)| (*id, snapshot.state.root()))
+                    .map(|(id, snapshot)| (*id, snapshot.state.as_ref().unwrap().root()))
                     .collect::<Vec<_>>()
             };
             assert_eq!(live(chain), live(leader));

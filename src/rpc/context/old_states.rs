@@ -79,6 +79,7 @@ pub(crate) fn transaction_of_nonce(
     let Some(numbers) = blocks_of_change(view, sender, &|account| account.nonce > nonce)? else {
         return Ok(None);
     };
+    let (first, last) = (*numbers.start(), *numbers.end());
     for block in used_blocks(view, numbers) {
         let block = block?;
         let mut transactions = block.transactions.iter();
@@ -87,6 +88,7 @@ pub(crate) fn transaction_of_nonce(
             return Ok(Some((block, index)));
         }
     }
+    view.archive().horizon().check_blocks(first, last)?;
     Ok(None)
 }
 

@@ -109,6 +109,9 @@ async fn a_pruned_cluster_serves_late_members_snapshots_and_backups() {
         assert_begins_at(node, 36).await;
     }
     let node = &cluster.nodes[late];
+    let sender = node.ask("eth_accounts", json!([])).await[0].take();
+    let first = node.call("ots_getTransactionBySenderAndNonce", json!([sender, 0]));
+    assert_eq!(first.await.unwrap_err().code(), Some(PRUNED));
     let refused = node.call("anvil_rollback", json!([5])).await.unwrap_err();
     assert!(refused.to_string().contains("pruned history"), "{refused}");
 
