@@ -10,7 +10,7 @@
 import { appendFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { startAlone, startAnvil, startCluster, until } from './processes.mjs';
+import { startAlone, startAnvil, startCluster } from './processes.mjs';
 import { Team } from './team.mjs';
 
 /** @typedef {import('./processes.mjs').Server} Server */
@@ -19,6 +19,8 @@ import { Team } from './team.mjs';
 const RATIO_MAX = 1.2;
 const BASE_DAY = 3;
 const IDLE_BRANCHES = 100;
+/** Their block time. With a longer one, a few pages of the file would decide a short run. */
+const IDLE_INTERVAL_MS = 20;
 /** The blocks after which system contracts reuse their slots (EIP-4788, EIP-2935). */
 const RING_BLOCKS = 8191;
 /** The transfers around a kill. */
@@ -30,7 +32,7 @@ const text = /** @type {const} */ ({ type: 'string' });
 const flag = /** @type {const} */ ({ type: 'boolean' });
 const { values } = parseArgs({ options: { days: text, blocks: text, 'idle-seconds': text, 'no-anvil': flag, short: flag } });
 const form = values.short
-  ? { days: 6, blocks: 600, idleSeconds: 12, parts: 3, transfers: 5, restarts: 1 }
+  ? { days: 6, blocks: 600, idleSeconds: 13, parts: 3, transfers: 5, restarts: 1 }
   : { days: 30, blocks: 86_400, idleSeconds: 120, parts: 24, transfers: 201, restarts: 5 };
 const days = Number(values.days ?? form.days);
 const blocks = Number(values.blocks ?? form.blocks);
@@ -152,16 +154,18 @@ async function month(anvil) {
  * @param {number} branches
  */
 async function growthBeside(branches) {
-  const node = await startAlone(['--block-time', '0.05']);
+  const node = await startAlone(['--block-time', `${IDLE_INTERVAL_MS / 1000}`]);
   for (let made = 0; made < branches; made += 1) await node.call('branch_create', { ttl: 0 });
   const after = async (/** @type {number} */ seconds) => {
-    const wanted = (await node.head()) + 20 * seconds;
+    await node.call('evm_setIntervalMining', IDLE_INTERVAL_MS / 1000);
     await sleep(1000 * seconds);
-    await until('the blocks are mined', async () => (await node.head()) >= wanted);
+    // The file must have all blocks that are counted.
+    await node.call('evm_setIntervalMining', 0);
+    await sleep(2 * FLUSH_MS);
     return [node.diskBytes('chain.redb'), await node.head()];
   };
   // The first writes allocate the pages that later ones reuse.
-  const [[bytes, head], [laterBytes, laterHead]] = [await after(3), await after(idleSeconds)];
+  const [[bytes, head], [laterBytes, laterHead]] = [await after(2), await after(idleSeconds)];
   await node.kill();
   return (laterBytes - bytes) / (laterHead - head);
 }
@@ -195,7 +199,7 @@ console.log();
 row(['floor', 'first', 'second', 'ratio', 'at most']);
 row(['---', '--:', '--:', '--:', '--:']);
 const results = floors.map(([name, first, second, ratioMax = RATIO_MAX]) => {
-  const holds = second <= ratioMax * first;
+  const holds = Number.isFinite(first) && second <= ratioMax * first;
   row([name, first, second, (second / first).toFixed(2), `${ratioMax}${holds ? '' : ', **missed**'}`]);
   return holds;
 });

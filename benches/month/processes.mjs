@@ -18,7 +18,7 @@ process.once('exit', () => rmSync(folders, { recursive: true, force: true, maxRe
  * @param {string} what
  * @param {() => Promise<unknown>} holds
  */
-export async function until(what, holds) {
+async function until(what, holds) {
   for (const end = Date.now() + PATIENCE_MS; !(await holds()); await sleep(5)) {
     if (Date.now() > end) throw new Error(`waited in vain until ${what}`);
   }
