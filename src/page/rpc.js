@@ -46,7 +46,7 @@ class Port {
   #queue = [];
 
   constructor(url) {
-    this.#url = url;
+    this.#url = /\/chaos\/[\w-]+\/?$/.test(url) ? `${url}?page` : url; // which spares the page the faults
   }
 
   /** Requests of one turn of the event loop are sent as a batch, except those with a timeout of their own. */

@@ -290,7 +290,7 @@ fn cut(text: &str) -> Cow<'_, str> {
     }
 }
 
-/// Formats transactions, then their block. A branch has one line for its block, which no tool takes for the main chain's.
+/// Formats transactions, then their block. A branch's block has one line, which no tool takes for the main chain's.
 fn block_text(
     origin: Origin<'_>,
     block: &BlockRecord,

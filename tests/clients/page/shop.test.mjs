@@ -185,7 +185,10 @@ test('at a chaos URL, whose faults and counts the page leaves alone', async (con
   const { url } = await rpc(foundry.url, 'chaos_create', { name: 'shaky', errors: 1 });
   await tour(context, foundry, url);
   assert.deepEqual((await rpc(foundry.url, 'chaos_list')).map(({ calls }) => calls), [0]);
-  await assert.rejects(rpc(url, 'eth_chainId'));
+  // An app behind a proxy has the same origin as the page.
+  const body = JSON.stringify({ jsonrpc: '2.0', id: 0, method: 'eth_chainId' });
+  const response = await fetch(url, { method: 'POST', headers: { origin: new URL(url).origin }, body });
+  assert.match(await response.text(), /unavailable/);
 });
 
 test('from another machine, the other members are asked by the same name', async (context) => {

@@ -28,7 +28,10 @@ use praline_chain::{
 };
 use praline_replica::api::ChainEvent;
 use praline_solidity::{Cause, Decoder, Narrative, Project, StackTrace, explain};
-use std::sync::{Arc, Weak};
+use std::{
+    cell::LazyCell,
+    sync::{Arc, Weak},
+};
 
 /// The number of failed transactions of a block that are explained. Each is executed again.
 const FAILURES_MAX: usize = 64;
@@ -123,21 +126,15 @@ async fn reports(
     if block.transactions.is_empty() {
         return Vec::new();
     }
-    let reports = if has_only_payments(context, block) {
+    if has_only_payments(context, block) {
         // Without code there is nothing to look up, and a thread switch would cost more than the work.
-        describe(context, block, &Project::default(), &console_callers)
-    } else {
-        let (own, block) = (Arc::clone(context), Arc::clone(block));
-        let work = move || {
-            describe(
-                &own,
-                &block,
-                &own.node.contracts.project(),
-                &console_callers,
-            )
-        };
-        Call::own(context).run(work).await
-    };
+        let mut reports = vec![TransactionReport::default(); block.transactions.len()];
+        add_headlines(&local_view(context), None, block, &mut reports);
+        return reports;
+    }
+    let (own, block) = (Arc::clone(context), Arc::clone(block));
+    let work = move || Ok(describe(&own, &block, &console_callers));
+    let reports = Call::own(context).run(work).await;
     reports.unwrap_or_default()
 }
 
@@ -192,26 +189,31 @@ fn names_in<T>(
     })
 }
 
+fn add_headlines(
+    view: &View,
+    project: Option<&Project>,
+    block: &BlockRecord,
+    reports: &mut [TransactionReport],
+) {
+    // Without artifacts no name depends on the block, whose state may be on disk.
+    let (at, none) = (project.map(|_| block.hash), Project::default());
+    // Without a headline, a transaction still has anvil's lines.
+    let _ = names_in(view, project.unwrap_or(&none), at, |names| {
+        for (report, mined) in reports.iter_mut().zip(&block.transactions) {
+            let envelope = &mined.envelope;
+            let (to, input, value) = (envelope.to(), envelope.input(), envelope.value());
+            report.headline = names.headline(Some(mined.sender), to, input, value);
+        }
+        Ok(())
+    });
+}
+
 fn describe(
     context: &Context,
     block: &BlockRecord,
-    project: &Project,
     console_callers: &B256Set,
-) -> Result<Vec<TransactionReport>, RpcError> {
-    let view = local_view(context);
-    // Without artifacts no name depends on the block, whose state may be on disk.
-    let at = context.node.contracts.may_know().then_some(block.hash);
-    let mut reports: Vec<_> = names_in(&view, project, at, |names| {
-        let report = |mined: &Arc<SignedTransaction>| {
-            let (envelope, sender) = (&mined.envelope, &mined.sender);
-            let (to, input, value) = (envelope.to(), envelope.input(), envelope.value());
-            TransactionReport {
-                headline: names.headline(Some(*sender), to, input, value),
-                ..TransactionReport::default()
-            }
-        };
-        Ok(block.transactions.iter().map(report).collect())
-    })?;
+) -> Vec<TransactionReport> {
+    let (view, contracts) = (local_view(context), &context.node.contracts);
     let (host, node_limits) = (Arc::clone(&context.node.host), &context.node.limits);
     let stopwatch = Deadline::new(host, node_limits, None, NEVER_CANCELLED.clone());
     let limits = TraceLimits {
@@ -219,7 +221,11 @@ fn describe(
         stopwatch: &stopwatch,
         memory: None,
     };
-    let (has_details, mut failures) = (context.printer.is_narrated(), 0);
+    let (has_details, may_know) = (context.printer.is_narrated(), contracts.may_know());
+    let mut reports = vec![TransactionReport::default(); block.transactions.len()];
+    // The first lookup may read many files, and a revert may remove the state meanwhile. So the runs come before it.
+    let project = LazyCell::new(|| contracts.project());
+    let mut failures = 0;
     for (index, report) in reports.iter_mut().enumerate() {
         if has_details && console_callers.contains(block.transactions[index].hash()) {
             let lines = with_block(&view, block, |block| {
@@ -232,15 +238,16 @@ fn describe(
         }
         failures += 1;
         report.reason = reason_in(&view, block, index, limits).ok().flatten();
-        if has_details && context.node.contracts.may_know() {
+        if has_details && may_know {
             let frame = with_block(&view, block, |block| {
                 Ok(failed_run::of_transaction(block, index, limits)?)
             });
-            let trace = frame.ok().flatten().map(|frame| explain(&frame, project));
+            let trace = frame.ok().flatten().map(|frame| explain(&frame, &project));
             report.failure = trace.map(|trace| failure_text(&trace, report.reason.as_deref()));
         }
     }
-    Ok(reports)
+    add_headlines(&view, may_know.then(|| &*project), block, &mut reports);
+    reports
 }
 
 /// Returns the lines that explain a failed call in the narrator's report of its request. Without such a report, it

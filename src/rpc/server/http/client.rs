@@ -186,13 +186,6 @@ fn is_own_page(
     })
 }
 
-/// Returns whether a page that this server has served sent the request. This grants no right.
-pub(super) fn is_same_origin(headers: &HeaderMap) -> bool {
-    let text = |name| headers.get(name).and_then(|value| value.to_str().ok());
-    let origin = text(header::ORIGIN).and_then(|origin| origin.split_once("://"));
-    origin.is_some_and(|(_, authority)| text(header::HOST) == Some(authority))
-}
-
 fn port(address: &str) -> Option<&str> {
     address.rsplit_once(':').map(|(_, port)| port)
 }

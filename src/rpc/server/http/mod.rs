@@ -154,7 +154,7 @@ async fn route(
         let (main, _cancel) = Call::new(shared.main(), "", &caller);
         return pool_response(pool::lease(&main, &shared.urls.branches, path).await);
     }
-    let is_page = client::is_same_origin(request.headers());
+    let is_page = request.uri().query() == Some(page::QUERY);
     let endpoint = match route::endpoint(target, &caller, is_page, shared).await {
         Ok(endpoint) => endpoint,
         Err(error) => return error.into(),

@@ -48,6 +48,9 @@ impl File {
     }
 }
 
+/// Marks the page's own requests at a chaos URL. `Origin` cannot: an app behind a proxy has the server's origin, too.
+pub(super) const QUERY: &str = "page";
+
 const INDEX: &str = "index.html";
 
 /// Scripts and styles come from this server only. The page connects to the ports of all nodes.

@@ -105,8 +105,8 @@ impl From<BranchesError> for RouteError {
     }
 }
 
-/// Returns the endpoint of a target. `is_page`: the node's own page asks, which watches a chaos URL without suffering its
-/// faults or using up its random numbers.
+/// Returns the endpoint of a target. `is_page`: the node's own page asks, which watches a chaos URL without suffering
+/// its faults or using up its random numbers.
 pub(super) async fn endpoint(
     target: Target<'_>,
     caller: &Caller,
