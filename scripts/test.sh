@@ -5,7 +5,7 @@
 #   scripts/test.sh STEP…           these steps, after the builds and installs that they need
 #   scripts/test.sh --only STEP…    these steps alone, with whatever is built and installed
 #
-#   --weekly    adds the steps of the scheduled workflow: the JavaScript tracers, and two more topologies for the clients
+#   --weekly    adds the steps of the scheduled workflow: the JavaScript tracers, and three more topologies for the clients
 #   --anvil     adds a run of the clients against anvil, which checks the tests
 #   --list      prints the selected steps instead of running them
 #
@@ -17,14 +17,15 @@ cd "$(dirname "$0")/.." || exit 1
 
 # The schedule. A group's steps run in order; `side_by_side` runs two groups at a time. Steps in two groups must not write to the
 # same directory. The tests in `timed` have tight time limits, so nothing runs beside them.
-first='tab' # may use apt, as the installs do
+first='tab' # may use apt, so `with_apt` waits for it
+installs='clients-install pip recipes-install npm-install projects-install'
 builds='check js-tracer old build'
-installs='lints clients-install pip proxy browser recipes-install npm-install projects-install'
+with_apt='lints proxy browser'
 timed='rust page tabs web3-own'
 shared=('projects-on-one projects-on-three drop-in' clients-on-three clients-on-one clients-on-two-of-three clients-on-anvil npm
     clients-on-branch clients-on-three-in-one recipes month)
-weekly='js-tracer clients-on-two-of-three clients-on-three-in-one'
-known="$first $builds $installs $timed ${shared[*]}"
+weekly='js-tracer clients-on-one clients-on-two-of-three clients-on-three-in-one'
+known="$first $installs $builds $with_apt $timed ${shared[*]}"
 
 # Prints the steps that prepare a step.
 needs() {
@@ -195,10 +196,10 @@ export PRALINE_COUNTS="$counts" PRALINE_SKIPS="$log/skips" # a line for each tes
 export PATH="$PATH:/usr/sbin:$target/nginx/usr/sbin"
 touch "$counts" "$PRALINE_SKIPS" "$log/old"
 
-in_order "$first"
+side_by_side "$first" "$installs"
 # The program contains the node for browser tabs, as released ones do.
 [[ ! -d $target/tab/web ]] || export PRALINE_EMBED_TAB="$target/tab/web"
-side_by_side "$builds" "$installs"
+side_by_side "$builds" "$with_apt"
 # After a failed build the tests would run an older program.
 if ! grep -qs FAILED "$log/build.result"; then
     # The clients use the program that the Rust tests are built with.
