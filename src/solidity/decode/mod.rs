@@ -243,10 +243,10 @@ impl<'a> Decoder<'a> {
     /// Returns what runs at an address; `None` if it has no code.
     pub fn identity(&self, address: Address) -> Option<Identity> {
         let resolved = self.resolve(address);
-        let name = |contract: &Option<&Compiled>| Some(contract.as_ref()?.name.clone());
+        let name = |contract: &Compiled| contract.name.clone();
         Some(Identity {
-            own_name: name(resolved.contracts.first()?),
-            name: resolved.contracts.iter().rev().find_map(name),
+            own_name: resolved.contracts.first()?.map(name),
+            name: self.contract(address).map(name),
             proxy: resolved.proxy,
             code_hash: keccak256(&resolved.last_code),
         })
