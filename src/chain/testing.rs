@@ -269,7 +269,7 @@ pub fn assert_same(one: &Chain, other: &Chain) {
     assert_eq!(one.pool().encode(), other.pool().encode());
     let snapshots = |chain: &Chain| chain.live_snapshots().collect::<Vec<_>>();
     assert_eq!(snapshots(one), snapshots(other));
-    for number in 0..=one.head().header.number {
+    for number in one.hashes.keys().chain(other.hashes.keys()).copied() {
         assert_eq!(one.recent_hash(number), other.recent_hash(number));
     }
 }
