@@ -9,7 +9,8 @@ use crate::{
 };
 use alloy::{
     consensus::Transaction as _,
-    primitives::{Address, B256},
+    primitives::{Address, B256, U256},
+    rpc::types::{BlockOverrides, TransactionRequest},
 };
 use std::sync::Arc;
 
@@ -77,9 +78,8 @@ impl Chain {
         transaction: &SignedTransaction,
         now_ms: u64,
     ) -> Result<(), Rejection> {
-        let newest = self.head.header.base_fee_per_gas;
-        let was_enough = self.settings.next_base_fee.is_none()
-            && newest.is_some_and(|base_fee| transaction.effective_tip(base_fee).is_some());
+        let was_enough = (self.waitable_base_fee())
+            .is_some_and(|base_fee| transaction.effective_tip(base_fee).is_some());
         match self.check_next_fees(transaction) {
             Err(Rejection::FeeCapTooLow { .. })
                 if was_enough && self.empty_blocks_for(transaction, now_ms).is_some() =>
@@ -88,6 +88,22 @@ impl Chain {
             }
             checked => checked,
         }
+    }
+
+    /// Returns the base fee with which to estimate a request for which automine would first mine empty blocks.
+    pub fn lowered_fee_for(&self, request: &TransactionRequest) -> Option<BlockOverrides> {
+        let cap = u64::try_from(request.fee_cap()?).ok()?;
+        let waits = (self.waitable_base_fee()?..self.next_base_fee()).contains(&cap);
+        (waits && self.settings.automine).then(|| BlockOverrides {
+            base_fee: Some(U256::from(cap)),
+            ..BlockOverrides::default()
+        })
+    }
+
+    /// Returns the lowest fee cap that may wait for empty blocks; `None` if a cheat has set the next base fee.
+    fn waitable_base_fee(&self) -> Option<u64> {
+        let newest = self.head.header.base_fee_per_gas;
+        newest.filter(|_| self.settings.next_base_fee.is_none())
     }
 
     fn check_next_fees(&self, transaction: &SignedTransaction) -> Result<(), Rejection> {

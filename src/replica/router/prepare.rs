@@ -232,7 +232,8 @@ pub(crate) fn estimate(
         gas_cap: chain.spec().whole_block_gas(gas_limit),
         cancel,
     };
-    estimate_gas(&context, request, None, None).map_err(|error| match error {
+    let block = chain.lowered_fee_for(request);
+    estimate_gas(&context, request, None, block.as_ref()).map_err(|error| match error {
         CallError::Reverted { reason, data } => Rejection::Reverted { reason, data },
         CallError::Rejected(rejection) => rejection,
         other => failed(other.to_string()),

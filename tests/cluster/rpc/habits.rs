@@ -59,6 +59,24 @@ async fn free_blocks_of_one_second_survive_a_kill_an_export_and_a_dump() {
 }
 
 #[tokio::test]
+async fn the_newest_base_fee_is_enough_for_a_transaction_without_gas() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut node = Running::start(dir.path(), 1, &["--ephemeral"]).await;
+    let full = json!([{"from": DEV[0], "data": "0xfe", "gas": "0x1000000"}]);
+    node.ask("evm_setBlockGasLimit", json!([1 << 24])).await;
+    for name in ["gasPrice", "maxFeePerGas"] {
+        node.ask("eth_sendTransaction", full.clone()).await;
+        let fee = quantity(&head(&mut node.nodes[0]).await["baseFeePerGas"]);
+        let paying = |fee| json!([{"from": DEV[0], "to": DEV[1], name: format!("{fee:#x}")}]);
+        let refused = node.nodes[0].call("eth_estimateGas", paying(fee - 1)).await;
+        assert!(refused.unwrap_err().to_string().contains("base fee"));
+        assert_eq!(node.ask("eth_estimateGas", paying(fee)).await, "0x5208");
+        let hash = node.ask("eth_sendTransaction", paying(fee)).await;
+        assert_eq!(head(&mut node.nodes[0]).await["transactions"][0], hash);
+    }
+}
+
+#[tokio::test]
 async fn like_hardhat_refuses_what_would_wait_and_says_once_that_it_runs_ahead() {
     let dir = tempfile::tempdir().unwrap();
     let mut node = Running::start(dir.path(), 1, &["--like=hardhat", "--ephemeral"]).await;

@@ -144,12 +144,16 @@ async fn estimate_gas(
     CallBlock(block): CallBlock,
 ) -> RpcResult {
     persona_gas::check_call(&call, &request).await?;
+    let id = id.unwrap_or(BlockId::pending());
+    let block = match block {
+        None if id.is_pending() => call.backend.local().lowered_fee_for(&request),
+        block => block,
+    };
     let asked = Arc::new(TracedCall {
         request,
         state,
         block,
     });
-    let id = id.unwrap_or(BlockId::pending());
     match estimate(&call, Arc::clone(&asked), id).await {
         Err(error) => Err(report_call(&call, asked, id, error).await),
         result => result,
