@@ -7,9 +7,13 @@ use super::{
     start,
 };
 use crate::telemetry::Printer;
-use praline_solidity::{DEFAULT_LIMIT, Directories, Publication};
+use praline_solidity::{DEFAULT_LIMIT, Directories, Publication, project_around};
 use serde_json::json;
-use std::{collections::HashSet, mem, path::PathBuf};
+use std::{
+    collections::HashSet,
+    env, mem,
+    path::{Path, PathBuf},
+};
 
 /// The size at which a request is full, bytes. It stays below the usual limit of a reverse proxy, one megabyte.
 const REQUEST_BYTES: usize = 256 << 10;
@@ -30,6 +34,13 @@ pub(super) fn run(flags: &PublishFlags, printer: &Printer) -> Result<(), CliErro
     start::block_on(publish(flags, printer))
 }
 
+/// Returns the directory to read. As for a node, `.` is the project around the working directory.
+fn directory(named: &Path) -> PathBuf {
+    let here = env::current_dir().ok().filter(|_| named == Path::new("."));
+    let project = here.as_deref().and_then(project_around);
+    project.unwrap_or(named).to_owned()
+}
+
 async fn publish(flags: &PublishFlags, printer: &Printer) -> Result<(), PublishError> {
     let url = &flags.node.url;
     let failed = |source| PublishError::Node {
@@ -37,7 +48,7 @@ async fn publish(flags: &PublishFlags, printer: &Printer) -> Result<(), PublishE
         source,
     };
     let node = Node::new(url, LONG).map_err(failed)?;
-    let index = Directories::new(flags.dir.clone(), DEFAULT_LIMIT).index();
+    let index = Directories::new(directory(&flags.dir), DEFAULT_LIMIT).index();
     let bundles = index.contracts().iter();
     let bundles = bundles.filter_map(|contract| contract.bundle());
     let mut bundles = (bundles.filter(|bundle| bundle.record.fault().is_none())).peekable();

@@ -88,7 +88,8 @@ impl Contracts {
         )
     }
 
-    fn remembered(&self) -> Arc<Index> {
+    /// Returns the contracts that the cluster remembers.
+    pub(crate) fn remembered(&self) -> Arc<Index> {
         let index = self
             .main()
             .map(|main| self.remembered.index(main.archive()));

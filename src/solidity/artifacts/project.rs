@@ -1,6 +1,6 @@
 //! Finds the known contract of a code, at a cost that does not depend on the number of contracts.
 
-use super::Compiled;
+use super::{Compiled, Record};
 use alloy::primitives::{Address, B256, Selector, keccak256};
 use parking_lot::Mutex;
 use std::{
@@ -39,6 +39,17 @@ impl Index {
     /// Returns whether a contract has the same code and init code as another one.
     pub fn has_code_of(&self, other: &Compiled) -> bool {
         (self.contracts.iter()).any(|contract| contract.code == other.code)
+    }
+
+    /// Returns whether a contract has the code of a record, all its sources, and further ones.
+    pub fn has_more_of(&self, record: &Record) -> bool {
+        let code = record.templates();
+        let same = (self.contracts.iter()).filter(|contract| contract.code == code);
+        same.filter_map(|contract| contract.bundle()).any(|known| {
+            let mut sources = record.sources.values();
+            known.record.sources.len() > record.sources.len()
+                && sources.all(|file| known.texts.contains_key(&file.hash))
+        })
     }
 
     /// Returns the contract with this code or init code, unless contracts of different names match.

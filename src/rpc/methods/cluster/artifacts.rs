@@ -80,12 +80,18 @@ fn main_chain(call: &Call) -> Result<Arc<dyn Backend>, RpcError> {
 }
 
 /// Lets the cluster remember contracts, and returns `{added}`: how many were new.
-async fn publish(call: Call, publication: Publication) -> RpcResult {
+async fn publish(call: Call, mut publication: Publication) -> RpcResult {
     let main = main_chain(&call)?;
     // An earlier request may have sent a source through another node.
     main.read().await?;
     let archive = Arc::clone(main.archive());
-    let select = move || Additions::of(&publication, &archive);
+    let contracts = Arc::clone(&call.node.contracts);
+    let select = move || {
+        // The newest version is used, so one that lacks sources would hide a complete one.
+        let known = contracts.remembered();
+        (publication.contracts).retain(|record| !known.has_more_of(record));
+        Additions::of(&publication, &archive)
+    };
     let additions = call.run(select).await?;
     let added = additions.contracts();
     additions.write(&*main).await?;

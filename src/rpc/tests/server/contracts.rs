@@ -155,6 +155,10 @@ async fn a_publication_is_checked_and_stored_once_until_it_is_forgotten() {
         let result = servers.call(2, "cluster_publish", json!([publication()]));
         assert_eq!(result.await, json!({"added": added}));
     }
+    let mut poorer = publication();
+    poorer["contracts"][0]["sources"] = json!({});
+    let result = servers.call(2, "cluster_publish", json!([poorer]));
+    assert_eq!(result.await, json!({"added": 0}));
     assert_eq!(frame(&servers, 3).await["line"], 2);
     let forgotten = servers.call(1, "cluster_forgetContracts", json!([]));
     assert_eq!(forgotten.await, json!({"removed": 1}));
