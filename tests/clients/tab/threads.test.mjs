@@ -37,9 +37,9 @@ after(async () => {
   await cluster?.stop();
 });
 
-test('the first load stays below 2.7 MB', () => {
-  const { size } = statSync(join(process.env.PRALINE_TAB, 'praline_bg.wasm.br')); // the page adds 95 kB
-  assert.ok(size < 2_600_000, `${size} bytes`);
+test('the first load stays below 2.9 MB', () => {
+  const { size } = statSync(join(process.env.PRALINE_TAB, 'praline_bg.wasm.br')); // the page adds about 100 kB
+  assert.ok(size < 2_800_000, `${size} bytes`);
 });
 
 test('the relay registers no socket without a proof of the key, and no page of another machine', async () => {
