@@ -25,14 +25,19 @@ use crate::{
 use praline_chain::{
     accounts::{DEFAULT_MNEMONIC, DevAccount},
     appendix::identity::{Identity, RandomAccounts},
-    command::Extension,
+    command::{Command, Extension},
     spec::GenesisAccount,
 };
+use praline_consensus::Consensus;
+use praline_net::Tokio;
 use praline_replica::{
     Replica,
     api::{Backend as _, WriteError},
 };
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
+
+/// The longest time between two questions about the members' versions.
+const PROBE_PAUSE_MAX: Duration = Duration::from_secs(2);
 
 /// What the user has said about the mnemonic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -191,23 +196,49 @@ impl Phrase {
         }
     }
 
-    /// Proposes what the chain lacks because a member was outdated: this start's phrase, and the instance id of an
-    /// earlier version. With `waits`, it tries until there is a leader.
-    pub(super) async fn share(self, replica: Replica, waits: bool) {
+    /// Proposes what the chain lacks because a member was outdated. In the background, that is with `consensus`, it
+    /// first waits until all members are upgraded, and tries until there is a leader.
+    pub(super) async fn share(self, replica: Replica, consensus: Option<Consensus<Tokio>>) {
+        if let Some((consensus, identity)) = consensus.as_ref().zip(self.lacking(&replica).pop()) {
+            tokio::select! {
+                () = until_all_know(consensus, identity) => {}
+                _ = consensus.stopped() => return,
+            }
+        }
+        for identity in self.lacking(&replica) {
+            while !propose(&replica, identity.clone()).await && consensus.is_some() {
+                tokio::time::sleep(RETRY_PAUSE).await;
+            }
+        }
+    }
+
+    /// Returns this start's phrase and the instance id of an earlier version, unless the log has them.
+    fn lacking(&self, replica: &Replica) -> Vec<Identity> {
         let chain = replica.local();
-        let accounts = self
-            .own
-            .filter(|_| chain.appendix().random_accounts.is_none());
+        let accounts = (self.own.clone()).filter(|_| chain.appendix().random_accounts.is_none());
         let lacking = [
             accounts.map(Identity::Accounts),
             chain.unshared_instance().map(Identity::Instance),
         ];
-        drop(chain);
-        for identity in lacking.into_iter().flatten() {
-            while !propose(&replica, identity.clone()).await && waits {
-                tokio::time::sleep(RETRY_PAUSE).await;
-            }
+        lacking.into_iter().flatten().collect()
+    }
+}
+
+/// Waits until each member has announced a version that reads the entry. A silent member may be older, and would stop at
+/// an entry that no client has asked for.
+async fn until_all_know(consensus: &Consensus<Tokio>, identity: Identity) {
+    let command = Command::Extension(Extension::Identity(identity));
+    let (protocol, mut pause) = (command.requirement().protocol(), RETRY_PAUSE);
+    loop {
+        // Any announced version is below the highest one.
+        let heard = consensus.members_before(u32::MAX).await.len();
+        if heard + 1 == consensus.membership().members.len()
+            && consensus.members_before(protocol).await.is_empty()
+        {
+            return;
         }
+        tokio::time::sleep(pause).await;
+        pause = PROBE_PAUSE_MAX.min(pause * 5 / 4);
     }
 }
 

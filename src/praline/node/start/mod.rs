@@ -34,7 +34,6 @@ use identity::Phrase;
 pub(super) use initialize::InitialData;
 use plan::{Scope, StartPlan, plan};
 use praline_net::LocalPeers;
-use praline_replica::Replica;
 use praline_types::task::set_blocking_runner;
 use settings::Changes;
 use std::{path::PathBuf, sync::Arc, time::Duration};
@@ -120,7 +119,7 @@ pub(crate) async fn start(
             let is_late = initial_data
                 .initialize(&shared.config, replica, &dumps, printer)
                 .await?;
-            let config = configure(&shared, replica, &surveys, phrase, changes).await?;
+            let config = configure(&shared, member, &surveys, phrase, changes).await?;
             Ok((is_late, config))
         };
         let initialized = while_initializing(&shared, &members, Box::pin(initialization)).await?;
@@ -164,12 +163,13 @@ fn decide(
 /// Brings the chain in line with the config, and returns the config with its final accounts.
 async fn configure(
     shared: &Shared,
-    replica: &Replica,
+    member: &Member,
     surveys: &[DirSurvey],
     mut phrase: Phrase,
     changes: Option<Changes>,
 ) -> Result<Arc<ClusterConfig>, NodeError> {
     let (printer, is_alone) = (&shared.printer, shared.root.is_none());
+    let replica = member.backend();
     // The other members may start later, unless this one has heard from them.
     let is_in_background = is_alone && !phrase.is_open();
     let (config, changes) = match phrase
@@ -181,11 +181,12 @@ async fn configure(
     };
     let paths = surveys.iter().map(|survey| survey.path.clone()).collect();
     let (replica, printer) = (replica.clone(), printer.clone());
+    let consensus = is_in_background.then(|| member.consensus.clone());
     let applying = Box::pin(async move {
         if let Some(changes) = changes {
             changes.apply(replica.clone(), paths, printer).await;
         }
-        phrase.share(replica, is_in_background).await;
+        phrase.share(replica, consensus).await;
     });
     if is_in_background {
         tokio::spawn(applying);

@@ -65,7 +65,7 @@ pub(crate) async fn earlier(
     };
     let head = view.chain().head().header.number;
     let number = |tag: Option<BlockNumberOrTag>| match tag.unwrap_or_default() {
-        BlockNumberOrTag::Earliest => super::earliest(&view),
+        BlockNumberOrTag::Earliest => super::earliest(view),
         BlockNumberOrTag::Pending => head,
         tag => view.number_of(tag),
     };
