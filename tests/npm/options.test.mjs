@@ -104,8 +104,12 @@ import type { EIP1193Provider } from 'viem';
 const typed: EthereumProvider = provider;
 export const ofViem: EIP1193Provider = typed;
 export const chainId: string = (await typed.once('connect')).chainId;`;
-  writeFileSync(join(project, 'readme.mts'), [...blocks, more].join('\n'));
-  const flags = '--noEmit --strict --skipLibCheck --target es2022 --module nodenext --types node readme.mts'.split(' ');
+  // A block that begins with a file's name is a program of its own.
+  const isWhole = (code) => code.startsWith('// ');
+  const programs = [[...blocks.filter((code) => !isWhole(code)), more].join('\n'), ...blocks.filter(isWhole)];
+  const files = programs.map((_, index) => `readme${index}.mts`);
+  files.forEach((file, index) => writeFileSync(join(project, file), programs[index]));
+  const flags = [...'--noEmit --strict --skipLibCheck --target es2022 --module nodenext --types node'.split(' '), ...files];
   const { status, stdout } = spawnSync(process.execPath, ['node_modules/typescript/bin/tsc', ...flags], { cwd: project, encoding: 'utf8' });
   assert.equal(status, 0, stdout);
 });

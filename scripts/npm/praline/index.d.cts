@@ -379,8 +379,8 @@ export interface Cluster extends EventEmitter {
   branch(options?: BranchOptions, node?: number): Promise<Branch>;
   /** Kills a node, as in a crash. It takes the result of `leader`, and rejects `undefined`. */
   kill(node: number | undefined): Promise<void>;
-  /** Stops a node if it runs, and starts it again on its data. */
-  restart(node: number): Promise<void>;
+  /** Stops a node if it runs, and starts it again on its data. It takes the same values as `kill`. */
+  restart(node: number | undefined): Promise<void>;
   /** Suspends a node (SIGSTOP): it keeps its connections, but does not respond. */
   pause(node: number): void;
   resume(node: number): void;
