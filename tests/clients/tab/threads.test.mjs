@@ -38,8 +38,8 @@ after(async () => {
 });
 
 test('the first load stays below 2.9 MB', () => {
-  const { size } = statSync(join(process.env.PRALINE_TAB, 'praline_bg.wasm.br')); // the page adds about 100 kB
-  assert.ok(size < 2_800_000, `${size} bytes`);
+  const { size } = statSync(join(process.env.PRALINE_TAB, 'praline_bg.wasm.br')); // the page adds 116 kB
+  assert.ok(size < 2_780_000, `${size} bytes`);
 });
 
 test('the relay registers no socket without a proof of the key, and no page of another machine', async () => {
