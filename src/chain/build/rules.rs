@@ -37,7 +37,7 @@ impl Chain {
         let configured = self.configured_spec();
         let shares_seconds = configured.local().shares_seconds;
         let shares_seconds = shares_seconds.unwrap_or(rules.shares_seconds);
-        // EIP-1559 never lowers a base fee to 0, so somebody has set it.
+        // EIP-1559 never lowers a base fee to 0, so a flag, a genesis file or a cheat has set it.
         let is_free = head.base_fee_per_gas == Some(0)
             || (self.next_base_fee() == 0
                 && self.next_rules(head.timestamp).is_active(Hardfork::London));

@@ -1,6 +1,6 @@
 //! Two laws of chaos URLs, on three nodes, with and without a fork:
 //!
-//! 6. two runs with one seed give one chain and one journal, whichever nodes serve them and whoever leads;
+//! 6. two runs with one seed give one chain and one journal, regardless of the serving node and the leader;
 //! 7. `chaos_check` agrees with a comparison of sets (`chaos/check.rs`).
 //!
 //! ```sh

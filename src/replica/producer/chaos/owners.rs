@@ -1,4 +1,4 @@
-//! Removes the chaos URLs from the chain that have ended, or whose node is gone.
+//! Removes a chaos URL from the replicated chain once it has ended, or its node is unreachable.
 
 use crate::{
     message::{self, Request, Response},
