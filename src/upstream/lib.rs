@@ -272,6 +272,11 @@ impl Client {
     }
 }
 
+/// Returns whether a response depends on the server's chain: a result, or a revert.
+fn is_of_the_chain<T>(response: &Result<T, UpstreamError>) -> bool {
+    matches!(response, Ok(_) | Err(UpstreamError::RefusedWithData { .. }))
+}
+
 fn parsed(url: &str) -> Result<UpstreamUrl, UpstreamError> {
     url.parse()
         .map_err(|error: BadUrl| UpstreamError::Failed(error.to_string()))
@@ -368,7 +373,11 @@ impl Upstream for Client {
                 Box::pin(async move {
                     // The request names blocks by number, so a single server may have another network's.
                     start::check(&endpoint, at).await?;
-                    endpoint.forward(request, at).await
+                    let response = endpoint.forward(request, at).await;
+                    if is_of_the_chain(&response) {
+                        state::check_again(&endpoint, at).await?;
+                    }
+                    response
                 })
             });
             Ok(response.await?.get().to_owned())

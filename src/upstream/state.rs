@@ -112,6 +112,15 @@ fn with_remedy(endpoint: &Endpoint, at: ForkPoint, error: UpstreamError) -> Upst
     })
 }
 
+/// Checks after a forwarded call that the server still has the block from which the chain forks.
+pub(crate) async fn check_again(endpoint: &Endpoint, at: ForkPoint) -> Result<(), UpstreamError> {
+    let params = json!([format!("{:#x}", at.number), false]);
+    let call = RpcCall::new("eth_getBlockByNumber", &params);
+    let block = endpoint.call(call).await;
+    let block = block.map_err(|error| with_remedy(endpoint, at, endpoint.named(error)))?;
+    check_block(endpoint, at, &block)
+}
+
 /// Checks that a block of the network is still the one from which the chain forks.
 fn check_block(endpoint: &Endpoint, at: ForkPoint, block: &RawValue) -> Result<(), UpstreamError> {
     if read::<Block>(endpoint, block)?.hash == at.hash {

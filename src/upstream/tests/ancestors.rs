@@ -65,3 +65,16 @@ async fn a_cache_of_an_older_version_gives_its_slots_and_not_its_ancestors() {
     let stored = std::fs::read_to_string(path).unwrap();
     assert!(stored.ends_with("]],\"bound\":true}\n"), "{stored}");
 }
+
+#[tokio::test]
+async fn a_forwarded_read_of_another_chain_is_refused() {
+    // The first read takes three calls, and each later one two.
+    let client = switching(3..5).await;
+    let params = json!(["0xb", false]).to_string();
+    let block = || client.call(AT, "eth_getBlockByNumber".to_owned(), params.clone());
+    let right = json!({"hash": RIGHT}).to_string();
+    assert_eq!(block().await.unwrap(), right);
+    let error = block().await.unwrap_err().to_string();
+    assert!(error.contains("after a reorganisation"), "{error}");
+    assert_eq!(block().await.unwrap(), right);
+}

@@ -139,8 +139,9 @@ async fn one_bad_response_does_not_keep_batches_small() {
 }
 
 async fn forward(client: &Client, method: &str, params: Value) -> Result<String, UpstreamError> {
-    *client.endpoints().unwrap()[0].checked.lock() = AT.hash;
-    client.call(AT, method.to_owned(), params.to_string()).await
+    let call = crate::rpc::RpcCall::new(method, &params);
+    let endpoint = client.endpoints().unwrap().remove(0);
+    Ok(endpoint.forward(call, AT).await?.get().to_owned())
 }
 
 #[tokio::test]

@@ -43,13 +43,16 @@ async fn logs_are_searched_in_parts_where_the_network_wants_it() {
     let second =
         json!([{"fromBlock": "0x2", "toBlock": "0x2", "topics": [[format!("{:#066x}", 2)]]}]);
     assert_eq!(topics(&fork.call("eth_getLogs", second).await), [2]);
-    // Each upstream block is fetched once.
+    // Each upstream block is fetched once, and the fork's block is checked after it.
     proxy.seen();
     for _ in 0..3 {
         fork.call("eth_getBlockByNumber", json!(["0x1", true]))
             .await;
     }
-    assert_eq!(proxy.requests(), 1);
+    let seen = proxy.seen();
+    let calls = seen.iter().flat_map(|request| &request.calls);
+    let blocks: Vec<_> = calls.map(|call| &call["params"][0]).collect();
+    assert_eq!(blocks, ["0x1", "0x4"]);
     drop(fork);
     stop(forked).await;
     stop(network).await;
@@ -341,5 +344,35 @@ async fn searches_by_account_see_both_sides_of_the_fork() {
     );
     drop((fork, origin));
     stop(forked).await;
+    stop(network).await;
+}
+
+#[tokio::test]
+async fn searches_by_account_cross_the_fork_of_a_dump_without_states() {
+    let dir = tempfile::tempdir().unwrap();
+    let (network, network_port) = start_upstream(dir.path()).await;
+    let mut origin = Chain::at(network_port).await;
+    // Deploys one byte.
+    let creation = json!({"from": FIRST, "data": "0x60015ff3"});
+    let before = origin.send(creation.clone()).await;
+    let url = format!("http://127.0.0.1:{network_port}");
+    let flags = ["--ephemeral", "--fork-url", &url, "--state=fork.json"];
+    let (forked, port) = program(dir.path(), "1", &flags).await;
+    let after = Chain::at(port).await.send(creation).await;
+    Chain::at(port).await.call("evm_mine", json!([])).await;
+    stop(forked).await;
+    let (loaded, port) = program(dir.path(), "1", &flags).await;
+    let mut fork = Chain::at(port).await;
+    for (nonce, receipt) in [(3, before), (4, after)] {
+        let hash = &receipt["transactionHash"];
+        let by_nonce = fork.call("ots_getTransactionBySenderAndNonce", json!([FIRST, nonce]));
+        assert_eq!(by_nonce.await, *hash);
+        let creator = fork.call(
+            "ots_getContractCreator",
+            json!([receipt["contractAddress"]]),
+        );
+        assert_eq!(creator.await["hash"], *hash);
+    }
+    stop(loaded).await;
     stop(network).await;
 }

@@ -14,7 +14,7 @@ use crate::{
 };
 use alloy::{
     eips::{BlockId, BlockNumberOrTag},
-    primitives::{Address, B256, KECCAK256_EMPTY, U64, keccak256},
+    primitives::{Address, B256, Bytes, KECCAK256_EMPTY, U64, keccak256},
 };
 use jsonrpsee::types::error::METHOD_NOT_FOUND_CODE;
 use praline_chain::{
@@ -213,11 +213,33 @@ impl Search<'_> {
     /// Reads an account at the fork block.
     async fn at_fork(&self, address: Address) -> Result<AccountInfo, RpcError> {
         let block = BlockId::from(self.fork.number);
+        let known = self.call.block(block).await?;
+        // A dump without historical states has replaced the block.
+        if known.is_some_and(|known| !known.has_state()) {
+            return self.upstream_account(address).await;
+        }
         let read = |call: Call| async move {
             let read = move |state: &dyn StateRead| Ok(state.account(address)?);
             call.read_state(Some(block), read).await
         };
         Ok(with_facts(self.call, None, read).await?.unwrap_or_default())
+    }
+
+    /// Asks the upstream node for the nonce and the code of an account at the fork block.
+    async fn upstream_account(&self, address: Address) -> Result<AccountInfo, RpcError> {
+        let params = json!([address, hex(self.fork.number)]).to_string();
+        let nonce = pass(self.call, "eth_getTransactionCount", params.clone()).await?;
+        let code = pass(self.call, "eth_getCode", params).await?;
+        let invalid = |error: serde_json::Error| {
+            RpcError::server(format!("an upstream account is invalid: {error}"))
+        };
+        let nonce: U64 = serde_json::from_slice(nonce.as_bytes()).map_err(invalid)?;
+        let code: Bytes = serde_json::from_slice(code.as_bytes()).map_err(invalid)?;
+        Ok(AccountInfo {
+            nonce: nonce.to(),
+            code_hash: keccak256(code),
+            ..AccountInfo::default()
+        })
     }
 
     async fn creator(&self, address: Address) -> Result<Option<Json>, RpcError> {
