@@ -5,7 +5,7 @@ use crate::{
     failure::Failure,
     leader::{lease::Lease, quorum::Quorum, silence::Silence, voting::VotingState},
     network::{
-        message::{PeerStatus, Probe},
+        message::{PROTOCOL, PeerStatus, Probe},
         peers::{MessageKind, Transport},
         protocol::Protocols,
     },
@@ -31,6 +31,10 @@ use praline_types::{
     majority,
 };
 use std::{sync::Arc, time::Duration};
+
+/// The shortest and the longest time between two questions about the members' versions.
+const PROBE_PAUSE_MIN: Duration = Duration::from_millis(100);
+const PROBE_PAUSE_MAX: Duration = Duration::from_secs(2);
 
 /// A running consensus. Clones share it.
 #[derive(derive_more::Debug)]
@@ -245,14 +249,35 @@ impl<RT: AsyncRuntime> Consensus<RT> {
         self.members_before(1).await
     }
 
-    /// Returns the members that are known to run a protocol version below `protocol`.
+    /// Returns the members that run a protocol version below `protocol`, or are silent and were last seen with one.
     pub async fn members_before(&self, protocol: u32) -> Vec<MemberId> {
-        let members = self.membership().members.into_keys();
-        let others = members.filter(|id| *id != self.id).collect();
         let transport = &*self.transport;
         self.protocols
-            .older::<RT>(transport, others, protocol)
+            .older::<RT>(transport, self.others(), protocol)
             .await
+    }
+
+    /// Probes the members until each has been seen with this version. Without that, an older member, or its upgrade,
+    /// is noticed only at a write that depends on it.
+    pub async fn until_all_are_upgraded(&self) {
+        let mut pause = PROBE_PAUSE_MIN;
+        loop {
+            self.members_before(PROTOCOL).await;
+            let is_current = |id: &MemberId| self.protocols.is_current(*id);
+            if self.membership().members.is_empty() {
+                // A member has none until it joins, and should then see the others at once.
+                pause = PROBE_PAUSE_MIN;
+            } else if self.others().iter().all(is_current) {
+                return;
+            }
+            RT::sleep(pause).await;
+            pause = PROBE_PAUSE_MAX.min(pause * 5 / 4);
+        }
+    }
+
+    pub(super) fn others(&self) -> Vec<MemberId> {
+        let members = self.membership().members.into_keys();
+        members.filter(|id| *id != self.id).collect()
     }
 
     /// Returns the leader, as this node sees it.

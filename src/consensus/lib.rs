@@ -62,6 +62,7 @@ pub use membership::{
 pub use network::message::fuzz_messages;
 pub use network::{
     peers::{MessageKind, PeerCalls, PeerError, PeerService, TimedCalls, Transport},
+    protocol::KnownProtocols,
     snapshot::{MemorySpool, SnapshotSpool, SpoolWriter},
 };
 pub use progress::Progress;

@@ -27,6 +27,7 @@ mod formats;
 mod identity;
 mod make;
 mod pruned;
+mod silent;
 mod tokens;
 
 use crate::harness::{

@@ -11,7 +11,10 @@
 //! A feature that all members must understand, such as a new kind of entry, waits until each member has advertised it
 //! ([`Details::protocol`]).
 
-use super::peers::{MessageKind, Transport};
+use super::{
+    peers::{MessageKind, Transport},
+    protocol::Versions,
+};
 use crate::{
     start::identity::ClusterId,
     type_config::{LeaderId, LogId, StoredMembership, TypeConfig, Vote},
@@ -36,7 +39,7 @@ use std::{
 
 /// The version of this protocol, raised with each feature that all members must understand. Release 9bdc5ad
 /// announces none, which counts as 0. Release 5780f8d announces 1, version 0.2.0 announces 2, and 0.3.0 announces 3.
-pub(super) const PROTOCOL: u32 = 3;
+pub(crate) const PROTOCOL: u32 = 3;
 /// The timeout of a [`Probe`].
 pub(crate) const PROBE_TIMEOUT: Duration = Duration::from_millis(500);
 
@@ -113,6 +116,8 @@ pub(crate) struct Probe {
     /// The leader that proposed the last membership. Encoded after the voter sets. `None` if there is no membership, or
     /// an older version did not send it.
     pub(crate) membership_leader: Option<LeaderId>,
+    /// The versions that it has stored of the other members. Encoded last, unless there are none.
+    pub(crate) protocols: Versions,
 }
 
 impl Probe {
@@ -149,7 +154,10 @@ impl Probe {
         let bytes = postcard::to_extend(&status, Vec::new());
         let bytes = bytes.and_then(|bytes| postcard::to_extend(&self.details, bytes));
         let bytes = bytes.and_then(|bytes| postcard::to_extend(&self.voter_sets, bytes));
-        let bytes = bytes.and_then(|bytes| postcard::to_extend(&self.membership_leader, bytes));
+        let mut bytes = bytes.and_then(|bytes| postcard::to_extend(&self.membership_leader, bytes));
+        if !self.protocols.is_empty() {
+            bytes = bytes.and_then(|bytes| postcard::to_extend(&self.protocols, bytes));
+        }
         bytes.map(Bytes::from).unwrap_or_default()
     }
 
@@ -161,11 +169,13 @@ impl Probe {
         };
         let (details, rest) = postcard::take_from_bytes(rest).unwrap_or_default();
         let (voter_sets, rest) = postcard::take_from_bytes(rest).unwrap_or_default();
+        let (membership_leader, rest) = postcard::take_from_bytes(rest).unwrap_or_default();
         Some(Self {
             status,
             details,
             voter_sets,
-            membership_leader: postcard::from_bytes(rest).unwrap_or_default(),
+            membership_leader,
+            protocols: postcard::from_bytes(rest).unwrap_or_default(),
         })
     }
 }

@@ -191,6 +191,7 @@ impl<RT: AsyncRuntime> RaftService<RT> {
                 .log_id()
                 .as_ref()
                 .map(|log_id| log_id.leader_id),
+            protocols: self.identity.record().protocols().members,
         }
     }
 

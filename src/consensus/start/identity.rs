@@ -9,7 +9,10 @@
 //! *Format.* The id is appended to each consensus request as 32 trailing bytes. Release 9bdc5ad neither sends nor
 //! checks it. A cluster that 9bdc5ad started keeps the digest of its config as id.
 
-use crate::network::peers::{MessageKind, PeerError, PeerService, Transport};
+use crate::network::{
+    peers::{MessageKind, PeerError, PeerService, Transport},
+    protocol::KnownProtocols,
+};
 use alloy::primitives::{B256, Bytes, bytes::BytesMut};
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
@@ -43,6 +46,14 @@ pub trait ClusterRecord: Send + Sync + fmt::Debug + 'static {
     fn draw(&self) -> ClusterId;
     /// Returns the id that release 9bdc5ad derives from the config.
     fn of_config(&self) -> ClusterId;
+    /// Returns the stored versions of the other members.
+    fn protocols(&self) -> KnownProtocols {
+        KnownProtocols::default()
+    }
+    /// Stores these versions durably. By default they end with the process.
+    fn store_protocols(&self, _known: &KnownProtocols) -> io::Result<()> {
+        Ok(())
+    }
 }
 
 /// Stores an id in memory.

@@ -117,7 +117,7 @@ impl<RT: AsyncRuntime> Consensus<RT> {
     {
         let engine = parts.engine()?;
         let (failure, progress) = (Failure::default(), Progress::default());
-        let identity = Identity::new(parts.cluster);
+        let identity = Identity::new(Arc::clone(&parts.cluster));
         let stored = parts.application.applied_state();
         let (applied, ends) = compaction::Parts::new(parts.config.checkpoint_every_bytes);
         let machine = StateMachine::new(
@@ -169,11 +169,10 @@ impl<RT: AsyncRuntime> Consensus<RT> {
             silence: Silence::default(),
             transport,
             waiting: WaitingFor::default(),
-            protocols: Protocols::default(),
+            protocols: Protocols::new(parts.cluster),
             read_timeout: parts.config.election_timeout_max(),
         };
-        // Wait until openraft has published its state. Until then, a member with a log would look like a new one.
-        let _ = consensus.raft.is_initialized().await;
+        consensus.await_state().await;
         consensus.serve(parts.spool, identity.clone(), parts.members.clone());
         consensus.spawn_leader_tasks(&parts.config, &parts.members);
         if !is_complete {
@@ -184,6 +183,12 @@ impl<RT: AsyncRuntime> Consensus<RT> {
             drop(RT::spawn(wait_for_lease(raft, lease, term, voting)));
         }
         Ok(consensus)
+    }
+
+    /// Waits until openraft has published its state. Until then, a member with a log would look like a new one.
+    async fn await_state(&self) {
+        let _ = self.raft.is_initialized().await;
+        self.protocols.assume_earlier(&self.others());
     }
 
     /// Starts or joins the cluster in the background.

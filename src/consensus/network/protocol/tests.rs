@@ -1,9 +1,10 @@
 use super::*;
 use crate::{
     network::{
-        message::{Details, PROTOCOL, PeerStatus},
+        message::{Details, PeerStatus},
         peers::{MessageKind, PeerError, PeerService},
     },
+    start::identity::MemoryRecord,
     type_config::Vote,
 };
 use alloy::primitives::Bytes;
@@ -14,10 +15,11 @@ use futures::{
 use openraft_rt_tokio::TokioRuntime as Tokio;
 use std::collections::BTreeSet;
 
-/// A transport to members that announce these versions; other members are unreachable.
-struct Versions(Mutex<BTreeMap<MemberId, Option<u32>>>);
+/// A transport to members that announce these versions, and report those of the second list. Other members are
+/// unreachable.
+struct Members(Mutex<BTreeMap<MemberId, Option<u32>>>, Versions);
 
-impl Transport for Versions {
+impl Transport for Members {
     fn send(
         &self,
         to: MemberId,
@@ -41,6 +43,7 @@ impl Transport for Versions {
                 }),
                 voter_sets: Vec::new(),
                 membership_leader: None,
+                protocols: self.1.clone(),
             };
             probe.encode::<Tokio>()
         });
@@ -56,8 +59,11 @@ impl Transport for Versions {
 
 #[tokio::test]
 async fn a_member_that_names_no_version_is_old_and_a_silent_one_is_not() {
-    let transport = Versions(Mutex::new([(1, None), (2, Some(PROTOCOL))].into()));
-    let protocols = Protocols::default();
+    let transport = Members(
+        Mutex::new([(1, None), (2, Some(PROTOCOL))].into()),
+        [].into(),
+    );
+    let protocols = Protocols::new(Arc::new(MemoryRecord::default()));
     let before = async |protocol| {
         let members = vec![1, 2, 3];
         protocols
@@ -70,4 +76,15 @@ async fn a_member_that_names_no_version_is_old_and_a_silent_one_is_not() {
     assert_eq!(before(2).await, [1]);
     transport.0.lock().insert(1, Some(PROTOCOL));
     assert!(before(PROTOCOL).await.is_empty());
+}
+
+#[tokio::test]
+async fn a_silent_member_has_the_newest_version_that_another_one_has_seen() {
+    let protocols = Protocols::new(Arc::new(MemoryRecord::default()));
+    for (reported, older) in [(2, vec![3]), (PROTOCOL, vec![]), (2, vec![])] {
+        let present = Mutex::new([(2, Some(PROTOCOL))].into());
+        let transport = Members(present, [(3, reported)].into());
+        let found = protocols.older::<Tokio>(&transport, vec![2, 3], PROTOCOL);
+        assert_eq!(found.await, older);
+    }
 }

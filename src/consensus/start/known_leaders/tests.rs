@@ -25,6 +25,7 @@ fn probe(id: MemberId, term: u64, votes: bool, at: u64, voters: &[MemberId]) -> 
         details: None,
         voter_sets: Vec::new(),
         membership_leader: None,
+        protocols: [].into(),
     };
     (id, probe)
 }

@@ -8,6 +8,7 @@
 //!                       of the directory's member: a copy of another member's directory has that member's votes
 //!     rules.json        the initial chain spec, without keys
 //!     settings.json     the settings of the last start (see `start::settings`)
+//!     protocols.json    the versions of the other members, once one of them has been older
 //!     .gitignore        excludes the directory from repositories
 //!     restoring         exists until a backup is restored completely (see `restore`)
 //!     node.keys         the secret keys of all members, if `praline --nodes N` generated them (mode 0600)
@@ -23,6 +24,7 @@ pub use super::root::{DataRoot, TemporaryRoot};
 use super::{
     atomic::{self, Access},
     mnemonic::MNEMONIC_FILE,
+    protocols::{self, PROTOCOLS_FILE},
     survey::{Content, DirSurvey},
 };
 use crate::{
@@ -276,6 +278,10 @@ impl NodeDir {
             is_prunable: config.chain.local().history.is_new_chain,
             genesis_timestamp: config.chain.genesis.timestamp,
         });
+        // A process that runs all members upgrades them together.
+        if found.format < IDENTITY_FORMAT && cluster.is_none() {
+            protocols::note_upgrade(&self.path, found.format)?;
+        }
         let identity = Identity {
             format: IDENTITY_FORMAT,
             cluster_id: cluster.or(found.cluster_id),
@@ -327,6 +333,7 @@ impl NodeDir {
         for name in [
             chain,
             MNEMONIC_FILE,
+            PROTOCOLS_FILE,
             SETTINGS_FILE,
             RULES_FILE,
             IDENTITY_FILE,

@@ -1,12 +1,12 @@
-//! Stores the cluster's id in the data directory and passes it to the network.
+//! Stores the cluster's id and its members' versions in the data directory, and passes the id to the network.
 
-use super::data_dir;
+use super::{data_dir, protocols};
 use crate::{
     config::ClusterConfig,
     node::{DataLocation, NodeError, clock},
 };
 use parking_lot::Mutex;
-use praline_consensus::{ClusterId, ClusterRecord};
+use praline_consensus::{ClusterId, ClusterRecord, KnownProtocols};
 use praline_net::Net;
 use std::{io, path::PathBuf, sync::OnceLock};
 
@@ -16,6 +16,7 @@ pub(crate) struct DirRecord {
     /// `None`: the data is in memory.
     dir: Option<PathBuf>,
     cluster: Mutex<Option<ClusterId>>,
+    protocols: Mutex<KnownProtocols>,
     config: ClusterId,
     random: ClusterId,
     net: OnceLock<Net>,
@@ -32,9 +33,11 @@ impl DirRecord {
             DataLocation::Disk(dir) => dir.identity()?.and_then(|identity| identity.cluster_id),
             DataLocation::Memory => given,
         };
+        let protocols = data.path().map(protocols::read).transpose()?;
         Ok(Self {
             dir: data.path().map(PathBuf::from),
             cluster: Mutex::new(cluster),
+            protocols: Mutex::new(protocols.unwrap_or_default()),
             config: config.cluster_id(),
             random: draw()?,
             net: OnceLock::new(),
@@ -86,5 +89,17 @@ impl ClusterRecord for DirRecord {
 
     fn of_config(&self) -> ClusterId {
         self.config
+    }
+
+    fn protocols(&self) -> KnownProtocols {
+        self.protocols.lock().clone()
+    }
+
+    fn store_protocols(&self, known: &KnownProtocols) -> io::Result<()> {
+        if let Some(dir) = &self.dir {
+            protocols::store(dir, known).map_err(io::Error::other)?;
+        }
+        self.protocols.lock().clone_from(known);
+        Ok(())
     }
 }

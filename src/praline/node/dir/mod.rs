@@ -7,5 +7,6 @@ pub(crate) mod identity;
 pub(crate) mod instance;
 pub(crate) mod mnemonic;
 pub(crate) mod new_file;
+mod protocols;
 mod root;
 pub(crate) mod survey;

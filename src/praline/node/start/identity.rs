@@ -25,7 +25,7 @@ use crate::{
 use praline_chain::{
     accounts::{DEFAULT_MNEMONIC, DevAccount},
     appendix::identity::{Identity, RandomAccounts},
-    command::{Command, Extension},
+    command::Extension,
     spec::GenesisAccount,
 };
 use praline_consensus::Consensus;
@@ -34,10 +34,7 @@ use praline_replica::{
     Replica,
     api::{Backend as _, WriteError},
 };
-use std::{sync::Arc, time::Duration};
-
-/// The longest time between two questions about the members' versions.
-const PROBE_PAUSE_MAX: Duration = Duration::from_secs(2);
+use std::sync::Arc;
 
 /// What the user has said about the mnemonic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -199,11 +196,10 @@ impl Phrase {
     /// Proposes what the chain lacks because a member was outdated. In the background, that is with `consensus`, it
     /// first waits until all members are upgraded, and tries until there is a leader.
     pub(super) async fn share(self, replica: Replica, consensus: Option<Consensus<Tokio>>) {
-        if let Some((consensus, identity)) = consensus.as_ref().zip(self.lacking(&replica).pop()) {
-            tokio::select! {
-                () = until_all_know(consensus, identity) => {}
-                _ = consensus.stopped() => return,
-            }
+        if let Some(consensus) = &consensus
+            && (self.lacking(&replica).is_empty() || !until_upgraded(consensus.clone()).await)
+        {
+            return;
         }
         for identity in self.lacking(&replica) {
             while !propose(&replica, identity.clone()).await && consensus.is_some() {
@@ -224,21 +220,11 @@ impl Phrase {
     }
 }
 
-/// Waits until each member has announced a version that reads the entry. A silent member may be older, and would stop at
-/// an entry that no client has asked for.
-async fn until_all_know(consensus: &Consensus<Tokio>, identity: Identity) {
-    let command = Command::Extension(Extension::Identity(identity));
-    let (protocol, mut pause) = (command.requirement().protocol(), RETRY_PAUSE);
-    loop {
-        // Any announced version is below the highest one.
-        let heard = consensus.members_before(u32::MAX).await.len();
-        if heard + 1 == consensus.membership().members.len()
-            && consensus.members_before(protocol).await.is_empty()
-        {
-            return;
-        }
-        tokio::time::sleep(pause).await;
-        pause = PROBE_PAUSE_MAX.min(pause * 5 / 4);
+/// Follows the members' versions until all are upgraded. Returns `false` if this member stops before.
+pub(super) async fn until_upgraded(consensus: Consensus<Tokio>) -> bool {
+    tokio::select! {
+        () = consensus.until_all_are_upgraded() => true,
+        _ = consensus.stopped() => false,
     }
 }
 

@@ -170,6 +170,9 @@ async fn configure(
 ) -> Result<Arc<ClusterConfig>, NodeError> {
     let (printer, is_alone) = (&shared.printer, shared.root.is_none());
     let replica = member.backend();
+    if is_alone {
+        tokio::spawn(identity::until_upgraded(member.consensus.clone()));
+    }
     // The other members may start later, unless this one has heard from them.
     let is_in_background = is_alone && !phrase.is_open();
     let (config, changes) = match phrase
