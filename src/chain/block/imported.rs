@@ -6,7 +6,7 @@ use crate::{
     wire,
 };
 use alloy::{
-    consensus::{Block, Header},
+    consensus::{Block, Header, Transaction},
     eips::eip4895::Withdrawals,
 };
 use alloy_rlp::Decodable as _;
@@ -66,6 +66,12 @@ impl RawBlock {
     /// Returns the gas that the block used according to its header.
     pub fn gas_used(&self) -> u64 {
         self.0.header.gas_used
+    }
+
+    /// Returns the highest gas limit of its transactions; 0 without any.
+    pub fn highest_transaction_gas(&self) -> u64 {
+        let limits = self.0.body.transactions.iter().map(Transaction::gas_limit);
+        limits.max().unwrap_or_default()
     }
 
     /// Recovers the senders. This is the expensive part, and blocks are independent of each other.

@@ -73,7 +73,8 @@ impl Chain {
             return Err(bad(number, "hardfork", wanted, got.to_owned()));
         }
         header::amsterdam_fields(&rules, header)?;
-        let built = self.import_block_within(block, ValidationMode::Ethereum, limit)?;
+        let built = self.import_block_within(block, ValidationMode::Ethereum, limit);
+        let built = built.map_err(|error| with_cap_explained(error, &rules, block))?;
         let receipts = built.block.receipts.iter();
         let logs = receipts.flat_map(|record| record.receipt.logs());
         check_prague(&rules, &built.state, logs)
@@ -183,6 +184,23 @@ impl Chain {
         }
         Ok(())
     }
+}
+
+/// Explains the error of a transaction above the cap on gas, which a dev chain may have mined itself.
+fn with_cap_explained(mut error: BadBlock, rules: &ForkRules, block: &ImportedBlock) -> BadBlock {
+    let cap = rules.gas_caps().transaction;
+    let above = block.transactions.iter().find(|transaction| {
+        transaction.envelope.gas_limit() > cap
+            && error.field == format!("transaction {}", transaction.hash())
+    });
+    if let Some(transaction) = above {
+        error.got = format!("one with {} gas", transaction.envelope.gas_limit());
+        error.wanted = format!(
+            "one with at most {cap} gas (EIP-7825). Imports always have that cap, and mining only with \
+             `--enable-tx-gas-limit`; move such a chain with `--dump-state` and `--load-state`"
+        );
+    }
+    error
 }
 
 /// Checks that the transaction's form exists at this fork, which revm does not.

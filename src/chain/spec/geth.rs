@@ -100,6 +100,13 @@ impl GenesisJson {
         chain(&self.root(false))
     }
 
+    /// Returns whether `config` is that of an OP Stack chain.
+    pub fn names_op_stack(&self) -> bool {
+        let config = self.root(true).object("config").ok().flatten();
+        let mut keys = ["optimism", "bedrockBlock"].into_iter();
+        config.is_some_and(|config| keys.any(|key| config.get(key).is_some()))
+    }
+
     /// Returns whether `config` activates a fork.
     pub fn names_hardfork(&self) -> bool {
         let config = self.root(true).object("config").ok().flatten();

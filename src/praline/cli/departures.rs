@@ -1,7 +1,11 @@
 //! Counts the exported blocks that depart from Ethereum's rules, so that other clients refuse them.
 
-use alloy::consensus::Header;
+use alloy::{consensus::Header, eips::eip7825::MAX_TX_GAS_LIMIT_OSAKA};
 use praline_chain::import::RawBlock;
+
+const OTHERS_REFUSE: &str = "Praline imports such blocks, but geth and other clients refuse them";
+const ALL_REFUSE: &str =
+    "from Osaka on no client imports such blocks (EIP-7825), nor does Praline; a dump keeps them";
 
 /// The blocks with one kind of departure.
 #[derive(Default)]
@@ -16,11 +20,10 @@ impl Kind {
         self.count += 1;
     }
 
-    fn warning(&self, departure: &str) -> Option<String> {
+    fn warning(&self, departure: &str, effect: &str) -> Option<String> {
         let (first, count) = (self.first?, self.count);
         Some(format!(
-            "block {first} {departure} ({count} in all); Praline imports such blocks, but geth and other clients \
-             refuse them"
+            "block {first} {departure} ({count} in all); {effect}"
         ))
     }
 }
@@ -31,13 +34,17 @@ pub(super) struct Departures {
     parent: Option<Header>,
     shared_seconds: Kind,
     zero_base_fees: Kind,
+    above_gas_cap: Kind,
 }
 
 impl Departures {
     /// Compares the next block, in RLP, with the one before.
     pub(super) fn add(&mut self, mut block: &[u8]) {
-        let header = RawBlock::decode(&mut block).ok();
-        let header = header.map(|block| block.header().clone());
+        let block = RawBlock::decode(&mut block).ok();
+        if let Some(block) = block.as_ref().filter(|block| is_above_gas_cap(block)) {
+            self.above_gas_cap.add(block.header().number);
+        }
+        let header = block.map(|block| block.header().clone());
         if let Some((parent, header)) = self.parent.as_ref().zip(header.as_ref()) {
             if header.timestamp == parent.timestamp {
                 self.shared_seconds.add(header.number);
@@ -50,9 +57,30 @@ impl Departures {
         self.parent = header;
     }
 
-    pub(super) fn warnings(&self) -> impl Iterator<Item = String> {
-        let times = self.shared_seconds.warning("has its parent's timestamp");
-        let fees = (self.zero_base_fees).warning("keeps a base fee of 0 that EIP-1559 would raise");
-        times.into_iter().chain(fees)
+    /// Sets the block, in RLP, that precedes the exported ones.
+    pub(super) fn follow(&mut self, mut block: &[u8]) {
+        let block = RawBlock::decode(&mut block).ok();
+        self.parent = block.map(|block| block.header().clone());
     }
+
+    pub(super) fn warnings(&self) -> impl Iterator<Item = String> {
+        let times = self
+            .shared_seconds
+            .warning("has its parent's timestamp", OTHERS_REFUSE);
+        let fees = (self.zero_base_fees).warning(
+            "keeps a base fee of 0 that EIP-1559 would raise",
+            OTHERS_REFUSE,
+        );
+        let above = format!("has a transaction with more than {MAX_TX_GAS_LIMIT_OSAKA} gas");
+        let gas = self.above_gas_cap.warning(&above, ALL_REFUSE);
+        times.into_iter().chain(fees).chain(gas)
+    }
+}
+
+/// Returns whether a block may break Osaka's cap. Its header looks like one of Prague, and unlike one of Amsterdam.
+fn is_above_gas_cap(block: &RawBlock) -> bool {
+    let header = block.header();
+    header.requests_hash.is_some()
+        && header.block_access_list_hash.is_none()
+        && block.highest_transaction_gas() > MAX_TX_GAS_LIMIT_OSAKA
 }

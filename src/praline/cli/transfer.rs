@@ -17,7 +17,7 @@ use alloy::primitives::{Bytes, U64, hex};
 use praline_chain::{dump::DumpError, import::RawBlock};
 use serde_json::{Value, json};
 use std::{
-    fs::File,
+    fs::{self, File},
     io::{self, BufReader, BufWriter, Write as _},
     path::PathBuf,
 };
@@ -40,6 +40,8 @@ pub(super) enum TransferError {
         "there is no block {wanted}: the chain at {url} ends with block {head}; choose another `--last`"
     )]
     BeyondHead { url: String, wanted: u64, head: u64 },
+    #[error("block {number} cannot be exported, so no file was written: {source}")]
+    FirstBlock { number: u64, source: Box<Self> },
     #[error("`{}` ends before block {number}: {source}", path.display())]
     Incomplete {
         path: PathBuf,
@@ -117,7 +119,7 @@ async fn export_file(flags: &ExportFlags, printer: &Printer) -> Result<(), Trans
     let head = number(&node, to, "eth_blockNumber").await?;
     let first = match flags.first {
         Some(first) => first,
-        None => first_kept(&node, to).await.max(1),
+        None => default_first(&node, to, head, printer).await,
     };
     let last = flags.last.unwrap_or(head);
     if last > head {
@@ -143,15 +145,26 @@ async fn export_file(flags: &ExportFlags, printer: &Printer) -> Result<(), Trans
     if let Some(parent) = first.checked_sub(1)
         && let Ok(block) = raw_block(&node, to, parent).await
     {
-        departures.add(&block);
+        departures.follow(&block);
     }
     for number in first..=last {
-        let block = raw_block(&node, to, number).await;
-        let block = block.map_err(|source| TransferError::Incomplete {
-            path: to.file.clone(),
-            number,
-            source: Box::new(source),
-        })?;
+        let block = match raw_block(&node, to, number).await.map_err(Box::new) {
+            Ok(block) => block,
+            Err(source) if number == first => {
+                drop(out);
+                // An empty file would look like an export, and make the next one fail.
+                fs::remove_file(&to.file).map_err(unusable)?;
+                return Err(TransferError::FirstBlock { number, source });
+            }
+            Err(source) => {
+                let path = to.file.clone();
+                return Err(TransferError::Incomplete {
+                    path,
+                    number,
+                    source,
+                });
+            }
+        };
         departures.add(&block);
         out.write_all(&block).map_err(unusable)?;
         progress.advance(block.len() as u64, 1, 0);
@@ -176,6 +189,32 @@ async fn raw_block(
     let params = json!([format!("0x{number:x}")]);
     let response = work(node, flags, "debug_getRawBlock", &params).await?;
     serde_json::from_value(response.clone()).map_err(|_| unexpected(flags, &response))
+}
+
+/// Returns the block with which an export begins: the first kept one after the genesis block, or after a gap there.
+async fn default_first(node: &Node, flags: &TransferFlags, head: u64, printer: &Printer) -> u64 {
+    let is_missing = async |number: u64| {
+        let params = json!([format!("{number:#x}"), false]);
+        let block = work(node, flags, "eth_getBlockByNumber", &params).await;
+        block.is_ok_and(|block| block.is_null())
+    };
+    let mut missing = first_kept(node, flags).await.max(1);
+    if missing >= head || !is_missing(missing).await {
+        return missing;
+    }
+    let mut present = head;
+    while missing + 1 < present {
+        let middle = missing.midpoint(present);
+        if is_missing(middle).await {
+            missing = middle;
+        } else {
+            present = middle;
+        }
+    }
+    printer.warning(&format!(
+        "the chain lacks block {missing}, so the export begins with block {present}"
+    ));
+    present
 }
 
 /// Returns the first block that a node has not pruned; 0 if it does not tell.

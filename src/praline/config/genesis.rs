@@ -43,7 +43,8 @@ pub(super) fn read(file: &File, origins: &Provenance<'_>) -> Result<Option<Readi
         meaning => meaning,
     };
     let text = super::text::read(path).map_err(|error| error.to_string());
-    let reading = text.and_then(|text| interpret(&text, meaning, path.display().to_string()));
+    let (name, has_family) = (path.display().to_string(), file.chain.network.is_some());
+    let reading = text.and_then(|text| interpret(&text, meaning, name, has_family));
     reading.map(Some).map_err(|reason| {
         let path = path.clone();
         let key = Key::of("chain", "genesis_file");
@@ -51,7 +52,12 @@ pub(super) fn read(file: &File, origins: &Provenance<'_>) -> Result<Option<Readi
     })
 }
 
-fn interpret(text: &str, meaning: GenesisAs, name: String) -> Result<Reading, String> {
+fn interpret(
+    text: &str,
+    meaning: GenesisAs,
+    name: String,
+    has_family: bool,
+) -> Result<Reading, String> {
     let json = GenesisJson::parse(text).map_err(|error| error.to_string())?;
     let mut earlier = json.to_geth_with_exact_keys().ok();
     let mut source = GenesisSource::default();
@@ -82,6 +88,12 @@ fn interpret(text: &str, meaning: GenesisAs, name: String) -> Result<Reading, St
         Some(Err(error)) => return Err(error.to_string()),
         None => as_anvil(&json)?,
     };
+    if json.names_op_stack() && !has_family {
+        source.warnings.push(format!(
+            "`{name}` is a genesis file of the OP Stack, but the chain has Ethereum's rules; `--optimism` gives a new \
+             chain deposits and the L1 fee"
+        ));
+    }
     source.name = name;
     Ok(Reading {
         origin,

@@ -1,6 +1,8 @@
 //! Tests the transfer of blocks between chains: `praline export`, `praline import`, `--import-chain`.
 
-use crate::harness::{Cluster, Connection, Program, free_ports, run};
+use crate::harness::{
+    Cluster, Connection, Program, Running, assert_refused, free_ports, network::DEV, run,
+};
 use serde_json::{Value, json};
 use std::{fs, path::Path};
 
@@ -121,4 +123,44 @@ async fn a_cluster_starts_with_the_blocks_of_a_file() {
     let head = from.agree().await["hash"].clone();
     assert_eq!(heads(port, 3).await, vec![head; 3]);
     program.kill().await;
+}
+
+#[tokio::test]
+async fn an_export_begins_after_a_gap_and_leaves_no_empty_file() {
+    let dir = tempfile::tempdir().unwrap();
+    let dump = json!({"block": {"number": 100}, "best_block_number": 100, "accounts": {}});
+    fs::write(dir.path().join("old.json"), dump.to_string()).unwrap();
+    let mut node = Running::start(dir.path(), 1, &["--ephemeral", "--load-state=old.json"]).await;
+    node.ask("anvil_mine", json!([3])).await;
+    let url = format!("http://127.0.0.1:{}", node.port);
+    let export = ["export", "chain.rlp", "--url", &url];
+    let ended = run(dir.path(), export.iter().chain(&["--first=7"])).await;
+    assert_refused(&ended, 1, &["block 7", "no file was written"]);
+    assert!(!dir.path().join("chain.rlp").exists());
+    let ended = run(dir.path(), export).await;
+    let warning = "lacks block 99, so the export begins with block 100";
+    assert!(ended.stderr.contains(warning), "{}", ended.stderr);
+    let mut blocks = Vec::new();
+    for number in 100..=103 {
+        let raw = node.ask("debug_getRawBlock", json!([format!("{number:#x}")]));
+        blocks.extend(alloy::hex::decode(raw.await.as_str().unwrap()).unwrap());
+    }
+    assert_eq!(fs::read(dir.path().join("chain.rlp")).unwrap(), blocks);
+}
+
+#[tokio::test]
+async fn export_and_import_explain_a_transaction_above_the_cap() {
+    let dir = tempfile::tempdir().unwrap();
+    let flags = ["--ephemeral", "--hardfork=osaka", "--timestamp=1000"];
+    let mut node = Running::start(dir.path(), 1, &flags).await;
+    let large = json!([{"from": DEV[0], "to": DEV[1], "gas": "0x1000001"}]);
+    node.ask("eth_sendTransaction", large).await;
+    let url = format!("http://127.0.0.1:{}", node.port);
+    let ended = run(dir.path(), ["export", "chain.rlp", "--url", &url]).await;
+    let warning = "block 1 has a transaction with more than 16777216 gas";
+    assert!(ended.stderr.contains(warning), "{}", ended.stderr);
+    let other = Running::start(dir.path(), 1, &flags).await;
+    let url = format!("http://127.0.0.1:{}", other.port);
+    let ended = run(dir.path(), ["import", "chain.rlp", "--url", &url]).await;
+    assert_refused(&ended, 1, &["16777217 gas", "EIP-7825", "--dump-state"]);
 }

@@ -26,7 +26,11 @@ fn the_flag_the_imitated_node_and_the_file_decide_the_meaning() {
     let berlin = file(json!({"chainId": 5, "berlinBlock": 0}));
     let clique = file(json!({"chainId": 5, "berlinBlock": 0, "clique": {}}));
     let (auto, like) = (("chain.genesis_as", "auto"), ("server.like", "anvil"));
+    let op = file(json!({"chainId": 5, "optimism": {"eip1559Elasticity": 6}}));
+    let family = ("chain.network", "optimism");
     for (file, keys, fork, warning) in [
+        (&op, vec![auto], Hardfork::LATEST, Some("`--optimism`")),
+        (&op, vec![auto, family], Hardfork::LATEST, None),
         (&plain, vec![auto], Hardfork::LATEST, None),
         (&plain, vec![like], Hardfork::Frontier, Some("no ether")),
         (&berlin, vec![auto], Hardfork::Berlin, Some("no ether")),
