@@ -21,7 +21,7 @@ use alloy::primitives::{B256, hex};
 use praline_replica::backup::{BackupError, BackupHasher, FILE_BEGINNING, Manifest};
 use serde_json::json;
 use std::{
-    fs::File,
+    fs::{self, File},
     io::{self, Read as _, Write as _},
     path::{Path, PathBuf},
     time::Duration,
@@ -121,6 +121,16 @@ pub(super) fn print_summary(
 
 /// Fetches the backup, and returns its file and its hash.
 async fn fetch(flags: &BackupFlags, printer: &Printer) -> Result<(PathBuf, B256), TransferError> {
+    if flags
+        .path
+        .to_string_lossy()
+        .ends_with(std::path::is_separator)
+    {
+        fs::create_dir_all(&flags.path).map_err(|source| TransferError::File {
+            path: flags.path.clone(),
+            source,
+        })?;
+    }
     let is_dir = flags.path.is_dir();
     if flags.path.exists() && !is_dir {
         return Err(TransferError::Exists(flags.path.clone()));

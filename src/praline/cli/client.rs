@@ -282,8 +282,8 @@ pub(super) async fn download(url: &str, page: &str) -> Result<Response, CallErro
     }
     let text = body(response, ERROR_BODY_BYTES_MAX).await;
     let text = hide(String::from_utf8_lossy(&text.unwrap_or_default()).trim());
-    // A proxy responds with a page.
-    if text.is_empty() || text.starts_with('<') {
+    // A proxy responds with a page, and the check of a token with JSON-RPC.
+    if text.is_empty() || text.starts_with(['<', '{']) {
         return Err(CallError::of_status(status));
     }
     Err(CallError::Refused {

@@ -45,6 +45,14 @@ pub(super) fn run(flags: CompactFlags, printer: &Printer) -> Result<(), CliError
             format!("Compacted `{}` from {before} to {after}", dir.display())
         };
         printer.print(Target::Stdout, text);
+        if let Some(free) = sizes.low_room {
+            printer.warning(&format!(
+                "only {} of disk space are left at `{}`. A start first stores the log's newest entries in the chain; \
+                 if it fails for lack of space, free some, or move the directory to a larger disk",
+                mebibytes(free),
+                dir.display()
+            ));
+        }
     }
     Ok(())
 }

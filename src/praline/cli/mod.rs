@@ -29,6 +29,7 @@ mod member;
 mod project;
 mod publish;
 mod replay;
+mod shutdown;
 mod sim;
 mod snapshot;
 mod start;
@@ -125,6 +126,7 @@ impl CliError {
 /// Runs the program.
 pub fn main() -> ExitCode {
     praline_chain::state::limit_hash_cache();
+    shutdown::hide_cancellations();
     let words = like::arguments();
     if let Some(version) = like::version(&words) {
         let written = writeln!(io::stdout(), "{version}");

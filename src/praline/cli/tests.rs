@@ -472,6 +472,9 @@ fn host_names_are_checked_where_only_this_machine_can_connect() {
     assert!(takes(&["--allowed-hosts", "*"], "x.example"));
     let named = ["--host", "0.0.0.0", "--allowed-hosts", "a.example"];
     assert!(takes(&named, "a.example") && !takes(&named, "x.example"));
+    for url in ["https://a.example", "http://a.example:80/t", "a.example:80"] {
+        assert!(takes(&["--allowed-hosts", url], "a.example"), "{url}");
+    }
 }
 
 #[test]

@@ -73,6 +73,12 @@ impl Alarm {
     }
 }
 
+/// Returns the free bytes beside a directory, if they are few.
+pub(super) fn low_room(dir: &Path) -> Option<u64> {
+    let usage = measure(dir);
+    usage.free_bytes.filter(|_| usage.is_low)
+}
+
 fn measure(dir: &Path) -> DiskUsage {
     let room = room(dir);
     let is_low = room.is_some_and(|(free, all)| free < LOW_BYTES.min(all / LOW_PART));

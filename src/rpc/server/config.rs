@@ -1,5 +1,6 @@
 //! Defines the settings of a server, and the config section `[server]`. Each setting is a field.
 
+use super::http::client::host_name;
 use crate::{
     context::{
         access::Anonymous,
@@ -236,7 +237,11 @@ impl ServerConfig {
             return Allowed::Any;
         }
         let usual = LOCAL_NAMES.map(str::to_owned).into_iter();
-        let named = named.unwrap_or_default().iter().cloned();
+        // Users paste the URL of their proxy.
+        let named = named.unwrap_or_default().iter().map(|name| {
+            let host = name.split_once("://").map_or(&**name, |(_, rest)| rest);
+            host_name(host.split('/').next().unwrap_or(host)).to_owned()
+        });
         Allowed::Only(usual.chain(own).chain(named).collect())
     }
 

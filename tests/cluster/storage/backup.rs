@@ -47,6 +47,14 @@ fn backups(dir: &Path) -> Vec<PathBuf> {
 }
 
 #[tokio::test]
+async fn a_path_with_a_final_slash_is_a_directory_that_is_made() {
+    let (cluster, dir) = (Cluster::three().await, tempfile::tempdir().unwrap());
+    let ended = backup(&cluster, 0, dir.path(), "daily/backups/").await;
+    assert_eq!(ended.status.code(), Some(0), "{}", ended.stderr);
+    assert_eq!(backups(&dir.path().join("daily/backups")).len(), 1);
+}
+
+#[tokio::test]
 async fn all_nodes_give_the_same_file_and_a_cluster_restored_from_it_responds_the_same() {
     let mut cluster = Cluster::three().await;
     half_forgotten(&mut cluster).await;

@@ -25,7 +25,7 @@ pub(in crate::cli) struct VerifyFlags {
 
 #[derive(Debug, Args)]
 pub(in crate::cli) struct BackupFlags {
-    /// The file to write; in a directory it is named by its hash
+    /// The file to write; in a directory, which a final slash creates, it is named by its hash
     #[arg(value_name = "FILE|DIR", default_value = ".")]
     pub(in crate::cli) path: PathBuf,
     #[command(flatten)]

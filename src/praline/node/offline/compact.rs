@@ -58,6 +58,8 @@ pub(crate) enum CompactError {
 pub(crate) struct Compacted {
     pub(crate) before: u64,
     pub(crate) after: u64,
+    /// The free space that is left, if it is low.
+    pub(crate) low_room: Option<u64>,
 }
 
 fn data(error: impl Into<ReplayError>) -> CompactError {
@@ -83,6 +85,7 @@ pub(crate) fn compact(dir: &Path, node: StoppedNode) -> Result<Compacted, Compac
     Ok(Compacted {
         before,
         after: disk_bytes(dir),
+        low_room: crate::node::disk::low_room(dir),
     })
 }
 

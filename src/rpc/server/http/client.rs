@@ -76,7 +76,7 @@ pub(crate) fn caller(
 fn server_url(headers: &HeaderMap) -> Option<Arc<str>> {
     let host = headers.get(header::HOST)?.to_str().ok()?;
     let scheme = if is_secure(headers) { "https" } else { "http" };
-    Some(format!("{scheme}://{host}").into())
+    Some([scheme, "://", host].concat().into())
 }
 
 /// Returns whether a proxy says that its client used TLS. Of several proxies, the first one has met the client.
@@ -237,7 +237,7 @@ pub(super) fn may_be_rebound(headers: &HeaderMap, origins: &Allowed, hosts: &All
 }
 
 /// Returns the name in `name:port` or `[address]:port`.
-pub(super) fn host_name(host: &str) -> &str {
+pub(crate) fn host_name(host: &str) -> &str {
     if let Some(rest) = host.strip_prefix('[') {
         return rest.split(']').next().unwrap_or(rest);
     }
