@@ -10,7 +10,9 @@ use super::{
     attic::is_in_attic,
     encoding::{Changed, corrupt, decode_account, decode_block, encode_place},
     flush::{put_blobs, put_block},
-    snapshot::{ArchiveSnapshot, Chunks, entries as entries_of_chunks, is_checkpoint},
+    snapshot::{
+        ArchiveSnapshot, Chunks, entries as entries_of_chunks, is_checkpoint, is_of_requests,
+    },
     store::{Batch, Entries, Entry, StoreError, StoreSnapshot, Table},
 };
 use crate::fork::facts::Facts;
@@ -57,7 +59,17 @@ pub(super) fn entries(
 
 impl ArchiveSnapshot {
     /// Returns the chunks of the canonical snapshot, which is equal on every node with the same chain. `checkpoint`
-    /// replaces the stored one, which contains values of this node.
+    /// must have the [whole](Self::whole_checkpoint) chain, and replaces the stored one, which has values of this node.
+    pub fn backup_chunks(
+        &self,
+        checkpoint: Vec<u8>,
+    ) -> io::Result<Box<dyn Iterator<Item = io::Result<Vec<u8>>> + Send>> {
+        let entries = entries(&*self.source, checkpoint).map_err(io::Error::other)?;
+        let entries = entries.filter(|entry| !is_of_requests(entry));
+        Ok(Box::new(Chunks::new(Box::new(entries))))
+    }
+
+    /// Does the same for any checkpoint, and so keeps this node's entries of requests.
     pub fn canonical_chunks(
         &self,
         checkpoint: Vec<u8>,

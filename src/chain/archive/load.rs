@@ -18,7 +18,7 @@ use std::{ops::Bound, sync::Arc};
 const ALL: KeyRange<'static> = (Bound::Unbounded, Bound::Unbounded);
 
 /// A key and its value.
-type Part = (Vec<u8>, Vec<u8>);
+pub(super) type Part = (Vec<u8>, Vec<u8>);
 
 impl Archive {
     /// Returns the state and the checkpoint of the last flush, if there was one, and checks the state's root.

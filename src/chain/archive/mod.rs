@@ -44,6 +44,7 @@ pub use horizon::{Horizon, Pruned, Retention};
 pub use memory::MemoryStore;
 pub use remembered::{CodeWatcher, ContractsChange, REMEMBERED_BYTES_MAX, RememberedSize};
 pub use snapshot::ArchiveSnapshot;
+pub(crate) use snapshot::REQUESTS;
 pub use store::{
     Batch, Entries, Entry, KeyRange, Order, Removal, Store, StoreError, StoreSnapshot, Table, Visit,
 };

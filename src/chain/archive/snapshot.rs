@@ -6,9 +6,10 @@
 use super::{
     attic::is_in_attic,
     encoding::meta,
-    store::{Entries, Entry, StoreError, StoreSnapshot, Table},
+    load::Part,
+    store::{Entries, Entry, KeyRange, Order, StoreError, StoreSnapshot, Table},
 };
-use std::{io, sync::Arc};
+use std::{io, mem, ops::ControlFlow, sync::Arc};
 
 /// The largest size of a chunk in bytes.
 const MAX_CHUNK_BYTES: usize = 1 << 20;
@@ -21,6 +22,8 @@ const END: u8 = 0xff;
 const ENTRY_HEADER_BYTES: usize = 1 + 2 + 4;
 /// The largest length of a value, which bounds the memory that a damaged length can allocate.
 const MAX_VALUE_BYTES: usize = 1 << 30;
+/// The start of the keys in `Meta` under which a chain stores the outcomes of requests and the pushed values.
+pub(crate) const REQUESTS: &[u8] = b"requests/";
 
 /// A snapshot of a whole store.
 #[derive(Clone, Debug)]
@@ -40,6 +43,34 @@ impl ArchiveSnapshot {
         Ok(Box::new(Chunks::new(Box::new(entries))))
     }
 
+    /// Returns the chunks for another member. `checkpoint` must have the [whole](Self::whole_checkpoint) chain, and
+    /// replaces the stored one with its outcomes of requests and its pushed values.
+    pub fn peer_chunks(
+        &self,
+        mut checkpoint: Vec<u8>,
+    ) -> io::Result<Box<dyn Iterator<Item = io::Result<Vec<u8>>> + Send>> {
+        let entries = self.source.entries().map_err(io::Error::other)?;
+        let entries = entries.filter(|entry| !is_in_attic(entry) && !is_of_requests(entry));
+        let entries = entries.map(move |entry| match entry {
+            Ok((table, key, _)) if is_checkpoint(table, &key) => {
+                Ok((table, key, mem::take(&mut checkpoint)))
+            }
+            entry => entry,
+        });
+        Ok(Box::new(Chunks::new(Box::new(entries))))
+    }
+
+    /// Returns the keys and values in a range that [`super::Checkpoint::write_parts`] has stored.
+    pub(crate) fn checkpoint_parts(&self, range: KeyRange<'_>) -> Result<Vec<Part>, StoreError> {
+        let mut parts = Vec::new();
+        let mut visit = |key: &[u8], value: &[u8]| {
+            parts.push((key.to_vec(), value.to_vec()));
+            ControlFlow::Continue(())
+        };
+        (self.source).scan(Table::Meta, range, Order::Ascending, &mut visit)?;
+        Ok(parts)
+    }
+
     /// Returns the snapshot's checkpoint; `None` if the store was empty.
     pub fn checkpoint(&self) -> Result<Option<Vec<u8>>, StoreError> {
         self.source.get(Table::Meta, meta::CHECKPOINT)
@@ -49,6 +80,11 @@ impl ArchiveSnapshot {
 /// Returns whether an entry is the checkpoint.
 pub(super) fn is_checkpoint(table: Table, key: &[u8]) -> bool {
     table == Table::Meta && key == meta::CHECKPOINT
+}
+
+/// Returns whether an entry is below [`REQUESTS`].
+pub(super) fn is_of_requests(entry: &Result<Entry, StoreError>) -> bool {
+    matches!(entry, Ok((Table::Meta, key, _)) if key.starts_with(REQUESTS))
 }
 
 /// The chunks of a stream.
@@ -98,7 +134,7 @@ impl Iterator for Chunks {
             return None;
         }
         let rest = self.waiting.split_off(self.waiting.len().min(CONTENT));
-        let content = std::mem::replace(&mut self.waiting, rest);
+        let content = mem::replace(&mut self.waiting, rest);
         let mut chunk = Vec::with_capacity(CHECKSUM_BYTES + content.len());
         chunk.extend_from_slice(&crc32fast::hash(&content).to_be_bytes());
         chunk.extend_from_slice(&content);

@@ -438,7 +438,7 @@ impl Chain {
             value: value.to_owned(),
             entry: self.last_entry,
         };
-        self.kv_entries.insert(key.to_owned(), entry);
+        self.kv_entries.insert(key.to_owned(), entry, self.version);
         Outcome::KvPut {
             index: self.last_entry.index,
         }

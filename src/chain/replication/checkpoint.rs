@@ -1,6 +1,9 @@
 //! Encodes a chain without its state and blocks, which the archive stores.
 
+mod requests;
 mod snapshots;
+#[cfg(test)]
+mod testing;
 
 use super::{
     appendix::{Appendix, identity::Instance},
@@ -40,7 +43,9 @@ const FORMAT: u8 = 3;
 const FORK_FORMAT: u8 = 4;
 /// What is added to either format if the snapshots are [stored apart](snapshots).
 const SEPARATE_SNAPSHOTS: u8 = 2;
-const LAST_FORMAT: u8 = FORK_FORMAT + SEPARATE_SNAPSHOTS;
+/// What is added if the outcomes of requests and the pushed values are [stored apart](requests).
+const SEPARATE_REQUESTS: u8 = 4;
+const LAST_FORMAT: u8 = FORK_FORMAT + SEPARATE_SNAPSHOTS + SEPARATE_REQUESTS;
 
 /// A stored chain that cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -97,6 +102,9 @@ struct WireChain {
     /// Whether `snapshots` is empty because they are stored apart. A part of the format's number.
     #[serde(skip)]
     lacks_snapshots: bool,
+    /// The same for `sessions` and `kv_entries`.
+    #[serde(skip)]
+    lacks_requests: bool,
 }
 
 impl WireChain {
@@ -160,10 +168,12 @@ impl Checkpoint for Chain {
     }
 
     fn encode_without_parts(&self) -> Vec<u8> {
-        self.encode_checkpoint(self.appendix.separate_snapshots)
+        self.encode_checkpoint(true)
     }
 
     fn write_parts(&self, store: &dyn Store, batch: &mut Batch) -> Result<(), StoreError> {
+        let requests = (&self.stored_sessions(), &self.kv_entries);
+        requests::write(requests, self.version, store, batch)?;
         if !self.appendix.separate_snapshots {
             return Ok(());
         }
@@ -176,7 +186,16 @@ impl Checkpoint for Chain {
 }
 
 impl Chain {
-    fn encode_checkpoint(&self, lacks_snapshots: bool) -> Vec<u8> {
+    fn stored_sessions(&self) -> Sessions {
+        if failpoint::is_enabled(Failpoint::CheckpointWithoutRequests) {
+            return Sessions::default();
+        }
+        self.sessions.clone()
+    }
+
+    fn encode_checkpoint(&self, lacks_parts: bool) -> Vec<u8> {
+        let lacks_snapshots = lacks_parts && self.appendix.separate_snapshots;
+        let values = self.kv_entries.iter().take_while(|_| !lacks_parts);
         let snapshots = self.snapshots.live.iter().take_while(|_| !lacks_snapshots);
         let wire = WireChain {
             genesis: self.genesis_hash,
@@ -188,14 +207,12 @@ impl Chain {
                 .map(|(id, snapshot)| (*id, wire(snapshot)))
                 .collect(),
             next_snapshot: self.snapshots.next_id,
-            sessions: if failpoint::is_enabled(Failpoint::CheckpointWithoutRequests) {
+            sessions: if lacks_parts {
                 Vec::new()
             } else {
-                self.sessions.to_list()
+                self.stored_sessions().to_list()
             },
-            kv_entries: self
-                .kv_entries
-                .iter()
+            kv_entries: values
                 .map(|(key, entry)| (key.clone(), entry.clone()))
                 .collect(),
             version: self.version,
@@ -205,6 +222,7 @@ impl Chain {
             tokens: self.tokens.clone(),
             appendix: self.appendix.clone(),
             lacks_snapshots,
+            lacks_requests: lacks_parts,
         };
         // Writing into memory cannot fail. An empty checkpoint would be rejected at the next start.
         encode(&wire, self.fork.as_ref().map(|fork| &fork.base)).unwrap_or_default()
@@ -266,15 +284,16 @@ impl Appendix {
 }
 
 impl Sessions {
-    /// Decodes the sessions of a checkpoint.
+    /// Decodes the sessions of a [whole](crate::archive::ArchiveSnapshot::whole_checkpoint) checkpoint.
     pub fn read(checkpoint: &[u8]) -> Result<Self, CheckpointError> {
         Ok(Self::from_list(decode(checkpoint)?.0.sessions))
     }
 }
 
 fn encode(wire: &WireChain, fork: Option<&Arc<ForkBase>>) -> Result<Vec<u8>, postcard::Error> {
-    let format =
-        fork.map_or(FORMAT, |_| FORK_FORMAT) + u8::from(wire.lacks_snapshots) * SEPARATE_SNAPSHOTS;
+    let format = fork.map_or(FORMAT, |_| FORK_FORMAT)
+        + u8::from(wire.lacks_snapshots) * SEPARATE_SNAPSHOTS
+        + u8::from(wire.lacks_requests) * SEPARATE_REQUESTS;
     let mut bytes = postcard::to_extend(wire, vec![format])?;
     if let Some(base) = fork {
         bytes = postcard::to_extend(base, bytes)?;
@@ -307,8 +326,9 @@ fn decode(checkpoint: &[u8]) -> Result<(WireChain, Option<Arc<ForkBase>>), Check
         return Err(CheckpointError::Format(*format));
     }
     let (mut wire, rest) = postcard::take_from_bytes::<WireChain>(rest).map_err(malformed)?;
-    wire.lacks_snapshots = *format > FORK_FORMAT;
-    let (fork, rest) = if [FORK_FORMAT, FORK_FORMAT + SEPARATE_SNAPSHOTS].contains(format) {
+    let has = |addition: u8| (format - FORMAT) & addition != 0;
+    (wire.lacks_snapshots, wire.lacks_requests) = (has(SEPARATE_SNAPSHOTS), has(SEPARATE_REQUESTS));
+    let (fork, rest) = if has(FORK_FORMAT - FORMAT) {
         let (base, rest) = postcard::take_from_bytes(rest).map_err(malformed)?;
         (Some(base), rest)
     } else {
@@ -369,6 +389,12 @@ impl Chain {
         let horizon = wire.appendix.horizon.as_ref();
         let kept = (wire.version, horizon.map_or(0, |kept| kept.state_block));
         let live = snapshots::restore(decoded, &state, kept, origin, percent)?;
+        let (sessions, values) = if wire.lacks_requests {
+            let requests = requests::read(archive, wire.version)?;
+            (Sessions::with_ages(requests.outcomes), requests.values)
+        } else {
+            (Sessions::from_list(wire.sessions), wire.kv_entries)
+        };
         let chain = Self {
             genesis_hash: configured,
             head: head(&wire.head, base.as_deref())?,
@@ -377,10 +403,10 @@ impl Chain {
             state,
             settings: wire.settings,
             snapshots: Snapshots::new(live, wire.next_snapshot),
-            sessions: Sessions::from_list(wire.sessions),
+            sessions,
             tokens: wire.tokens,
             appendix: wire.appendix,
-            kv_entries: wire.kv_entries.into_iter().collect(),
+            kv_entries: values.into_iter().collect(),
             version: wire.version,
             position: wire.position,
             last_entry: wire.last_entry,

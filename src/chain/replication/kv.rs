@@ -8,27 +8,31 @@ pub const KV_ENTRIES_MAX: usize = 65_536;
 /// The largest sum of key and value, in bytes.
 pub const KV_ENTRY_BYTES_MAX: usize = 1 << 20;
 
-/// The largest sum of all keys and values, in bytes. Each checkpoint has all of them.
+/// The largest sum of all keys and values, in bytes. Each member has them in memory.
 pub const KV_BYTES_MAX: usize = 128 << 20;
 
 /// The values of a chain, by key.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct KvEntries {
-    entries: imbl::OrdMap<String, KvEntry>,
+    /// Each value with the version of the chain that wrote it; 0 if it was restored.
+    entries: imbl::OrdMap<String, (u64, KvEntry)>,
+    /// The highest of these versions.
+    version: u64,
     /// The sum of all keys and values.
     bytes: usize,
 }
 
 impl KvEntries {
     pub(crate) fn get(&self, key: &str) -> Option<&KvEntry> {
-        self.entries.get(key)
+        self.entries.get(key).map(|(_, entry)| entry)
     }
 
-    pub(crate) fn insert(&mut self, key: String, entry: KvEntry) {
+    pub(crate) fn insert(&mut self, key: String, entry: KvEntry, version: u64) {
         let size = key.len() + entry.value.len();
         let old = self.get(&key).map(|old| key.len() + old.value.len());
         self.bytes = self.bytes + size - old.unwrap_or_default();
-        self.entries.insert(key, entry);
+        self.entries.insert(key, (version, entry));
+        self.version = version;
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -40,7 +44,18 @@ impl KvEntries {
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = (&String, &KvEntry)> {
-        self.entries.iter()
+        self.written_after(None)
+    }
+
+    /// Returns the values that are newer than a version of the chain; all of them for `None`.
+    pub(crate) fn written_after(
+        &self,
+        version: Option<u64>,
+    ) -> impl Iterator<Item = (&String, &KvEntry)> {
+        let has_newer = Some(self.version) > version;
+        let entries = self.entries.iter().take_while(move |_| has_newer);
+        entries
+            .filter_map(move |(key, (own, entry))| (Some(*own) > version).then_some((key, entry)))
     }
 }
 
@@ -48,7 +63,7 @@ impl FromIterator<(String, KvEntry)> for KvEntries {
     fn from_iter<I: IntoIterator<Item = (String, KvEntry)>>(entries: I) -> Self {
         let mut all = Self::default();
         for (key, entry) in entries {
-            all.insert(key, entry);
+            all.insert(key, entry, 0);
         }
         all
     }

@@ -6,6 +6,7 @@
 use crate::command::Outcome;
 use praline_types::RequestId;
 use serde::{Deserialize, Serialize};
+use std::ops::RangeInclusive;
 
 /// The number of requests whose outcomes are kept.
 pub const SESSIONS_MAX: usize = 65_536;
@@ -107,6 +108,28 @@ impl Sessions {
         list.into_iter()
             .map(|(request, (_, session))| (*request, session.clone()))
             .collect()
+    }
+
+    /// Returns the ages of all outcomes, ascending. Each call of [`Sessions::put`] gives out a new one.
+    pub(super) fn ages(&self) -> impl DoubleEndedIterator<Item = u64> {
+        self.by_age.keys().copied()
+    }
+
+    /// Returns the outcomes of some ages, each with its age and its request.
+    pub(super) fn of_ages(&self, ages: RangeInclusive<u64>) -> Vec<(u64, RequestId, &Session)> {
+        let requests = self.by_age.range(ages);
+        let outcomes = requests.filter_map(|(age, id)| Some((*age, *id, self.get(id)?)));
+        outcomes.collect()
+    }
+
+    /// Builds the sessions from outcomes with their ages, oldest first.
+    pub(super) fn with_ages(outcomes: Vec<(u64, RequestId, Session)>) -> Self {
+        let mut sessions = Self::default();
+        for (age, request, session) in outcomes {
+            sessions.next_age = age;
+            sessions.put(request, session);
+        }
+        sessions
     }
 
     /// Builds the sessions from the result of [`Sessions::to_list`].

@@ -141,7 +141,7 @@ pub fn backup_of_cluster(
         rules: public_rules(spec),
     };
     let manifest = serde_json::to_vec(&manifest).map_err(malformed)?;
-    let mut chain = without_plain_keys(&stored.chain)?;
+    let mut chain = without_plain_keys(&snapshot.whole_checkpoint(&stored.chain)?)?;
     if let Some(cluster) = cluster {
         chain = Instance::carry(&chain, cluster)?;
     }
@@ -150,7 +150,7 @@ pub fn backup_of_cluster(
     } else {
         MAGIC
     };
-    let chunks = snapshot.canonical_chunks(WireStored::portable(position, chain))?;
+    let chunks = snapshot.backup_chunks(WireStored::portable(position, chain))?;
     Ok(sealed(*magic, manifest, chunks))
 }
 

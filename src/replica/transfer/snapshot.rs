@@ -10,6 +10,7 @@ use praline_consensus::{AppliedState, SnapshotSource};
 use praline_types::{
     LogPosition,
     failpoint::{self, Failpoint},
+    task::block_in_place,
 };
 use serde::{Deserialize, Serialize};
 use std::{io, sync::Arc};
@@ -173,6 +174,15 @@ struct PeerSnapshot(ArchiveSnapshot);
 
 impl SnapshotSource for PeerSnapshot {
     fn chunks(&self) -> io::Result<Box<dyn Iterator<Item = io::Result<Vec<u8>>> + Send>> {
-        self.0.chunks()
+        let Some(stored) = self.0.checkpoint().map_err(io::Error::other)? else {
+            return self.0.chunks();
+        };
+        let (mut wire, trailer) =
+            postcard::take_from_bytes::<WireStored>(&stored).map_err(io::Error::other)?;
+        let whole = block_in_place(|| self.0.whole_checkpoint(&wire.chain));
+        wire.chain = whole.map_err(io::Error::other)?.into();
+        let mut checkpoint = postcard::to_stdvec(&wire).map_err(io::Error::other)?;
+        checkpoint.extend_from_slice(trailer);
+        self.0.peer_chunks(checkpoint)
     }
 }

@@ -1,4 +1,7 @@
-use super::*;
+use super::{
+    super::testing::{error_without, written_bytes},
+    *,
+};
 use crate::{
     Chain,
     archive::Checkpoint,
@@ -13,14 +16,6 @@ fn separate() -> TestNode {
     let mut node = TestNode::new(spec(Hardfork::LATEST));
     node.extend(Extension::SeparateSnapshots);
     node
-}
-
-/// Returns the bytes that a flush of the chain writes, apart from blocks and state.
-fn written_bytes(node: &TestNode) -> usize {
-    let mut batch = Batch::default();
-    node.chain.write_parts(&*node.store, &mut batch).unwrap();
-    let values = batch.changes(Table::Meta).filter_map(|(_, value)| value);
-    values.map(<[u8]>::len).sum::<usize>() + node.chain.encode_without_parts().len()
 }
 
 fn ids(chain: &Chain) -> Vec<u64> {
@@ -55,14 +50,8 @@ fn a_missing_snapshot_is_an_error() {
         for _ in 0..3 {
             node.cheat(Cheat::Snapshot);
         }
-        node.archive.flush().unwrap();
-        let mut batch = Batch::default();
-        batch.delete(Table::Meta, &lost);
-        node.store.write(&batch).unwrap();
-        let (state, checkpoint) = node.archive.load().unwrap().unwrap();
-        let spec = node.chain.spec().clone();
-        let error = Chain::restore(spec, &checkpoint, state, &node.archive).unwrap_err();
-        assert!(error.to_string().contains("snapshot"), "{error}");
+        let error = error_without(&node, &lost);
+        assert!(error.contains("snapshot"), "{error}");
     }
 }
 
