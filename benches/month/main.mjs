@@ -4,6 +4,7 @@
 //
 // Three processes keep a day of history, and build each block. A day has transactions, reverts, snapshots that are dropped a day
 // later, branches that are forgotten, and a `kill -9` under load; the members take turns. Figures are those of the largest member.
+// A machine's speed drifts, so the floors of times compare the old chain with a young one at the end, by turns.
 //
 // `--short` is a test of some seconds. It judges bytes on disk and counts, and only prints times and memory.
 
@@ -25,15 +26,19 @@ const IDLE_INTERVAL_MS = 20;
 const RING_BLOCKS = 8191;
 /** The transfers around a kill. */
 const RACING = 10;
+/** The turns of the old and the young chain. */
+const TURNS = 15;
 /** The time in which a node writes its chain's file, with a margin. */
 const FLUSH_MS = 1200;
+/** The memory after which anvil is stopped, MiB. It grows with each day, and would exhaust the machine's. */
+const ANVIL_MIB_MAX = 1536;
 
 const text = /** @type {const} */ ({ type: 'string' });
 const flag = /** @type {const} */ ({ type: 'boolean' });
 const { values } = parseArgs({ options: { days: text, blocks: text, 'idle-seconds': text, 'no-anvil': flag, short: flag } });
 const form = values.short
-  ? { days: 6, blocks: 600, idleSeconds: 13, parts: 3, transfers: 5, restarts: 1 }
-  : { days: 30, blocks: 86_400, idleSeconds: 120, parts: 24, transfers: 201, restarts: 5 };
+  ? { days: 6, blocks: 600, idleSeconds: 13, parts: 3, transfers: 5 }
+  : { days: 30, blocks: 86_400, idleSeconds: 120, parts: 24, transfers: 201 };
 const days = Number(values.days ?? form.days);
 const blocks = Number(values.blocks ?? form.blocks);
 const idleSeconds = Number(values['idle-seconds'] ?? form.idleSeconds);
@@ -80,7 +85,7 @@ async function anvilMemory() {
   /** @type {number[]} */
   const memory = [];
   await team.begin(anvil);
-  while (memory.length < days) {
+  while (memory.length < days && (memory.at(-1) ?? 0) < ANVIL_MIB_MAX) {
     for (let part = 0; part < form.parts; part += 1) await team.work(anvil, Math.floor(blocks / form.parts));
     await medianOf(form.transfers, () => team.pay(anvil));
     memory.push(mib(anvil.memoryBytes()));
@@ -108,9 +113,8 @@ async function live(members, team, day) {
   const largest = (/** @type {(member: Server) => number} */ figure) => Math.max(...members.map(figure));
   const memory = mib(largest((member) => member.memoryBytes()));
   const transfer = await medianOf(form.transfers, () => team.pay(survivor));
-  const restarts = day === BASE_DAY || day === days ? form.restarts : 1;
-  const restart = await medianOf(restarts, () => crash(team, victim, survivor));
-  const lost = await team.lost(members, RACING * restarts);
+  const restart = await crash(team, victim, survivor);
+  const lost = await team.lost(members, RACING);
   const isPruned = async () => {
     const status = await survivor.call('cluster_status');
     return status.head.number - status.firstBlock < RATIO_MAX * blocks;
@@ -130,13 +134,37 @@ async function live(members, team, day) {
   };
 }
 
-/** @param {number[]} anvil Its memory on each day, if it was measured. */
-async function month(anvil) {
+async function found() {
   // What is bounded must reach its bound before the base day, also if a day is short: the log, which has an entry for each
   // block, and the state, to which each block adds slots from Cancun on.
   const hardfork = blocks < RING_BLOCKS ? 'shanghai' : 'latest';
   const [members, team] = [await startCluster(blocks, Math.min(16_000, Math.floor(blocks / 5)), hardfork), new Team()];
   await team.begin(members[0]);
+  return { members, team };
+}
+
+/**
+ * Returns the median times of a restart and of a transfer, on a chain of the base day's age and on an old one.
+ * @param {{members: Server[], team: Team}} old
+ */
+async function besideYoung(old) {
+  const young = await found();
+  for (let day = 1; day <= BASE_DAY; day += 1) await live(young.members, young.team, day);
+  const chains = [young, old].map((chain) => ({ ...chain, restarts: /** @type {number[]} */ ([]), transfers: /** @type {number[]} */ ([]) }));
+  for (let turn = 0; turn < TURNS; turn += 1) {
+    for (const { members, team, restarts, transfers } of chains) {
+      const [victim, survivor] = [members[turn % 3], members[(turn + 1) % 3]];
+      transfers.push(await medianOf(form.transfers, () => team.pay(survivor)));
+      restarts.push(await crash(team, victim, survivor));
+    }
+  }
+  await Promise.all(young.members.map((member) => member.kill()));
+  return chains.map(({ restarts, transfers }) => ({ restart: median(restarts), transfer: median(transfers) }));
+}
+
+/** @param {number[]} anvil Its memory on each day, if it was measured. */
+async function month(anvil) {
+  const { members, team } = await found();
   row(['day', 'disk, MiB', 'of it `chain.redb`', 'kept blocks', 'memory, MiB', "anvil's", 'restart, ms', 'transfer, ms']);
   row(Array(8).fill('--:'));
   const all = [];
@@ -145,8 +173,10 @@ async function month(anvil) {
     row([day, figures.disk, figures.file, figures.kept, figures.memory, anvil[day - 1] ?? '–', figures.restart, figures.transfer]);
     all.push(figures);
   }
+  const times = values.short ? [] : await besideYoung({ members, team });
+  const lost = all.reduce((sum, day) => sum + day.lost, await team.lost(members, RACING));
   await Promise.all(members.map((member) => member.kill()));
-  return { all, sent: team.sent };
+  return { all, times, lost, sent: team.sent };
 }
 
 /**
@@ -173,22 +203,22 @@ async function growthBeside(branches) {
 const anvil = values.short || values['no-anvil'] ? [] : await anvilMemory();
 const growths = () => Promise.all([growthBeside(0), growthBeside(IDLE_BRANCHES)]);
 // Only the short form may disturb its own times.
-const [{ all, sent }, early] = await Promise.all([month(anvil), values.short ? growths() : undefined]);
+const [{ all, times, lost, sent }, early] = await Promise.all([month(anvil), values.short ? growths() : undefined]);
 const [without, beside] = early ?? (await growths());
 
 const [base, last] = [all[BASE_DAY - 1], all[days - 1]];
 const between = `day ${BASE_DAY} and day ${days}`;
 /** @typedef {[name: string, first: number, second: number, ratioMax?: number]} Floor */
-/** @type {Floor[]} */
-const ofLongDays = [
+/** @type {() => Floor[]} */
+const ofLongDays = () => [
   [`disk on ${between}, MiB`, base.disk, last.disk],
   [`memory on ${between}, MiB`, base.memory, last.memory],
-  [`a restart on ${between}, ms`, base.restart, last.restart],
-  [`a transfer on ${between}, ms`, base.transfer, last.transfer],
+  [`a restart on ${between}, ms`, times[0].restart, times[1].restart],
+  [`a transfer on ${between}, ms`, times[0].transfer, times[1].transfer],
 ];
 /** @type {Floor[]} */
 const floors = [
-  ...(values.short ? [] : ofLongDays),
+  ...(values.short ? [] : ofLongDays()),
   // A short day passes between two rounds of pruning, so the file's size may differ by a day's blocks, and no more.
   [`\`chain.redb\` on day 1, and its daily growth after day ${BASE_DAY}, MiB`, all[0].file, (last.file - base.file) / (days - BASE_DAY), 0.5],
   [`kept blocks on ${between}`, base.kept, last.kept],
@@ -203,12 +233,11 @@ const results = floors.map(([name, first, second, ratioMax = RATIO_MAX]) => {
   row([name, first, second, (second / first).toFixed(2), `${ratioMax}${holds ? '' : ', **missed**'}`]);
   return holds;
 });
-const lost = all.reduce((sum, day) => sum + day.lost, 0);
 row([`lost or doubled, of ${shown(sent)} acknowledged writes`, '', lost, '', lost === 0 ? '0' : '0, **missed**']);
 results.push(lost === 0);
 if (anvil.length > 0) {
-  const better = all.filter((day, index) => day.memory < anvil[index]).length;
-  console.log(`\nThe aim: a member has less memory than anvil on ${better} of ${days} days.`);
+  const better = anvil.filter((memory, index) => all[index].memory < memory).length;
+  console.log(`\nThe aim: a member has less memory than anvil on ${better} of the ${anvil.length} days that anvil ran.`);
 }
 
 const missed = results.filter((holds) => !holds).length;

@@ -126,11 +126,12 @@ export async function startAlone(flags) {
 }
 
 /**
- * Starts anvil with the flags that bound its memory most.
+ * Starts anvil with the flags that bound its memory most. From Cancun on, each block adds slots and makes its next ones slower,
+ * so that a month would take it half a day.
  * @param {number} keptBlocks
  */
 export async function startAnvil(keptBlocks) {
   const [port, data] = [await freePorts(1), mkdtempSync(join(folders, 'anvil-'))];
   const pruning = ['--prune-history', '--transaction-block-keeper', `${keptBlocks}`];
-  return new Server(port, [foundry('anvil'), '--port', `${port}`, '--silent', '--cache-path', data, ...pruning], data).start();
+  return new Server(port, [foundry('anvil'), '--port', `${port}`, '--silent', '--hardfork', 'shanghai', '--cache-path', data, ...pruning], data).start();
 }
