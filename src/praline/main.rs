@@ -1,10 +1,10 @@
 //! The `praline` program; all of it is in the library's `cli`.
 
+mod allocator;
+
 use std::process::ExitCode;
 
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
-
 fn main() -> ExitCode {
+    allocator::release_regularly();
     praline::cli::main()
 }

@@ -9,19 +9,32 @@ const VALUE_BYTES: usize = 80;
 /// The prefix of the keys that `serde_json` reserves. It parses the value of such a key as JSON again, with a fresh
 /// recursion limit.
 const RESERVED_KEY: &[u8] = b"$serde_json::private";
+/// The length whose counts fit into a byte, which lets the compiler vectorize them.
+const CHUNK_BYTES: usize = 224;
 
 /// Returns an upper bound of the memory that JSON text takes as a tree of values; `usize::MAX` if there is no bound.
 /// Untrusted text must be checked against a limit with this before it becomes a `serde_json::Value`.
 #[must_use]
 pub fn parsed_json_bytes(text: &[u8]) -> usize {
-    let bytes = text.iter().enumerate().map(|(at, byte)| match byte {
-        b'{' => OBJECT_BYTES,
-        b'[' => LIST_BYTES,
-        b',' => VALUE_BYTES,
-        b'$' | b'\\' if starts_with_reserved_key(&text[at..]) => usize::MAX,
-        _ => 1,
-    });
-    bytes.fold(0, usize::saturating_add)
+    let mut bytes = text.len();
+    for (start, chunk) in (0..).step_by(CHUNK_BYTES).zip(text.chunks(CHUNK_BYTES)) {
+        let count = |mark: u8| {
+            let marks = chunk.iter().map(|byte| u8::from(*byte == mark));
+            usize::from(marks.fold(0, u8::wrapping_add))
+        };
+        let is_reserved = |at| starts_with_reserved_key(&text[at..]);
+        if count(b'$') + count(b'\\') > 0 && (start..start + chunk.len()).any(is_reserved) {
+            return usize::MAX;
+        }
+        for (mark, size) in [
+            (b'{', OBJECT_BYTES),
+            (b'[', LIST_BYTES),
+            (b',', VALUE_BYTES),
+        ] {
+            bytes = bytes.saturating_add(count(mark) * (size - 1));
+        }
+    }
+    bytes
 }
 
 /// Returns whether the text starts with [`RESERVED_KEY`], of which any character may be escaped.

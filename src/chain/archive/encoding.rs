@@ -159,7 +159,8 @@ pub(super) fn encode_account(account: Option<AccountInfo>) -> Vec<u8> {
         account.balance.to_be_bytes::<32>(),
     );
     let (nonce, balance) = (trimmed(&nonce), trimmed(&balance));
-    let mut out = vec![nonce.len() as u8, balance.len() as u8];
+    let mut out = Vec::with_capacity(2 + size_of::<AccountInfo>());
+    out.extend([nonce.len() as u8, balance.len() as u8]);
     out.extend_from_slice(nonce);
     out.extend_from_slice(balance);
     if account.code_hash != KECCAK256_EMPTY {

@@ -11,16 +11,21 @@ use super::{
     rows::keys_of_version,
     store::{Batch, KeyRange, Store, StoreError, Table},
 };
-use crate::{block::BlockRecord, state::State};
-use alloy::primitives::{Address, B256, U256};
+use crate::{
+    block::BlockRecord,
+    state::{State, Update},
+};
+use alloy::primitives::B256;
 use std::ops::Bound;
 
 /// Returns the changes that bring `store` up to date with `layer`, whose newest chain is `head` with this checkpoint.
+/// `stored`: the state in the store, if it is known.
 pub(super) fn batch(
     layer: &Layer,
     head: &Head,
     checkpoint: Vec<u8>,
     store: &dyn Store,
+    stored: Option<State>,
 ) -> Result<Batch, StoreError> {
     let mut batch = Batch::default();
     let state = &head.state;
@@ -47,15 +52,16 @@ pub(super) fn batch(
         let index = index.to_be_bytes().to_vec();
         batch.put(Table::LogIndexes, &number.to_be_bytes(), index);
     }
+    // A reset may remove millions of keys, which a store does without a list of them.
+    let is_reset = layer.revert.is_some_and(|point| point.version == 0);
+    put_state(state, stored.filter(|_| !is_reset), &mut batch);
     for (address, versions) in &layer.accounts {
-        put_account(state, *address, &mut batch);
         for (version, before) in versions {
             let key = account_history_key(*address, *version);
             batch.put(Table::AccountHistory, &key, encode_account(*before));
         }
     }
     for ((address, slot), versions) in &layer.slots {
-        put_slot(state, *address, *slot, &mut batch);
         for (version, before) in versions {
             let key = slot_history_key(*address, *slot, *version);
             batch.put(Table::SlotHistory, &key, encode_value(*before));
@@ -75,7 +81,6 @@ pub(super) fn batch(
         meta::VERSION,
         head.version.to_be_bytes().to_vec(),
     );
-    batch.put(Table::Meta, meta::STATE_ROOT, state.root().to_vec());
     Ok(batch)
 }
 
@@ -101,21 +106,26 @@ fn put_facts(
     Ok(())
 }
 
-fn put_account(state: &State, address: Address, batch: &mut Batch) {
-    match state.stored_account(address) {
-        Some(account) => batch.put(Table::Accounts, &address[..], encode_account(Some(account))),
-        None => batch.delete(Table::Accounts, &address[..]),
+/// Stores the keys in which a state differs from the stored one, or else replaces that whole.
+fn put_state(state: &State, stored: Option<State>, batch: &mut Batch) {
+    batch.put(Table::Meta, meta::STATE_ROOT, state.root().to_vec());
+    if stored.is_none() {
+        for table in [Table::Accounts, Table::Slots] {
+            batch.remove_above(table, &[], |_, _| Ok(Vec::new()));
+        }
     }
-}
-
-fn put_slot(state: &State, address: Address, slot: U256, batch: &mut Batch) {
-    let key = slot_key(address, slot);
-    let value = state.stored_slot(address, slot);
-    if value.is_zero() {
-        batch.delete(Table::Slots, &key);
-    } else {
-        batch.put(Table::Slots, &key, encode_value(value));
-    }
+    state.updates_since(&stored.unwrap_or_default(), |update| match update {
+        Update::Account(address, None) => batch.delete(Table::Accounts, &address[..]),
+        Update::Account(address, info) => {
+            batch.put(Table::Accounts, &address[..], encode_account(info));
+        }
+        Update::Slot(address, slot, value) if value.is_zero() => {
+            batch.delete(Table::Slots, &slot_key(address, slot));
+        }
+        Update::Slot(address, slot, value) => {
+            batch.put(Table::Slots, &slot_key(address, slot), encode_value(value));
+        }
+    });
 }
 
 pub(super) fn put_block(block: &BlockRecord, batch: &mut Batch) {
@@ -217,7 +227,7 @@ fn remove_blocks(
     })
 }
 
-/// Removes the history above the point, and restores the changed keys to their values at the head.
+/// Removes the history above the point, and the codes that the head has lost.
 fn remove_changes(
     point: RevertPoint,
     state: &State,
@@ -230,16 +240,10 @@ fn remove_changes(
         Ok(keys_of_version(version, &Changed::decode(value)?))
     });
     if point.version == 0 {
-        return replace_state(state, store, batch);
+        return remove_lost_codes(state, store, batch);
     }
     store.each(Table::Changes, above(&last), |_, value| {
         let changed = Changed::decode(value)?;
-        for address in changed.accounts {
-            put_account(state, address, batch);
-        }
-        for (address, slot) in changed.slots {
-            put_slot(state, address, slot, batch);
-        }
         for hash in changed.codes.iter().filter(|hash| !state.has_code(hash)) {
             batch.delete(Table::Codes, &hash[..]);
         }
@@ -247,17 +251,12 @@ fn remove_changes(
     })
 }
 
-/// Stores a whole state in place of the stored one. After pruning, no list has all keys that changed since the genesis.
-fn replace_state(state: &State, store: &dyn Store, batch: &mut Batch) -> Result<(), StoreError> {
-    for table in [Table::Accounts, Table::Slots] {
-        batch.remove_above(table, &[], |_, _| Ok(Vec::new()));
-    }
-    for (address, _) in state.accounts() {
-        put_account(state, address, batch);
-        for (slot, value) in state.stored_storage_of(address) {
-            batch.put(Table::Slots, &slot_key(address, slot), encode_value(value));
-        }
-    }
+/// Looks at all stored codes. After pruning, no list has those that came since the genesis.
+fn remove_lost_codes(
+    state: &State,
+    store: &dyn Store,
+    batch: &mut Batch,
+) -> Result<(), StoreError> {
     let all = (Bound::Unbounded, Bound::Unbounded);
     store.each(Table::Codes, all, |hash, _| {
         if !B256::try_from(hash).is_ok_and(|hash| state.has_code(&hash)) {

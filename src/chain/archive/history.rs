@@ -39,6 +39,16 @@ struct FirstChanges {
 }
 
 impl Archive {
+    /// Returns the whole state at a version, if that is one of the newest.
+    pub fn recent_state(&self, version: u64) -> Option<State> {
+        let inner = self.read();
+        let recent = inner
+            .recent
+            .iter()
+            .rfind(|recent| recent.version == version);
+        recent.map(|recent| recent.state.clone())
+    }
+
     /// Returns the state at a version up to `head_version`, whose state is `head`. Reads cost O(log n), and for recent
     /// versions as little as at the head. Later appends and flushes do not affect them. After a revert below
     /// `head_version` they fail with [`StoreError::Stale`].

@@ -49,10 +49,10 @@ pub(super) struct Layer {
     blobs: OrdMap<B256, (u64, usize)>,
     /// Other hashes of transactions, each with the transaction's own hash.
     pub(super) aliases: OrdMap<B256, B256>,
-    /// The accounts whose value at the head may differ from the one below. An account without versions was changed and
-    /// then reverted, or changed in version 0, before which there are no reads.
+    /// The previous values of accounts. An account without any was changed and then reverted, or changed in version 0,
+    /// before which there are no reads.
     pub(super) accounts: OrdMap<Address, Versions<Option<AccountInfo>>>,
-    /// The slots whose value at the head may differ from the one below.
+    /// The same for slots.
     pub(super) slots: OrdMap<(Address, U256), Versions<U256>>,
     pub(super) codes: OrdMap<B256, Bytes>,
     pub(super) changes: OrdMap<u64, Arc<Changed>>,
@@ -94,16 +94,10 @@ impl Layer {
     fn add_diff(&mut self, version: u64, diff: &StateDiff) {
         let keys_before = self.accounts.len() + self.slots.len();
         for (address, before) in &diff.accounts {
-            let versions = self.accounts.entry(*address).or_insert_with(one_version);
-            if version > 0 {
-                versions.push((version, *before));
-            }
+            add_version(&mut self.accounts, *address, version, *before);
         }
         for (key, before) in &diff.storage {
-            let versions = self.slots.entry(*key).or_insert_with(one_version);
-            if version > 0 {
-                versions.push((version, *before));
-            }
+            add_version(&mut self.slots, *key, version, *before);
         }
         self.bytes += (self.accounts.len() + self.slots.len() - keys_before) * KEY_BYTES;
         for (hash, code) in &diff.codes {
@@ -126,12 +120,6 @@ impl Layer {
     /// Adds facts. They were true in every version, so they have no previous values.
     fn add_facts(&mut self, version: u64, facts: &Arc<Facts>) {
         self.bytes += 2 * facts.size();
-        for (address, _) in &facts.accounts {
-            self.accounts.entry(*address).or_default();
-        }
-        for (address, slot, _) in &facts.slots {
-            self.slots.entry((*address, *slot)).or_default();
-        }
         self.facts.insert(version, Arc::clone(facts));
     }
 
@@ -259,10 +247,18 @@ fn previous_bytes(changed: &Changed) -> usize {
     (changed.accounts.len() + changed.slots.len()) * VERSION_BYTES
 }
 
-/// Returns a list with capacity for one version. Most keys change once in a layer, and a first `push` would allocate
-/// four.
-fn one_version<T>() -> Versions<T> {
-    Vec::with_capacity(1)
+/// Adds a previous value. Most keys change once in a layer, and take one search here; the map's `entry` takes three.
+fn add_version<K: Ord + Copy, T: Copy>(
+    keys: &mut OrdMap<K, Versions<T>>,
+    key: K,
+    version: u64,
+    before: T,
+) {
+    let new = (version > 0).then_some((version, before));
+    if let Some(mut versions) = keys.insert(key, new.as_slice().to_vec()) {
+        versions.extend(new);
+        keys.insert(key, versions);
+    }
 }
 
 fn truncate<T>(versions: Option<&mut Versions<T>>, last: u64) {

@@ -10,9 +10,9 @@ use super::{
 };
 use crate::{
     fork::facts::Facts,
-    state::{AccountInfo, State, StateBuilder},
+    state::{AccountInfo, State, StateBuilder, StorageBuilder},
 };
-use alloy::primitives::{Address, Bytes, U256};
+use alloy::primitives::{Address, Bytes};
 use std::{ops::Bound, sync::Arc};
 
 const ALL: KeyRange<'static> = (Bound::Unbounded, Bound::Unbounded);
@@ -27,13 +27,14 @@ impl Archive {
         let Some(checkpoint) = self.store.get(Table::Meta, meta::CHECKPOINT)? else {
             return Ok(None);
         };
-        let state = self.stored_state()?;
+        let state = self.read_state()?;
         let root = self.store.get(Table::Meta, meta::STATE_ROOT)?;
         let root = root.ok_or_else(|| corrupt(Table::Meta, "the state root is missing"))?;
         if decode_hash(Table::Meta, &root)? != state.root() {
             let problem = "the accounts do not have the state root that was stored with them";
             return Err(corrupt(Table::Accounts, problem));
         }
+        *self.stored_state.lock() = Some(state.clone());
         Ok(Some((state, checkpoint)))
     }
 
@@ -55,36 +56,32 @@ impl Archive {
             .transpose()
     }
 
-    fn stored_state(&self) -> Result<State, StoreError> {
+    fn read_state(&self) -> Result<State, StoreError> {
         let mut builder = StateBuilder::default();
         self.store.each(Table::Codes, ALL, |_, code| {
             builder.add_code(Bytes::copy_from_slice(code));
             Ok(())
         })?;
-        let mut slots: Vec<(Address, U256, U256)> = Vec::new();
+        let mut storages: Vec<(Address, StorageBuilder)> = Vec::new();
         self.store.each(Table::Slots, ALL, |key, value| {
             let (address, slot) = decode_slot_key(key)?;
-            slots.push((address, slot, decode_value(Table::Slots, value)?));
+            if storages.last().is_none_or(|(owner, _)| *owner != address) {
+                storages.push((address, StorageBuilder::default()));
+            }
+            if let Some((_, storage)) = storages.last_mut() {
+                storage.add(slot, decode_value(Table::Slots, value)?);
+            }
             Ok(())
         })?;
         // Both tables are sorted by address, so the next account owns the next slots.
-        let mut rest = &slots[..];
+        let mut storages = storages.into_iter().peekable();
         self.store.each(Table::Accounts, ALL, |key, value| {
             let (address, info) = stored_account(key, value)?;
-            let (own, others) =
-                rest.split_at(rest.partition_point(|(owner, ..)| *owner <= address));
-            if own.iter().any(|(owner, ..)| *owner != address) {
-                return Err(corrupt(Table::Slots, "a slot belongs to no account"));
-            }
-            builder.add_account(
-                address,
-                info,
-                own.iter().map(|(_, slot, value)| (*slot, *value)),
-            );
-            rest = others;
+            let own = storages.next_if(|(owner, _)| *owner == address);
+            builder.add_with_storage(address, info, own.unwrap_or_default().1);
             Ok(())
         })?;
-        if !rest.is_empty() {
+        if storages.peek().is_some() {
             return Err(corrupt(Table::Slots, "a slot belongs to no account"));
         }
         let mut facts: Vec<(u64, Arc<Facts>)> = Vec::new();

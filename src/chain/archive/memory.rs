@@ -1,16 +1,21 @@
 //! A store in memory, for `--ephemeral`, tests and browsers.
 
-use super::store::{
-    Batch, Entries, Entry, KeyRange, Order, Removal, Store, StoreError, StoreSnapshot, Table, Visit,
-};
-use parking_lot::RwLock;
-use std::{fmt, ops::Bound, sync::Arc};
+mod pages;
 
-type Map = imbl::OrdMap<Arc<[u8]>, Arc<[u8]>>;
+use super::{
+    packed::{pack, unpack},
+    store::{
+        Batch, Entries, Entry, KeyRange, Order, Removal, Store, StoreError, StoreSnapshot, Table,
+        Visit,
+    },
+};
+use pages::Pages;
+use parking_lot::RwLock;
+use std::{borrow::Cow, fmt, ops::Bound, sync::Arc};
 
 /// The tables as persistent maps, so that a clone is a snapshot.
 #[derive(Clone, Default)]
-struct Tables([Map; Table::COUNT]);
+struct Tables([Pages; Table::COUNT]);
 
 /// A store in memory.
 #[derive(Debug, Default)]
@@ -23,39 +28,44 @@ impl fmt::Debug for Tables {
         write!(
             f,
             "Tables({} entries)",
-            self.0.iter().map(Map::len).sum::<usize>()
+            self.0.iter().map(Pages::len).sum::<usize>()
         )
     }
 }
 
 impl Tables {
     fn remove_above(&mut self, removal: &Removal) -> Result<(), StoreError> {
-        let map = self.0[removal.table as usize].clone();
+        let (table, pages) = (removal.table, self.0[removal.table as usize].clone());
         let above = (Bound::Excluded(&removal.above[..]), Bound::Unbounded);
-        for (key, value) in map.range::<_, [u8]>(above) {
-            self.0[removal.table as usize].remove(key);
-            for (table, dependent) in (removal.dependents)(key, value)? {
-                self.0[table as usize].remove(&dependent[..]);
+        let mut remove = |key: &[u8], value: &[u8]| {
+            self.0[table as usize].remove(key);
+            for (table, dependent) in (removal.dependents)(key, &unpack(table, value)?)? {
+                self.0[table as usize].remove(&dependent);
             }
-        }
-        Ok(())
+            Ok(())
+        };
+        let mut entries = pages.range(above, Order::Ascending);
+        entries.try_for_each(|(key, value)| remove(&key, value))
     }
 }
 
-fn scan(map: &Map, range: KeyRange<'_>, order: Order, visit: Visit<'_>) {
-    let mut visit = |(key, value): (&Arc<[u8]>, &Arc<[u8]>)| visit(key, value);
-    let mut entries = map.range::<_, [u8]>(range);
-    let _ = match order {
-        Order::Ascending => entries.try_for_each(&mut visit),
-        Order::Descending => entries.rev().try_for_each(&mut visit),
-    };
+fn scan(
+    (table, pages): (Table, &Pages),
+    range: KeyRange<'_>,
+    order: Order,
+    visit: Visit<'_>,
+) -> Result<(), StoreError> {
+    for (key, value) in pages.range(range, order) {
+        if visit(&key, &unpack(table, value)?).is_break() {
+            break;
+        }
+    }
+    Ok(())
 }
 
 impl Store for MemoryStore {
     fn get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
-        Ok(self.tables.read().0[table as usize]
-            .get(key)
-            .map(|value| value.to_vec()))
+        self.tables.read().get(table, key)
     }
 
     fn scan(
@@ -66,9 +76,8 @@ impl Store for MemoryStore {
         visit: Visit<'_>,
     ) -> Result<(), StoreError> {
         // Clone the table, so that no lock is held during the visits.
-        let map = self.tables.read().0[table as usize].clone();
-        scan(&map, range, order, visit);
-        Ok(())
+        let pages = self.tables.read().0[table as usize].clone();
+        scan((table, &pages), range, order, visit)
     }
 
     fn write(&self, batch: &Batch) -> Result<(), StoreError> {
@@ -77,12 +86,12 @@ impl Store for MemoryStore {
             tables.remove_above(removal)?;
         }
         for table in Table::ALL {
-            let map = &mut tables.0[table as usize];
+            let pages = &mut tables.0[table as usize];
             for (key, value) in batch.changes(table) {
                 match value {
-                    Some(value) => map.insert(key.into(), value.into()),
-                    None => map.remove(key),
-                };
+                    Some(value) => pages.insert(key, &pack(table, value)),
+                    None => pages.remove(key),
+                }
             }
         }
         Ok(())
@@ -99,7 +108,7 @@ impl Store for MemoryStore {
         let mut tables = Tables::default();
         for entry in entries {
             let (table, key, value) = entry?;
-            tables.0[table as usize].insert(key.into(), value.into());
+            tables.0[table as usize].insert(&key, &pack(table, &value));
         }
         *self.tables.write() = tables;
         Ok(())
@@ -114,8 +123,7 @@ impl StoreSnapshot for Tables {
         order: Order,
         visit: Visit<'_>,
     ) -> Result<(), StoreError> {
-        scan(&self.0[table as usize], range, order, visit);
-        Ok(())
+        scan((table, &self.0[table as usize]), range, order, visit)
     }
 
     fn entries(&self) -> Result<Entries, StoreError> {
@@ -127,14 +135,16 @@ impl StoreSnapshot for Tables {
             .iter()
             .map(|table| (*table, self.0[*table as usize].clone()));
         let maps: Vec<_> = maps.collect();
-        Ok(Box::new(maps.into_iter().flat_map(|(table, map)| {
-            map.into_iter()
-                .map(move |(key, value)| Ok((table, key.to_vec(), value.to_vec())))
+        Ok(Box::new(maps.into_iter().flat_map(|(table, pages)| {
+            let entries = pages.into_entries();
+            entries.map(move |(key, value)| Ok((table, key, unpack(table, &value)?.into_owned())))
         })))
     }
 
     fn get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
         let value = self.0[table as usize].get(key);
-        Ok(value.map(|value| value.to_vec()))
+        value
+            .map(|value| unpack(table, value).map(Cow::into_owned))
+            .transpose()
     }
 }

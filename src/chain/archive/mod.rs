@@ -16,6 +16,7 @@
 
 mod attic;
 pub mod audit;
+mod batch;
 mod blocks;
 mod branch;
 mod cache;
@@ -28,6 +29,7 @@ pub(crate) mod horizon;
 mod layer;
 mod load;
 mod memory;
+pub(crate) mod packed;
 mod remembered;
 mod rewound;
 mod rows;
@@ -144,6 +146,8 @@ pub struct Archive {
     cache: Mutex<BlockCache>,
     /// Held during writes to the store.
     flushing: Mutex<()>,
+    /// The state in the store, once it was loaded or written. A flush writes its differences from the head.
+    stored_state: Mutex<Option<State>>,
     /// The number of reverts and installed snapshots. It changes under `inner`'s lock only.
     epoch: AtomicU64,
     /// The size of the last checkpoint, which each flush writes anew.
@@ -190,6 +194,7 @@ impl Archive {
             inner: RwLock::default(),
             cache: Mutex::default(),
             flushing: Mutex::default(),
+            stored_state: Mutex::default(),
             epoch: AtomicU64::new(0),
             checkpoint_bytes: AtomicUsize::new(0),
             inherited_bytes: None,
@@ -318,13 +323,15 @@ impl Archive {
         if let Some(head) = &layer.head {
             let checkpoint = head.checkpoint.encode_without_parts();
             let bytes = checkpoint.len();
-            let mut batch = flush::batch(layer, head, checkpoint, &*self.store)?;
+            let stored = self.stored_state.lock().clone();
+            let mut batch = flush::batch(layer, head, checkpoint, &*self.store, stored)?;
             head.checkpoint.write_parts(&*self.store, &mut batch)?;
             if self.inherited_bytes.is_none() {
                 self.attic.save_from(&*self.store, layer.replaces_from())?;
             }
             (self.remembered).add_to(&mut batch, head.version, &*self.store)?;
             self.store.write(&batch)?;
+            *self.stored_state.lock() = Some(head.state.clone());
             self.remembered.written(head.version);
             if let Some(chain) = head.checkpoint.retention() {
                 self.sweeper.lock().follow(chain, layer.revert);
@@ -380,6 +387,7 @@ impl Archive {
             self.epoch.fetch_add(1, Ordering::AcqRel);
             mem::replace(&mut inner.reverted, iter::once(0..u64::MAX).collect())
         };
+        *self.stored_state.lock() = None;
         let installed = self
             .store
             .replace_all(&mut entries)

@@ -3,8 +3,9 @@
 //! *Invariants.* The keys of a table have one length, except in `Meta` and `Blobs`. Numbers in keys are big-endian, so
 //! bytes and numbers have the same order. Only the archive interprets keys and values.
 
+pub use super::batch::{Batch, Removal};
+
 use std::{
-    collections::BTreeMap,
     fmt, io,
     ops::{Bound, ControlFlow, RangeBounds},
     sync::Arc,
@@ -148,72 +149,6 @@ pub enum Order {
     Ascending,
     /// Highest key first.
     Descending,
-}
-
-/// Changes that are written together. The last change of a key counts.
-#[derive(Debug, Default)]
-pub struct Batch {
-    removals: Vec<Removal>,
-    tables: [BTreeMap<Vec<u8>, Option<Vec<u8>>>; Table::COUNT],
-}
-
-/// Names the entries of other tables that belong to an entry, by its key and value.
-pub(crate) type Dependents = fn(&[u8], &[u8]) -> Result<Vec<(Table, Vec<u8>)>, StoreError>;
-
-/// The removal of all entries of a table above a key, with their dependents.
-#[derive(Clone, Debug)]
-pub struct Removal {
-    /// The table.
-    pub table: Table,
-    /// The last key that stays.
-    pub above: Vec<u8>,
-    /// Names what is removed with an entry.
-    pub dependents: Dependents,
-}
-
-impl Removal {
-    /// The number of entries that a store removes at a time. There may be millions of them.
-    pub const STEP: usize = 1024;
-    /// The number of dependents after which a step ends.
-    pub const DEPENDENTS_MAX: usize = 1 << 16;
-}
-
-impl Batch {
-    /// Sets a key.
-    pub fn put(&mut self, table: Table, key: &[u8], value: Vec<u8>) {
-        self.tables[table as usize].insert(key.to_vec(), Some(value));
-    }
-
-    /// Removes a key if it exists.
-    pub fn delete(&mut self, table: Table, key: &[u8]) {
-        self.tables[table as usize].insert(key.to_vec(), None);
-    }
-
-    /// Removes all entries of a table above a key, before all other changes.
-    pub fn remove_above(&mut self, table: Table, above: &[u8], dependents: Dependents) {
-        self.removals.push(Removal {
-            table,
-            above: above.to_vec(),
-            dependents,
-        });
-    }
-
-    /// Returns whether the batch changes nothing.
-    pub(crate) fn is_empty(&self) -> bool {
-        self.removals.is_empty() && self.tables.iter().all(BTreeMap::is_empty)
-    }
-
-    /// Returns the removals, which precede the changes.
-    pub fn removals(&self) -> &[Removal] {
-        &self.removals
-    }
-
-    /// Returns the changes of one table in the order of the keys; `None` removes a key.
-    pub fn changes(&self, table: Table) -> impl Iterator<Item = (&[u8], Option<&[u8]>)> {
-        self.tables[table as usize]
-            .iter()
-            .map(|(key, value)| (&key[..], value.as_deref()))
-    }
 }
 
 /// An ordered store of bytes, which is called from several threads at once.

@@ -37,7 +37,7 @@ use alloy::{
     rpc::types::TransactionRequest,
 };
 use pool_transactions::PoolTransactions;
-use seal::seal;
+use seal::{hash_of, seal};
 use std::sync::Arc;
 
 /// A block and the state after it, before the block is part of the chain.
@@ -238,7 +238,7 @@ impl Chain {
         seal(&mut header, &executed, &state, transactions_root);
         let console_callers = executed.console_callers;
         let block = BlockRecord {
-            hash: header.hash_slow(),
+            hash: hash_of(&header),
             header,
             transactions: executed.transactions,
             ommers: ommers.to_vec(),

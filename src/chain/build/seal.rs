@@ -44,6 +44,11 @@ pub(super) fn seal(
     }
 }
 
+/// Returns the hash of a header. `Header::hash_slow` grows its buffer from nothing, which takes as long as the hash.
+pub(super) fn hash_of(header: &Header) -> B256 {
+    keccak256(alloy_rlp::encode(header))
+}
+
 /// The header fields that follow from the block's transactions and receipts.
 struct Lists {
     transactions_root: B256,

@@ -4,44 +4,50 @@
 //! with the last batch whole. After an I/O error, such as a full disk, redb rejects all operations until the file is
 //! reopened. The next call reopens it, so the store works again as soon as the disk does.
 //!
-//! *Invariants.* The store does not interpret keys and values. redb locks the file, so one process uses it at a time.
+//! *Invariants.* Keys and values leave the store as they came. redb locks the file, so one process uses it at a time.
 
 #[cfg(any(unix, windows))]
 mod cow_file;
 mod errors;
+mod keys;
+mod read;
 mod shrink;
 #[cfg(test)]
 mod tests;
+mod write;
 
 pub use errors::OpenError;
 pub use redb::StorageBackend;
 
 use crate::archive::{
-    Batch, Entries, Entry, KeyRange, Order, Removal, Store, StoreSnapshot, Table, Visit,
-    store::StoreError,
+    Batch, Entry, KeyRange, Order, Store, StoreSnapshot, Table, Visit, store::StoreError,
 };
 use errors::{Failure, guarded, is_io, open_error, store_error};
+use keys::Keys;
 use parking_lot::{RwLock, RwLockWriteGuard};
+use read::{Snapshot, TableReader};
 use redb::{
-    Builder, CursorError, Database, DatabaseError, Error, ReadTransaction, ReadableDatabase,
-    ReadableTable as _, TableDefinition, TableHandle, WriteTransaction,
+    Builder, Database, DatabaseError, Error, ReadableDatabase, TableDefinition, TableHandle,
+    WriteTransaction,
 };
 use std::{
     io,
-    ops::Bound,
     path::{Path, PathBuf},
     sync::{Arc, atomic::AtomicU64},
 };
+use write::{remove_some, write_changes, write_entries};
 
 /// The name of the file in the data directory.
 pub const FILE_NAME: &str = "chain.redb";
-/// The format that this version reads and writes.
-const FORMAT: u32 = 1;
+/// The format of a new file, which has short keys.
+const FORMAT: u32 = 3;
+/// The format in which an older file continues. Format 1 has no packed values, so it only needs this number.
+const FORMAT_WITH_PLAIN_KEYS: u32 = 2;
 /// The table with the format, which also identifies the file as Praline's.
 const FORMAT_TABLE: TableDefinition<'_, &str, u32> = TableDefinition::new("praline_chain");
 const FORMAT_KEY: &str = "format";
-/// The memory for pages. redb's default is up to 1 GiB.
-const CACHE_BYTES: usize = 16 << 20;
+/// The memory for pages, beside the system's cache of the file. redb's default is up to 1 GiB.
+const CACHE_BYTES: usize = 8 << 20;
 
 type Bytes = &'static [u8];
 type Opener = Box<dyn Fn() -> Result<Database, DatabaseError> + Send + Sync>;
@@ -75,6 +81,7 @@ fn empty_unfinished(path: &Path) -> io::Result<()> {
 pub struct ChainStore {
     path: PathBuf,
     opener: Opener,
+    keys: Keys,
     /// The database; `None` between an I/O error and the next successful opening.
     database: RwLock<Option<Database>>,
     /// The highest number of entries since the file was opened or compacted.
@@ -130,10 +137,11 @@ impl ChainStore {
     }
 
     fn open_with(path: PathBuf, opener: Opener) -> Result<Self, OpenError> {
-        let database = opened(&path, &opener)?;
+        let (database, keys) = opened(&path, &opener)?;
         Ok(Self {
             path,
             opener,
+            keys,
             database: RwLock::new(Some(database)),
             most_entries: AtomicU64::new(0),
         })
@@ -166,7 +174,11 @@ impl ChainStore {
         let mut database = self.database_mut();
         if database.is_none() {
             let opened = opened(&self.path, &self.opener);
-            *database = Some(opened.map_err(|error| StoreError::Backend(error.to_string()))?);
+            *database = Some(
+                opened
+                    .map_err(|error| StoreError::Backend(error.to_string()))?
+                    .0,
+            );
         }
         Ok(())
     }
@@ -176,34 +188,32 @@ const fn definition(table: Table) -> TableDefinition<'static, Bytes, Bytes> {
     TableDefinition::new(table.name())
 }
 
-/// Opens the file, checks its format, and creates missing tables.
-fn opened(path: &Path, opener: &Opener) -> Result<Database, OpenError> {
+/// Opens the file and checks its format. A new or older file gets its format, and the tables that it lacks.
+fn opened(path: &Path, opener: &Opener) -> Result<(Database, Keys), OpenError> {
     guarded(|| {
         let database = opener().map_err(Error::from)?;
         let format = stored_format(&database)?;
-        if matches!(format, None | Some(FORMAT)) && lacks_tables(&database)? {
+        if let Some(found) = format.filter(|format| !(1..=FORMAT).contains(format)) {
+            return Err(Failure::Format(found));
+        }
+        let (next_format, keys) = match format {
+            None | Some(FORMAT) => (FORMAT, Keys::Short),
+            Some(_) => (FORMAT_WITH_PLAIN_KEYS, Keys::Plain),
+        };
+        if format != Some(next_format) {
             write_durably(&database, |transaction| {
                 transaction
                     .open_table(FORMAT_TABLE)?
-                    .insert(FORMAT_KEY, FORMAT)?;
+                    .insert(FORMAT_KEY, next_format)?;
                 for table in Table::ALL {
                     transaction.open_table(definition(table))?;
                 }
                 Ok(())
             })?;
         }
-        match format {
-            None | Some(FORMAT) => Ok(database),
-            Some(found) => Err(Failure::Format(found)),
-        }
+        Ok((database, keys))
     })
     .map_err(|failure| open_error(path, failure))
-}
-
-/// Returns whether tables are missing, as in a file of an older version.
-fn lacks_tables(database: &Database) -> Result<bool, Failure> {
-    let there = database.begin_read()?.list_tables()?.count();
-    Ok(there <= Table::COUNT)
 }
 
 /// Returns the format of the file; `None` for a new file.
@@ -237,88 +247,6 @@ fn write_durably(
     Ok(transaction.commit()?)
 }
 
-/// Writes the changes of one table. Keys above all stored ones, such as the numbers of new blocks, are appended through
-/// a cursor, which is three times as fast.
-fn write_changes(
-    transaction: &WriteTransaction,
-    table: Table,
-    batch: &Batch,
-) -> Result<(), Failure> {
-    let mut changes = batch.changes(table).peekable();
-    if changes.peek().is_none() {
-        return Ok(());
-    }
-    let mut stored = transaction.open_table(definition(table))?;
-    let last = stored.last()?.map(|(key, _)| key.value().to_vec());
-    while let Some((key, value)) = changes.next_if(|(key, _)| Some(*key) <= last.as_deref()) {
-        match value {
-            Some(value) => stored.insert(key, value)?,
-            None => stored.remove(key)?,
-        };
-    }
-    let mut end = stored.upper_bound_mut(Bound::<&[u8]>::Unbounded)?;
-    for (key, value) in changes {
-        if let Some(value) = value {
-            end.insert_before(key, value)?;
-        }
-    }
-    Ok(end.close()?)
-}
-
-/// Writes entries in any order. Runs of ascending keys of one table, as in a peer's snapshot, go through a cursor.
-fn write_entries(
-    transaction: &WriteTransaction,
-    entries: &mut dyn Iterator<Item = Result<Entry, StoreError>>,
-) -> Result<(), Failure> {
-    let mut entries = entries.peekable();
-    while let Some(entry) = entries.next() {
-        let (table, key, value) = entry?;
-        let mut stored = transaction.open_table(definition(table))?;
-        stored.insert(&key[..], &value[..])?;
-        let mut end = stored.upper_bound_mut(Bound::<&[u8]>::Unbounded)?;
-        while let Some(Ok((next_table, key, value))) = entries.peek()
-            && *next_table == table
-        {
-            match end.insert_before(&key[..], &value[..]) {
-                Err(CursorError::UnorderedKey) => break,
-                inserted => inserted?,
-            }
-            entries.next();
-        }
-        end.close()?;
-    }
-    Ok(())
-}
-
-/// Removes the next entries of a removal, and returns whether there were any.
-fn remove_some(transaction: &WriteTransaction, removal: &Removal) -> Result<bool, Failure> {
-    let (mut keys, mut dependents) = (Vec::new(), Vec::new());
-    {
-        let mut stored = transaction.open_table(definition(removal.table))?;
-        let above = (Bound::Excluded(&removal.above[..]), Bound::Unbounded);
-        for entry in stored.range::<&[u8]>(above)?.take(Removal::STEP) {
-            let (key, value) = entry?;
-            dependents.extend((removal.dependents)(key.value(), value.value())?);
-            keys.push(key.value().to_vec());
-            // A full block has thousands.
-            if dependents.len() > Removal::DEPENDENTS_MAX {
-                break;
-            }
-        }
-        for key in &keys {
-            stored.remove(&key[..])?;
-        }
-    }
-    dependents.sort_unstable_by_key(|(table, _)| *table as usize);
-    for of_table in dependents.chunk_by(|entry, next| entry.0 == next.0) {
-        let mut stored = transaction.open_table(definition(of_table[0].0))?;
-        for (_, key) in of_table {
-            stored.remove(&key[..])?;
-        }
-    }
-    Ok(!keys.is_empty())
-}
-
 #[cfg(unix)]
 fn sync_directory(directory: &Path) -> io::Result<()> {
     std::fs::File::open(directory)?.sync_all()
@@ -329,34 +257,9 @@ fn sync_directory(_directory: &Path) -> io::Result<()> {
     Ok(())
 }
 
-fn scan(
-    transaction: &ReadTransaction,
-    table: Table,
-    range: KeyRange<'_>,
-    order: Order,
-    visit: Visit<'_>,
-) -> Result<(), Failure> {
-    let table = transaction.open_table(definition(table))?;
-    let mut entries = table.range::<&[u8]>(range)?;
-    let mut next = || match order {
-        Order::Ascending => entries.next(),
-        Order::Descending => entries.next_back(),
-    };
-    while let Some(entry) = next() {
-        let (key, value) = entry?;
-        if visit(key.value(), value.value()).is_break() {
-            break;
-        }
-    }
-    Ok(())
-}
-
 impl Store for ChainStore {
     fn get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
-        self.run(|database| {
-            let table = database.begin_read()?.open_table(definition(table))?;
-            Ok(table.get(key)?.map(|value| value.value().to_vec()))
-        })
+        self.run(|database| TableReader::open(&database.begin_read()?, table, self.keys)?.get(key))
     }
 
     fn scan(
@@ -366,17 +269,19 @@ impl Store for ChainStore {
         order: Order,
         visit: Visit<'_>,
     ) -> Result<(), StoreError> {
-        self.run(|database| scan(&database.begin_read()?, table, range, order, visit))
+        self.run(|database| {
+            TableReader::open(&database.begin_read()?, table, self.keys)?.scan(range, order, visit)
+        })
     }
 
     fn write(&self, batch: &Batch) -> Result<(), StoreError> {
         self.shrinking(|database| {
             write_durably(database, |transaction| {
                 for removal in batch.removals() {
-                    while remove_some(transaction, removal)? {}
+                    while remove_some(transaction, self.keys, removal)? {}
                 }
                 for table in Table::ALL {
-                    write_changes(transaction, table, batch)?;
+                    write_changes(transaction, self.keys, table, batch)?;
                 }
                 Ok(())
             })
@@ -385,10 +290,11 @@ impl Store for ChainStore {
 
     fn snapshot(&self) -> Result<Arc<dyn StoreSnapshot>, StoreError> {
         let transaction = self.run(|database| Ok(database.begin_read()?))?;
-        Ok(Arc::new(Snapshot {
-            path: self.path.clone(),
+        Ok(Arc::new(Snapshot::new(
+            self.path.clone(),
             transaction,
-        }))
+            self.keys,
+        )))
     }
 
     fn replace_all(
@@ -401,65 +307,8 @@ impl Store for ChainStore {
                     transaction.delete_table(definition(table))?;
                     transaction.open_table(definition(table))?;
                 }
-                write_entries(transaction, entries)
+                write_entries(transaction, self.keys, entries)
             })
         })
-    }
-}
-
-/// A read transaction, which sees the tables as they were when it began.
-#[derive(derive_more::Debug)]
-#[debug("Snapshot({})", path.display())]
-struct Snapshot {
-    path: PathBuf,
-    transaction: ReadTransaction,
-}
-
-impl StoreSnapshot for Snapshot {
-    fn scan(
-        &self,
-        table: Table,
-        range: KeyRange<'_>,
-        order: Order,
-        visit: Visit<'_>,
-    ) -> Result<(), StoreError> {
-        guarded(|| scan(&self.transaction, table, range, order, visit))
-            .map_err(|failure| store_error(&self.path, failure))
-    }
-
-    fn get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
-        guarded(|| {
-            let table = self.transaction.open_table(definition(table))?;
-            Ok(table.get(key)?.map(|value| value.value().to_vec()))
-        })
-        .map_err(|failure| store_error(&self.path, failure))
-    }
-
-    fn entries(&self) -> Result<Entries, StoreError> {
-        self.entries_of(&Table::ALL)
-    }
-
-    fn entries_of(&self, wanted: &[Table]) -> Result<Entries, StoreError> {
-        let mut tables = Vec::new();
-        for table in wanted.iter().copied() {
-            let range = guarded(|| {
-                Ok(self
-                    .transaction
-                    .open_table(definition(table))?
-                    .range::<&[u8]>(..)?)
-            });
-            tables.push((
-                table,
-                range.map_err(|failure| store_error(&self.path, failure))?,
-            ));
-        }
-        let path = self.path.clone();
-        let entries = tables
-            .into_iter()
-            .flat_map(|(table, range)| range.map(move |entry| (table, entry)));
-        Ok(Box::new(entries.map(move |(table, entry)| match entry {
-            Ok((key, value)) => Ok((table, key.value().to_vec(), value.value().to_vec())),
-            Err(error) => Err(store_error(&path, error.into())),
-        })))
     }
 }

@@ -10,7 +10,7 @@ use crate::{
     },
     state::State,
 };
-use alloy::primitives::Address;
+use alloy::{eips::eip2935::HISTORY_STORAGE_ADDRESS, primitives::Address};
 use proptest::prelude::*;
 use redb::{StorageBackend, backends::FileBackend};
 use std::{
@@ -42,6 +42,31 @@ proptest! {
             Arc::new(ChainStore::open(&dir).unwrap())
         };
         model::run(steps, &mut fresh, &mut reopen);
+    }
+
+    #[test]
+    fn runs_of_keys_are_written_between_and_over_stored_ones(
+        batches in prop::collection::vec(prop::collection::vec((0..3_u8, 0..1000_u16, 0..150_u16, any::<Option<u8>>()), 1..6), 1..6),
+    ) {
+        let dir = TempDir::new().unwrap();
+        let stores: [Arc<dyn Store>; 2] = [open(&dir), Arc::new(MemoryStore::default())];
+        for runs in batches {
+            let mut batch = Batch::default();
+            for (high, first, count, value) in runs {
+                for low in first..first + count {
+                    let key = [&HISTORY_STORAGE_ADDRESS[..], &[0; 29], &[high], &low.to_be_bytes()].concat();
+                    match value {
+                        Some(value) => batch.put(Table::SlotHistory, &key, vec![value]),
+                        None => batch.delete(Table::SlotHistory, &key),
+                    }
+                }
+            }
+            let [on_disk, in_memory] = stores.each_ref().map(|store| {
+                store.write(&batch).unwrap();
+                store.snapshot().unwrap().entries().unwrap().map(Result::unwrap)
+            });
+            prop_assert!(on_disk.eq(in_memory));
+        }
     }
 }
 
@@ -261,6 +286,34 @@ fn foreign_files_are_left_alone() {
 }
 
 #[test]
+fn a_file_of_format_1_keeps_its_values_and_gets_the_new_format() {
+    let (dir, block) = (TempDir::new().unwrap(), vec![1; 600]);
+    let file = Database::create(dir.path().join(FILE_NAME)).unwrap();
+    write_durably(&file, |transaction| {
+        transaction
+            .open_table(FORMAT_TABLE)?
+            .insert(FORMAT_KEY, 1)?;
+        let mut blocks = transaction.open_table(definition(Table::Blocks))?;
+        blocks.insert(&[0][..], &block[..])?;
+        let mut history = transaction.open_table(definition(Table::SlotHistory))?;
+        history.insert(&[1, 2][..], &[3][..])?;
+        Ok(())
+    })
+    .unwrap_or_else(|_| panic!("redb"));
+    drop(file);
+    let (store, mut batch) = (open(&dir), Batch::default());
+    batch.put(Table::Blocks, &[1], block.clone());
+    store.write(&batch).unwrap();
+    for key in [[0], [1]] {
+        assert_eq!(store.get(Table::Blocks, &key).unwrap().unwrap(), block);
+    }
+    assert_eq!(store.run(stored_format).unwrap(), Some(2));
+    drop(store);
+    let again = open(&dir).get(Table::SlotHistory, &[1, 2]).unwrap();
+    assert_eq!(again, Some(vec![3]));
+}
+
+#[test]
 fn another_format_is_named() {
     let dir = TempDir::new().unwrap();
     drop(open(&dir));
@@ -279,7 +332,7 @@ fn another_format_is_named() {
             error,
             OpenError::Format {
                 found: 99,
-                known: 1,
+                known: 3,
                 ..
             }
         ),
@@ -489,6 +542,9 @@ fn tables_that_a_later_version_added_are_made_when_an_older_file_is_opened() {
     let transaction = database.begin_write().unwrap();
     let added = definition(Table::LogIndexes);
     assert!(transaction.delete_table(added).unwrap());
+    let mut format = transaction.open_table(FORMAT_TABLE).unwrap();
+    format.insert(FORMAT_KEY, 1).unwrap();
+    drop(format);
     transaction.commit().unwrap();
     drop(database);
     assert_eq!(open(&dir).get(Table::LogIndexes, &[1]).unwrap(), None);

@@ -23,7 +23,7 @@ use crate::{
     cheats::time::offset,
     fork::facts::FactKey,
     history::{History, blocks},
-    state::{AccountInfo, StateError, StateOverlay, StateRead},
+    state::{AccountInfo, StateError, StateOverlay},
 };
 use alloy::{
     consensus::Header,
@@ -306,7 +306,7 @@ fn apply_change(
             code,
             ..
         } => {
-            let before = overlay.account(address)?.unwrap_or_default();
+            let before = overlay.read_account(address)?.unwrap_or_default();
             let floor = if *keeps_higher_nonce { before.nonce } else { 0 };
             AccountInfo {
                 nonce: (*nonce).max(floor),

@@ -9,7 +9,7 @@ use crate::{
     spec::genesis::genesis,
     state::{AccountInfo, State},
 };
-use alloy::primitives::{Address, U256};
+use alloy::primitives::{Address, U160, U256, map::AddressSet};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -50,6 +50,8 @@ pub(super) struct Listing<'a> {
     /// Sorted, with the removed ones.
     pub(super) accounts: Vec<(Address, AccountInfo)>,
     pub(super) marks: Marks,
+    /// The accounts that have slots. A search for each of the others would take longer than writing it.
+    with_storage: AddressSet,
     zeroed: BTreeMap<Address, BTreeMap<U256, U256>>,
 }
 
@@ -69,12 +71,18 @@ impl<'a> Listing<'a> {
             .removed
             .iter()
             .map(|address| (*address, AccountInfo::default()));
-        let mut accounts: Vec<_> = state.accounts().chain(removed).collect();
-        accounts.sort_unstable_by_key(|(address, _)| *address);
+        let (mut accounts, mut with_storage) = (removed.collect::<Vec<_>>(), AddressSet::default());
+        for (address, info, has_storage) in state.accounts_with_storage() {
+            accounts.push((address, info));
+            with_storage.extend(has_storage.then_some(address));
+        }
+        // Numbers are compared faster than bytes.
+        accounts.sort_by_cached_key(|(address, _)| U160::from_be_bytes(address.0.0));
         Self {
             state,
             accounts,
             marks,
+            with_storage,
             zeroed: state.zeroed_slots(),
         }
     }
@@ -83,7 +91,10 @@ impl<'a> Listing<'a> {
     pub(super) fn storage(&self, address: Address) -> Vec<(U256, U256)> {
         let zeroed = self.zeroed.get(&address).into_iter().flatten();
         let zeroed = zeroed.map(|(slot, _)| (*slot, U256::ZERO));
-        let mut slots: Vec<_> = self.state.storage_of(address).chain(zeroed).collect();
+        let mut slots: Vec<_> = zeroed.collect();
+        if self.with_storage.contains(&address) {
+            slots.extend(self.state.storage_of(address));
+        }
         slots.sort_unstable_by_key(|(slot, _)| *slot);
         slots
     }

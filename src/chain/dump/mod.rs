@@ -26,6 +26,7 @@
 mod blocks;
 mod bytecode;
 mod facts;
+mod json;
 pub mod load;
 mod marks;
 mod read;
@@ -336,10 +337,10 @@ fn optional_number<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<
     if text.get().len() > NUMBER_BYTES_MAX {
         return Err(de::Error::custom("a number is too long"));
     }
-    let value: Value = serde_json::from_str(text.get()).map_err(de::Error::custom)?;
-    if let Some(number) = value.as_u64() {
+    if let Ok(number) = text.get().parse() {
         return Ok(Some(number));
     }
+    let value: Value = serde_json::from_str(text.get()).map_err(de::Error::custom)?;
     let wide: U256 = serde_json::from_value(value).map_err(de::Error::custom)?;
     u64::try_from(wide)
         .map(Some)

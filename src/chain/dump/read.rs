@@ -285,7 +285,7 @@ impl<'a> StepBuilder<'a> {
             let before = self.before.map_or(&NO_SLOTS, |state| state.slots(&address));
             slots.extend(before.keys().map(|slot| (*slot, U256::ZERO)));
         }
-        slots.extend(account.slots);
+        slots.append(&mut account.slots.clone());
         let code = Some(account.code.clone());
         self.set(account, code, inherited.is_none(), slots);
     }

@@ -1,18 +1,22 @@
 //! Blocks and mined transactions in the form that a dump writes.
 
-use super::traces::{Node, nodes};
+use super::{
+    DumpError,
+    json::{Out, data, field},
+    traces,
+};
 use crate::{
     block::{BlockRecord, EmptyRange, ReceiptRecord},
     evm::trace::recorded::Trace,
-    l2::L2Receipt,
     transaction::{Envelope, SignedTransaction},
 };
 use alloy::{
-    consensus::{Header, ReceiptEnvelope, Transaction as _},
+    consensus::{Header, Transaction as _},
     eips::eip4895::Withdrawals,
     primitives::{Address, B256, Bytes, U256, keccak256},
 };
 use serde::Serialize;
+use std::io::Write as _;
 
 /// An element of `blocks`.
 #[derive(Serialize)]
@@ -35,30 +39,12 @@ struct Sent<'a> {
 }
 
 /// An element of `transactions`.
-#[derive(Serialize)]
 pub(super) struct Mined<'a> {
-    info: Info,
-    receipt: &'a ReceiptEnvelope,
-    block_hash: B256,
-    block_number: u64,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    l2: Option<&'a L2Receipt>,
-}
-
-#[derive(Serialize)]
-struct Info {
-    transaction_hash: B256,
-    transaction_index: usize,
-    from: Address,
-    to: Option<Address>,
-    contract_address: Option<Address>,
-    traces: Vec<Node>,
-    exit: String,
-    out: Option<Bytes>,
-    nonce: u64,
-    gas_used: u64,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    gas_by_kind: Option<[u64; 3]>,
+    block: &'a BlockRecord,
+    index: usize,
+    transaction: &'a SignedTransaction,
+    record: &'a ReceiptRecord,
+    trace: Option<Trace>,
 }
 
 impl<'a> Block<'a> {
@@ -88,42 +74,52 @@ impl<'a> Mined<'a> {
         let executed = block.transactions.iter().zip(&block.receipts);
         let traced = executed.zip(traces).enumerate();
         traced.map(move |(index, ((transaction, record), trace))| Self {
-            info: Info::new(index, transaction, record, trace),
-            receipt: &record.receipt,
-            block_hash: block.hash,
-            block_number: block.header.number,
-            l2: record.l2.as_deref(),
+            block,
+            index,
+            transaction,
+            record,
+            trace,
         })
     }
-}
 
-impl Info {
-    fn new(
-        transaction_index: usize,
-        transaction: &SignedTransaction,
-        record: &ReceiptRecord,
-        trace: Option<Trace>,
-    ) -> Self {
-        let top = trace.as_ref().and_then(|trace| trace.calls.first());
-        let by_receipt = if record.receipt.status() {
-            "Stop"
-        } else {
-            "Revert"
-        };
-        let (input, logs) = (transaction.envelope.input(), record.receipt.logs());
-        Self {
-            transaction_hash: anvil_hash(transaction),
-            transaction_index,
-            from: transaction.sender,
-            to: transaction.envelope.to(),
-            contract_address: record.contract_address,
-            exit: top.map_or(by_receipt, |top| top.status.as_str()).to_owned(),
-            out: top.map(|top| top.output.clone()),
-            nonce: transaction.nonce(),
-            gas_used: record.gas_used,
-            gas_by_kind: trace.as_ref().and_then(|trace| trace.gas_by_kind),
-            traces: trace.map_or_else(Vec::new, |trace| nodes(trace, input, logs)),
+    pub(super) fn write(&self, out: &mut Out<'_>) -> Result<(), DumpError> {
+        out.write_all(br#"{"info":"#)?;
+        self.write_info(out)?;
+        field(r#","receipt":"#, &self.record.receipt, out)?;
+        data(r#","block_hash":"#, &self.block.hash[..], out)?;
+        field(r#","block_number":"#, &self.block.header.number, out)?;
+        if let Some(l2) = &self.record.l2 {
+            field(r#","l2":"#, l2, out)?;
         }
+        Ok(out.write_all(b"}")?)
+    }
+
+    fn write_info(&self, out: &mut Out<'_>) -> Result<(), DumpError> {
+        let (transaction, record, trace) = (self.transaction, self.record, self.trace.as_ref());
+        data(r#"{"transaction_hash":"#, &anvil_hash(transaction)[..], out)?;
+        field(r#","transaction_index":"#, &self.index, out)?;
+        field(r#","from":"#, &transaction.sender, out)?;
+        field(r#","to":"#, &transaction.envelope.to(), out)?;
+        field(r#","contract_address":"#, &record.contract_address, out)?;
+        out.write_all(br#","traces":["#)?;
+        if let Some(trace) = trace {
+            let input = transaction.envelope.input();
+            traces::write(trace, input, record.receipt.logs(), out)?;
+        }
+        let top = trace.and_then(|trace| trace.calls.first());
+        let exit = match top {
+            Some(top) => &top.status,
+            None if record.receipt.status() => "Stop",
+            None => "Revert",
+        };
+        field(r#"],"exit":"#, &exit, out)?;
+        field(r#","out":"#, &top.map(|top| &top.output), out)?;
+        field(r#","nonce":"#, &transaction.nonce(), out)?;
+        field(r#","gas_used":"#, &record.gas_used, out)?;
+        if let Some(gas) = trace.and_then(|trace| trace.gas_by_kind) {
+            field(r#","gas_by_kind":"#, &gas, out)?;
+        }
+        Ok(out.write_all(b"}")?)
     }
 }
 

@@ -1,25 +1,23 @@
 //! Call traces as a dump has them: a list of revm-inspectors' `CallTraceNode` for each transaction, without steps.
 
-use super::Dump;
+use super::{
+    Dump, DumpError,
+    json::{Out, Separator, data, field},
+};
 use crate::{
     Chain,
     command::{Extension, load::PART_BYTES},
     evm::trace::recorded::{Call, Encoder, Kind, LogPlace, Trace, result_named},
 };
-use alloy::primitives::{Address, Bytes, Log, LogData, U256};
+use alloy::primitives::{Address, Bytes, Log, U256};
 use revm_inspectors::tracing::types::TraceMemberOrder;
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
+use std::io::Write as _;
 
-/// A call with its place in the tree. A reader takes the tree from the depths.
-#[derive(Serialize, Deserialize)]
-pub(super) struct Node {
-    #[serde(skip_deserializing)]
-    parent: Option<usize>,
-    #[serde(skip_deserializing)]
-    children: Vec<usize>,
-    #[serde(skip_deserializing)]
-    idx: usize,
+/// What a reader needs of a call. It takes the tree from the depths.
+#[derive(Deserialize)]
+struct Node {
     trace: NodeCall,
     #[serde(default)]
     logs: Vec<NodeLog>,
@@ -27,17 +25,14 @@ pub(super) struct Node {
     ordering: Vec<TraceMemberOrder>,
 }
 
-#[derive(Serialize, Deserialize)]
+#[derive(Deserialize)]
 struct NodeCall {
     depth: usize,
     success: bool,
     caller: Address,
     address: Address,
-    #[serde(skip_serializing_if = "Option::is_none")]
     selfdestruct_address: Option<Address>,
-    #[serde(skip_serializing_if = "Option::is_none")]
     selfdestruct_refund_target: Option<Address>,
-    #[serde(skip_serializing_if = "Option::is_none")]
     selfdestruct_transferred_value: Option<U256>,
     kind: Kind,
     value: U256,
@@ -45,104 +40,95 @@ struct NodeCall {
     output: Bytes,
     gas_used: u64,
     gas_limit: u64,
-    #[serde(skip_deserializing)]
-    gas_refund_counter: u64,
     status: Option<String>,
-    #[serde(skip_deserializing)]
-    steps: [(); 0],
-    #[serde(skip_deserializing)]
-    decoded: Undecoded,
     /// Only Praline writes this field and the next one.
-    #[serde(skip_serializing_if = "Option::is_none")]
     error: Option<String>,
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default)]
     precompile: bool,
 }
 
 /// A log. A reader takes its content from the receipt.
-#[derive(Serialize, Deserialize)]
+#[derive(Deserialize)]
 struct NodeLog {
-    #[serde(skip_deserializing)]
-    address: Address,
-    #[serde(skip_deserializing)]
-    raw_log: LogData,
-    #[serde(skip_deserializing)]
-    decoded: Undecoded,
     position: Option<usize>,
-    #[serde(skip_deserializing)]
-    index: usize,
 }
 
-/// An empty object, because older versions of anvil refuse `null`.
-#[derive(Default, Serialize)]
-struct Undecoded {}
-
-/// Converts the trace of a transaction with this input and these logs.
-pub(super) fn nodes(trace: Trace, input: &Bytes, logs: &[Log]) -> Vec<Node> {
+/// Writes the nodes of a transaction with this input and these logs. Each `decoded` is an empty object, because older
+/// versions of anvil refuse `null`.
+pub(super) fn write(
+    trace: &Trace,
+    input: &Bytes,
+    logs: &[Log],
+    out: &mut Out<'_>,
+) -> Result<(), DumpError> {
     let parents = trace.parents();
-    let mut nodes: Vec<Node> = Vec::with_capacity(parents.len());
-    for (mut call, parent) in trace.calls.into_iter().zip(parents) {
-        let idx = nodes.len();
-        match parent {
-            Some(parent) => nodes[parent].children.push(idx),
-            None => call.input = input.clone(),
+    let mut children = vec![Vec::new(); parents.len()];
+    for (index, parent) in parents.iter().enumerate() {
+        if let Some(parent) = parent {
+            children[*parent].push(index);
         }
-        let log_at = |place: &LogPlace| {
-            logs.get(place.index).map(|log| NodeLog {
-                address: log.address,
-                raw_log: log.data.clone(),
-                decoded: Undecoded {},
-                position: Some(place.position),
-                index: place.index,
-            })
-        };
-        let logs = call.logs.iter().filter_map(log_at).collect();
-        nodes.push(Node {
-            parent,
-            children: Vec::new(),
-            idx,
-            trace: call.into(),
-            logs,
-            ordering: Vec::new(),
-        });
     }
-    for node in &mut nodes {
-        let mut calls = (0..node.children.len()).peekable();
-        for (index, log) in node.logs.iter().enumerate() {
-            while let Some(call) = calls.next_if(|call| Some(*call) < log.position) {
-                node.ordering.push(TraceMemberOrder::Call(call));
-            }
-            node.ordering.push(TraceMemberOrder::Log(index));
-        }
-        node.ordering.extend(calls.map(TraceMemberOrder::Call));
+    let mut list = Separator::default();
+    for (index, call) in trace.calls.iter().enumerate() {
+        list.next(out)?;
+        field(r#"{"parent":"#, &parents[index], out)?;
+        field(r#","children":"#, &children[index], out)?;
+        field(r#","idx":"#, &index, out)?;
+        write_call(call, if index == 0 { input } else { &call.input }, out)?;
+        write_logs(call, children[index].len(), logs, out)?;
+        out.write_all(b"}")?;
     }
-    nodes
+    Ok(())
 }
 
-impl From<Call> for NodeCall {
-    fn from(call: Call) -> Self {
-        Self {
-            depth: call.depth,
-            success: call.result().is_ok(),
-            caller: call.from,
-            address: call.to,
-            selfdestruct_address: call.destruction.map(|(contract, ..)| contract),
-            selfdestruct_refund_target: call.destruction.map(|(_, recipient, _)| recipient),
-            selfdestruct_transferred_value: call.destruction.map(|(.., amount)| amount),
-            kind: call.kind,
-            value: call.value,
-            data: call.input,
-            output: call.output,
-            gas_used: call.gas_used,
-            gas_limit: call.gas,
-            gas_refund_counter: 0,
-            status: Some(call.status),
-            steps: [],
-            decoded: Undecoded {},
-            error: call.error,
-            precompile: call.is_precompile,
-        }
+fn write_call(call: &Call, input: &Bytes, out: &mut Out<'_>) -> Result<(), DumpError> {
+    field(r#","trace":{"depth":"#, &call.depth, out)?;
+    field(r#","success":"#, &call.result().is_ok(), out)?;
+    data(r#","caller":"#, &call.from[..], out)?;
+    data(r#","address":"#, &call.to[..], out)?;
+    if let Some((contract, recipient, amount)) = &call.destruction {
+        field(r#","selfdestruct_address":"#, contract, out)?;
+        field(r#","selfdestruct_refund_target":"#, recipient, out)?;
+        field(r#","selfdestruct_transferred_value":"#, amount, out)?;
     }
+    field(r#","kind":"#, &call.kind, out)?;
+    field(r#","value":"#, &call.value, out)?;
+    data(r#","data":"#, input, out)?;
+    data(r#","output":"#, &call.output, out)?;
+    field(r#","gas_used":"#, &call.gas_used, out)?;
+    field(r#","gas_limit":"#, &call.gas, out)?;
+    field(r#","gas_refund_counter":0,"status":"#, &call.status, out)?;
+    out.write_all(br#","steps":[],"decoded":{}"#)?;
+    if let Some(error) = &call.error {
+        field(r#","error":"#, error, out)?;
+    }
+    if call.is_precompile {
+        out.write_all(br#","precompile":true"#)?;
+    }
+    Ok(out.write_all(b"}")?)
+}
+
+/// Writes the logs of a call, and their order among its own calls.
+fn write_logs(call: &Call, calls: usize, logs: &[Log], out: &mut Out<'_>) -> Result<(), DumpError> {
+    let (mut calls, mut ordering) = ((0..calls).peekable(), Vec::new());
+    let own = call.logs.iter();
+    let own = own.filter_map(|place| Some((place, logs.get(place.index)?)));
+    let mut list = Separator::default();
+    out.write_all(br#","logs":["#)?;
+    for (index, (place, log)) in own.enumerate() {
+        list.next(out)?;
+        data(r#"{"address":"#, &log.address[..], out)?;
+        field(r#","raw_log":"#, &log.data, out)?;
+        field(r#","decoded":{},"position":"#, &place.position, out)?;
+        field(r#","index":"#, &place.index, out)?;
+        out.write_all(b"}")?;
+        while let Some(call) = calls.next_if(|call| *call < place.position) {
+            ordering.push(TraceMemberOrder::Call(call));
+        }
+        ordering.push(TraceMemberOrder::Log(index));
+    }
+    ordering.extend(calls.map(TraceMemberOrder::Call));
+    field(r#"],"ordering":"#, &ordering, out)
 }
 
 impl From<Node> for Call {

@@ -3,6 +3,7 @@
 
 use super::{
     DumpError, Extension, FORMAT, FORMAT_WITH_L2_DETAILS, FORMAT_WITH_RANGES, bytecode,
+    json::{Out, Separator, data, field, quoted},
     marks::{Listing, Origin},
     records::{Block, Mined},
     warnings::rules,
@@ -34,8 +35,6 @@ const HASHES: usize = 256;
 
 /// The size of the pieces that the output gets. A compressor takes as long for a few bytes as for hundreds.
 const BUFFER_BYTES: usize = 64 << 10;
-
-type Out<'a> = BufWriter<&'a mut dyn Write>;
 
 /// The content of a dump beside the chain.
 #[derive(Clone, Copy, Debug, Default)]
@@ -146,7 +145,7 @@ fn write_all(
     each_block(chain, archive, out, |block, list, out| {
         for mined in Mined::all_of(block, traces(block)?) {
             list.next(out)?;
-            serde_json::to_writer(&mut *out, &mined)?;
+            mined.write(out)?;
         }
         Ok(())
     })?;
@@ -182,18 +181,6 @@ fn fork_record(chain: &Chain) -> Option<ForkRecord> {
     let mut added = later.split(FACTS_BYTES_MAX / 2);
     added.retain(|facts| !facts.is_empty());
     Some(ForkRecord { base, added })
-}
-
-/// Writes commas between elements.
-struct Separator(bool);
-
-impl Separator {
-    fn next(&mut self, out: &mut Out<'_>) -> Result<(), DumpError> {
-        if std::mem::replace(&mut self.0, true) {
-            out.write_all(b",")?;
-        }
-        Ok(())
-    }
 }
 
 /// Returns revm's `BlockEnv` of the newest block, with the settings for the next one.
@@ -234,26 +221,16 @@ fn code_of(state: &State, info: &AccountInfo) -> alloy::primitives::Bytes {
         .unwrap_or_default()
 }
 
-/// Writes bytes as a JSON string in hex, several times as fast as `write!`.
-fn quoted<const N: usize>(bytes: &[u8; N], out: &mut Out<'_>) -> Result<(), DumpError> {
-    out.write_all(b"\"")?;
-    out.write_all(hex::Buffer::<N, true>::new().format(bytes).as_bytes())?;
-    Ok(out.write_all(b"\"")?)
-}
-
 fn accounts(listing: &Listing<'_>, out: &mut Out<'_>) -> Result<(), DumpError> {
-    let mut list = Separator(false);
+    let mut list = Separator::default();
     for &(owner, info) in &listing.accounts {
         list.next(out)?;
         quoted(&owner.0.0, out)?;
-        out.write_all(b":{\"nonce\":")?;
-        serde_json::to_writer(&mut *out, &info.nonce)?;
-        out.write_all(b",\"balance\":")?;
-        serde_json::to_writer(&mut *out, &info.balance)?;
-        out.write_all(b",\"code\":\"0x")?;
-        out.write_all(hex::encode(code_of(listing.state, &info)).as_bytes())?;
-        out.write_all(b"\",\"storage\":{")?;
-        let mut slots = Separator(false);
+        field(r#":{"nonce":"#, &info.nonce, out)?;
+        field(r#","balance":"#, &info.balance, out)?;
+        data(r#","code":"#, &code_of(listing.state, &info), out)?;
+        out.write_all(br#","storage":{"#)?;
+        let mut slots = Separator::default();
         for (slot, value) in listing.storage(owner) {
             slots.next(out)?;
             quoted(&slot.to_be_bytes::<32>(), out)?;
@@ -272,7 +249,7 @@ fn each_block(
     out: &mut Out<'_>,
     mut visit: impl FnMut(&BlockRecord, &mut Separator, &mut Out<'_>) -> Result<(), DumpError>,
 ) -> Result<(), DumpError> {
-    let mut list = Separator(false);
+    let mut list = Separator::default();
     let mut before: Option<B256> = None;
     let first = archive.horizon().first_block();
     let all = first.max(chain.spec().genesis.number)..=chain.head().header.number;
@@ -325,7 +302,7 @@ fn states(
     // This read fails if the chain was reverted meanwhile.
     archive.rewind(chain.state(), chain.version(), chain.version())?;
     let mut hashes: VecDeque<(u64, B256)> = VecDeque::new();
-    let mut list = Separator(false);
+    let mut list = Separator::default();
     while let Some((number, hash, mut state)) = found.pop_front() {
         hashes.push_back((number, hash));
         if hashes.len() > HASHES {
@@ -346,7 +323,7 @@ fn one_state(
     out: &mut Out<'_>,
 ) -> Result<(), DumpError> {
     write!(out, "[\"{block_hash}\",{{\"accounts\":{{")?;
-    let mut list = Separator(false);
+    let mut list = Separator::default();
     for (owner, info) in &listing.accounts {
         list.next(out)?;
         write!(
@@ -361,11 +338,11 @@ fn one_state(
         out.write_all(b"}")?;
     }
     out.write_all(b"},\"storage\":{")?;
-    let mut list = Separator(false);
+    let mut list = Separator::default();
     for (owner, _) in &listing.accounts {
         list.next(out)?;
         write!(out, "\"{}\":{{", address(*owner))?;
-        let mut slots = Separator(false);
+        let mut slots = Separator::default();
         for (slot, value) in listing.storage(*owner) {
             slots.next(out)?;
             write!(out, "\"{slot:#x}\":\"{value:#x}\"")?;
@@ -373,7 +350,7 @@ fn one_state(
         out.write_all(b"}")?;
     }
     out.write_all(b"},\"block_hashes\":{")?;
-    let mut list = Separator(false);
+    let mut list = Separator::default();
     for (number, hash) in hashes {
         list.next(out)?;
         write!(out, "\"{number:#x}\":\"{hash}\"")?;

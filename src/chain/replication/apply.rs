@@ -15,7 +15,7 @@ use crate::{
     evm::execute::ExecutionError,
     history::{History, NoHistory},
     rejection::BadBlock,
-    state::{StateError, StateRead as _},
+    state::{State, StateError, StateRead as _},
     work::{self, Work},
 };
 use alloy::primitives::{Address, B256, U256, keccak256};
@@ -291,6 +291,11 @@ impl Chain {
     pub fn set_log_position(&mut self, at: LogPosition) {
         self.last_entry.index = at.index;
         self.last_entry.term = at.term;
+    }
+
+    /// Shares the memory of another member's state, if that equals this chain's.
+    pub fn share_state(&mut self, other: &State) {
+        self.state.share(other);
     }
 
     /// Returns the result of an entry that changes nothing: one for another chain, or one of consensus itself.

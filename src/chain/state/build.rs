@@ -2,17 +2,31 @@
 
 use super::{
     AccountInfo, State, analysed,
-    leaf::{Account, Slot, hashed_address, hashed_slot},
-    trie::{Buckets, Trie},
+    leaf::{Account, Slot},
+    trie::Leaves,
 };
 use alloy::primitives::{Address, B256, Bytes, KECCAK256_EMPTY, U256, keccak256};
 
 /// Builds a state from accounts, several times faster than a [`super::StateOverlay`]. Large states are built and hashed
-/// on all cores.
+/// on all cores. Each key is hashed once, so the cache of hashes is not used.
 #[derive(Debug, Default)]
 pub struct StateBuilder {
-    accounts: Buckets<Account>,
+    accounts: Leaves<Account>,
     codes: imbl::HashMap<B256, revm::bytecode::Bytecode>,
+}
+
+/// Collects the slots of one account.
+#[derive(Debug, Default)]
+pub(crate) struct StorageBuilder(Leaves<Slot>);
+
+impl StorageBuilder {
+    /// Adds a slot, unless its value is zero.
+    pub(crate) fn add(&mut self, slot: U256, value: U256) {
+        if !value.is_zero() {
+            let key = keccak256(slot.to_be_bytes::<32>());
+            self.0.push(key, Slot { slot, value });
+        }
+    }
 }
 
 impl StateBuilder {
@@ -23,17 +37,26 @@ impl StateBuilder {
         info: AccountInfo,
         storage: impl IntoIterator<Item = (U256, U256)>,
     ) {
-        let slots = storage.into_iter().filter(|(_, value)| !value.is_zero());
-        let slots = slots
-            .map(|(slot, value)| (hashed_slot(slot), Slot { slot, value }))
-            .collect();
+        let mut slots = StorageBuilder::default();
+        for (slot, value) in storage {
+            slots.add(slot, value);
+        }
+        self.add_with_storage(address, info, slots);
+    }
+
+    /// Does the same with slots that were collected before.
+    pub(crate) fn add_with_storage(
+        &mut self,
+        address: Address,
+        info: AccountInfo,
+        slots: StorageBuilder,
+    ) {
         let account = Account {
             address,
             info,
-            storage: Trie::from_unsorted(slots),
+            storage: slots.0.into_trie(),
         };
-        let key = hashed_address(address);
-        self.accounts[usize::from(key[0] >> 4)].push((key, account));
+        self.accounts.push(keccak256(address), account);
     }
 
     /// Adds a code and returns its hash.
@@ -48,7 +71,7 @@ impl StateBuilder {
     /// Builds the state.
     pub fn finish(self) -> State {
         State {
-            accounts: Trie::from_buckets(self.accounts),
+            accounts: self.accounts.into_trie(),
             codes: self.codes,
             known: None,
         }

@@ -10,6 +10,7 @@
 pub(crate) mod account_info;
 mod build;
 mod changes;
+mod compare;
 mod diff;
 mod known;
 mod leaf;
@@ -31,6 +32,8 @@ use trie::Trie;
 
 pub use account_info::AccountInfo;
 pub use build::StateBuilder;
+pub(crate) use build::StorageBuilder;
+pub(crate) use compare::Update;
 pub use diff::StateDiff;
 pub(crate) use known::OWN_STORAGE;
 pub use overlay::StateOverlay;
@@ -95,6 +98,19 @@ impl State {
         self.accounts.root()
     }
 
+    /// Returns whether two states have their trie in the same memory.
+    #[cfg(any(test, feature = "test-utils"))]
+    pub fn is_shared_with(&self, other: &Self) -> bool {
+        let all = |state: &Self| {
+            state
+                .accounts
+                .iter()
+                .map(|(key, _)| &raw const *key)
+                .collect::<Vec<_>>()
+        };
+        all(self) == all(other)
+    }
+
     /// Hashes the trie from its end, as the second thread of [`State::root`].
     pub(crate) fn hash_backwards(&self) {
         self.accounts.hash_backwards();
@@ -130,6 +146,14 @@ impl State {
         self.accounts
             .iter()
             .map(|(_, account)| (account.address, account.info))
+    }
+
+    /// Returns the same, each with whether it has any slot.
+    pub(crate) fn accounts_with_storage(
+        &self,
+    ) -> impl Iterator<Item = (Address, AccountInfo, bool)> + '_ {
+        let accounts = self.accounts.iter();
+        accounts.map(|(_, account)| (account.address, account.info, !account.storage.is_empty()))
     }
 
     /// Returns all slots of an account that a contract can have set, in the order of their hashes.

@@ -245,7 +245,9 @@ impl<RT: AsyncRuntime> Quorum<RT> {
         let metrics = metrics.borrow_watched();
         let leader = leading(&metrics)?;
         let membership = metrics.membership_config.membership();
-        if membership.voter_ids().all(|id| id == metrics.id) {
+        // `voter_ids` would build a set for each read.
+        let mut voters = membership.get_joint_config().iter().flatten();
+        if voters.all(|id| *id == metrics.id) {
             return Some(QuorumAck {
                 term: leader.term,
                 number: u64::MAX,

@@ -5,8 +5,9 @@
 
 use praline_chain::archive::{Archive, StoreError};
 use std::{
+    panic::resume_unwind,
     sync::{Arc, mpsc},
-    thread::JoinHandle,
+    thread::{self, JoinHandle},
     time::{Duration, Instant},
 };
 use tokio::sync::oneshot;
@@ -19,6 +20,8 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 const SWEEP_PAUSE: Duration = Duration::from_millis(5);
 /// The size from which it is written early. A write needs several times as much memory.
 const EARLY_BYTES: usize = 8 << 20;
+/// The size from which a write gets a new thread. An allocator keeps a thread's free memory until the thread ends.
+const LARGE_BYTES: usize = 1 << 20;
 
 /// The thread, which ends with a last write in [`Flusher::stop`].
 #[derive(Debug)]
@@ -34,14 +37,12 @@ impl Flusher {
     ) -> std::io::Result<(Self, oneshot::Receiver<StoreError>)> {
         let (stop, stopped) = mpsc::channel();
         let (failed, failure) = oneshot::channel();
-        let thread = std::thread::Builder::new()
-            .name("archive writer".to_owned())
-            .spawn(move || {
-                if let Err(error) = run(&archive, &stopped) {
-                    // The node may be stopping.
-                    let _ = failed.send(error);
-                }
-            })?;
+        let thread = writer().spawn(move || {
+            if let Err(error) = run(&archive, &stopped) {
+                // The node may be stopping.
+                let _ = failed.send(error);
+            }
+        })?;
         Ok((Self { stop, thread }, failure))
     }
 
@@ -60,7 +61,7 @@ fn run(archive: &Archive, stopped: &mpsc::Receiver<()>) -> Result<(), StoreError
             return archive.flush();
         }
         let is_due = last.elapsed() >= FLUSH_INTERVAL || archive.pending_bytes() >= EARLY_BYTES;
-        if is_due && archive.flush_if_due(last.elapsed())? {
+        if is_due && flush_if_due(archive, last.elapsed())? {
             last = Instant::now();
         }
         pause = if archive.sweep()? {
@@ -69,4 +70,20 @@ fn run(archive: &Archive, stopped: &mpsc::Receiver<()>) -> Result<(), StoreError
             CHECK_INTERVAL
         };
     }
+}
+
+fn writer() -> thread::Builder {
+    thread::Builder::new().name("archive writer".to_owned())
+}
+
+fn flush_if_due(archive: &Archive, waited: Duration) -> Result<bool, StoreError> {
+    let flush = || archive.flush_if_due(waited);
+    if archive.pending_bytes() < LARGE_BYTES {
+        return flush();
+    }
+    thread::scope(|scope| match writer().spawn_scoped(scope, flush) {
+        Ok(thread) => thread.join().unwrap_or_else(|panic| resume_unwind(panic)),
+        // The limit of threads is reached.
+        Err(_) => flush(),
+    })
 }

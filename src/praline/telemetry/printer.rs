@@ -13,7 +13,7 @@ use std::{
     sync::{
         Arc,
         atomic::{AtomicU64, Ordering},
-        mpsc::{Receiver, SyncSender, TrySendError, sync_channel},
+        mpsc::{Receiver, Sender, channel},
     },
     thread,
     time::{Duration, SystemTime, UNIX_EPOCH},
@@ -53,13 +53,13 @@ enum Job {
     Line(Target, Text),
     /// The line of a request on a terminal, where repetitions are folded.
     Request(Text),
-    Flush(SyncSender<()>),
+    Flush(Sender<()>),
 }
 
-/// A queued text with its reserved memory.
+/// A queued text with its reserved line and bytes.
 struct Text {
     text: String,
-    _room: Reservation,
+    _room: (Reservation, Reservation),
 }
 
 /// A handle to the output. Clones are cheap.
@@ -67,7 +67,9 @@ struct Text {
 pub struct Printer {
     format: Format,
     style: Style,
-    queue: SyncSender<Job>,
+    /// The two budgets bound it. A bounded channel would allocate all its slots at once.
+    queue: Sender<Job>,
+    lines: ByteBudget,
     bytes: ByteBudget,
     dropped: Arc<AtomicU64>,
     /// Whether only the file receives lines.
@@ -119,7 +121,7 @@ impl Printer {
         stderr: impl Write + Send + 'static,
         file: Option<Box<dyn Write + Send>>,
     ) -> Self {
-        let (queue, jobs) = sync_channel(QUEUE_LINES_MAX);
+        let (queue, jobs) = channel();
         let dropped = Arc::new(AtomicU64::new(0));
         // Without the thread there is no output, and the node still works.
         let _ = thread::Builder::new()
@@ -129,6 +131,7 @@ impl Printer {
             format,
             style,
             queue,
+            lines: ByteBudget::new(QUEUE_LINES_MAX),
             bytes: ByteBudget::new(QUEUE_BYTES_MAX),
             dropped,
             is_muted: false,
@@ -166,15 +169,11 @@ impl Printer {
 
     fn send(&self, text: String, job: impl FnOnce(Text) -> Job) {
         let text = printable(text);
-        let sent = self.bytes.reserve(text.len()).map(|room| {
-            let text = Text { text, _room: room };
-            self.queue.try_send(job(text))
-        });
-        match sent {
-            Some(Ok(()) | Err(TrySendError::Disconnected(_))) => {}
-            Some(Err(TrySendError::Full(_))) | None => {
-                self.dropped.fetch_add(1, Ordering::Relaxed);
-            }
+        if let Some(room) = self.lines.reserve(1).zip(self.bytes.reserve(text.len())) {
+            // Without the thread there is no output.
+            let _ = self.queue.send(job(Text { text, _room: room }));
+        } else {
+            self.dropped.fetch_add(1, Ordering::Relaxed);
         }
     }
 
@@ -217,8 +216,9 @@ impl Printer {
 
     /// Waits until all earlier lines are written, or until `limit`.
     pub fn flush(&self, limit: Duration) {
-        let (done, written) = sync_channel(1);
-        if self.queue.try_send(Job::Flush(done)).is_ok() {
+        let (done, written) = channel();
+        let has_room = self.lines.reserve(1).is_some();
+        if has_room && self.queue.send(Job::Flush(done)).is_ok() {
             // The output may have no reader.
             let _ = written.recv_timeout(limit);
         }

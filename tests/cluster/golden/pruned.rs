@@ -3,6 +3,7 @@
 
 use super::{RECIPIENT, ended, kept_facts, make::pack_dir, unpack};
 use crate::harness::{Running, eventually, node_at};
+use alloy::primitives::{Bytes, keccak256};
 use serde_json::{Value, json};
 use std::{
     fs,
@@ -13,8 +14,16 @@ const CONTRACT: &str = "0x00000000000000000000000000000000000000cc";
 const CODE: &str = "0x5f5ffd";
 const FLAGS: [&str; 2] = ["--mnemonic-random", "--share-timestamps"];
 
-fn archive() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cluster/golden/pruned-0.3.0.tar.gz")
+/// The chain with a `chain.redb` of format 1, of format 2 with packed values, and of format 3 with short keys.
+const ARCHIVES: [&str; 3] = [
+    "pruned-0.3.0.tar.gz",
+    "packed-0.3.0.tar.gz",
+    "short-0.3.0.tar.gz",
+];
+
+fn archive(name: &str) -> PathBuf {
+    let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cluster/golden");
+    golden.join(name)
 }
 
 async fn start(dir: &Path, more: &[&str]) -> Running {
@@ -69,12 +78,18 @@ async fn make() {
     let url = format!("--url=http://127.0.0.1:{}", node.port);
     ended(&[], dir.path(), &["backup", "chain.backup", &url]).await;
     node.stop().await;
-    pack_dir(dir.path(), &archive());
+    pack_dir(dir.path(), &archive(ARCHIVES[2]));
 }
 
 #[tokio::test]
 async fn a_pruned_chain_of_0_3_0_opens_and_is_restored() {
-    let dir = unpack(&archive());
+    for name in ARCHIVES {
+        opens_and_is_restored(name).await;
+    }
+}
+
+async fn opens_and_is_restored(name: &str) {
+    let dir = unpack(&archive(name));
     let kept = kept_facts(dir.path());
     assert_eq!([&kept[0], &kept[5]], ["0x9", "Refuser"]);
     let backup = fs::read(dir.path().join("chain.backup")).unwrap();
@@ -89,6 +104,15 @@ async fn a_pruned_chain_of_0_3_0_opens_and_is_restored() {
     for data in ["--data-dir=data", "--data-dir=restored"] {
         let mut node = start(dir.path(), &[data]).await;
         assert_eq!(facts(&mut node).await, kept, "{data}");
+        // An old state needs the history of the rings.
+        let header = node
+            .ask("eth_getBlockByNumber", json!(["0xa", false]))
+            .await;
+        let proof = node
+            .ask("eth_getProof", json!([RECIPIENT, [], "0xa"]))
+            .await;
+        let top: Bytes = proof["accountProof"][0].as_str().unwrap().parse().unwrap();
+        assert_eq!(json!(keccak256(top)), header["stateRoot"], "{data}");
         assert_eq!(node.ask("evm_revert", json!(["0x1"])).await, true);
         let balance = node.ask("eth_getBalance", json!([RECIPIENT, "latest"]));
         assert_eq!(balance.await, "0x3", "{data}");

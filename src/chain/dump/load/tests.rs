@@ -4,6 +4,7 @@ use crate::{
     archive::Order,
     command::{Body, Cheat, Outcome},
     spec::Hardfork,
+    state::StateRead as _,
     testing::{TestNode, assert_same, spec},
 };
 use alloy::primitives::{Bytes, U256};

@@ -30,6 +30,7 @@ pub mod failure;
 mod geth;
 mod keccak;
 mod limits;
+mod mined;
 pub mod opcode_gas;
 pub mod otterscan;
 pub mod parity;

@@ -15,6 +15,7 @@ pub use frames::Call;
 use super::{
     TraceError, TracedBlock,
     failure::describe_revert,
+    mined::with_block,
     replay::{self, Replay},
 };
 use crate::{
@@ -113,50 +114,36 @@ pub fn rehearse(
     block: &BlockRecord,
     comparison: Comparison,
 ) -> Result<Vec<(usize, Change)>, TraceError> {
-    let count = block.transactions.len();
-    if count == 0 {
+    if block.transactions.is_empty() {
         return Ok(Vec::new());
     }
-    let chain = view.chain();
-    let state = view.state_before(block).map_err(StateError::from)?;
-    let state = state.ok_or(TraceError::Genesis)?;
-    let block_hash = |number| match crate::history::History::block_hash(&**view.archive(), number)?
-    {
-        Some(hash) => Ok(hash),
-        None => chain.ancestor_hash(number),
-    };
-    let traced = TracedBlock {
-        spec: chain.spec(),
-        chain_id: chain.settings().chain_id,
-        header: &block.header,
-        hash: Some(block.hash),
-        transactions: &block.transactions,
-        receipts: &block.receipts,
-        state: state.as_ref(),
-        block_hash: &block_hash,
-        signatures: &chain.settings().signatures,
-        cancel: view.cancel_flag(),
-    };
+    with_block(view, block, |traced| changes_of(traced, comparison))
+}
+
+fn changes_of(
+    traced: &TracedBlock<'_>,
+    comparison: Comparison,
+) -> Result<Vec<(usize, Change)>, TraceError> {
     let own = traced.spec.rules(traced.header).fork;
     let first = comparison.before.unwrap_or(own);
     let rules = (
-        Rules::new(&traced, first, own),
-        Rules::new(&traced, comparison.after, first),
+        Rules::new(traced, first, own),
+        Rules::new(traced, comparison.after, first),
     );
     let mut changes = Vec::new();
     // A system call would report this as a failure of its own.
-    let mut replay = match state.account(Address::ZERO) {
+    let mut replay = match traced.state.account(Address::ZERO) {
         Err(error @ StateError::Unknown(_)) => Err(error.to_string()),
-        _ => or_lacking(Replay::new(&traced))?,
+        _ => or_lacking(Replay::new(traced))?,
     };
-    for (index, transaction) in block.transactions.iter().enumerate() {
+    for (index, transaction) in traced.transactions.iter().enumerate() {
         let change = match &mut replay {
             Ok(replay) => or_lacking(compare(replay, transaction, &rules.0, &rules.1))?,
             Err(lacking) => Err(lacking.clone()),
         };
         let change = change.unwrap_or_else(|lacking| Some(Change::Unknown(lacking)));
         changes.extend(change.map(|change| (index, change)));
-        if index + 1 < count
+        if index + 1 < traced.transactions.len()
             && let Ok(running) = &mut replay
             && let Err(lacking) = or_lacking(running.run(transaction))?
         {

@@ -1,6 +1,6 @@
 //! Encodes the trie's nodes as RLP, for roots (Yellow Paper, appendix D) and proofs (EIP-1186).
 
-use super::{Kind, Node, Trie, TrieValue, path::nibble};
+use super::{Node, Trie, TrieValue, path::nibble};
 use alloy::primitives::{B256, Bytes, keccak256};
 use alloy_rlp::Encodable;
 use alloy_trie::{
@@ -31,24 +31,25 @@ impl Scratch {
 impl<V: TrieValue> Trie<V> {
     /// Returns the root hash. Only nodes that changed since the last call, on this or an older version, are hashed.
     pub(in super::super) fn root(&self) -> B256 {
-        let Some(root) = self.root.as_deref() else {
+        let Some(root) = &self.root else {
             return EMPTY_ROOT_HASH;
         };
-        let reference = match root.reference.get() {
-            Some(reference) => reference,
-            None => root.reference(0, &mut Scratch::new()),
-        };
-        reference
-            .as_hash()
-            .unwrap_or_else(|| keccak256(reference.as_slice()))
+        match root.stored_hash().get() {
+            Some(hash) if !hash.is_zero() => *hash,
+            _ => {
+                let reference = root.reference(0, &mut Scratch::new());
+                let of_short = || keccak256(reference.as_slice());
+                reference.as_hash().unwrap_or_else(of_short)
+            }
+        }
     }
 
     /// Hashes the nodes below the root, from the last child to the first. A second thread runs this beside
     /// [`Trie::root`], which starts with the first child. Each node is hashed once, by the thread that reaches it
     /// first.
     pub(in super::super) fn hash_backwards(&self) {
-        if let Some(Kind::Branch(children)) = self.root.as_deref().map(|root| &root.kind) {
-            for child in children.iter().rev().flatten() {
+        if let Some(Node::Branch(branch)) = &self.root {
+            for child in branch.children_from(0).iter().rev() {
                 child.hash(1);
             }
         }
@@ -59,27 +60,23 @@ impl<V: TrieValue> Trie<V> {
     pub(in super::super) fn proof(&self, key: &B256) -> Vec<Bytes> {
         let mut proof = Vec::new();
         let mut scratch = Scratch::new();
-        let mut next = self.root.as_deref();
+        let mut next = self.root.as_ref();
         let mut depth = 0;
         while let Some(node) = next {
             node.encode(depth, &mut scratch);
             if proof.is_empty() || scratch.node.len() >= HASH_LENGTH {
                 proof.push(Bytes::copy_from_slice(&scratch.node));
             }
-            next = match &node.kind {
-                Kind::Leaf { .. } => None,
-                Kind::Extension {
-                    key: own,
-                    end,
-                    child,
-                } => {
-                    depth = usize::from(*end);
-                    (super::common_nibbles(own, key) >= depth).then_some(&**child)
+            next = match node {
+                Node::Leaf(_) => None,
+                Node::Extension(extension) => {
+                    depth = extension.end;
+                    let leads_on = super::common_nibbles(&extension.key, key) >= depth;
+                    leads_on.then_some(&extension.child)
                 }
-                Kind::Branch(children) => {
-                    let child = children[nibble(key, depth)].as_deref();
+                Node::Branch(branch) => {
                     depth += 1;
-                    child
+                    branch.child(nibble(key, depth - 1))
                 }
             };
         }
@@ -93,12 +90,21 @@ impl<V: TrieValue> Node<V> {
         self.reference(depth, &mut Scratch::new());
     }
 
-    /// Returns the reference to the node at `depth` in its parent.
-    fn reference(&self, depth: usize, scratch: &mut Scratch) -> &RlpNode {
-        self.reference.get_or_init(|| {
-            self.encode(depth, scratch);
-            RlpNode::from_rlp(&scratch.node)
-        })
+    /// Returns the reference to the node at `depth` in its parent: its RLP if that is short, else its hash.
+    fn reference(&self, depth: usize, scratch: &mut Scratch) -> RlpNode {
+        let hash = self.stored_hash().get_or_init(|| {
+            let rlp = self.rlp(depth, scratch);
+            if rlp.len() < HASH_LENGTH {
+                B256::ZERO
+            } else {
+                keccak256(rlp)
+            }
+        });
+        if hash.is_zero() {
+            RlpNode::from_rlp(self.rlp(depth, scratch))
+        } else {
+            RlpNode::word_rlp(hash)
+        }
     }
 
     /// Returns the RLP of the node at `depth`.
@@ -109,33 +115,28 @@ impl<V: TrieValue> Node<V> {
 
     /// Writes the node's RLP to `scratch.node`.
     fn encode(&self, depth: usize, scratch: &mut Scratch) {
-        match &self.kind {
-            Kind::Leaf { key, value } => {
+        match self {
+            Self::Leaf(leaf) => {
                 scratch.value.clear();
-                value.encode_value(&mut scratch.value);
-                let path = Nibbles::unpack_array(&key.0).slice(depth..);
+                leaf.value.encode_value(&mut scratch.value);
+                let path = Nibbles::unpack_array(&leaf.key.0).slice(depth..);
                 scratch.node.clear();
                 LeafNodeRef::new(&path, &scratch.value).encode(&mut scratch.node);
             }
-            Kind::Extension { key, end, child } => {
-                let end = usize::from(*end);
-                let path = Nibbles::unpack_array(&key.0).slice(depth..end);
-                let child = child.reference(end, scratch);
+            Self::Extension(extension) => {
+                let path = Nibbles::unpack_array(&extension.key.0).slice(depth..extension.end);
+                let child = extension.child.reference(extension.end, scratch);
                 scratch.node.clear();
-                ExtensionNodeRef::new(&path, child).encode(&mut scratch.node);
+                ExtensionNodeRef::new(&path, &child).encode(&mut scratch.node);
             }
-            Kind::Branch(children) => {
+            Self::Branch(branch) => {
+                let children = branch.children_from(0);
                 let mut references: [RlpNode; 16] = Default::default();
-                let (mut count, mut mask) = (0, 0_u16);
-                for (index, child) in children.iter().enumerate() {
-                    if let Some(child) = child {
-                        references[count] = child.reference(depth + 1, scratch).clone();
-                        count += 1;
-                        mask |= 1 << index;
-                    }
+                for (reference, child) in references.iter_mut().zip(children) {
+                    *reference = child.reference(depth + 1, scratch);
                 }
                 scratch.node.clear();
-                BranchNodeRef::new(&references[..count], TrieMask::new(mask))
+                BranchNodeRef::new(&references[..children.len()], TrieMask::new(branch.mask()))
                     .encode(&mut scratch.node);
             }
         }

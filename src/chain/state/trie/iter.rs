@@ -1,7 +1,7 @@
 //! Iterates over a trie in the order of its keys.
 
 use super::{
-    Kind, Node,
+    Node,
     path::{common_nibbles, nibble},
 };
 use alloy::primitives::B256;
@@ -11,7 +11,7 @@ use std::slice;
 pub(super) struct Iter<'a, V> {
     next: Option<&'a Node<V>>,
     /// The unvisited children of the branches above, the root's first.
-    above: Vec<slice::Iter<'a, super::Link<V>>>,
+    above: Vec<slice::Iter<'a, Node<V>>>,
 }
 
 impl<'a, V> Iter<'a, V> {
@@ -26,21 +26,25 @@ impl<'a, V> Iter<'a, V> {
     pub(super) fn from_key(root: Option<&'a Node<V>>, first: &B256) -> Self {
         let (mut iter, mut next, mut depth) = (Self::new(None), root, 0);
         while let Some(node) = next {
-            next = match &node.kind {
-                Kind::Branch(children) => {
+            next = match node {
+                Node::Branch(branch) => {
                     let index = nibble(first, depth);
-                    iter.above.push(children[index + 1..].iter());
+                    iter.above.push(branch.children_from(index + 1).iter());
                     depth += 1;
-                    children[index].as_deref()
+                    branch.child(index)
                 }
-                Kind::Extension { key, end, child }
-                    if common_nibbles(key, first) >= usize::from(*end) =>
+                Node::Extension(extension)
+                    if common_nibbles(&extension.key, first) >= extension.end =>
                 {
-                    depth = usize::from(*end);
-                    Some(&**child)
+                    depth = extension.end;
+                    Some(&extension.child)
                 }
-                Kind::Extension { key, .. } | Kind::Leaf { key, .. } => {
-                    iter.next = (key >= first).then_some(node);
+                Node::Extension(extension) => {
+                    iter.next = (extension.key >= *first).then_some(node);
+                    None
+                }
+                Node::Leaf(leaf) => {
+                    iter.next = (leaf.key >= *first).then_some(node);
                     None
                 }
             };
@@ -51,7 +55,7 @@ impl<'a, V> Iter<'a, V> {
     /// Returns the next node to the right of all visited ones.
     fn climb(&mut self) -> Option<&'a Node<V>> {
         while let Some(branch) = self.above.last_mut() {
-            if let Some(child) = branch.find_map(|child| child.as_deref()) {
+            if let Some(child) = branch.next() {
                 return Some(child);
             }
             self.above.pop();
@@ -69,10 +73,10 @@ impl<'a, V> Iterator for Iter<'a, V> {
                 Some(node) => node,
                 None => self.climb()?,
             };
-            match &node.kind {
-                Kind::Leaf { key, value } => return Some((key, value)),
-                Kind::Extension { child, .. } => self.next = Some(child),
-                Kind::Branch(children) => self.above.push(children.iter()),
+            match node {
+                Node::Leaf(leaf) => return Some((&leaf.key, &leaf.value)),
+                Node::Extension(extension) => self.next = Some(&extension.child),
+                Node::Branch(branch) => self.above.push(branch.children_from(0).iter()),
             }
         }
     }

@@ -8,7 +8,7 @@ use alloy::primitives::{U256, keccak256};
 use alloy_rlp::Encodable;
 use alloy_trie::{Nibbles, proof::verify_proof, root::storage_root};
 use proptest::prelude::*;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Clone, Debug, PartialEq)]
 struct Word(U256);
@@ -20,6 +20,16 @@ impl TrieValue for Word {
 }
 
 type Model = BTreeMap<B256, Word>;
+
+impl Trie<Word> {
+    fn from_unsorted(pairs: Vec<(B256, Word)>) -> Self {
+        let mut leaves = Leaves::default();
+        for (key, value) in pairs {
+            leaves.push(key, value);
+        }
+        leaves.into_trie()
+    }
+}
 
 fn expected_root(model: &Model) -> B256 {
     storage_root(model.iter().map(|(key, value)| (*key, value.0)))
@@ -115,6 +125,27 @@ proptest! {
     }
 
     #[test]
+    fn a_comparison_finds_what_differs_between_versions(steps in prop::collection::vec(step(), 1..200)) {
+        let mut versions = vec![(Trie::default(), Model::new())];
+        for step in steps {
+            run(&mut versions, step);
+        }
+        for ((one, ones), (other, others)) in versions.iter().zip(versions.iter().cycle().skip(1)) {
+            let keys: BTreeSet<_> = ones.keys().chain(others.keys()).collect();
+            let pairs = keys.iter().map(|key| (ones.get(*key).cloned(), others.get(*key).cloned()));
+            let expected: Vec<_> = pairs.filter(|(one, other)| one != other).collect();
+            let apart = Trie::from_unsorted(others.clone().into_iter().collect());
+            apart.root();
+            for other in [other, &apart] {
+                let mut found = Vec::new();
+                one.compare(other, &mut |one, other| found.push((one.cloned(), other.cloned())));
+                found.retain(|(one, other)| one != other);
+                prop_assert_eq!(&found, &expected);
+            }
+        }
+    }
+
+    #[test]
     fn a_built_trie_is_the_inserted_one(leaves in prop::collection::vec((key(), value()), 0..60)) {
         let model: Model = leaves.iter().rev().cloned().collect();
         let mut built = Trie::from_unsorted(leaves);
@@ -144,14 +175,14 @@ proptest! {
 
 #[test]
 fn a_large_trie_is_built_by_threads_and_is_the_same() {
-    let mut buckets = Buckets::default();
+    let mut leaves = Leaves::default();
     let mut model = Model::new();
     for n in 0..40_000_u64 {
         let (key, value) = (keccak256(n.to_be_bytes()), Word(U256::from(n + 1)));
         model.insert(key, value.clone());
-        buckets[usize::from(key[0] >> 4)].push((key, value));
+        leaves.push(key, value);
     }
-    let mut trie = Trie::from_buckets(buckets);
+    let mut trie = leaves.into_trie();
     assert!(trie.iter().eq(model.iter()));
     assert_eq!(trie.root(), expected_root(&model));
     let key = keccak256(7_u64.to_be_bytes());
@@ -165,7 +196,7 @@ fn an_unshared_path_is_changed_in_place() {
     for n in 0..1000_u64 {
         trie.insert(keccak256(n.to_be_bytes()), Word(U256::from(n + 1)));
     }
-    let node = |trie: &Trie<Word>| Arc::as_ptr(trie.root.as_ref().unwrap());
+    let node = |trie: &Trie<Word>| std::ptr::from_ref(trie.root.as_ref().unwrap().stored_hash());
     let before = node(&trie);
     trie.insert(keccak256(5_u64.to_be_bytes()), Word(U256::from(9)));
     trie.remove(&keccak256(6_u64.to_be_bytes()));
@@ -184,5 +215,31 @@ fn a_read_of_a_missing_key_keeps_all_hashes() {
     trie.root();
     assert_eq!(trie.remove(&B256::repeat_byte(3)), None);
     assert_eq!(trie.get_mut(&B256::repeat_byte(3)), None);
-    assert!(trie.root.as_ref().unwrap().reference.get().is_some());
+    assert!(trie.root.as_ref().unwrap().stored_hash().get().is_some());
+}
+
+/// An allocator rounds a size up, mimalloc to 64, 160 and 192 bytes among others.
+#[test]
+#[cfg(all(target_os = "linux", target_pointer_width = "64"))]
+fn nodes_stay_within_their_size_classes() {
+    use crate::state::leaf::{Account, Slot};
+    let with_count = |size: usize| size + size_of::<usize>();
+    assert!(with_count(size_of::<Branch<Slot>>()) <= 64);
+    assert!(with_count(size_of::<node::Leaf<Slot>>()) <= 160);
+    assert!(with_count(size_of::<node::Leaf<Account>>()) <= 192);
+}
+
+#[test]
+fn a_comparison_skips_shared_nodes_and_those_with_equal_hashes() {
+    let leaf = |number: u64| (keccak256(number.to_be_bytes()), Word(U256::MAX));
+    let [one, apart] = [(); 2].map(|()| Trie::from_unsorted((0..1000).map(leaf).collect()));
+    let visits = |mut other: Trie<Word>| {
+        other.insert(leaf(7).0, Word(U256::ONE));
+        let mut count = 0;
+        one.compare(&other, &mut |_, _| count += 1);
+        count
+    };
+    assert_eq!((visits(one.clone()), visits(apart.clone())), (1, 1000));
+    assert_eq!(one.root(), apart.root());
+    assert_eq!(visits(apart), 1);
 }

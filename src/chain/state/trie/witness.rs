@@ -5,8 +5,9 @@
 //! remaining children count.
 
 use super::{
-    Kind, Node, Trie, TrieValue, common_nibbles,
+    Node, Trie, TrieValue, common_nibbles,
     encode::{HASH_LENGTH, Scratch},
+    node::Extension,
     path::nibble,
 };
 use alloy::primitives::{B256, Bytes};
@@ -27,7 +28,7 @@ impl<V: TrieValue> Trie<V> {
         is_removed: &dyn Fn(&B256) -> bool,
         nodes: &mut BTreeSet<Bytes>,
     ) {
-        let Some(root) = self.root.as_deref() else {
+        let Some(root) = self.root.as_ref() else {
             return;
         };
         let mut walk = Walk {
@@ -51,10 +52,12 @@ impl Walk<'_> {
 
     /// Adds the nodes below an added node, and returns whether any leaf remains there. All `keys` lead to the node.
     fn visit<V: TrieValue>(&mut self, node: &Node<V>, depth: usize, keys: &[B256]) -> bool {
-        match &node.kind {
-            Kind::Leaf { key, .. } => keys.binary_search(key).is_err() || !(self.is_removed)(key),
-            Kind::Extension { key, end, child } => {
-                let end = usize::from(*end);
+        match node {
+            Node::Leaf(leaf) => {
+                keys.binary_search(&leaf.key).is_err() || !(self.is_removed)(&leaf.key)
+            }
+            Node::Extension(extension) => {
+                let (Extension { key, child, .. }, end) = (&**extension, extension.end);
                 let first = keys.partition_point(|k| k < key && common_nibbles(k, key) < end);
                 let count = keys[first..].partition_point(|k| common_nibbles(k, key) >= end);
                 let keys = &keys[first..first + count];
@@ -64,13 +67,13 @@ impl Walk<'_> {
                 self.keep(child, end, false);
                 self.visit(child, end, keys)
             }
-            Kind::Branch(children) => {
+            Node::Branch(branch) => {
                 let (mut rest, mut staying, mut lost) = (keys, Vec::new(), false);
-                for (index, child) in children.iter().enumerate() {
+                for index in 0..16 {
                     let count = rest.partition_point(|key| nibble(key, depth) == index);
                     let (here, others) = rest.split_at(count);
                     rest = others;
-                    let Some(child) = child.as_deref() else {
+                    let Some(child) = branch.child(index) else {
                         continue;
                     };
                     if here.is_empty() {

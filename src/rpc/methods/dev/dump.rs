@@ -42,6 +42,8 @@ const OBJECT_BYTES: usize = 800;
 const VALUE_BYTES: usize = 200;
 /// The number of attempts to create a dump, because a revert can interrupt it.
 const TRIES: usize = 3;
+/// The default level takes up to four times as long, and saves a twentieth of the size.
+const COMPRESSION: Compression = Compression::new(2);
 
 /// Creates a dump; `true` adds the state after every block.
 async fn dump_state(call: Call, historical: Option<bool>) -> RpcResult {
@@ -66,7 +68,7 @@ async fn dump_state(call: Call, historical: Option<bool>) -> RpcResult {
             }
             // The response has two digits for each byte, in quotation marks.
             let out = Limited::new(limit / 2 - 4);
-            let encoder = GzEncoder::new(out, Compression::default());
+            let encoder = GzEncoder::new(out, COMPRESSION);
             let mut out = Cancellable {
                 out: encoder,
                 cancel: cancel.clone(),

@@ -5,6 +5,7 @@ use super::{
         Stopwatch, TraceError, TraceLimits, TracedBlock,
         calls::{CallRecorder, CallTracerOptions},
         limits::LimitedInspector,
+        mined::with_block,
         replay::{Replay, transaction_environment},
     },
     Encoder, Trace, decode,
@@ -12,8 +13,6 @@ use super::{
 use crate::{
     archive::{Archive, StoreError},
     block::BlockRecord,
-    history::History as _,
-    state::StateError,
     view::View,
 };
 use alloy::primitives::Bytes;
@@ -79,32 +78,15 @@ fn record(
         memory: None,
     };
     limits.next_transaction()?;
-    let chain = view.chain();
-    let state = view.state_before(block).map_err(StateError::from)?;
-    let state = state.ok_or(TraceError::Genesis)?;
-    let block_hash = |number| match view.archive().block_hash(number)? {
-        Some(hash) => Ok(hash),
-        None => chain.ancestor_hash(number),
-    };
-    let traced = TracedBlock {
-        spec: chain.spec(),
-        chain_id: chain.settings().chain_id,
-        header: &block.header,
-        hash: Some(block.hash),
-        transactions: &block.transactions,
-        receipts: &block.receipts,
-        state: state.as_ref(),
-        block_hash: &block_hash,
-        signatures: &chain.settings().signatures,
-        cancel: view.cancel_flag(),
-    };
-    let (mut replay, mut encoder) = (Replay::new(&traced)?, Encoder::default());
-    for index in 0..block.receipts.len() {
-        limits.next_transaction()?;
-        let trace = record_next(&mut replay, &traced, index, block.from_dump, limits)?;
-        encoder.push(trace.as_ref());
-    }
-    Ok(encoder.finish(block.hash))
+    with_block(view, block, |traced| {
+        let (mut replay, mut encoder) = (Replay::new(traced)?, Encoder::default());
+        for index in 0..block.receipts.len() {
+            limits.next_transaction()?;
+            let trace = record_next(&mut replay, traced, index, block.from_dump, limits)?;
+            encoder.push(trace.as_ref());
+        }
+        Ok(encoder.finish(block.hash))
+    })
 }
 
 /// Executes the next transaction. Returns no trace if it is too large, or contradicts the receipt of a dump.
@@ -139,7 +121,9 @@ fn record_next(
     });
     let environment = transaction_environment(transaction);
     let trace = inspector.tracer.into_trace(&environment);
-    replay.commit(outcome);
+    if index + 1 < block.receipts.len() {
+        replay.commit(outcome);
+    }
     Ok(trace.filter(|_| is_faithful).map(|trace| Trace {
         gas_by_kind,
         ..trace

@@ -1,0 +1,24 @@
+//! The program's allocator, and the return of its free memory to the system.
+
+use std::{thread, time::Duration};
+
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+/// Half of the time after which mimalloc gives up a free page.
+const INTERVAL: Duration = Duration::from_millis(500);
+
+/// Lets an idle process shrink. By itself, mimalloc returns free pages only while it is busy.
+pub(crate) fn release_regularly() {
+    // A free page is kept for one second instead of four.
+    mimalloc::option_set(mimalloc::sys::mi_option_arena_purge_mult, 1);
+    // Without this thread the process only stays larger.
+    let _ = thread::Builder::new()
+        .name("allocator".to_owned())
+        .spawn(|| {
+            loop {
+                thread::sleep(INTERVAL);
+                mimalloc::collect(false);
+            }
+        });
+}
