@@ -2,6 +2,7 @@
 # Compares Praline with anvil 1.7.1 and Hardhat's node on this machine, and prints a Markdown table with ratios.
 #
 #   scripts/bench.sh [--quick] [--rounds N] [--targets anvil,single,three,…] [--data FOLDER]
+#   scripts/bench.sh --baseline PROGRAM                   also measures another version by turns, and prints ratios to it
 #   scripts/bench.sh --fork [--target 'NAME=COMMAND']…    forks of a live network that is 50 ms away
 #   scripts/bench.sh --branches [ROUNDS]                  a vitest suite with a clean chain for each test
 #   scripts/bench.sh --growth [--quick] [SCENE…]          the cost of requests at ten times the size; fails above its floors

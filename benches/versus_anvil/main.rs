@@ -46,6 +46,8 @@ pub(crate) struct Effort {
     sizes: &'static [u64],
     /// Blocks of a long chain.
     length: usize,
+    /// Accounts and slots at a restart.
+    restarted: u64,
 }
 
 /// anvil 1.7.1 may stop mining for good beyond 2,048 transactions.
@@ -58,6 +60,7 @@ const FULL: Effort = Effort {
     reads: 48_000,
     sizes: &[0, 100_000],
     length: 100_000,
+    restarted: 1_000_000,
 };
 const QUICK: Effort = Effort {
     rounds: 1,
@@ -66,10 +69,13 @@ const QUICK: Effort = Effort {
     reads: 9600,
     sizes: &[0, 10_000],
     length: 10_000,
+    restarted: 100_000,
 };
 
 struct Arguments {
     programs: Programs,
+    /// The same with another version of Praline, which is measured by turns.
+    baseline: Option<Programs>,
     effort: Effort,
     kinds: Vec<Kind>,
     data: PathBuf,
@@ -77,6 +83,7 @@ struct Arguments {
 
 const USAGE: &str = "\
 usage: versus_anvil [--quick] [--rounds N] [--targets A,B,…] [--data DIR] [--praline PROGRAM] [--anvil PROGRAM]
+                    [--baseline PROGRAM]
 targets: anvil, hardhat, ephemeral, single, three, processes; and plain, which is anvil without options";
 
 /// A project with Hardhat 2.
@@ -99,13 +106,14 @@ fn arguments() -> Result<Arguments, String> {
     let named = std::env::var_os("PRALINE_TEST_PROGRAM");
     let mut praline = named.map_or_else(|| env!("CARGO_BIN_EXE_praline").into(), PathBuf::from);
     let mut data = std::env::temp_dir();
-    let mut effort = FULL;
+    let (mut effort, mut baseline) = (FULL, None);
     let mut words = std::env::args().skip(1);
     while let Some(word) = words.next() {
         let mut value = || words.next().ok_or(format!("{word} needs a value\n{USAGE}"));
         match word.as_str() {
             "--anvil" => anvil = PathBuf::from(value()?),
             "--praline" => praline = PathBuf::from(value()?),
+            "--baseline" => baseline = Some(PathBuf::from(value()?)),
             "--data" => data = PathBuf::from(value()?),
             "--rounds" => rounds = Some(value()?.parse().map_err(|_| USAGE.to_owned())?),
             "--targets" => {
@@ -133,8 +141,13 @@ fn arguments() -> Result<Arguments, String> {
         praline: absolute(praline)?,
         hardhat: absolute(PathBuf::from(HARDHAT))?,
     };
+    let baseline = baseline.map(absolute).transpose()?.map(|praline| Programs {
+        praline,
+        ..programs.clone()
+    });
     Ok(Arguments {
         programs,
+        baseline,
         effort,
         kinds: kinds.unwrap_or(Kind::USUAL.to_vec()),
         data,
@@ -181,12 +194,17 @@ async fn once(kind: Kind, programs: &Programs, data: &Path, effort: Effort, repo
     let server = Server::start(kind, programs, data).await;
     strain::measure(&server, report).await;
     server.stop().await;
+    if kind == Kind::Single {
+        let server = Server::start(kind, programs, data).await;
+        state_size::measure_restart(server, programs, effort.restarted, report).await;
+    }
 }
 
 #[tokio::main]
 async fn main() {
     let Arguments {
         programs,
+        baseline,
         effort,
         kinds,
         data,
@@ -197,18 +215,33 @@ async fn main() {
             std::process::exit(2);
         }
     };
-    let mut report = Report::new(&kinds);
+    let (mut report, mut of_baseline) = (Report::new(&kinds), Report::new(&kinds));
+    let baseline_for = |kind: &Kind| baseline.as_ref().filter(|_| !kind.is_peer());
     for number in 1..=effort.rounds {
         for kind in &kinds {
             eprintln!("round {number} of {}: {}", effort.rounds, kind.title());
             round(*kind, &programs, &data, effort, &mut report).await;
+            if let Some(baseline) = baseline_for(kind) {
+                eprintln!("  the baseline");
+                round(*kind, baseline, &data, effort, &mut of_baseline).await;
+            }
         }
     }
     for kind in &kinds {
         eprintln!("long chain, large state, dumps, strain: {}", kind.title());
         once(*kind, &programs, &data, effort, &mut report).await;
+        if let Some(baseline) = baseline_for(kind) {
+            eprintln!("  the baseline");
+            once(*kind, baseline, &data, effort, &mut of_baseline).await;
+        }
     }
     println!("{}", report.markdown());
+    if baseline.is_some() {
+        println!(
+            "With ratios to the baseline:\n\n{}",
+            report.markdown_beside(&of_baseline)
+        );
+    }
     let fsync = disk::fsync_microseconds(&data);
     println!(
         "{} rounds, interleaved; {} processors. One write of 4 KiB with fdatasync on this disk: p50 {:.0} µs, p99 {:.0} µs.",

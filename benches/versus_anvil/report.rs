@@ -101,6 +101,18 @@ impl Report {
     /// Returns the table with the medians of all rounds, their ratios to anvil's best, and how far the rounds are
     /// apart.
     pub(crate) fn markdown(&self) -> String {
+        self.table(|row, kind| row.median(Kind::Anvil).filter(|_| kind != Kind::Anvil))
+    }
+
+    /// Returns the same with the ratios to another report's medians for each target.
+    pub(crate) fn markdown_beside(&self, other: &Self) -> String {
+        self.table(|row, kind| {
+            let same = other.rows.iter().find(|same| same.name == row.name);
+            same?.median(kind)
+        })
+    }
+
+    fn table(&self, base: impl Fn(&Row, Kind) -> Option<f64>) -> String {
         let mut table = String::from("| |");
         for kind in &self.kinds {
             write!(table, " {} |", kind.title()).unwrap();
@@ -118,10 +130,9 @@ impl Report {
                 " (more is better)"
             };
             write!(table, "\n| {}{direction} |", row.name).unwrap();
-            let base = row.median(Kind::Anvil).filter(|base| *base > 0.0);
             for kind in &self.kinds {
-                match (row.median(*kind), base) {
-                    (Some(value), Some(base)) if *kind != Kind::Anvil => {
+                match (row.median(*kind), base(row, *kind)) {
+                    (Some(value), Some(base)) if base > 0.0 => {
                         write!(table, " {} ({:.2}×) |", number(value), value / base).unwrap();
                     }
                     (Some(value), _) => write!(table, " {} |", number(value)).unwrap(),

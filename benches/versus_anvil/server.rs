@@ -26,7 +26,7 @@ const PATIENCE: [&str; 2] = ["--write-timeout", "60000"];
 const REST: Duration = Duration::from_millis(1300);
 
 /// The paths of the compared programs.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Programs {
     pub(crate) anvil: PathBuf,
     pub(crate) praline: PathBuf,
@@ -134,7 +134,7 @@ pub(crate) struct Server {
     /// The time from the start of the process to the first response that needs a leader.
     pub(crate) leader: Duration,
     processes: Vec<Child>,
-    _dir: TempDir,
+    dir: TempDir,
 }
 
 impl Server {
@@ -144,6 +144,16 @@ impl Server {
             .prefix("praline-bench-")
             .tempdir_in(data)
             .unwrap();
+        Self::start_in(kind, programs, dir).await
+    }
+
+    /// Kills the target, and starts it again on its data.
+    pub(crate) async fn restart(mut self, programs: &Programs) -> Self {
+        self.kill().await;
+        Self::start_in(self.kind, programs, self.dir).await
+    }
+
+    async fn start_in(kind: Kind, programs: &Programs, dir: TempDir) -> Self {
         let port = free_ports(2 * kind.nodes());
         let commands = commands(kind, programs, dir.path(), port);
         let start = Instant::now();
@@ -168,7 +178,7 @@ impl Server {
             first_response: first,
             leader,
             processes,
-            _dir: dir,
+            dir,
         }
     }
 
@@ -225,6 +235,10 @@ impl Server {
 
     /// Stops the target.
     pub(crate) async fn stop(mut self) {
+        self.kill().await;
+    }
+
+    async fn kill(&mut self) {
         for process in &mut self.processes {
             process.kill().await.unwrap();
         }

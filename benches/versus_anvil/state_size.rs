@@ -1,14 +1,13 @@
-//! Measures block time and memory while a contract adds accounts and slots to the state.
+//! Measures block time and memory while a contract adds accounts and slots to the state, and a restart.
 
 use crate::{
     Effort,
     report::{Better, Report, percentile},
-    server::{GAS_LIMIT, Server},
+    server::{GAS_LIMIT, Programs, Server},
     transfers::{Sender, confirm, receipt},
 };
-use alloy::primitives::U256;
 use serde_json::json;
-use std::time::Instant;
+use std::{ops::Range, time::Instant};
 
 const FILLER: &str = "0x00000000000000000000000000000000000f111e";
 
@@ -27,50 +26,75 @@ const FILLER_CODE: &str =
 /// The entries added by one transaction, each for at most 56,200 gas.
 const CHUNK: u64 = 15_000;
 
+/// Grows the state to the end of a range of entries, of which it has those before.
+async fn fill(server: &Server, entries: Range<u64>) {
+    let mut connection = server.connect(0).await;
+    for (method, value) in [
+        ("hardhat_setCode", FILLER_CODE),
+        ("hardhat_setBalance", "0xffffffffffffffff"),
+    ] {
+        let set = connection.call(method, json!([FILLER, value]));
+        set.await.unwrap();
+    }
+    let from = connection.call("eth_accounts", json!([])).await.unwrap()[0].clone();
+    for start in entries.clone().step_by(CHUNK as usize) {
+        let end = (start + CHUNK).min(entries.end);
+        let data = format!("{:#066x}{:064x}", start + 1, end + 1);
+        let request = json!([{"from": from, "to": FILLER, "gas": format!("{:#x}", GAS_LIMIT - 1), "data": data}]);
+        let hash = connection.call("eth_sendTransaction", request).await;
+        let receipt = receipt(&mut connection, &hash.unwrap()).await;
+        assert_eq!(receipt["status"], "0x1", "filling to {end}");
+    }
+    assert_has(server, entries.end).await;
+}
+
+/// Checks that the state has its last entry.
+async fn assert_has(server: &Server, entries: u64) {
+    let last = json!([
+        format!("{:#042x}", (1_u128 << 64) + u128::from(entries)),
+        "latest"
+    ]);
+    let mut connection = server.connect(0).await;
+    let balance = connection.call("eth_getBalance", last).await.unwrap();
+    assert_eq!(
+        balance == "0x1",
+        entries > 0,
+        "the last of {entries} accounts"
+    );
+}
+
+/// Measures a start on a large state.
+pub(crate) async fn measure_restart(
+    server: Server,
+    programs: &Programs,
+    entries: u64,
+    report: &mut Report,
+) {
+    fill(&server, 0..entries).await;
+    server.rest().await;
+    let server = server.restart(programs).await;
+    assert_has(&server, entries).await;
+    server.rest().await;
+    let name = name_of(entries);
+    for (what, value) in [
+        ("CPU, s", server.processor_time().as_secs_f64()),
+        ("memory, MiB", server.resident_mib()),
+    ] {
+        let name = format!("restart with {name}, {what}");
+        report.add(server.kind, &name, Better::Less, value);
+    }
+    server.stop().await;
+}
+
 /// Measures block time and memory at each size, and returns the name of the last one.
 pub(crate) async fn measure(server: &Server, effort: Effort, report: &mut Report) -> String {
-    let mut connection = server.connect(0).await;
-    connection
-        .call("hardhat_setCode", json!([FILLER, FILLER_CODE]))
-        .await
-        .unwrap();
-    connection
-        .call("hardhat_setBalance", json!([FILLER, "0xffffffffffffffff"]))
-        .await
-        .unwrap();
-    let mut sender = Sender::funded(0, &mut connection).await;
-    let from = connection.call("eth_accounts", json!([])).await.unwrap()[0].clone();
+    let mut sender = Sender::funded(0, &mut server.connect(0).await).await;
     let mut entries = 0;
     for size in effort.sizes {
-        while entries < *size {
-            let end = (entries + CHUNK).min(*size);
-            let data = format!(
-                "{:#066x}{:064x}",
-                U256::from(entries + 1),
-                U256::from(end + 1)
-            );
-            let request = json!([{"from": from, "to": FILLER, "gas": format!("{:#x}", GAS_LIMIT - 1), "data": data}]);
-            let hash = connection
-                .call("eth_sendTransaction", request)
-                .await
-                .unwrap();
-            assert_eq!(
-                receipt(&mut connection, &hash).await["status"],
-                "0x1",
-                "filling to {end}"
-            );
-            entries = end;
-        }
-        if *size > 0 {
-            let last = connection.call(
-                "eth_getBalance",
-                json!([
-                    format!("{:#042x}", U256::from(1_u128 << 64) + U256::from(entries)),
-                    "latest"
-                ]),
-            );
-            assert_eq!(last.await.unwrap(), "0x1", "the last account of {size}");
-        }
+        fill(server, entries..*size).await;
+        entries = *size;
+        // Hardhat's node closes a connection that has been idle.
+        let mut connection = server.connect(0).await;
         let mut times = Vec::new();
         for _ in 0..25 {
             let transfer = sender.transfer();
@@ -92,6 +116,8 @@ pub(crate) async fn measure(server: &Server, effort: Effort, report: &mut Report
             server.resident_mib(),
         );
     }
+    server.rest().await;
+    // An allocator keeps free memory for a second or two.
     server.rest().await;
     let name = format!("memory with {}, at rest, MiB", name_of(entries));
     report.add(server.kind, &name, Better::Less, server.resident_mib());

@@ -19,11 +19,16 @@ const owner = await provider.getSigner(0);
 const friend = await (await provider.getSigner(1)).getAddress();
 const factory = new ContractFactory(Token.abi, Token.bytecode, owner);
 
+// anvil mines after its response, and ethers' `wait` can miss that block for good.
+async function mined({ hash }) {
+  while (!(await provider.getTransactionReceipt(hash)));
+}
+
 async function test() {
   const snapshot = await provider.send('evm_snapshot', []);
   const token = await factory.deploy(1000n);
-  await token.waitForDeployment();
-  await (await token.transfer(friend, 10n)).wait();
+  await mined(token.deploymentTransaction());
+  await mined(await token.transfer(friend, 10n));
   assert.equal(await token.balanceOf(friend), 10n);
   await assert.rejects(token.transfer.staticCall(friend, 5000n), /InsufficientBalance/);
   assert.equal(await provider.send('evm_revert', [snapshot]), true);
