@@ -5,11 +5,12 @@
 #   scripts/bench.sh --baseline PROGRAM                   also measures another version by turns, and prints ratios to it
 #   scripts/bench.sh --fork [--target 'NAME=COMMAND']…    forks of a live network that is 50 ms away
 #   scripts/bench.sh --branches [ROUNDS]                  a vitest suite with a clean chain for each test
+#   scripts/bench.sh --coverage [ROUNDS]                  a real Hardhat suite with coverage, beside solidity-coverage
 #   scripts/bench.sh --growth [--quick] [SCENE…]          the cost of requests at ten times the size; fails above its floors
 #   scripts/bench.sh --month [--days N] [--blocks N] [--no-anvil] [--short]
 #                                                         a team's chain for 30 days of 86,400 blocks; fails above its floors
 #
-# With PRALINE=PROGRAM, the last three measure that program and build nothing.
+# With PRALINE=PROGRAM, the last four measure that program and build nothing.
 #
 # Needs Rust, Node and npm; anvil and Hardhat come from npm, pinned by lock files. With strace it also measures a slow disk. No
 # other load should run on the machine meanwhile. All traffic stays on the loopback interface.
@@ -28,6 +29,11 @@ if [[ "${1:-}" == --growth ]]; then
     shift
     program
     exec node benches/growth/main.mjs "$@"
+fi
+if [[ "${1:-}" == --coverage ]]; then
+    shift
+    program
+    exec node benches/coverage/main.mjs "${CARGO_TARGET_DIR:-target}/coverage-suite" "$@"
 fi
 if [[ "${1:-}" == --month ]]; then
     shift

@@ -5,7 +5,8 @@
 #   scripts/test.sh STEP…           these steps, after the builds and installs that they need
 #   scripts/test.sh --only STEP…    these steps alone, with whatever is built and installed
 #
-#   --weekly    adds the steps of the scheduled workflow: the JavaScript tracers, and three more topologies for the clients
+#   --weekly    adds the steps of the scheduled workflow: the JavaScript tracers, all of coverage's accuracy, and three more
+#               topologies for the clients
 #   --anvil     adds a run of the clients against anvil, which checks the tests
 #   --list      prints the selected steps instead of running them
 #
@@ -23,8 +24,8 @@ builds='check js-tracer old build'
 with_apt='lints proxy browser'
 timed='rust page tabs web3-own'
 shared=('projects-on-one projects-on-three drop-in' clients-on-three clients-on-one clients-on-two-of-three clients-on-anvil npm
-    clients-on-branch clients-on-three-in-one recipes month)
-weekly='js-tracer clients-on-one clients-on-two-of-three clients-on-three-in-one'
+    clients-on-branch clients-on-three-in-one recipes measured accuracy month)
+weekly='js-tracer accuracy clients-on-one clients-on-two-of-three clients-on-three-in-one'
 known="$first $installs $builds $with_apt $timed ${shared[*]}"
 
 # Prints the steps that prepare a step.
@@ -39,7 +40,8 @@ needs() {
     recipes) echo "$program pip recipes-install" ;;
     month) echo tab build ;;
     npm) echo tab build npm-install ;;
-    projects-on-* | drop-in) echo "$program projects-install" ;;
+    projects-on-* | drop-in | accuracy) echo "$program projects-install" ;;
+    measured) echo "$program projects-install pip" ;;
     esac
 }
 
@@ -66,7 +68,15 @@ perform() {
     clients-on-three-in-one) node tests/clients/run.mjs three-in-one ethers ;;
     clients-on-*) node tests/clients/run.mjs "${1#clients-on-}" ;;
     projects-on-*) node tests/projects/run.mjs "${1#projects-on-}" ;;
-    drop-in) node tests/projects/alone.mjs drop-in.test.mjs stacks/test.mjs stacks/lines.test.mjs stacks/remembered.test.mjs ;;
+    drop-in)
+        node tests/projects/alone.mjs drop-in.test.mjs stacks/test.mjs stacks/lines.test.mjs stacks/profile.test.mjs \
+            stacks/remembered.test.mjs coverage/accuracy.test.mjs
+        ;;
+    accuracy)
+        PRALINE_COVERAGE_SETS=sets/Tokens.sol,sets/Governance.sol PRALINE_COVERAGE_BUILDS=plain,optimizer,viaIR \
+            PRALINE_COVERAGE_ROUNDS=4 node tests/projects/alone.mjs coverage/accuracy.test.mjs
+        ;;
+    measured) node tests/projects/alone.mjs measured/test.mjs ;;
     recipes) node --test tests/recipes/recipes.test.mjs ;;
     month) scripts/bench.sh --month --short ;;
     npm) node tests/npm/run.mjs ;;

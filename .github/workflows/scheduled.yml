@@ -29,7 +29,7 @@ jobs:
           - name: JavaScript tracers
             run: cargo test --locked -p praline-chain -p praline-rpc --features praline-chain/js-tracer,praline-rpc/js-tracer
           - name: weekly steps
-            run: scripts/test.sh js-tracer clients-on-two-of-three clients-on-three-in-one
+            run: scripts/test.sh js-tracer accuracy clients-on-one clients-on-two-of-three clients-on-three-in-one
           - name: real tools
             run: cargo build --locked && scripts/test_tools.sh
           - name: cargo install

@@ -24,6 +24,7 @@ pub mod history;
 pub mod import;
 pub mod l2;
 pub mod limits;
+pub mod mocks;
 pub mod pending;
 mod persistent;
 pub mod pool;

@@ -1,8 +1,9 @@
-//! The `cluster_*` methods, typed. [`ClusterApiClient`] extends every jsonrpsee client.
+//! Praline's own methods, typed. [`ClusterApiClient`], [`MockApiClient`] and [`CoverageApiClient`] extend every
+//! jsonrpsee client.
 //!
 //! Members are named as in [`Member::name`]. Faults need `--allow-faults`, and end after `seconds`.
 
-use alloy::primitives::B256;
+use alloy::primitives::{Address, B256, Bytes};
 use jsonrpsee::proc_macros::rpc;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -85,6 +86,104 @@ pub trait ClusterApi {
     /// Starts a killed member of the same process.
     #[method(name = "restart")]
     async fn restart(&self, name: &str) -> RpcResult<Report>;
+}
+
+/// The methods that mock calls; `docs/mocks.md` says what a mock changes.
+#[rpc(client, namespace = "anvil")]
+pub trait MockApi {
+    /// Makes the calls of an address whose data begins with `prefix` return `output`. The longest prefix wins.
+    #[method(name = "mockCall")]
+    async fn mock_call(&self, address: Address, prefix: Bytes, output: Bytes) -> RpcResult<()>;
+
+    /// Makes these calls revert with `data`.
+    #[method(name = "mockCallRevert")]
+    async fn mock_call_revert(&self, address: Address, prefix: Bytes, data: Bytes)
+    -> RpcResult<()>;
+
+    /// Removes the mocks of an address, or all.
+    #[method(name = "clearMockedCalls")]
+    async fn clear_mocked_calls(&self, address: Option<Address>) -> RpcResult<()>;
+}
+
+/// The methods that report what a cluster has measured, on all its nodes and branches.
+#[rpc(client, namespace = "debug")]
+pub trait CoverageApi {
+    /// Returns the coverage as the text of an lcov file. It needs [`Builder::coverage`](crate::Builder::coverage).
+    #[method(name = "coverage")]
+    async fn coverage(&self, options: &CoverageOptions) -> RpcResult<String>;
+
+    /// Returns the gas by contract and function. It needs [`Builder::gas_report`](crate::Builder::gas_report).
+    #[method(name = "gasReport")]
+    async fn gas_report(&self, options: &GasReportOptions) -> RpcResult<Vec<FunctionGas>>;
+}
+
+/// The options of a coverage report.
+#[derive(Clone, Debug, Default, Serialize)]
+#[must_use]
+pub struct CoverageOptions {
+    reset: bool,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    include: Vec<Sources>,
+}
+
+impl CoverageOptions {
+    /// Sets the counts to zero after the report.
+    pub fn reset(mut self) -> Self {
+        self.reset = true;
+        self
+    }
+
+    /// Adds sources to the report, in place of those of `measure.coverage_include`.
+    pub fn include(mut self, sources: Sources) -> Self {
+        self.include.push(sources);
+        self
+    }
+}
+
+/// Sources that a coverage report leaves out by default.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub enum Sources {
+    /// Installed libraries.
+    Dependencies,
+    /// The project's tests.
+    Tests,
+    /// The project's scripts.
+    Scripts,
+}
+
+/// The options of a gas report.
+#[derive(Clone, Debug, Default, Serialize)]
+#[must_use]
+pub struct GasReportOptions {
+    reset: bool,
+}
+
+impl GasReportOptions {
+    /// Forgets the calls after the report.
+    pub fn reset(mut self) -> Self {
+        self.reset = true;
+        self
+    }
+}
+
+/// The gas that the calls of a function have used.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[non_exhaustive]
+pub struct FunctionGas {
+    /// The contract's name.
+    pub contract: String,
+    /// A signature such as `transfer(address,uint256)`, or `deployment`.
+    pub function: String,
+    /// The number of calls.
+    pub calls: u64,
+    /// The gas of the cheapest call.
+    pub min: u64,
+    /// The median gas.
+    pub median: u64,
+    /// The gas of the dearest call.
+    pub max: u64,
 }
 
 /// The state of a cluster, as one node sees it.

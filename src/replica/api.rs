@@ -5,6 +5,7 @@ use crate::{
     branch::{BranchError, BranchPoint},
     certificate::Certificate,
     fork::source::{ForkTarget, Upstream, UpstreamError},
+    observer::Observer,
 };
 use alloy::primitives::B256;
 use futures::future::BoxFuture;
@@ -16,7 +17,11 @@ use praline_chain::{
     facts::FactKey,
 };
 use praline_types::{LogIndex, MemberId, MemberStatus, Role, Term};
-use std::{fmt, sync::Arc};
+use std::{
+    fmt,
+    sync::{Arc, Weak},
+    time::Duration,
+};
 
 pub use praline_consensus::{MemberChange, MembershipError, is_member_name};
 
@@ -239,7 +244,7 @@ pub trait Backend: Send + Sync + fmt::Debug + 'static {
         Box::pin(async { Err(UpstreamError::NoUrl) })
     }
     /// Adds a chaos URL of this member, by the number of its id. It can change the chain while it lives.
-    fn add_chaos_url(&self, _number: u64, _url: std::sync::Weak<dyn crate::chaos::ChaosUrl>) {}
+    fn add_chaos_url(&self, _number: u64, _url: Weak<dyn crate::chaos::ChaosUrl>) {}
     /// Returns this member's own connection to the upstream network.
     fn upstream(&self) -> Option<Arc<dyn Upstream>> {
         None
@@ -252,6 +257,21 @@ pub trait Backend: Send + Sync + fmt::Debug + 'static {
     /// it at any speed of mining. A backend without this method never calls it.
     fn after_each_event(&self, hook: EventHook) {
         drop(hook);
+    }
+    /// Sets the observer of this chain. A second call has no effect.
+    fn observe(&self, observer: Weak<dyn Observer>) {
+        drop(observer);
+    }
+    /// Sends a message to the observer of another member, which first applies what this one has. The response is
+    /// empty if the member has no observer, and `None` if it does not respond within `limit`.
+    fn ask_observer(
+        &self,
+        member: MemberId,
+        message: String,
+        limit: Duration,
+    ) -> BoxFuture<'_, Option<String>> {
+        drop((member, message, limit));
+        Box::pin(async { None })
     }
     /// Returns the wall clock for pending blocks, Unix milliseconds.
     fn now_ms(&self) -> u64;

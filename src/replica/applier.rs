@@ -152,6 +152,7 @@ impl Applier {
         let executable = chain
             .newly_executable(&self.shared.head(), &admitted, &changes)
             .map_err(fatal)?;
+        self.shared.show(&chain, &changes.blocks, &answers);
         let entry = *chain.last_entry();
         let is_new = entry.index != self.shared.head().last_entry().index;
         self.shared.set_head(chain, positions);

@@ -21,6 +21,7 @@ mod fork;
 pub mod log;
 mod members;
 mod message;
+pub mod observer;
 mod producer;
 mod read_index;
 mod router;

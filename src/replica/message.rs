@@ -70,6 +70,15 @@ pub(super) enum Request {
         /// The longest wait for that entry.
         limit_ms: u64,
     },
+    /// Passes a message to the member's observer. Versions up to 0.2.0 refuse it.
+    Observer {
+        /// The message.
+        message: String,
+        /// The entry that the member applies first, because it may have mined a transaction of that member.
+        index: LogIndex,
+        /// The longest wait for that entry.
+        limit_ms: u64,
+    },
 }
 
 impl Request {
@@ -108,6 +117,8 @@ pub(super) enum Response {
     Applied(Option<LogIndex>),
     /// The numbers of the chaos URLs that live at the member.
     ChaosUrls(Vec<u64>),
+    /// The response of the member's observer; empty if it has none.
+    Observer(String),
 }
 
 /// A request of a member without a working URL. It may hold a URL with a key, so it is never printed.

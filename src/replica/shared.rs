@@ -87,6 +87,7 @@ pub(super) struct Shared {
     /// The last applied entry after which no work of a chaos URL was due.
     pub(super) settled: Progress,
     pub(super) chaos_urls: crate::chaos::ChaosUrls,
+    pub(super) observed: crate::observer::Observed,
 }
 
 impl fmt::Debug for Shared {
@@ -133,6 +134,7 @@ impl Shared {
             keep_history: OnceLock::new(),
             settled: Progress::default(),
             chaos_urls: crate::chaos::ChaosUrls::default(),
+            observed: crate::observer::Observed::default(),
         }
     }
 

@@ -543,6 +543,19 @@ impl Backend for Replica {
         })
     }
 
+    fn observe(&self, observer: Weak<dyn crate::observer::Observer>) {
+        self.0.shared.observed.set(observer);
+    }
+
+    fn ask_observer(
+        &self,
+        member: MemberId,
+        message: String,
+        limit: Duration,
+    ) -> BoxFuture<'_, Option<String>> {
+        Box::pin(self.0.router.ask_observer(member, message, limit))
+    }
+
     fn after_each_event(&self, hook: EventHook) {
         self.0.shared.hooks.write().push(hook);
     }

@@ -60,7 +60,8 @@ pub use server::{
     config::{Allowed, Listen, RpcConfig, ServerConfig, parse_host},
     page_files,
     reasons::failure_reason,
-    serve::serve,
+    reports::Reports,
+    serve::{serve, serve_measuring},
 };
 
 /// Returns the names of all methods, with aliases.

@@ -203,9 +203,15 @@ impl Servers {
             let on_request =
                 Arc::new(move |method: &str| seen.lock().unwrap().push(method.to_owned()));
             servers.push(
-                crate::server::serve::serve_where(config, backend, events, on_request, is_local)
-                    .await
-                    .unwrap(),
+                crate::server::serve::serve_where(
+                    (config, praline_chain::spec::Measures::default()),
+                    backend,
+                    events,
+                    on_request,
+                    is_local,
+                )
+                .await
+                .unwrap(),
             );
         }
         Self {

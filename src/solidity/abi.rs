@@ -118,6 +118,19 @@ impl Item {
         self.abi.name().map_or(self.abi.json_type(), String::as_str)
     }
 
+    /// Returns the signature of a function, or the type of an item without one.
+    pub(crate) fn signature(&self) -> String {
+        match &self.abi {
+            AbiItem::Function(function) => function.signature(),
+            other => other.json_type().to_owned(),
+        }
+    }
+
+    /// Returns the number of parameters.
+    pub(crate) fn parameters(&self) -> usize {
+        self.abi.inputs().map_or(0, Vec::len)
+    }
+
     pub(crate) fn is_payable(&self) -> bool {
         self.abi.state_mutability() == Some(StateMutability::Payable)
     }

@@ -78,27 +78,74 @@ impl Span<'_> {
     }
 }
 
+/// An instruction with its entry in the source map.
+#[derive(Debug)]
+pub(crate) struct Mapped {
+    pub(crate) pc: u32,
+    pub(crate) opcode: u8,
+    /// The number that it pushes, if that may be a jump's target.
+    pub(crate) pushed: Option<u32>,
+    /// The number of a source, and bytes in it.
+    pub(crate) span: Option<(u32, Range<usize>)>,
+    /// `i` for a jump into a function, and `o` for one out of it.
+    pub(crate) jump: u8,
+}
+
+/// Reads solc's source map of a code: `start:length:source:jump` for each instruction, where an empty field repeats.
+pub(crate) fn mapped(code: &[u8], map: &str) -> impl Iterator<Item = Mapped> {
+    let mut entries = map.split(';');
+    let (mut fields, mut jump, mut pc) = ([None::<usize>; 3], b'-', 0);
+    std::iter::from_fn(move || {
+        let opcode = *code.get(pc)?;
+        let span = entries.next().and_then(|entry| {
+            let mut texts = entry.split(':');
+            for (field, text) in fields.iter_mut().zip(texts.by_ref()) {
+                if !text.is_empty() {
+                    *field = text.parse().ok();
+                }
+            }
+            jump = texts
+                .next()
+                .and_then(|text| text.bytes().next())
+                .unwrap_or(jump);
+            let [start, length, number] = fields;
+            Some((
+                u32::try_from(number?).ok()?,
+                start?..start?.checked_add(length?)?,
+            ))
+        });
+        let length = match opcode {
+            PUSH1..=PUSH32 => usize::from(opcode - PUSH1) + 1,
+            _ => 0,
+        };
+        let data = code.get(pc + 1..pc + 1 + length);
+        let data = data.filter(|_| (PUSH1..=PUSH4).contains(&opcode));
+        let instruction = Mapped {
+            pc: pc as u32,
+            opcode,
+            pushed: data.map(|data| data.iter().fold(0, |all, byte| all << 8 | u32::from(*byte))),
+            span,
+            jump,
+        };
+        pc += 1 + length;
+        Some(instruction)
+    })
+}
+
 impl<'a> CodeMap<'a> {
-    /// Reads solc's source map of a code: `start:length:source:…` for each instruction, where an empty field repeats.
     pub(crate) fn new(code: &[u8], map: &str, sources: &'a BTreeMap<u32, Arc<Source>>) -> Self {
-        let mut entries = map.split(';');
-        let mut fields = [None::<usize>; 3];
-        let mut instructions = Vec::new();
-        let (mut pc, mut is_call, mut is_from_ir) = (0, false, false);
-        while let Some(&opcode) = code.get(pc) {
-            let span = entries.next().and_then(|entry| {
-                for (field, text) in fields.iter_mut().zip(entry.split(':')) {
-                    if !text.is_empty() {
-                        *field = text.parse().ok();
-                    }
-                }
-                if let Some(jump) = entry.split(':').nth(3).filter(|jump| !jump.is_empty()) {
-                    is_call = jump == "i";
-                }
-                let [start, length, number] = fields;
-                let source = sources.get(&u32::try_from(number?).ok()?)?;
-                let bytes = start?..start?.checked_add(length?)?;
-                is_from_ir |= (is_call || matches!(opcode, SLT | SHL))
+        let (mut instructions, mut is_from_ir) = (Vec::new(), false);
+        for Mapped {
+            pc,
+            opcode,
+            pushed,
+            span,
+            jump,
+        } in mapped(code, map)
+        {
+            let span = span.and_then(|(number, bytes)| {
+                let source = sources.get(&number)?;
+                is_from_ir |= (jump == b'i' || matches!(opcode, SLT | SHL))
                     && source.contracts.iter().any(|(_, at)| *at == bytes.start);
                 let function = source.function_at(&bytes)?;
                 Some(Span {
@@ -107,20 +154,12 @@ impl<'a> CodeMap<'a> {
                     bytes,
                 })
             });
-            let length = match opcode {
-                PUSH1..=PUSH32 => usize::from(opcode - PUSH1) + 1,
-                _ => 0,
-            };
-            let data = code.get(pc + 1..pc + 1 + length);
-            let data = data.filter(|_| (PUSH1..=PUSH4).contains(&opcode));
             instructions.push(Instruction {
-                pc: pc as u32,
+                pc,
                 opcode,
-                pushed: data
-                    .map(|data| data.iter().fold(0, |all, byte| all << 8 | u32::from(*byte))),
+                pushed,
                 span,
             });
-            pc += 1 + length;
         }
         Self {
             instructions,

@@ -98,7 +98,7 @@ impl<'a> Run<'a> {
 
     fn stack(&self, end: Position) -> Vec<Span<'a>> {
         // Without an entry only the dispatcher runs, whose constants may have the spans of any function.
-        if self.entry_name().is_none() && !self.is_library() {
+        if self.frame.is_mocked || (self.entry_name().is_none() && !self.is_library()) {
             return Vec::new();
         }
         self.map.stack(self.frame.path(end), self.entry_name())
@@ -210,7 +210,7 @@ impl<'a> Run<'a> {
 
     /// Returns the compiler-generated check that reverted.
     fn failed_check(&self) -> Option<Cause> {
-        self.contract?;
+        self.contract.filter(|_| !self.frame.is_mocked)?;
         let stack = self.stack(self.frame.position);
         match stack
             .last()

@@ -5,7 +5,8 @@
 //! outline     source text → functions               infer        failed frames → cause and stack trace
 //! abi         functions, errors and events          stack_trace  the result, and its text
 //! cause       the causes and their messages         decode/      calls, logs and proxies → names
-//! values      bytes → values → text
+//! values      bytes → values → text                 profile      instructions → gas by function
+//! gas         calls → gas by contract and function  coverage/    frames → statements and branches that ran
 //! ```
 //!
 //! *Invariants.* If the artifacts are ambiguous, a stack trace omits the line, function or cause; it never guesses. The
@@ -15,9 +16,12 @@ mod abi;
 mod artifacts;
 mod cause;
 mod code_map;
+mod coverage;
 mod decode;
+mod gas;
 mod infer;
 mod outline;
+mod profile;
 mod stack_trace;
 mod suspects;
 #[cfg(test)]
@@ -30,7 +34,13 @@ pub use artifacts::{
     project_around,
 };
 pub use cause::Cause;
+pub use coverage::{
+    BranchCoverage, Coverage, CoverageReport, FileCoverage, FunctionCoverage, INCLUDED,
+    LineCoverage, StatementCoverage, check_included,
+};
 pub use decode::{Accounts, Creation, Decoded, Decoder, Identity, Narrative, ProxyKind, Unit};
+pub use gas::{GasRow, GasUsage};
 pub use infer::{explain, locate};
+pub use profile::{Profile, ProfileNode, profile};
 pub use stack_trace::{Location, StackFrame, StackTrace};
 pub use values::{Argument, Value};

@@ -3,7 +3,8 @@
 //! Foundry's artifacts have no syntax tree by default, so this reads the text. The text has compiled, so keywords
 //! and brackets are enough to parse it.
 
-use std::{collections::HashSet, ops::Range};
+use crate::coverage::Flow;
+use std::{collections::HashSet, ops::Range, sync::OnceLock};
 
 /// The names of functions that have none in the source.
 pub(crate) const CONSTRUCTOR: &str = "constructor";
@@ -19,6 +20,7 @@ pub(crate) struct Source {
     pub(crate) contracts: Vec<(String, usize)>,
     /// The functions and modifiers that have a body, in order.
     pub(crate) functions: Vec<Function>,
+    flow: OnceLock<Flow>,
 }
 
 /// A function or a modifier.
@@ -41,7 +43,7 @@ pub(crate) enum Owner {
 }
 
 /// A word, a string or a punctuation character, with its byte offset.
-type Token<'a> = (usize, &'a str);
+pub(crate) type Token<'a> = (usize, &'a str);
 
 impl Source {
     pub(crate) fn new(path: &str, text: String) -> Self {
@@ -69,7 +71,13 @@ impl Source {
             text,
             contracts,
             functions,
+            flow: OnceLock::new(),
         }
+    }
+
+    /// Returns its statements and branches, which are read at the first call.
+    pub(crate) fn flow(&self) -> &Flow {
+        self.flow.get_or_init(|| Flow::new(&self.text))
     }
 
     /// Returns the function that contains these bytes.
@@ -144,7 +152,7 @@ fn nesting(token: &str) -> i32 {
 }
 
 /// Returns the tokens outside of comments.
-fn tokens(text: &str) -> impl Iterator<Item = Token<'_>> {
+pub(crate) fn tokens(text: &str) -> impl Iterator<Item = Token<'_>> {
     let is_word = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == '$';
     let mut at = 0;
     std::iter::from_fn(move || {

@@ -74,24 +74,30 @@ impl Location {
 impl StackTrace {
     /// Returns the cause as text, truncated if it is long.
     pub fn message(&self) -> String {
-        let mut message = self.cause.to_string();
-        if let Some((end, _)) = message.char_indices().nth(MESSAGE_MAX) {
-            message.replace_range(end.., "…");
-        }
-        message
+        truncated(self.cause.to_string())
     }
+
+    /// Returns the whole text, with another description of the cause.
+    pub(crate) fn text_with(&self, cause: String) -> String {
+        let frames = self.frames.iter().take(PRINTED_FRAMES_MAX);
+        let mut lines = vec![truncated(cause)];
+        lines.extend(frames.map(|frame| format!("at {frame}")));
+        let more = self.frames.len().saturating_sub(PRINTED_FRAMES_MAX);
+        lines.extend((more > 0).then(|| format!("… {more} more")));
+        lines.join("\n    ")
+    }
+}
+
+fn truncated(mut message: String) -> String {
+    if let Some((end, _)) = message.char_indices().nth(MESSAGE_MAX) {
+        message.replace_range(end.., "…");
+    }
+    message
 }
 
 impl fmt::Display for StackTrace {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.message())?;
-        for frame in self.frames.iter().take(PRINTED_FRAMES_MAX) {
-            write!(f, "\n    at {frame}")?;
-        }
-        match self.frames.len().saturating_sub(PRINTED_FRAMES_MAX) {
-            0 => Ok(()),
-            more => write!(f, "\n    … {more} more"),
-        }
+        f.write_str(&self.text_with(self.cause.to_string()))
     }
 }
 

@@ -149,6 +149,8 @@ pub(crate) enum Notation<'a> {
     Hardhat,
     /// The same, with the names of parameters and fields.
     Named,
+    /// The same, with the names of those addresses that have one.
+    Labelled(&'a dyn Fn(Address) -> Option<String>),
     /// With names, also for addresses, and with long values cut.
     Brief(&'a dyn Fn(Address) -> String),
 }
@@ -177,6 +179,9 @@ impl Notation<'_> {
             (Value::Bool(value), _) => value.to_string(),
             (Value::Number(digits), _) => digits.clone(),
             (Value::Address(address), Self::Brief(name)) => name(*address),
+            (Value::Address(address), Self::Labelled(name)) if let Some(name) = name(*address) => {
+                name
+            }
             (Value::Address(address), _) => format!("\"{address}\""),
             (Value::Bytes(bytes), _) if is_brief && bytes.len() > BRIEF_LENGTH_MAX => {
                 format!("0x{}… ({} bytes)", hex::encode(&bytes[..WORD]), bytes.len())

@@ -12,6 +12,7 @@ mod chaos;
 mod dead_urls;
 mod delays;
 mod failures;
+mod mocks;
 mod proxy;
 mod purity;
 mod secrets;

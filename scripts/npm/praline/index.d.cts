@@ -90,6 +90,16 @@ export interface StateOptions {
   dump?: string;
 }
 
+/** Praline's own options: the compiler's output, and what is measured with it. */
+export interface ContractsOptions {
+  /** A project, or a directory of artifacts. Default: the project around the working directory; for clusters only if they measure. */
+  artifacts?: string;
+  /** Whether coverage is measured. A path also names the lcov file that `close` or `disconnect` writes. */
+  coverage?: boolean | string;
+  /** Whether gas is measured by function. A path also names the JSON file that `close` or `disconnect` writes. */
+  gasReport?: boolean | string;
+}
+
 export interface DatabaseOptions {
   /** The folder of the chain's data. Default: memory; for clusters a temporary folder. */
   dbPath?: string;
@@ -220,6 +230,7 @@ export interface LegacyOptions {
 export interface ProviderOptions extends LegacyOptions {
   flavor?: 'ethereum';
   chain?: ChainOptions;
+  contracts?: ContractsOptions;
   database?: DatabaseOptions;
   fork?: ForkOptions | string | URL | ForkProvider;
   state?: StateOptions;
@@ -278,6 +289,29 @@ export interface ProviderEvents {
 
 type Callback<Answer> = (error: Error | null, answer?: Answer) => void;
 
+export interface GasReportOptions {
+  /** Whether the counts begin again after the report. */
+  readonly reset?: boolean;
+}
+
+export interface CoverageOptions {
+  /** Whether the counts begin again after the report. */
+  readonly reset?: boolean;
+  /** Sources that are left out by default. */
+  readonly include?: ReadonlyArray<'dependencies' | 'tests' | 'scripts'>;
+}
+
+/** The gas that the calls of a function have used. */
+export interface FunctionGas {
+  readonly contract: string;
+  /** A signature such as `transfer(address,uint256)`, or `deployment`. */
+  readonly function: string;
+  readonly calls: number;
+  readonly min: number;
+  readonly median: number;
+  readonly max: number;
+}
+
 export interface Provider extends EventEmitter {
   request<Result = any>(args: RequestArguments): Promise<Result>;
   request(args: { readonly method: string; readonly params?: unknown }): Promise<any>;
@@ -292,6 +326,16 @@ export interface Provider extends EventEmitter {
   getInitialAccounts(): Record<string, InitialAccount>;
   /** Makes a copy of the chain. */
   branch(options?: BranchOptions): Promise<Branch>;
+  /** Makes the calls of an address whose data begins with the prefix return the result. All three are `0x…`. */
+  mockCall(address: string, dataPrefix: string, result: string): Promise<void>;
+  /** Makes these calls revert with the data. */
+  mockCallRevert(address: string, dataPrefix: string, data: string): Promise<void>;
+  /** Removes the mocks of an address, or all. */
+  clearMockedCalls(address?: string): Promise<void>;
+  /** Returns the coverage of all nodes and branches as the text of an lcov file. Needs the option `contracts.coverage`. */
+  coverage(options?: CoverageOptions): Promise<string>;
+  /** Returns the gas by contract and function, of all nodes and branches. Needs the option `contracts.gasReport`. */
+  gasReport(options?: GasReportOptions): Promise<FunctionGas[]>;
   /** Closes the connection, and stops the node if this provider started it. */
   disconnect(): Promise<void>;
   on<Name extends keyof ProviderEvents>(event: Name, listener: (...args: ProviderEvents[Name]) => void): this;

@@ -12,6 +12,7 @@ use crate::{
     chaos::ChaosStep,
     fork::facts::FactKey,
     history::{History, NoHistory},
+    mocks::MockChange,
 };
 use alloy::primitives::{Address, B256, Bytes};
 use praline_types::LogPosition;
@@ -58,6 +59,8 @@ pub enum Extension {
     Chaos(ChaosStep),
     /// Changes the contracts that the cluster remembers. They are in the archive, so the chain stays as it is.
     Contracts(Arc<ContractsChange>),
+    /// Mocks a call, or clears mocks.
+    Mocks(MockChange),
 }
 
 /// A change that a node sends to the leader.
@@ -140,7 +143,8 @@ impl Envelope {
                 Extension::Prune { .. }
                 | Extension::Traces(_)
                 | Extension::Reorg(_)
-                | Extension::Contracts(_),
+                | Extension::Contracts(_)
+                | Extension::Mocks(_),
             ) => true,
             Some(Extension::AccountCheats(cheats)) => cheats.len() > LONG_CHEATS,
             Some(Extension::Identity(_)) => false,
@@ -169,6 +173,7 @@ impl Chain {
                 "only the leader makes this entry".to_owned(),
             )),
             Extension::Chaos(step) => self.check_chaos(step),
+            Extension::Mocks(change) => self.check_mocks(change),
         }
     }
 
@@ -199,6 +204,7 @@ impl Chain {
             } => chain.prune(*first_block, *first_state_block, history)?,
             Extension::Reorg(blocks) => chain.replace_blocks(blocks, history, changes)?,
             Extension::Chaos(step) => chain.apply_chaos(step, history, changes)?,
+            Extension::Mocks(change) => chain.apply_mocks(change, changes)?,
             Extension::SeparateSnapshots => chain.appendix.separate_snapshots = true,
             Extension::DropSnapshots { first, last } => chain.drop_snapshots(*first, *last),
             Extension::SetBlockRules(rules) => chain.appendix.block_rules = *rules,

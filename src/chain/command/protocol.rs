@@ -113,6 +113,7 @@ impl Command {
             }
             Self::Extension(Extension::SetBlockRules(_)) => since(3, "change the rules of blocks"),
             Self::Extension(Extension::Prune { .. }) => since(3, "prune the history"),
+            Self::Extension(Extension::Mocks(_)) => since(3, "mock calls"),
         }
     }
 
@@ -134,7 +135,8 @@ impl Command {
                 | Extension::Prune { .. }
                 | Extension::Identity(_)
                 | Extension::Reorg(_)
-                | Extension::Chaos(_),
+                | Extension::Chaos(_)
+                | Extension::Mocks(_),
             ) => {
                 return None;
             }

@@ -3,6 +3,7 @@
 mod histories;
 mod kept;
 mod members;
+mod mocks;
 mod pruned;
 mod start;
 

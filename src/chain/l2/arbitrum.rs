@@ -5,6 +5,7 @@
 
 use crate::{
     fork::facts::{FactKey, Facts},
+    mocks::is_holder,
     spec::Hardfork,
 };
 use alloy::{
@@ -247,7 +248,11 @@ fn block_hash<D: Database>(run: Run<'_, D>) -> InstructionExecResult {
 
 fn precompile<D: Database>(run: Run<'_, D>) -> InstructionExecResult {
     let Run { interpreter, host } = run;
-    let address = interpreter.input.bytecode_address.unwrap_or_default();
+    let mut address = interpreter.input.bytecode_address.unwrap_or_default();
+    // The calls that the mocks of a precompile pass on.
+    if is_holder(address) {
+        address = interpreter.input.target_address;
+    }
     let [zeros @ .., last] = address.0.0;
     if zeros != [0; 19] || !matches!(last, 0x64..=0x74 | 0xc8 | 0xc9 | 0xff) {
         return Err(InstructionResult::InvalidFEOpcode);

@@ -68,6 +68,18 @@ impl Details {
     }
 }
 
+impl Family {
+    /// Returns whether the network has a precompile at this address whatever its hardfork is.
+    pub(crate) fn adds_precompile(self, address: Address) -> bool {
+        let has_p256 = match self {
+            Self::Ethereum => false,
+            Self::Optimism(rules) => rules.upgrade >= OpUpgrade::Fjord,
+            Self::Arbitrum(rules) => rules.has_p256(),
+        };
+        has_p256 && address == *P256VERIFY.address()
+    }
+}
+
 /// All rules of a chain that apply on top of its hardfork. The default has none.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct L2Rules {
@@ -148,11 +160,7 @@ impl L2Rules {
 
     /// Adds P256VERIFY (RIP-7212), which both families activated before Ethereum did in Osaka, and the input limits.
     pub(crate) fn add_precompiles(self, precompiles: &mut PrecompilesMap) {
-        let has_p256 = match self.family {
-            Family::Ethereum => false,
-            Family::Optimism(rules) => rules.upgrade >= OpUpgrade::Fjord,
-            Family::Arbitrum(rules) => rules.has_p256(),
-        };
+        let has_p256 = self.family.adds_precompile(*P256VERIFY.address());
         if has_p256 && precompiles.get(P256VERIFY.address()).is_none() {
             let verify = |input: PrecompileInput<'_>| {
                 P256VERIFY.execute(input.data, input.gas, input.reservoir)

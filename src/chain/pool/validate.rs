@@ -158,8 +158,8 @@ pub fn funds(
     Ok(())
 }
 
-/// Returns whether the account is a contract, for which no key exists (EIP-3607). A delegation (EIP-7702) does not
-/// count. Callers skip this check for impersonated accounts.
+/// Returns whether the account is a contract, for which no key exists (EIP-3607). A delegation (EIP-7702) and
+/// mocks do not count. Callers skip this check for impersonated accounts.
 pub fn sender_has_code(
     state: &dyn StateRead,
     account: Option<&AccountInfo>,
@@ -167,7 +167,8 @@ pub fn sender_has_code(
     match account {
         Some(account) if account.code_hash != KECCAK256_EMPTY => {
             let code = state.code(account.code_hash)?;
-            Ok(!code.is_empty() && !code.is_eip7702())
+            let is_mocked = crate::mocks::is_mocked_eoa(code.original_byte_slice());
+            Ok(!code.is_empty() && !code.is_eip7702() && !is_mocked)
         }
         _ => Ok(false),
     }

@@ -4,7 +4,7 @@
 //! nor compared, nor in the config's digest, and no log entry depends on them.
 
 use super::ChainSpec;
-use std::sync::Arc;
+use std::{path::PathBuf, sync::Arc};
 
 /// The settings of one node's config.
 #[derive(Clone, Debug, Default)]
@@ -16,6 +16,20 @@ pub struct LocalOptions {
     pub genesis_source: Option<Arc<GenesisSource>>,
     /// The history that this node keeps as the leader.
     pub history: crate::pruning::HistoryOptions,
+    /// What this node measures.
+    pub measures: Measures,
+}
+
+/// What a node measures, with the files for the reports at its end. An empty path means no file.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Measures {
+    /// The coverage of Solidity sources.
+    pub coverage: Option<PathBuf>,
+    /// The kinds of sources that coverage includes beside the project's own, such as `dependencies`.
+    pub include: Vec<String>,
+    /// The gas by function.
+    pub gas_report: Option<PathBuf>,
 }
 
 impl PartialEq for LocalOptions {

@@ -17,7 +17,7 @@ pub use gas::{CALL_GAS_MIN, GasCaps};
 pub use genesis_json::{AnvilGenesis, GenesisJson};
 pub use geth::{GenesisFile, GenesisFileError};
 pub use hardfork::{Hardfork, UnknownHardfork};
-pub use local::{GenesisSource, LocalOptions};
+pub use local::{GenesisSource, LocalOptions, Measures};
 pub use options::{DevOptions, PRICE_BUMP_PERCENT};
 
 use crate::accounts::DevAccount;

@@ -4,7 +4,9 @@ use crate::{
     config::{ClusterConfig, create_private},
     node::{
         Event, Instance, Members, Mnemonic, NodeError, Nodes,
+        assemble::Member,
         dir::data_dir::{DataRoot, TemporaryRoot},
+        reports,
         signals::{ANSWER_LIMIT, STOP_LIMIT, Signals},
         start,
     },
@@ -146,6 +148,7 @@ async fn start_or_exit(
     printer: &Printer,
     signals: &mut Signals,
 ) -> Result<Nodes, NodeError> {
+    reports::prepare_all(&config.chain.local().measures)?;
     let mut starting = Box::pin(start(config, members, mnemonic, printer));
     tokio::select! {
         started = &mut starting => started,
@@ -198,11 +201,19 @@ async fn serve(
             Event::Killed | Event::Restarted => {}
         }
     };
+    let members = nodes.members().iter();
+    let measured: Vec<_> = members.filter_map(Member::reports).collect();
     signals.finish(ANSWER_LIMIT, nodes.finish_calls()).await;
+    let reported = tokio::select! {
+        biased;
+        written = reports::write_all(&measured, &nodes.config().chain.local().measures, printer) => written,
+        () = signals.next() => Ok(()),
+    };
+    drop(measured);
     // A dump may take long, so another signal cancels it.
     let dumped = nodes.dump(signals.next()).await;
     signals.finish(STOP_LIMIT, nodes.stop()).await;
-    result.and(dumped)
+    result.and(dumped).and(reported)
 }
 
 /// Writes the files that scripts read.

@@ -335,7 +335,7 @@ fn list(members: &[Member], format: Format) -> String {
             member.public_key.clone(),
         ]
     }));
-    super::status::aligned(&rows)
+    super::table::aligned(&rows)
 }
 
 /// The local config, which is the base of the new machine's.

@@ -18,10 +18,12 @@ mod browser;
 mod client;
 mod compact;
 mod compat;
+mod coverage;
 mod departures;
 mod flags;
 pub(crate) mod foreground;
 mod ganache;
+mod gas;
 mod instances;
 mod keys;
 mod like;
@@ -34,6 +36,7 @@ mod sim;
 mod snapshot;
 mod start;
 mod status;
+mod table;
 mod token;
 mod transfer;
 mod verify;
@@ -75,6 +78,10 @@ enum CliError {
     Snapshot(#[from] snapshot::SnapshotError),
     #[error(transparent)]
     Publish(#[from] publish::PublishError),
+    #[error(transparent)]
+    Coverage(#[from] coverage::CoverageError),
+    #[error(transparent)]
+    Gas(#[from] gas::GasError),
     #[error(transparent)]
     Instance(#[from] instances::InstanceError),
     #[error(transparent)]
@@ -244,6 +251,8 @@ fn run(task: Task, printer: &Printer) -> Result<(), CliError> {
         Command::Member(member) => member::run(member, printer),
         Command::Snapshot(action) => snapshot::run(&action, printer),
         Command::Publish(flags) => publish::run(&flags, printer),
+        Command::Coverage(flags) => coverage::run(&flags, printer),
+        Command::Gas(flags) => gas::run(&flags, printer),
         Command::Token(action) => token::run(&action, printer),
         Command::Import(import) => transfer::import(&import, printer),
         Command::Export(export) => transfer::export(&export, printer),

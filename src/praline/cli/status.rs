@@ -279,32 +279,11 @@ fn table(rows: &[Row]) -> String {
             }
         }
     }
-    let mut lines = vec![aligned(&cells)];
+    let mut lines = vec![super::table::aligned(&cells)];
     if !notes.is_empty() {
         lines.push(String::new());
         lines.append(&mut notes);
     }
-    lines.join("\n")
-}
-
-/// Formats rows as lines, each column as wide as its widest cell.
-pub(super) fn aligned<const N: usize>(rows: &[[String; N]]) -> String {
-    let width = |column: usize| {
-        let widths = rows.iter().map(|row| row[column].chars().count());
-        widths.max().unwrap_or(0)
-    };
-    let widths: Vec<usize> = (0..N).map(width).collect();
-    let lines: Vec<String> = rows
-        .iter()
-        .map(|row| {
-            let padded: Vec<String> = row
-                .iter()
-                .zip(&widths)
-                .map(|(cell, width)| format!("{cell:width$}"))
-                .collect();
-            padded.join("  ").trim_end().to_owned()
-        })
-        .collect();
     lines.join("\n")
 }
 

@@ -61,6 +61,21 @@ impl Builder {
         self.set("fork.url", url)
     }
 
+    /// Reads the compiler's artifacts of a project, or those in a directory, for names, stack traces and reports.
+    pub fn artifacts(self, dir: impl AsRef<Path>) -> Self {
+        self.set("files.artifacts", dir.as_ref().display())
+    }
+
+    /// Measures the coverage of the [`Builder::artifacts`], for [`CoverageApiClient`](crate::api::CoverageApiClient).
+    pub fn coverage(self) -> Self {
+        self.set("measure.coverage", "")
+    }
+
+    /// Measures the gas of their functions, for [`CoverageApiClient`](crate::api::CoverageApiClient).
+    pub fn gas_report(self) -> Self {
+        self.set("measure.gas_report", "")
+    }
+
     /// Sets a key of the config, such as `chain.chain_id`. It takes precedence over [`Builder::config`].
     pub fn set(mut self, key: &'static str, value: impl Display) -> Self {
         self.settings.set_text(key, &value.to_string(), key);

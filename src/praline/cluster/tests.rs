@@ -1,7 +1,10 @@
 #![allow(clippy::unwrap_used)]
 use super::*;
-use crate::api::NewMember;
-use alloy::primitives::U64;
+use crate::api::{
+    CoverageApiClient as _, CoverageOptions, GasReportOptions, MockApiClient as _, NewMember,
+    Sources,
+};
+use alloy::primitives::{Address, Bytes, U64, bytes};
 use jsonrpsee::{
     core::{EmptyServerParams, client::ClientT as _},
     rpc_params,
@@ -192,4 +195,66 @@ async fn branches_are_chains_of_their_own_until_they_are_dropped() {
     }
     assert_eq!(ask(child.client(), "eth_blockNumber").await, "0x2");
     assert_eq!(height(cluster.node(0)).await, 1);
+}
+
+async fn call(node: &Node, to: Address, data: &str) -> Result<Bytes, ClientError> {
+    let params = rpc_params![json!({"to": to, "data": data})];
+    node.client().request("eth_call", params).await
+}
+
+#[tokio::test]
+async fn calls_are_mocked_at_all_nodes_until_they_are_cleared() {
+    let cluster = Cluster::builder().spawn().await.unwrap();
+    let (client, other) = (cluster.node(0).client(), cluster.node(2));
+    let addresses = [0xa1, 0xa2].map(Address::repeat_byte);
+    let returning = client.mock_call(addresses[0], bytes!("01"), bytes!("11"));
+    returning.await.unwrap();
+    let reverting = client.mock_call_revert(addresses[1], Bytes::new(), bytes!("bad0"));
+    reverting.await.unwrap();
+    assert_eq!(
+        call(other, addresses[0], "0x01").await.unwrap(),
+        bytes!("11")
+    );
+    client.clear_mocked_calls(Some(addresses[0])).await.unwrap();
+    assert!(call(other, addresses[0], "0x01").await.unwrap().is_empty());
+    let reverted = call(other, addresses[1], "0x01").await.unwrap_err();
+    assert!(reverted.to_string().contains("0xbad0"), "{reverted}");
+    client.clear_mocked_calls(None).await.unwrap();
+    assert!(call(other, addresses[1], "0x01").await.unwrap().is_empty());
+}
+
+#[tokio::test]
+async fn coverage_and_gas_of_the_named_artifacts_are_reported_and_reset() {
+    let project = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/contracts/compiled");
+    let artifact = std::fs::read(project.join("out/Tally.sol/Tally.json")).unwrap();
+    let artifact: Value = serde_json::from_slice(&artifact).unwrap();
+    let builder = Cluster::builder().artifacts(&project);
+    let cluster = builder.coverage().gas_report().spawn().await.unwrap();
+    let (sender, other) = (cluster.node(0), cluster.node(2).client());
+    let from = sender.accounts()[0].address;
+    let add = json!({"from": from, "to": from.create(0), "data": "0x4f2be91f"});
+    for request in [
+        json!({"from": from, "data": artifact["bytecode"]["object"]}),
+        add.clone(),
+        add,
+    ] {
+        let sent = sender
+            .client()
+            .request("eth_sendTransaction", rpc_params![request]);
+        let _: Value = sent.await.unwrap();
+    }
+    let options = CoverageOptions::default().include(Sources::Tests).reset();
+    for count in ["\nDA:8,2\n", "\nDA:8,0\n"] {
+        let lcov = other.coverage(&options).await.unwrap();
+        assert!(
+            lcov.contains("SF:src/Tally.sol") && lcov.contains(count),
+            "{lcov}"
+        );
+    }
+    let options = GasReportOptions::default().reset();
+    let rows = other.gas_report(&options).await.unwrap();
+    let add = rows.iter().find(|row| row.function == "add()").unwrap();
+    assert_eq!((add.contract.as_str(), add.calls), ("Tally", 2));
+    assert!(21_000 < add.min && add.min < add.max, "{add:?}");
+    assert_eq!(other.gas_report(&options).await.unwrap(), []);
 }

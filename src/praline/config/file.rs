@@ -39,6 +39,7 @@ pub(super) struct File {
     pub(super) peers: PeersSection,
     pub(super) storage: StorageSection,
     pub(super) files: FilesConfig,
+    pub(super) measure: MeasureSection,
     pub(super) display: DisplayConfig,
     pub(super) process: ProcessConfig,
     pub(super) member: Vec<MemberSection>,
@@ -149,6 +150,15 @@ pub(super) struct StorageSection {
     pub(super) keep_history: Option<Window>,
     pub(super) prune_history: Option<Number>,
     pub(super) transaction_block_keeper: Option<Number>,
+}
+
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub(super) struct MeasureSection {
+    pub(super) coverage: Option<PathBuf>,
+    #[serde(deserialize_with = "list")]
+    pub(super) coverage_include: Option<Vec<String>>,
+    pub(super) gas_report: Option<PathBuf>,
 }
 
 #[derive(Clone, Debug, Deserialize)]

@@ -4,15 +4,19 @@ use super::{
     BUILTIN_CONFIG, ClusterConfig, ConfigError, MemberConfig, Problem, Settings, StorageConfig,
     Timing, chain,
     document::{Document, Key},
-    file::{ClusterSection, File, MemberSection, StorageSection},
+    file::{ClusterSection, File, MeasureSection, MemberSection, StorageSection},
     members,
     settings::Provenance,
     values::number,
 };
 use alloy::primitives::B256;
-use praline_chain::pruning::{HistoryOptions, KeepHistory, Window};
+use praline_chain::{
+    pruning::{HistoryOptions, KeepHistory, Window},
+    spec::Measures,
+};
 use praline_consensus::is_initial_member;
 use praline_rpc::parse_host;
+use praline_solidity::check_included;
 use std::path::Path;
 
 const SNAPSHOT_INTERVAL_DEFAULT: u64 = 16_000;
@@ -43,6 +47,7 @@ pub(super) fn resolve(
     let founders = founders(file.cluster.founders.as_deref(), &members, &origins)?;
     let mut resolved = chain::resolve(&file, &origins)?;
     resolved.spec.local_mut().history = history(&file.storage);
+    resolved.spec.local_mut().measures = measures(file.measure, &origins)?;
     let server = file.server;
     if server.vm_errors_on_rpc_response && server.throw_on_transaction_failures {
         let key = Key::of("server", "throw_on_transaction_failures");
@@ -129,6 +134,25 @@ fn history(section: &StorageSection) -> HistoryOptions {
     options.keep = section.keep_history;
     options.of_anvil = KeepHistory::new(blocks.map(Window::Blocks), states.map(Window::Blocks));
     options
+}
+
+fn measures(section: MeasureSection, origins: &Provenance<'_>) -> Result<Measures, ConfigError> {
+    let mut measures = Measures::default();
+    measures.include = section.coverage_include.unwrap_or_default();
+    check_included(&measures.include).map_err(|message| {
+        origins.invalid(
+            Key::of("measure", "coverage_include"),
+            Problem::Type(message),
+        )
+    })?;
+    let file = (section.coverage.as_ref()).filter(|path| !path.as_os_str().is_empty());
+    if file.is_some() && file == section.gas_report.as_ref() {
+        let problem = Problem::Type("the coverage is written to that file".to_owned());
+        return Err(origins.invalid(Key::of("measure", "gas_report"), problem));
+    }
+    measures.coverage = section.coverage;
+    measures.gas_report = section.gas_report;
+    Ok(measures)
 }
 
 fn storage(

@@ -25,7 +25,7 @@ struct Setting {
 }
 
 /// The keys with paths that are relative to the file.
-const PATHS: [(&str, &str); 11] = [
+const PATHS: [(&str, &str); 13] = [
     ("chain", "genesis_file"),
     ("storage", "data_dir"),
     ("files", "state"),
@@ -36,6 +36,8 @@ const PATHS: [(&str, &str); 11] = [
     ("files", "config_out"),
     ("files", "account_keys"),
     ("files", "artifacts"),
+    ("measure", "coverage"),
+    ("measure", "gas_report"),
     ("display", "log_file"),
 ];
 
@@ -143,7 +145,7 @@ impl Settings {
             if let Some(Value::String(path)) = table
                 .get_mut(section)
                 .and_then(|section| section.get_mut(name))
-                && !(path.is_empty() && name == "artifacts")
+                && !(path.is_empty() && (name == "artifacts" || section == "measure"))
             {
                 *path = dir.join(&*path).display().to_string();
             }

@@ -68,7 +68,7 @@ fn every_wrong_value_is_named_with_file_line_and_key() {
         ),
         (
             "[chains]\nchain_id = 1",
-            "lab.toml:13: `chains`: there is no such key; expected one of `cluster`, `chain`, `mining`, `accounts`, `account`, `fork`, `server`, `peers`, `storage`, `files`, `display`, `process`, `member`",
+            "lab.toml:13: `chains`: there is no such key; expected one of `cluster`, `chain`, `mining`, `accounts`, `account`, `fork`, `server`, `peers`, `storage`, `files`, `measure`, `display`, `process`, `member`",
         ),
         (
             "[chain]\nhardfork = \"verkle\"",

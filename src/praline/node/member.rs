@@ -67,7 +67,12 @@ impl Member {
             let _ = self.shown_events.set(shown);
             backend = lagging;
         }
-        let server = praline_rpc::serve(rpc_parts.config, backend, events, rpc_parts.on_request);
+        let RpcSetup {
+            config,
+            measures,
+            on_request,
+        } = rpc_parts;
+        let server = praline_rpc::serve_measuring(config, measures, backend, events, on_request);
         let server = server.await.map_err(|error| NodeError::Start {
             member: self.name.clone(),
             source: Box::new(error),
@@ -99,6 +104,11 @@ impl Member {
     /// Returns the narration of its chain, while it serves clients.
     pub(crate) fn narration(&self) -> Option<praline_rpc::Narration> {
         self.rpc.as_ref().map(RpcServer::narration)
+    }
+
+    /// Returns its measurements, while it serves clients.
+    pub(crate) fn reports(&self) -> Option<praline_rpc::Reports> {
+        self.rpc.as_ref()?.reports()
     }
 
     /// Returns its name.

@@ -23,6 +23,7 @@ mod no_peers;
 mod nodes;
 pub(crate) mod offline;
 mod output;
+pub(crate) mod reports;
 mod rpc_setup;
 pub mod signals;
 pub mod slot;

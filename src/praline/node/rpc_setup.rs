@@ -2,6 +2,7 @@
 
 use super::output::NodeOutput;
 use crate::config::{ClusterConfig, MemberConfig};
+use praline_chain::spec::Measures;
 use praline_rpc::{ClusterIdentity, Listen, OnRequest, RpcConfig};
 use std::net::TcpListener;
 
@@ -10,6 +11,7 @@ use std::net::TcpListener;
 #[debug("RpcSetup(config: {:?})", config)]
 pub(super) struct RpcSetup {
     pub(super) config: RpcConfig,
+    pub(super) measures: Measures,
     pub(super) on_request: OnRequest,
 }
 
@@ -35,6 +37,7 @@ pub(super) fn rpc_setup(
             }),
             ..config.serve_on(Listen::Bound(listener))
         },
+        measures: config.chain.local().measures.clone(),
         on_request: output.requests(),
     }
 }

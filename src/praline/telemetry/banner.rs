@@ -141,6 +141,16 @@ impl Banner<'_> {
         }
         fields.push(("Data", self.data()));
         fields.extend(FoundArtifacts::of(self.config).map(|found| ("Artifacts", found.line())));
+        let measures = &self.config.chain.local().measures;
+        for (name, path) in [
+            ("Coverage", &measures.coverage),
+            ("Gas report", &measures.gas_report),
+        ] {
+            fields.extend(path.as_ref().map(|path| match path.to_string_lossy() {
+                path if path.is_empty() => (name, "measured".to_owned()),
+                path => (name, format!("written to {path} at the end")),
+            }));
+        }
         if let Some(file) = &self.config.file {
             fields.push(("Config", file.display().to_string()));
         }

@@ -154,6 +154,19 @@ impl Backend for LaggingBackend {
         self.inner.branch_point()
     }
 
+    fn observe(&self, observer: std::sync::Weak<dyn crate::observer::Observer>) {
+        self.inner.observe(observer);
+    }
+
+    fn ask_observer(
+        &self,
+        member: MemberId,
+        message: String,
+        limit: std::time::Duration,
+    ) -> BoxFuture<'_, Option<String>> {
+        self.inner.ask_observer(member, message, limit)
+    }
+
     fn after_each_event(&self, hook: EventHook) {
         self.inner.after_each_event(hook);
     }

@@ -5,6 +5,7 @@ mod attempts;
 mod branch;
 mod chaos;
 mod forking;
+mod observer;
 mod peers;
 pub(crate) mod pending_requests;
 mod pool_facts;

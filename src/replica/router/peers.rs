@@ -2,7 +2,7 @@
 
 use super::Router;
 use crate::{
-    message::{self, Request, Response, Submitted},
+    message::{self, Request, Response, Submitted, UpstreamQuery},
     read_index::by_lease,
 };
 use alloy::primitives::Bytes;
@@ -61,6 +61,18 @@ impl Router {
         asked.map_err(|_| self.log.view().leader)
     }
 
+    /// Asks the upstream network for a peer.
+    async fn serve_upstream(&self, query: UpstreamQuery) -> Bytes {
+        let (response, data) = match self.fetcher.serve(query).await {
+            Ok(response) => (Ok(response), None),
+            Err(error) => {
+                let (error, data) = error.split_data();
+                (Err(error), data)
+            }
+        };
+        message::encode(&(Response::Upstream(response), data)).unwrap_or_default()
+    }
+
     /// Serves a peer's request.
     pub(crate) async fn serve(&self, encoded: &[u8]) -> Bytes {
         let response = match message::decode_with(encoded) {
@@ -104,16 +116,7 @@ impl Router {
             Ok((Request::ChangeMembers { change, again }, _)) => {
                 Response::ChangeMembers(self.log.change_members(change, again).await)
             }
-            Ok((Request::Upstream(query), _)) => {
-                let (response, data) = match self.fetcher.serve(query).await {
-                    Ok(response) => (Ok(response), None),
-                    Err(error) => {
-                        let (error, data) = error.split_data();
-                        (Err(error), data)
-                    }
-                };
-                return message::encode(&(Response::Upstream(response), data)).unwrap_or_default();
-            }
+            Ok((Request::Upstream(query), _)) => return self.serve_upstream(query).await,
             Ok((Request::Applied { index, limit_ms }, _)) => {
                 self.wait_for(&self.shared.applied, index, limit_ms).await;
                 Response::Applied(self.shared.applied.applied())
@@ -122,6 +125,14 @@ impl Router {
                 self.wait_for(&self.shared.applied, index, limit_ms).await;
                 Response::ChaosUrls(self.shared.chaos_urls.alive())
             }
+            Ok((
+                Request::Observer {
+                    message,
+                    index,
+                    limit_ms,
+                },
+                _,
+            )) => Response::Observer(self.serve_observer(message, index, limit_ms).await),
             Err(error) => {
                 tracing::warn!(%error, "refused a peer's message");
                 Response::ReadIndex(Err(None))

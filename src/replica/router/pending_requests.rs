@@ -24,6 +24,10 @@ impl PendingRequests {
         self.0.lock().is_empty()
     }
 
+    pub(crate) fn contains(&self, request: &RequestId) -> bool {
+        self.0.lock().contains_key(request)
+    }
+
     /// Removes a request whose client has disconnected.
     pub(super) fn remove(&self, request: &RequestId) {
         self.0.lock().remove(request);

@@ -138,15 +138,16 @@ impl Call {
     /// Returns the printer for executions of this call.
     pub(crate) fn printer(&self) -> &ExecutionPrinter {
         static SILENT: LazyLock<ExecutionPrinter> = LazyLock::new(ExecutionPrinter::default);
-        let has_guesses = self
-            .missing
-            .as_ref()
-            .is_some_and(|missing| !missing.is_empty());
-        if self.caller.is_quiet || has_guesses {
-            &SILENT
-        } else {
+        if self.is_reported() {
             &self.context.printer
+        } else {
+            &SILENT
         }
+    }
+
+    /// Returns whether this call's executions are printed and measured: not the page's, and none that lacks facts.
+    pub(crate) fn is_reported(&self) -> bool {
+        !self.caller.is_quiet && self.missing.as_ref().is_none_or(MissingFacts::is_empty)
     }
 
     /// Returns a copy of this call that records missing facts. If it records any, its result must be discarded.

@@ -3,6 +3,7 @@
 use super::{
     call::Call,
     execution::at,
+    meter,
     report::{failed_calls::FailedCall, narration::explanation},
     traces::{find_transaction, run_traced, with_block},
 };
@@ -48,8 +49,8 @@ pub(crate) async fn of_call(
     .await
 }
 
-/// Prints and keeps the stack trace of a call that failed with `error`, if the node has artifacts. Returns the error
-/// with its cause.
+/// Measures a call that failed with `error`, and prints and keeps its stack trace, if the node has artifacts. Returns
+/// the error with its cause.
 pub(crate) async fn report_call(
     call: &Call,
     traced: Arc<TracedCall>,
@@ -62,6 +63,7 @@ pub(crate) async fn report_call(
     else {
         return error;
     };
+    meter::count_call(call, &traced, id, true).await;
     // The chain may have changed between the two runs.
     let trace = of_call(call, Arc::clone(&traced), id).await.ok().flatten();
     let Some(trace) = trace.filter(|trace| trace.data == data) else {

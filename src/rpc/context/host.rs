@@ -4,6 +4,7 @@ use crate::protocol::error::RpcError;
 use alloy::primitives::hex;
 use futures::future::BoxFuture;
 use std::{fmt, time::Duration};
+use tokio::sync::oneshot;
 
 /// Provides time, randomness, tasks and threads. A server uses tokio and the system, a browser tab has its own.
 pub trait Host: Send + Sync + fmt::Debug + 'static {
@@ -17,6 +18,16 @@ pub trait Host: Send + Sync + fmt::Debug + 'static {
     fn spawn(&self, task: BoxFuture<'static, ()>);
     /// Runs work on a blocking thread, and returns immediately.
     fn spawn_blocking(&self, work: Box<dyn FnOnce() + Send>);
+}
+
+/// Runs work on a blocking thread, outside of all quotas. Returns `None` if it panics.
+pub(crate) async fn blocking<T: Send + 'static>(
+    host: &dyn Host,
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Option<T> {
+    let (sender, receiver) = oneshot::channel();
+    host.spawn_blocking(Box::new(move || drop(sender.send(work()))));
+    receiver.await.ok()
 }
 
 /// Returns random bytes.

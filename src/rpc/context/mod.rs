@@ -13,6 +13,7 @@ pub(crate) mod failures;
 pub(crate) mod filters;
 pub(crate) mod host;
 pub(crate) mod logs;
+pub(crate) mod meter;
 pub(crate) mod node;
 pub(crate) mod old_states;
 pub(crate) mod quota;
@@ -76,6 +77,9 @@ impl Context {
         let filters = Filters::new(events.clone(), &node.limits, Arc::clone(&node.host));
         backend.after_each_event(filters.hook());
         node.contracts.attach(&backend);
+        if let Some(meter) = node.meter() {
+            meter.observe(&*backend);
+        }
         Self {
             filters,
             node: Arc::new(node),
@@ -98,6 +102,9 @@ impl Context {
         events: EventBus,
         handle: BranchHandle,
     ) -> Self {
+        if let Some(meter) = self.node.meter() {
+            meter.observe(&*backend);
+        }
         Self {
             filters: self.filters.beside(handle.clone()),
             node: Arc::clone(&self.node),

@@ -4,6 +4,7 @@ use super::{
     access::Policy,
     contracts::Contracts,
     host::Host,
+    meter::Meter,
     report::{request_log::OnRequest, usage::Usage},
     work::Workers,
 };
@@ -62,6 +63,8 @@ pub(crate) struct Node {
     pub(crate) metrics: Option<super::report::metrics::Metrics>,
     /// The contracts whose artifacts are known.
     pub(crate) contracts: Arc<Contracts>,
+    /// The measurements of coverage and gas; see [`Self::meter`].
+    pub(crate) meter: Option<Arc<Meter>>,
     /// What the node uses beside its chain.
     pub(crate) usage: Arc<Usage>,
     /// Fault injection, if the node allows it.
@@ -90,11 +93,18 @@ impl Node {
             #[cfg(feature = "server")]
             metrics: None,
             contracts: Arc::default(),
+            meter: None,
             usage: Arc::default(),
             faults: None,
             restart: None,
             urls: None,
         }
+    }
+
+    /// Returns the measurements of coverage and gas, if the node makes any.
+    pub(crate) fn meter(&self) -> Option<&Arc<Meter>> {
+        // The constant keeps them out of the node for tabs.
+        self.meter.as_ref().filter(|_| cfg!(feature = "server"))
     }
 
     /// Returns the client that this node emulates (`--like`).

@@ -90,7 +90,7 @@ pub(crate) struct Method {
     /// How it handles upstream blocks on a fork, or `None` if it takes no block.
     pub(crate) reach: Option<Reach>,
     /// The first characters of the values that it accepts in place of the parameter list.
-    bare_starts: &'static [char],
+    pub(crate) bare_starts: &'static [char],
     /// The parameters.
     pub(crate) parameters: &'static [Parameter],
     start: Start,

@@ -10,6 +10,7 @@ mod http;
 mod incoming;
 mod outgoing;
 pub(crate) mod reasons;
+pub(crate) mod reports;
 pub(crate) mod serve;
 mod shared;
 mod socket;

@@ -6,7 +6,8 @@ use crate::{
         Context,
         access::Policy,
         contracts::keeper,
-        host::Host,
+        host::{Host, random},
+        meter::Meter,
         node::Node,
         report::{
             metrics::Metrics,
@@ -20,6 +21,7 @@ use crate::{
     server,
 };
 use futures::{FutureExt as _, future::BoxFuture};
+use praline_chain::spec::Measures;
 use praline_replica::api::{Backend, ChainEvent};
 use std::{io, sync::Arc};
 use tokio::sync::{broadcast, watch};
@@ -31,14 +33,35 @@ use tokio::sync::{broadcast, watch};
 ///
 /// # Errors
 /// The address cannot be bound.
-#[inline(never)] // With the box, this compiles the server here instead of in each caller.
 pub fn serve(
     config: RpcConfig,
     backend: Arc<dyn Backend>,
     events: broadcast::Sender<ChainEvent>,
     on_request: OnRequest,
 ) -> BoxFuture<'static, io::Result<RpcServer>> {
-    serve_where(config, backend, events, on_request, server::is_local).boxed()
+    serve_measuring(config, Measures::default(), backend, events, on_request)
+}
+
+/// Like [`serve`], for a server that measures coverage or gas; see [`RpcServer::reports`].
+///
+/// # Errors
+/// The address cannot be bound.
+#[inline(never)] // With the box, this compiles the server here instead of in each caller.
+pub fn serve_measuring(
+    config: RpcConfig,
+    measures: Measures,
+    backend: Arc<dyn Backend>,
+    events: broadcast::Sender<ChainEvent>,
+    on_request: OnRequest,
+) -> BoxFuture<'static, io::Result<RpcServer>> {
+    serve_where(
+        (config, measures),
+        backend,
+        events,
+        on_request,
+        server::is_local,
+    )
+    .boxed()
 }
 
 impl RpcServer {
@@ -50,7 +73,7 @@ impl RpcServer {
 
 /// Like [`serve`], but with a custom check for local clients.
 pub(crate) async fn serve_where(
-    mut config: RpcConfig,
+    (mut config, measures): (RpcConfig, Measures),
     backend: Arc<dyn Backend>,
     events: broadcast::Sender<ChainEvent>,
     on_request: OnRequest,
@@ -58,6 +81,9 @@ pub(crate) async fn serve_where(
 ) -> io::Result<RpcServer> {
     let host: Arc<dyn Host> = Arc::new(Tokio::default());
     let contracts = super::contracts::open(&config, &*backend, &host);
+    let origin = random(&*host).map_err(|error| io::Error::other(error.message().to_owned()))?;
+    let origin = u64::from_le_bytes(origin);
+    let meter = Meter::start(&measures, origin, &contracts, &host, &config.limits);
     let collectors = std::mem::take(&mut config.collectors);
     let usage = Arc::<Usage>::default();
     let node = Node {
@@ -80,6 +106,7 @@ pub(crate) async fn serve_where(
         )),
         usage: Arc::clone(&usage),
         contracts,
+        meter,
         faults: config.faults.clone(),
         restart: config.restart.take(),
         ..Node::new(config.limits.clone(), host)

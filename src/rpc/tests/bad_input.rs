@@ -151,12 +151,10 @@ async fn missing_and_extra_parameters() {
         );
         for params in ["{}", "1", "\"x\"", "true"] {
             let params: Value = serde_json::from_str(params).unwrap();
-            // `wallet_watchAsset` takes any token, also in place of the list.
-            if params.is_object()
-                && kinds
-                    .first()
-                    .is_some_and(|(kind, _)| kind.word == "anything")
-            {
+            // Some methods take an object in place of the list, and it may be empty unless it is required.
+            let takes_empty = registry::by_name()[name].bare_starts.contains(&'{')
+                && (needed == 0 || kinds[0].0.word == "anything");
+            if params.is_object() && takes_empty {
                 continue;
             }
             let error = server.error(name, &params).await;

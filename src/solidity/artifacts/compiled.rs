@@ -1,7 +1,7 @@
 //! Holds a known contract. Only its name, ABI and code are in memory; the rest is loaded at its first use.
 
 use super::{Bundle, Record, names::Templates, value};
-use crate::{abi::Abi, outline::Source};
+use crate::{abi::Abi, coverage::Derived, outline::Source};
 use alloy::primitives::B256;
 use parking_lot::Mutex;
 use serde_json::{Value, value::RawValue};
@@ -25,6 +25,7 @@ pub struct Compiled {
     pub(super) code: Templates,
     load: Load,
     details: OnceLock<Details>,
+    derived: OnceLock<Derived>,
 }
 
 #[derive(Default)]
@@ -67,6 +68,7 @@ impl Compiled {
             code,
             load,
             details: OnceLock::new(),
+            derived: OnceLock::new(),
         }
     }
 
@@ -144,6 +146,19 @@ impl Compiled {
         self.details().sources.values().map(|source| &**source)
     }
 
+    /// Returns the code or the init code, with zeros for immutables and libraries.
+    pub(crate) fn template(&self, is_creation: bool) -> &[u8] {
+        self.code.get(is_creation)
+    }
+
+    /// Returns what coverage derives from it.
+    pub(crate) fn derived(&self) -> &Derived {
+        // With the details, so that `retried` notices if the compiler was still writing.
+        self.details();
+        let derive = || self.bundle().as_ref().map(Derived::new).unwrap_or_default();
+        self.derived.get_or_init(derive)
+    }
+
     fn details(&self) -> &Details {
         self.details.get_or_init(|| {
             let Some(bundle) = self.bundle() else {
@@ -164,7 +179,7 @@ impl Compiled {
 }
 
 /// Returns the outline of a source, which all contracts that import it share.
-fn outlined(path: &str, hash: B256, text: &str) -> Arc<Source> {
+pub(crate) fn outlined(path: &str, hash: B256, text: &str) -> Arc<Source> {
     type Outlines = BTreeMap<(B256, String), Weak<Source>>;
     static IN_USE: Mutex<Outlines> = Mutex::new(BTreeMap::new());
     let (mut in_use, key) = (IN_USE.lock(), (hash, path.to_owned()));

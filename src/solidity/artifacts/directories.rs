@@ -191,7 +191,9 @@ impl Directories {
                 }
                 Some(Arc::clone(contract))
             });
-            state.index = Arc::new(Index::new(contracts.collect()));
+            let mut index = Index::new(contracts.collect());
+            index.root = roots.iter().find_map(|root| root.project());
+            state.index = Arc::new(index);
         }
     }
 }

@@ -9,6 +9,7 @@ mod compiled;
 mod directories;
 mod layout;
 mod names;
+mod paths;
 mod project;
 mod publication;
 mod record;
@@ -25,6 +26,8 @@ pub use {
     record::{Bundle, Record, SourceFile},
     sources::Sources,
 };
+
+pub(crate) use compiled::outlined;
 
 use builds::{Build, Parsed};
 use praline_chain::limits::Limit;
@@ -249,7 +252,7 @@ impl File {
                 .map(value)
                 .unwrap_or_default(),
             metadata: self.raw_metadata.clone().or(metadata),
-            sources: BTreeMap::new(),
+            ..Record::default()
         };
         Bundle {
             record,

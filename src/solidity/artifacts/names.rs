@@ -44,6 +44,15 @@ impl Templates {
         self.creation.len()
     }
 
+    /// Returns the code or the init code.
+    pub(super) fn get(&self, is_creation: bool) -> &[u8] {
+        if is_creation {
+            &self.creation
+        } else {
+            &self.deployed
+        }
+    }
+
     /// Returns whether this is the contract's code, or its init code, which ends with arguments.
     pub(super) fn fit(&self, code: &[u8], is_creation: bool) -> bool {
         if is_creation {

@@ -6,6 +6,7 @@ use parking_lot::Mutex;
 use std::{
     collections::{HashMap, HashSet},
     fmt, iter,
+    path::PathBuf,
     sync::{Arc, OnceLock},
 };
 
@@ -16,6 +17,8 @@ const RESULTS_MAX: usize = 16_384;
 #[derive(Debug, Default)]
 pub struct Index {
     contracts: Vec<Arc<Compiled>>,
+    /// The root of the project, if the contracts are from its files.
+    pub(super) root: Option<PathBuf>,
     /// The position for the hash of a code or init code.
     results: Mutex<HashMap<(B256, bool), Option<usize>>>,
     /// The positions of the contracts with a function or an error.
@@ -194,6 +197,25 @@ impl Project {
         let indexed = self.compiled.contracts.iter();
         let indexed = indexed.chain(&self.remembered.contracts);
         indexed.map(|contract| &**contract).chain(self.searched())
+    }
+
+    /// Returns the contracts that make up the project, the newest first: those in files, or else the remembered ones.
+    /// A file whose source was edited after the compilation is followed by what is remembered of it.
+    pub(crate) fn present(&self) -> impl Iterator<Item = &Compiled> {
+        let compiled = &self.compiled.contracts;
+        let edited = compiled.iter().filter(|contract| !contract.is_complete());
+        let edited: Vec<_> = edited.map(|contract| &contract.code).collect();
+        let remembered = (self.remembered.contracts.iter())
+            .filter(move |contract| compiled.is_empty() || edited.contains(&&contract.code));
+        compiled
+            .iter()
+            .chain(remembered)
+            .map(|contract| &**contract)
+    }
+
+    /// Returns whether the project has a file, by its path from the root.
+    pub(crate) fn has_file(&self, path: &str) -> bool {
+        (self.compiled.root.as_ref()).is_some_and(|root| root.join(path).is_file())
     }
 
     /// Returns each contract once. Older versions of a contract follow the newest one.

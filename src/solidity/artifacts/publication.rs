@@ -41,7 +41,8 @@ impl Record {
     pub fn fault(&self) -> Option<&'static str> {
         let is_unfit =
             |name: &String| name.len() > NAME_BYTES_MAX || name.contains(char::is_control);
-        let mut paths = self.sources.keys().chain(&self.source);
+        let paths = self.sources.keys().chain(&self.source);
+        let mut paths = paths.chain(self.paths.values());
         if self.name.is_empty() || is_unfit(&self.name) {
             Some("a contract's name is missing, too long, or has control characters")
         } else if paths.any(is_unfit) {

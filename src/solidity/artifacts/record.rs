@@ -34,6 +34,12 @@ pub struct Record {
     pub metadata: Option<String>,
     /// The contract's file and all that it imports, by the paths that the compiler saw.
     pub sources: BTreeMap<String, SourceFile>,
+    /// The path from the project's root of each source for which its name does not tell it.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub paths: BTreeMap<String, String>,
+    /// Whether it is a contract of a forked network, and so no part of the project.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_live: bool,
 }
 
 /// A source of a [`Record`].
@@ -56,6 +62,8 @@ pub struct Bundle {
     pub texts: BTreeMap<B256, String>,
     /// Whether it has the source maps, and every source that was compiled.
     pub is_complete: bool,
+    /// The paths of Foundry's sources that were edited or removed since the compilation.
+    pub edited: Vec<String>,
 }
 
 impl Record {
@@ -91,6 +99,7 @@ impl Bundle {
             is_complete: has_texts && record.deployed_source_map.is_some(),
             record,
             texts,
+            edited: Vec::new(),
         }
     }
 

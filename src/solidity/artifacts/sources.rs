@@ -69,6 +69,7 @@ impl Artifacts {
         let mut bundle = file.bundle(path);
         let has_sources = self.complete(path, &file, &mut bundle).unwrap_or(false);
         bundle.is_complete = has_sources && bundle.record.deployed_source_map.is_some();
+        self.locate(&mut bundle.record);
         Ok(bundle)
     }
 
@@ -101,8 +102,9 @@ impl Artifacts {
                 (None, Some((own, id))) if own == source => Some(*id),
                 _ => None,
             };
-            if let Some(text) = self.source(source, &expected.keccak256) {
-                bundle.add_source(source.clone(), id, text);
+            match self.source(source, &expected.keccak256) {
+                Some(text) => bundle.add_source(source.clone(), id, text),
+                None => bundle.edited.push(source.clone()),
             }
         }
         let sources = &bundle.record.sources;

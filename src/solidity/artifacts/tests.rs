@@ -72,9 +72,14 @@ fn an_artifact_of_foundry_leads_to_its_source() {
     assert_eq!(sources.runtime.unwrap(), "1:2:1:-:0;;3:1:0");
     let source = ("src/A.sol".to_owned(), SOURCE.to_owned());
     assert_eq!(sources.texts, [(1, source)].into());
+    assert!(artifacts.bundle("A.sol/A.json").unwrap().edited.is_empty());
     // The lines of a changed source would not match the source map.
     project.write("src/A.sol", &SOURCE.replace("No", "Yes"));
     assert!(artifacts.sources("A.sol/A.json").unwrap().texts.is_empty());
+    assert_eq!(
+        artifacts.bundle("A.sol/A.json").unwrap().edited,
+        ["src/A.sol"]
+    );
 }
 
 #[test]
@@ -263,4 +268,26 @@ fn a_build_without_metadata_gives_the_imports_and_the_settings() {
         metadata["settings"],
         json!({"viaIR": true, "compilationTarget": {"A": "A"}})
     );
+}
+
+#[test]
+fn coverage_leaves_out_a_deleted_source_whose_artifact_remains() {
+    let project = Project::new(&[]);
+    let text = "contract A { function f() public {} }";
+    for name in ["A", "B"] {
+        let path = format!("src/{name}.sol");
+        let metadata = json!({"sources": {&path: {"keccak256": keccak256(text)}}});
+        let artifact = json!({"abi": [], "metadata": metadata});
+        project.write(&format!("out/{name}.json"), &artifact.to_string());
+        project.write(&path, text);
+    }
+    let index = Directories::new(project.0.path().join("out"), DEFAULT_LIMIT).index();
+    let known = super::Project::new(index, Arc::default());
+    let paths = || {
+        let files = crate::Coverage::default().report(&known, &[]).files;
+        files.into_iter().map(|file| file.path).collect::<Vec<_>>()
+    };
+    assert_eq!(paths(), ["src/A.sol", "src/B.sol"]);
+    fs::remove_file(project.0.path().join("src/B.sol")).unwrap();
+    assert_eq!(paths(), ["src/A.sol"]);
 }

@@ -25,7 +25,10 @@ use alloy::{
     primitives::{Address, B256, Bytes, LogData, U256, address, hex, keccak256, map::AddressMap},
     rpc::types::TransactionRequest,
 };
-use praline_chain::evm::call::{CallContext, call};
+use praline_chain::{
+    evm::call::{CallContext, call},
+    mocks::unmocked_code,
+};
 use std::{cell::RefCell, rc::Rc, sync::LazyLock};
 
 /// The items that need no artifact.
@@ -71,7 +74,7 @@ const GETTER_GAS: u64 = 200_000;
 
 /// The state that a decoder reads. What cannot be read counts as empty.
 pub trait Accounts {
-    /// Returns the code at an address.
+    /// Returns the code at an address, apart from its mocks.
     fn code(&self, address: Address) -> Bytes;
     /// Returns the value of a slot.
     fn storage(&self, address: Address, slot: U256) -> U256;
@@ -81,9 +84,7 @@ pub trait Accounts {
 
 impl Accounts for CallContext<'_> {
     fn code(&self, address: Address) -> Bytes {
-        let account = self.state.account(address).ok().flatten();
-        let code = account.and_then(|account| self.state.code(account.code_hash).ok());
-        code.map(|code| code.original_bytes()).unwrap_or_default()
+        unmocked_code(self.state, address).unwrap_or_default()
     }
 
     fn storage(&self, address: Address, slot: U256) -> U256 {

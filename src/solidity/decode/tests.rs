@@ -199,3 +199,27 @@ fn offsets_to_the_same_bytes_are_bounded() {
     let endless = [Param::parse("uint256[4000000000]").unwrap()];
     assert_eq!(decode(&endless, &data(2)), None);
 }
+
+#[test]
+fn a_custom_error_names_the_addresses_that_have_a_name() {
+    let (project, world, _dir) = deployed();
+    let accounts = [at(50)];
+    let names = Narrative::new(Decoder::new(&project, &world), &accounts);
+    let params = ["address token", "address[] holders"].map(|text| Param::parse(text).unwrap());
+    let data = (at(1), vec![at(50), at(99)]).abi_encode_params();
+    let trace = crate::StackTrace {
+        cause: crate::Cause::CustomError {
+            name: "Frozen".to_owned(),
+            arguments: decode(&params, &data).unwrap(),
+        },
+        data: data.into(),
+        frames: Vec::new(),
+    };
+    assert_eq!(
+        names.failure(&trace),
+        format!(
+            r#"reverted with Frozen(token: Coin, holders: [Account 0, "{}"])"#,
+            at(99)
+        )
+    );
+}

@@ -2,7 +2,7 @@
 
 use super::{Creation, Decoded, Decoder};
 use crate::{
-    Cause,
+    Cause, StackTrace,
     values::{Argument, Notation},
 };
 use alloy::primitives::{Address, Bytes, LogData, U256, hex, utils::format_ether};
@@ -49,6 +49,15 @@ impl<'a> Narrative<'a> {
             Some(from) => format!("{action} from {}", self.address(from)),
             None => action,
         }
+    }
+
+    /// Returns the text of a stack trace, with names for the addresses in a custom error.
+    pub fn failure(&self, trace: &StackTrace) -> String {
+        let Cause::CustomError { name, arguments } = &trace.cause else {
+            return trace.to_string();
+        };
+        let shown = Notation::Labelled(&|address| self.name(address)).list(arguments);
+        trace.text_with(format!("reverted with {name}({shown})"))
     }
 
     fn deployment(&self, creation: &Creation) -> String {

@@ -40,7 +40,7 @@ async function serveShop(tool, flags) {
 }
 
 before(async () => {
-  foundry = await serveShop('foundry', ['-vvvv']);
+  foundry = await serveShop('foundry', ['-vvvv', '--coverage', '--gas-report']);
   hardhat = await serveShop('hardhat', ['--anonymous', 'none']);
   browser = await openBrowser(`--host-resolver-rules=MAP ${HOST} 127.0.0.1`, '--no-proxy-server');
 });
@@ -103,6 +103,7 @@ async function tour(context, { at, customer, hashes }, url) {
   await shows(page, '.flows tr', /Account 1\s*\+BADGE #1\s*−250 USDX/, /Router\s*\+0\.75 USDX/, /Bank\s*\+249\.25 USDX/);
   await shows(page, '.trace li', 'routing 250000000', 'Fees.fee(amount 250,000,000, bps 30)');
   assert.equal(await page.locator('.snippet code').textContent(), `cast run ${hashes.route} -r ${url}`);
+  await shows(page, '.flame button', 'Router.route', 'Router.say', 'Fees.fee', 'ERC1967Proxy.fallback', 'Bank.deposit', 'ERC20._update', 'ERC721._mint');
 
   await open(`address/${at.Bank}`);
   await shows(page, 'h1', /^Bank ERC1967Proxy$/);
@@ -138,6 +139,92 @@ test('at the plain URL', async (context) => {
   await open('contracts');
   await page.locator('optgroup option', { hasText: 'ERC1967Proxy' }).waitFor({ state: 'attached' });
   assert.equal(await page.getByLabel('Contract', { exact: true }).locator('option:checked').textContent(), 'Badge');
+});
+
+test('the flame graph adds up to the receipt, and follows the mouse and the keys', async (context) => {
+  const { hashes, url } = foundry;
+  const { page, open } = await visit(context, url);
+  const gasUsed = Number((await rpc(url, 'eth_getTransactionReceipt', hashes.route)).gasUsed);
+  await open(`tx/${hashes.route}`);
+  await shows(page, '.sum', new RegExp(`^${gasUsed.toLocaleString('en')} gas = 21,\\d+ intrinsic \\+ [\\d,]+ execution − [\\d,]+ refund$`));
+  /** @param {string} name */
+  const bar = (name) => page.locator(`.flame [aria-label^="${name},"]`);
+  /** @param {string} name */
+  const share = async (name) => (await bar(name).boundingBox()).width / (await page.locator('.flame').boundingBox()).width;
+
+  await bar('ERC721._mint').hover();
+  await shows(page, '.pointed', /ERC721\._mint [\d,]+ gas, \d+\.\d%\s*internal function · .* · .*ERC721\.sol:\d+/);
+  const [, percent] = /([\d.]+)%/.exec(await page.locator('.pointed').innerText());
+  assert.ok(Math.abs(100 * (await share('ERC721._mint')) - percent) < 0.2);
+
+  await bar('Badge.award').click();
+  await bar('Bank.deposit').waitFor({ state: 'detached' });
+  assert.equal(await share('Badge.award'), 1);
+  await page.keyboard.press('ArrowDown');
+  await shows(page, '.pointed b', 'ERC721._mint');
+  await page.keyboard.press('Enter');
+  await page.locator('.flame .above', { hasText: 'Badge.award' }).waitFor();
+  for (const key of ['Escape', 'ArrowDown', 'ArrowRight']) await page.keyboard.press(key);
+  await bar('Bank.deposit').waitFor();
+  await shows(page, '.pointed b', 'Router.route');
+  await page.keyboard.press('ArrowLeft');
+  await shows(page, '.pointed b', 'Intrinsic');
+
+  await open(`tx/${hashes.starved}`);
+  await shows(page, '.flame .failed', 'Router.starve', 'Badge.award');
+  await open(`tx/${hashes.create2}`);
+  await shows(page, '.flame button', 'CREATE2 deployer', 'new Badge');
+});
+
+/**
+ * Checks the view of coverage, and returns the number of calls of `Router.route` in its table of gas.
+ *
+ * @param {Awaited<ReturnType<typeof visit>>} visited
+ */
+async function readCoverage({ page, open }) {
+  await open('');
+  await page.getByRole('link', { name: 'Coverage' }).click();
+  await shows(page, '.measured tr', /sources\/Badge\.sol\s*100% 3\/3\s*100% 1\/1\s*none/, 'All files');
+  await shows(page, '.build', /Kind of build: without the optimizer\. Left out.*: \d+ statements? and \d+ branch/);
+  const dependency = page.getByRole('link', { name: /\/ERC20\.sol$/ });
+  assert.equal(await dependency.count(), 0);
+  await page.getByLabel('With dependencies').check();
+  await dependency.click();
+  await shows(page, '.covered pre .run', '_totalSupply += value;');
+  await page.goBack();
+  const calls = await page.locator('.measured tr', { hasText: 'Router.route' }).locator('td').nth(1).innerText();
+
+  await page.getByRole('link', { name: 'sources/Bank.sol' }).click();
+  await shows(page, '.covered pre .run', /^31\d+×\s+total \+= amount;$/);
+  await shows(page, '.covered pre .missed', /0×.*revert NotOwner/);
+  await shows(page, '.covered pre > :not([class])', 'contract Bank is');
+  await page.goBack();
+  await page.getByRole('link', { name: 'sources/Router.sol' }).click();
+  await shows(page, '.covered pre .partly', /revert BadOrder\(order\);a branch was not taken/);
+  return Number(calls);
+}
+
+test('coverage and gas sum up the main chain and a branch', async (context) => {
+  const { at, customer, encode, url } = foundry;
+  const main = await visit(context, url);
+  const calls = await readCoverage(main);
+  const { url: branch } = await rpc(url, 'branch_create', { name: 'measured' });
+  for (const [to, data] of [[at.Dollar, encode('Dollar', 'approve', at.Router, 100)], [at.Router, encode('Router', 'route', 100, 30)]]) {
+    await rpc(branch, 'eth_sendTransactionSync', { from: customer, to, data });
+  }
+  assert.equal(await readCoverage(await visit(context, branch)), calls + 1);
+  await main.page.getByRole('button', { name: 'Refresh' }).click();
+  await shows(main.page, '.covered pre .run', /2×\s+badge\.award\(msg\.sender\);/);
+  await main.open(`coverage/0x${'0'.repeat(64)}`);
+  await shows(main.page, 'h1', 'Source not found');
+  // The hooks run in their order, so the pages close first.
+  context.after(() => rpc(url, 'branch_delete', 'measured'));
+});
+
+test('without the flags, the view of coverage says how to start the node', async (context) => {
+  const { page, open } = await visit(context, hardhat.url);
+  await open('coverage');
+  await shows(page, '.snippet', 'praline --coverage', 'praline --gas-report');
 });
 
 test('a transaction runs again at its own block', async (context) => {
@@ -253,7 +340,7 @@ test('the terminal has one block of lines for each transaction', async () => {
       '    Error: reverted with TooSmall(given: 5, least: 10)\n    at Fees.fee (sources/Router.sol:13)\n    at Router.route (sources/Router.sol:36)\n\n    Block Number: ',
     '    deploy Dollar(supply: 1000000000000) from Account 0\n    Transaction: ',
     '    deploy Badge by CREATE2 at ',
-    'reverted with BadOrder(order: {to: "0x70997970C51812dc3A010C7d01b50e0d17dc79C8", amount: 0})',
+    'reverted with BadOrder(order: {to: Account 1, amount: 0})',
   ];
   const output = program.output.replace(/(?<=Gas used: )\d+/g, 'N');
   for (const line of lines) assert.ok(output.includes(line), `${line}\nis not in\n${output}`);

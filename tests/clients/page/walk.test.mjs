@@ -168,7 +168,7 @@ test('the node that served the page is killed, and comes back', async () => {
   await page.getByRole('heading', { name: 'Three nodes, one chain' }).waitFor();
 });
 
-const everyPage = () => ['', 'block/9', `tx/${traffic.swap}`, `address/${traffic.pool.address}`, 'accounts', `again/${traffic.swap}`, 'contracts', 'branches', 'time', 'faults'];
+const everyPage = () => ['', 'block/9', `tx/${traffic.swap}`, `address/${traffic.pool.address}`, 'accounts', `again/${traffic.swap}`, 'contracts', 'coverage', 'branches', 'time', 'faults'];
 
 test('contrast, names and roles are as axe wants them, in both themes', async () => {
   const axe = await readFile(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');

@@ -37,9 +37,9 @@ after(async () => {
   await cluster?.stop();
 });
 
-test('the first load stays below 2.9 MB', () => {
-  const { size } = statSync(join(process.env.PRALINE_TAB, 'praline_bg.wasm.br')); // the page adds 116 kB
-  assert.ok(size < 2_780_000, `${size} bytes`);
+test('the first load stays below 3 MB', () => {
+  const { size } = statSync(join(process.env.PRALINE_TAB, 'praline_bg.wasm.br')); // the page adds 117 kB
+  assert.ok(size < 2_880_000, `${size} bytes`);
 });
 
 test('the relay registers no socket without a proof of the key, and no page of another machine', async () => {
@@ -65,12 +65,25 @@ test('what one member writes, the others read', async () => {
   }
 });
 
+const MOCKED = '0x00000000000000000000000000000000000000cc';
+
+test('a published contract and a mock reach all members', async () => {
+  await members[0].request('cluster_publish', [{ contracts: [{ name: 'Refuser', abi: [], deployedBytecode: '0x5f5ffd' }] }]);
+  await members[1].request('anvil_setCode', [MOCKED, '0x5f5ffd']);
+  await members[2].request('anvil_mockCall', [MOCKED, '0x01', '0x07']);
+  for (const member of members) {
+    assert.equal((await member.request('cluster_artifactAt', [MOCKED])).name, 'Refuser');
+    assert.equal(await member.request('eth_call', [{ to: MOCKED, data: '0x01' }]), '0x07');
+  }
+});
+
 test('a member that lost everything gets it back, while the others go on', async () => {
   const leader = Number((await members[0].request('cluster_leader')).at(-1));
   await threads[leader].terminate();
   const { index } = await members[(leader + 1) % 3].request('cluster_push', ['without', leader]);
   members[leader] = await startMember(leader);
   assert.equal((await members[leader].request('cluster_get', ['without'])).index, index);
+  assert.equal((await members[leader].request('cluster_artifactAt', [MOCKED])).name, 'Refuser');
 });
 
 test('the log is cut before it fills the files of a tab', async () => {

@@ -1,4 +1,4 @@
-//! Runs the examples of `docs/methods.md` and `docs/mining.md` with bash and cast, and compares their results.
+//! Runs the examples of `docs/methods.md`, `docs/mining.md` and `docs/mocks.md` with bash and cast, and compares their results.
 //!
 //! Each `##` section gets a new cluster of three nodes, whose leader is `node1`. In its `sh` blocks:
 //!
@@ -301,6 +301,11 @@ async fn the_examples_of_own_methods_give_the_shown_results() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_examples_of_accounts_mining_and_time_give_the_shown_results() {
     check("docs/mining.md", 10).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_example_of_a_mocked_price_feed_gives_the_shown_results() {
+    check("docs/mocks.md", 2).await;
 }
 
 #[test]

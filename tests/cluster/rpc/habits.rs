@@ -174,3 +174,55 @@ async fn a_chain_keeps_the_meaning_that_its_genesis_file_had() {
         assert!(printed.contains(rules), "{printed}");
     }
 }
+
+/// Returns an RLP item: a string for the offset `0x80`, and a list for `0xc0`.
+fn rlp(offset: u8, content: &[u8]) -> Vec<u8> {
+    let length = content.len().to_be_bytes();
+    let length = &length[length.iter().take_while(|byte| **byte == 0).count()..];
+    if content.len() < 56 {
+        return [&[offset + length[0]], content].concat();
+    }
+    let first = offset + 55 + u8::try_from(length.len()).unwrap();
+    [&[first], length, content].concat()
+}
+
+/// The setup takes seconds, and the check of a proof milliseconds.
+#[tokio::test]
+async fn the_kzg_setup_does_not_count_against_the_first_blob_transaction() {
+    let dir = tempfile::tempdir().unwrap();
+    let flags = ["--ephemeral", "--hardfork=cancun", "--write-timeout=1000"];
+    let mut node = Running::start(dir.path(), 1, &flags).await;
+    // The commitment and the proof of a blob of zeros are the point at infinity.
+    let hash = "0x010657f37554c781402a22917dee2f75def7ab966d7b770905398eba3c444014";
+    let point = [&[0xc0][..], &[0; 47]].concat();
+    let request = json!([{
+        "from": DEV[0], "to": DEV[1], "gas": "0x5208", "blobVersionedHashes": [hash], "maxFeePerBlobGas": "0x100",
+    }]);
+    let signed = node.ask("eth_signTransaction", request).await;
+    let signed = alloy::hex::decode(signed["raw"].as_str().unwrap()).unwrap();
+    let [blobs, points] = [vec![0; 1 << 17], point].map(|item| rlp(0xc0, &rlp(0x80, &item)));
+    let wrapped = rlp(0xc0, &[&signed[1..], &blobs, &points, &points].concat());
+    let raw = format!("0x03{}", alloy::hex::encode(wrapped));
+    let sent = node.ask("eth_sendRawTransaction", json!([raw])).await;
+    assert_eq!(head(&mut node.nodes[0]).await["transactions"][0], sent);
+}
+
+#[tokio::test]
+async fn a_deployed_contract_whose_source_was_edited_gets_a_warning() {
+    let dir = tempfile::tempdir().unwrap();
+    let hash = alloy::primitives::keccak256("contract A {}");
+    let artifact = json!({
+        "abi": [], "id": 0, "deployedBytecode": {"object": "0x5f5ffd", "sourceMap": "0:13:0"},
+        "metadata": {"settings": {"compilationTarget": {"A.sol": "A"}}, "sources": {"A.sol": {"keccak256": hash}}},
+    });
+    fs::create_dir(dir.path().join("out")).unwrap();
+    fs::write(dir.path().join("out/A.json"), artifact.to_string()).unwrap();
+    fs::write(dir.path().join("A.sol"), "contract A { }").unwrap();
+    let flags = ["--ephemeral", "--artifacts=out", "--log-file=log"];
+    let mut node = Running::start(dir.path(), 1, &flags).await;
+    node.ask("anvil_setCode", json!([DEV[1], "0x5f5ffd"])).await;
+    let log = || fs::read_to_string(dir.path().join("log")).unwrap();
+    let warning = "was edited or removed after A was compiled";
+    assert!(eventually(async || log().contains(warning)).await);
+    assert_eq!(node.stop().await.matches(warning).count(), 1);
+}

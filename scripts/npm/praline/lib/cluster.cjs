@@ -108,8 +108,10 @@ class Cluster extends EventEmitter {
     const { logger, quiet } = this.#read.local;
     const args = ['node', '--config', join(this.#folder, 'config.toml'), '--node', node.name, '--data-dir', this.#dataDir];
     args.push(...this.#read.flags);
+    // A node measures the project around its working directory.
+    const measures = ['contracts.coverage', 'contracts.gasReport'].some((option) => this.#read.flat.get(option));
     const child = new NodeProcess(args, {
-      cwd: this.#folder,
+      cwd: measures ? process.cwd() : this.#folder,
       onLine: logger && !quiet ? (line) => logger.log(`${node.name}: ${line}`) : undefined,
       accountsFile: join(this.#folder, `${node.name}.json`),
     });

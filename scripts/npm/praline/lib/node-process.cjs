@@ -13,7 +13,7 @@ const { binary } = require('./binary.cjs');
 
 /** The time after which a process that does not stop is killed. */
 const STOP_LIMIT_MS = 5000;
-/** The same for a process that writes a dump at its end. */
+/** The same for a process that writes a dump or a report at its end. */
 const DUMP_LIMIT_MS = 600_000;
 /** The time for which `startedSync` waits. */
 const START_LIMIT_MS = 30_000;
@@ -45,7 +45,7 @@ class NodeProcess {
   constructor(args, { cwd, env, onLine = () => {}, accountsFile } = {}) {
     this.accountsFile = accountsFile;
     this.isStopping = false;
-    this.dumps = args.some((word) => /^--(state|dump-state|fork-facts)(=|$)/.test(word));
+    this.dumps = args.some((word) => /^--(state|dump-state|fork-facts|coverage|gas-report)(=|$)/.test(word));
     const arguments_ = accountsFile ? [...args, '--config-out', accountsFile] : args;
     const environment = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('PRALINE_')));
     this.child = spawn(binary(), [...arguments_, '--color', 'never'], {

@@ -91,6 +91,8 @@ const headers = (value, option) => {
 const header = (start) => (value, option) => [start + text(value, option)];
 /** Converts a path, which is relative to the working directory. */
 const file = (value, option) => resolve(text(value, option));
+/** Converts the path of a report. `true` is the empty path, with which the program writes no file. */
+const report = (value, option) => (typeof value === 'string' ? value && file(value, option) : boolean(value, option) && '');
 const isProvider = (value, option) => {
   if (typeof value?.request !== 'function') throw new OptionError(option, 'has no `request`; give an EIP-1193 provider');
 };
@@ -136,6 +138,12 @@ const TABLE = {
     file: { flag: '--state', as: file },
     load: { flag: '--load-state', as: file },
     dump: { flag: '--dump-state', as: file },
+  },
+  /** Praline's own options: the compiler's output, and what is measured with it. */
+  contracts: {
+    artifacts: { flag: '--artifacts', as: file },
+    coverage: { flag: '--coverage', as: report },
+    gasReport: { flag: '--gas-report', as: report },
   },
   /** Praline's own option: further arguments of the program. */
   process: {

@@ -201,6 +201,31 @@ class Provider extends Emitter {
     return require('./branch.cjs').makeBranch(this, options);
   }
 
+  /** Makes the calls of an address whose data begins with the prefix return the result. */
+  async mockCall(address, dataPrefix, result) {
+    await this.send('anvil_mockCall', [address, dataPrefix, result]);
+  }
+
+  /** Makes these calls revert with the data. */
+  async mockCallRevert(address, dataPrefix, data) {
+    await this.send('anvil_mockCallRevert', [address, dataPrefix, data]);
+  }
+
+  /** Removes the mocks of an address, or all. */
+  async clearMockedCalls(address) {
+    await this.send('anvil_clearMockedCalls', address === undefined ? [] : [address]);
+  }
+
+  /** Returns the coverage as the text of an lcov file. */
+  coverage(options = {}) {
+    return this.send('debug_coverage', [options]);
+  }
+
+  /** Returns the gas by contract and function. */
+  gasReport(options = {}) {
+    return this.send('debug_gasReport', [options]);
+  }
+
   /** Closes the connection, and stops the node if this provider started it. */
   async disconnect() {
     this._isClosed = true;

@@ -4,18 +4,23 @@
 //! because a failure that travels up the stack comes from there.
 
 use super::{
-    super::call::{
-        CallContext,
-        executor::CallExecutor,
-        halt::{LastStep, halt_message},
+    super::{
+        call::{
+            CallContext,
+            executor::CallExecutor,
+            halt::{LastStep, halt_message},
+        },
+        database::StateDatabase,
     },
     TraceError, TracedBlock, TracedCall,
     limits::{LimitedInspector, RecordedSize, TraceLimits},
     replay::Replay,
 };
+use crate::mocks::holder_behind;
 use alloy::primitives::{Address, Bytes, U256};
+use alloy_evm::eth::EthEvmContext;
 use revm::{
-    Inspector,
+    Database, Inspector,
     bytecode::opcode::{EXTCODESIZE, JUMP, JUMPI},
     context::{ContextTr, result::HaltReason},
     interpreter::{
@@ -46,6 +51,8 @@ pub struct Frame {
     pub last_call: Option<(Position, Box<Frame>)>,
     /// The last address for which `EXTCODESIZE` gave zero, with that instruction.
     pub without_code: Option<(Position, Address)>,
+    /// Whether a mock has ended the frame, so that none of `code` ran.
+    pub is_mocked: bool,
     /// The jumps that were taken, from and to. A frame that succeeded keeps none.
     jumps: Vec<(u32, u32)>,
     last_step: LastStep,
@@ -83,6 +90,24 @@ impl Frame {
         })
     }
 
+    /// Turns the failed frame of a mocked address into that of its own code: the inner frame to which the call was
+    /// passed, or one in which nothing ran.
+    fn unmocked(mut self, code: Bytes) -> Self {
+        match self.last_call.take() {
+            Some((_, inner)) if inner.end != End::Success => Self {
+                address: self.address,
+                ..*inner
+            },
+            _ => Self {
+                code,
+                is_mocked: true,
+                position: Position::default(),
+                jumps: Vec::new(),
+                ..self
+            },
+        }
+    }
+
     fn bytes(&self) -> usize {
         let inner = self
             .last_call
@@ -107,7 +132,8 @@ impl Recorder {
         self.open.push(frame);
     }
 
-    fn leave(&mut self, result: &InterpreterResult) {
+    /// Ends a frame. `unmocked`: the own code of its address, if that is mocked and the frame has failed.
+    fn leave(&mut self, result: &InterpreterResult, unmocked: Option<Bytes>) {
         let Some(mut frame) = self.open.pop() else {
             return;
         };
@@ -121,6 +147,9 @@ impl Recorder {
             SuccessOrHalt::Halt(reason) => End::Halt(halt_message(&reason, frame.last_step)),
             _ => End::Revert,
         };
+        if let Some(code) = unmocked {
+            frame = frame.unmocked(code);
+        }
         self.bytes += frame.bytes();
         let Some(caller) = self.open.last_mut() else {
             self.root = Some(frame);
@@ -187,8 +216,11 @@ impl<C: ContextTr> Inspector<C> for Recorder {
         None
     }
 
-    fn call_end(&mut self, _: &mut C, _: &CallInputs, outcome: &mut CallOutcome) {
-        self.leave(&outcome.result);
+    fn call_end(&mut self, context: &mut C, _: &CallInputs, outcome: &mut CallOutcome) {
+        let failed = self.open.last().filter(|_| !outcome.result.is_ok());
+        let holder = failed.and_then(|frame| holder_behind(&frame.code));
+        let unmocked = holder.map(|holder| code_at(context.db_mut(), holder).unwrap_or_default());
+        self.leave(&outcome.result, unmocked);
     }
 
     fn create(&mut self, _: &mut C, inputs: &mut CreateInputs) -> Option<CreateOutcome> {
@@ -200,8 +232,14 @@ impl<C: ContextTr> Inspector<C> for Recorder {
     }
 
     fn create_end(&mut self, _: &mut C, _: &CreateInputs, outcome: &mut CreateOutcome) {
-        self.leave(&outcome.result);
+        self.leave(&outcome.result, None);
     }
+}
+
+fn code_at(database: &mut impl Database, address: Address) -> Option<Bytes> {
+    let account = database.basic(address).ok()??;
+    let code = (account.code).or_else(|| database.code_by_hash(account.code_hash).ok());
+    Some(code?.original_bytes())
 }
 
 /// Returns the outermost frame of a block's transaction, or `None` if it succeeded.
@@ -224,15 +262,28 @@ pub fn of_call(
     call: &TracedCall,
     limits: TraceLimits<'_>,
 ) -> Result<Option<Frame>, TraceError> {
+    Ok(record_call(context, call, Recorder::default(), limits)?.into_failure())
+}
+
+/// Runs a call with a recorder, and returns that.
+pub(super) fn record_call<'a, T>(
+    context: &'a CallContext<'a>,
+    call: &TracedCall,
+    recorder: T,
+    limits: TraceLimits<'_>,
+) -> Result<T, TraceError>
+where
+    T: RecordedSize + Inspector<EthEvmContext<StateDatabase<'a>>>,
+{
     limits.stopwatch.restart();
     let (state, block) = (call.state.as_ref(), call.block.as_ref());
     let mut executor = CallExecutor::new(context, &call.request, state, block)?;
-    let mut limited = LimitedInspector::new(Recorder::default(), limits, 0);
+    let mut limited = LimitedInspector::new(recorder, limits, 0);
     let ran = executor.inspect(context.gas_limit(&call.request), &mut limited);
     let ran = ran.map(drop);
     if let Some(error) = limited.error() {
         return Err(error);
     }
     ran?;
-    Ok(limited.tracer.into_failure())
+    Ok(limited.tracer)
 }

@@ -13,6 +13,7 @@
 //! console      Solidity's console.log               failure      the reason of a failure
 //! tree         frames as text, as in anvil          rehearsal    the same transaction under other rules
 //! failed_run   the way to a failure, for stacks     recorded     calls from dumps, without a state
+//! paths        the jumps of all frames              costs        the gas of each instruction
 //! ```
 //!
 //! Struct logs are written as JSON while the transaction runs, so a trace needs no more memory than its text. Where
@@ -24,6 +25,7 @@
 
 mod calls;
 pub mod console;
+pub mod costs;
 mod erc7562;
 pub mod failed_run;
 pub mod failure;
@@ -34,6 +36,7 @@ mod mined;
 pub mod opcode_gas;
 pub mod otterscan;
 pub mod parity;
+pub mod paths;
 pub mod position;
 mod prestate;
 pub(crate) mod recorded;

@@ -280,29 +280,37 @@ fn name(node: &mut CallTraceNode, names: &dyn TreeNames) {
     decoded.return_data = returned.or(decoded.return_data.take());
 }
 
-/// Labels a call of a precompile with its function, and returns whether it is one. The names are Solidity's, or else
-/// those of the EIPs.
+/// Returns the name of the precompile at an address: Solidity's, or else that of its EIP.
+pub fn precompile_name(address: Address) -> Option<&'static str> {
+    Some(
+        match u64::try_from(U256::from_be_slice(address.as_slice())) {
+            Ok(0x01) => "ecrecover",
+            Ok(0x02) => "sha256",
+            Ok(0x03) => "ripemd",
+            Ok(0x04) => "identity",
+            Ok(0x05) => "modexp",
+            Ok(0x06) => "ecadd",
+            Ok(0x07) => "ecmul",
+            Ok(0x08) => "ecpairing",
+            Ok(0x09) => "blake2f",
+            Ok(0x0a) => "pointEvaluation",
+            Ok(0x0b) => "bls12G1Add",
+            Ok(0x0c) => "bls12G1Msm",
+            Ok(0x0d) => "bls12G2Add",
+            Ok(0x0e) => "bls12G2Msm",
+            Ok(0x0f) => "bls12PairingCheck",
+            Ok(0x10) => "bls12MapFpToG1",
+            Ok(0x11) => "bls12MapFp2ToG2",
+            Ok(0x100) => "p256Verify",
+            _ => return None,
+        },
+    )
+}
+
+/// Labels a call of a precompile with its function, and returns whether it is one.
 fn decode_precompile(trace: &mut CallTrace) -> bool {
-    let name = match u64::try_from(U256::from_be_slice(trace.address.as_slice())) {
-        Ok(0x01) => "ecrecover",
-        Ok(0x02) => "sha256",
-        Ok(0x03) => "ripemd",
-        Ok(0x04) => "identity",
-        Ok(0x05) => "modexp",
-        Ok(0x06) => "ecadd",
-        Ok(0x07) => "ecmul",
-        Ok(0x08) => "ecpairing",
-        Ok(0x09) => "blake2f",
-        Ok(0x0a) => "pointEvaluation",
-        Ok(0x0b) => "bls12G1Add",
-        Ok(0x0c) => "bls12G1Msm",
-        Ok(0x0d) => "bls12G2Add",
-        Ok(0x0e) => "bls12G2Msm",
-        Ok(0x0f) => "bls12PairingCheck",
-        Ok(0x10) => "bls12MapFpToG1",
-        Ok(0x11) => "bls12MapFp2ToG2",
-        Ok(0x100) => "p256Verify",
-        _ => return false,
+    let Some(name) = precompile_name(trace.address) else {
+        return false;
     };
     let args = arguments(name, &trace.data);
     let decoded = trace.decoded();

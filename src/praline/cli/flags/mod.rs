@@ -28,8 +28,9 @@ pub(super) use member::{
 };
 pub(super) use proof::{BackupFlags, ReplayFlags, RestoreFlags, VerifyFlags};
 pub(super) use tools::{
-    BrowserFlags, ConfigFlag, ExportFlags, ForkAction, ForkExportFlags, InstancesAction, KeysFlags,
-    PublishFlags, SimFlags, SnapshotAction, StatusFlags, TokenAction, TransferFlags,
+    BrowserFlags, ConfigFlag, CoverageFlags, ExportFlags, ForkAction, ForkExportFlags, GasFlags,
+    InstancesAction, KeysFlags, PublishFlags, SimFlags, SnapshotAction, StatusFlags, TokenAction,
+    TransferFlags,
 };
 pub(super) use values::random_phrase;
 
@@ -141,6 +142,10 @@ pub(super) enum Command {
     Member(MemberFlags),
     /// Send compiled contracts and their sources to a running cluster, which remembers them
     Publish(PublishFlags),
+    /// Show the coverage that a cluster with `--coverage` has measured
+    Coverage(CoverageFlags),
+    /// Show the gas by function that a cluster with `--gas-report` has measured
+    Gas(GasFlags),
     /// Create, list and revoke the tokens of a running cluster
     #[command(subcommand)]
     Token(TokenAction),

@@ -46,6 +46,11 @@ const GROUPS: &[(&str, Of, &[Row])] = &[
         ("peers.host", "--peer-host <IP>", "IP address for connections of peers; 0.0.0.0 allows other machines [default: 127.0.0.1]"),
         ("cluster.bootstrap_majority", "--bootstrap-majority", "Start a new cluster with a majority of its members. This is safe only if the others have never run"),
     ]),
+    ("Coverage and gas", Of::Nodes, &[
+        ("measure.coverage", "--coverage [FILE=lcov.info]", "Measure the coverage of the project's Solidity sources, and write it in lcov's format at the end; an empty FILE writes none [default without a file: lcov.info]"),
+        ("measure.coverage_include", "--coverage-include <KINDS>...", "Sources that coverage includes beside the project's own: dependencies, tests, scripts"),
+        ("measure.gas_report", "--gas-report [FILE=gas-report.json]", "Measure the gas of each function, and write it as JSON at the end; an empty FILE writes none [default without a file: gas-report.json]"),
+    ]),
     ("Fork", Of::Nodes, &[
         ("fork.url", "-f --fork-url --rpc-url <URL>...", "Fork the network of this upstream node: http(s):// or ws(s)://…, with @BLOCK at the end for a specific block. PRALINE_FORK_URL keeps an API key out of the process list"),
         ("fork.block", "--fork-block-number <BLOCK>", "Block of the fork: a number, -N for N blocks before the newest, a hash, safe or finalized [default: latest]"),

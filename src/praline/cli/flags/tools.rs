@@ -2,6 +2,7 @@
 
 use clap::{Args, Subcommand};
 use praline_chain::tokens::Role;
+use praline_solidity::INCLUDED;
 use std::{
     net::{IpAddr, Ipv4Addr},
     path::PathBuf,
@@ -98,6 +99,42 @@ pub(in crate::cli) struct PublishFlags {
     /// A project, Foundry's out/, Hardhat's artifacts/ or Truffle's build/contracts/
     #[arg(value_name = "DIR", default_value = ".")]
     pub(in crate::cli) dir: PathBuf,
+    #[command(flatten)]
+    pub(in crate::cli) node: OneNode,
+}
+
+#[derive(Debug, Args)]
+pub(in crate::cli) struct CoverageFlags {
+    /// Also write the coverage to this file, in lcov's format
+    #[arg(long, value_name = "FILE")]
+    pub(in crate::cli) lcov: Option<PathBuf>,
+    /// Exit with code 1 if less than this share of the lines has run
+    #[arg(long, value_name = "PERCENT", value_parser = percent)]
+    pub(in crate::cli) min: Option<f64>,
+    /// Sources beside the project's own [default: the node's `--coverage-include`]
+    #[arg(long, value_name = "KINDS", value_delimiter = ',', value_parser = INCLUDED)]
+    pub(in crate::cli) include: Vec<String>,
+    /// Begin at zero afterwards
+    #[arg(long)]
+    pub(in crate::cli) reset: bool,
+    #[command(flatten)]
+    pub(in crate::cli) node: OneNode,
+}
+
+fn percent(text: &str) -> Result<f64, String> {
+    let number = text.trim_end_matches('%').parse().ok();
+    let number = number.filter(|number| (0.0..=100.0).contains(number));
+    number.ok_or_else(|| "write a number from 0 to 100".to_owned())
+}
+
+#[derive(Debug, Args)]
+pub(in crate::cli) struct GasFlags {
+    /// An earlier report as JSON; exit with code 1 if a function's minimum, median or maximum has risen
+    #[arg(long, value_name = "FILE")]
+    pub(in crate::cli) compare: Option<PathBuf>,
+    /// Begin at zero afterwards
+    #[arg(long)]
+    pub(in crate::cli) reset: bool,
     #[command(flatten)]
     pub(in crate::cli) node: OneNode,
 }

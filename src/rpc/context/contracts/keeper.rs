@@ -5,7 +5,7 @@
 //! no code, and they add no source.
 
 use super::{Contracts, remembered::Additions};
-use crate::context::host::Host;
+use crate::context::host::{Host, blocking};
 use alloy::primitives::Bytes;
 use parking_lot::Mutex;
 use praline_chain::Chain;
@@ -17,7 +17,7 @@ use std::{
     sync::{Arc, Weak},
     time::Duration,
 };
-use tokio::sync::{Notify, oneshot};
+use tokio::sync::Notify;
 
 /// The number of reported codes that wait. Beyond it, all codes of the main chain are looked at instead.
 const WAITING_MAX: usize = 4_096;
@@ -176,15 +176,6 @@ impl Drop for Contracts {
     }
 }
 
-async fn blocking<T: Send + 'static>(
-    host: &dyn Host,
-    work: impl FnOnce() -> T + Send + 'static,
-) -> Option<T> {
-    let (sender, receiver) = oneshot::channel();
-    host.spawn_blocking(Box::new(move || drop(sender.send(work()))));
-    receiver.await.ok()
-}
-
 /// Reads the artifacts of some codes, and those of the other contracts in their sources.
 fn collect(contracts: &Contracts, codes: &[Bytes], handled: &mut Handled) -> Publication {
     let mut publication = Publication::default();
@@ -199,7 +190,7 @@ fn collect(contracts: &Contracts, codes: &[Bytes], handled: &mut Handled) -> Pub
     handled.retain(|_, contract| contract.strong_count() > 0);
     let (remembered, mut included) = (contracts.remembered(), HashSet::new());
     let mut incomplete = Vec::new();
-    let mut add = |contract: &Arc<Compiled>| {
+    let mut add = |contract: &Arc<Compiled>, is_deployed: bool| {
         let address = Arc::as_ptr(contract).addr();
         if handled.insert(address, Arc::downgrade(contract)).is_some() {
             return None;
@@ -211,14 +202,24 @@ fn collect(contracts: &Contracts, codes: &[Bytes], handled: &mut Handled) -> Pub
         if is_worse || bundle.record.fault().is_some() {
             return None;
         }
+        if let Some(path) = bundle.edited.first().filter(|_| is_deployed) {
+            tracing::warn!(
+                "{path:?} was edited or removed after {} was compiled, so stack traces lack its lines; compile and \
+                 deploy again",
+                contract.name
+            );
+        }
         let others: Vec<_> = defined_in(&index, bundle.record.sources.keys()).collect();
         publication.add(bundle, &mut included);
         Some(others)
     };
     let deployed = codes.iter().filter_map(|code| index.find(code, false));
-    let others: Vec<_> = deployed.filter_map(&mut add).flatten().collect();
+    let others: Vec<_> = deployed
+        .filter_map(|contract| add(contract, true))
+        .flatten()
+        .collect();
     for contract in &others {
-        add(contract);
+        add(contract, false);
     }
     // The compiler may still be writing their other parts.
     handled.retain(|address, _| !incomplete.contains(address));

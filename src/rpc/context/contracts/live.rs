@@ -160,6 +160,7 @@ fn bundle(text: &str, code: &[u8]) -> Option<Bundle> {
     let qualified = verified.compilation["fullyQualifiedName"].as_str();
     record.source = qualified.and_then(|name| Some(name.rsplit_once(':')?.0.to_owned()));
     record.abi = verified.abi;
+    record.is_live = true;
     record.deployed_bytecode = hex::encode_prefixed(code);
     record.deployed_source_map = owned(&verified.runtime_bytecode["sourceMap"]);
     record.storage_layout = verified.storage_layout;

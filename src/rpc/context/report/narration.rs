@@ -243,7 +243,13 @@ fn describe(
                 Ok(failed_run::of_transaction(block, index, limits)?)
             });
             let trace = frame.ok().flatten().map(|frame| explain(&frame, &project));
-            report.failure = trace.map(|trace| failure_text(&trace, report.reason.as_deref()));
+            report.failure = trace.map(|trace| {
+                let named = names_in(&view, &project, Some(block.hash), |names| {
+                    Ok(names.failure(&trace))
+                });
+                let text = named.unwrap_or_else(|_| trace.to_string());
+                failure_text(&trace, text, report.reason.as_deref())
+            });
         }
     }
     add_headlines(&view, may_know.then(|| &*project), block, &mut reports);
@@ -261,23 +267,22 @@ pub(crate) async fn explanation(
         call.printer().print_stack_trace(trace);
         return None;
     }
-    let context = Arc::clone(&call.context);
-    let headline = call.run(move || {
+    let (context, trace) = (Arc::clone(&call.context), trace.clone());
+    let lines = call.run(move || {
         let request = &traced.request;
         let to = request.to.and_then(|to| to.to().copied());
         let input = request.input.input().map_or(&[][..], |input| &input[..]);
         let from = request.from.filter(|from| !from.is_zero());
         with_names(&context, None, |names| {
-            Ok(names.headline(from, to, input, request.value.unwrap_or_default()))
+            let headline = names.headline(from, to, input, request.value.unwrap_or_default());
+            Ok(format!("{headline}\n    {}", names.failure(&trace)))
         })
     });
-    let headline = headline.await.ok()?;
-    Some(format!("{headline}\n    {trace}"))
+    lines.await.ok()
 }
 
-/// Joins anvil's reason and a stack trace, so that the cause appears once.
-fn failure_text(trace: &StackTrace, reason: Option<&str>) -> String {
-    let text = trace.to_string();
+/// Joins anvil's reason and the text of a stack trace, so that the cause appears once.
+fn failure_text(trace: &StackTrace, text: String, reason: Option<&str>) -> String {
     // A line break would look like the next frame.
     let reason = reason.map(|reason| reason.replace(['\n', '\r'], " "));
     match (&trace.cause, reason) {

@@ -13,7 +13,7 @@ use alloy::{
     primitives::{Address, B256, KECCAK256_EMPTY},
     rpc::types::trace::otterscan::ContractCreator,
 };
-use praline_chain::view::View;
+use praline_chain::{mocks::is_holder, view::View};
 
 pub(super) const METHODS: &[Method] = methods![
     read "cluster_contracts" => contracts;
@@ -56,7 +56,7 @@ fn page(view: &View, after: Option<Address>, count: usize) -> Vec<Contract> {
     accounts
         .skip_while(|(address, _)| after.is_some_and(|after| after != *address))
         .skip(usize::from(after.is_some()))
-        .filter(|(_, account)| account.code_hash != KECCAK256_EMPTY)
+        .filter(|(address, account)| account.code_hash != KECCAK256_EMPTY && !is_holder(*address))
         .take(count)
         .map(|(address, account)| Contract {
             address,

@@ -1,7 +1,9 @@
 //! Tracing and debugging: `debug_*`, `trace_*`, `ots_*` and `testing_*`.
 
+mod measured;
 pub(crate) mod ots;
 mod parity;
+mod profile;
 mod raw;
 pub(crate) mod stack_trace;
 mod state;
@@ -11,8 +13,10 @@ pub(crate) mod trace;
 use super::table::Method;
 
 pub(super) static TABLES: &[&[Method]] = &[
+    measured::METHODS,
     ots::METHODS,
     parity::METHODS,
+    profile::METHODS,
     raw::METHODS,
     stack_trace::METHODS,
     state::METHODS,

@@ -5,6 +5,7 @@ mod blobs;
 mod dump;
 mod erc20;
 mod evm;
+mod mocks;
 pub(crate) mod outcome;
 mod rewind;
 mod snapshots;
@@ -18,6 +19,7 @@ pub(super) static TABLES: &[&[Method]] = &[
     dump::METHODS,
     erc20::METHODS,
     evm::METHODS,
+    mocks::METHODS,
     rewind::METHODS,
     snapshots::METHODS,
     tenderly::METHODS,

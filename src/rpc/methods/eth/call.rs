@@ -6,6 +6,7 @@ use crate::{
         call::{Call, RpcResult},
         execution::at,
         failures::report_call,
+        meter,
         report::{narration::with_names, printer::CAN_PRINT},
     },
     methods::table::{FromParam, Method, Parameter, methods},
@@ -103,7 +104,10 @@ async fn eth_call(
     let id = id.unwrap_or_default();
     match run_call(&call, Arc::clone(&asked), id).await {
         Err(error) => Err(report_call(&call, asked, id, error).await),
-        result => result,
+        Ok(output) => {
+            meter::count_call(&call, &asked, id, false).await;
+            Ok(output)
+        }
     }
 }
 

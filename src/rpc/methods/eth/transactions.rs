@@ -181,6 +181,9 @@ pub(crate) async fn submit(call: &Call, write: Write) -> Result<B256, RpcError> 
         write => write,
     };
     waiting::check(call, &write).await?;
+    if let Some(meter) = call.node.meter() {
+        meter.room().await;
+    }
     let default_gas = call.backend.local().spec().dev.default_transaction_gas;
     let _preparation = if has_long_preparation(&write, default_gas) {
         call.caller.quota.preparations.acquire().await.ok()

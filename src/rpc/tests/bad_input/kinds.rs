@@ -51,6 +51,7 @@ fn kind(type_name: &str) -> Kind {
         .or_else(|| transaction(name))
         .or_else(|| trace(name))
         .or_else(|| cheat(name))
+        .or_else(|| report(name))
         .or_else(|| member(name))
         .unwrap_or_else(|| panic!("`kinds.rs` has no row for parameters of type `{name}`"));
     let Value::Array(unfitting) = unfitting else {
@@ -377,6 +378,22 @@ fn cheat(name: &str) -> Row {
                 "suggestedFeeRecipient": ADDRESS}, {"timestamp": "0x1", "prevRandao": "0x1",
                 "suggestedFeeRecipient": ADDRESS},
             ]),
+        ),
+        _ => return None,
+    })
+}
+
+fn report(name: &str) -> Row {
+    Some(match name {
+        "CoverageOptions" => (
+            "options",
+            json!({"include": ["tests"]}),
+            json!([true, [], 1, {"reset": "x"}, {"include": ["all"]}, {"include": 1}, {"clear": true}]),
+        ),
+        "GasOptions" => (
+            "options",
+            json!({"reset": true}),
+            json!([true, [], 1, {"reset": "x"}, {"include": []}]),
         ),
         _ => return None,
     })

@@ -2,7 +2,7 @@
 
 use crate::{context::call::Call, methods::forked::with_facts, protocol::error::RpcError};
 use alloy::primitives::{Address, Bytes};
-use praline_chain::state::StateRead;
+use praline_chain::mocks::unmocked_code;
 use praline_solidity::{Bundle, Record};
 use serde_json::{Map, Value, json};
 use sha2::{Digest as _, Sha256};
@@ -19,13 +19,6 @@ pub(super) struct Found {
     pub(super) bundle: Bundle,
     /// The compiler's metadata, as far as it is known.
     pub(super) metadata: Value,
-}
-
-fn code_in(state: &dyn StateRead, address: Address) -> Result<Bytes, RpcError> {
-    Ok(match state.account(address)? {
-        Some(account) => state.code(account.code_hash)?.original_bytes(),
-        None => Bytes::new(),
-    })
 }
 
 /// Parses a record's metadata. Clients read the ABI and the list of sources there, so these are added if it lacks them.
@@ -45,7 +38,9 @@ pub(super) async fn find<T: Send + 'static>(
     address: Address,
     describe: impl FnOnce(&Found) -> T + Send + 'static,
 ) -> Result<Option<T>, RpcError> {
-    let read = |call: Call| async move { code_in(call.chain().await?.state(), address) };
+    let read = |call: Call| async move {
+        Ok::<_, RpcError>(unmocked_code(call.chain().await?.state(), address)?)
+    };
     let code = with_facts(call, None, read).await?;
     let contracts = Arc::clone(&call.node.contracts);
     call.run(move || {

@@ -1,0 +1,168 @@
+//! `praline coverage`: shows the coverage that a running cluster has measured.
+
+use super::{
+    CliError,
+    client::{RequestError, call},
+    flags::CoverageFlags,
+    start,
+    table::with_numbers,
+};
+use crate::{
+    node::{NodeError, reports},
+    telemetry::Printer,
+};
+use praline_solidity::{CoverageReport, FileCoverage};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use std::{fmt, slice};
+
+/// Why the command failed.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum CoverageError {
+    #[error(transparent)]
+    Request(#[from] RequestError),
+    #[error(transparent)]
+    File(#[from] NodeError),
+    #[error("the node does not measure coverage; start it with `--coverage`")]
+    NotMeasured,
+    #[error(
+        "the node knows no sources of a project; start it in a compiled project, or run `praline publish`"
+    )]
+    NoSources,
+    #[error("the coverage of lines is {lines}, below the minimum of {min} %")]
+    TooLow { lines: Share, min: f64 },
+}
+
+/// The result of `cluster_coverage`.
+#[derive(Deserialize)]
+struct Response {
+    #[serde(flatten)]
+    report: CoverageReport,
+    warnings: Vec<String>,
+}
+
+/// How many of some things have run.
+#[derive(Clone, Copy, Debug, Default, Serialize)]
+pub(super) struct Share {
+    covered: u32,
+    total: u32,
+}
+
+impl Share {
+    fn add(&mut self, hits: impl Iterator<Item = u64>) {
+        for hits in hits {
+            self.covered += u32::from(hits > 0);
+            self.total += 1;
+        }
+    }
+
+    fn is_below(self, percent: f64) -> bool {
+        self.total > 0 && f64::from(self.covered) * 100.0 / f64::from(self.total) < percent
+    }
+}
+
+impl fmt::Display for Share {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { covered, total } = *self;
+        // Rounded down, so that only all is 100 %.
+        match (u64::from(covered) * 1000).checked_div(total.into()) {
+            Some(tenths) => write!(f, "{}.{} % ({covered}/{total})", tenths / 10, tenths % 10),
+            None => f.write_str("-"),
+        }
+    }
+}
+
+/// A row of the table.
+#[derive(Default, Serialize)]
+struct Summary<'a> {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    path: Option<&'a str>,
+    lines: Share,
+    functions: Share,
+    branches: Share,
+}
+
+impl<'a> Summary<'a> {
+    fn of(path: Option<&'a str>, files: &[FileCoverage]) -> Self {
+        let mut sum = Self {
+            path,
+            ..Self::default()
+        };
+        for file in files {
+            sum.lines.add(file.lines.iter().map(|line| line.hits));
+            sum.functions
+                .add(file.functions.iter().map(|function| function.hits));
+            sum.branches
+                .add(file.branches.iter().map(|branch| branch.hits));
+        }
+        sum
+    }
+
+    fn cells(&self) -> [String; 4] {
+        [
+            self.path.unwrap_or("total").to_owned(),
+            self.lines.to_string(),
+            self.functions.to_string(),
+            self.branches.to_string(),
+        ]
+    }
+}
+
+pub(super) fn run(flags: &CoverageFlags, printer: &Printer) -> Result<(), CliError> {
+    start::block_on(show(flags, printer))
+}
+
+async fn show(flags: &CoverageFlags, printer: &Printer) -> Result<(), CoverageError> {
+    // After a reset, the counts cannot be asked for again.
+    flags.lcov.as_deref().map(reports::prepare).transpose()?;
+    let include = Some(&flags.include).filter(|include| !include.is_empty());
+    let options = json!([{"reset": flags.reset, "include": include}]);
+    let response: Option<Response> = call(&flags.node.url, "cluster_coverage", options).await?;
+    let Response { report, warnings } = response.ok_or(CoverageError::NotMeasured)?;
+    for warning in &warnings {
+        printer.warning(warning);
+    }
+    if report.files.is_empty() {
+        return Err(CoverageError::NoSources);
+    }
+    if let Some(path) = &flags.lcov {
+        reports::write(path, &report.lcov())?;
+    }
+    let files = report.files.iter();
+    let files: Vec<_> = files
+        .map(|file| Summary::of(Some(&file.path), slice::from_ref(file)))
+        .collect();
+    let total = Summary::of(None, &report.files);
+    let mut rows = vec![["FILE", "LINES", "FUNCTIONS", "BRANCHES"].map(str::to_owned)];
+    rows.extend(files.iter().chain([&total]).map(Summary::cells));
+    let statements: usize = report
+        .files
+        .iter()
+        .map(|file| file.undecided_statements)
+        .sum();
+    let branches: usize = report
+        .files
+        .iter()
+        .map(|file| file.undecided_branches)
+        .sum();
+    printer.text(with_numbers(&rows, 1));
+    printer.text(if report.builds.is_empty() {
+        "\nNo known contract has run yet.".to_owned()
+    } else {
+        format!("\nBuilt {}.", report.builds.join(", and "))
+    });
+    if statements + branches > 0 {
+        printer.text(format!(
+            "Left out, because the code does not show whether they ran: {statements} statements, {branches} branches."
+        ));
+    }
+    printer.json(&json!({
+        "files": files, "total": total, "builds": report.builds,
+        "undecidedStatements": statements, "undecidedBranches": branches,
+    }));
+    let lines = total.lines;
+    match flags.min {
+        Some(min) if lines.is_below(min) => Err(CoverageError::TooLow { lines, min }),
+        _ => Ok(()),
+    }
+}

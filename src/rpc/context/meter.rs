@@ -1,0 +1,259 @@
+//! Measures coverage and gas, if the node's flags ask for that.
+//!
+//! The member that has received a transaction or a call executes it a second time ([`work`]), on a state that no revert
+//! can change. Each member has the counts of all in its [`ledger`]s, which the [`members`] exchange.
+//!
+//! *Invariants.* Nothing here changes a chain. A report has all executions whose responses preceded its request.
+
+mod ledger;
+mod members;
+mod work;
+
+use super::{call::Call, contracts::Contracts, host::Host};
+use crate::protocol::limits::Limits;
+use alloy::eips::BlockId;
+use futures::{FutureExt as _, future::BoxFuture};
+use ledger::{Counts, Ledger, Tally};
+use members::Peer;
+use parking_lot::Mutex;
+use praline_chain::{cancel::CancelFlag, evm::trace::TracedCall, spec::Measures};
+use praline_replica::{
+    api::Backend,
+    observer::{Mined, Observer},
+};
+use praline_solidity::{Coverage, GasUsage};
+use std::sync::{Arc, Weak};
+use tokio::sync::{mpsc, watch};
+use work::{Asked, Job};
+
+pub(crate) use members::Occasion;
+
+/// The number of executions that may wait to be measured. Beyond it, further requests wait.
+const WAITING_MAX: u64 = 1_024;
+
+/// The measurements of a node, which all its chains share.
+#[derive(derive_more::Debug)]
+#[debug("Meter")]
+pub(crate) struct Meter {
+    coverage: Option<Mutex<Ledger<Coverage>>>,
+    gas: Option<Mutex<Ledger<GasUsage>>>,
+    /// The kinds of sources that a report of coverage includes unless its request names others.
+    pub(crate) include: Vec<String>,
+    queue: mpsc::UnboundedSender<Job>,
+    progress: watch::Sender<Progress>,
+    contracts: Arc<Contracts>,
+    host: Arc<dyn Host>,
+    limits: Limits,
+}
+
+/// The numbers of jobs since the start.
+#[derive(Clone, Copy, Debug, Default)]
+struct Progress {
+    queued: u64,
+    done: u64,
+}
+
+/// The sum over all members, with what it lacks.
+#[derive(Debug)]
+pub(crate) struct Sum<T> {
+    pub(crate) tally: T,
+    pub(crate) warnings: Vec<String>,
+}
+
+/// A thing that a node can measure.
+pub(crate) trait Measure: Tally {
+    /// The flag that asks for it.
+    const FLAG: &'static str;
+    fn ledger(meter: &Meter) -> Option<&Mutex<Ledger<Self>>>;
+    /// Picks the value for this one.
+    fn pick(coverage: bool, gas: bool) -> bool;
+}
+
+impl Tally for Coverage {
+    fn merge(&mut self, other: &Self) {
+        Self::merge(self, other);
+    }
+
+    fn bytes(&self) -> usize {
+        Self::bytes(self)
+    }
+}
+
+impl Measure for Coverage {
+    const FLAG: &'static str = "--coverage";
+
+    fn ledger(meter: &Meter) -> Option<&Mutex<Ledger<Self>>> {
+        meter.coverage.as_ref()
+    }
+
+    fn pick(coverage: bool, _: bool) -> bool {
+        coverage
+    }
+}
+
+impl Tally for GasUsage {
+    fn merge(&mut self, other: &Self) {
+        Self::merge(self, other);
+    }
+
+    fn bytes(&self) -> usize {
+        Self::bytes(self)
+    }
+}
+
+impl Measure for GasUsage {
+    const FLAG: &'static str = "--gas-report";
+
+    fn ledger(meter: &Meter) -> Option<&Mutex<Ledger<Self>>> {
+        meter.gas.as_ref()
+    }
+
+    fn pick(_: bool, gas: bool) -> bool {
+        gas
+    }
+}
+
+impl Meter {
+    /// Starts to measure, unless nothing is asked for. `origin` is random, and tells this start from all others.
+    pub(crate) fn start(
+        measures: &Measures,
+        origin: u64,
+        contracts: &Arc<Contracts>,
+        host: &Arc<dyn Host>,
+        limits: &Limits,
+    ) -> Option<Arc<Self>> {
+        let (coverage, gas) = (&measures.coverage, &measures.gas_report);
+        coverage.as_ref().or(gas.as_ref())?;
+        let (queue, jobs) = mpsc::unbounded_channel();
+        let meter = Arc::new(Self {
+            coverage: coverage.as_ref().map(|_| Mutex::new(Ledger::new(origin))),
+            gas: gas.as_ref().map(|_| Mutex::new(Ledger::new(origin))),
+            include: measures.include.clone(),
+            queue,
+            progress: watch::Sender::default(),
+            contracts: Arc::clone(contracts),
+            host: Arc::clone(host),
+            limits: limits.clone(),
+        });
+        let working = work::work(Arc::downgrade(&meter), jobs);
+        host.spawn(Box::pin(working.map(drop)));
+        let exchanging = members::exchange_regularly(Arc::downgrade(&meter));
+        host.spawn(Box::pin(exchanging.map(drop)));
+        Some(meter)
+    }
+
+    /// Measures the transactions of a chain from now on.
+    pub(super) fn observe(self: &Arc<Self>, backend: &dyn Backend) {
+        let observer: Weak<Self> = Arc::downgrade(self);
+        backend.observe(observer);
+    }
+
+    fn push(&self, job: Job) {
+        // The count and the queue must have one order.
+        self.progress.send_modify(|progress| {
+            progress.queued += u64::from(self.queue.send(job).is_ok());
+        });
+    }
+
+    async fn wait_until(&self, holds: impl FnMut(&Progress) -> bool) {
+        // The sender lives as long as `self`.
+        let _ = self.progress.subscribe().wait_for(holds).await;
+    }
+
+    /// Waits until a further execution may wait to be measured.
+    pub(crate) async fn room(&self) {
+        self.wait_until(|progress| progress.queued - progress.done < WAITING_MAX)
+            .await;
+    }
+
+    /// Waits until all executions so far are measured.
+    async fn catch_up(&self) {
+        let queued = self.progress.borrow().queued;
+        self.wait_until(|progress| progress.done >= queued).await;
+    }
+
+    /// Returns the sum over all members, or `None` if this node does not measure that. With `reset`, all members then
+    /// begin at zero.
+    pub(crate) async fn sum<T: Measure>(&self, occasion: Occasion, reset: bool) -> Option<Sum<T>> {
+        let (ledger, main) = (T::ledger(self)?, self.contracts.main()?);
+        if occasion == Occasion::Report {
+            // A block may have been mined through another member. Without a majority, none was.
+            drop(main.read().await);
+        }
+        self.catch_up().await;
+        let peers = self.exchange(&*main, occasion).await;
+        let Counts { tally, missed } = {
+            let mut ledger = ledger.lock();
+            let sum = ledger.sum();
+            if reset {
+                ledger.reset();
+            }
+            sum
+        };
+        if reset {
+            self.exchange(&*main, occasion).await;
+        }
+        let mut warnings = Vec::new();
+        for (name, peer) in peers {
+            warnings.extend(match peer {
+                // Members that stop together have left their counts.
+                Peer::Silent if occasion == Occasion::End => None,
+                Peer::Silent => Some(format!(
+                    "{name} does not respond, so its last requests may be missing"
+                )),
+                Peer::Measures { coverage, gas } if T::pick(coverage, gas) => None,
+                Peer::Measures { .. } => Some(format!(
+                    "{name} runs without `{}`, so its requests are missing",
+                    T::FLAG
+                )),
+            });
+        }
+        if missed > 0 {
+            warnings.push(format!("executions that exceeded a limit are missing: {missed}; the log of their node names it"));
+        }
+        Some(Sum { tally, warnings })
+    }
+}
+
+impl Observer for Meter {
+    fn mined(&self, mined: Mined) {
+        self.push(Job::Block(mined));
+    }
+
+    fn respond(self: Arc<Self>, message: String) -> BoxFuture<'static, String> {
+        Box::pin(async move { self.response_to(&message).await })
+    }
+}
+
+/// Counts a call or a failed estimate for coverage, unless it is the page's, or lacks facts of a fork.
+pub(crate) async fn count_call(
+    call: &Call,
+    asked: &Arc<TracedCall>,
+    block: BlockId,
+    has_failed: bool,
+) {
+    let meter = call.node.meter().filter(|meter| meter.coverage.is_some());
+    let Some(meter) = meter.filter(|_| call.is_reported()) else {
+        return;
+    };
+    // The box keeps this out of the future of each call.
+    Box::pin(async move {
+        let Ok(view) = call.view().await else {
+            return;
+        };
+        meter.push(Job::Call(Asked {
+            call: Arc::clone(asked),
+            view: view.cancelled_by(CancelFlag::within(&call.caller.quota.node_limits)),
+            block,
+            gas: call.node.limits.call_gas.of(call.group()),
+            has_failed,
+        }));
+        if block.is_latest() || block.is_pending() {
+            meter.room().await;
+        } else {
+            // A revert could remove an old state.
+            meter.catch_up().await;
+        }
+    })
+    .await;
+}

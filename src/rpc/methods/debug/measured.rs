@@ -1,0 +1,177 @@
+//! Reports of coverage and gas. They show parts of a project that may be private, so they need the rights of its
+//! artifacts.
+
+use crate::{
+    context::{
+        access::Access,
+        call::{Call, RpcResult},
+        meter::{Measure, Occasion, Sum},
+    },
+    methods::table::{Method, methods},
+    protocol::{
+        error::RpcError,
+        format::Json,
+        params::{Argument, Fields, Input},
+    },
+};
+use praline_solidity::{Coverage, CoverageReport, GasRow, GasUsage, check_included};
+use serde::Serialize;
+use std::sync::Arc;
+
+pub(super) const METHODS: &[Method] = methods![
+    names alone object "debug_coverage" => lcov;
+    names alone object "debug_gasReport" => gas_rows;
+    names alone object "cluster_coverage" => coverage;
+    names alone object "cluster_gas" => gas;
+];
+
+#[derive(Debug, Default)]
+struct CoverageOptions {
+    reset: bool,
+    /// The kinds of sources beside the project's own.
+    include: Option<Vec<String>>,
+    /// The path of the only file to report, with its text.
+    source: Option<String>,
+}
+
+impl Argument for CoverageOptions {
+    fn read(json: Input<'_>) -> Result<Self, String> {
+        let fields = Fields::parse(json)?;
+        fields.only(&["reset", "include", "source"])?;
+        let include: Option<Vec<String>> = fields.get(&["include"])?;
+        check_included(include.as_deref().unwrap_or_default())?;
+        Ok(Self {
+            reset: fields.flag("reset")?,
+            include,
+            source: fields.get(&["source"])?,
+        })
+    }
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+struct GasOptions {
+    reset: bool,
+}
+
+impl Argument for GasOptions {
+    fn read(json: Input<'_>) -> Result<Self, String> {
+        let fields = Fields::parse(json)?;
+        fields.only(&["reset"])?;
+        let reset = fields.flag("reset")?;
+        Ok(Self { reset })
+    }
+}
+
+#[derive(Serialize)]
+struct CoverageResponse {
+    #[serde(flatten)]
+    report: CoverageReport,
+    warnings: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    text: Option<String>,
+}
+
+#[derive(Serialize)]
+struct GasResponse {
+    rows: Vec<GasRow>,
+    warnings: Vec<String>,
+}
+
+async fn sum<T: Measure>(call: &Call, reset: bool) -> Result<Option<Sum<T>>, RpcError> {
+    if reset {
+        // The counts belong to all clients. They are no part of the chain, so `--no-cheats` allows this.
+        call.check_access_for("`reset`", Access::Sign)?;
+    }
+    Ok(match call.node.meter() {
+        Some(meter) => meter.sum(Occasion::Report, reset).await,
+        None => None,
+    })
+}
+
+fn not_measured<T: Measure>() -> RpcError {
+    RpcError::server(format!(
+        "this node does not measure that; start it with `{}`",
+        T::FLAG
+    ))
+}
+
+fn json(call: &Call, value: &impl Serialize) -> RpcResult {
+    let json = Json::of(value, call.node.limits.response_bytes);
+    json.map_err(|_| RpcError::server("the report exceeds `server.response_bytes_max`"))
+}
+
+/// Logs the warnings of a response that has no place for them.
+fn log(warnings: &[String]) {
+    for warning in warnings {
+        tracing::warn!("a report is incomplete: {warning}");
+    }
+}
+
+async fn coverage_of(
+    call: &Call,
+    options: Option<CoverageOptions>,
+) -> Result<Option<CoverageResponse>, RpcError> {
+    let CoverageOptions {
+        reset,
+        include,
+        source,
+    } = options.unwrap_or_default();
+    let (Some(meter), Some(Sum { tally, warnings })) =
+        (call.node.meter(), sum::<Coverage>(call, reset).await?)
+    else {
+        return Ok(None);
+    };
+    let include = include.unwrap_or_else(|| meter.include.clone());
+    let contracts = Arc::clone(&call.node.contracts);
+    call.run(move || {
+        let project = contracts.project();
+        let (mut report, mut text) = (tally.report(&project, &include), None);
+        if let Some(path) = source {
+            report.files.retain(|file| file.path == path);
+            let file = report.files.first();
+            text = file.and_then(|file| CoverageReport::text_of(&project, file.hash));
+        }
+        Ok(Some(CoverageResponse {
+            report,
+            warnings,
+            text,
+        }))
+    })
+    .await
+}
+
+async fn gas_of(call: &Call, options: Option<GasOptions>) -> Result<Option<GasResponse>, RpcError> {
+    let sum = sum::<GasUsage>(call, options.unwrap_or_default().reset).await?;
+    Ok(sum.map(|Sum { tally, warnings }| GasResponse {
+        rows: tally.rows(),
+        warnings,
+    }))
+}
+
+/// Returns the text of lcov's format.
+async fn lcov(call: Call, options: Option<CoverageOptions>) -> RpcResult {
+    let response = coverage_of(&call, options).await?;
+    let response = response.ok_or_else(not_measured::<Coverage>)?;
+    log(&response.warnings);
+    Ok(Json::text(&response.report.lcov()))
+}
+
+/// Returns `[{contract, function, calls, min, median, max}]`.
+async fn gas_rows(call: Call, options: Option<GasOptions>) -> RpcResult {
+    let response = gas_of(&call, options).await?;
+    let response = response.ok_or_else(not_measured::<GasUsage>)?;
+    log(&response.warnings);
+    json(&call, &response.rows)
+}
+
+/// Returns `{builds, files, warnings, text}`, or `null` if the node does not measure coverage.
+async fn coverage(call: Call, options: Option<CoverageOptions>) -> RpcResult {
+    let response = coverage_of(&call, options).await?;
+    response.map_or_else(|| Ok(Json::null()), |response| json(&call, &response))
+}
+
+/// Returns `{rows, warnings}`, or `null` if the node does not measure gas.
+async fn gas(call: Call, options: Option<GasOptions>) -> RpcResult {
+    let response = gas_of(&call, options).await?;
+    response.map_or_else(|| Ok(Json::null()), |response| json(&call, &response))
+}

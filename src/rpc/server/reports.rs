@@ -1,0 +1,41 @@
+//! Gives the program the reports of coverage and gas at its end.
+
+use super::RpcServer;
+use crate::context::{
+    Context,
+    host::blocking,
+    meter::{Occasion, Sum},
+};
+use praline_solidity::{Coverage, GasRow, GasUsage};
+use std::sync::Arc;
+
+/// The measurements of a server. While this value exists they outlive the server, also for the other members.
+#[derive(Debug)]
+pub struct Reports(Arc<Context>);
+
+impl RpcServer {
+    /// Returns the measurements, if the server makes any.
+    pub fn reports(&self) -> Option<Reports> {
+        let context = self.urls.main.context();
+        context.node.meter()?;
+        Some(Reports(Arc::clone(context)))
+    }
+}
+
+impl Reports {
+    /// Returns the coverage of all members in lcov's format with its warnings, if it is measured.
+    pub async fn lcov(&self) -> Option<(String, Vec<String>)> {
+        let (node, meter) = (&self.0.node, self.0.node.meter()?);
+        let Sum { tally, warnings } = meter.sum::<Coverage>(Occasion::End, false).await?;
+        let (contracts, include) = (Arc::clone(&node.contracts), meter.include.clone());
+        let write = move || tally.report(&contracts.project(), &include).lcov();
+        Some((blocking(&*node.host, write).await?, warnings))
+    }
+
+    /// Returns the gas of all members with its warnings, if it is measured.
+    pub async fn gas(&self) -> Option<(Vec<GasRow>, Vec<String>)> {
+        let meter = self.0.node.meter()?;
+        let Sum { tally, warnings } = meter.sum::<GasUsage>(Occasion::End, false).await?;
+        Some((tally.rows(), warnings))
+    }
+}

@@ -1,0 +1,186 @@
+//! Defines the control flow of a source: its statements and branches as a graph without cycles.
+//!
+//! A *unit* is what runs from top to bottom: a function, a modifier, an initializer, or one iteration of a loop. A loop
+//! statement calls its iterations. A unit is named by the index of its first node, and its edges only lead forward.
+//!
+//! *Invariant.* Nodes are ordered by their first byte, and a node comes before those that it contains.
+
+use std::{collections::HashMap, ops::Range};
+
+/// The targets of the edges that leave a unit: to the next iteration, out of the loop, and out of the function.
+pub(super) const AGAIN: usize = usize::MAX - 2;
+pub(super) const DONE: usize = usize::MAX - 1;
+pub(super) const RETURN: usize = usize::MAX;
+
+/// The control flow of a source.
+#[derive(Debug, Default)]
+pub(crate) struct Flow {
+    pub(super) nodes: Vec<Node>,
+    pub(super) functions: Vec<Function>,
+    pub(super) contracts: Vec<Contract>,
+    /// The sides of each `if`, `?:`, `require`, `assert` and `try`.
+    pub(super) forks: Vec<Vec<usize>>,
+    /// The names of the functions that `using` binds to operators.
+    pub(super) operators: Vec<String>,
+    /// The types of state variables and of the fields of structs, by the name of the contract or struct and their own.
+    pub(super) members: HashMap<(String, String), Type>,
+    pub(super) structs: Vec<String>,
+    /// The names and texts of the constants that are strings.
+    pub(super) texts: Vec<(String, String)>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Kind {
+    /// The first node of a function.
+    Function,
+    /// The first node of a modifier.
+    Modifier,
+    /// A state variable with a value; a unit of its own.
+    Initializer,
+    /// The list of a contract's bases, whose arguments run in a creation; a unit of its own.
+    Bases,
+    /// The first node of an iteration, with the loop's condition and increment.
+    Iteration,
+    /// A statement of no other kind.
+    Plain,
+    Loop,
+    /// `require` or `assert`.
+    Check,
+    /// A modifier's `_`.
+    Placeholder,
+    Revert,
+    /// A statement that can end its frame with success, such as assembly with `return`.
+    Ending,
+    /// A modifier or a base constructor in a function's header.
+    Invocation,
+    /// A side of a fork.
+    Side,
+    /// The side on which a check fails.
+    Failure,
+    /// The way out of a loop whose body has returned.
+    Returned,
+    /// The way around a function's body, for a modifier that does not reach its `_`.
+    Skipped,
+}
+
+impl Kind {
+    pub(super) fn is_statement(self) -> bool {
+        matches!(
+            self,
+            Self::Initializer
+                | Self::Plain
+                | Self::Loop
+                | Self::Check
+                | Self::Placeholder
+                | Self::Revert
+                | Self::Ending
+        )
+    }
+}
+
+#[derive(Debug)]
+pub(super) struct Node {
+    pub(super) kind: Kind,
+    /// Empty for a side that has no text, such as a missing `else`.
+    pub(super) bytes: Range<usize>,
+    /// The node that contains it.
+    pub(super) parent: Option<usize>,
+    pub(super) unit: usize,
+    /// The index of the contract that declares it.
+    pub(super) contract: Option<usize>,
+    /// The nodes that can follow it, or [`AGAIN`], [`DONE`] and [`RETURN`].
+    pub(super) next: Vec<usize>,
+    /// The names that it calls, without those of the nodes in it.
+    pub(super) calls: Vec<Call>,
+    /// What it reverts with, if its text tells.
+    pub(super) reason: Option<Reason>,
+}
+
+/// Revert data that can be found in a text.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) enum Reason {
+    /// The message of `require` or `revert`.
+    Text(String),
+    /// The name of a constant with such a message.
+    Constant(String),
+    /// The name of a custom error.
+    Named(String),
+    Assertion,
+}
+
+/// A name that may be that of a function or a modifier.
+#[derive(Debug)]
+pub(super) struct Call {
+    pub(super) name: String,
+    /// The token before the dot, if there is one.
+    pub(super) qualifier: Option<String>,
+    /// The number of arguments; `None` for a function that is used as a value.
+    pub(super) arguments: Option<usize>,
+    /// The value before the dot, and the first argument, where they are variables.
+    pub(super) receiver: Option<Variable>,
+    pub(super) first: Option<Variable>,
+    /// Whether its node can run without it, as after `&&`.
+    pub(super) is_optional: bool,
+}
+
+/// As much of a type as tells most overloads apart.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Type {
+    /// The name of the type, or that of its innermost elements.
+    pub(super) name: String,
+    /// The number of arrays and mappings around these.
+    pub(super) depth: usize,
+}
+
+/// An expression such as `orders[id].owner`.
+#[derive(Debug)]
+pub(super) struct Variable {
+    /// The type of the first name, if the function declares it.
+    pub(super) local: Option<Type>,
+    /// Each name, with the number of indexes that follow it.
+    pub(super) path: Vec<(String, usize)>,
+}
+
+/// A function or a modifier with a body.
+#[derive(Debug)]
+pub(super) struct Function {
+    pub(super) name: String,
+    /// The types of its parameters.
+    pub(super) parameters: Vec<String>,
+    pub(super) first: Option<Type>,
+    pub(super) visibility: Visibility,
+    pub(super) unit: usize,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Visibility {
+    Private,
+    Internal,
+    Public,
+    External,
+}
+
+#[derive(Debug)]
+pub(super) struct Contract {
+    pub(super) name: String,
+    pub(super) is_library: bool,
+    /// The names of its bases, in the order of the source.
+    pub(super) bases: Vec<String>,
+    /// The names of its public state variables, which may override functions.
+    pub(super) getters: Vec<String>,
+}
+
+impl Flow {
+    /// Returns the innermost node that contains some bytes.
+    pub(super) fn node_at(&self, bytes: &Range<usize>) -> Option<usize> {
+        let after = (self.nodes).partition_point(|node| node.bytes.start <= bytes.start);
+        let mut index = after.checked_sub(1)?;
+        loop {
+            let node = &self.nodes[index];
+            if !node.bytes.is_empty() && bytes.end <= node.bytes.end {
+                return Some(index);
+            }
+            index = node.parent?;
+        }
+    }
+}

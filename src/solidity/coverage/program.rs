@@ -1,0 +1,257 @@
+//! Joins the flows of a contract's sources into one graph, in which calls lead to units.
+
+use super::{
+    File,
+    flow::{AGAIN, Kind, RETURN, Reason, Visibility},
+    names::Names,
+};
+use std::collections::{HashMap, VecDeque};
+
+/// The limit on the calls between a statement and a function whose instructions show that it ran.
+pub(super) const DISTANCE_MAX: u8 = 4;
+
+/// A node, with indexes that hold in all files of a program.
+#[derive(Debug)]
+pub(super) struct Step {
+    pub(super) kind: Kind,
+    pub(super) parent: Option<usize>,
+    pub(super) unit: usize,
+    /// For the first step of a unit, the index after its last one.
+    pub(super) end: usize,
+    pub(super) next: Vec<usize>,
+    pub(super) calls: Vec<Target>,
+    /// Whether the revert data shows it.
+    pub(super) has_reason: bool,
+}
+
+/// The units that a call may run.
+#[derive(Debug, Default)]
+pub(super) struct Target {
+    pub(super) units: Vec<usize>,
+    /// Those that lead to another one. They may have run if that one was observed.
+    pub(super) wrappers: Vec<usize>,
+    /// Whether its step always runs the one unit.
+    pub(super) is_certain: bool,
+    /// Whether the function is only used as a value.
+    pub(super) is_value: bool,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Program {
+    /// The nodes of all files, and then units of one step: reasons, and entries, which stand for the dispatcher.
+    pub(super) steps: Vec<Step>,
+    /// The index of each file's first step.
+    pub(super) offsets: Vec<usize>,
+    /// The entries by the name of the function and its number of parameters.
+    entries: HashMap<String, HashMap<usize, usize>>,
+    /// For each reason a unit of one step, which the steps that revert with it call.
+    pub(super) reasons: HashMap<Reason, usize>,
+    /// The entry of a creation.
+    pub(super) creation: usize,
+    /// The entry for a selector that the ABI lacks, as for a library's function with a storage parameter.
+    pub(super) unknown: usize,
+    /// For each unit, the number of calls in between from each unit that leads to it.
+    distances: HashMap<usize, HashMap<usize, u8>>,
+    /// The units that run without a call by name: operators, and functions that are used as values.
+    pub(super) unnamed: Vec<usize>,
+    /// Whether the contract and all its bases are among the sources.
+    pub(super) is_whole: bool,
+}
+
+impl Program {
+    /// Creates the program of a contract, by its name and the index of its file.
+    pub(super) fn new(files: &[File], name: &str, own: Option<usize>) -> Self {
+        let mut program = Self::default();
+        let mut count = 0;
+        for file in files {
+            program.offsets.push(count);
+            count += file.source.flow().nodes.len();
+        }
+        let names = Names::new(files, &program.offsets, name, own);
+        program.is_whole = names.is_whole;
+        for (number, file) in files.iter().enumerate() {
+            program.add_file(file, number, &names);
+        }
+        program.add_reasons(files);
+        let operators = names.operators();
+        let values = program.steps.iter().flat_map(|step| &step.calls);
+        let values = values
+            .filter(|target| target.is_value)
+            .flat_map(|target| &target.units);
+        program.unnamed = values.chain(&operators).copied().collect();
+        let optional = |units: &[usize]| Target {
+            units: units.to_vec(),
+            is_value: true,
+            ..Target::default()
+        };
+        let mut public = Vec::new();
+        for (function, target) in names.dispatched() {
+            if names.is_library && function.visibility != Visibility::Internal {
+                public.extend(&target.units);
+            }
+            let entry = program.add_entry(vec![target, optional(&operators)]);
+            let overloads = program.entries.entry(function.name.clone()).or_default();
+            overloads.insert(function.parameters.len(), entry);
+        }
+        let mut created = names.created();
+        created.push(optional(&operators));
+        program.creation = program.add_entry(created);
+        let any = Target {
+            is_value: false,
+            ..optional(&public)
+        };
+        program.unknown = program.add_entry(vec![any]);
+        program.measure();
+        program
+    }
+
+    fn add_file(&mut self, file: &File, number: usize, names: &Names<'_>) {
+        let offset = self.offsets[number];
+        let nodes = &file.source.flow().nodes;
+        for (index, node) in nodes.iter().enumerate() {
+            let caller = node.contract.map(|contract| (number, contract));
+            let calls = node.calls.iter().map(|call| names.target(call, caller));
+            let moved = |next: &usize| if *next < AGAIN { next + offset } else { *next };
+            self.steps.push(Step {
+                kind: node.kind,
+                parent: node.parent.map(|parent| parent + offset),
+                unit: node.unit + offset,
+                end: 0,
+                has_reason: false,
+                next: node.next.iter().map(moved).collect(),
+                calls: calls.filter(|target| !target.units.is_empty()).collect(),
+            });
+            self.steps[node.unit + offset].end = index + offset + 1;
+            if let (Kind::Iteration, Some(statement)) = (node.kind, node.parent) {
+                self.steps[statement + offset].calls.push(Target {
+                    units: vec![index + offset],
+                    is_certain: true,
+                    ..Target::default()
+                });
+            }
+        }
+    }
+
+    fn add_reasons(&mut self, files: &[File]) {
+        let nodes = files.iter().flat_map(|file| &file.source.flow().nodes);
+        let reasons = nodes
+            .enumerate()
+            .filter_map(|(step, node)| Some((step, node.reason.as_ref()?)));
+        // Two constants can have one name.
+        let mut texts = HashMap::<&str, Option<&String>>::new();
+        for (name, text) in files.iter().flat_map(|file| &file.source.flow().texts) {
+            texts
+                .entry(name)
+                .or_insert(Some(text))
+                .take_if(|known| *known != text);
+        }
+        for (step, reason) in reasons {
+            let reason = match reason {
+                Reason::Constant(name) => match texts.get(name.as_str()) {
+                    Some(Some(text)) => Reason::Text((*text).clone()),
+                    _ => continue,
+                },
+                other => other.clone(),
+            };
+            let known = self.reasons.get(&reason).copied();
+            let unit = known.unwrap_or_else(|| self.add_entry(Vec::new()));
+            self.steps[unit].next.clear();
+            self.reasons.insert(reason, unit);
+            self.steps[step].has_reason = true;
+            self.steps[step].calls.push(Target {
+                units: vec![unit],
+                ..Target::default()
+            });
+        }
+    }
+
+    fn add_entry(&mut self, calls: Vec<Target>) -> usize {
+        let unit = self.steps.len();
+        self.steps.push(Step {
+            kind: Kind::Bases,
+            parent: None,
+            unit,
+            end: unit + 1,
+            next: vec![RETURN],
+            calls,
+            has_reason: false,
+        });
+        unit
+    }
+
+    /// Finds the distances between units, and the overloads that wrap others.
+    fn measure(&mut self) {
+        let mut callers = HashMap::<usize, Vec<usize>>::new();
+        for step in &self.steps {
+            let called = step.calls.iter().filter(|target| !target.is_value);
+            for unit in called.flat_map(|target| &target.units) {
+                callers.entry(*unit).or_default().push(step.unit);
+            }
+        }
+        for &unit in callers.keys() {
+            let mut distances = HashMap::from([(unit, 0)]);
+            let mut pending = VecDeque::from([(unit, 1)]);
+            while let Some((callee, distance)) = pending.pop_front() {
+                for &caller in callers.get(&callee).into_iter().flatten() {
+                    if distance <= DISTANCE_MAX && !distances.contains_key(&caller) {
+                        distances.insert(caller, distance);
+                        pending.push_back((caller, distance + 1));
+                    }
+                }
+            }
+            self.distances.insert(unit, distances);
+        }
+        for target in self.steps.iter_mut().flat_map(|step| &mut step.calls) {
+            for unit in target.units.iter().filter(|_| target.units.len() > 1) {
+                let callers = self.distances.get(unit).into_iter().flat_map(HashMap::keys);
+                let others =
+                    callers.filter(|caller| *caller != unit && target.units.contains(caller));
+                target.wrappers.extend(others);
+            }
+            target.wrappers.sort_unstable();
+            target.wrappers.dedup();
+        }
+    }
+
+    /// Returns the units that lead to a unit, itself too, with the number of calls in between.
+    pub(super) fn callers(&self, unit: usize) -> Option<&HashMap<usize, u8>> {
+        self.distances.get(&unit)
+    }
+
+    /// Returns the entry of an external function.
+    pub(super) fn entry(&self, name: &str, parameters: usize) -> Option<usize> {
+        self.entries.get(name)?.get(&parameters).copied()
+    }
+
+    /// Returns the steps of a unit, without those of its loops' iterations.
+    pub(super) fn steps_of(&self, unit: usize) -> impl DoubleEndedIterator<Item = (usize, &Step)> {
+        let all = (unit..self.steps[unit].end).map(|index| (index, &self.steps[index]));
+        all.filter(move |(_, step)| step.unit == unit)
+    }
+
+    /// Returns whether a step is another one, or contains it.
+    pub(super) fn contains(&self, outer: usize, inner: usize) -> bool {
+        let around = std::iter::successors(Some(inner), |step| self.steps[*step].parent);
+        around
+            .take_while(|step| *step >= outer)
+            .any(|step| step == outer)
+    }
+
+    /// Returns whether a modifier in the header before this step can end without its `_`.
+    pub(super) fn can_skip(&self, skipped: usize) -> bool {
+        let header = &self.steps[self.steps[skipped].unit..skipped];
+        let invoked = header.iter().flat_map(|step| &step.calls);
+        let mut units = invoked.flat_map(|target| &target.units);
+        units.any(|unit| self.steps[*unit].kind == Kind::Modifier && self.can_avoid_body(*unit))
+    }
+
+    fn can_avoid_body(&self, modifier: usize) -> bool {
+        let mut reached = vec![modifier];
+        for (index, step) in self.steps_of(modifier) {
+            if step.kind != Kind::Placeholder && reached.contains(&index) {
+                reached.extend(&step.next);
+            }
+        }
+        reached.contains(&RETURN)
+    }
+}

@@ -1,0 +1,247 @@
+//! Turns counts into the lines, functions, branches and statements of files.
+
+use super::{
+    Counts, File,
+    flow::{Flow, Function, Kind},
+};
+use alloy::primitives::B256;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+/// The coverage of a project.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct CoverageReport {
+    /// The files with a statement or a function, ordered by path.
+    pub files: Vec<FileCoverage>,
+    /// The kinds of build whose code ran, such as `with the optimizer`.
+    pub builds: Vec<String>,
+}
+
+/// The coverage of a source. What is undecided is in none of its lists.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct FileCoverage {
+    /// The path from the project's root.
+    pub path: String,
+    /// The Keccak-256 of its text.
+    pub hash: B256,
+    /// The lines on which a statement or a function begins.
+    pub lines: Vec<LineCoverage>,
+    /// The functions and modifiers with a body.
+    pub functions: Vec<FunctionCoverage>,
+    /// The sides of `if`, `?:`, `require`, `assert` and `try`.
+    pub branches: Vec<BranchCoverage>,
+    /// The statements, and the state variables with a value.
+    pub statements: Vec<StatementCoverage>,
+    /// The number of statements that may have run, but have no instruction that shows it.
+    pub undecided_statements: usize,
+    /// The number of such branches.
+    pub undecided_branches: usize,
+}
+
+/// A line of a source.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct LineCoverage {
+    /// Its number, from 1.
+    pub line: usize,
+    /// The highest count of what begins on it.
+    pub hits: u64,
+}
+
+/// A function or a modifier.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct FunctionCoverage {
+    /// Unique in its file: `Token.transfer`, and for an overload `Token.mint(address;uint256)`.
+    pub name: String,
+    /// The line on which it begins.
+    pub line: usize,
+    /// How often it began.
+    pub hits: u64,
+}
+
+/// A side of a fork.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct BranchCoverage {
+    /// The line on which its statement begins.
+    pub line: usize,
+    /// The number of the fork in its file, in the order of the text.
+    pub block: usize,
+    /// 0 for a condition that holds, or a `try` that succeeds; 1 for the opposite; more for later `catch` clauses.
+    pub branch: usize,
+    /// How often it was taken.
+    pub hits: u64,
+}
+
+/// A statement, with those in it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct StatementCoverage {
+    /// The offset of its first byte.
+    pub start: usize,
+    /// The offset after its last byte.
+    pub end: usize,
+    /// The line on which it begins.
+    pub line: usize,
+    /// How often it began.
+    pub hits: u64,
+}
+
+impl CoverageReport {
+    pub(super) fn new<'a>(
+        files: impl Iterator<Item = (&'a File, Option<&'a Counts>)>,
+        builds: impl Iterator<Item = &'static str>,
+    ) -> Self {
+        let files = files.map(|(file, counts)| Counted::new(file, counts).coverage());
+        let has_code =
+            |file: &FileCoverage| !file.lines.is_empty() || file.undecided_statements > 0;
+        Self {
+            files: files.filter(has_code).collect(),
+            builds: builds.map(str::to_owned).collect(),
+        }
+    }
+}
+
+/// A file with its counts.
+struct Counted<'a> {
+    file: &'a File,
+    flow: &'a Flow,
+    counts: Option<&'a Counts>,
+    /// The offsets of its line feeds.
+    breaks: Vec<usize>,
+}
+
+impl<'a> Counted<'a> {
+    fn new(file: &'a File, counts: Option<&'a Counts>) -> Self {
+        let breaks = file.source.text.match_indices('\n');
+        Self {
+            file,
+            flow: file.source.flow(),
+            counts,
+            breaks: breaks.map(|(at, _)| at).collect(),
+        }
+    }
+
+    /// Returns how often a node ran, unless that is undecided.
+    fn hits(&self, node: usize) -> Option<u64> {
+        match self.counts.and_then(|counts| counts.get(&(node as u32))) {
+            Some(0) => None,
+            count => Some(count.copied().unwrap_or(0)),
+        }
+    }
+
+    fn line(&self, node: usize) -> usize {
+        let start = self.flow.nodes[node].bytes.start;
+        1 + self.breaks.partition_point(|at| *at < start)
+    }
+
+    fn coverage(&self) -> FileCoverage {
+        let mut coverage = FileCoverage {
+            path: self.file.path.clone(),
+            hash: self.file.hash,
+            ..FileCoverage::default()
+        };
+        let (mut lines, mut undecided) = (BTreeMap::<usize, u64>::new(), BTreeSet::new());
+        for (index, node) in self.flow.nodes.iter().enumerate() {
+            let is_statement = node.kind.is_statement();
+            if !is_statement && !matches!(node.kind, Kind::Function | Kind::Modifier) {
+                continue;
+            }
+            let line = self.line(index);
+            let Some(hits) = self.hits(index) else {
+                undecided.insert(line);
+                coverage.undecided_statements += usize::from(is_statement);
+                continue;
+            };
+            let most = lines.entry(line).or_default();
+            *most = hits.max(*most);
+            if is_statement {
+                let (start, end) = (node.bytes.start, node.bytes.end);
+                coverage.statements.push(StatementCoverage {
+                    start,
+                    end,
+                    line,
+                    hits,
+                });
+            }
+        }
+        lines.retain(|line, hits| *hits > 0 || !undecided.contains(line));
+        coverage.functions = self.functions();
+        coverage
+            .functions
+            .retain(|function| lines.contains_key(&function.line));
+        self.branches(&lines, &mut coverage);
+        coverage.lines = (lines
+            .into_iter()
+            .map(|(line, hits)| LineCoverage { line, hits }))
+        .collect();
+        coverage
+    }
+
+    fn functions(&self) -> Vec<FunctionCoverage> {
+        let plain = |function: &Function| match self.flow.nodes[function.unit].contract {
+            Some(contract) => format!("{}.{}", self.flow.contracts[contract].name, function.name),
+            None => function.name.clone(),
+        };
+        let mut overloads = HashMap::<String, usize>::new();
+        for function in &self.flow.functions {
+            *overloads.entry(plain(function)).or_default() += 1;
+        }
+        let (mut functions, mut names) = (Vec::new(), BTreeSet::new());
+        for (number, function) in self.flow.functions.iter().enumerate() {
+            let mut name = plain(function);
+            if overloads[&name] > 1 {
+                // A comma would end the name in lcov's format.
+                name = format!(
+                    "{name}({})",
+                    function.parameters.join(";").replace(',', ";")
+                );
+            }
+            // Structs of two contracts can have the same name.
+            if !names.insert(name.clone()) {
+                name = format!("{name}#{number}");
+            }
+            let line = self.line(function.unit);
+            functions.extend((self.hits(function.unit)).map(|hits| FunctionCoverage {
+                name,
+                line,
+                hits,
+            }));
+        }
+        functions
+    }
+
+    fn branches(&self, lines: &BTreeMap<usize, u64>, coverage: &mut FileCoverage) {
+        let nodes = &self.flow.nodes;
+        let mut forks: Vec<_> = self.flow.forks.iter().collect();
+        forks.sort();
+        for (block, sides) in forks.into_iter().enumerate() {
+            let mut around =
+                std::iter::successors(sides.first().copied(), |node| nodes[*node].parent);
+            let has_line = |node: &usize| {
+                nodes[*node].kind.is_statement() || nodes[*node].kind == Kind::Function
+            };
+            // Among the arguments of a contract's bases, no line is counted.
+            let Some(line) = around.find(has_line).map(|node| self.line(node)) else {
+                continue;
+            };
+            for (branch, side) in sides.iter().enumerate() {
+                match self.hits(*side).filter(|_| lines.contains_key(&line)) {
+                    Some(hits) => coverage.branches.push(BranchCoverage {
+                        line,
+                        block,
+                        branch,
+                        hits,
+                    }),
+                    None => coverage.undecided_branches += 1,
+                }
+            }
+        }
+        coverage.branches.sort_by_key(|branch| branch.line);
+    }
+}

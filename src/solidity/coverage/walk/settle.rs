@@ -1,0 +1,245 @@
+//! Ends passes: counts the steps of their routes, and infers the calls that have left no instruction.
+
+use super::{Outcome, Pass, Seen, Site, Walk};
+use crate::coverage::{
+    flow::{DONE, Kind},
+    marks::Build,
+    route::{End, IMPOSSIBLE, MISSING, Route},
+};
+
+/// The weights of a step that was observed, and of one whose callee was.
+const SEEN: i64 = 4;
+const IMPLIED: i64 = 2;
+
+/// The limit on the calls that are inferred for one pass.
+const INFERRED_MAX: usize = 512;
+
+/// A call that was not observed.
+#[derive(Clone, Copy)]
+struct Unseen {
+    unit: usize,
+    end: End,
+    is_certain: bool,
+}
+
+impl Walk<'_> {
+    /// Ends all passes at the end of the frame.
+    pub(super) fn finish(&mut self, outcome: Outcome) {
+        let last = self.program.steps[self.passes[self.current].at].kind;
+        let is_explained = match outcome {
+            Outcome::Success => true,
+            Outcome::Failure => false,
+            Outcome::Reverted(reason) => reason.and_then(|reason| self.call(reason)).is_some(),
+        };
+        self.has_data = matches!(outcome, Outcome::Reverted(_));
+        if is_explained {
+            self.check = None;
+        }
+        if outcome == Outcome::Success && last != Kind::Ending {
+            self.close(0, End::Left);
+            return;
+        }
+        let mut end = End::Stopped;
+        for pass in self.chain(self.current).collect::<Vec<_>>() {
+            let can_leave = self.close(pass, end);
+            end = if can_leave {
+                End::Stopped
+            } else {
+                End::Waiting
+            };
+        }
+    }
+
+    /// Ends a pass after those that it has called. Returns whether it may have left its unit.
+    pub(super) fn close(&mut self, index: usize, end: End) -> bool {
+        // Without recursion, because the passes may be as deep as the EVM's stack.
+        let mut closing = Vec::new();
+        let mut pending = vec![(index, end)];
+        while let Some((pass, end)) = pending.pop() {
+            closing.push((pass, end));
+            for &called in &self.passes[pass].called {
+                let end = self.end_of(self.passes[called].unit, end);
+                // Only a body that has begun shows that its modifier came as far as the `_`.
+                let is_unsure = end == End::Waiting && self.body_of(called) != Some(IMPLIED);
+                pending.push((called, if is_unsure { End::Stopped } else { end }));
+            }
+        }
+        let mut can_leave = false;
+        for (pass, end) in closing.into_iter().rev() {
+            can_leave = self.settle(pass, end);
+            let (unit, caller) = (self.passes[pass].unit, self.passes[pass].caller);
+            self.passes[pass].id = 0;
+            self.free.push(pass);
+            self.open
+                .entry(unit)
+                .or_default()
+                .retain(|open| *open != pass);
+            if let Some((caller, _)) = caller {
+                self.passes[caller].called.retain(|called| *called != pass);
+                if self.current == pass {
+                    self.current = caller;
+                }
+            }
+        }
+        can_leave
+    }
+
+    /// Returns the end of a pass that was not running when its caller ended.
+    fn end_of(&self, unit: usize, caller: End) -> End {
+        let first = &self.program.steps[unit];
+        match (first.kind, caller) {
+            (Kind::Modifier, End::Stopped | End::Waiting) => End::Waiting,
+            (Kind::Iteration, _) if self.marks.is_marked[unit] || !first.next.contains(&DONE) => {
+                End::Last
+            }
+            _ => End::Left,
+        }
+    }
+
+    fn weight(&self, step: usize, seen: Seen, end: End) -> i64 {
+        let node = &self.program.steps[step];
+        match (node.kind, seen) {
+            (_, Seen::Yes) => SEEN,
+            (_, Seen::Implied) => IMPLIED,
+            (_, Seen::Perhaps) => 0,
+            _ if node.has_reason && self.has_data => MISSING,
+            (Kind::Failure, _) if end == End::Stopped && self.check == node.parent => IMPLIED,
+            (Kind::Failure, _) if end != End::Stopped => IMPOSSIBLE,
+            // The old pipeline gives the span of a whole check to its jump.
+            (Kind::Failure, _) if self.marks.build != Build::Ir => MISSING,
+            (Kind::Returned, _) => MISSING,
+            (Kind::Skipped, _) if !self.program.can_skip(step) => IMPOSSIBLE,
+            _ if self.marks.is_marked[step] => MISSING,
+            _ => 0,
+        }
+    }
+
+    /// For the pass of a modifier, returns the weight of what its `_` stands for.
+    fn body_of(&self, modifier: usize) -> Option<i64> {
+        let Pass { unit, caller, .. } = self.passes[modifier];
+        let (function, invocation) =
+            caller.filter(|_| self.program.steps[unit].kind == Kind::Modifier)?;
+        let function = &self.passes[function];
+        let mut weight = 0;
+        for (at, step) in self
+            .program
+            .steps_of(function.unit)
+            .filter(|(at, _)| *at > invocation)
+        {
+            if function.seen[at - function.unit] >= Seen::Implied {
+                return Some(IMPLIED);
+            } else if self.marks.is_marked[at] && step.parent == Some(function.unit) {
+                weight = MISSING;
+            }
+        }
+        Some(weight)
+    }
+
+    fn settle(&mut self, index: usize, end: End) -> bool {
+        let pass = &self.passes[index];
+        let (unit, caller) = (pass.unit, pass.caller);
+        let body = self.body_of(index);
+        let weight = |step: usize| match (self.program.steps[step].kind, body) {
+            (Kind::Placeholder, Some(weight)) => weight,
+            _ => self.weight(step, pass.seen[step - unit], end),
+        };
+        let Some(route) = Route::new(self.program, unit, end, weight) else {
+            return true;
+        };
+        let mut unseen = Vec::new();
+        self.unseen(&route, &pass.made, (end, true), &mut unseen);
+        self.add(&route, true);
+        if let Some((caller, statement)) = caller.filter(|_| route.can_return)
+            && self.program.steps[unit].kind == Kind::Iteration
+        {
+            self.note_return(caller, statement, !route.can_stay);
+        }
+        for _ in 0..INFERRED_MAX {
+            let Some(call) = unseen.pop() else {
+                break;
+            };
+            self.infer(call, &mut unseen);
+        }
+        route.can_leave
+    }
+
+    /// Tells the pass of a loop statement that an iteration has returned, or may have.
+    fn note_return(&mut self, pass: usize, statement: usize, is_certain: bool) {
+        let pass = &mut self.passes[pass];
+        for (at, step) in self.program.steps_of(pass.unit) {
+            if step.kind == Kind::Returned && step.parent == Some(statement) {
+                pass.seen[at - pass.unit] = if is_certain {
+                    Seen::Implied
+                } else {
+                    Seen::Perhaps
+                };
+            }
+        }
+    }
+
+    fn add(&mut self, route: &Route, is_certain: bool) {
+        for (step, is_on_all) in &route.steps {
+            *self.counts.entry(*step).or_default() += u64::from(is_certain && *is_on_all);
+        }
+    }
+
+    /// Collects the calls on a route that were not observed.
+    fn unseen(
+        &self,
+        route: &Route,
+        made: &[Site],
+        (end, is_certain): (End, bool),
+        all: &mut Vec<Unseen>,
+    ) {
+        let is_cut = matches!(end, End::Stopped | End::Waiting);
+        let last = route.steps.iter().rev().find(|(_, is_on_all)| *is_on_all);
+        for &(at, is_on_all) in &route.steps {
+            let step = &self.program.steps[at];
+            let is_passed =
+                !is_cut || step.kind == Kind::Revert || last.is_some_and(|(last, _)| at < *last);
+            for (call, target) in step.calls.iter().enumerate() {
+                let units = if made.contains(&(at, call)) {
+                    &target.wrappers
+                } else {
+                    &target.units
+                };
+                all.extend(units.iter().map(|&unit| Unseen {
+                    unit,
+                    end: if is_passed {
+                        self.end_of(unit, end)
+                    } else {
+                        End::Stopped
+                    },
+                    is_certain: is_certain && is_on_all && is_passed && target.is_certain,
+                }));
+            }
+        }
+    }
+
+    /// Counts a call of which no instruction has run. If it is not certain, it may have happened only if it needs none.
+    fn infer(&mut self, call: Unseen, unseen: &mut Vec<Unseen>) {
+        let Unseen {
+            unit,
+            end,
+            is_certain,
+        } = call;
+        if let Some(orphans) = self.orphans.get_mut(&unit).filter(|orphans| **orphans > 0) {
+            *orphans -= usize::from(is_certain);
+            return;
+        }
+        // Without the optimizer, each call of a function has a jump.
+        let is_plain = self.marks.build == Build::Plain;
+        if is_plain && !is_certain && self.program.steps[unit].kind == Kind::Function {
+            return;
+        }
+        let weight = |step: usize| match self.program.steps[step].kind {
+            Kind::Placeholder if end == End::Waiting => IMPLIED,
+            _ => self.weight(step, Seen::No, end),
+        };
+        let route = Route::new(self.program, unit, end, weight);
+        if let Some(route) = route.filter(|route| route.weight >= 0 || (is_certain && !is_plain)) {
+            self.add(&route, is_certain);
+            self.unseen(&route, &[], (end, is_certain), unseen);
+        }
+    }
+}

@@ -1,0 +1,136 @@
+//! Finds the function that a jump enters.
+//!
+//! The source map marks the jumps into functions, and gives the whole function to their targets. But the optimizer keeps
+//! one copy of equal functions, with the spans of any of them. So the caller's source must confirm the name.
+
+use crate::{
+    artifacts::Compiled,
+    code_map::{CodeMap, Span, mapped},
+    outline::{Owner, tokens},
+};
+use std::{
+    cell::RefCell,
+    collections::{HashMap, HashSet},
+    rc::Rc,
+};
+
+/// The code or init code of a known contract.
+pub(super) struct Program<'a> {
+    name: &'a str,
+    pub(super) map: CodeMap<'a>,
+    /// The jumps into functions, and whether their target is a constant.
+    calls: HashMap<u32, bool>,
+    /// The whole spans of the functions and modifiers with a name.
+    functions: HashMap<&'a str, Vec<Span<'a>>>,
+    /// The results of [`Self::reach`].
+    reaches: RefCell<HashMap<&'a str, Rc<HashSet<&'a str>>>>,
+    /// The results of [`Self::is_confirmed`].
+    confirmed: RefCell<HashMap<Call<'a>, bool>>,
+}
+
+/// A jump into a function.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) struct Call<'a> {
+    pub(super) from: u32,
+    pub(super) to: u32,
+    /// The name of the running function, if it is known.
+    pub(super) caller: Option<&'a str>,
+    /// The name of the function that has pushed the target: for a function variable, the one that has set it.
+    pub(super) supplier: Option<&'a str>,
+}
+
+impl<'a> Program<'a> {
+    /// Returns `None` without a source map.
+    pub(super) fn new(contract: &'a Compiled, code: &[u8], is_creation: bool) -> Option<Self> {
+        let (text, sources) = contract.source_map(is_creation)?;
+        let map = CodeMap::new(code, text, sources);
+        let (mut calls, mut follows_push) = (HashMap::new(), false);
+        for instruction in mapped(code, text) {
+            if instruction.jump == b'i' {
+                calls.insert(instruction.pc, follows_push);
+            }
+            follows_push = instruction.pushed.is_some();
+        }
+        let mut functions = HashMap::<&str, Vec<_>>::new();
+        for source in contract.sources() {
+            for function in &source.functions {
+                functions.entry(&function.name).or_default().push(Span {
+                    source,
+                    function,
+                    bytes: function.range.clone(),
+                });
+            }
+        }
+        Some(Self {
+            name: &contract.name,
+            map,
+            calls,
+            functions,
+            reaches: RefCell::default(),
+            confirmed: RefCell::default(),
+        })
+    }
+
+    /// Returns the functions and modifiers with a name.
+    pub(super) fn named(&self, name: &str) -> &[Span<'a>] {
+        self.functions.get(name).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns whether the source map marks an instruction as a jump into a function, also one of the compiler.
+    pub(super) fn is_call(&self, pc: u32) -> bool {
+        self.calls.contains_key(&pc)
+    }
+
+    /// Returns whether the sources confirm that a call enters the function with this span.
+    pub(super) fn is_confirmed(&self, call: Call<'a>, callee: &Span<'a>) -> bool {
+        let mut known = self.confirmed.borrow_mut();
+        *known.entry(call).or_insert_with(|| {
+            let name = callee.function.name.as_str();
+            let is_direct = self.calls.get(&call.from) == Some(&true);
+            let Some(caller) = call.supplier.filter(|_| !is_direct).or(call.caller) else {
+                // The ABI of a library lacks the functions that change the state.
+                return matches!(&callee.function.owner, Owner::Library(owner) if owner == self.name);
+            };
+            let reach = self.reach(caller);
+            if !reach.contains(name) {
+                return false;
+            }
+            if is_direct && !self.map.is_from_ir {
+                let expression = self.map.span(call.from).filter(|span| !span.is_whole());
+                return expression.is_some_and(|span| tokens(span.text()).any(|(_, word)| word == name));
+            }
+            let others = reach.iter().filter(|other| **other != name);
+            let mut others = others.flat_map(|other| self.named(other));
+            !others.any(|other| body(other) == body(callee))
+        })
+    }
+
+    /// Returns the names that the functions with a name can call, also through others, which may be inlined.
+    fn reach(&self, name: &'a str) -> Rc<HashSet<&'a str>> {
+        let mut known = self.reaches.borrow_mut();
+        Rc::clone(known.entry(name).or_insert_with(|| {
+            let (mut found, mut waiting) = (HashSet::new(), vec![name]);
+            while let Some(next) = waiting.pop() {
+                let callers = self.named(next).iter().map(|span| span.function);
+                for word in callers.flat_map(|caller| &caller.mentions) {
+                    let word = word.as_str();
+                    if self.functions.contains_key(word) && found.insert(word) {
+                        waiting.push(word);
+                    }
+                }
+            }
+            Rc::new(found)
+        }))
+    }
+}
+
+/// Returns whether a span is in a modifier.
+pub(super) fn is_modifier(span: &Span<'_>) -> bool {
+    let text = span.source.text.get(span.function.range.clone());
+    text.is_some_and(|text| text.starts_with("modifier"))
+}
+
+/// Returns the text of a whole function after its header.
+fn body<'s>(span: &'s Span<'_>) -> Option<&'s str> {
+    Some(span.text().split_once('{')?.1)
+}

@@ -1,0 +1,216 @@
+//! Follows the internal functions and modifiers of a frame, one instruction after the other.
+//!
+//! A function ends with a jump to an address that was pushed before it began. Unlike the marks of the source map, that
+//! stays true where the optimizer merges the ends of functions.
+//!
+//! A modifier is a child of its function, beside the calls of the body. Without `viaIR` no jump enters it, so the spans
+//! of the instructions decide.
+
+use super::{
+    program::{Call, Program, is_modifier},
+    tree::{Place, Tree},
+};
+use crate::{
+    code_map::Span,
+    outline::{CONSTRUCTOR, FALLBACK, Function, RECEIVE},
+};
+use praline_chain::evm::trace::costs::Step;
+use std::{ptr, slice};
+
+const JUMP: u8 = 0x56;
+const JUMPI: u8 = 0x57;
+const DUP1: u8 = 0x80;
+const DUP16: u8 = 0x8f;
+const SWAP1: u8 = 0x90;
+const SWAP16: u8 = 0x9f;
+const REVERT: u8 = 0xfd;
+/// The EVM's stack has no room for more return addresses.
+const ACTIVE_MAX: usize = 1024;
+
+/// A function that has begun, and has not ended.
+struct Active<'p, 'a> {
+    /// The number of its first instruction.
+    begun: u64,
+    /// The name of the function; for a modifier, that of the modified one.
+    name: Option<&'a str>,
+    /// The code that a jump has entered, or the functions that may be a part of the dispatcher.
+    code: &'p [Span<'a>],
+    /// The node of the function.
+    home: Place,
+    /// The modifier that runs, and those that have run.
+    modifier: Option<(&'a Function, Place)>,
+    modifiers: Vec<(&'a Function, Place)>,
+}
+
+impl<'p, 'a> Active<'p, 'a> {
+    fn new(begun: u64, name: Option<&'a str>, code: &'p [Span<'a>], home: Place) -> Self {
+        Self {
+            begun,
+            name,
+            code,
+            home,
+            modifier: None,
+            modifiers: Vec::new(),
+        }
+    }
+
+    fn place(&self) -> Place {
+        self.modifier.map_or(self.home, |(_, place)| place)
+    }
+}
+
+/// The origin of a word on the stack.
+#[derive(Clone, Copy, Default)]
+struct Origin<'a> {
+    /// The number of the instruction that has pushed it.
+    step: u64,
+    /// The function that ran then.
+    name: Option<&'a str>,
+}
+
+pub(super) struct Walk<'p, 'a> {
+    program: &'p Program<'a>,
+    top: Active<'p, 'a>,
+    callers: Vec<Active<'p, 'a>>,
+    stack: Vec<Origin<'a>>,
+    /// The number of instructions so far.
+    steps: u64,
+    /// The program counter of the last instruction, and the origin of its target, if it was a `JUMP`.
+    jump: Option<(u32, Origin<'a>)>,
+    /// The number of jumps so far, and the function of the last one's target.
+    stretch: (usize, Option<&'a Function>),
+}
+
+impl<'p, 'a> Walk<'p, 'a> {
+    /// `entry` is the name of the called function, and `home` the node of the frame.
+    pub(super) fn new(program: &'p Program<'a>, entry: Option<&'a str>, home: Place) -> Self {
+        let inline = entry.filter(|name| [CONSTRUCTOR, FALLBACK, RECEIVE].contains(name));
+        let code = inline.map_or(&[][..], |name| program.named(name));
+        Self {
+            program,
+            top: Active::new(0, entry, code, home),
+            callers: Vec::new(),
+            stack: Vec::new(),
+            steps: 0,
+            jump: None,
+            stretch: (0, None),
+        }
+    }
+
+    /// Returns the place of the frame's next instruction.
+    pub(super) fn advance(&mut self, step: &Step, tree: &mut Tree<'a>) -> Place {
+        let (program, pc) = (self.program, step.position.pc);
+        let span = program.map.span(pc);
+        self.steps += 1;
+        if self.stretch.0 != step.position.jumps {
+            self.stretch = (step.position.jumps, span.map(|span| span.function));
+        }
+        match self.jump.take() {
+            Some((from, target)) if program.is_call(from) => {
+                let call = Call {
+                    from,
+                    to: pc,
+                    caller: self.top.name,
+                    supplier: target.name,
+                };
+                if let Some(callee) = span.filter(|span| span.is_whole()) {
+                    self.enter(call, callee, tree);
+                }
+            }
+            Some((_, target)) => {
+                while self.top.begun > target.step
+                    && let Some(caller) = self.callers.pop()
+                {
+                    self.top = caller;
+                }
+            }
+            None => {}
+        }
+        if let Some(span) = span.filter(|_| !program.map.is_from_ir) {
+            self.follow_modifiers(span, pc, tree);
+        }
+        self.execute(step);
+        self.top.place()
+    }
+
+    /// Begins a function, unless its name is in doubt.
+    fn enter(&mut self, call: Call<'a>, callee: &'p Span<'a>, tree: &mut Tree<'a>) {
+        if self.callers.len() == ACTIVE_MAX {
+            return;
+        }
+        let (top, function) = (&self.top, callee.function);
+        let name = function.name.as_str();
+        let mut active = Active::new(self.steps, top.name, slice::from_ref(callee), top.home);
+        // The dispatcher enters the called function, and with `viaIR` the last modifier enters the body.
+        let may_enter_body = match top.modifier {
+            Some((modifier, _)) => self.program.map.is_from_ir && !modifier.mentions.contains(name),
+            None => self.callers.is_empty(),
+        };
+        if !(may_enter_body && top.name == Some(name)) {
+            if !self.program.is_confirmed(call, callee) {
+                return;
+            }
+            if is_modifier(callee) {
+                active.modifier = Some((function, tree.enter_function(top.home, callee)));
+            } else {
+                active.home = tree.enter_function(top.place(), callee);
+                active.name = Some(name);
+            }
+        }
+        self.callers.push(std::mem::replace(&mut self.top, active));
+    }
+
+    /// Moves between a function and its modifiers.
+    fn follow_modifiers(&mut self, span: &Span<'a>, pc: u32, tree: &mut Tree<'a>) {
+        let (top, function) = (&mut self.top, span.function);
+        if top.code.iter().any(|own| own.is_in(function)) {
+            top.modifier = None;
+            return;
+        }
+        let mut known = top.modifiers.iter();
+        if let Some(known) = known.find(|(known, _)| ptr::eq(*known, function)) {
+            top.modifier = Some(*known);
+            return;
+        }
+        let names = |caller: &Function| caller.mentions.contains(&function.name);
+        if !is_modifier(span) || !top.code.iter().any(|own| names(own.function)) {
+            // A function that the modifier calls may be inlined.
+            top.modifier = top.modifier.filter(|(modifier, _)| names(modifier));
+            return;
+        }
+        // An earlier modifier may fail in code that it shares with this one: behind a jump, or in a copy of its end.
+        let mut ahead = self.program.map.opcodes(&(pc..=u32::MAX));
+        let is_shared = self
+            .stretch
+            .1
+            .is_some_and(|target| ptr::eq(target, function))
+            || ahead.find(|opcode| matches!(*opcode, JUMP | JUMPI | REVERT)) == Some(REVERT);
+        if !is_shared {
+            let begun = (function, tree.enter_function(top.home, span));
+            top.modifiers.push(begun);
+            top.modifier = Some(begun);
+        }
+    }
+
+    /// Applies an instruction to the origins of the stack's words.
+    fn execute(&mut self, step: &Step) {
+        let new = Origin {
+            step: self.steps,
+            name: self.top.name,
+        };
+        let (height, stack) = (self.stack.len(), &mut self.stack);
+        match step.opcode {
+            JUMP => self.jump = stack.pop().map(|target| (step.position.pc, target)),
+            DUP1..=DUP16 => {
+                let index = height.checked_sub(usize::from(step.opcode - DUP1) + 1);
+                stack.push(index.map_or(new, |index| stack[index]));
+            }
+            SWAP1..=SWAP16 => {
+                if let Some(index) = height.checked_sub(usize::from(step.opcode - SWAP1) + 2) {
+                    stack.swap(index, height - 1);
+                }
+            }
+            _ => stack.resize(height.saturating_add_signed(step.growth.into()), new),
+        }
+    }
+}
