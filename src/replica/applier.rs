@@ -235,13 +235,17 @@ impl Application for Applier {
         record: Arc<Vec<u8>>,
         payload: Option<&Payload>,
     ) -> Result<(), ApplicationError> {
-        let applied = match payload {
-            Some(payload) => {
-                let is_long = payload.0.len() > LONG_BYTES;
-                block_in_place_if(is_long, || self.run(payload, position))?
+        let is_long = payload.is_some_and(|payload| payload.0.len() > LONG_BYTES);
+        let applied = block_in_place_if(is_long, || {
+            let mut applied = match payload {
+                Some(payload) => self.run(payload, position)?,
+                None => self.shared.head().skip(),
+            };
+            if let Some(siblings) = self.shared.siblings.get() {
+                siblings.share(&mut applied.chain, &self.shared.archive);
             }
-            None => self.shared.head().skip(),
-        };
+            Ok::<_, ApplicationError>(applied)
+        })?;
         self.publish(applied, position, &record)
     }
 

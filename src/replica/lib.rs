@@ -26,6 +26,7 @@ mod producer;
 mod read_index;
 mod router;
 mod shared;
+mod siblings;
 mod start;
 #[cfg(any(test, feature = "test-utils"))]
 #[allow(clippy::missing_panics_doc)]
@@ -43,6 +44,7 @@ pub use members::follow::{MembersChange, follow_members};
 pub use message::fuzz_messages;
 pub use producer::mine::MINE_COUNT_MAX;
 pub use shared::{EventHook, EventSink};
+pub use siblings::Siblings;
 pub use start::{Prepared, Reads, Replica, ReplicaConfig, prepare};
 pub use transfer::{backup, import, load, snapshot::StartError};
 

@@ -12,6 +12,7 @@ use super::{
     shared::Shared,
 };
 use futures::{
+    FutureExt as _,
     channel::oneshot,
     future::{Either, select},
 };
@@ -76,12 +77,34 @@ impl ReadIndex {
         {
             return Ok(());
         }
+        if self.is_confirmed_at_once() {
+            return Ok(());
+        }
         let (sender, receiver) = oneshot::channel();
         let stopped = ReadError::Unavailable(Unavailable::default());
         if self.pending.try_send(sender).is_err() {
             return Err(stopped);
         }
         receiver.await.unwrap_or(Err(stopped))
+    }
+
+    /// Asks a leader in this process, whose response needs no wait while it has its lease. Returns whether this node
+    /// is up to date by that response. All other cases, and their reports, are left to the task.
+    fn is_confirmed_at_once(&self) -> bool {
+        let (log, shared) = (&*self.log, &*self.shared);
+        let leader = log.view().leader.filter(|leader| *leader != log.id());
+        let near = leader.zip(shared.siblings.get());
+        if !near.is_some_and(|(leader, siblings)| siblings.has(leader)) {
+            return false;
+        }
+        let before = shared.last_point();
+        let asked = ask(log, shared, Duration::from_millis(REQUEST_MS)).now_or_never();
+        let Some(Ok((index, leader))) = asked else {
+            return false;
+        };
+        before.is_none_or(|before| before.index <= index)
+            && shared.applied.applied() >= Some(index)
+            && leader.is_none_or(|leader| shared.agrees_with(&leader))
     }
 }
 

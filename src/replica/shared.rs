@@ -88,6 +88,8 @@ pub(super) struct Shared {
     pub(super) settled: Progress,
     pub(super) chaos_urls: crate::chaos::ChaosUrls,
     pub(super) observed: crate::observer::Observed,
+    /// The members in this process; see [`crate::Replica::join`].
+    pub(super) siblings: OnceLock<crate::Siblings>,
 }
 
 impl fmt::Debug for Shared {
@@ -135,6 +137,7 @@ impl Shared {
             settled: Progress::default(),
             chaos_urls: crate::chaos::ChaosUrls::default(),
             observed: crate::observer::Observed::default(),
+            siblings: OnceLock::new(),
         }
     }
 
@@ -199,6 +202,11 @@ impl Shared {
     pub(super) fn set_head(&self, chain: Arc<Chain>, positions: Positions) {
         let mut head = self.head.write();
         *head = Applied { chain, positions };
+    }
+
+    /// Returns whether this chain is not known to differ from the leader's. Unlike a check, this reports nothing.
+    pub(super) fn agrees_with(&self, leader: &ChainPoint) -> bool {
+        self.applied().positions.difference_at(leader).is_none()
     }
 
     /// Checks that this chain and the leader's were equal after an entry.

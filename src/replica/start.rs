@@ -302,6 +302,14 @@ impl Replica {
         let _ = self.0.shared.keep_history.set(keep);
     }
 
+    /// Joins the members of this process, once. They then share equal states, and read without a change of task.
+    pub fn join(&self, siblings: &crate::Siblings) {
+        let shared = &self.0.shared;
+        siblings.insert(self.0.config.id, &shared.archive);
+        // A second call has no effect.
+        let _ = shared.siblings.set(siblings.clone());
+    }
+
     /// Lets requests fail at once with this reason; `None`: they wait for a leader.
     pub fn set_outage(&self, outage: Option<String>) {
         self.0.shared.set_outage(outage);

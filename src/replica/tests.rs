@@ -11,6 +11,7 @@ mod mining;
 mod older;
 mod producer;
 mod reset;
+mod siblings;
 mod slow_transactions;
 mod waiting;
 mod work;

@@ -52,6 +52,7 @@ pub(super) struct Shared {
     /// The cluster's id, if this process runs all members and it is known.
     pub(super) cluster: Option<ClusterId>,
     pub(super) local_peers: LocalPeers,
+    pub(super) siblings: praline_replica::Siblings,
     pub(super) engine: EngineThread,
     pub(super) upstream: Arc<dyn Upstream>,
     pub(super) printer: Printer,
@@ -82,6 +83,7 @@ impl Shared {
             process,
         ))
         .await?;
+        member.replica.join(&self.siblings);
         if self.has_accounts {
             member.backend().set_after_reset(after_reset(&self.config));
         }

@@ -102,6 +102,7 @@ pub(crate) async fn start(
     let mut shared = Shared {
         engine: EngineThread::start(has_peers).map_err(NodeError::Threads)?,
         local_peers: LocalPeers::default(),
+        siblings: praline_replica::Siblings::default(),
         upstream: forking::upstream(&config.fork),
         output: Output::new(&config.display, printer),
         printer: printer.clone(),
