@@ -37,8 +37,9 @@ class PeerTab {
     });
   }
 
-  /** There is one topic, `cluster`. */
-  subscribe(_, listener) {
+  /** Only the topic `cluster` has events. They include the head. */
+  subscribe(topic, listener) {
+    if (topic !== 'cluster') return () => {};
     this.#listener = listener;
     this.#ask({ wants: 'state' });
     this.#wait();

@@ -27,6 +27,12 @@ test('a leader that is cut off is replaced, and follows when it is back', async 
   await rpc(tabs[rest[0]], 'cluster_heal');
   await rpc(tabs[old], 'cluster_heal');
   assert.equal((await rpc(tabs[old], 'cluster_get', 'without')).index, index);
+  // The isolated tab's page has read the chain from another tab, and still follows that tab's state.
+  await tabs[old].show();
+  await tabs[old].shows('Three nodes, one chain');
+  await rpc(tabs[old], 'evm_mine');
+  const head = String(Number(await rpc(tabs[old], 'eth_blockNumber')));
+  await tabs[old].until((head) => [...document.querySelectorAll('.tip .number')].filter((it) => it.innerText === head).length === 3, head);
 });
 
 test('a busy tab is shown as late', async () => {
