@@ -318,4 +318,7 @@ async fn the_rehearsal_of_a_killed_node_has_each_transaction_or_warns() {
         ended.stdout,
         ended.stderr
     );
+    let verified = run(dir.path(), ["verify", "data"]).await;
+    let notes = verified.stderr.contains("not known to be committed");
+    assert_eq!(notes, warns, "{}", verified.stderr);
 }

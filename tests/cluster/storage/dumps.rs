@@ -4,8 +4,8 @@
 mod traces;
 
 use crate::harness::{
-    Anvil, Cluster, Node, Options, PATIENCE, Program, eventually, free_ports, listening, node_at,
-    quantity,
+    Anvil, Cluster, Node, Options, PATIENCE, Program, Running, eventually, free_ports, listening,
+    node_at, quantity,
 };
 use serde_json::{Value, json};
 use std::{fs, os::unix::fs::OpenOptionsExt as _, time::Instant};
@@ -498,4 +498,18 @@ async fn a_signal_stops_a_node_that_reads_its_dump() {
     });
     assert!(is_read.await, "{}", program.printed());
     stop(program).await;
+}
+
+#[tokio::test]
+async fn a_load_that_ends_snapshots_says_so() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut node = Running::start(dir.path(), 1, &["--ephemeral"]).await;
+    node.ask("evm_mine", json!([])).await;
+    let dump = node.ask("anvil_dumpState", json!([])).await;
+    let id = node.ask("evm_snapshot", json!([])).await;
+    for _ in 0..2 {
+        node.ask("anvil_loadState", json!([dump])).await;
+    }
+    assert_eq!(node.ask("evm_revert", json!([id])).await, false);
+    assert_eq!(node.stop().await.matches("snapshots have ended").count(), 1);
 }

@@ -14,7 +14,7 @@
 //! directory.
 
 use super::replay::{ReplayError, ReplayStart, Replayed, StoppedNode, of_backup};
-use crate::telemetry::{Printer, Progress};
+use crate::telemetry::{Printer, Progress, Target};
 use praline_chain::{
     Chain,
     archive::{Archive, Order},
@@ -75,6 +75,15 @@ pub fn folder(node: &StoppedNode, printer: &Printer) -> Result<Verified, VerifyE
     let archive = node.archive()?;
     let stored = stored_chain(&node.spec, &archive).map_err(ReplayError::Start)?;
     let replayed = node.replay(None, printer)?;
+    if replayed.uncommitted > 0 {
+        // With `--json`, the standard output has one line for each directory.
+        let warning = format!(
+            "Warning: {} entries at the end of the log are not known to be committed, as after a kill. They are \
+             not checked here; a start applies those that were acknowledged",
+            replayed.uncommitted
+        );
+        printer.print(Target::Stderr, warning);
+    }
     let Some((chain, stored)) = stored else {
         // The node was killed before it flushed its chain, so only the log is checked.
         let chain = Arc::clone(replayed.chain());

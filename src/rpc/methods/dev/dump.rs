@@ -16,6 +16,7 @@ use crate::{
 use alloy::primitives::Bytes;
 use flate2::{Compression, read::GzDecoder, write::GzEncoder};
 use praline_chain::{
+    Chain,
     archive::Order,
     cancel::CancelFlag,
     dump::{self, Dump, DumpError},
@@ -139,14 +140,25 @@ async fn load_state(call: Call, bytes: Bytes) -> RpcResult {
         Ok(Dump::parse(&json).map_err(LoadError::from)?)
     };
     let dump = call.run(work).await?;
+    let had_snapshots = has_snapshots(&call.backend.local());
     load_dump(&*call.backend, &dump).await?;
     let chain = call.backend.local();
+    if had_snapshots && !has_snapshots(&chain) {
+        tracing::warn!(
+            "`{}`: the dump's blocks have replaced the chain's, so its snapshots have ended; take a new one",
+            call.method
+        );
+    }
     // The load has happened, so a busy node must not turn it into an error.
     let warnings = call.run(move || Ok(dump.warnings(&chain))).await;
     for warning in warnings.unwrap_or_default() {
         tracing::warn!("`{}`: {warning}", call.method);
     }
     Ok(Json::bool(true))
+}
+
+fn has_snapshots(chain: &Chain) -> bool {
+    chain.live_snapshots().next().is_some()
 }
 
 /// Rejects JSON with very short values, which need many times their length in memory, or with too many values in total.
