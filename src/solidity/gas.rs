@@ -1,12 +1,16 @@
 //! Sums up the gas of calls by contract and function.
 //!
-//! Only what took effect counts: a call that failed, or whose caller did, has stopped early.
+//! Only what took effect counts: a call that failed, or whose caller did, has stopped early. A row never mixes
+//! two compilations of a contract.
 
 use crate::{Compiled, Project};
-use alloy::primitives::hex;
+use alloy::primitives::{B256, hex};
 use praline_chain::evm::trace::paths::Frame;
 use serde::{Deserialize, Serialize};
-use std::{collections::BTreeMap, iter};
+use std::{
+    collections::{BTreeMap, HashMap, HashSet},
+    iter,
+};
 
 /// The function of a creation.
 const DEPLOYMENT: &str = "deployment";
@@ -15,9 +19,13 @@ const AMOUNTS_MAX: usize = 16_384;
 /// The memory of an amount with its count.
 const AMOUNT_BYTES: usize = 32;
 
-/// The gas of all calls so far, by contract and function.
+/// The gas of all calls so far, by the name of the contract and by its build.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct GasUsage(BTreeMap<String, BTreeMap<String, Amounts>>);
+pub struct GasUsage(BTreeMap<String, BTreeMap<B256, Functions>>);
+
+/// The gas of a contract's calls, by function.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+struct Functions(BTreeMap<String, Amounts>);
 
 /// The number of calls by their gas. The least and the greatest amount are exact.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -75,6 +83,17 @@ impl Amounts {
     }
 }
 
+impl Functions {
+    fn merge(&mut self, other: &Self) {
+        for (function, amounts) in &other.0 {
+            let own = self.0.entry(function.clone()).or_default();
+            for (gas, calls) in &amounts.0 {
+                own.add(*gas, *calls);
+            }
+        }
+    }
+}
+
 impl GasUsage {
     /// Adds the calls of known contracts in a transaction. The outermost one gets the gas of the receipt.
     pub fn add(&mut self, frames: &[Frame], receipt_gas: u64, project: &Project) {
@@ -105,37 +124,53 @@ impl GasUsage {
                 continue;
             };
             let gas = frame.parent.map_or(receipt_gas, |_| frame.gas);
-            let functions = self.0.entry(contract.name.clone()).or_default();
-            let amounts = functions.entry(function(contract, frame)).or_default();
+            let builds = self.0.entry(contract.name.clone()).or_default();
+            let functions = builds.entry(contract.build()).or_default();
+            let amounts = functions.0.entry(function(contract, frame)).or_default();
             amounts.add(gas, 1);
         }
     }
 
     /// Adds other calls.
     pub fn merge(&mut self, other: &Self) {
-        for (contract, functions) in &other.0 {
+        for (contract, builds) in &other.0 {
             let own = self.0.entry(contract.clone()).or_default();
-            for (function, amounts) in functions {
-                let own = own.entry(function.clone()).or_default();
-                for (gas, calls) in &amounts.0 {
-                    own.add(*gas, *calls);
-                }
+            for (build, functions) in builds {
+                own.entry(*build).or_default().merge(functions);
             }
         }
     }
 
     /// Returns the approximate memory, in bytes.
     pub fn bytes(&self) -> usize {
-        let functions = self.0.values().flatten();
+        let builds = self.0.values().flat_map(BTreeMap::values);
+        let functions = builds.flat_map(|functions| &functions.0);
         let bytes = functions.map(|(name, amounts)| name.len() + AMOUNT_BYTES * amounts.0.len());
         bytes.sum()
     }
 
-    /// Returns a row for each function, by contract; a contract's deployment comes first.
-    pub fn rows(&self) -> Vec<GasRow> {
-        let mut rows = Vec::new();
-        for (contract, functions) in &self.0 {
-            let mut functions: Vec<_> = functions.iter().collect();
+    /// Returns the builds that have run, and of whose contract a newer build has run too.
+    fn outdated(&self, project: &Project) -> HashSet<B256> {
+        let mut newest = HashMap::new();
+        let builds = project.contracts().filter_map(|contract| {
+            let (builds, build) = (self.0.get(&contract.name)?, contract.build());
+            builds.get(&build)?;
+            let key = (&contract.name, &contract.source);
+            (*newest.entry(key).or_insert(build) != build).then_some(build)
+        });
+        builds.collect()
+    }
+
+    /// Returns a row for each function of each contract's newest build that has run. A deployment comes first.
+    pub fn rows(&self, project: &Project) -> Vec<GasRow> {
+        let (mut rows, outdated) = (Vec::new(), self.outdated(project));
+        for (contract, builds) in &self.0 {
+            let mut functions = Functions::default();
+            let current = builds
+                .iter()
+                .filter(|(build, _)| !outdated.contains(*build));
+            current.for_each(|(_, more)| functions.merge(more));
+            let mut functions: Vec<_> = functions.0.iter().collect();
             functions.sort_by_key(|(function, _)| *function != DEPLOYMENT);
             rows.extend(functions.into_iter().map(|(function, amounts)| {
                 let calls = amounts.calls();
@@ -173,12 +208,12 @@ mod tests {
     fn usage(amounts: impl IntoIterator<Item = u64>) -> GasUsage {
         let mut all = Amounts::default();
         amounts.into_iter().for_each(|gas| all.add(gas, 1));
-        let functions = BTreeMap::from([("f()".to_owned(), all)]);
-        GasUsage(BTreeMap::from([("A".to_owned(), functions)]))
+        let functions = Functions([("f()".to_owned(), all)].into());
+        GasUsage([("A".to_owned(), [(B256::ZERO, functions)].into())].into())
     }
 
     fn figures(usage: &GasUsage) -> [u64; 4] {
-        let row = &usage.rows()[0];
+        let row = &usage.rows(&Project::default())[0];
         [row.calls, row.min, row.median, row.max]
     }
 
@@ -196,7 +231,7 @@ mod tests {
     fn beyond_the_limit_the_count_and_the_extremes_stay_exact() {
         let count = AMOUNTS_MAX as u64;
         let sum = usage((0..count).map(|n| 1000 + 2 * n).chain([7, 1001, 1 << 40]));
-        assert_eq!(sum.0["A"]["f()"].0.len(), AMOUNTS_MAX);
+        assert_eq!(sum.0["A"][&B256::ZERO].0["f()"].0.len(), AMOUNTS_MAX);
         assert_eq!(figures(&sum), [count + 3, 7, 998 + count, 1 << 40]);
     }
 }

@@ -147,7 +147,7 @@ async fn show(flags: &CoverageFlags, printer: &Printer) -> Result<(), CoverageEr
         .sum();
     printer.text(with_numbers(&rows, 1));
     printer.text(if report.builds.is_empty() {
-        "\nNo known contract has run yet.".to_owned()
+        "\nNo known contract has run since the start or the last reset.".to_owned()
     } else {
         format!("\nBuilt {}.", report.builds.join(", and "))
     });

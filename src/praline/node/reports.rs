@@ -24,6 +24,9 @@ pub(crate) fn prepare(path: &Path) -> Result<(), NodeError> {
         if path.is_dir() {
             return Err(io::ErrorKind::IsADirectory.into());
         }
+        if path.ancestors().skip(1).any(Path::is_file) {
+            return Err(io::ErrorKind::NotADirectory.into());
+        }
         path.parent().map(std::fs::create_dir_all).transpose()?;
         check_target(path)
     };

@@ -34,8 +34,10 @@ impl Reports {
 
     /// Returns the gas of all members with its warnings, if it is measured.
     pub async fn gas(&self) -> Option<(Vec<GasRow>, Vec<String>)> {
-        let meter = self.0.node.meter()?;
+        let (node, meter) = (&self.0.node, self.0.node.meter()?);
         let Sum { tally, warnings } = meter.sum::<GasUsage>(Occasion::End, false).await?;
-        Some((tally.rows(), warnings))
+        let contracts = Arc::clone(&node.contracts);
+        let rows = move || tally.rows(&contracts.project());
+        Some((blocking(&*node.host, rows).await?, warnings))
     }
 }

@@ -2,7 +2,7 @@
 
 use super::{Bundle, Record, names::Templates, value};
 use crate::{abi::Abi, coverage::Derived, outline::Source};
-use alloy::primitives::B256;
+use alloy::primitives::{B256, keccak256};
 use parking_lot::Mutex;
 use serde_json::{Value, value::RawValue};
 use std::{
@@ -26,6 +26,7 @@ pub struct Compiled {
     load: Load,
     details: OnceLock<Details>,
     derived: OnceLock<Derived>,
+    build: OnceLock<B256>,
 }
 
 #[derive(Default)]
@@ -69,6 +70,7 @@ impl Compiled {
             load,
             details: OnceLock::new(),
             derived: OnceLock::new(),
+            build: OnceLock::new(),
         }
     }
 
@@ -149,6 +151,12 @@ impl Compiled {
     /// Returns the code or the init code, with zeros for immutables and libraries.
     pub(crate) fn template(&self, is_creation: bool) -> &[u8] {
         self.code.get(is_creation)
+    }
+
+    /// Returns a hash of its code and init code, which tells its compilations apart.
+    pub(crate) fn build(&self) -> B256 {
+        let hash = || keccak256([self.template(true), self.template(false)].concat());
+        *self.build.get_or_init(hash)
     }
 
     /// Returns what coverage derives from it.

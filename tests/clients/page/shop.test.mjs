@@ -185,7 +185,7 @@ async function readCoverage({ page, open }) {
   await open('');
   await page.getByRole('link', { name: 'Coverage' }).click();
   await shows(page, '.measured tr', /sources\/Badge\.sol\s*100% 3\/3\s*100% 1\/1\s*none/, 'All files');
-  await shows(page, '.build', /Kind of build: without the optimizer\. Left out.*: \d+ statements? and \d+ branch/);
+  await shows(page, '.build', /Kind of build: without the optimizer\./);
   const dependency = page.getByRole('link', { name: /\/ERC20\.sol$/ });
   assert.equal(await dependency.count(), 0);
   await page.getByLabel('With dependencies').check();

@@ -138,7 +138,7 @@ test('the commands judge by their exit codes, and the files are written at the e
   const cwd = temporary(t);
   const node = await startNode(t, [...ALONE, '--artifacts', here, '--coverage', '--gas-report', 'reports/gas.json'], { cwd });
   const command = (...args) => run(praline, [...args, '--url', node.url], cwd);
-  assert.match((await command('coverage')).stdout, /^No known contract has run yet\.$/m);
+  assert.match((await command('coverage')).stdout, /^No known contract has run since the start or the last reset\.$/m);
   await withViem(node.url);
   const { stdout } = await command('coverage', '--min', '47', '--lcov', 'early.info');
   assert.match(stdout, /^sources\/Till\.sol +47\.0 % \(8\/17\) /m);
@@ -160,13 +160,19 @@ test('the commands judge by their exit codes, and the files are written at the e
   assert.equal(readFileSync(join(cwd, 'lcov.info'), 'utf8'), readFileSync(join(cwd, 'early.info'), 'utf8'));
   assert.deepEqual(JSON.parse(readFileSync(join(cwd, 'reports/gas.json'), 'utf8')), rows);
   await assert.rejects(run(praline, [...ALONE, '--port', '0', '--coverage', 'reports'], cwd), /cannot write `reports`/);
+  await assert.rejects(run(praline, [...ALONE, '--port', '0', '--coverage', 'lcov.info/x'], cwd), /not a directory/);
   await assert.rejects(run(praline, [...ALONE, '--coverage', 'same', '--gas-report', 'same'], cwd), /coverage is written to that file/);
 });
 
-test('the counts of three processes outlive a killed one, and a changed source begins anew', async (t) => {
-  const [project, port] = [temporary(t), await freePorts(6)];
+function copyOfProject(t) {
+  const project = temporary(t);
   for (const path of ['hardhat.config.js', 'package.json', 'sources', 'artifacts']) cpSync(here + path, join(project, path), { recursive: true });
   symlinkSync(`${here}../node_modules`, join(project, 'node_modules'));
+  return project;
+}
+
+test('the counts of three processes outlive a killed one, and a changed source begins anew', async (t) => {
+  const [project, port] = [copyOfProject(t), await freePorts(6)];
   let config = readFileSync(join(root, 'chain-config/cluster.toml'), 'utf8');
   for (const step of [0, 1, 2]) config = config.replace(`:${8545 + step}"`, `:${port + step}"`).replace(`:${30545 + step}"`, `:${port + 3 + step}"`);
   writeFileSync(join(project, 'cluster.toml'), config);
@@ -195,6 +201,22 @@ test('the counts of three processes outlive a killed one, and a changed source b
   await second.call('eth_call', request(await deploy(third, 'Till', project), 'half'));
   for (const node of [second, third, restarted]) await node.program.stop();
   assert.deepEqual(hitsIn(readFileSync(join(project, 'lcov.info'), 'utf8'), changed), { built: 1, read: 1 });
+});
+
+test('the gas report has the newest build of a contract that has run', async (t) => {
+  const project = copyOfProject(t);
+  const node = await startNode(t, [...ALONE, ...MEASURING], { cwd: project });
+  const calls = async () => (await node.call('debug_gasReport')).map((row) => [row.function, row.calls]);
+  const old = await deploy(node, 'Till');
+  for (const amount of [1, 2]) await send(node, request(old, 'add', amount));
+  assert.deepEqual(await calls(), [['deployment', 1], ['add(uint256)', 2]]);
+
+  writeFileSync(join(project, 'sources/Till.sol'), `// One more line.\n${SOURCE}`);
+  await compile(project);
+  assert.deepEqual(await calls(), [['deployment', 1], ['add(uint256)', 2]]);
+  await send(node, request(await deploy(node, 'Till', project), 'add', 1));
+  await send(node, request(old, 'clear'));
+  assert.deepEqual(await calls(), [['deployment', 1], ['add(uint256)', 1]]);
 });
 
 test('a fork counts a call once, however many facts it lacks, and only the role `cheat` resets', async (t) => {

@@ -142,10 +142,12 @@ async fn coverage_of(
 
 async fn gas_of(call: &Call, options: Option<GasOptions>) -> Result<Option<GasResponse>, RpcError> {
     let sum = sum::<GasUsage>(call, options.unwrap_or_default().reset).await?;
-    Ok(sum.map(|Sum { tally, warnings }| GasResponse {
-        rows: tally.rows(),
+    let contracts = Arc::clone(&call.node.contracts);
+    let respond = move |Sum { tally, warnings }: Sum<GasUsage>| GasResponse {
+        rows: tally.rows(&contracts.project()),
         warnings,
-    }))
+    };
+    call.run(move || Ok(sum.map(respond))).await
 }
 
 /// Returns the text of lcov's format.
