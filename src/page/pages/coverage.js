@@ -89,8 +89,8 @@ function ratio(items) {
 function buildNote(builds, files) {
   const [statements, branches] = files.reduce(([a, b], file) => [a + file.undecidedStatements, b + file.undecidedBranches], [0, 0]);
   const hidden = `${plural(statements, 'statement')} and ${grouped(branches)} ${branches === 1 ? 'branch' : 'branches'}`;
-  const leftOut = statements + branches > 0 ? ` Left out, because the compiled code does not show whether they ran: ${hidden}.` : '';
-  return html`<p class="quiet build">${builds.length ? `Kind of build: ${printable(builds.join('; '))}.` : 'No known code has run.'}${leftOut}</p>`;
+  const undecided = statements + branches > 0 ? ` Left out, because the compiled code does not show whether they ran: ${hidden}.` : '';
+  return html`<p class="quiet build">${builds.length ? `Kind of build: ${printable(builds.join('; '))}.` : 'No known code has run.'}${undecided}</p>`;
 }
 
 /** @param {string} kind */
