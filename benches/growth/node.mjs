@@ -7,7 +7,8 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts, praline, start } from '../../tests/clients/lib/serve.mjs';
 
-const agent = new Agent({ keepAlive: true });
+// A node closes a connection that has been idle for two minutes, and a request at that moment would be lost.
+const agent = new Agent({ keepAlive: true, timeout: 60_000 });
 const folders = mkdtempSync(join(tmpdir(), 'praline-growth-'));
 process.once('exit', () => rmSync(folders, { recursive: true, force: true }));
 

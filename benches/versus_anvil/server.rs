@@ -310,7 +310,10 @@ fn cluster_config(port: u16) -> String {
             config = config.replace(&format!("127.0.0.1:{from}\""), &format!("127.0.0.1:{to}\""));
         }
     }
-    config
+    // A baseline may not know a section that has only comments.
+    let mut config: toml::Table = config.parse().unwrap();
+    config.retain(|_, section| section.as_table().is_none_or(|keys| !keys.is_empty()));
+    config.to_string()
 }
 
 fn spawn(mut command: Command) -> Child {
