@@ -7,7 +7,7 @@ use super::{
 };
 use alloy::primitives::B256;
 use parking_lot::Mutex;
-use std::thread;
+use std::{hint::black_box, thread};
 use triomphe::Arc;
 
 /// The number of leaves from which threads pay off.
@@ -71,6 +71,8 @@ fn hashed_subtree<V: TrieValue>(leaves: &[Entry<V>], depth: usize) -> Node<V> {
             Branch::new(groups.map(|(nibble, leaves)| (*nibble, hashed_subtree(leaves, depth))))
         });
     }
+    // The leaves lie all over the memory. These reads do not depend on each other, so the processor waits for many at once.
+    black_box(leaves.iter().fold(0, |sum, (_, leaf)| sum ^ leaf.key[0]));
     let node = subtree(leaves, depth);
     node.hash(depth);
     node
