@@ -1,7 +1,10 @@
 //! Compares two tries, in a time that depends on the nodes which they do not share.
 
 use super::{Node, Trie, iter::Iter};
-use std::ptr;
+use std::{array, ptr};
+
+/// The nodes of two tries at the end of one path.
+type Pair<'a, V> = (Option<&'a Node<V>>, Option<&'a Node<V>>);
 
 impl<V> Trie<V> {
     /// Passes the values in this trie and in `other` to `visit`, for each key at which they may differ. Nothing is hashed.
@@ -10,23 +13,36 @@ impl<V> Trie<V> {
         other: &Self,
         visit: &mut impl FnMut(Option<&V>, Option<&V>),
     ) {
-        compare(self.root.as_ref(), other.root.as_ref(), visit);
+        if let Some(roots) = unless_equal(self.root.as_ref(), other.root.as_ref()) {
+            compare(roots, visit);
+        }
     }
 }
 
-/// Compares the nodes at the end of one path.
-fn compare<V>(
-    one: Option<&Node<V>>,
-    other: Option<&Node<V>>,
-    visit: &mut impl FnMut(Option<&V>, Option<&V>),
-) {
+/// Returns two nodes if they may differ.
+fn unless_equal<'a, V>(
+    one: Option<&'a Node<V>>,
+    other: Option<&'a Node<V>>,
+) -> Option<Pair<'a, V>> {
     match (one, other) {
-        (None, None) => {}
-        (Some(one), Some(other)) if is_known_equal(one, other) => {}
+        (None, None) => None,
+        (Some(one), Some(other)) if is_known_equal(one, other) => None,
+        pair => Some(pair),
+    }
+}
+
+fn compare<V>((one, other): Pair<'_, V>, visit: &mut impl FnMut(Option<&V>, Option<&V>)) {
+    match (one, other) {
         (Some(Node::Branch(one)), Some(Node::Branch(other))) => {
-            for nibble in 0..16 {
-                compare(one.child(nibble), other.child(nibble), visit);
+            // All children are read before the first descent, so the processor waits for them at once.
+            let pairs: [_; 16] =
+                array::from_fn(|nibble| unless_equal(one.child(nibble), other.child(nibble)));
+            for pair in pairs.into_iter().flatten() {
+                compare(pair, visit);
             }
+        }
+        (Some(Node::Leaf(one)), Some(Node::Leaf(other))) if one.key == other.key => {
+            visit(Some(&one.value), Some(&other.value));
         }
         // The keys are hashes, so one side has only a few leaves.
         _ => {
