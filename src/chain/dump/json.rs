@@ -1,7 +1,7 @@
 //! Writes pieces of JSON, for the parts of which a dump has millions. serde would escape each name and each hex digit.
 
 use super::DumpError;
-use alloy::primitives::hex;
+use alloy::primitives::{U256, hex};
 use serde::Serialize;
 use std::io::{BufWriter, Write};
 
@@ -20,8 +20,14 @@ impl Separator {
     }
 }
 
-/// Writes bytes as a JSON string in hex, several times as fast as `write!`.
-pub(super) fn quoted<const N: usize>(bytes: &[u8; N], out: &mut Out<'_>) -> Result<(), DumpError> {
+/// Writes the text before an address or a word, and that as a string in hex, without an allocation.
+#[inline]
+pub(super) fn quoted<const N: usize>(
+    before: &str,
+    bytes: &[u8; N],
+    out: &mut Out<'_>,
+) -> Result<(), DumpError> {
+    out.write_all(before.as_bytes())?;
     out.write_all(b"\"")?;
     out.write_all(hex::Buffer::<N, true>::new().format(bytes).as_bytes())?;
     Ok(out.write_all(b"\"")?)
@@ -43,6 +49,36 @@ pub(super) fn field(
 pub(super) fn data(before: &str, bytes: &[u8], out: &mut Out<'_>) -> Result<(), DumpError> {
     out.write_all(before.as_bytes())?;
     out.write_all(b"\"0x")?;
-    out.write_all(hex::encode(bytes).as_bytes())?;
+    // Most accounts have no code, and many calls no output.
+    if !bytes.is_empty() {
+        out.write_all(hex::encode(bytes).as_bytes())?;
+    }
     Ok(out.write_all(b"\"")?)
+}
+
+/// Does the same for a number, in hex without leading zeros.
+#[inline]
+pub(super) fn quantity(before: &str, number: U256, out: &mut Out<'_>) -> Result<(), DumpError> {
+    let mut buffer = hex::Buffer::<32>::new();
+    let digits = buffer.format(&number.to_be_bytes()).as_bytes();
+    let zeros = (number.leading_zeros() / 4).min(digits.len() - 1);
+    out.write_all(before.as_bytes())?;
+    out.write_all(b"\"0x")?;
+    out.write_all(&digits[zeros..])?;
+    Ok(out.write_all(b"\"")?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_quantity_of_any_length_is_written_as_serde_writes_it() -> Result<(), DumpError> {
+        for number in (0..=256_usize).flat_map(|bits| [U256::MAX >> bits, U256::ONE << bits]) {
+            let mut text = Vec::new();
+            quantity("", number, &mut Out::new(&mut text))?;
+            assert_eq!(text, serde_json::to_vec(&number)?);
+        }
+        Ok(())
+    }
 }

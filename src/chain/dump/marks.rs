@@ -67,17 +67,23 @@ impl<'a> Listing<'a> {
                 marks.local_storage.insert(*address);
             }
         }
-        let removed = marks
-            .removed
-            .iter()
-            .map(|address| (*address, AccountInfo::default()));
-        let (mut accounts, mut with_storage) = (removed.collect::<Vec<_>>(), AddressSet::default());
-        for (address, info, has_storage) in state.accounts_with_storage() {
-            accounts.push((address, info));
-            with_storage.extend(has_storage.then_some(address));
-        }
-        // Numbers are compared faster than bytes.
-        accounts.sort_by_cached_key(|(address, _)| U160::from_be_bytes(address.0.0));
+        let (mut with_storage, none) = (AddressSet::default(), AccountInfo::default());
+        let removed = marks.removed.iter().map(|address| (*address, &none, false));
+        let all = removed.chain(state.unordered_accounts());
+        let mut accounts: Vec<_> = all
+            .map(|(address, info, has_storage)| {
+                if has_storage {
+                    with_storage.insert(address);
+                }
+                // Numbers are compared faster than bytes.
+                (U160::from_be_bytes(address.0.0), info)
+            })
+            .collect();
+        accounts.sort_unstable_by_key(|(number, _)| *number);
+        let accounts = accounts.into_iter();
+        let accounts = accounts
+            .map(|(number, info)| (number.into(), *info))
+            .collect();
         Self {
             state,
             accounts,
@@ -91,10 +97,12 @@ impl<'a> Listing<'a> {
     pub(super) fn storage(&self, address: Address) -> Vec<(U256, U256)> {
         let zeroed = self.zeroed.get(&address).into_iter().flatten();
         let zeroed = zeroed.map(|(slot, _)| (*slot, U256::ZERO));
-        let mut slots: Vec<_> = zeroed.collect();
-        if self.with_storage.contains(&address) {
-            slots.extend(self.state.storage_of(address));
-        }
+        let mut slots = if self.with_storage.contains(&address) {
+            self.state.unordered_storage(address)
+        } else {
+            Vec::new()
+        };
+        slots.extend(zeroed);
         slots.sort_unstable_by_key(|(slot, _)| *slot);
         slots
     }

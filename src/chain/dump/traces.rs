@@ -2,7 +2,7 @@
 
 use super::{
     Dump, DumpError,
-    json::{Out, Separator, data, field},
+    json::{Out, Separator, data, field, quantity, quoted},
 };
 use crate::{
     Chain,
@@ -84,15 +84,15 @@ pub(super) fn write(
 fn write_call(call: &Call, input: &Bytes, out: &mut Out<'_>) -> Result<(), DumpError> {
     field(r#","trace":{"depth":"#, &call.depth, out)?;
     field(r#","success":"#, &call.result().is_ok(), out)?;
-    data(r#","caller":"#, &call.from[..], out)?;
-    data(r#","address":"#, &call.to[..], out)?;
+    quoted(r#","caller":"#, &call.from.0.0, out)?;
+    quoted(r#","address":"#, &call.to.0.0, out)?;
     if let Some((contract, recipient, amount)) = &call.destruction {
         field(r#","selfdestruct_address":"#, contract, out)?;
         field(r#","selfdestruct_refund_target":"#, recipient, out)?;
         field(r#","selfdestruct_transferred_value":"#, amount, out)?;
     }
     field(r#","kind":"#, &call.kind, out)?;
-    field(r#","value":"#, &call.value, out)?;
+    quantity(r#","value":"#, call.value, out)?;
     data(r#","data":"#, input, out)?;
     data(r#","output":"#, &call.output, out)?;
     field(r#","gas_used":"#, &call.gas_used, out)?;
@@ -117,7 +117,7 @@ fn write_logs(call: &Call, calls: usize, logs: &[Log], out: &mut Out<'_>) -> Res
     out.write_all(br#","logs":["#)?;
     for (index, (place, log)) in own.enumerate() {
         list.next(out)?;
-        data(r#"{"address":"#, &log.address[..], out)?;
+        quoted(r#"{"address":"#, &log.address.0.0, out)?;
         field(r#","raw_log":"#, &log.data, out)?;
         field(r#","decoded":{},"position":"#, &place.position, out)?;
         field(r#","index":"#, &place.index, out)?;

@@ -3,7 +3,7 @@
 
 use super::{
     DumpError, Extension, FORMAT, FORMAT_WITH_L2_DETAILS, FORMAT_WITH_RANGES, bytecode,
-    json::{Out, Separator, data, field, quoted},
+    json::{Out, Separator, data, field, quantity, quoted},
     marks::{Listing, Origin},
     records::{Block, Mined},
     warnings::rules,
@@ -225,17 +225,16 @@ fn accounts(listing: &Listing<'_>, out: &mut Out<'_>) -> Result<(), DumpError> {
     let mut list = Separator::default();
     for &(owner, info) in &listing.accounts {
         list.next(out)?;
-        quoted(&owner.0.0, out)?;
+        quoted("", &owner.0.0, out)?;
         field(r#":{"nonce":"#, &info.nonce, out)?;
-        field(r#","balance":"#, &info.balance, out)?;
+        quantity(r#","balance":"#, info.balance, out)?;
         data(r#","code":"#, &code_of(listing.state, &info), out)?;
         out.write_all(br#","storage":{"#)?;
         let mut slots = Separator::default();
         for (slot, value) in listing.storage(owner) {
             slots.next(out)?;
-            quoted(&slot.to_be_bytes::<32>(), out)?;
-            out.write_all(b":")?;
-            quoted(&value.to_be_bytes::<32>(), out)?;
+            quoted("", &slot.to_be_bytes::<32>(), out)?;
+            quoted(":", &value.to_be_bytes::<32>(), out)?;
         }
         out.write_all(b"}}")?;
     }

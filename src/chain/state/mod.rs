@@ -148,12 +148,10 @@ impl State {
             .map(|(_, account)| (account.address, account.info))
     }
 
-    /// Returns the same, each with whether it has any slot.
-    pub(crate) fn accounts_with_storage(
-        &self,
-    ) -> impl Iterator<Item = (Address, AccountInfo, bool)> + '_ {
-        let accounts = self.accounts.iter();
-        accounts.map(|(_, account)| (account.address, account.info, !account.storage.is_empty()))
+    /// Returns the same in no particular order, each with whether it has any slot.
+    pub(crate) fn unordered_accounts(&self) -> impl Iterator<Item = (Address, &AccountInfo, bool)> {
+        let accounts = self.accounts.values().into_iter();
+        accounts.map(|account| (account.address, &account.info, !account.storage.is_empty()))
     }
 
     /// Returns all slots of an account that a contract can have set, in the order of their hashes.
@@ -162,7 +160,16 @@ impl State {
         slots.filter(|(slot, _)| *slot != OWN_STORAGE)
     }
 
-    /// Returns those of them whose hashes are not below `first`.
+    /// Returns the same in no particular order.
+    pub(crate) fn unordered_storage(&self, address: Address) -> Vec<(U256, U256)> {
+        let slots = self.leaf(address).map(|account| account.storage.values());
+        let slots = slots.unwrap_or_default().into_iter();
+        let mut slots: Vec<_> = slots.map(|slot| (slot.slot, slot.value)).collect();
+        slots.retain(|(slot, _)| *slot != OWN_STORAGE);
+        slots
+    }
+
+    /// Returns the slots of [`Self::storage_of`] whose hashes are not below `first`.
     pub fn storage_from(
         &self,
         address: Address,

@@ -85,6 +85,11 @@ impl<V> Trie<V> {
     pub(super) fn iter_from(&self, first: B256) -> impl Iterator<Item = (&B256, &V)> {
         iter::Iter::from_key(self.root.as_ref(), &first)
     }
+
+    /// Returns all values in no particular order, which is faster on a large trie.
+    pub(super) fn values(&self) -> Vec<&V> {
+        self.root.as_ref().map(iter::by_levels).unwrap_or_default()
+    }
 }
 
 impl<V: TrieValue> Trie<V> {

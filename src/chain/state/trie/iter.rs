@@ -1,4 +1,4 @@
-//! Iterates over a trie in the order of its keys.
+//! Visits the leaves of a trie: in the order of their keys, or level by level.
 
 use super::{
     Node,
@@ -6,6 +6,27 @@ use super::{
 };
 use alloy::primitives::B256;
 use std::slice;
+
+/// Returns the values below a node, level by level. A walk in order waits for the memory at each node, whereas the reads
+/// in each of these loops do not depend on each other.
+pub(super) fn by_levels<V>(root: &Node<V>) -> Vec<&V> {
+    let (mut values, mut level) = (Vec::new(), vec![slice::from_ref(root)]);
+    while !level.is_empty() {
+        let nodes: Vec<_> = level.drain(..).flatten().collect();
+        let leaves = nodes.iter().filter(|node| matches!(node, Node::Leaf(_)));
+        values.reserve(leaves.count());
+        let mut branches = Vec::new();
+        for node in nodes {
+            match node {
+                Node::Leaf(leaf) => values.push(&leaf.value),
+                Node::Extension(extension) => level.push(slice::from_ref(&extension.child)),
+                Node::Branch(branch) => branches.push(&**branch),
+            }
+        }
+        level.extend(branches.iter().map(|branch| branch.children_from(0)));
+    }
+    values
+}
 
 /// An iterator over keys and values, in the order of the keys.
 pub(super) struct Iter<'a, V> {

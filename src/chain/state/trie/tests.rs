@@ -118,6 +118,11 @@ proptest! {
         for (trie, model) in &versions {
             prop_assert_eq!(trie.root(), expected_root(model));
             prop_assert!(trie.iter().eq(model.iter()));
+            let mut values = [trie.values(), model.values().collect()];
+            for list in &mut values {
+                list.sort_by_key(|value| value.0);
+            }
+            prop_assert_eq!(&values[0], &values[1]);
             for (key, value) in model {
                 prop_assert_eq!(trie.get(key), Some(value));
             }
