@@ -1,6 +1,15 @@
-//! Measures the cost of a durable write on this machine.
+//! Measures the cost of a durable write on this machine, and controls the page cache.
 
 use std::{fs::File, io::Write as _, path::Path, time::Instant};
+
+/// Removes a program from the page cache. Linux caches a file that was just written in larger pieces, and counts all of
+/// a piece as resident: that adds several MiB to each process.
+#[cfg(target_os = "linux")]
+pub(crate) fn evict(program: &Path) {
+    let file = File::open(program).unwrap();
+    file.sync_data().unwrap();
+    rustix::fs::fadvise(&file, 0, None, rustix::fs::Advice::DontNeed).unwrap();
+}
 
 /// Returns the time of an appended block of 4 KiB with fdatasync, in microseconds (p50, p99).
 pub(crate) fn fsync_microseconds(dir: &Path) -> (f64, f64) {

@@ -6,9 +6,9 @@ use crate::{
     transfers::{Sender, confirm},
 };
 use serde_json::{Value, json};
-use std::path::Path;
+use std::{path::Path, time::Duration};
 
-/// The processor time has steps of 10 ms, so a dump is repeated.
+/// The processor time has steps of 10 ms, so a dump is repeated. Only the first one executes blocks for their traces.
 const DUMPS: u32 = 3;
 
 /// Mines blocks with a transfer each.
@@ -34,13 +34,13 @@ pub(crate) async fn measure(
     server.rest().await;
     let mut connection = server.connect(0).await;
     let height = connection.call("eth_blockNumber", json!([])).await.unwrap();
-    let mut dump = Value::Null;
-    let dumped = Cost::of(&server, async {
-        for _ in 0..DUMPS {
+    let (mut dump, mut times) = (Value::Null, Vec::new());
+    for _ in 0..DUMPS {
+        let dumped = Cost::of(&server, async {
             dump = connection.call("anvil_dumpState", json!([])).await.unwrap();
-        }
-    })
-    .await;
+        });
+        times.push(dumped.await.processor);
+    }
     server.stop().await;
 
     let server = Server::start(kind, programs, data).await;
@@ -55,7 +55,8 @@ pub(crate) async fn measure(
     assert_eq!(now, height);
     server.stop().await;
     for (what, time) in [
-        ("dump", dumped.processor / DUMPS),
+        ("dump", times.iter().sum::<Duration>() / DUMPS),
+        ("first dump of", times[0]),
         ("load", loaded.processor),
     ] {
         let name = format!("{what} {content}, CPU, ms");

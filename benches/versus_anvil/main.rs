@@ -154,8 +154,22 @@ fn arguments() -> Result<Arguments, String> {
     })
 }
 
-/// Runs the measurements of a round on a new chain, in an order in which none affects the next.
+/// Takes one sample of each measurement.
 async fn round(kind: Kind, programs: &Programs, data: &Path, effort: Effort, report: &mut Report) {
+    on_one_chain(kind, programs, data, effort, report).await;
+    on_own_chains(kind, programs, data, effort, report).await;
+}
+
+/// Runs the measurements that share a new chain, in an order in which none affects the next.
+async fn on_one_chain(
+    kind: Kind,
+    programs: &Programs,
+    data: &Path,
+    effort: Effort,
+    report: &mut Report,
+) {
+    // The measured start must not wait for the program's file.
+    Server::start(kind, programs, data).await.stop().await;
     let server = Server::start(kind, programs, data).await;
     for (name, value) in [
         (
@@ -175,8 +189,14 @@ async fn round(kind: Kind, programs: &Programs, data: &Path, effort: Effort, rep
     server.stop().await;
 }
 
-/// Runs the measurements that are too long for each round, each on a new chain.
-async fn once(kind: Kind, programs: &Programs, data: &Path, effort: Effort, report: &mut Report) {
+/// Runs the measurements that each need a new chain.
+async fn on_own_chains(
+    kind: Kind,
+    programs: &Programs,
+    data: &Path,
+    effort: Effort,
+    report: &mut Report,
+) {
     let server = Server::start(kind, programs, data).await;
     length::measure(&server, effort.length, report).await;
     server.stop().await;
@@ -215,6 +235,11 @@ async fn main() {
             std::process::exit(2);
         }
     };
+    #[cfg(target_os = "linux")]
+    for programs in baseline.iter().chain([&programs]) {
+        disk::evict(&programs.anvil);
+        disk::evict(&programs.praline);
+    }
     let (mut report, mut of_baseline) = (Report::new(&kinds), Report::new(&kinds));
     let baseline_for = |kind: &Kind| baseline.as_ref().filter(|_| !kind.is_peer());
     for number in 1..=effort.rounds {
@@ -225,14 +250,6 @@ async fn main() {
                 eprintln!("  the baseline");
                 round(*kind, baseline, &data, effort, &mut of_baseline).await;
             }
-        }
-    }
-    for kind in &kinds {
-        eprintln!("long chain, large state, dumps, strain: {}", kind.title());
-        once(*kind, &programs, &data, effort, &mut report).await;
-        if let Some(baseline) = baseline_for(kind) {
-            eprintln!("  the baseline");
-            once(*kind, baseline, &data, effort, &mut of_baseline).await;
         }
     }
     println!("{}", report.markdown());
