@@ -51,6 +51,15 @@ struct Row {
     response: Result<Status, String>,
 }
 
+impl Row {
+    /// Returns whether the node may not know its role yet: a new voter is a learner until it hears from the leader.
+    fn is_joining(&self) -> bool {
+        let response = self.response.as_ref();
+        response
+            .is_ok_and(|status| status.role.as_deref() == Some(LEARNER) && status.leader.is_none())
+    }
+}
+
 pub(super) fn run(flags: &StatusFlags, printer: &Printer) -> Result<(), CliError> {
     let targets: Vec<(String, String)> = if flags.urls.is_empty() {
         let config = start::load(flags.config.path.as_deref(), &Settings::default())?;
@@ -82,7 +91,8 @@ pub(super) fn run(flags: &StatusFlags, printer: &Printer) -> Result<(), CliError
                 follow(&mut rows).await;
             }
             let verdict = check_agreement(&rows);
-            if verdict.is_ok() || wait.is_over(Progress::of(&rows), Instant::now()) {
+            let has_started = verdict.is_ok() && !rows.iter().any(Row::is_joining);
+            if has_started || wait.is_over(Progress::of(&rows), Instant::now()) {
                 break (rows, verdict);
             }
             tokio::time::sleep(START_PAUSE).await;

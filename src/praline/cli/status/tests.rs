@@ -22,3 +22,22 @@ fn a_cluster_is_waited_for_while_its_nodes_come() {
     assert!(wait.is_over(up(3), after(15)));
     assert!(StartWait::new(start).is_over(up(0), after(2)));
 }
+
+#[test]
+fn only_a_learner_without_a_leader_is_still_joining() {
+    let is_joining = |role: &str, leader: Option<&str>| {
+        let status = json!({
+            "node": "node2", "role": role, "leader": leader, "term": 1, "commitIndex": 0, "appliedIndex": 0,
+            "head": {"number": 0, "hash": alloy::primitives::B256::ZERO}, "members": [],
+        });
+        let row = Row {
+            name: String::new(),
+            url: String::new(),
+            response: Ok(serde_json::from_value(status).expect("a status")),
+        };
+        row.is_joining()
+    };
+    assert!(is_joining(LEARNER, None));
+    assert!(!is_joining(LEARNER, Some("node1")));
+    assert!(!is_joining("follower", None));
+}
