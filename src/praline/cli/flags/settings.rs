@@ -15,7 +15,10 @@
 use super::values::{self, Given};
 use crate::{cli::CliError, config::Settings};
 use clap::{Arg, ArgAction, ArgMatches, Command};
-use std::env;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    env,
+};
 
 type Row = (&'static str, &'static str, &'static str);
 
@@ -351,15 +354,16 @@ fn flags_of(command: &str) -> impl Iterator<Item = Flag> {
 /// Adds its flags to a command.
 pub(super) fn add(command: Command) -> Command {
     let flags: Vec<Flag> = flags_of(command.get_name()).collect();
+    let mut setters = BTreeMap::<&str, Vec<&str>>::new();
+    for flag in &flags {
+        for key in flag.sets() {
+            setters.entry(key).or_default().push(flag.name());
+        }
+    }
     let args = flags.iter().map(|flag| {
-        let excludes = |other: &&Flag| {
-            other.name() != flag.name()
-                && flag
-                    .sets()
-                    .any(|key| other.sets().any(|other_key| other_key == key))
-        };
-        let others = flags.iter().filter(excludes).map(Flag::name);
-        flag.arg().conflicts_with_all(others.collect::<Vec<_>>())
+        let mut others: BTreeSet<_> = flag.sets().flat_map(|key| &setters[key]).copied().collect();
+        others.remove(flag.name());
+        flag.arg().conflicts_with_all(others)
     });
     command.args(args)
 }
