@@ -10,14 +10,14 @@
 #   scripts/bench.sh --month [--days N] [--blocks N] [--no-anvil] [--short]
 #                                                         a team's chain for 30 days of 86,400 blocks; fails above its floors
 #
-# With PRALINE=PROGRAM, the last four measure that program and build nothing.
+# With PRALINE=PROGRAM, all but --fork measure that program instead of building one.
 #
 # Needs Rust, Node and npm; anvil and Hardhat come from npm, pinned by lock files. With strace it also measures a slow disk. No
 # other load should run on the machine meanwhile. All traffic stays on the loopback interface.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-# Builds the program for the benchmarks in JavaScript, unless PRALINE names one.
+# Builds the program as it is released, unless PRALINE names one.
 program() {
     if [[ -z "${PRALINE:-}" ]]; then
         cargo build --locked --profile dist --features js-tracer
@@ -64,4 +64,5 @@ if [[ "${1:-}" == --fork ]]; then
         --target "ganache=node $PWD/target/ganache/node_modules/ganache/dist/node/cli.js --server.port {port} --fork.url {url}" \
         --target "Hardhat=env -C $hardhat node node_modules/hardhat/internal/cli/bootstrap.js node --port {port} --fork {url}" "$@"
 fi
-exec cargo bench --locked --features js-tracer --bench versus_anvil -- "$@"
+[[ " $* " == *" --praline "* || -n "${PRALINE_TEST_PROGRAM:-}" ]] || program
+exec cargo run --locked --release --package versus-anvil -- "$@"

@@ -87,7 +87,7 @@ usage: versus_anvil [--quick] [--rounds N] [--targets A,B,…] [--data DIR] [--p
 targets: anvil, hardhat, ephemeral, single, three, processes; and plain, which is anvil without options";
 
 /// A project with Hardhat 2.
-const HARDHAT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/projects/hardhat2");
+const HARDHAT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/projects/hardhat2");
 
 /// Returns where `npm ci --prefix tests/clients` puts anvil.
 fn installed_anvil() -> PathBuf {
@@ -97,14 +97,17 @@ fn installed_anvil() -> PathBuf {
         other => other,
     };
     let package = format!("anvil-{}-{machine}/bin/anvil", std::env::consts::OS);
-    let modules = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/clients/node_modules");
+    let modules = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../../tests/clients/node_modules"
+    );
     Path::new(modules).join("@foundry-rs").join(package)
 }
 
 fn arguments() -> Result<Arguments, String> {
     let (mut anvil, mut rounds, mut kinds) = (installed_anvil(), None, None);
-    let named = std::env::var_os("PRALINE_TEST_PROGRAM");
-    let mut praline = named.map_or_else(|| env!("CARGO_BIN_EXE_praline").into(), PathBuf::from);
+    let named = std::env::var_os("PRALINE_TEST_PROGRAM").or_else(|| std::env::var_os("PRALINE"));
+    let mut praline = named.map(PathBuf::from);
     let mut data = std::env::temp_dir();
     let (mut effort, mut baseline) = (FULL, None);
     let mut words = std::env::args().skip(1);
@@ -112,7 +115,7 @@ fn arguments() -> Result<Arguments, String> {
         let mut value = || words.next().ok_or(format!("{word} needs a value\n{USAGE}"));
         match word.as_str() {
             "--anvil" => anvil = PathBuf::from(value()?),
-            "--praline" => praline = PathBuf::from(value()?),
+            "--praline" => praline = Some(PathBuf::from(value()?)),
             "--baseline" => baseline = Some(PathBuf::from(value()?)),
             "--data" => data = PathBuf::from(value()?),
             "--rounds" => rounds = Some(value()?.parse().map_err(|_| USAGE.to_owned())?),
@@ -125,7 +128,6 @@ fn arguments() -> Result<Arguments, String> {
                 kinds = Some(named.collect::<Result<Vec<_>, _>>()?);
             }
             "--quick" => effort = QUICK,
-            "--bench" => {}
             _ => return Err(format!("what is {word}?\n{USAGE}")),
         }
     }
@@ -138,7 +140,7 @@ fn arguments() -> Result<Arguments, String> {
     };
     let programs = Programs {
         anvil: absolute(anvil)?,
-        praline: absolute(praline)?,
+        praline: absolute(praline.ok_or(format!("name a program with --praline\n{USAGE}"))?)?,
         hardhat: absolute(PathBuf::from(HARDHAT))?,
     };
     let baseline = baseline.map(absolute).transpose()?.map(|praline| Programs {

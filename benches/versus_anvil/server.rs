@@ -16,7 +16,10 @@ use tokio::process::{Child, Command};
 pub(crate) const GAS_LIMIT: u64 = 1_000_000_000;
 
 /// The config of the cluster of processes, before its ports are replaced.
-const CONFIG: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/chain-config/cluster.toml");
+const CONFIG: &str = concat!(
+    env!("CARGO_MANIFEST_DIR"),
+    "/../../chain-config/cluster.toml"
+);
 /// The clock ticks in a second of `/proc/PID/stat`: the same on all Linux machines.
 const TICKS_PER_SECOND: f64 = 100.0;
 

@@ -6,10 +6,7 @@ use crate::{
 };
 use tokio::process::Command;
 
-const SCRIPT: &str = concat!(
-    env!("CARGO_MANIFEST_DIR"),
-    "/benches/versus_anvil/suite.mjs"
-);
+const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/suite.mjs");
 /// Each test deploys, calls, takes a snapshot and reverts; all tests make 500 such operations.
 const TESTS: usize = 125;
 
