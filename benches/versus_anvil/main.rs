@@ -30,7 +30,7 @@ mod suite;
 mod transfers;
 mod writes;
 
-use report::{Better, Report, milliseconds};
+use report::{Better, Report, milliseconds, percentile};
 use server::{Kind, Programs, Server};
 use std::path::{Path, PathBuf};
 
@@ -52,6 +52,9 @@ pub(crate) struct Effort {
 
 /// anvil 1.7.1 may stop mining for good beyond 2,048 transactions.
 pub(crate) const ANVIL_CONCURRENT_MAX: usize = 1920;
+
+/// The starts of a target in a round, whose median counts.
+const STARTS: usize = 7;
 
 const FULL: Effort = Effort {
     rounds: 3,
@@ -170,15 +173,21 @@ async fn on_one_chain(
     effort: Effort,
     report: &mut Report,
 ) {
-    // The measured start must not wait for the program's file.
-    Server::start(kind, programs, data).await.stop().await;
-    let server = Server::start(kind, programs, data).await;
+    // The first start waits for the program's file, and does not count.
+    let mut server = Server::start(kind, programs, data).await;
+    let (mut to_response, mut to_leader) = (Vec::new(), Vec::new());
+    for _ in 0..STARTS {
+        server.stop().await;
+        server = Server::start(kind, programs, data).await;
+        to_response.push(milliseconds(server.first_response));
+        to_leader.push(milliseconds(server.leader));
+    }
     for (name, value) in [
         (
             "start to first response, ms",
-            milliseconds(server.first_response),
+            percentile(&mut to_response, 50),
         ),
-        ("start to a leader, ms", milliseconds(server.leader)),
+        ("start to a leader, ms", percentile(&mut to_leader, 50)),
         ("memory at rest, MiB", server.resident_mib()),
     ] {
         report.add(kind, name, Better::Less, value);

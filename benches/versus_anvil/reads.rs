@@ -35,6 +35,10 @@ fn logger_code() -> String {
 /// Measures the reads that clients make most.
 pub(crate) async fn all(server: &Server, effort: Effort, report: &mut Report) {
     let hash = prepare(server).await;
+    // The write of the new blocks must not count as a cost of reads.
+    server.rest().await;
+    // Praline's searches are so short that a few would end within some steps of the processor time.
+    let searches = effort.reads / if server.kind.is_peer() { 150 } else { 10 };
     let topic = format!("{:#066x}", 1);
     let logs =
         json!([{"address": LOGGER, "topics": [topic], "fromBlock": "0x1", "toBlock": "latest"}]);
@@ -42,7 +46,7 @@ pub(crate) async fn all(server: &Server, effort: Effort, report: &mut Report) {
         ("eth_call", json!([{"to": READER}, "latest"]), effort.reads),
         ("eth_getBalance", json!([READER, "latest"]), effort.reads),
         ("eth_getTransactionReceipt", json!([hash]), effort.reads),
-        ("eth_getLogs", logs, effort.reads / 150),
+        ("eth_getLogs", logs, searches),
     ];
     for (method, params, count) in reads {
         let count = share(server, count);
