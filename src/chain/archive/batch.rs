@@ -2,6 +2,9 @@
 
 use super::store::{StoreError, Table};
 
+/// The number of a key's bytes that one round of the sort compares.
+const ROUND_BYTES: usize = 7;
+
 /// Changes that are written together. The last change of a key counts.
 #[derive(Debug, Default)]
 pub struct Batch {
@@ -45,6 +48,41 @@ impl TableChanges {
         let start = change.start + change.key_length as usize;
         let end = next.map_or(self.bytes.len(), |next| next.start);
         (!change.is_removal).then(|| &self.bytes[start..end])
+    }
+
+    /// Returns the index of each key's last change, in the order of the keys.
+    fn order(&self) -> Vec<usize> {
+        let all = 0..self.changes.len();
+        let keys = all.clone().map(|index| self.key(index));
+        if keys.is_sorted_by(|key, next| key < next) {
+            return all.collect();
+        }
+        let mut order = Vec::with_capacity(all.len());
+        let mut changes: Vec<_> = all.map(|index| (0, index)).collect();
+        self.sort(&mut changes, 0, &mut order);
+        order
+    }
+
+    /// Does that for changes whose keys share `depth` bytes. Each index gets its key's next bytes as a number, because
+    /// a comparison that follows the index waits for memory.
+    fn sort(&self, changes: &mut [(u64, usize)], depth: usize, order: &mut Vec<usize>) {
+        for (number, index) in &mut *changes {
+            let rest = &self.key(*index)[depth..];
+            let (mut bytes, length) = ([0; ROUND_BYTES + 1], rest.len().min(ROUND_BYTES));
+            bytes[..length].copy_from_slice(&rest[..length]);
+            // A key that ends here precedes one that continues with zeros.
+            bytes[ROUND_BYTES] = length as u8;
+            *number = u64::from_be_bytes(bytes);
+        }
+        changes.sort_unstable();
+        for tied in changes.chunk_by_mut(|change, next| change.0 == next.0) {
+            let (_, last) = tied[tied.len() - 1];
+            if tied.len() > 1 && self.key(last).len() >= depth + ROUND_BYTES {
+                self.sort(tied, depth + ROUND_BYTES, order);
+            } else {
+                order.push(last);
+            }
+        }
     }
 }
 
@@ -103,11 +141,7 @@ impl Batch {
     /// Returns the changes of one table in the order of the keys; `None` removes a key.
     pub fn changes(&self, table: Table) -> impl Iterator<Item = (&[u8], Option<&[u8]>)> {
         let table = &self.tables[table as usize];
-        // The sort is stable, so the last change of a key comes first. It takes one pass if the keys came in order.
-        let mut order: Vec<usize> = (0..table.changes.len()).rev().collect();
-        order.sort_by_key(|index| table.key(*index));
-        order.dedup_by_key(|index| table.key(*index));
-        let order = order.into_iter();
+        let order = table.order().into_iter();
         order.map(|index| (table.key(index), table.value(index)))
     }
 }
@@ -118,9 +152,18 @@ mod tests {
     use proptest::{collection::vec, option, prelude::*};
     use std::collections::BTreeMap;
 
+    /// Generates keys that repeat, and that end or differ on both sides of a round's end.
+    fn key() -> impl Strategy<Value = Vec<u8>> {
+        let shared = prop_oneof![Just(0), Just(ROUND_BYTES - 2), 0..3 * ROUND_BYTES];
+        (shared, vec(0_u8..3, 0..4)).prop_map(|(shared, rest)| [vec![0; shared], rest].concat())
+    }
+
     proptest! {
         #[test]
-        fn the_last_change_of_each_key_counts(changes in vec((vec(0_u8..3, 0..4), option::of(vec(any::<u8>(), 0..3))), 0..100)) {
+        fn the_last_change_of_each_key_counts(mut changes in vec((key(), option::of(vec(any::<u8>(), 0..3))), 0..100), in_order: bool) {
+            if in_order {
+                changes.sort_by(|change, next| change.0.cmp(&next.0));
+            }
             let (mut batch, mut model) = (Batch::default(), BTreeMap::new());
             for (key, value) in &changes {
                 match value {
