@@ -40,7 +40,7 @@ use alloy_evm::{
     },
 };
 use revm::context::{
-    Cfg as _, CfgEnv, TxEnv,
+    Cfg as _, TxEnv,
     result::{ExecutionResult, InvalidTransaction, Output},
 };
 use std::{borrow::Cow, sync::Arc};
@@ -203,12 +203,6 @@ pub(crate) fn execute_recording(
     let factory = EthEvmFactory::default();
     let mut evm = factory.create_evm_with_inspector(database, environment, inspector);
     ecrecover::impersonate(evm.precompiles_mut(), input.signatures);
-    let (most, spec) = (most_gas(evm.cfg_env(), input.header), evm.cfg_env().spec);
-    if let Some(limit) = input.limit
-        && most > limit.precompile_gas()
-    {
-        limit_precompiles(evm.precompiles_mut(), spec, limit, &stopped);
-    }
     let evm = BlockEvm::new(evm, StrictRules::new(input.validation, input.spec, &rules));
     let mut executor = EthBlockExecutor::new(evm, execution_context(input), rules, Receipts);
     executor
@@ -255,16 +249,6 @@ fn finish_list(input: &BlockInput<'_>, list: AccessListBuilder) -> Result<Bytes,
         )));
     }
     Ok(list.finish())
-}
-
-/// Returns the most gas that a transaction of the block can spend on execution.
-fn most_gas(config: &CfgEnv, header: &Header) -> u64 {
-    let cap = config.tx_gas_limit_cap();
-    if config.disable_block_gas_limit {
-        cap
-    } else {
-        cap.min(header.gas_limit)
-    }
 }
 
 /// The fields of a receipt that its consensus form lacks.
@@ -325,15 +309,20 @@ where
     let mut console_callers = Vec::new();
     let mut is_late = false;
     let mut logged = 0;
+    // Wrapping the precompiles copies their table, so it waits for a transaction with the gas to exceed their limit.
+    let mut for_precompiles = limit;
     while let Some(transaction) = source.next() {
         let has_less_time = is_late || !transactions.is_empty();
         if let Some(reason) = limit.and_then(|limit| used_up(limit, logged, has_less_time)) {
             source.refused(&transaction, Exclusion::Late(reason))?;
             continue;
         }
-        let cap = executor.evm().cfg_env().tx_gas_limit_cap();
-        let is_watched =
-            TimeLimitInspector::is_needed(limit, transaction.envelope.gas_limit().min(cap));
+        let (config, gas) = (executor.evm().cfg_env(), transaction.envelope.gas_limit());
+        let (spec, gas) = (config.spec, gas.min(config.tx_gas_limit_cap()));
+        if let Some(limit) = for_precompiles.take_if(|limit| gas > limit.precompile_gas()) {
+            limit_precompiles(executor.evm_mut().precompiles_mut(), spec, limit, stopped);
+        }
+        let is_watched = TimeLimitInspector::is_needed(limit, gas);
         executor.evm_mut().set_inspector_enabled(is_watched);
         let recovered = Recovered::new_unchecked(&transaction.envelope, transaction.sender);
         let mut run = TxEnv::from_recovered_tx(&transaction.envelope, transaction.sender);

@@ -7,6 +7,7 @@ use super::{
     ApplyError, Chain,
     accounts::impersonate,
     command::{Body, Cheat, Entry, Outcome},
+    evm::time_limit::TimeLimit,
     pool::Pool,
     spec::Hardfork,
     state::StateRead,
@@ -343,4 +344,36 @@ fn a_deposit_that_cannot_be_read_leaves_the_block_to_others() {
     let (_, _, built) = block(&chain, &[bad.clone(), good.clone()]);
     assert_eq!(built.block.transactions, [good]);
     assert_eq!(built.evicted, [*bad.hash()]);
+}
+
+#[test]
+fn a_precompile_is_limited_at_any_place_of_a_block() {
+    const BLAKE2F: Address = Address::with_last_byte(9);
+    let gas_limit = Cheat::SetBlockGasLimit { gas_limit: 1 << 40 };
+    let chain = cheat(&Chain::genesis(spec(Hardfork::Cancun)).0, gas_limit).chain;
+    // The tips put the call with little gas first. Each round costs one unit of gas.
+    let calls = [(3, 1_u32), (2, 31_000_000), (1, 32_000_000)];
+    let (mut pool, mut hashes) = (chain.pool().clone(), Vec::new());
+    for (account, (tip, rounds)) in chain.spec().accounts.iter().zip(calls) {
+        let call = TypedTransaction::Eip1559(TxEip1559 {
+            chain_id: 31337,
+            gas_limit: u64::from(rounds) + 100_000,
+            max_fee_per_gas: 100_000_000_000,
+            max_priority_fee_per_gas: tip,
+            to: TxKind::Call(BLAKE2F),
+            input: [&rounds.to_be_bytes()[..], &[0; 209]].concat().into(),
+            ..TxEip1559::default()
+        });
+        let call = Arc::new(account.sign_transaction(call).unwrap());
+        hashes.push(*call.hash());
+        pool.insert(call, 0).unwrap();
+    }
+    let limit = TimeLimit::new(&|| false).lasting(0);
+    let built = chain.build_block_within(&pool, chain.next_timestamp(NOW_MS), Some(limit));
+    let built = built.unwrap();
+    let mined = built.block.transactions.iter().map(|call| *call.hash());
+    assert_eq!(mined.collect::<Vec<_>>(), hashes[..1]);
+    let (refused, reasons): (Vec<_>, Vec<_>) = built.exceeding.into_iter().unzip();
+    assert_eq!(refused, hashes[1..]);
+    assert!(reasons.iter().all(|reason| reason.contains("30000000 fit")));
 }
