@@ -23,7 +23,7 @@ use crate::{
     cheats::time::offset,
     fork::facts::FactKey,
     history::{History, blocks},
-    state::{AccountInfo, StateError, StateOverlay},
+    state::{AccountInfo, State, StateError, StateOverlay},
 };
 use alloy::{
     consensus::Header,
@@ -138,11 +138,11 @@ impl Chain {
         // Changes before a block belong to the block's own version, so that the block can be executed again on the
         // version before.
         let mut pending: Option<StateOverlay> = None;
-        for step in &part.steps {
+        for (at, step) in part.steps.iter().enumerate() {
             match step {
                 LoadStep::Accounts(accounts) => {
-                    let overlay =
-                        pending.get_or_insert_with(|| StateOverlay::new(self.state.clone()));
+                    let overlay = pending
+                        .get_or_insert_with(|| overlay_for(self.state.clone(), &part.steps[at..]));
                     for account in accounts {
                         let (address, nonce) = apply_change(overlay, account)?;
                         self.pool.remove_stale(address, nonce);
@@ -285,6 +285,18 @@ impl Chain {
             changes.diffs.push((self.version, diff));
         }
     }
+}
+
+/// Returns an overlay with room for the changes of accounts with which these steps begin.
+fn overlay_for(state: State, steps: &[LoadStep]) -> StateOverlay {
+    let changes = steps.iter().map_while(|step| match step {
+        LoadStep::Accounts(changes) => Some(changes),
+        _ => None,
+    });
+    let slots = changes.flatten().map(|change| change.target().2.len());
+    let mut overlay = StateOverlay::new(state);
+    overlay.reserve(slots.clone().count(), slots.sum());
+    overlay
 }
 
 /// Applies a change of one account, and returns its address and its nonce.

@@ -175,6 +175,7 @@ struct DumpedBlock {
 
 #[derive(Clone, Debug, Deserialize)]
 struct MinedTransaction {
+    #[serde(deserialize_with = "info")]
     info: TransactionInfo,
     #[serde(deserialize_with = "receipt")]
     receipt: ReceiptEnvelope,
@@ -231,8 +232,14 @@ impl Dump {
 
     /// Reads a dump from a stream of JSON text.
     pub fn read(mut json: impl io::Read) -> Result<Self, DumpError> {
+        Self::read_from(&mut json)
+    }
+
+    /// Not generic, so that the parser is compiled here. The program's crate is optimized for size.
+    #[inline(never)]
+    fn read_from(json: &mut dyn io::Read) -> Result<Self, DumpError> {
         let mut start = Vec::new();
-        let read = json.by_ref().take(START_BYTES).read_to_end(&mut start);
+        let read = json.take(START_BYTES).read_to_end(&mut start);
         read.map_err(serde_json::Error::io)?;
         refuse_wrapping(&start)?;
         let whole = io::BufReader::new(start.as_slice().chain(json));
@@ -309,6 +316,15 @@ fn refuse_wrapping(start: &[u8]) -> Result<(), DumpError> {
         _ => return Ok(()),
     };
     Err(DumpError::Malformed(problem.to_owned()))
+}
+
+/// Parses the details of a transaction, whose gas by kind belongs to its trace.
+fn info<'de, D: Deserializer<'de>>(deserializer: D) -> Result<TransactionInfo, D::Error> {
+    let mut info = TransactionInfo::deserialize(deserializer)?;
+    if let Some(trace) = &mut info.traces {
+        trace.gas_by_kind = info.gas_by_kind;
+    }
+    Ok(info)
 }
 
 /// The memory of a receipt as a tree of JSON values, bytes. One with 80,000 logs takes a third of it.

@@ -191,13 +191,8 @@ impl Dump {
         for (number, (hash, block)) in self.blocks_for(chain) {
             let mut encoder = Encoder::default();
             for (index, _) in (0..).zip(&block.transactions) {
-                let trace = mined.get(&(hash, index)).and_then(|mined| {
-                    Some(Trace {
-                        gas_by_kind: mined.info.gas_by_kind,
-                        ..mined.info.traces.clone()?
-                    })
-                });
-                encoder.push(trace.as_ref());
+                let mined = mined.get(&(hash, index));
+                encoder.push(mined.and_then(|mined| mined.info.traces.as_ref()));
             }
             if encoder.is_empty() {
                 continue;

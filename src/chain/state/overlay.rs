@@ -96,6 +96,12 @@ impl StateOverlay {
         }
     }
 
+    /// Makes room for this many more accounts and slots. Growing by steps would copy the tables each time.
+    pub(crate) fn reserve(&mut self, accounts: usize, slots: usize) {
+        self.accounts.reserve(accounts);
+        self.slots.reserve(slots);
+    }
+
     /// Sets how unknown facts are read from now on.
     pub(crate) fn read_unknown(&mut self, unknown: Unknown) {
         self.unknown = unknown;
