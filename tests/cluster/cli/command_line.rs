@@ -471,6 +471,17 @@ async fn an_unlocked_send_is_of_a_type_that_the_fork_has() {
 #[cfg(target_os = "linux")]
 #[tokio::test]
 async fn a_closed_terminal_ends_it_as_ctrl_c_does() {
+    let mut shell = std::process::Command::new("sh");
+    if shell
+        .args(["-c", "kill -HUP $$"])
+        .status()
+        .unwrap()
+        .success()
+    {
+        return crate::harness::skip(
+            "the tests ignore SIGHUP, as under `nohup`, and the program inherits that",
+        );
+    }
     let dir = tempfile::tempdir().unwrap();
     let port = free_ports(1).to_string();
     let temporary = dir.path().to_str().unwrap();
