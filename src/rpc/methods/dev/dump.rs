@@ -206,17 +206,20 @@ fn decompressed(bytes: &[u8], limit: Limit) -> Result<Vec<u8>, RpcError> {
             ),
         )
     };
+    let damaged = |error: io::Error| {
+        RpcError::invalid_argument(0, format!("the dump cannot be decompressed: {error}"))
+    };
+    let mut limited = decoder.by_ref().take(most + 1);
     // RFC 1952 stores the uncompressed size in the last four bytes. The limit is enforced even if they are wrong.
     let length = bytes.last_chunk::<4>().copied().unwrap_or_default();
     let length = u64::from(u32::from_le_bytes(length));
     if length > most {
+        // A truncated dump ends with arbitrary bytes.
+        io::copy(&mut limited, &mut io::sink()).map_err(damaged)?;
         return Err(too_large());
     }
     let mut json = Vec::with_capacity(usize::try_from(length).unwrap_or_default());
-    let mut limited = decoder.by_ref().take(most + 1);
-    limited.read_to_end(&mut json).map_err(|error| {
-        RpcError::invalid_argument(0, format!("the dump cannot be decompressed: {error}"))
-    })?;
+    limited.read_to_end(&mut json).map_err(damaged)?;
     if json.len() as u64 > most {
         return Err(too_large());
     }
@@ -248,6 +251,32 @@ mod tests {
         };
         assert!(dump(500_000).is_ok());
         assert!(dump(900_000).is_err_and(|error| error.message().contains("--load-state")));
+    }
+
+    #[test]
+    fn a_truncated_dump_is_not_called_too_large() -> io::Result<()> {
+        let json = format!("{:?}", Vec::from_iter(0..500));
+        let mut encoder = GzEncoder::new(Vec::new(), COMPRESSION);
+        io::copy(&mut json.as_bytes(), &mut encoder)?;
+        let whole = encoder.finish()?;
+        let refusal = |bytes: &[u8], dump_bytes| {
+            let limits = crate::protocol::limits::Limits {
+                dump_bytes,
+                ..crate::protocol::limits::Limits::default()
+            };
+            let most = limits.dump_bytes(crate::protocol::limits::Group::Local);
+            let error = decompressed(bytes, most).err();
+            error.map(|error| error.message().to_owned())
+        };
+        assert_eq!(refusal(&whole, json.len()), None);
+        let too_large = refusal(&whole, json.len() - 1).unwrap_or_default();
+        assert!(too_large.contains("dump_bytes_max"), "{too_large}");
+        // The header has ten bytes.
+        for end in 10..whole.len() {
+            let cut = refusal(&whole[..end], json.len()).unwrap_or_default();
+            assert!(cut.contains("cannot be decompressed"), "{end}: {cut}");
+        }
+        Ok(())
     }
 
     #[test]
