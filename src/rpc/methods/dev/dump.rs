@@ -255,7 +255,7 @@ mod tests {
 
     #[test]
     fn a_truncated_dump_is_not_called_too_large() -> io::Result<()> {
-        let json = format!("{:?}", Vec::from_iter(0..500));
+        let json = format!("{:?}", (0..500).collect::<Vec<_>>());
         let mut encoder = GzEncoder::new(Vec::new(), COMPRESSION);
         io::copy(&mut json.as_bytes(), &mut encoder)?;
         let whole = encoder.finish()?;
