@@ -137,7 +137,7 @@ impl Hold {
 
 /// A read-only store over a snapshot.
 #[derive(Debug)]
-struct ReadOnly(Arc<dyn StoreSnapshot>);
+pub(super) struct ReadOnly(pub(super) Arc<dyn StoreSnapshot>);
 
 pub(super) fn refusal() -> StoreError {
     StoreError::Backend("a branch lives in memory, and is never stored".to_owned())

@@ -2,12 +2,13 @@
 
 use super::{
     Archive,
+    branch::ReadOnly,
     encoding::{
         Changed, account_history_key, corrupt, decode_account, decode_value, slot_history_key,
         version_of,
     },
     layer::first_after,
-    store::{Order, StoreError, Table},
+    store::{Order, Store, StoreError, Table},
 };
 use crate::state::{AccountInfo, OWN_STORAGE, State, StateDiff, StateError, StateRead};
 use alloy::primitives::{
@@ -214,21 +215,23 @@ impl Archive {
             inner.stored_until(until)
         };
         // Read the store after the layers: data that is flushed meanwhile is then found twice, never missed.
-        let stored = self.stored_changes(after, stored_until)?;
+        // One snapshot serves all reads, because a sweep moves values from their keys into their lists.
+        let store = &ReadOnly(self.store.snapshot()?);
+        let stored = stored_changes(store, after, stored_until)?;
         for (address, version) in stored.accounts {
             if accounts
                 .get(&address)
                 .is_none_or(|(known, _)| version < *known)
             {
                 let key = account_history_key(address, version);
-                let bytes = self.stored_history(Table::AccountHistory, &key)?;
+                let bytes = stored_history(store, Table::AccountHistory, &key)?;
                 let before = decode_account(Table::AccountHistory, &bytes)?;
                 accounts.insert(address, (version, before));
             }
         }
         for (key, (version, before)) in stored.slots {
             if slots.get(&key).is_none_or(|(known, _)| version < *known) {
-                let before = before.map_or_else(|| self.stored_slot_before(key, version), Ok)?;
+                let before = before.map_or_else(|| stored_slot(store, key, version), Ok)?;
                 slots.insert(key, (version, before));
             }
         }
@@ -243,45 +246,6 @@ impl Archive {
                 .collect(),
             ..StateDiff::default()
         })
-    }
-
-    fn stored_slot_before(&self, key: (Address, U256), version: u64) -> Result<U256, StoreError> {
-        let key = slot_history_key(key.0, key.1, version);
-        let bytes = self.stored_history(Table::SlotHistory, &key)?;
-        decode_value(Table::SlotHistory, &bytes)
-    }
-
-    fn stored_history(&self, table: Table, key: &[u8]) -> Result<Vec<u8>, StoreError> {
-        let epoch = self.epoch.load(Ordering::Acquire);
-        match self.store.get(table, key)? {
-            Some(bytes) => Ok(bytes),
-            // The value was deleted by a revert, or the store is corrupt.
-            None if self.epoch.load(Ordering::Acquire) != epoch => Err(StoreError::Stale),
-            None => Err(corrupt(
-                table,
-                "a value is missing that the changes of its version list",
-            )),
-        }
-    }
-
-    /// Returns the stored keys that changed after version `after`, up to version `until`.
-    fn stored_changes(&self, after: u64, until: u64) -> Result<FirstChanges, StoreError> {
-        let (first, last) = (after.to_be_bytes(), until.max(after).to_be_bytes());
-        let range = (Bound::Excluded(&first[..]), Bound::Included(&last[..]));
-        let mut changes = FirstChanges::default();
-        self.store.each(Table::Changes, range, |key, value| {
-            let version = version_of(Table::Changes, key)?;
-            let changed = Changed::decode(value)?;
-            for address in changed.accounts {
-                changes.accounts.entry(address).or_insert(version);
-            }
-            for (index, key) in changed.slots.into_iter().enumerate() {
-                let before = changed.values.get(index).copied();
-                changes.slots.entry(key).or_insert((version, before));
-            }
-            Ok(())
-        })?;
-        Ok(changes)
     }
 
     /// Returns the first stored entry with a history key from `first` to `last`.
@@ -403,6 +367,38 @@ impl Archive {
             None => Ok(in_memory.map(|(_, before)| before)),
         }
     }
+}
+
+/// Returns the stored keys that changed after version `after`, up to version `until`.
+fn stored_changes(store: &dyn Store, after: u64, until: u64) -> Result<FirstChanges, StoreError> {
+    let (first, last) = (after.to_be_bytes(), until.max(after).to_be_bytes());
+    let range = (Bound::Excluded(&first[..]), Bound::Included(&last[..]));
+    let mut changes = FirstChanges::default();
+    store.each(Table::Changes, range, |key, value| {
+        let version = version_of(Table::Changes, key)?;
+        let changed = Changed::decode(value)?;
+        for address in changed.accounts {
+            changes.accounts.entry(address).or_insert(version);
+        }
+        for (index, key) in changed.slots.into_iter().enumerate() {
+            let before = changed.values.get(index).copied();
+            changes.slots.entry(key).or_insert((version, before));
+        }
+        Ok(())
+    })?;
+    Ok(changes)
+}
+
+/// Returns the value of a slot before a version that has changed it.
+fn stored_slot(store: &dyn Store, key: (Address, U256), version: u64) -> Result<U256, StoreError> {
+    let key = slot_history_key(key.0, key.1, version);
+    let bytes = stored_history(store, Table::SlotHistory, &key)?;
+    decode_value(Table::SlotHistory, &bytes)
+}
+
+fn stored_history(store: &dyn Store, table: Table, key: &[u8]) -> Result<Vec<u8>, StoreError> {
+    let missing = "a value is missing that the changes of its version list";
+    (store.get(table, key)?).ok_or_else(|| corrupt(table, missing))
 }
 
 fn keep_first<K: Eq + std::hash::Hash, T>(

@@ -1,5 +1,6 @@
 #![allow(clippy::unwrap_used)]
 
+mod interleaved;
 mod model;
 
 use super::*;
