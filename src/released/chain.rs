@@ -1,25 +1,31 @@
-// The public paths and shapes of `praline_chain` at 7da27606. Written by generate.py.
+// The public paths and shapes of `praline_chain` at e1c40187. Written by generate.py.
 
 const _: () = {
-    use praline_chain::{AdvancedChain, Applied, ApplyError, BuiltBlock, Chain, ChainPoint, CheckpointError,
-        CheckpointSummary, DevAccountsOnFork, Difference, Divergence, Fork, ForkBase, ForkChoices, ForkConfig,
-        ForkConfigs, ForkPoint, ForkRecord, Head, LaterCheats, LiveAnswers, LiveError, LiveNetwork, Payload,
-        PayloadAttributes, Positions, REORG_DEPTH_MAX, Rejection, RewindError, RulesSource, SNAPSHOTS_MAX, hardfork_at,
-        node_limits, without_plain_keys};
+    use praline_chain::{AdvancedChain, Applied, ApplyError, BlockRules, BuiltBlock, Chain, ChainPoint, CheckpointError,
+        CheckpointSummary, DROP_SNAPSHOTS, DevAccountsOnFork, Difference, Divergence, Footprint, Fork, ForkBase,
+        ForkChoices, ForkConfig, ForkConfigs, ForkPoint, ForkRecord, Head, LaterCheats, LiveAnswers, LiveError,
+        LiveNetwork, Payload, PayloadAttributes, Positions, REORG_DEPTH_MAX, Rejection, RewindError, RulesSource,
+        SNAPSHOTS_MAX, genesis_parts, hardfork_at, node_limits, without_plain_keys};
     fields!(Applied: { chain, changes, answers, admitted, skipped });
     variants!(ApplyError: Divergence(_), Store(_), State(_), Refused(_), Import(_), Execution { number, source });
+    fields!(BlockRules: { shares_seconds, keeps_zero_base_fee, imports_shared_seconds, .. });
     fields!(BuiltBlock: { block, state, diff, evicted, too_slow, exceeding, missing_facts, timestamp_named, imported,
         console_callers });
     items!(BuiltBlock: proposal);
-    items!(Chain: apply apply_with apply_built take_over advance set_log_position skip append_block nonce build_payload
-        next_rules build_block build_block_within build_block_if_ready build_block_of next_header next_base_fee
-        suggested_tip next_blob_base_fee check_cheat check_room_for restore empty_blocks_room pending queued
-        newly_executable safe_number finalized_number fork_configs lacks_replay replay_block fork fork_record
-        configured_spec collecting ancestor_hash first_facts missing_of check_facts import_new_block import_block
-        accounts has_account can_send may_send signing_key open_key for_pool check_load rollback_target rolled_back
-        earlier startup is_new is_claimed_by check_start funding real_time next_timestamp mining_timestamp
-        timestamp_after check_room past_end check_timestamp resolve_cheat tokens genesis spec genesis_hash head
-        recent_hash state pool settings sessions kv_entry kv_len kv_bytes last_entry version position);
+    items!(Chain: accounts has_account can_send may_send signing_key open_key compiled_codes network_of_code
+        build_payload wanted_block_rules stays_free next_rules build_block build_block_within build_block_if_ready
+        build_block_of next_header next_base_fee default_gas_price suggested_tip next_blob_base_fee giving_up chaos_urls
+        due_chaos blocks_until_chaos without_chaos rewound earlier empty_blocks_room safe_number finalized_number
+        first_kept_block due_pruning reverts_to_pruned check_kept clear_next_block rollback_target rolled_back real_time
+        shares_seconds clock_lead next_timestamp mining_timestamp timestamp_after check_room past_end check_timestamp
+        resolve_cheat check_cheat check_room_for check_extension apply_envelope check_load state_at_start_of
+        lacks_replay replay_block fork fork_record configured_spec collecting ancestor_hash usable_gas_limit first_facts
+        missing_of check_facts import_new_block import_block for_pool mocked_addresses pending queued newly_executable
+        empty_blocks_for_pool blocks_to_next_transaction check_automine_fees lowered_fee_for obstacle_of instance_id
+        unshared_instance random_accounts apply apply_with apply_built take_over advance set_log_position share_state
+        skip append_block nonce restore footprint startup is_new is_claimed_by check_start funding tokens fork_configs
+        genesis spec genesis_hash head recent_hash state pool settings sessions kv_entry kv_len kv_bytes last_entry
+        version position);
     fields!(ChainPoint: { index, position });
     variants!(CheckpointError: Malformed(_), Format(_), OtherChain { stored, configured }, Store(_));
     fields!(CheckpointSummary: { genesis, head, version, fork_number });
@@ -28,11 +34,12 @@ const _: () = {
     fields!(Difference: { index, here, there });
     fields!(Divergence: { number, entry, transaction, field, got, want, report });
     items!(Divergence: from_positions);
+    items!(Footprint: growth_since);
     fields!(Fork: { base, .. });
-    items!(Fork: point dev_accounts);
+    items!(Fork: default_dev_balance point dev_accounts);
     fields!(ForkBase: { header, hash, chain_id, hardfork, gas_limit, facts, shown, keeps_delegations, replay, network
         });
-    items!(ForkBase: family warnings needs_network point is_encodable of_live add_first_facts);
+    items!(ForkBase: block_json family warnings needs_network point is_encodable of_live add_first_facts);
     fields!(ForkChoices: { chain_id, network_id, hardfork, family, gas_limit, base_fee, keeps_delegations, unapplied });
     items!(ForkChoices: unmet_by);
     fields!(ForkConfig: { activation_time, blobs, chain_id, fork_id, precompiles, system_contracts });
@@ -64,22 +71,49 @@ const _: () = {
         MAX_ACCOUNTS, impersonate, mnemonic_from_entropy, mnemonic_from_ganache_seed, mnemonic_from_seed};
     variants!(AccountError: Mnemonic(_, _), Entropy(_), TooMany(_), Key, TypedData(_), Signing(_));
     fields!(DevAccount: { address, key });
-    items!(DevAccount: from_key from_mnemonic from_any_phrase sign_transaction sign_message sign_typed_data);
+    items!(DevAccount: from_key from_mnemonic from_any_phrase sign_transaction sign_message sign_typed_data sign_hash);
+};
+const _: () = { use praline_chain::accounts::keyring::{ADDED_MAX, FOREVER, Keyring, passphrase_hash}; };
+const _: () = {
+    use praline_chain::appendix::{Appendix};
+    fields!(Appendix: { separate_snapshots, block_rules, random_accounts, instance, .. });
+    items!(Appendix: is_needed_by);
 };
 const _: () = {
-    use praline_chain::archive::{Archive, ArchiveSnapshot, Batch, Checkpoint, Entries, Entry, KeyRange, MAX_FLUSH_DELAY,
-        MAX_PENDING_BYTES, MemoryStore, Order, Removal, RemovedBlocks, RevertPoint, StateChanges, Store, StoreError,
-        StoreSnapshot, Table, Visit};
-    items!(Archive: block_by_number last_version block_by_hash log_index transaction blob_carrier branch branch_bytes
-        state_at rewind changed_between load new append pending_block pending_bytes flush_if_due flush snapshot);
-    items!(ArchiveSnapshot: canonical_chunks chunks checkpoint);
+    use praline_chain::appendix::identity::{Identity, Instance, RandomAccounts};
+    variants!(Identity: Accounts(_), Instance(_); _);
+    fields!(Instance: { id, last_reset, is_shared });
+    items!(Instance: carry);
+    fields!(RandomAccounts: { mnemonic, accounts });
+};
+const _: () = {
+    use praline_chain::archive::{Archive, ArchiveSnapshot, BRANCH_KEPT_BLOCKS, Batch, Checkpoint, CodeWatcher,
+        ContractsChange, Entries, Entry, Horizon, KeyRange, MAX_FLUSH_DELAY, MAX_PENDING_BYTES, MemoryStore, Order,
+        Pruned, REMEMBERED_BYTES_MAX, RememberedSize, Removal, RemovedBlocks, Retention, RevertPoint, StateChanges,
+        Store, StoreError, StoreSnapshot, Table, Visit};
+    items!(Archive: block_by_number last_version block_by_hash log_index transaction blob_carrier branch pinned
+        is_branch branch_bytes recent_state state_at rewind changed_between horizon load watch_codes remembered_size
+        remembered_hash remembered_contract remembered_source check_contracts change_contracts sweep swept_snapshot
+        add_traces new append pending_block pending_bytes flush_if_due flush snapshot);
+    items!(ArchiveSnapshot: backup_chunks canonical_chunks chunks peer_chunks checkpoint whole_checkpoint);
     items!(Batch: put delete remove_above removals changes);
     impl<Base: Checkpoint> Checkpoint for Stub<Base> {
         fn encode(&self) -> Vec<u8> { loop {} }
     }
+    provided!(Checkpoint: encode_without_parts write_parts retention);
+    variants!(ContractsChange: Remember { sources, contracts }, Forget; _);
+    items!(Horizon: first_block first_state_block hides check_blocks check_state);
     variants!(Order: Ascending, Descending);
+    fields!(Pruned: { first_block, .. });
+    fields!(RememberedSize: { generation, contracts, bytes, .. });
     fields!(Removal: { table, above, dependents });
     items!(Removal: STEP DEPENDENTS_MAX);
+    impl<Base: Retention> Retention for Stub<Base> {
+        fn horizon(&self) -> praline_chain::archive::Horizon { loop {} }
+        fn snapshots_below(&self, _: u64) -> Vec<praline_chain::archive::RevertPoint> { loop {} }
+        fn recent_hash(&self, _: u64) -> alloy::primitives::B256 { loop {} }
+        fn forked_at(&self) -> Option<u64> { loop {} }
+    }
     fields!(RevertPoint: { block_number, version });
     fields!(StateChanges: { version, revert, diffs, blocks, log_index, aliases, facts, console_callers });
     impl<Base: Store> Store for Stub<Base> {
@@ -95,22 +129,21 @@ const _: () = {
             praline_chain::archive::StoreError>>) -> Result<(), praline_chain::archive::StoreError> { loop {} }
     }
     variants!(StoreError: Backend(_), Corrupt { table, problem }, Stale, DamagedSnapshot(_), Snapshot(_));
+    items!(StoreError: pruned);
     impl<Base: StoreSnapshot> StoreSnapshot for Stub<Base> {
         fn entries(&self) -> Result<praline_chain::archive::Entries, praline_chain::archive::StoreError> { loop {} }
-        fn scan(&self, _: praline_chain::archive::Table, _: praline_chain::archive::KeyRange<'_>, _:
-            praline_chain::archive::Order, _: praline_chain::archive::Visit<'_>) -> Result<(),
-            praline_chain::archive::StoreError> { loop {} }
     }
-    provided!(StoreSnapshot: entries_of get);
+    provided!(StoreSnapshot: entries_of get scan);
     variants!(Table: Blocks, BlockNumbers, Transactions, Blooms, Accounts, Slots, Codes, AccountHistory, SlotHistory,
         Changes, Meta, Blobs, LogIndexes, Facts);
     items!(Table: COUNT ALL PRIMARY name);
 };
 const _: () = {
-    use praline_chain::audit::{AuditError, audit_block, audit_reads, audit_states, same_block};
+    use praline_chain::archive::audit::{AuditError, audit_block, audit_reads, audit_states, same_block};
     variants!(AuditError: Field { number, field, found, must_be, source_of }, Missing(_), Code { number, address, source
         }, Read { number, source }, Store(_));
 };
+const _: () = { use praline_chain::audit::{AuditError, audit_block, audit_reads, audit_states, same_block}; };
 const _: () = {
     use praline_chain::block::{Ancestor, BLOCK_RLP_BYTES_MAX, BlockCodecError, BlockRecord, DecodeError, EmptyRange,
         ImportedBlock, ProposedBlock, RawBlock, ReceiptRecord, RecentAncestors};
@@ -126,16 +159,28 @@ const _: () = {
     fields!(ImportedBlock: { header, transactions, ommers, withdrawals });
     items!(ImportedBlock: to_rlp);
     fields!(ProposedBlock: { header, transactions, withdrawals, evicted, timestamp_named });
-    items!(RawBlock: decode gas_used recover);
+    items!(RawBlock: decode header gas_used highest_transaction_gas recover);
     fields!(ReceiptRecord: { receipt, gas_used, contract_address, first_log_index, l2 });
 };
 const _: () = {
     use praline_chain::cancel::{CancelFlag, NEVER_CANCELLED};
-    items!(CancelFlag: new within limits cancel is_cancelled);
+    items!(CancelFlag: new cancel is_cancelled within limits);
 };
 const _: () = {
-    use praline_chain::command::{Answer, Body, Cheat, CodecError, Entry, EntryInfo, ForkBase, ForkPoint, LiveNetwork,
-        Outcome, Permission, ReorgTransaction, SHORT_GAS, SettingsChange, StartStep, Write};
+    use praline_chain::chaos::{ChaosStep, Draw, Due, Refusal, Reorg, Reorgs, UrlId, identity};
+    variants!(ChaosStep: Plan { url, reorgs, orders_one }, Send { url, write, blocks }, End(_), Delay(_), Release {
+        count, refused }, Mined, Reorg { reorg, blocks }, NoReorg { url, reason }; _);
+    items!(Draw: new below hits);
+    variants!(Due: Reorg(_), Release, Mining; _);
+    fields!(Refusal: { url, hash, reason });
+    fields!(Reorg: { url, depth, earlier });
+    items!(Reorgs: new);
+    fields!(UrlId: { node, number });
+};
+const _: () = {
+    use praline_chain::command::{Answer, Body, Cheat, CodecError, Command, Entry, EntryInfo, Envelope, Extension,
+        ForkBase, ForkPoint, LiveNetwork, Outcome, Permission, ReorgTransaction, Requirement, SHORT_GAS, SettingsChange,
+        StartStep, Write};
     fields!(Answer: { request, outcome, complete });
     variants!(Body: Blocks(_), Import(_), Admit(_), Cheat(_), KvPut { key, value }, Reorg { depth, blocks }, Load(_),
         Fork(_), Facts(_), Replay, Rewind { depth, blocks }, Start(_), Token(_), EmptyBlocks { count, interval_seconds
@@ -155,13 +200,21 @@ const _: () = {
         FurtherSnapshot);
     items!(Cheat: needs_history);
     variants!(CodecError: Format(_), Malformed(_));
+    variants!(Command: Write(_), Extension(_));
+    items!(Command: as_write requirement downgrade);
     fields!(Entry: { base, proposed_at_ms, answers, body, applied });
     items!(Entry: encode decode);
     fields!(EntryInfo: { index, term, hash, created_at_ms });
+    fields!(Envelope: { entry, extension });
+    items!(Envelope: encode decode contracts_in is_long);
+    variants!(Extension: AccountCheats(_), SeparateSnapshots, DropSnapshots { first, last }, SetBlockRules(_), Prune {
+        first_block, first_state_block }, Identity(_), Traces(_), Reorg(_), Chaos(_), Contracts(_), Mocks(_); _);
     variants!(Outcome: Done, Transaction(_), Mined { first, last }, Imported { count, refused }, Snapshot(_), Flag(_),
         Seconds(_), Removed(_), KvPut { index });
     variants!(Permission: Impersonation, Passphrase(_));
     variants!(ReorgTransaction: Signed(_), Unsigned(_));
+    items!(ReorgTransaction: has_blobs);
+    items!(Requirement: protocol rejection);
     fields!(SettingsChange: { digest, cheats, funded });
     variants!(StartStep: Begin { member, replaces, resets }, Finish, Abandon, Imported { file }, Configure(_));
     variants!(Write: Transaction(_), Unsigned(_), Mine { count, interval_seconds, timestamp }, Import(_), Cheat(_),
@@ -180,16 +233,20 @@ const _: () = {
 };
 const _: () = {
     use praline_chain::disk::{ChainStore, FILE_NAME, OpenError, StorageBackend};
-    items!(ChainStore: open open_read_only);
+    items!(ChainStore: compact open open_read_only);
     variants!(OpenError: InUse { path }, Foreign { path }, Format { path, found, known }, Damaged { path, problem }, Io
         { path, error });
 };
 const _: () = {
-    use praline_chain::dump::{Dump, DumpError, FACTS_FORMAT, FORMAT, FactsFile, Options, write, write_with};
-    items!(Dump: blocks accounts head steps steps_for parse fork first_header fork_flags needs_own_fork);
+    use praline_chain::dump::{Dump, DumpError, FACTS_FORMAT, FORMAT, FactsFile, Options, write, write_traced,
+        write_with};
+    items!(Dump: blocks accounts head steps steps_for height_without_blocks traces_for warnings parse fork is_standalone
+        first_header fork_flags first_kept_block needs_own_fork);
     variants!(DumpError: Json(_), Malformed(_), Store(_), Write(_), Changed);
     fields!(Options: { historical_states, fork_flags });
 };
+const _: () = { use praline_chain::dump::load::{AccountChange, LoadPart, LoadStep, PART_BYTES, STEP_BYTES_MAX, parts};
+    };
 const _: () = {
     use praline_chain::evm::bundle::{BundleResult, BundleTransactionResult, CallBundle, call_bundle, call_many};
     fields!(BundleResult: { results, hash });
@@ -235,16 +292,19 @@ const _: () = {
 };
 const _: () = {
     use praline_chain::evm::time_limit::{TimeLimit};
-    items!(TimeLimit<'_>: new within);
+    items!(TimeLimit<'_>: new within lasting);
 };
 const _: () = {
     use praline_chain::evm::trace::{CallTracerOptions, Erc7562Options, FlatCallTracerOptions, PrestateTracerOptions,
-        Stopwatch, StructLogForm, StructLogOptions, TraceError, TraceLimits, TraceMemory, TracedBlock, TracedCall,
-        TracerOptions, trace_block, trace_call, trace_transaction};
+        RecordedBlock, Stopwatch, StructLogForm, StructLogOptions, TraceError, TraceLimits, TraceMemory, TracedBlock,
+        TracedCall, TracerOptions, trace_block, trace_call, trace_transaction};
     fields!(CallTracerOptions: { only_top_call, with_log, with_positions });
     fields!(Erc7562Options: { with_log, ignored });
     fields!(FlatCallTracerOptions: { convert_parity_errors, include_precompiles });
     fields!(PrestateTracerOptions: { diff_mode, disable_code, disable_storage, include_empty });
+    items!(RecordedBlock<'_>: read is_complete serves_tracer serves_types trace_transaction trace_block
+        transaction_traces block_traces replay_transaction replay_block internal_operations frames error
+        transactions_with creations);
     impl<Base: Stopwatch> Stopwatch for Stub<Base> {
         fn restart(&self) { loop {} }
         fn is_over(&self) -> bool { loop {} }
@@ -262,11 +322,17 @@ const _: () = {
     variants!(TracerOptions: StructLogs(_), Call(_), FlatCall(_), Prestate(_), FourByte, Erc7562(_), KeccakPreimages,
         StateGas, Noop, Mux(_), JavaScript { code, config });
 };
-const _: () = { use praline_chain::evm::trace::console::{transaction_lines}; };
+const _: () = { use praline_chain::evm::trace::console::{line_of_call, transaction_lines}; };
+const _: () = {
+    use praline_chain::evm::trace::costs::{Costs, Step, of_transaction};
+    fields!(Costs: { frames, gas_used, intrinsic, floor, .. });
+    items!(Costs: steps);
+    fields!(Step: { position, opcode, growth, gas, .. });
+};
 const _: () = {
     use praline_chain::evm::trace::failed_run::{End, Frame, Position, of_call, of_transaction};
     variants!(End: Success, Revert, Halt(_));
-    fields!(Frame: { address, code, input, value, end, output, position, last_call, without_code, .. });
+    fields!(Frame: { address, code, input, value, end, output, position, last_call, without_code, is_mocked, .. });
     items!(Frame: path);
     fields!(Position: { jumps, pc });
 };
@@ -281,6 +347,12 @@ const _: () = { use praline_chain::evm::trace::otterscan::{creations, creator, e
 const _: () = { use praline_chain::evm::trace::parity::{TraceTypes, block_traces, calls, replay_block,
     replay_transaction, transaction_traces}; };
 const _: () = {
+    use praline_chain::evm::trace::paths::{Frame, Jump, Position, of_call, of_transaction, of_transactions};
+    fields!(Frame: { parent, address, code, input, is_delegated, has_succeeded, revert_data, gas, jumps, last_pc, .. });
+    items!(Frame: stretches);
+    fields!(Jump: { from, to, gas });
+};
+const _: () = {
     use praline_chain::evm::trace::position::{StorageRange, account_after, storage_before};
     fields!(StorageRange: { slots, next });
 };
@@ -294,7 +366,18 @@ const _: () = {
     fields!(Outcome: { ending, gas_used });
 };
 const _: () = {
-    use praline_chain::evm::trace::tree::{TreeStyle, call_with_tree, transaction_tree};
+    use praline_chain::evm::trace::tree::{CallWithTree, NamedCall, TreeNames, TreeStyle, call_with_named_tree,
+        call_with_tree, named_transaction_tree, precompile_name, transaction_tree};
+    items!(NamedCall: new);
+    impl<Base: TreeNames> TreeNames for Stub<Base> {
+        fn contract(&self, _: alloy::primitives::Address) -> Option<String> { loop {} }
+        fn creation(&self, _: &[u8]) -> Option<String> { loop {} }
+        fn call(&self, _: alloy::primitives::Address, _: &[u8], _: Option<&[u8]>) ->
+            Option<praline_chain::evm::trace::tree::NamedCall> { loop {} }
+        fn error(&self, _: alloy::primitives::Address, _: &alloy::primitives::Bytes) -> Option<String> { loop {} }
+        fn event(&self, _: alloy::primitives::Address, _: &alloy::primitives::LogData) -> Option<(String, Vec<(String,
+            String)>)> { loop {} }
+    }
     fields!(TreeStyle: { colored, storage });
 };
 const _: () = {
@@ -323,6 +406,7 @@ const _: () = {
         fn state(&self, _: &praline_chain::state::State, _: u64, _: u64) -> Result<praline_chain::state::State,
             praline_chain::archive::StoreError> { loop {} }
     }
+    provided!(History: horizon block_hash snapshot_block snapshot_state keeps_snapshot);
 };
 const _: () = {
     use praline_chain::import::{BLOCK_RLP_BYTES_MAX, BadBlock, DecodeError, ImportedBlock, RawBlock};
@@ -335,21 +419,24 @@ const _: () = {
 };
 const _: () = {
     use praline_chain::l2::{ArbitrumRules, DEPOSIT_TYPE, Deposit, Family, FamilyName, L1Fee, L1Prices, L2Receipt,
-        OpRules, OpUpgrade, UnknownFamily, encode_receipt, receipts_root, transactions_root};
+        L2Rules, OpRules, OpUpgrade, UnknownFamily, encode_receipt, receipts_root, transactions_root};
     fields!(ArbitrumRules: { version, number, l1_number, next_l1_number });
     variants!(Family: Ethereum, Optimism(_), Arbitrum(_));
     items!(Family: is_ethereum has_deposits next_base_fee l1_block first_facts predeploy);
     variants!(FamilyName: Ethereum, Optimism, Arbitrum);
     fields!(L1Fee: { prices, gas, fee });
+    items!(L1Fee: da_footprint);
     fields!(L1Prices: { upgrade, base_fee, base_fee_scalar, blob_base_fee, blob_base_fee_scalar, overhead,
         operator_scalar, operator_constant });
     variants!(L2Receipt: Optimism(_), Arbitrum(_));
+    items!(L2Rules: next_base_fee has_da_footprint);
     fields!(OpRules: { upgrade, denominator, elasticity, min_base_fee });
     variants!(OpUpgrade: Bedrock, Ecotone, Fjord, Isthmus, Jovian);
     fields!(UnknownFamily: (_));
 };
 const _: () = {
     use praline_chain::limits::{DEFAULT, Exceeded, Limit, NodeLimits};
+    items!(Exceeded: advising);
     fields!(Limit: { value, key, parts });
     items!(Limit: NONE new check reached);
     fields!(NodeLimits: { fork_facts, simulated_blocks, access_list_runs, call_memory_bytes, transaction_memory_bytes,
@@ -358,20 +445,35 @@ const _: () = {
 };
 const _: () = { use praline_chain::load::{AccountChange, LoadPart, LoadStep, PART_BYTES, STEP_BYTES_MAX, parts}; };
 const _: () = {
+    use praline_chain::mocks::{MOCKS_MAX, MOCK_BYTES_MAX, Mock, MockChange, holder_behind, is_holder, unmocked_code};
+    fields!(Mock: { prefix, output, reverts });
+    variants!(MockChange: Set(_, _), Clear(_); _);
+};
+const _: () = {
     use praline_chain::pending::{PendingBlock};
     items!(PendingBlock: block state);
 };
 const _: () = {
-    use praline_chain::pool::{MAX_BYTES, MAX_TRANSACTIONS, MAX_TRANSACTIONS_PER_SENDER, Pool, PoolDecodeError,
+    use praline_chain::pool::{Delayed, MAX_BYTES, MAX_TRANSACTIONS, MAX_TRANSACTIONS_PER_SENDER, Pool, PoolDecodeError,
         ReadyTransactions};
-    items!(Pool: encode decode with_price_bump check_room insert get by_nonce remove remove_sender remove_stale follow
-        clear len pending_len bytes is_empty iter of_sender with_nonces next_nonce);
+    fields!(Delayed: { transaction, url, due });
+    items!(Pool: encode decode delayed free_nonce check_delay take_delayed with_price_bump check_room insert get
+        by_nonce remove remove_sender remove_stale follow clear len pending_len bytes is_empty iter of_sender
+        with_nonces next_nonce);
     items!(ReadyTransactions: is_empty skip_sender);
 };
 const _: () = {
     use praline_chain::pool::validate::{Rules, against_account, against_fees, against_nonce, against_waiting, funds,
         sender_has_code, stateless};
     fields!(Rules<'_>: { spec, forks, chain_id, block_gas_limit, min_gas_price });
+};
+const _: () = {
+    use praline_chain::pruning::{HistoryOptions, KeepHistory, Window, WindowError};
+    fields!(HistoryOptions: { keep, of_anvil, is_new_chain, .. });
+    items!(HistoryOptions: kept ignores_anvil);
+    fields!(KeepHistory: { blocks, states, .. });
+    items!(KeepHistory: new);
+    variants!(Window: Blocks(_), Seconds(_); _);
 };
 const _: () = { use praline_chain::rejection::{BadBlock, Rejection}; };
 const _: () = {
@@ -387,13 +489,16 @@ const _: () = {
     items!(Settings: is_impersonated clock);
 };
 const _: () = {
-    use praline_chain::spec::{BlobSchedule, CALL_GAS_MIN, ChainSpec, DevOptions, EvmLimits, ForkOrderError, ForkRules,
-        ForkSchedule, GasCaps, GenesisAccount, GenesisFile, GenesisFileError, GenesisSpec, Hardfork, Instamine,
-        MiningMode, Order, PRICE_BUMP_PERCENT, UnknownHardfork};
+    use praline_chain::spec::{AnvilGenesis, BlobSchedule, CALL_GAS_MIN, ChainSpec, DevOptions, EvmLimits,
+        ForkOrderError, ForkRules, ForkSchedule, GasCaps, GenesisAccount, GenesisFile, GenesisFileError, GenesisJson,
+        GenesisSource, GenesisSpec, Hardfork, Instamine, LocalOptions, Measures, MiningMode, Order, PRICE_BUMP_PERCENT,
+        UnknownHardfork};
+    fields!(AnvilGenesis: { chain_id, number, timestamp, base_fee, coinbase, excess_blob_gas, alloc, keys, .. });
     fields!(BlobSchedule: { target, max, base_fee_update_fraction });
     fields!(ChainSpec: { chain_id, network_id, forks, genesis, accounts, mining, order, min_gas_price, auto_impersonate,
         limits, dev });
-    items!(ChainSpec: gas_caps gas_in_block call_gas whole_block_gas dev rules genesis_rules);
+    items!(ChainSpec: gas_caps gas_in_block call_gas whole_block_gas local local_mut dev set_added_accounts rules
+        genesis_rules);
     fields!(DevOptions: { default_gas_price, default_transaction_gas, suggested_tip, price_bump_percent,
         pool_balance_checks, timestamp_increment, clock_from_genesis, extra_data, create2_deployer, initcode_size,
         memory_bytes, unlocked, slots_in_an_epoch });
@@ -402,13 +507,15 @@ const _: () = {
     items!(ForkRules: is_active has_state_gas gas_caps);
     fields!(ForkSchedule: { terminal_total_difficulty, dao_fork_block, merge_netsplit_block, deposit_contract, family,
         .. });
-    items!(ForkSchedule: at_genesis activate without_draft set_blobs activation blocks by_time check is_merged_after
-        rules);
+    items!(ForkSchedule: at_genesis activate use_exact_consolidation_code without_draft l2 set_family set_blobs
+        activation blocks by_time check is_merged_after rules);
     fields!(GasCaps: { transaction, execution });
     fields!(GenesisAccount: { balance, nonce, code, storage });
     fields!(GenesisFile: { chain_id, forks, genesis });
     items!(GenesisFile: parse);
     variants!(GenesisFileError: Json(_), Missing(_), Order(_), BlobFork(_), TooLarge(_), Amsterdam, Consensus(_));
+    items!(GenesisJson: parse to_anvil to_geth to_geth_with_exact_keys names_op_stack names_hardfork);
+    fields!(GenesisSource: { name, has_hardforks, warnings, earlier, .. });
     fields!(GenesisSpec: { number, timestamp, gas_limit, base_fee, coinbase, extra_data, difficulty, nonce, mix_hash,
         parent_hash, excess_blob_gas, blob_gas_used, alloc, system_contracts, slot_number });
     items!(GenesisSpec: gas_limit_at difficulty_at);
@@ -417,6 +524,8 @@ const _: () = {
         Bpo3, Bpo4, Bpo5, AmsterdamDraft, Amsterdam);
     items!(Hardfork: ALL name LATEST is_by_time);
     variants!(Instamine: Eager, Strict);
+    fields!(LocalOptions: { shares_seconds, genesis_source, history, measures, .. });
+    fields!(Measures: { coverage, include, gas_report, .. });
     fields!(MiningMode: { automine, interval_ms, instamine });
     variants!(Order: Fees, Fifo);
     fields!(UnknownHardfork: (_));
@@ -435,8 +544,8 @@ const _: () = {
     fields!(AccountInfo: { nonce, balance, code_hash });
     fields!(AccountProof: { account, storage_root, proof, storage });
     variants!(MissingValue: Code(_), Fact(_));
-    items!(State: lacked lacks covers has_unread_slots known_facts witness root proof storage_root accounts storage_of
-        storage_from codes has_code undo);
+    items!(State: lacked lacks covers has_unread_slots known_facts witness root is_shared_with proof storage_root
+        accounts storage_of storage_from codes has_code undo);
     items!(StateBuilder: add_code finish);
     fields!(StateDiff: { accounts, storage, codes });
     variants!(StateError: Missing(_), Store(_), Unknown(_));
@@ -455,7 +564,7 @@ const _: () = {
     use praline_chain::testing::{NOW_MS, TestNode, assert_same, block, cheat, entry, legacy_transaction,
         recomputed_root, spec, transaction};
     fields!(TestNode: { chain, archive, .. });
-    items!(TestNode: new apply cheat mine restarted crashed copied view balance_at);
+    items!(TestNode: new apply extend cheat mine restarted crashed copied view balance_at);
 };
 const _: () = {
     use praline_chain::tokens::{PREFIX, Role, TOKENS_MAX, Token, TokenChange, Tokens, check_name, hide, secret};
@@ -467,7 +576,8 @@ const _: () = {
     items!(Tokens: iter is_empty contains find check);
 };
 const _: () = {
-    use praline_chain::transaction::{BlobError, Envelope, SignedTransaction, TransactionError, completed_sidecar};
+    use praline_chain::transaction::{BlobError, Envelope, SignedTransaction, TransactionError, completed_sidecar,
+        pending_kzg_setup};
     variants!(BlobError: Missing, Count { what, have, want }, Hash { index, computed, have }, Proof(_));
     fields!(SignedTransaction: { envelope, sender, sidecar });
     items!(SignedTransaction: of_deposit decode_deposit is_deposit deposit type_byte verify_blobs sidecar_hashes
@@ -482,9 +592,9 @@ const _: () = {
 const _: () = {
     use praline_chain::view::{BlockAndState, View, ViewError};
     fields!(BlockAndState: { block, state, pending });
-    items!(View: new cancelled_by cancel_flag chain archive number_of block block_and_state block_and_base
-        block_and_whole_state transaction state_before whole_state_after rooted_state whole_state_before
-        modified_accounts next_rules build_pending);
+    items!(View: new cancelled_by cancel_flag chain archive first_block first_state_block number_of block
+        block_and_state block_and_base block_and_whole_state transaction state_before whole_state_after rooted_state
+        whole_state_before modified_accounts total_difficulty next_rules next_transaction_base build_pending);
     variants!(ViewError: HeaderNotFound, NotCanonical, Cancelled, Store(_), State(_), Execution(_));
 };
 const _: () = {

@@ -1,15 +1,15 @@
-// The public paths and shapes of `praline_consensus` at 7da27606. Written by generate.py.
+// The public paths and shapes of `praline_consensus` at e1c40187. Written by generate.py.
 
 const _: () = {
     use praline_consensus::{Answer, Application, ApplicationError, AppliedState, BACKUP_SUPERSEDED, CheckpointWork,
         ClusterId, ClusterRecord, Consensus, ConsensusConfig, ConsensusError, ConsensusParts, ConsensusStatus, Entry,
-        EntryContent, EntryWindow, INITIAL_MEMBERS_MAX, LeaderId, LeaderView, LeaderWatch, LogId, MAX_APPEND_BYTES,
-        MAX_ENTRY_BYTES, MemberChange, MemberProgress, Membership, MembershipError, MembershipWatch, MemoryLog,
-        MemoryRecord, MemorySpool, MessageKind, NoMarker, PeerCalls, PeerError, PeerService, PriorState, Progress,
-        ProposalFuture, ProposeError, RecoveryMarker, SnapshotData, SnapshotSource, SnapshotSpool, SpoolWriter,
-        StateMachine, StoredMembership, TimedCalls, Transport, TypeConfig, Vote, Waiting, Workers, from_start,
-        half_open, has_gap_after_state, init_log_at, is_initial_member, is_member_name, is_mixed, is_same_cluster,
-        is_superseded, member_in, payload_of, recreate_restored_log, restored_record};
+        EntryContent, EntryWindow, INITIAL_MEMBERS_MAX, KnownProtocols, LeaderId, LeaderView, LeaderWatch, LogId,
+        MAX_APPEND_BYTES, MAX_ENTRY_BYTES, MemberChange, MemberProgress, Membership, MembershipError, MembershipWatch,
+        MemoryLog, MemoryRecord, MemorySpool, MessageKind, NoMarker, PeerCalls, PeerError, PeerService, PriorState,
+        Progress, ProposalFuture, ProposeError, RecoveryMarker, SnapshotData, SnapshotSource, SnapshotSpool,
+        SpoolWriter, StateMachine, StoredMembership, TimedCalls, Transport, TypeConfig, Vote, Waiting, Workers,
+        from_start, half_open, has_gap_after_state, init_log_at, is_initial_member, is_member_name, is_mixed,
+        is_same_cluster, is_superseded, member_in, payload_of, recreate_restored_log, restored_record};
     impl<Base: Application> Application for Stub<Base> {
         fn applied_state(&self) -> praline_consensus::AppliedState { loop {} }
         fn apply(&mut self, _: praline_types::LogPosition, _: std::sync::Arc<Vec<u8>>, _:
@@ -29,10 +29,11 @@ const _: () = {
         fn draw(&self) -> praline_consensus::ClusterId { loop {} }
         fn of_config(&self) -> praline_consensus::ClusterId { loop {} }
     }
+    provided!(ClusterRecord: protocols store_protocols);
     items!(Consensus<praline_net::Tokio>: propose read_index read_index_by_lease wait_applied applied_index id
-        cluster_id status waiting lost_votes older_members members_before leader longest_silence watch_leader
-        quorum_is_fresh trigger_checkpoint fatal stopped stop_because shutdown membership voters_by_config
-        watch_membership change_members add_numbered transfer_leadership transfer_leadership_to);
+        cluster_id status waiting lost_votes older_members members_before until_all_are_upgraded leader longest_silence
+        watch_leader quorum_is_fresh trigger_checkpoint fatal stopped stop_because shutdown transfer_leadership
+        transfer_leadership_to membership voters_by_config watch_membership change_members add_numbered);
     fields!(ConsensusConfig: { cluster_name, heartbeat_ms, election_timeout_min_ms, election_timeout_max_ms,
         checkpoint_every_entries, checkpoint_every_bytes, keep_entries, max_in_flight, shared_clock, bootstrap_majority
         });
@@ -41,6 +42,7 @@ const _: () = {
     fields!(ConsensusStatus: { id, view, votes, committed_index, applied_index, last_log_index, checkpoint_index,
         purged_index, quorum_ack_age, members, stopped });
     items!(EntryWindow: new first last push set_durable read truncate_from purge_through);
+    fields!(KnownProtocols: { earlier, members, .. });
     fields!(LeaderView: { role, leader, term });
     items!(LeaderView: leads);
     items!(LeaderWatch<praline_net::Tokio>: current changed leader);
@@ -106,7 +108,7 @@ const _: () = { use praline_consensus::channels::{SyncMpsc, SyncMutex, SyncOnesh
 const _: () = {
     use praline_consensus::disk::{AnyLog, DiskLog, Folder, LogError, LogFile, LogReader, Sizes};
     variants!(AnyLog<praline_net::Tokio>: Disk(_), Memory(_));
-    items!(DiskLog<praline_net::Tokio>: open open_on close write_on_own_thread failure);
+    items!(DiskLog<praline_net::Tokio>: open purge_and_close open_on close write_on_own_thread failure);
     impl<Base: Folder> Folder for Stub<Base> {
         fn path(&self) -> &std::path::Path { loop {} }
         fn list(&self) -> std::io::Result<Vec<String>> { loop {} }

@@ -1,22 +1,29 @@
-// The public paths and shapes of `praline` at 7da27606. Written by generate.py.
+// The public paths and shapes of `praline` at e1c40187. Written by generate.py.
 
 const _: () = {
     use praline::{Branch, Builder, Cluster, DevAccount, Error, Node, jsonrpsee};
     items!(Branch: name http_url ws_url client branch reset);
-    items!(Builder: nodes port spawn);
+    items!(Builder: nodes port coverage gas_report spawn);
     items!(Cluster: branch builder nodes node leader kill restart partition heal stop);
     variants!(Error: Config(_), Node(_), Call(_), NoSuchNode { index, count }, NoLeader, Refused(_); _);
     items!(Node: branch name http_url ws_url accounts client rpc_module is_running);
 };
 const _: () = {
-    use praline::api::{ClusterApiClient, Head, Identity, Member, NewMember, Note, Report, Status};
+    use praline::api::{ClusterApiClient, CoverageApiClient, CoverageOptions, Disk, FunctionGas, GasReportOptions, Head,
+        Identity, Member, MockApiClient, NewMember, Note, Report, Sources, Status};
+    items!(CoverageOptions: reset include);
+    fields!(Disk: { used_bytes, free_bytes, is_low, .. });
+    fields!(FunctionGas: { contract, function, calls, min, median, max, .. });
+    items!(GasReportOptions: reset);
     fields!(Head: { number, hash });
     fields!(Identity: { cluster_id, founders, genesis_timestamp, first_rules, .. });
     fields!(Member: { id, name, public_key, role, reachable, peer_address, rpc_address, .. });
     fields!(NewMember: { name, public_key, peer, rpc });
     fields!(Note: { value, index, term, .. });
     fields!(Report: { applied, unreachable, .. });
-    fields!(Status: { node, role, leader, term, commit_index, applied_index, head, members, reason, .. });
+    variants!(Sources: Dependencies, Tests, Scripts; _);
+    fields!(Status: { node, role, leader, term, commit_index, applied_index, head, members, reason, disk, first_block,
+        branches, snapshots, .. });
 };
 const _: () = {
     use praline::browser::{BrowserError, BuiltError, RunBrowser, run_browser};
@@ -106,9 +113,9 @@ const _: () = { use praline::chain::view::{BlockAndState, View, ViewError}; };
 const _: () = { use praline::chain::work::{Work}; };
 const _: () = { use praline::chain::work::{done}; };
 const _: () = {
-    use praline::chaos::{ChaosApiClient, ChaosUrl, Dialect, Fault, Finality, JournalEntry, Losses, Order, PastHead,
-        Profile, RemovedLog};
-    fields!(ChaosUrl: { name, url, seed, calls, injected, .. });
+    use praline::chaos::{ChaosApiClient, ChaosUrl, Dialect, Fault, Finality, JournalEntry, Losses, OptionsWithTtl,
+        Order, PastHead, Profile, RemovedLog};
+    fields!(ChaosUrl: { name, url, seed, calls, injected, ttl, .. });
     fields!(Finality: { slots_in_an_epoch, halted, safe, finalized, .. });
     fields!(JournalEntry: { index, fault, detail, method, params, repetition, .. });
     fields!(Losses: { missing, doubled, removed, .. });

@@ -1,16 +1,16 @@
-// The public paths and shapes of `praline_replica` at 7da27606. Written by generate.py.
+// The public paths and shapes of `praline_replica` at e1c40187. Written by generate.py.
 
 const _: () = {
-    use praline_replica::{Applier, CertificateError, EventSink, MINE_COUNT_MAX, MembersChange, Prepared, RaftLog, Reads,
-        Replica, ReplicaConfig, Sign, StartError, follow_members, prepare};
+    use praline_replica::{Applier, CertificateError, EventHook, EventSink, MINE_COUNT_MAX, MembersChange, Prepared,
+        RaftLog, Reads, Replica, ReplicaConfig, Siblings, Sign, StartError, follow_members, prepare};
     items!(Applier: chain);
     variants!(CertificateError: NoKey, TooFew { number, signed, quorum, limit_ms }, NoIndex(_), Store(_));
     fields!(MembersChange: { members, connected });
     items!(Prepared: applier applied_state stored_index chain start);
     items!(RaftLog<praline_net::Tokio>: new);
     variants!(Reads: Linearizable, Local);
-    items!(Replica: serve_peer has_pending_writes set_key set_key_and_upstream set_upstream set_after_reset set_outage
-        set_filling);
+    items!(Replica: serve_peer has_pending_writes set_key set_key_and_upstream set_upstream set_after_reset
+        set_keep_history join set_outage set_filling);
     fields!(ReplicaConfig: { id, members, timeout_ms, reads, limits });
     items!(ReplicaConfig: located);
     variants!(StartError: Checkpoint(_), Store(_), Malformed(_));
@@ -31,7 +31,8 @@ const _: () = {
             Result<praline_types::MemberId, praline_consensus::MembershipError>> { loop {} }
         fn now_ms(&self) -> u64 { loop {} }
     }
-    provided!(Backend: cluster_id certificate fetch_facts fork call_upstream set_upstream_url upstream branch_point);
+    provided!(Backend: write_extension cluster_id certificate fetch_facts fork call_upstream set_upstream_url
+        add_chaos_url upstream branch_point after_each_event observe ask_observer);
     variants!(ChainEvent: Block(_), Removed(_), Transaction(_), Entry(_), Console(_), Diverged(_), Replaced);
     fields!(ClusterStatus: { node, name, role, votes, leader, term, commit_index, applied_index, blocked, members });
     variants!(ReadError: Unavailable(_));
@@ -63,17 +64,18 @@ const _: () = {
 };
 const _: () = {
     use praline_replica::backup::{BackupError, BackupHasher, BackupReader, FILE_BEGINNING, Manifest, backup,
-        public_rules, stored_chain};
+        backup_of_cluster, public_rules, stored_chain};
     variants!(BackupError: Empty, NotABackup, Truncated, Changed { found, written }, Malformed(_), Chain(_), Store(_),
         Start(_), Io(_));
     items!(BackupHasher: update finish);
     fields!(Manifest: { log_index, log_term, genesis_hash, head_number, head_hash, blocks, rules });
 };
 const _: () = {
-    use praline_replica::branch::{BranchError, BranchMemory, BranchPoint};
+    use praline_replica::branch::{BranchError, BranchHandle, BranchMemory, BranchPoint, Watcher};
     variants!(BranchError: Unsupported, Read(_), Write(_), Store(_));
+    items!(BranchHandle: bytes watch);
     items!(BranchMemory: new used);
-    items!(BranchPoint: chain view start earlier);
+    items!(BranchPoint: chain view start start_named earlier);
 };
 const _: () = {
     use praline_replica::certificate::{Certificate, CertificateFault, CertifiedMember, MemberSignature, Statement};
@@ -84,6 +86,13 @@ const _: () = {
     fields!(MemberSignature: { public_key, signature });
     fields!(Statement: { cluster_id, index, block_number, block_hash, state_root });
     items!(Statement: to_bytes is_signed);
+};
+const _: () = {
+    use praline_replica::chaos::{ChaosUrl};
+    impl<Base: ChaosUrl> ChaosUrl for Stub<Base> {
+        fn is_alive(&self) -> bool { loop {} }
+        fn applied(&self, _: &praline_chain::chaos::ChaosStep) { loop {} }
+    }
 };
 const _: () = {
     use praline_replica::environment::{Environment};
@@ -118,8 +127,8 @@ const _: () = {
     fields!(Imported: { added, existing });
 };
 const _: () = {
-    use praline_replica::load::{LoadError, add_facts, check, is_taken, load, load_dump, load_first, prepare,
-        prepare_for};
+    use praline_replica::load::{LoadError, add_facts, check, complete_fork, is_taken, load, load_dump, load_first,
+        prepare, prepare_for};
     variants!(LoadError: Dump(_), Rejected(_), Write(_));
 };
 const _: () = {
@@ -145,6 +154,14 @@ const _: () = {
     provided!(ReplicatedLog: check_room waiting cluster_id stop change_members older_members members_before);
 };
 const _: () = {
+    use praline_replica::observer::{Mined, Observer};
+    fields!(Mined: { block, indexes, state, view, .. });
+    impl<Base: Observer> Observer for Stub<Base> {
+        fn mined(&self, _: praline_replica::observer::Mined) { loop {} }
+        fn respond(self: std::sync::Arc<Self>, _: String) -> futures::future::BoxFuture<'static, String> { loop {} }
+    }
+};
+const _: () = {
     use praline_replica::testing::{Fault, TestCluster, TestEnvironment};
     variants!(Fault: Lose(_), CommitAndMove(_), CommitAndForget(_), Stall, Overtake, Depose, CommitAndIsolate, Panic);
     fields!(TestCluster: { events, .. });
@@ -153,7 +170,7 @@ const _: () = {
     items!(TestEnvironment: new);
 };
 const _: () = {
-    use praline_replica::upstream::{ForkTarget, Portion, Upstream, UpstreamError};
+    use praline_replica::upstream::{ForkTarget, Portion, Upstream, UpstreamError, with_first_facts};
     fields!(ForkTarget: { url, block, transaction, network, chain_id, hardfork, gas_limit, keeps_delegations, only_new
         });
     items!(ForkTarget: choices);
@@ -172,7 +189,7 @@ const _: () = {
         fn call(&self, _: praline_chain::ForkPoint, _: String, _: String) -> futures::future::BoxFuture<'_,
             Result<String, praline_replica::upstream::UpstreamError>> { loop {} }
     }
-    provided!(Upstream: uses sends_keys_anywhere retry_backoff undo_base);
+    provided!(Upstream: uses sends_keys_anywhere has_sourcify ask_sourcify retry_backoff undo_base);
     variants!(UpstreamError: NoUrl, Failed(_), Refused { code, message }, RefusedWithData { code, message, data });
     items!(UpstreamError: refusal with_data);
 };

@@ -1,15 +1,16 @@
-// The public paths and shapes of `praline_rpc` at 7da27606. Written by generate.py.
+// The public paths and shapes of `praline_rpc` at e1c40187. Written by generate.py.
 
 const _: () = {
-    use praline_rpc::{Allowed, Anonymous, CallGas, ClusterIdentity, ContractNames, EmbeddedRpc, ErrorProfile, Failures,
-        Host, Like, Limits, Listen, Notifications, OnRequest, PageFile, Persona, Print, RequestLog, Restart,
-        RestartMember, RpcConfig, RpcServer, ServerConfig, Traces, Trees, UNAUTHORIZED, failure_reason, method_names,
-        page_files, parse_host, serve};
+    use praline_rpc::{Allowed, Anonymous, CallGas, ClusterIdentity, ContractNames, DiskUsage, EmbeddedRpc, ErrorProfile,
+        Failures, Host, Like, Limits, Listen, Narration, Narrator, Notifications, OnRequest, PageFile, Persona, Print,
+        Reports, RequestLog, Restart, RestartMember, RpcConfig, RpcServer, ServerConfig, Traces, TransactionReport,
+        Trees, UNAUTHORIZED, failure_reason, method_names, page_files, parse_host, serve, serve_measuring};
     variants!(Allowed: Any, Only(_));
     variants!(Anonymous: None, Read, Send, Cheat);
     fields!(CallGas: { least, is_fixed, takes_any_block });
     fields!(ClusterIdentity: { cluster_id, founders, genesis_timestamp });
-    items!(ContractNames: read is_empty contract function);
+    fields!(DiskUsage: { used_bytes, free_bytes, is_low, .. });
+    items!(DiskUsage: new);
     items!(EmbeddedRpc: new connection answer notifications);
     variants!(ErrorProfile: Geth, Ganache, Anvil, Hardhat);
     variants!(Failures: InReceipts, AsGanache, AsHardhat);
@@ -35,20 +36,31 @@ const _: () = {
         added_accounts, signatures, tokens, kv_entries, kv_entry_bytes, kv_bytes, call_gas, ping });
     items!(Limits: of_node);
     variants!(Listen: Address(_), Bound(_));
+    items!(Narration: event);
+    impl<Base: Narrator> Narrator for Stub<Base> {
+        fn of_branch(&self, _: &str) -> std::sync::Arc<dyn praline_rpc::Narrator> { loop {} }
+        fn wants_details(&self) -> bool { loop {} }
+        fn console(&self, _: &str) { loop {} }
+        fn trace(&self, _: &str) { loop {} }
+        fn block(&self, _: &praline_chain::block::BlockRecord, _: &[praline_rpc::TransactionReport]) { loop {} }
+        fn removed(&self, _: &[std::sync::Arc<praline_chain::block::BlockRecord>]) { loop {} }
+        fn explained(&self, _: &str, _: &str, _: &str, _: &str) { loop {} }
+    }
     items!(Notifications: next);
     items!(PageFile: name text);
     fields!(Persona: { name, programs, version, defaults, has_random_accounts, .. });
     fields!(Print: (_));
+    items!(Reports: lcov gas);
     impl<Base: RequestLog> RequestLog for Stub<Base> {
         fn called(&self, _: &str) { loop {} }
     }
-    provided!(RequestLog: wants_bodies answered failed);
+    provided!(RequestLog: wants_bodies answered failed narrator);
     fields!(Restart: (_));
     fields!(RpcConfig: { listen, more_listeners, origins, hosts, endpoint, websockets, page, numbered_branches,
         artifacts, restart, ipc, like, errors, failures, limits, cheats, remote_admin, anonymous, collectors, identity,
         faults, console, traces, stack_traces });
     items!(RpcConfig: new);
-    items!(RpcServer: local_addr embedded stop);
+    items!(RpcServer: reports show_disk local_addr embedded narration stop);
     fields!(ServerConfig: { host, cors, allow_origin, allowed_hosts, rpc_endpoint, websockets, page, ipc, like, errors,
         vm_errors_on_rpc_response, throw_on_transaction_failures, call_gas_limit, branches, cheats, allow_faults,
         allow_remote_admin, anonymous, request_bytes_max, response_bytes_max, batch_calls_max, head_bytes_max,
@@ -68,6 +80,7 @@ const _: () = {
         kv_bytes_max });
     items!(ServerConfig: node_limits);
     fields!(Traces: { print, trees, opcodes });
+    fields!(TransactionReport: { headline, console, reason, failure, .. });
     fields!(Trees: { failed_only, style });
 };
 const _: () = { use praline_rpc::{fuzz_body}; };

@@ -1,8 +1,9 @@
-// The public paths and shapes of `praline_types` at 7da27606. Written by generate.py.
+// The public paths and shapes of `praline_types` at e1c40187. Written by generate.py.
 
 const _: () = {
     use praline_types::{ByteBudget, LogIndex, LogPosition, Member, MemberId, MemberStatus, Payload, PublicKey,
-        RequestId, Reservation, Role, Term, is_loopback, is_loopback_host, majority, parsed_json_bytes, split_address};
+        RequestId, Reservation, Role, Term, feature_gate, is_loopback, is_loopback_host, majority, parsed_json_bytes,
+        split_address};
     items!(ByteBudget: new limit refusals reserve);
     fields!(LogPosition: { term, index });
     fields!(Member: { name, public_key, peer_address, rpc_address });
