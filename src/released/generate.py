@@ -14,6 +14,8 @@ from rust import Group, attributes, is_group, read_crate, split, text
 HERE = Path(__file__).resolve().parent
 # The members in the order of their dependencies, by their directories below `src`.
 NAMES = ("types", "chain", "consensus", "net", "replica", "upstream", "solidity", "rpc", "tab")
+# These have no API of their own: what `chain` exports of them counts as its items.
+PARTS = {"chain/core": "praline_chain_core", "chain/runs": "praline_chain_runs"}
 MEMBERS = {name: f"praline_{name}" for name in NAMES}
 MEMBERS |= {"simulator": "simulator", "histogram": "base2histogram", "praline": "praline"}
 # The argument for a type parameter of each name.
@@ -171,7 +173,7 @@ def read_release(commit):
     with tempfile.TemporaryDirectory() as directory:
         archive = subprocess.check_output(["git", "archive", commit, "src"], cwd=HERE.parent.parent)
         subprocess.run(["tar", "-xC", directory], input=archive, check=True)
-        for member, name in MEMBERS.items():
+        for member, name in (MEMBERS | PARTS).items():
             path = Path(directory, "src", member, "lib.rs")
             # The second pass knows the macros that are defined after their first use.
             for _ in range(2 * path.exists()):
@@ -181,9 +183,9 @@ def read_release(commit):
 def main(commit):
     read_release(commit)
     paths, methods = {}, inherent_items()
-    for crate in crates.values():
+    for crate in (crate for name, crate in crates.items() if name not in PARTS.values()):
         for path, _, name, item in exports(crate, crate.name):
-            if not isinstance(item, str) and item.root is crate:
+            if not isinstance(item, str) and (item.root is crate or item.root.name in PARTS.values()):
                 paths.setdefault(item, f"{path}::{name}")
     for member, name in MEMBERS.items():
         if name in crates:

@@ -174,6 +174,8 @@ def parse(parent, tokens, directory, macros, outer_gate=()):
         if not tokens:
             return
         is_public = tokens[0] == "pub" and not is_group(tokens[1], "(")
+        # What the parts of `chain` hide is only between them.
+        is_public &= not (parent.root.name.startswith("praline_chain_") and "doc(hidden)" in attribute_text)
         first = next(i for i, t in enumerate(tokens) if isinstance(t, str) and (t in KINDS or t in ("!", ";")))
         first += tokens[first] == "const" and tokens[first + 1] == "fn"
         kind = tokens[first]

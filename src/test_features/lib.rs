@@ -2,3 +2,5 @@
 //! revm anew for each member. As a dev-dependency of all members, this crate makes their tests share one build.
 //!
 //! Builds without tests do not see it.
+
+pub mod layers;

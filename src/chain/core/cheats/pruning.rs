@@ -1,0 +1,173 @@
+//! Bounds a chain's history: `--keep-history`.
+//!
+//! The leader compares the chain with its config, and proposes an entry that moves the [`Horizon`]. So the horizon is a
+//! part of the chain, and each member deletes what is before it in its own time.
+
+#[cfg(test)]
+mod tests;
+
+use crate::{
+    Chain, Rejection,
+    archive::{Horizon, Retention, RevertPoint, StoreError, horizon::block_from},
+    command::{Cheat, Extension},
+    history::History,
+};
+use alloy::primitives::B256;
+
+pub use crate::spec::history::{HistoryOptions, KeepHistory, Window, WindowError};
+
+/// The horizon waits until it can move by this part of the kept blocks, so that few entries are needed.
+const STEPS_PER_WINDOW: u64 = 256;
+
+impl Chain {
+    /// Returns the block from which on all blocks, receipts and logs are kept.
+    pub fn first_kept_block(&self) -> u64 {
+        Retention::horizon(self).first_block()
+    }
+
+    /// Returns the entry that prunes what `keep` does not ask for; `None` if that is too little.
+    pub fn due_pruning(
+        &self,
+        keep: KeepHistory,
+        history: &dyn History,
+    ) -> Result<Option<Extension>, StoreError> {
+        let horizon = Retention::horizon(self);
+        let first_block = self.window_start(keep.blocks, horizon.block, history)?;
+        let first_state_block = self.window_start(keep.states, horizon.state_block, history)?;
+        let head = self.head.header.number;
+        let is_due = |next: u64, now: u64| next - now > (head - next) / STEPS_PER_WINDOW;
+        let is_due =
+            is_due(first_block, horizon.block) || is_due(first_state_block, horizon.state_block);
+        Ok(is_due.then_some(Extension::Prune {
+            first_block,
+            first_state_block,
+        }))
+    }
+
+    /// Returns the first block of a window, from `lowest` on. The two epochs up to `finalized` are in every window.
+    fn window_start(
+        &self,
+        window: Option<Window>,
+        lowest: u64,
+        history: &dyn History,
+    ) -> Result<u64, StoreError> {
+        let head = &self.head.header;
+        let start = match window {
+            None => lowest,
+            Some(Window::Blocks(count)) => head.number.saturating_sub(count.saturating_sub(1)),
+            Some(Window::Seconds(seconds)) => {
+                let time = head.timestamp.saturating_sub(seconds);
+                let (mut low, mut high) = (lowest, head.number);
+                while low < high {
+                    let middle = low + (high - low) / 2;
+                    let block = block_from(middle, history)?;
+                    if block.is_some_and(|block| block.header.timestamp < time) {
+                        low = middle + 1;
+                    } else {
+                        high = middle;
+                    }
+                }
+                low
+            }
+        };
+        let lag = self.settings.finality.slots_in_an_epoch.saturating_mul(2);
+        Ok(start.min(head.number.saturating_sub(lag)).max(lowest))
+    }
+
+    /// Moves the horizon to these blocks, at most to the head.
+    pub(crate) fn prune(
+        &mut self,
+        block: u64,
+        state_block: u64,
+        history: &dyn History,
+    ) -> Result<(), StoreError> {
+        let (head, horizon) = (self.head.header.number, Retention::horizon(self));
+        let horizon = horizon.advanced(block.min(head), state_block.min(head), history)?;
+        self.snapshots.unload_below(horizon.state_block);
+        self.appendix.horizon = Some(horizon);
+        Ok(())
+    }
+
+    /// Lowers the horizon after a revert, if that has gone back to the chain's start or to a snapshot before it.
+    pub(crate) fn revert_horizon(
+        &mut self,
+        point: RevertPoint,
+        history: &dyn History,
+    ) -> Result<(), StoreError> {
+        let Some(horizon) = self.appendix.horizon.take().filter(|_| point.version > 0) else {
+            return Ok(());
+        };
+        let number = point.block_number;
+        self.appendix.horizon = Some(if number < horizon.state_block {
+            let block = history.snapshot_block(number)?;
+            let version = block.and_then(|block| block.first_version());
+            let version = version.unwrap_or(point.version);
+            horizon.lowered(number, version, |number| self.recent_hash(number))
+        } else {
+            horizon
+        });
+        Ok(())
+    }
+
+    /// Lowers the horizon to the first block of a dump.
+    pub(crate) fn load_horizon(&mut self, number: u64) {
+        if let Some(horizon) = &mut self.appendix.horizon {
+            *horizon = horizon.lowered(number, u64::MAX, |_| B256::ZERO);
+        }
+    }
+
+    /// Returns whether a cheat is a revert that reads its state from the archive.
+    pub fn reverts_to_pruned(&self, cheat: &Cheat) -> bool {
+        let Cheat::Revert { id } = cheat else {
+            return false;
+        };
+        let snapshot = self.snapshots.live.get(id);
+        snapshot.is_some_and(|snapshot| snapshot.state.is_none())
+    }
+
+    /// Refuses a revert to a snapshot whose block or state is deleted. That happens in a branch, to a snapshot that it
+    /// has inherited and the main chain has given up.
+    pub fn check_kept(&self, cheat: &Cheat, history: &dyn History) -> Result<(), Rejection> {
+        let Cheat::Revert { id } = cheat else {
+            return Ok(());
+        };
+        let Some(snapshot) = self.snapshots.live.get(id) else {
+            return Ok(());
+        };
+        let number = snapshot.head.header.number;
+        let lacks_state = snapshot.state.is_none() && !history.keeps_snapshot(snapshot.version);
+        let lacks_block =
+            history.horizon().hides(number) && matches!(history.snapshot_block(number), Ok(None));
+        if lacks_state || lacks_block {
+            return Err(Rejection::InvalidValue(format!(
+                "pruned history unavailable: the main chain has given up snapshot {id} of block {number}"
+            )));
+        }
+        Ok(())
+    }
+}
+
+impl Retention for Chain {
+    fn horizon(&self) -> Horizon {
+        let horizon = self.appendix.horizon.clone();
+        horizon.unwrap_or_else(|| Horizon::at(self.spec.genesis.number))
+    }
+
+    fn snapshots_below(&self, number: u64) -> Vec<RevertPoint> {
+        let points = self.snapshots.live.values().map(|snapshot| RevertPoint {
+            block_number: snapshot.head.header.number,
+            version: snapshot.version,
+        });
+        points
+            .take_while(|point| point.block_number < number)
+            .collect()
+    }
+
+    fn recent_hash(&self, number: u64) -> B256 {
+        Chain::recent_hash(self, number)
+    }
+
+    fn forked_at(&self) -> Option<u64> {
+        self.state.forked_at()
+    }
+}

@@ -1,0 +1,261 @@
+//! Carries the kinds of entries that are newer than version 0.2.0.
+//!
+//! [`Write`], [`Body`](super::Body) and [`Cheat`] are released types and the log's format, so they never grow. A new
+//! kind is a variant of [`Extension`]. It reaches the leader as a [`Command`], and is logged in an [`Envelope`].
+
+use super::{Cheat, CodecError, Entry, Write};
+use crate::{
+    Applied, ApplyError, BlockRules, Chain, Rejection,
+    appendix::identity::Identity,
+    archive::{ContractsChange, StateChanges},
+    block::ProposedBlock,
+    chaos::ChaosStep,
+    facts::FactKey,
+    history::{History, NoHistory},
+    mocks::MockChange,
+};
+use alloy::primitives::{Address, B256, Bytes};
+use praline_types::LogPosition;
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+
+/// The first byte of an entry with an extension. Versions up to 0.2.0 stop at it, and name the format.
+const FORMAT: u8 = 3;
+/// The number of cheats that take some milliseconds.
+const LONG_CHEATS: usize = 64;
+
+/// A change of the chain that is newer than version 0.2.0. New variants go to the end.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Extension {
+    /// Cheats that set balances, nonces, code or storage. They take effect in order, and either all or none of them.
+    AccountCheats(Vec<Cheat>),
+    /// From here on, stores keep the snapshots apart from their checkpoints. It accompanies the first `evm_snapshot`.
+    SeparateSnapshots,
+    /// Removes the snapshots in a range of ids, without a revert.
+    DropSnapshots {
+        /// The lowest id that is removed.
+        first: u64,
+        /// The highest id that is removed.
+        last: u64,
+    },
+    /// Sets where later blocks depart from Ethereum's rules.
+    SetBlockRules(BlockRules),
+    /// Gives up the history before two blocks. The leader proposes it by its own config, and a pruned dump brings it.
+    Prune {
+        /// The block from which on blocks, receipts and logs stay.
+        first_block: u64,
+        /// The block from which on states stay.
+        first_state_block: u64,
+    },
+    /// A part of the chain's identity, which stays unless the chain has one.
+    Identity(Identity),
+    /// The encoded call traces of loaded blocks, by number. They do not change the chain, and go to its archive.
+    Traces(Vec<(u64, Bytes)>),
+    /// Replaces as many of the newest blocks. Unlike [`Body::Rewind`](super::Body::Rewind), it leaves the settings for
+    /// the next block alone. The leader makes it of a [`Write::Reorg`].
+    Reorg(Vec<ProposedBlock>),
+    /// A change by a chaos URL.
+    Chaos(ChaosStep),
+    /// Changes the contracts that the cluster remembers. They are in the archive, so the chain stays as it is.
+    Contracts(Arc<ContractsChange>),
+    /// Mocks a call, or clears mocks.
+    Mocks(MockChange),
+}
+
+/// A change that a node sends to the leader.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Command {
+    /// A kind of version 0.2.0 or earlier.
+    Write(Write),
+    /// A newer kind.
+    Extension(Extension),
+}
+
+impl From<Write> for Command {
+    fn from(write: Write) -> Self {
+        Self::Write(write)
+    }
+}
+
+impl Command {
+    /// Returns the write, unless the command is an extension.
+    pub fn as_write(&self) -> Option<&Write> {
+        match self {
+            Self::Write(write) => Some(write),
+            Self::Extension(_) => None,
+        }
+    }
+}
+
+/// The payload of a log entry. Without an extension it has exactly the bytes of its [`Entry`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Envelope {
+    /// The entry.
+    pub entry: Entry,
+    /// The change that is applied after the entry's body.
+    pub extension: Option<Extension>,
+}
+
+impl Envelope {
+    /// Encodes the envelope: the format byte and the extension, if there is one, then the entry.
+    pub fn encode(&self) -> Result<Vec<u8>, CodecError> {
+        let entry = self.entry.encode()?;
+        let Some(extension) = &self.extension else {
+            return Ok(entry);
+        };
+        let mut bytes =
+            postcard::to_extend(extension, vec![FORMAT]).map_err(|error| malformed(&error))?;
+        bytes.extend(entry);
+        Ok(bytes)
+    }
+
+    /// Decodes the payload of any version.
+    pub fn decode(bytes: &[u8]) -> Result<Self, CodecError> {
+        let (extension, entry) = match bytes.strip_prefix(&[FORMAT]) {
+            Some(rest) => {
+                let (extension, entry) =
+                    postcard::take_from_bytes(rest).map_err(|error| malformed(&error))?;
+                (Some(extension), entry)
+            }
+            None => (None, bytes),
+        };
+        let entry = Entry::decode(entry)?;
+        Ok(Self { entry, extension })
+    }
+
+    /// Returns the change of the remembered contracts in a payload, which the applier passes to the archive.
+    pub fn contracts_in(bytes: &[u8]) -> Option<Arc<ContractsChange>> {
+        match postcard::take_from_bytes(bytes.strip_prefix(&[FORMAT])?) {
+            Ok((Extension::Contracts(change), _)) => Some(change),
+            _ => None,
+        }
+    }
+
+    /// Returns whether applying the envelope may take more than some milliseconds.
+    pub fn is_long(&self) -> bool {
+        match &self.extension {
+            None | Some(Extension::SeparateSnapshots | Extension::SetBlockRules(_)) => {
+                self.entry.body.is_long()
+            }
+            Some(Extension::DropSnapshots { first, last }) => first != last,
+            Some(
+                Extension::Prune { .. }
+                | Extension::Traces(_)
+                | Extension::Reorg(_)
+                | Extension::Contracts(_)
+                | Extension::Mocks(_),
+            ) => true,
+            Some(Extension::AccountCheats(cheats)) => cheats.len() > LONG_CHEATS,
+            Some(Extension::Identity(_)) => false,
+            Some(Extension::Chaos(step)) => matches!(step, ChaosStep::Reorg { .. }),
+        }
+    }
+}
+
+fn malformed(error: &postcard::Error) -> CodecError {
+    CodecError::Malformed(format!("{error}; a newer version may have written it"))
+}
+
+impl Chain {
+    /// Checks that an extension can be applied to this chain. The leader calls this before it proposes the extension.
+    pub fn check_extension(&self, extension: &Extension) -> Result<(), Rejection> {
+        match extension {
+            Extension::AccountCheats(cheats) => self.check_account_cheats(cheats),
+            Extension::SeparateSnapshots
+            | Extension::DropSnapshots { .. }
+            | Extension::Traces(_)
+            | Extension::SetBlockRules(_)
+            | Extension::Prune { .. }
+            | Extension::Identity(_)
+            | Extension::Contracts(_) => Ok(()),
+            Extension::Reorg(_) => Err(Rejection::InvalidValue(
+                "only the leader makes this entry".to_owned(),
+            )),
+            Extension::Chaos(step) => self.check_chaos(step),
+            Extension::Mocks(change) => self.check_mocks(change),
+        }
+    }
+
+    /// Applies an envelope, as [`Chain::apply_with`] applies an entry.
+    pub fn apply_envelope(
+        &self,
+        envelope: &Envelope,
+        digest: B256,
+        at: LogPosition,
+        history: &dyn History,
+    ) -> Result<Applied, ApplyError> {
+        let mut applied = self.apply_with(&envelope.entry, digest, at, history)?;
+        let Some(extension) = envelope.extension.as_ref().filter(|_| !applied.skipped) else {
+            return Ok(applied);
+        };
+        let Applied { chain, changes, .. } = &mut applied;
+        match extension {
+            Extension::Identity(identity) => chain.keep_identity(identity),
+            Extension::Contracts(_) | Extension::Traces(_) => {}
+            Extension::AccountCheats(cheats) => {
+                for cheat in cheats {
+                    chain.apply_account_cheat(cheat, changes)?;
+                }
+            }
+            Extension::Prune {
+                first_block,
+                first_state_block,
+            } => chain.prune(*first_block, *first_state_block, history)?,
+            Extension::Reorg(blocks) => chain.replace_blocks(blocks, history, changes)?,
+            Extension::Chaos(step) => chain.apply_chaos(step, history, changes)?,
+            Extension::Mocks(change) => chain.apply_mocks(change, changes)?,
+            Extension::SeparateSnapshots => chain.appendix.separate_snapshots = true,
+            Extension::DropSnapshots { first, last } => chain.drop_snapshots(*first, *last),
+            Extension::SetBlockRules(rules) => chain.appendix.block_rules = *rules,
+        }
+        changes.version = chain.version;
+        Ok(applied)
+    }
+
+    /// Checks each cheat on the chain that the earlier ones leave.
+    fn check_account_cheats(&self, cheats: &[Cheat]) -> Result<(), Rejection> {
+        // A fork fetches all accounts in one round.
+        let mut missing = Vec::new();
+        for cheat in cheats {
+            let key = FactKey::Account(changed_account(cheat)?);
+            if self.state.lacks(&key) {
+                missing.push(key);
+            }
+        }
+        if !missing.is_empty() {
+            return Err(Rejection::MissingFacts(missing));
+        }
+        let mut chain = self.clone();
+        for cheat in cheats {
+            chain.check_cheat(cheat)?;
+            chain
+                .apply_account_cheat(cheat, &mut StateChanges::default())
+                .map_err(|error| Rejection::InvalidValue(error.to_string()))?;
+        }
+        Ok(())
+    }
+
+    fn apply_account_cheat(
+        &mut self,
+        cheat: &Cheat,
+        changes: &mut StateChanges,
+    ) -> Result<(), ApplyError> {
+        self.version += 1;
+        self.apply_cheat(cheat, &NoHistory, changes).map(drop)
+    }
+}
+
+/// Returns the account that a cheat changes, and refuses a cheat of another sort.
+fn changed_account(cheat: &Cheat) -> Result<Address, Rejection> {
+    match cheat {
+        Cheat::SetBalance { address, .. }
+        | Cheat::AddBalance { address, .. }
+        | Cheat::SetNonce { address, .. }
+        | Cheat::SetCode { address, .. }
+        | Cheat::SetStorageAt { address, .. } => Ok(*address),
+        _ => Err(Rejection::InvalidValue(
+            "only balances, nonces, code and storage can be set together".to_owned(),
+        )),
+    }
+}

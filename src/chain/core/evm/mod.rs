@@ -1,0 +1,33 @@
+//! Executes blocks in the EVM. Its hidden modules are what `praline-chain-runs` shares with it.
+//!
+//! *Invariants.*
+//! - Every run is a pure function of chain spec, header, state and transactions. Callers provide clocks and flags.
+//! - Blocks, calls, simulations and traces take their environment from `environment`, so a prediction has the rules of
+//!   the block that would follow it.
+//! - A block of the log runs without this node's limits and cannot be cancelled, so all nodes get the same result.
+//! - A failed read of the state aborts the run. It never counts as zero, nor as a failed transaction.
+
+#[doc(hidden)]
+pub mod block_access_list;
+pub(crate) mod block_start;
+#[doc(hidden)]
+pub mod console;
+#[cfg(feature = "native-crypto")]
+mod crypto;
+mod dao;
+pub mod ecrecover;
+#[doc(hidden)]
+pub mod environment;
+pub mod execute;
+#[doc(hidden)]
+pub mod given_transactions;
+#[doc(hidden)]
+pub mod intrinsic;
+#[doc(hidden)]
+pub mod overlay_database;
+#[doc(hidden)]
+pub mod precompiles;
+#[doc(hidden)]
+pub mod strict;
+mod system_calls;
+pub mod time_limit;

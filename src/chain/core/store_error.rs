@@ -1,0 +1,58 @@
+//! The errors of reads of the stored chain, which a read of an old state may have, too.
+
+use std::io;
+
+/// A failed operation of the store.
+#[derive(Debug, thiserror::Error)]
+pub enum StoreError {
+    /// The backend failed.
+    #[error("the chain's store failed: {0}")]
+    Backend(String),
+    /// The store holds invalid data.
+    #[error("the chain's store is corrupt: {table}: {problem}")]
+    Corrupt {
+        /// The table.
+        table: &'static str,
+        /// The problem.
+        problem: String,
+    },
+    /// The chain was reverted to a point before the head of the read.
+    #[error("the chain was reverted during the read; retry the request")]
+    Stale,
+    /// A snapshot from a peer is incomplete or damaged.
+    #[error("the snapshot of the chain is damaged ({0}); nothing was changed, request another one")]
+    DamagedSnapshot(String),
+    /// A snapshot from a peer cannot be read, or the history is [pruned](StoreError::pruned).
+    #[error("{}", unreadable(.0))]
+    Snapshot(#[from] io::Error),
+}
+
+fn unreadable(error: &io::Error) -> String {
+    match pruned_in(error) {
+        Some(pruned) => pruned.to_string(),
+        None => format!("the snapshot of the chain cannot be read: {error}"),
+    }
+}
+
+/// The error of a read before the horizon.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("pruned history unavailable: it is kept from block {first_block} on")]
+#[non_exhaustive]
+pub struct Pruned {
+    /// The first block for which the read is possible.
+    pub first_block: u64,
+}
+
+impl StoreError {
+    /// Returns the details if the read failed because its history is pruned.
+    pub fn pruned(&self) -> Option<Pruned> {
+        match self {
+            Self::Snapshot(error) => pruned_in(error),
+            _ => None,
+        }
+    }
+}
+
+fn pruned_in(error: &io::Error) -> Option<Pruned> {
+    error.get_ref()?.downcast_ref().copied()
+}

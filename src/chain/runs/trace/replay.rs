@@ -1,0 +1,332 @@
+//! Replays a block, one transaction after the other.
+//!
+//! Imported blocks have the rules of `evm/strict.rs`, but a stored block does not say whether it was imported. Where
+//! EIP-1283 or EIP-7610 is possible, the rule applies if the transaction's receipt differs from a trial run without it.
+//! CREATE and CREATE2 run without EIP-7610: an old state cannot tell which addresses have storage.
+
+use super::{
+    super::{cancel::cancellable, database::StateDatabase},
+    TraceError, TracedBlock,
+    limits::{LimitedInspector, RecordedSize, TraceLimits},
+};
+use alloy::{
+    consensus::{Transaction as _, TxReceipt as _},
+    primitives::{Address, U256},
+};
+use alloy_evm::{
+    Evm as _, EvmEnv, FromRecoveredTx as _,
+    block::SystemCaller,
+    eth::{
+        EthEvmBuilder, EthEvmContext,
+        dao_fork::{DAO_HARDFORK_ACCOUNTS, DAO_HARDFORK_BENEFICIARY},
+    },
+};
+use praline_chain_core::{
+    block::ReceiptRecord,
+    evm::{
+        ecrecover::{self, Signatures},
+        environment::block_environment,
+        overlay_database::DatabaseError,
+        strict,
+    },
+    l2::L2Rules,
+    spec::{ForkRules, Hardfork},
+    transaction::SignedTransaction,
+};
+use revm::{
+    Database as _, DatabaseCommit as _, Inspector,
+    context::{
+        TxEnv,
+        result::{EVMError, ResultAndState},
+    },
+    inspector::NoOpInspector,
+    primitives::hardfork::SpecId,
+    state::AccountInfo,
+};
+
+/// The replay of a block: its environment, and the state after the transactions so far.
+pub(super) struct Replay<'a> {
+    environment: EvmEnv<SpecId>,
+    database: StateDatabase<'a>,
+    signatures: Signatures,
+    l2: L2Rules,
+    /// The receipts from the next transaction on.
+    receipts: &'a [ReceiptRecord],
+    /// Whether the block has EIP-1283 if it was imported.
+    may_have_net_gas: bool,
+    /// The number of logs so far, which is the index in the block of the next one.
+    pub(super) logs: u64,
+}
+
+impl<'a> Replay<'a> {
+    /// Begins a replay, up to the block's first transaction.
+    pub(super) fn new(block: &TracedBlock<'a>) -> Result<Self, TraceError> {
+        let rules = block.spec.rules(block.header);
+        let chain_id = chain_id(block);
+        let environment = block_environment(block.spec, chain_id, block.header);
+        let mut database = StateDatabase::new(block.state, block.block_hash, block.cancel);
+        database.keep_empty(!rules.is_active(Hardfork::SpuriousDragon));
+        if rules.is_dao_fork {
+            apply_dao_fork(&mut database)?;
+        }
+        let mut replay = Self {
+            environment,
+            database,
+            signatures: block.signatures.clone(),
+            l2: block.spec.forks.l2(),
+            receipts: block.receipts,
+            may_have_net_gas: strict::has_net_gas(block.spec, &rules),
+            logs: 0,
+        };
+        replay.begin(block, rules)?;
+        Ok(replay)
+    }
+
+    /// Runs the system calls before the transactions.
+    fn begin(&mut self, block: &TracedBlock<'_>, rules: ForkRules) -> Result<(), TraceError> {
+        let fresh = self.database.fresh();
+        let mut database = std::mem::replace(&mut self.database, fresh);
+        // Only forks have non-zero beacon roots, and there the system calls never write zero.
+        let root = block.header.parent_beacon_block_root;
+        database.overwrite(root.is_some_and(|root| !root.is_zero()));
+        let evm = EthEvmBuilder::new(database, self.environment.clone()).build();
+        let mut evm = self.l2.prepare(evm);
+        let outcome = SystemCaller::new(rules).apply_pre_execution_changes(block.header, &mut evm);
+        self.database = evm.into_inner().ctx.journaled_state.database;
+        self.database.overwrite(false);
+        outcome.map_err(|error| TraceError::Execution(error.to_string()))
+    }
+
+    /// Executes the transactions before `index`.
+    pub(super) fn advance(
+        &mut self,
+        block: &TracedBlock<'_>,
+        index: usize,
+        limits: TraceLimits<'_>,
+    ) -> Result<(), TraceError> {
+        for transaction in &block.transactions[..index] {
+            if limits.stopwatch.is_over() {
+                return Err(TraceError::Timeout);
+            }
+            limits.stopwatch.restart();
+            self.run(transaction)?;
+            limits.check_state(&self.database)?;
+        }
+        Ok(())
+    }
+
+    /// Executes a transaction and applies its changes.
+    pub(super) fn run(&mut self, transaction: &SignedTransaction) -> Result<(), TraceError> {
+        let (outcome, _) = self.execute(transaction, NoOpInspector {}, false);
+        self.commit(outcome.map_err(failed)?);
+        Ok(())
+    }
+
+    /// Executes a transaction with an inspector, and returns its changes without applying them.
+    pub(super) fn inspect<'w, T>(
+        &mut self,
+        transaction: &SignedTransaction,
+        inspector: LimitedInspector<'w, T>,
+    ) -> Result<(ResultAndState, LimitedInspector<'w, T>), TraceError>
+    where
+        T: RecordedSize + Inspector<EthEvmContext<StateDatabase<'a>>>,
+    {
+        let (outcome, inspector) = self.execute(transaction, inspector, true);
+        if let Some(error) = inspector.error() {
+            return Err(error);
+        }
+        inspector.limits.check_state(&self.database)?;
+        Ok((outcome.map_err(failed)?, inspector))
+    }
+
+    /// Runs the next transaction with the rules that its receipt shows.
+    fn execute<I>(
+        &mut self,
+        transaction: &SignedTransaction,
+        inspector: I,
+        inspect: bool,
+    ) -> (Result<ResultAndState, EVMError<DatabaseError>>, I)
+    where
+        I: Inspector<EthEvmContext<StateDatabase<'a>>>,
+    {
+        let has_net_gas = self.may_have_net_gas && self.contradicts_receipt(transaction, false);
+        let collision = self.collision(transaction, has_net_gas);
+        if let Some((address, mut account)) = collision.clone() {
+            // revm reports a collision for an account with a nonce. No code runs that could see this one.
+            account.nonce = 1;
+            self.database.override_account(address, account);
+        }
+        let (mut outcome, inspector) = self.transact(transaction, inspector, inspect, has_net_gas);
+        if let Some((address, account)) = collision {
+            if let Ok(outcome) = &mut outcome
+                && let Some(loaded) = outcome.state.get_mut(&address)
+            {
+                loaded.info.nonce = account.nonce;
+            }
+            self.database.override_account(address, account);
+        }
+        (outcome, inspector)
+    }
+
+    /// Returns the account with which the next transaction's own creation collided (EIP-7610).
+    fn collision(
+        &mut self,
+        transaction: &SignedTransaction,
+        has_net_gas: bool,
+    ) -> Option<(Address, AccountInfo)> {
+        let envelope = &transaction.envelope;
+        let record = self.receipts.first()?;
+        let has_succeeded = record.receipt.status_or_post_state().as_eip658() == Some(true);
+        // A collision fails and takes all gas.
+        if !envelope.is_create() || has_succeeded || record.gas_used != envelope.gas_limit() {
+            return None;
+        }
+        let address = transaction.sender.create(envelope.nonce());
+        // The run itself reports a failed read.
+        let account = self.database.basic(address).ok()??;
+        self.contradicts_receipt(transaction, has_net_gas)
+            .then_some((address, account))
+    }
+
+    /// Returns whether a trial run of the next transaction differs from its receipt in gas or status.
+    fn contradicts_receipt(&mut self, transaction: &SignedTransaction, has_net_gas: bool) -> bool {
+        let Some(record) = self.receipts.first() else {
+            return false;
+        };
+        // Receipts before Byzantium have no status.
+        let status = record.receipt.status_or_post_state().as_eip658();
+        let (outcome, _) = self.transact(transaction, NoOpInspector {}, false, has_net_gas);
+        outcome.is_ok_and(|ResultAndState { result, .. }| {
+            result.tx_gas_used() != record.gas_used || status == Some(!result.is_success())
+        })
+    }
+
+    fn transact<I>(
+        &mut self,
+        transaction: &SignedTransaction,
+        inspector: I,
+        inspect: bool,
+        has_net_gas: bool,
+    ) -> (Result<ResultAndState, EVMError<DatabaseError>>, I)
+    where
+        I: Inspector<EthEvmContext<StateDatabase<'a>>>,
+    {
+        let environment = self.environment.clone();
+        self.transact_in(
+            environment,
+            transaction,
+            &|_| {},
+            inspector,
+            inspect,
+            has_net_gas,
+        )
+    }
+
+    /// Runs a transaction in any environment and with other fields, without applying its changes.
+    pub(super) fn transact_in<I>(
+        &mut self,
+        environment: EvmEnv<SpecId>,
+        transaction: &SignedTransaction,
+        change: &dyn Fn(&mut TxEnv),
+        inspector: I,
+        inspect: bool,
+        has_net_gas: bool,
+    ) -> (Result<ResultAndState, EVMError<DatabaseError>>, I)
+    where
+        I: Inspector<EthEvmContext<StateDatabase<'a>>>,
+    {
+        // The EVM owns its database during the run.
+        let fresh = self.database.fresh();
+        let database = std::mem::replace(&mut self.database, fresh);
+        let evm = EthEvmBuilder::new(database, environment).inspector(inspector);
+        let mut evm = self.l2.prepare(evm.build());
+        if has_net_gas {
+            evm = strict::with_net_gas(evm);
+        }
+        let mut evm = cancellable(evm, inspect);
+        ecrecover::impersonate(evm.precompiles_mut(), &self.signatures);
+        let mut run = transaction_environment(transaction);
+        change(&mut run);
+        let signed = transaction.envelope.authorization_list();
+        ecrecover::impersonate_authorities(&mut run, signed, &self.signatures);
+        let outcome = self.l2.transact(&mut evm, transaction, run);
+        let outcome = outcome.map(|(outcome, _)| outcome);
+        let evm = evm.into_inner();
+        self.database = evm.ctx.journaled_state.database;
+        (outcome, evm.inspector)
+    }
+
+    /// Applies the changes of a transaction.
+    pub(super) fn commit(&mut self, outcome: ResultAndState) {
+        self.logs += outcome.result.logs().len() as u64;
+        self.receipts = self.receipts.get(1..).unwrap_or_default();
+        self.database.commit(outcome.state);
+    }
+
+    /// Returns the environment, and the state with all applied changes.
+    pub(super) fn parts(&mut self) -> (&EvmEnv<SpecId>, &mut StateDatabase<'a>) {
+        (&self.environment, &mut self.database)
+    }
+
+    /// Returns the state, for calls on top of it.
+    pub(super) fn into_database(self) -> StateDatabase<'a> {
+        self.database
+    }
+}
+
+/// Returns the state after a block's first `count` transactions.
+pub(crate) fn replay_to<'a>(
+    block: &TracedBlock<'a>,
+    count: usize,
+    limits: TraceLimits<'_>,
+) -> Result<StateDatabase<'a>, TraceError> {
+    limits.stopwatch.restart();
+    let mut replay = Replay::new(block)?;
+    replay.advance(block, count.min(block.transactions.len()), limits)?;
+    Ok(replay.into_database())
+}
+
+/// Applies the DAO fork's state change (EIP-779), as `dao` does when blocks are executed.
+fn apply_dao_fork(database: &mut StateDatabase<'_>) -> Result<(), TraceError> {
+    let mut drained = U256::ZERO;
+    for address in DAO_HARDFORK_ACCOUNTS {
+        if let Some(mut account) = read(database, address)? {
+            drained = drained.saturating_add(account.balance);
+            account.balance = U256::ZERO;
+            database.override_account(address, account);
+        }
+    }
+    let mut beneficiary = read(database, DAO_HARDFORK_BENEFICIARY)?.unwrap_or_default();
+    beneficiary.balance = beneficiary.balance.saturating_add(drained);
+    database.override_account(DAO_HARDFORK_BENEFICIARY, beneficiary);
+    Ok(())
+}
+
+fn read(
+    database: &mut StateDatabase<'_>,
+    address: Address,
+) -> Result<Option<AccountInfo>, TraceError> {
+    database
+        .basic(address)
+        .map_err(|error| TraceError::State(error.0))
+}
+
+/// Returns the chain id in a block's transactions: a cheat may have changed the current one since.
+pub(super) fn chain_id(block: &TracedBlock<'_>) -> u64 {
+    let mut named = block.transactions.iter();
+    named
+        .find_map(|transaction| transaction.envelope.chain_id())
+        .unwrap_or(block.chain_id)
+}
+
+/// Converts a transaction to revm's.
+pub(super) fn transaction_environment(transaction: &SignedTransaction) -> TxEnv {
+    TxEnv::from_recovered_tx(&transaction.envelope, transaction.sender)
+}
+
+pub(super) fn failed(error: EVMError<DatabaseError>) -> TraceError {
+    match error {
+        EVMError::Database(error) => TraceError::State(error.0),
+        other => TraceError::Execution(other.to_string()),
+    }
+}
