@@ -10,7 +10,10 @@
 //!
 //! Recursive calls and calls through a variable give fewer frames.
 
-use crate::outline::{CONSTRUCTOR, FALLBACK, Function, RECEIVE, Source};
+use crate::{
+    outline::{Function, Source},
+    syntax::{CONSTRUCTOR, FALLBACK, RECEIVE},
+};
 use std::{
     collections::{BTreeMap, HashMap},
     ops::{Range, RangeInclusive},

@@ -8,8 +8,9 @@ use crate::{
     artifacts::{Compiled, Project},
     cause::OUT_OF_GAS,
     code_map::{CodeMap, Span},
-    outline::{CONSTRUCTOR, FALLBACK, Owner, Source},
+    outline::{Owner, Source},
     suspects::Review,
+    syntax::{CONSTRUCTOR, FALLBACK},
 };
 use alloy::primitives::Bytes;
 use praline_chain::evm::trace::failed_run::{End, Frame, Position};

@@ -24,6 +24,7 @@ mod outline;
 mod profile;
 mod stack_trace;
 mod suspects;
+mod syntax;
 #[cfg(test)]
 mod tests;
 mod values;

@@ -1,15 +1,10 @@
 //! Finds the contracts and functions in the text of a Solidity file.
-//!
-//! Foundry's artifacts have no syntax tree by default, so this reads the text. The text has compiled, so keywords
-//! and brackets are enough to parse it.
 
-use crate::coverage::Flow;
+use crate::{
+    coverage::Flow,
+    syntax::{Declaration, Syntax, Token, Tokens},
+};
 use std::{collections::HashSet, ops::Range, sync::OnceLock};
-
-/// The names of functions that have none in the source.
-pub(crate) const CONSTRUCTOR: &str = "constructor";
-pub(crate) const FALLBACK: &str = "fallback";
-pub(crate) const RECEIVE: &str = "receive";
 
 /// A compiled file.
 #[derive(Debug)]
@@ -42,27 +37,30 @@ pub(crate) enum Owner {
     Library(String),
 }
 
-/// A word, a string or a punctuation character, with its byte offset.
-pub(crate) type Token<'a> = (usize, &'a str);
-
 impl Source {
     pub(crate) fn new(path: &str, text: String) -> Self {
         let (mut contracts, mut functions) = (Vec::new(), Vec::new());
-        let tokens: Vec<_> = tokens(&text).collect();
-        for declaration in declarations(&tokens) {
-            let (owner, name) = match declaration {
-                [(_, "abstract"), _, (_, name), ..] | [(_, "contract"), (_, name), ..] => {
-                    (Owner::Contract, name)
-                }
-                [(_, "library"), (_, name), ..] => (Owner::Library((*name).to_owned()), name),
-                _ => {
-                    functions.extend(function(declaration, &Owner::File));
-                    continue;
-                }
+        let syntax = Syntax::new(&text);
+        let mut add = |owner: &Owner, declaration| {
+            if let Declaration::Function(header) = declaration {
+                functions.push(function(&syntax, &header, owner));
+            }
+        };
+        for declaration in syntax.declarations(syntax.all()) {
+            let Declaration::Contract(header, keyword) = declaration else {
+                add(&Owner::File, declaration);
+                continue;
             };
-            contracts.push(((*name).to_owned(), declaration[0].0));
-            let members = declarations(body(declaration));
-            functions.extend(members.filter_map(|member| function(member, &owner)));
+            let name = syntax.word(keyword + 1).to_owned();
+            let owner = match syntax.word(keyword) {
+                "interface" => continue,
+                "library" => Owner::Library(name.clone()),
+                _ => Owner::Contract,
+            };
+            contracts.push((name, syntax.bytes(&header).start));
+            for member in syntax.declarations(syntax.inside(header.end)) {
+                add(&owner, member);
+            }
         }
         // Hardhat and Truffle put a prefix before the paths of the project.
         let own = ["project/", "project:/"].map(|prefix| path.strip_prefix(prefix));
@@ -92,10 +90,10 @@ impl Source {
     pub(crate) fn body_tokens(&self, function: &Function) -> Vec<Token<'_>> {
         let start = function.range.start;
         let text = self.text.get(function.range.clone()).unwrap_or_default();
-        let all: Vec<_> = tokens(text)
-            .map(|(at, token)| (start + at, token))
-            .collect();
-        body(&all).to_vec()
+        let syntax = Syntax::new(text);
+        let brace = syntax.find(syntax.all(), &["{"]);
+        let body = syntax.tokens.iter().skip(brace + 1);
+        body.map(|(at, token)| (start + at, *token)).collect()
     }
 
     /// Returns the line of a byte, from 1.
@@ -105,81 +103,13 @@ impl Source {
     }
 }
 
-fn function(declaration: &[Token<'_>], owner: &Owner) -> Option<Function> {
-    let (name, rest) = match declaration {
-        // Before Solidity 0.6.
-        [(_, "function"), (_, "("), rest @ ..] => (FALLBACK, rest),
-        [(_, "function" | "modifier"), (_, name), rest @ ..]
-        | [(_, name @ (CONSTRUCTOR | FALLBACK | RECEIVE)), rest @ ..] => (*name, rest),
-        _ => return None,
-    };
-    let (last, "}") = *rest.last()? else {
-        return None;
-    };
-    Some(Function {
+fn function(syntax: &Syntax<'_>, header: &Tokens, owner: &Owner) -> Function {
+    let (name, rest) = syntax.function_name(header.start);
+    let end = syntax.skip(header.end);
+    Function {
         name: name.to_owned(),
         owner: owner.clone(),
-        range: declaration[0].0..last + 1,
-        mentions: rest.iter().map(|(_, word)| (*word).to_owned()).collect(),
-    })
-}
-
-/// Splits tokens after each `;` and `}` that is outside of all brackets.
-fn declarations<'a>(tokens: &'a [Token<'a>]) -> impl Iterator<Item = &'a [Token<'a>]> {
-    let mut depth = 0;
-    tokens.split_inclusive(move |(_, token)| {
-        depth += nesting(token);
-        depth == 0 && matches!(*token, ";" | "}")
-    })
-}
-
-/// Returns the tokens after the first brace that is in no other bracket.
-fn body<'a, 'text>(declaration: &'a [Token<'text>]) -> &'a [Token<'text>] {
-    let mut depth = 0;
-    let brace = declaration.iter().position(|(_, token)| {
-        depth += nesting(token);
-        depth == 1 && *token == "{"
-    });
-    brace.map_or(&[], |brace| &declaration[brace + 1..])
-}
-
-fn nesting(token: &str) -> i32 {
-    match token {
-        "{" | "(" => 1,
-        "}" | ")" => -1,
-        _ => 0,
+        range: syntax.bytes(&(header.start..end)),
+        mentions: (rest..end).map(|at| syntax.word(at).to_owned()).collect(),
     }
-}
-
-/// Returns the tokens outside of comments.
-pub(crate) fn tokens(text: &str) -> impl Iterator<Item = Token<'_>> {
-    let is_word = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == '$';
-    let mut at = 0;
-    std::iter::from_fn(move || {
-        loop {
-            let (start, rest) = (at, &text[at..]);
-            let first = rest.chars().next()?;
-            let (length, is_token) = match first {
-                '/' if rest.starts_with("//") => (rest.find('\n'), false),
-                '/' if rest.starts_with("/*") => (rest[2..].find("*/").map(|end| end + 4), false),
-                '"' | '\'' => (string_length(rest, first), true),
-                _ if is_word(first) => (rest.find(|c| !is_word(c)), true),
-                _ => (Some(first.len_utf8()), !first.is_whitespace()),
-            };
-            at += length.unwrap_or(rest.len());
-            if is_token {
-                return Some((start, &text[start..at]));
-            }
-        }
-    })
-}
-
-fn string_length(text: &str, quote: char) -> Option<usize> {
-    let mut is_escaped = false;
-    let end = text.char_indices().skip(1).find(|(_, c)| {
-        let ends = *c == quote && !is_escaped;
-        is_escaped = *c == '\\' && !is_escaped;
-        ends
-    });
-    end.map(|(at, _)| at + 1)
 }

@@ -167,7 +167,7 @@ impl<'a> Profiler<'a> {
 fn entry<'a>(frame: &Frame, contract: Option<&'a Compiled>) -> Option<&'a str> {
     match frame.address {
         Some(_) => Some(contract?.abi.called(&frame.input)?.name()),
-        None => Some(crate::outline::CONSTRUCTOR),
+        None => Some(crate::syntax::CONSTRUCTOR),
     }
 }
 

@@ -8,7 +8,7 @@ use super::{
     flow::{Call, Contract, Function, Kind, Type, Variable, Visibility},
     program::Target,
 };
-use crate::outline::{CONSTRUCTOR, FALLBACK, RECEIVE};
+use crate::syntax::{CONSTRUCTOR, FALLBACK, RECEIVE};
 use std::collections::{HashMap, HashSet};
 
 /// The limit on the depth of inheritance.

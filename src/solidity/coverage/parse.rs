@@ -1,13 +1,11 @@
 //! Reads the declarations of a source into its [`Flow`]; [`statements`] reads their bodies.
-//!
-//! The text has compiled, so keywords and brackets are enough. Any other text gives some flow, too.
 
 mod statements;
 mod types;
 
 use super::flow::{Call, Contract, Flow, Function, Kind, Node, RETURN, Type, Visibility};
-use crate::outline::{CONSTRUCTOR, FALLBACK, RECEIVE, Token, tokens};
-use std::{collections::HashMap, mem, ops::Range};
+use crate::syntax::{Declaration, Syntax, Tokens};
+use std::{collections::HashMap, mem, ops::Deref};
 
 /// The words in a function's header that invoke nothing.
 const SPECIFIERS: [&str; 11] = [
@@ -15,14 +13,9 @@ const SPECIFIERS: [&str; 11] = [
     "returns", "view", "virtual",
 ];
 
-/// A range of tokens.
-type Tokens = Range<usize>;
-
 #[derive(Default)]
 struct Parser<'a> {
-    tokens: Vec<Token<'a>>,
-    /// For each token, the index after it, or after the bracket that closes it.
-    after: Vec<usize>,
+    syntax: Syntax<'a>,
     flow: Flow,
     /// The nodes that the next one follows.
     open: Vec<usize>,
@@ -37,28 +30,23 @@ struct Parser<'a> {
     depth: usize,
 }
 
+impl<'a> Deref for Parser<'a> {
+    type Target = Syntax<'a>;
+
+    fn deref(&self) -> &Syntax<'a> {
+        &self.syntax
+    }
+}
+
 impl Flow {
     pub(crate) fn new(text: &str) -> Self {
-        let tokens: Vec<_> = tokens(text).collect();
-        let (mut after, mut opened) = (Vec::with_capacity(tokens.len()), Vec::new());
-        for (at, (_, token)) in tokens.iter().enumerate() {
-            after.push(at + 1);
-            match *token {
-                "(" | "[" | "{" => opened.push(at),
-                ")" | "]" | "}" => opened
-                    .pop()
-                    .into_iter()
-                    .for_each(|open| after[open] = at + 1),
-                _ => {}
-            }
-        }
-        let all = 0..tokens.len();
+        let syntax = Syntax::new(text);
+        let all = syntax.all();
         let mut parser = Parser {
-            tokens,
-            after,
+            syntax,
             ..Parser::default()
         };
-        parser.declarations(all);
+        parser.declare(all);
         parser.flow
     }
 }
@@ -68,10 +56,6 @@ fn is_name(token: &str) -> bool {
 }
 
 impl<'a> Parser<'a> {
-    fn word(&self, at: usize) -> &'a str {
-        self.tokens.get(at).map_or("", |(_, word)| word)
-    }
-
     /// Returns a name as its declaration has it.
     fn original(&self, at: usize) -> &'a str {
         let word = self.word(at);
@@ -83,50 +67,6 @@ impl<'a> Parser<'a> {
         let quoted = self.word(tokens.start).strip_prefix(['"', '\''])?;
         let text = quoted.strip_suffix(['"', '\''])?;
         (tokens.len() == 1 && !text.contains('\\')).then(|| text.to_owned())
-    }
-
-    /// Returns the index after a token, or after all that its bracket encloses.
-    fn skip(&self, at: usize) -> usize {
-        self.after.get(at).copied().unwrap_or(at + 1)
-    }
-
-    /// Returns the tokens that a bracket encloses.
-    fn inside(&self, bracket: usize) -> Tokens {
-        bracket + 1..self.skip(bracket) - 1
-    }
-
-    /// Returns the indexes of the tokens that are in no bracket.
-    fn outer(&self, tokens: Tokens) -> impl Iterator<Item = usize> + use<'_, 'a> {
-        let all = std::iter::successors(Some(tokens.start), |at| Some(self.skip(*at)));
-        all.take_while(move |at| *at < tokens.end)
-    }
-
-    /// Returns the index of the first of some words that is in no bracket, or the end.
-    fn find(&self, tokens: Tokens, words: &[&str]) -> usize {
-        let end = tokens.end;
-        let found = self
-            .outer(tokens)
-            .find(|at| words.contains(&self.word(*at)));
-        found.unwrap_or(end)
-    }
-
-    /// Splits a list at its commas.
-    fn items(&self, mut tokens: Tokens) -> Vec<Tokens> {
-        let mut items = Vec::new();
-        while !tokens.is_empty() {
-            let comma = self.find(tokens.clone(), &[","]);
-            items.push(tokens.start..comma);
-            tokens.start = comma + 1;
-        }
-        items
-    }
-
-    /// Returns the bytes of some tokens; for none, the place after the token before them.
-    fn bytes(&self, tokens: &Tokens) -> Range<usize> {
-        let last = tokens.end.min(self.tokens.len()).checked_sub(1);
-        let end = last.map_or(0, |last| self.tokens[last].0 + self.word(last).len());
-        let first = self.tokens.get(tokens.start);
-        first.map_or(end, |(start, _)| end.min(*start))..end
     }
 
     /// Adds a node that follows the open ones.
@@ -169,35 +109,15 @@ impl<'a> Parser<'a> {
     }
 
     /// Reads the declarations of a file or a contract.
-    fn declarations(&mut self, mut tokens: Tokens) {
-        while !tokens.is_empty() {
-            let (start, first) = (tokens.start, self.word(tokens.start));
-            let ends: &[&str] = match first {
-                "import" | "using" => &[";"],
-                _ => &[";", "{", "="],
-            };
-            let stop = self.find(tokens.clone(), ends);
-            tokens.start = self.skip(stop);
-            match (first, self.word(stop)) {
-                ("import", _) => self.import(start..stop),
-                ("using", _) => self.operators(start..stop),
-                ("struct", "{") => self.fields(start..stop),
-                ("abstract" | "contract" | "interface" | "library", "{") => {
-                    self.contract(start..stop);
-                }
-                ("function" | "modifier" | CONSTRUCTOR | FALLBACK | RECEIVE, "{") => {
-                    self.function(start..stop);
-                }
-                (_, "=") => {
-                    tokens.start = self.find(stop..tokens.end, &[";"]) + 1;
-                    self.variable(start..stop, stop + 1..tokens.start);
-                }
-                (_, ";")
-                    if !matches!(first, "function" | "modifier" | "event" | "error" | "type") =>
-                {
-                    self.variable(start..stop, 0..0);
-                }
-                _ => {}
+    fn declare(&mut self, tokens: Tokens) {
+        for declaration in self.declarations(tokens) {
+            match declaration {
+                Declaration::Import(tokens) => self.import(tokens),
+                Declaration::Using(tokens) => self.operators(tokens),
+                Declaration::Struct(header) => self.fields(header),
+                Declaration::Contract(header, keyword) => self.contract(header, keyword),
+                Declaration::Function(header) => self.function(header),
+                Declaration::Variable(header, value) => self.variable(header, value),
             }
         }
     }
@@ -205,8 +125,8 @@ impl<'a> Parser<'a> {
     fn import(&mut self, tokens: Tokens) {
         let list = self.inside(self.find(tokens, &["{"]));
         for item in self.items(list).into_iter().filter(|item| item.len() == 3) {
-            self.aliases
-                .insert(self.word(item.end - 1), self.word(item.start));
+            let (alias, original) = (self.word(item.end - 1), self.word(item.start));
+            self.aliases.insert(alias, original);
         }
     }
 
@@ -216,11 +136,10 @@ impl<'a> Parser<'a> {
         self.flow.operators.extend(names);
     }
 
-    fn contract(&mut self, header: Tokens) {
+    fn contract(&mut self, header: Tokens, keyword: usize) {
         if self.contract.is_some() {
             return;
         }
-        let keyword = header.start + usize::from(self.word(header.start) == "abstract");
         let list = self.find(header.clone(), &["is"]) + 1..header.end;
         let base = |item: Tokens| {
             self.original(self.find(item, &["(", "layout"]) - 1)
@@ -239,7 +158,7 @@ impl<'a> Parser<'a> {
             self.expression(list, node, false);
             self.lead_to(RETURN);
         }
-        self.declarations(self.inside(header.end));
+        self.declare(self.inside(header.end));
         self.contract = None;
     }
 
@@ -269,12 +188,10 @@ impl<'a> Parser<'a> {
     }
 
     fn function(&mut self, header: Tokens) {
-        let (kind, name) = match (self.word(header.start), self.word(header.start + 1)) {
-            // Before Solidity 0.6.
-            ("function", "(") => (Kind::Function, FALLBACK),
-            ("function", name) => (Kind::Function, name),
-            ("modifier", name) => (Kind::Modifier, name),
-            (keyword, _) => (Kind::Function, keyword),
+        let (name, _) = self.function_name(header.start);
+        let kind = match self.word(header.start) {
+            "modifier" => Kind::Modifier,
+            _ => Kind::Function,
         };
         let whole = header.start..self.skip(header.end);
         self.locals = self.declared(header.start + 2..whole.end);

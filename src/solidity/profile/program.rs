@@ -6,7 +6,8 @@
 use crate::{
     artifacts::Compiled,
     code_map::{CodeMap, Span, mapped},
-    outline::{Owner, tokens},
+    outline::Owner,
+    syntax::tokens,
 };
 use std::{
     cell::RefCell,

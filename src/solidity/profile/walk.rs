@@ -12,7 +12,8 @@ use super::{
 };
 use crate::{
     code_map::Span,
-    outline::{CONSTRUCTOR, FALLBACK, Function, RECEIVE},
+    outline::Function,
+    syntax::{CONSTRUCTOR, FALLBACK, RECEIVE},
 };
 use praline_chain::evm::trace::costs::Step;
 use std::{ptr, slice};

@@ -1,7 +1,10 @@
 //! Reads statements, and the calls and `?:` of their expressions.
 
-use super::{Parser, Tokens, is_name};
-use crate::coverage::flow::{AGAIN, Call, DONE, Kind, RETURN, Reason};
+use super::{Parser, is_name};
+use crate::{
+    coverage::flow::{AGAIN, Call, DONE, Kind, RETURN, Reason},
+    syntax::Tokens,
+};
 use std::mem;
 
 /// The limit on the nesting of statements and brackets. What is deeper counts as a part of its statement.

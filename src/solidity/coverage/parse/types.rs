@@ -1,7 +1,10 @@
 //! Reads the types of variables, as far as they tell overloads apart.
 
-use super::{Parser, Tokens, is_name};
-use crate::coverage::flow::{Type, Variable};
+use super::{Parser, is_name};
+use crate::{
+    coverage::flow::{Type, Variable},
+    syntax::Tokens,
+};
 use std::collections::HashMap;
 
 /// The words between a type and the name of a parameter.
