@@ -1,6 +1,6 @@
 //! The state available to a method: the [`Node`], the [`Context`] of one chain, and the current [`Call`](call::Call).
 //!
-//! *Invariant.* This layer does not depend on methods, URLs or transports.
+//! *Invariant.* This layer does not depend on methods or transports, and only passes the URLs on.
 
 pub(crate) mod access;
 pub(crate) mod call;

@@ -8,6 +8,7 @@ use super::{
     report::{request_log::OnRequest, usage::Usage},
     work::Workers,
 };
+use crate::endpoint::urls::Urls;
 use crate::protocol::{
     error::{ErrorProfile, Failures},
     like::{self, Like, Persona},
@@ -16,10 +17,7 @@ use crate::protocol::{
 use alloy::primitives::B256;
 use futures::future::BoxFuture;
 use praline_replica::faults::Control;
-use std::{
-    any::Any,
-    sync::{Arc, Weak},
-};
+use std::sync::{Arc, Weak};
 
 /// Identifies a cluster in the config of a joining machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -71,9 +69,8 @@ pub(crate) struct Node {
     pub(crate) faults: Option<Arc<Control>>,
     /// Restarts killed members of this process.
     pub(crate) restart: Option<Restart>,
-    /// The server's branches and chaos URLs. Type-erased, because the type belongs to the higher `endpoint` layer, the
-    /// only one that reads it.
-    pub(crate) urls: Option<Weak<dyn Any + Send + Sync>>,
+    /// The server's branches and chaos URLs, which own this node. Only the `endpoint` layer reads them.
+    pub(crate) urls: Weak<Urls>,
 }
 
 impl Node {
@@ -97,7 +94,7 @@ impl Node {
             usage: Arc::default(),
             faults: None,
             restart: None,
-            urls: None,
+            urls: Weak::new(),
         }
     }
 

@@ -23,7 +23,7 @@ impl Urls {
     /// Creates the URLs of a node. `main` makes the context of its main chain.
     pub(crate) fn new(mut node: Node, main: impl FnOnce(Node) -> Context) -> Arc<Self> {
         Arc::new_cyclic(|urls: &Weak<Self>| {
-            node.urls = Some(urls.clone());
+            node.urls = urls.clone();
             Self {
                 branches: Branches::new(&node.limits),
                 providers: Providers::default(),
@@ -34,7 +34,7 @@ impl Urls {
 
     /// Returns the URLs of a node; `None` if it has no server, as in a browser tab.
     pub(crate) fn of(node: &Node) -> Option<Arc<Self>> {
-        node.urls.as_ref()?.upgrade()?.downcast().ok()
+        node.urls.upgrade()
     }
 
     /// Returns the plain endpoint of a branch, or of the main chain.
