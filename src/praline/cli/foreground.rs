@@ -1,7 +1,7 @@
 //! Runs members as this process: the banner, signals, and the exit.
 
 use crate::{
-    config::{ClusterConfig, create_private},
+    config::{ClusterConfig, Config, create_private},
     node::{
         Event, Instance, Members, Mnemonic, NodeError, Nodes,
         assemble::Member,
@@ -64,17 +64,39 @@ pub struct RunMember {
     pub exit_with_stdin: bool,
 }
 
-/// Runs all members until a signal arrives.
-pub async fn run_cluster(run: RunCluster, printer: &Printer) -> Result<(), NodeError> {
-    run_cluster_with(run, Mnemonic::Named, printer).await
+/// [`RunCluster`] with all that the command line says.
+pub(super) struct ClusterRun {
+    pub(super) config: Config,
+    pub(super) mnemonic: Mnemonic,
+    pub(super) storage: StorageMode,
+    pub(super) instance: Option<PathBuf>,
+    pub(super) exit_with_stdin: bool,
+    pub(super) restore: Option<PathBuf>,
 }
 
-/// Does the same with what the flags say about the mnemonic.
-pub(super) async fn run_cluster_with(
-    run: RunCluster,
-    mnemonic: Mnemonic,
-    printer: &Printer,
-) -> Result<(), NodeError> {
+/// [`RunMember`] with all that the command line says.
+pub(super) struct MemberRun {
+    pub(super) config: Config,
+    pub(super) mnemonic: Mnemonic,
+    pub(super) data_root: PathBuf,
+    pub(super) node: Option<String>,
+    pub(super) exit_with_stdin: bool,
+}
+
+/// Runs all members until a signal arrives.
+pub async fn run_cluster(run: RunCluster, printer: &Printer) -> Result<(), NodeError> {
+    let run = ClusterRun {
+        config: run.config.into(),
+        mnemonic: Mnemonic::Named,
+        storage: run.storage,
+        instance: run.instance,
+        exit_with_stdin: run.exit_with_stdin,
+        restore: run.restore,
+    };
+    run_cluster_with(run, printer).await
+}
+
+pub(super) async fn run_cluster_with(run: ClusterRun, printer: &Printer) -> Result<(), NodeError> {
     let mut signals = Signals::catch(run.exit_with_stdin)?;
     let (root, place) = match run.storage {
         StorageMode::Memory => (DataRoot::Memory, DataPlace::Memory),
@@ -92,7 +114,7 @@ pub(super) async fn run_cluster_with(
     let nodes = start_or_exit(
         run.config,
         members,
-        mnemonic,
+        run.mnemonic,
         Some(&place),
         printer,
         &mut signals,
@@ -110,23 +132,32 @@ pub(super) async fn run_cluster_with(
 
 /// Runs one member until a signal arrives.
 pub async fn run_member(run: RunMember, printer: &Printer) -> Result<(), NodeError> {
-    run_member_with(run, Mnemonic::Named, printer).await
+    let run = MemberRun {
+        config: run.config.into(),
+        mnemonic: Mnemonic::Named,
+        data_root: run.data_root,
+        node: run.node,
+        exit_with_stdin: run.exit_with_stdin,
+    };
+    run_member_with(run, printer).await
 }
 
-/// Does the same with what the flags say about the mnemonic.
-pub(super) async fn run_member_with(
-    run: RunMember,
-    mnemonic: Mnemonic,
-    printer: &Printer,
-) -> Result<(), NodeError> {
+pub(super) async fn run_member_with(run: MemberRun, printer: &Printer) -> Result<(), NodeError> {
     let mut signals = Signals::catch(run.exit_with_stdin)?;
     let members = Members::One {
         root: run.data_root.clone(),
         name: run.node,
     };
     let running = async {
-        let nodes =
-            start_or_exit(run.config, members, mnemonic, None, printer, &mut signals).await?;
+        let nodes = start_or_exit(
+            run.config,
+            members,
+            run.mnemonic,
+            None,
+            printer,
+            &mut signals,
+        )
+        .await?;
         let dir = nodes.rows.first().map(|row| run.data_root.join(&row.name));
         let place = dir.map_or(DataPlace::Memory, DataPlace::Kept);
         serve(nodes, &place, None, printer, &mut signals).await
@@ -141,14 +172,14 @@ pub(super) async fn run_member_with(
 
 /// Starts the members. A signal during startup ends the process, without a dump of the unfinished chain.
 async fn start_or_exit(
-    config: ClusterConfig,
+    config: Config,
     members: Members,
     mnemonic: Mnemonic,
     place: Option<&DataPlace>,
     printer: &Printer,
     signals: &mut Signals,
 ) -> Result<Nodes, NodeError> {
-    reports::prepare_all(&config.chain.local().measures)?;
+    reports::prepare_all(&config.local.measures)?;
     let mut starting = Box::pin(start(config, members, mnemonic, printer));
     tokio::select! {
         started = &mut starting => started,
@@ -182,7 +213,7 @@ async fn serve(
         fork: fork.map(|fork| (fork, nodes.upstream_host())),
         continues_at: continued.map(|chain| chain.head().header.number),
     }
-    .print(printer);
+    .print_with(&nodes.config().local, printer);
     nodes.watch();
     let urls = nodes.rows.iter().map(|row| format!("http://{}", row.rpc));
     let hold = |path| Instance::hold(path, urls.collect()).map_err(NodeError::io("write", path));
@@ -206,7 +237,7 @@ async fn serve(
     signals.finish(ANSWER_LIMIT, nodes.finish_calls()).await;
     let reported = tokio::select! {
         biased;
-        written = reports::write_all(&measured, &nodes.config().chain.local().measures, printer) => written,
+        written = reports::write_all(&measured, &nodes.config().local.measures, printer) => written,
         () = signals.next() => Ok(()),
     };
     drop(measured);

@@ -3,12 +3,12 @@
 use super::{
     CliError,
     flags::{NodeFlags, RunFlags},
-    foreground::{run_cluster_with, run_member_with},
+    foreground::{ClusterRun, MemberRun, run_cluster_with, run_member_with},
     instances, like, project,
 };
 use crate::{
-    config::{BUILTIN_CONFIG, ClusterConfig, ConfigError, DEFAULT_CONFIG_PATH, Settings},
-    node::{self, INSTANCE_VARIABLE, Mnemonic, RunCluster, RunMember, StorageMode},
+    config::{ClusterConfig, Config, ConfigError, Settings},
+    node::{self, INSTANCE_VARIABLE, Mnemonic, StorageMode, dir::generated::generate_members},
     telemetry::Printer,
 };
 use std::{
@@ -26,7 +26,7 @@ const DEFAULT_DATA_DIR: &str = ".praline";
 /// `praline`: a whole cluster in this process, with its checked config.
 pub(super) struct Cluster {
     flags: RunFlags,
-    pub(super) config: ClusterConfig,
+    pub(super) config: Config,
     storage: StorageMode,
     mnemonic: Mnemonic,
 }
@@ -43,9 +43,9 @@ impl Cluster {
         let settings = &settings;
         let asked = flags.nodes.map(usize::from).or(stands_in.then_some(1));
         let mut config = match (asked, path) {
-            (None, path) => load(path, settings)?,
-            (Some(_), Some(path)) => ClusterConfig::load(path, settings)?,
-            (Some(_), None) => ClusterConfig::parse("", None, settings)?,
+            (None, path) => Config::find(path, settings)?,
+            (Some(_), Some(path)) => Config::load(path, settings)?,
+            (Some(_), None) => Config::parse("", None, settings)?,
         };
         let nodes = match (asked, path) {
             // The config names the members.
@@ -53,7 +53,7 @@ impl Cluster {
             _ => node::generated_count(config.storage.data_dir.as_deref(), asked)?,
         };
         if let Some(nodes) = nodes {
-            config = node::generated(config, nodes)?;
+            generate_members(&mut config, nodes)?;
         }
         if let Some(port) = flags.port.or(nodes.map(|_| DEFAULT_PORT)) {
             config.listen_from(port)?;
@@ -77,28 +77,29 @@ impl Cluster {
             printer.warning(&message);
         }
         let threads = self.config.process.threads;
-        let run = RunCluster {
+        let run = ClusterRun {
             config: self.config,
+            mnemonic: self.mnemonic,
             storage: self.storage,
             instance: std::env::var_os(INSTANCE_VARIABLE).map(PathBuf::from),
             restore: self.flags.restore,
             // A background program must outlive its parent.
             exit_with_stdin: self.flags.embedding.exit_with_stdin && !instances::is_instance(),
         };
-        block_on_threads(threads, run_cluster_with(run, self.mnemonic, printer))
+        block_on_threads(threads, run_cluster_with(run, printer))
     }
 }
 
 /// `praline node`: one member, with its checked config.
 pub(super) struct Member {
     flags: NodeFlags,
-    pub(super) config: ClusterConfig,
+    pub(super) config: Config,
     mnemonic: Mnemonic,
 }
 
 impl Member {
     pub(super) fn new(flags: NodeFlags, settings: &Settings) -> Result<Self, CliError> {
-        let mut config = load(flags.config.path.as_deref(), settings)?;
+        let mut config = Config::find(flags.config.path.as_deref(), settings)?;
         project::complete(&mut config, settings)?;
         let mnemonic = Mnemonic::of(&config, settings);
         Ok(Self {
@@ -115,24 +116,20 @@ impl Member {
             mnemonic,
         } = self;
         let threads = config.process.threads;
-        let run = RunMember {
+        let run = MemberRun {
+            mnemonic,
             data_root: data_root(&config),
             config,
             node: flags.node,
             exit_with_stdin: flags.embedding.exit_with_stdin,
         };
-        block_on_threads(threads, run_member_with(run, mnemonic, printer))
+        block_on_threads(threads, run_member_with(run, printer))
     }
 }
 
-/// Reads the given config, the default file, or the built-in one.
+/// Reads the given config, the default file, or the built-in one, for the released functions of the offline commands.
 pub(super) fn load(path: Option<&Path>, settings: &Settings) -> Result<ClusterConfig, ConfigError> {
-    let default = Path::new(DEFAULT_CONFIG_PATH);
-    match path {
-        Some(path) => ClusterConfig::load(path, settings),
-        None if default.exists() => ClusterConfig::load(default, settings),
-        None => ClusterConfig::parse(BUILTIN_CONFIG, None, settings),
-    }
+    Config::find(path, settings).map(ClusterConfig::from)
 }
 
 /// Returns the data directory of `praline node`.

@@ -2,11 +2,11 @@
 
 use super::{Cluster, Error, Node, driver::Driver};
 use crate::{
-    config::{ClusterConfig, Settings},
+    config::{Config, Settings},
     node,
 };
 use jsonrpsee::http_client::HttpClient;
-use std::{fmt::Display, path::Path, sync::Arc};
+use std::{fmt::Display, path::Path};
 
 /// The smallest cluster that tolerates the loss of one node.
 const DEFAULT_NODES: usize = 3;
@@ -97,7 +97,7 @@ impl Builder {
                 client: client.build(format!("http://{}", row.rpc))?,
                 name: row.name,
                 address: row.rpc,
-                config: Arc::clone(&started.config),
+                config: started.config.clone(),
                 running: started.running.clone(),
             })
         });
@@ -107,13 +107,13 @@ impl Builder {
         Ok(cluster)
     }
 
-    fn checked(&self) -> Result<ClusterConfig, Error> {
+    fn checked(&self) -> Result<Config, Error> {
         if self.nodes == Some(0) {
             return Err(Error::Refused("a cluster needs a node".to_owned()));
         }
-        let config = ClusterConfig::parse(&self.toml, None, &self.settings)?;
+        let mut config = Config::parse(&self.toml, None, &self.settings)?;
         let count = node::generated_count(config.storage.data_dir.as_deref(), self.nodes)?;
-        let mut config = node::generated(config, count.unwrap_or(DEFAULT_NODES))?;
+        node::dir::generated::generate_members(&mut config, count.unwrap_or(DEFAULT_NODES))?;
         config.listen_from(self.port)?;
         Ok(config)
     }

@@ -2,7 +2,7 @@
 
 use super::Error;
 use crate::{
-    config::ClusterConfig,
+    config::Config,
     node::{Event, Members, Mnemonic, NodeError, Nodes, Requests, dir::data_dir::DataRoot, start},
     telemetry::{Format, NodeRow, Printer, Style},
 };
@@ -10,7 +10,6 @@ use praline_rpc::EmbeddedRpc;
 use std::{
     collections::BTreeMap,
     io,
-    sync::Arc,
     thread::{self, JoinHandle},
     time::Duration,
 };
@@ -27,7 +26,7 @@ pub(super) type Running = BTreeMap<String, EmbeddedRpc>;
 /// Nodes that serve clients.
 #[derive(Debug)]
 pub(super) struct Started {
-    pub(super) config: Arc<ClusterConfig>,
+    pub(super) config: Config,
     pub(super) rows: Vec<NodeRow>,
     pub(super) running: watch::Receiver<Running>,
 }
@@ -49,7 +48,7 @@ struct Thread {
 }
 
 impl Driver {
-    pub(super) async fn start(config: ClusterConfig) -> Result<(Self, Started), Error> {
+    pub(super) async fn start(config: Config) -> Result<(Self, Started), Error> {
         let threads = config.process.threads.filter(|count| *count > 0);
         let mut runtime = tokio::runtime::Builder::new_multi_thread();
         runtime.worker_threads(threads.unwrap_or(THREADS));
@@ -109,7 +108,7 @@ fn panicked() -> Error {
 
 /// Runs the nodes until the sender of `stopped` is dropped. Returns the first failure.
 async fn run(
-    config: ClusterConfig,
+    config: Config,
     ready: oneshot::Sender<(Requests, Started)>,
     mut stopped: oneshot::Receiver<()>,
 ) -> Result<(), NodeError> {
@@ -126,7 +125,7 @@ async fn run(
     nodes.watch();
     let (changes, running) = watch::channel(methods_of(&nodes));
     let started = Started {
-        config: Arc::clone(nodes.config()),
+        config: nodes.config().clone(),
         rows: nodes.rows.clone(),
         running,
     };

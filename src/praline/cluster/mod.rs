@@ -15,7 +15,7 @@ pub use builder::Builder;
 
 use crate::{
     api::{ClusterApiClient as _, Status},
-    config::{ClusterConfig, ConfigError},
+    config::{Config, ConfigError},
     node::NodeError,
 };
 use driver::{Driver, Running};
@@ -23,7 +23,7 @@ use futures::future::join_all;
 use jsonrpsee::{RpcModule, core::ClientError, http_client::HttpClient};
 use praline_chain::accounts::DevAccount;
 use praline_replica::faults::MAX_LIMIT;
-use std::{net::SocketAddr, sync::Arc, time::Duration};
+use std::{net::SocketAddr, time::Duration};
 use tokio::{sync::watch, time::Instant};
 
 /// The time limit for an election, and the polling interval.
@@ -74,7 +74,7 @@ pub struct Cluster {
 pub struct Node {
     name: String,
     address: SocketAddr,
-    config: Arc<ClusterConfig>,
+    config: Config,
     running: watch::Receiver<Running>,
     client: HttpClient,
 }

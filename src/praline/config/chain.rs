@@ -26,6 +26,7 @@ pub(super) struct Resolved {
     pub(super) spec: ChainSpec,
     pub(super) genesis_time: GenesisTime,
     pub(super) wallet: Option<Wallet>,
+    pub(super) genesis_source: Option<Arc<GenesisSource>>,
 }
 
 /// Checks all settings that the members share.
@@ -59,7 +60,7 @@ pub(super) fn resolve(file: &File, origins: &Provenance<'_>) -> Result<Resolved,
         ));
     }
     let mut resolved = resolve_from(origin, file, &accounts, origins)?;
-    resolved.spec.local_mut().genesis_source = Some(Arc::new(source));
+    resolved.genesis_source = Some(Arc::new(source));
     Ok(resolved)
 }
 
@@ -148,7 +149,7 @@ fn resolve_with(
     }
     let mining = &file.mining;
     let interval_ms = number(mining.interval_ms).unwrap_or(0);
-    let mut spec = ChainSpec {
+    let spec = ChainSpec {
         chain_id,
         network_id: number(section.network_id).unwrap_or(chain_id),
         forks,
@@ -171,8 +172,8 @@ fn resolve_with(
         },
         dev: dev_options(section, mining, origins)?,
     };
-    spec.local_mut().shares_seconds = Some(mining.share_timestamps);
     Ok(Resolved {
+        genesis_source: None,
         spec,
         genesis_time,
         wallet: accounts.wallet.clone(),

@@ -9,7 +9,7 @@ use super::{
 };
 use praline_chain::{
     accounts::DevAccount,
-    spec::{AnvilGenesis, GenesisFile, GenesisFileError, GenesisJson, GenesisSource},
+    spec::{AnvilGenesis, GenesisFile, GenesisFileError, GenesisJson, GenesisSource, LocalOptions},
 };
 use praline_rpc::Like;
 
@@ -111,11 +111,11 @@ fn as_anvil(json: &GenesisJson) -> Result<Origin, String> {
 }
 
 /// Returns what the user may not expect of the genesis file.
-pub(super) fn warnings(config: &ClusterConfig) -> Vec<String> {
+pub(super) fn warnings(config: &ClusterConfig, local: &LocalOptions) -> Vec<String> {
     let spec = &config.chain;
     // A fork takes only the file's accounts, and funds the dev accounts itself.
     let is_fork = !config.fork.urls.is_empty() || config.files.fork_facts.is_some();
-    let Some(source) = spec.local().genesis_source.as_ref().filter(|_| !is_fork) else {
+    let Some(source) = local.genesis_source.as_ref().filter(|_| !is_fork) else {
         return Vec::new();
     };
     let mut warnings = source.warnings.clone();

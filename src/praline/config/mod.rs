@@ -18,6 +18,7 @@ mod genesis;
 mod identity;
 mod members;
 mod original;
+mod own;
 mod private_file;
 mod process;
 mod resolve;
@@ -35,6 +36,7 @@ pub use fork::ForkConfig;
 pub use identity::{
     SecretSource, parse_public_key, parse_secret_key, public_key_of, read_key_file, write_key_file,
 };
+pub(crate) use own::Config;
 pub use praline_replica::Reads;
 pub use praline_rpc::ServerConfig;
 pub use private_file::{append_private, create_private, open_private};
@@ -42,7 +44,7 @@ pub use process::{ColorChoice, DisplayConfig, FilesConfig, ProcessConfig};
 pub use settings::Settings;
 
 use alloy::primitives::{B256, keccak256};
-use praline_chain::spec::{ChainSpec, Hardfork};
+use praline_chain::spec::{ChainSpec, Hardfork, LocalOptions};
 use praline_rpc::{Listen, RpcConfig};
 use praline_types::{Member, MemberId, PublicKey, is_loopback, majority, split_address};
 use std::{
@@ -173,11 +175,7 @@ pub struct ClusterConfig {
 impl ClusterConfig {
     /// Reads a file, applies the flags and checks the result.
     pub fn load(path: &Path, settings: &Settings) -> Result<Self, ConfigError> {
-        let text = text::read(path).map_err(|source| ConfigError::Read {
-            path: path.to_owned(),
-            source,
-        })?;
-        Self::parse(&text, Some(path), settings)
+        Config::load(path, settings).map(Self::from)
     }
 
     /// Does the same for a text. Relative paths start at the directory of `path`.
@@ -186,10 +184,7 @@ impl ClusterConfig {
         path: Option<&Path>,
         settings: &Settings,
     ) -> Result<Self, ConfigError> {
-        let document = document::Document::of_file(path, text)?;
-        let dir = path.and_then(Path::parent).unwrap_or(Path::new(""));
-        let file = settings.over(&document, dir)?;
-        resolve::resolve(&document, file, path, settings)
+        Config::parse(text, path, settings).map(Self::from)
     }
 
     /// Creates a cluster without a file: a member for each of these ed25519 secret keys, with RPC ports from `port` on
@@ -321,6 +316,10 @@ impl ClusterConfig {
 
     /// Returns warnings for the user, to be shown before the start.
     pub fn warnings(&self) -> Vec<String> {
+        self.warnings_with(self.chain.local())
+    }
+
+    fn warnings_with(&self, local: &LocalOptions) -> Vec<String> {
         let mut members = self.members.iter();
         let is_exposed = members.any(|member| matches!(member.secret, SecretSource::InFile(_)));
         let is_private = self.is_on_one_machine() && self.peer_host.is_loopback();
@@ -355,8 +354,8 @@ impl ClusterConfig {
                     .to_owned(),
             );
         }
-        warnings.extend(genesis::warnings(self));
-        if self.chain.local().history.ignores_anvil() {
+        warnings.extend(genesis::warnings(self, local));
+        if local.history.ignores_anvil() {
             warnings.push(
                 "`--prune-history` and `--transaction-block-keeper` delete nothing, because an earlier version may have \
                  begun this chain; `--keep-history` prunes it"

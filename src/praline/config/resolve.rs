@@ -1,8 +1,8 @@
 //! Converts a file to a checked config. The checks here need more than one value.
 
 use super::{
-    BUILTIN_CONFIG, ClusterConfig, ConfigError, MemberConfig, Problem, Settings, StorageConfig,
-    Timing, chain,
+    BUILTIN_CONFIG, ClusterConfig, Config, ConfigError, MemberConfig, Problem, Settings,
+    StorageConfig, Timing, chain,
     document::{Document, Key},
     file::{ClusterSection, File, MeasureSection, MemberSection, StorageSection},
     members,
@@ -12,12 +12,12 @@ use super::{
 use alloy::primitives::B256;
 use praline_chain::{
     pruning::{HistoryOptions, KeepHistory, Window},
-    spec::Measures,
+    spec::{LocalOptions, Measures},
 };
 use praline_consensus::is_initial_member;
 use praline_rpc::parse_host;
 use praline_solidity::check_included;
-use std::path::Path;
+use std::{path::Path, sync::Arc};
 
 const SNAPSHOT_INTERVAL_DEFAULT: u64 = 16_000;
 
@@ -27,7 +27,7 @@ pub(super) fn resolve(
     mut file: File,
     path: Option<&Path>,
     settings: &Settings,
-) -> Result<ClusterConfig, ConfigError> {
+) -> Result<Config, ConfigError> {
     let origins = Provenance { document, settings };
     let dir = path.and_then(Path::parent).unwrap_or(Path::new(""));
     if file.member.is_empty() {
@@ -45,16 +45,19 @@ pub(super) fn resolve(
     let sections = std::mem::take(&mut file.member);
     let members = members::resolve(sections, dir, relay, &origins)?;
     let founders = founders(file.cluster.founders.as_deref(), &members, &origins)?;
-    let mut resolved = chain::resolve(&file, &origins)?;
-    resolved.spec.local_mut().history = history(&file.storage);
-    resolved.spec.local_mut().measures = measures(file.measure, &origins)?;
+    let resolved = chain::resolve(&file, &origins)?;
+    let mut local = LocalOptions::default();
+    local.shares_seconds = Some(file.mining.share_timestamps);
+    local.genesis_source = resolved.genesis_source;
+    local.history = history(&file.storage);
+    local.measures = measures(file.measure, &origins)?;
     let server = file.server;
     if server.vm_errors_on_rpc_response && server.throw_on_transaction_failures {
         let key = Key::of("server", "throw_on_transaction_failures");
         return Err(origins.invalid(key, Problem::TwoFailureStyles));
     }
     let peer_host = parse_host(file.peers.host.as_deref().unwrap_or("localhost"));
-    Ok(ClusterConfig {
+    let cluster = Arc::new(ClusterConfig {
         file: path.map(Path::to_owned),
         members,
         founders,
@@ -74,7 +77,8 @@ pub(super) fn resolve(
         files: file.files,
         display: file.display,
         process: file.process,
-    })
+    });
+    Ok(Config { cluster, local })
 }
 
 /// Returns the members of the built-in config, for a file without members.

@@ -22,7 +22,7 @@ use super::{
     watch::watch_failures,
 };
 use crate::{
-    config::{ClusterConfig, MemberConfig},
+    config::{ClusterConfig, Config, MemberConfig},
     telemetry::Printer,
 };
 use alloy::primitives::B512;
@@ -78,6 +78,7 @@ pub async fn start_member(
     listeners: Listeners,
     process: Process<'_>,
 ) -> Result<Member, NodeError> {
+    let config = &Config::from(ClusterConfig::clone(config));
     let member = Box::pin(assemble(config, member, place, listeners, process)).await?;
     member.replica.set_after_reset(after_reset(config));
     Ok(member)
@@ -85,7 +86,7 @@ pub async fn start_member(
 
 /// Does the same, but leaves it to the caller to set what follows a reset.
 pub(super) async fn assemble(
-    config: &Arc<ClusterConfig>,
+    config: &Config,
     member: MemberId,
     (data, cluster): (DataLocation, Option<ClusterId>),
     listeners: Listeners,
@@ -101,7 +102,7 @@ pub(super) async fn assemble(
     let shown_events = ShownEvents::default();
     let opened = OpenedMember::open(
         Arc::new(NodeStorage::new(&data)),
-        config.rules(),
+        config.replica_rules(),
         event_sink(&events, &shown_events, data.path()),
         config.members.len() == 1,
     );
@@ -132,7 +133,7 @@ pub(super) async fn assemble(
     follow_members(started.consensus(), members, &environment, on_change);
     let running = started.run(replica_config, &environment);
     let (replica, consensus) = (running.replica, running.consensus);
-    replica.set_keep_history(config.chain.local().history.kept());
+    replica.set_keep_history(config.local.history.kept());
     let key = signer(config, me).map_err(failed)?;
     replica.set_key_and_upstream((config.cluster_id(), key), Arc::clone(process.upstream));
     let (flusher, flush_failure) =

@@ -8,11 +8,7 @@ mod facts_file;
 
 pub(super) use facts_file::FactsFile;
 
-use super::{
-    NodeError,
-    dir::new_file::NewFile,
-    dump::{RETRY_PAUSE, last::keep},
-};
+use super::{NodeError, dir::new_file::NewFile, dump::last::keep, retry::until_available};
 use crate::{
     config::{ClusterConfig, ForkConfig},
     telemetry::{Notice, Printer},
@@ -152,14 +148,9 @@ pub(super) async fn begin(
         return Ok(());
     };
     let _notice = Notice::start(printer, "Writing the fork to the log".to_owned());
-    loop {
-        match fork.write(dump, backend).await {
-            Ok(()) => break,
-            // Retrying is safe, because this start holds the claim.
-            Err(WriteError::Unavailable(_)) => tokio::time::sleep(RETRY_PAUSE).await,
-            Err(error) => return Err(failed(config, &error)),
-        }
-    }
+    // Retrying is safe, because this start holds the claim.
+    let written = until_available(|| fork.write(dump, backend)).await;
+    written.map_err(|error| failed(config, &error))?;
     if fork.is_dumped {
         resume(config, file, backend, printer).await?;
     }
@@ -240,17 +231,11 @@ pub(super) async fn resume(
             return Ok(());
         }
     };
-    loop {
-        match add_facts(backend, &record).await {
-            Ok(()) => return Ok(()),
-            Err(WriteError::Unavailable(_)) => tokio::time::sleep(RETRY_PAUSE).await,
-            Err(error) => {
-                // A list that the chain refuses would be refused again, and the network has the values, too.
-                printer.warning(&failed(config, &error).to_string());
-                return Ok(());
-            }
-        }
+    if let Err(error) = until_available(|| add_facts(backend, &record)).await {
+        // A list that the chain refuses would be refused again, and the network has the values, too.
+        printer.warning(&failed(config, &error).to_string());
     }
+    Ok(())
 }
 
 fn host(config: &ClusterConfig) -> String {

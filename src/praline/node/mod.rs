@@ -24,6 +24,7 @@ mod nodes;
 pub(crate) mod offline;
 mod output;
 pub(crate) mod reports;
+mod retry;
 mod rpc_setup;
 pub mod signals;
 pub mod slot;

@@ -14,7 +14,7 @@ use super::{
     start::settings::after_reset,
 };
 use crate::{
-    config::ClusterConfig,
+    config::Config,
     telemetry::{self, Format, NodeRow, Printer},
 };
 use futures::{
@@ -48,7 +48,7 @@ const WAITING_MAX: usize = 16;
 /// The parts that the members of this process share.
 #[derive(Debug)]
 pub(super) struct Shared {
-    pub(super) config: Arc<ClusterConfig>,
+    pub(super) config: Config,
     /// The cluster's id, if this process runs all members and it is known.
     pub(super) cluster: Option<ClusterId>,
     pub(super) local_peers: LocalPeers,
@@ -237,7 +237,7 @@ impl Nodes {
     }
 
     /// Returns the config, with the ports that the system chose.
-    pub(crate) fn config(&self) -> &Arc<ClusterConfig> {
+    pub(crate) fn config(&self) -> &Config {
         &self.shared.config
     }
 

@@ -1,7 +1,7 @@
 //! Prepares a member's RPC server from the config.
 
 use super::output::NodeOutput;
-use crate::config::{ClusterConfig, MemberConfig};
+use crate::config::{Config, MemberConfig};
 use praline_chain::spec::Measures;
 use praline_rpc::{ClusterIdentity, Listen, OnRequest, RpcConfig};
 use std::net::TcpListener;
@@ -17,7 +17,7 @@ pub(super) struct RpcSetup {
 
 /// Adds the member's own sockets, files and printers to the config of its server.
 pub(super) fn rpc_setup(
-    config: &ClusterConfig,
+    config: &Config,
     me: &MemberConfig,
     (listener, more_listeners): (TcpListener, Vec<TcpListener>),
     output: &NodeOutput,
@@ -37,7 +37,7 @@ pub(super) fn rpc_setup(
             }),
             ..config.serve_on(Listen::Bound(listener))
         },
-        measures: config.chain.local().measures.clone(),
+        measures: config.local.measures.clone(),
         on_request: output.requests(),
     }
 }

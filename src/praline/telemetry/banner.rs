@@ -8,7 +8,11 @@ use super::{artifacts::FoundArtifacts, printer::Printer, style::Style};
 use crate::config::ClusterConfig;
 use alloy::primitives::{Address, U256, utils::format_ether};
 use praline_chain::accounts::{DEFAULT_MNEMONIC, GANACHE_MNEMONIC};
-use praline_chain::{Fork, l2::Family, spec::ChainSpec};
+use praline_chain::{
+    Fork,
+    l2::Family,
+    spec::{ChainSpec, LocalOptions},
+};
 use praline_rpc::Anonymous;
 use serde_json::json;
 use std::{fmt::Write as _, net::SocketAddr, path::PathBuf, sync::Arc};
@@ -65,7 +69,11 @@ pub struct Banner<'a> {
 impl Banner<'_> {
     /// Prints all of it in the printer's format.
     pub fn print(&self, printer: &Printer) {
-        printer.text(self.text(printer.style()));
+        self.print_with(self.config.chain.local(), printer);
+    }
+
+    pub(crate) fn print_with(&self, local: &LocalOptions, printer: &Printer) {
+        printer.text(self.text(local, printer.style()));
         printer.json(&self.started());
         if self.has_public_keys_behind_roles() {
             printer.warning(
@@ -102,7 +110,7 @@ impl Banner<'_> {
     }
 
     /// Returns everything but the `Listening on` lines.
-    pub(super) fn text(&self, style: Style) -> String {
+    pub(super) fn text(&self, local: &LocalOptions, style: Style) -> String {
         let mut out = format!("praline {}\n", env!("CARGO_PKG_VERSION"));
         self.accounts(&mut out, style);
         let mut fields = Vec::new();
@@ -132,7 +140,7 @@ impl Banner<'_> {
             fields.push(("Rules", chain_spec(fork)));
             fields.extend(dev_accounts(fork));
         } else {
-            fields.extend(rules_with_file(&self.config.chain).map(|rules| ("Rules", rules)));
+            fields.extend(rules_with_file(&self.config.chain, local).map(|rules| ("Rules", rules)));
         }
         if self.config.members.len() > 1 {
             let nodes = self.nodes.iter();
@@ -141,7 +149,7 @@ impl Banner<'_> {
         }
         fields.push(("Data", self.data()));
         fields.extend(FoundArtifacts::of(self.config).map(|found| ("Artifacts", found.line())));
-        let measures = &self.config.chain.local().measures;
+        let measures = &local.measures;
         for (name, path) in [
             ("Coverage", &measures.coverage),
             ("Gas report", &measures.gas_report),
@@ -265,8 +273,8 @@ impl Banner<'_> {
 }
 
 /// Returns the hardforks of a chain with a genesis file, and whether they come from it.
-fn rules_with_file(spec: &ChainSpec) -> Option<String> {
-    let source = spec.local().genesis_source.as_ref()?;
+fn rules_with_file(spec: &ChainSpec, local: &LocalOptions) -> Option<String> {
+    let source = local.genesis_source.as_ref()?;
     let (file, first) = (&source.name, spec.genesis_rules().fork);
     let has_merge = spec.forks.terminal_total_difficulty.is_some();
     let last = spec.forks.rules(u64::MAX, u64::MAX, has_merge).fork;

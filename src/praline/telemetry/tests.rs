@@ -142,7 +142,7 @@ fn the_banner_has_accounts_keys_and_the_next_steps() {
         fork: None,
         continues_at: None,
     };
-    let text = banner.text(Style::default());
+    let text = banner.text(config.chain.local(), Style::default());
     let sections = text.split_once('\n').unwrap().1;
     assert_eq!(
         sections,
@@ -170,7 +170,7 @@ Any address below serves your wallet, your tests and cast.
     let always = Style::choose(ColorChoice::Always, None, false);
     assert!(
         banner
-            .text(always)
+            .text(config.chain.local(), always)
             .contains("\u{1b}[32mPrivate Keys\u{1b}[0m")
     );
 }
@@ -445,7 +445,7 @@ fn the_banner_shows_the_directory_and_whether_the_chain_is_new() {
             fork: None,
             continues_at,
         };
-        let text = banner.text(Style::default());
+        let text = banner.text(config.chain.local(), Style::default());
         let wanted = format!("{} ({state})\n", path.display());
         assert!(text.contains(&wanted), "{text}");
     }

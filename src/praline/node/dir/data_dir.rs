@@ -33,6 +33,7 @@ use crate::{
 };
 use alloy::primitives::{B256, hex};
 use praline_chain::Divergence;
+use praline_chain::spec::LocalOptions;
 use praline_consensus::ClusterId;
 use praline_replica::backup::public_rules;
 use praline_types::PublicKey;
@@ -254,13 +255,14 @@ impl NodeDir {
     ) -> Result<(), NodeError> {
         let survey = DirSurvey::read(&self.path)?;
         check_owner(config, &survey)?;
-        self.mark(config, cluster, &survey)
+        self.mark(config, config.chain.local(), cluster, &survey)
     }
 
     /// Writes the identity and the chain spec where `survey` shows them missing, and upgrades the format.
     pub(crate) fn mark(
         &self,
         config: &ClusterConfig,
+        local: &LocalOptions,
         cluster: Option<ClusterId>,
         survey: &DirSurvey,
     ) -> Result<(), NodeError> {
@@ -275,7 +277,7 @@ impl NodeDir {
             member_key: own_key(config, &self.path),
             founders: Some(config.initial_members_digest()),
             is_restored: survey.content == Content::HalfRestored,
-            is_prunable: config.chain.local().history.is_new_chain,
+            is_prunable: local.history.is_new_chain,
             genesis_timestamp: config.chain.genesis.timestamp,
         });
         // A process that runs all members upgrades them together.

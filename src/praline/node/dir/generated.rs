@@ -65,15 +65,21 @@ fn member(number: usize) -> String {
 
 /// Replaces a config's members with `count` new ones, or with those of the chain in its directory.
 pub fn generated(mut config: ClusterConfig, count: usize) -> Result<ClusterConfig, NodeError> {
+    generate_members(&mut config, count)?;
+    Ok(config)
+}
+
+/// Does the same in place.
+pub(crate) fn generate_members(config: &mut ClusterConfig, count: usize) -> Result<(), NodeError> {
     let root = config.storage.data_dir.as_deref();
     let stored = root.map(StoredChain::read).transpose()?.unwrap_or_default();
     if stored.secrets.len() == count {
         config.set_members(&stored.secrets);
-        return Ok(config);
+        return Ok(());
     }
     let secrets: Result<Vec<Secret>, _> = (0..count).map(|_| clock::random_bytes()).collect();
     config.set_members(&secrets?);
-    Ok(config)
+    Ok(())
 }
 
 /// Stores the generated keys of a config in a member's directory, before a chain is made there.

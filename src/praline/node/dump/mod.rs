@@ -9,6 +9,7 @@ mod write;
 pub(super) use load::ReadDump;
 pub(super) use write::Dumped;
 
+use super::retry::for_a_while;
 use super::{NodeError, forking};
 use crate::config::{ClusterConfig, FilesConfig};
 use alloy::primitives::B256;
@@ -26,10 +27,6 @@ use std::{
 };
 use tokio::sync::Mutex;
 
-/// The pause before the next attempt to find a leader.
-pub(super) const RETRY_PAUSE: Duration = Duration::from_millis(100);
-/// The number of attempts without a leader. A cluster may be starting.
-pub(super) const TRIES_MAX: usize = 600;
 /// The name of a dump in a given directory, as in anvil.
 const FILE_IN_DIR: &str = "state.json";
 
@@ -171,13 +168,7 @@ fn file_at(path: &Path) -> PathBuf {
 
 /// Returns the chain as soon as there is a leader.
 pub(super) async fn wait_for_chain(backend: &dyn Backend) -> Result<Arc<Chain>, ReadError> {
-    for _ in 0..TRIES_MAX {
-        if let Ok(chain) = backend.read().await {
-            return Ok(chain);
-        }
-        tokio::time::sleep(RETRY_PAUSE).await;
-    }
-    backend.read().await
+    for_a_while(|| backend.read()).await
 }
 
 #[cfg(test)]

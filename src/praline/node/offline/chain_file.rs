@@ -3,7 +3,7 @@
 //! *Invariant.* A file is read as a stream: memory holds one batch of blocks and the next, whatever the file's size.
 
 use crate::{
-    node::dump::{RETRY_PAUSE, TRIES_MAX},
+    node::retry::for_a_while,
     telemetry::{Printer, Progress},
 };
 use alloy::{
@@ -282,16 +282,7 @@ async fn import_batch(
     backend: &dyn Backend,
     blocks: &[Arc<ImportedBlock>],
 ) -> Result<(), ImportError> {
-    let mut tries = 0;
-    loop {
-        match import_blocks(backend, blocks).await {
-            Err(ImportError::Write(praline_replica::api::WriteError::Unavailable(_)))
-                if tries < TRIES_MAX =>
-            {
-                tries += 1;
-                tokio::time::sleep(RETRY_PAUSE).await;
-            }
-            result => return result.map(|_| ()),
-        }
-    }
+    for_a_while(|| import_blocks(backend, blocks))
+        .await
+        .map(drop)
 }

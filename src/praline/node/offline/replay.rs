@@ -11,7 +11,7 @@ pub mod rehearsal;
 
 use super::restore;
 use crate::{
-    config::ClusterConfig,
+    config::{ClusterConfig, Config},
     node::{
         NodeError,
         dir::{data_dir::RULES_FILE, survey::DirSurvey},
@@ -373,7 +373,7 @@ fn initial_spec(
         reason: format!("{RULES_FILE}: {reason}"),
     };
     let first = InitialSpec::of(survey);
-    let Some(mut config) = config else {
+    let Some(config) = config else {
         let text = survey.spec.as_ref();
         let text = text.ok_or_else(|| refuse("the file cannot be read".to_owned()))?;
         let bare = serde_json::from_str(text).map_err(|error| refuse(error.to_string()))?;
@@ -382,6 +382,7 @@ fn initial_spec(
             None => bare,
         });
     };
+    let mut config = Config::from(config);
     if let Some(seconds) = survey.genesis_time() {
         config.settle_genesis_time(seconds);
     }

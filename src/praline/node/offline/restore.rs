@@ -12,7 +12,7 @@
 //! After an error, all created files are removed.
 
 use crate::{
-    config::{ClusterConfig, Resumed},
+    config::{ClusterConfig, Config, Resumed},
     node::{
         NodeError,
         dir::{data_dir::NodeDir, generated::store_keys, mnemonic, survey::DirSurvey},
@@ -168,9 +168,9 @@ pub fn open(path: &Path) -> Result<BackupReader<BufReader<File>>, RestoreError> 
 }
 
 /// Restores a backup as the module describes.
-pub async fn restore(mut restore: Restore, printer: &Printer) -> Result<Restored, RestoreError> {
+pub async fn restore(restore: Restore, printer: &Printer) -> Result<Restored, RestoreError> {
     let (hash, manifest) = check(&restore.file, printer)?;
-    let config = &mut restore.config;
+    let config = &mut Config::from(restore.config);
     if config.file.is_none() {
         // Without a config file, the backup's chain spec applies.
         config.chain = ChainSpec {
@@ -179,7 +179,6 @@ pub async fn restore(mut restore: Restore, printer: &Printer) -> Result<Restored
         };
     }
     adopt_spec(&restore.file, config, &manifest)?;
-    let config = &restore.config;
     let names: Vec<String> = match &restore.node {
         None => config
             .members
@@ -241,6 +240,18 @@ pub async fn restore_new(
     dirs: &[&NodeDir],
     printer: &Printer,
 ) -> Result<(), RestoreError> {
+    let mut own = Config::from(config.clone());
+    restore_for_start(file, &mut own, dirs, printer).await?;
+    *config = own.into();
+    Ok(())
+}
+
+pub(in crate::node) async fn restore_for_start(
+    file: &Path,
+    config: &mut Config,
+    dirs: &[&NodeDir],
+    printer: &Printer,
+) -> Result<(), RestoreError> {
     if let Some(used) = dirs.iter().find(|dir| dir.is_used()) {
         let has_chain = |dir: &&NodeDir| dir.path().join(FILE_NAME).exists();
         if dirs.iter().all(|dir| dir.rules().is_none()) && !dirs.iter().any(has_chain) {
@@ -289,11 +300,7 @@ async fn write_or_clean_up(
 
 /// Gives the config the chain spec of the backup, or refuses a config for another chain. Settings that may change from
 /// start to start follow the config from the first start on; see `start::settings`.
-fn adopt_spec(
-    path: &Path,
-    config: &mut ClusterConfig,
-    manifest: &Manifest,
-) -> Result<(), RestoreError> {
+fn adopt_spec(path: &Path, config: &mut Config, manifest: &Manifest) -> Result<(), RestoreError> {
     config.settle_genesis_time(manifest.rules.genesis.timestamp);
     keep_earlier_reading(config, &manifest.rules);
     if let Some(Difference { what, made, asked }) = difference(&manifest.rules, &config.chain) {

@@ -14,11 +14,12 @@ use super::{
     settings::{Changes, InitialSpec, resume},
 };
 use crate::{
-    config::{ClusterConfig, Settings},
+    config::{Config, Settings},
     node::{
         NodeError,
         dir::{mnemonic, survey::DirSurvey},
-        dump::{RETRY_PAUSE, wait_for_chain},
+        dump::wait_for_chain,
+        retry::RETRY_PAUSE,
     },
     telemetry::Printer,
 };
@@ -49,7 +50,7 @@ pub(crate) enum Mnemonic {
 
 impl Mnemonic {
     /// Reads it from a config and the flags that it was made with.
-    pub(crate) fn of(config: &ClusterConfig, settings: &Settings) -> Self {
+    pub(crate) fn of(config: &Config, settings: &Settings) -> Self {
         match (settings.flag_of("accounts.mnemonic"), phrase_of(config)) {
             (Some("--mnemonic-random"), Some(_)) => Self::Random,
             (None, Some(DEFAULT_MNEMONIC)) => Self::Unnamed,
@@ -79,7 +80,7 @@ impl Phrase {
     /// beside `own`; `None`: this process runs all members.
     pub(super) fn choose(
         source: Mnemonic,
-        config: &mut ClusterConfig,
+        config: &mut Config,
         own: &[DirSurvey],
         siblings: Option<&[DirSurvey]>,
     ) -> Result<Self, NodeError> {
@@ -128,11 +129,11 @@ impl Phrase {
     /// returns the config with them, and the changes that add them to the chain.
     pub(super) async fn settle(
         &mut self,
-        config: &ClusterConfig,
+        config: &Config,
         replica: &Replica,
         surveys: &[DirSurvey],
         printer: &Printer,
-    ) -> Result<Option<(ClusterConfig, Option<Changes>)>, NodeError> {
+    ) -> Result<Option<(Config, Option<Changes>)>, NodeError> {
         if self.source == Mnemonic::Named {
             return Ok(None);
         }
@@ -240,7 +241,7 @@ async fn propose(replica: &Replica, identity: Identity) -> bool {
     }
 }
 
-fn phrase_of(config: &ClusterConfig) -> Option<&str> {
+fn phrase_of(config: &Config) -> Option<&str> {
     config
         .wallet
         .as_ref()
@@ -248,7 +249,7 @@ fn phrase_of(config: &ClusterConfig) -> Option<&str> {
 }
 
 /// Counts the accounts of the config's phrase. They precede the accounts that it lists by their keys.
-fn phrase_accounts(config: &ClusterConfig) -> usize {
+fn phrase_accounts(config: &Config) -> usize {
     let all = &config.chain.accounts;
     let derived = config.wallet.as_ref().and_then(|wallet| {
         DevAccount::from_any_phrase(&wallet.mnemonic, &wallet.derivation_path, all.len()).ok()
@@ -257,7 +258,7 @@ fn phrase_accounts(config: &ClusterConfig) -> usize {
     pairs.take_while(|(own, derived)| *own == derived).count()
 }
 
-fn random_accounts(config: &ClusterConfig) -> Arc<RandomAccounts> {
+fn random_accounts(config: &Config) -> Arc<RandomAccounts> {
     Arc::new(RandomAccounts {
         mnemonic: phrase_of(config).unwrap_or_default().to_owned(),
         accounts: config.chain.accounts[..phrase_accounts(config)].to_vec(),
@@ -265,7 +266,7 @@ fn random_accounts(config: &ClusterConfig) -> Arc<RandomAccounts> {
 }
 
 /// Removes the accounts of the config's phrase.
-fn take_accounts(config: &mut ClusterConfig) -> Funds {
+fn take_accounts(config: &mut Config) -> Funds {
     let count = phrase_accounts(config);
     let spec = &mut config.chain;
     let taken = spec.accounts.drain(..count);
@@ -274,7 +275,7 @@ fn take_accounts(config: &mut ClusterConfig) -> Funds {
 }
 
 /// Gives a config without a phrase's accounts those of `phrase`.
-fn put_accounts(config: &mut ClusterConfig, phrase: &str, funds: Funds) -> Result<(), NodeError> {
+fn put_accounts(config: &mut Config, phrase: &str, funds: Funds) -> Result<(), NodeError> {
     let Some(wallet) = &mut config.wallet else {
         return Ok(());
     };

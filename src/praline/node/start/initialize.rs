@@ -14,9 +14,10 @@ use crate::{
     node::{
         DumpFileError, DumpFiles, NodeError,
         dir::survey::DirSurvey,
-        dump::{RETRY_PAUSE, ReadDump, wait_for_chain},
+        dump::{ReadDump, wait_for_chain},
         forking::{self, FactsFile, PreparedFork},
         offline::chain_file::{digest_of, import_file},
+        retry::{RETRY_PAUSE, until_available},
     },
     telemetry::{Notice, Printer},
 };
@@ -25,10 +26,7 @@ use praline_chain::{
     command::{StartStep, Write},
     startup::{Claim, Filling},
 };
-use praline_replica::{
-    api::{Backend, WriteError},
-    load::is_taken,
-};
+use praline_replica::{api::Backend, load::is_taken};
 use std::{path::PathBuf, sync::Arc, time::Duration};
 
 /// The time for which a member waits for the others if its own dump or URL is unusable. It is limited, because theirs
@@ -323,18 +321,13 @@ impl Initializer<'_> {
 
     /// Writes a step when there is a leader. Returns `false` if another write prevents it.
     async fn record(self, start_step: StartStep) -> Result<bool, NodeError> {
-        loop {
-            match self.backend.write(step(start_step.clone())).await {
-                Ok(_) => return Ok(true),
-                Err(error) if is_taken(&error) => return Ok(false),
-                Err(WriteError::Rejected(rejection)) => {
-                    return Err(NodeError::Start {
-                        member: self.backend.status().name,
-                        source: Box::new(rejection),
-                    });
-                }
-                Err(WriteError::Unavailable(_)) => tokio::time::sleep(RETRY_PAUSE).await,
-            }
+        match until_available(|| self.backend.write(step(start_step.clone()))).await {
+            Ok(_) => Ok(true),
+            Err(error) if is_taken(&error) => Ok(false),
+            Err(error) => Err(NodeError::Start {
+                member: self.backend.status().name,
+                source: Box::new(error),
+            }),
         }
     }
 

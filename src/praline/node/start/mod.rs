@@ -22,11 +22,11 @@ use super::{
     forking,
     listeners::{Listeners, PortChoice},
     nodes::{Nodes, Shared},
-    offline::restore::restore_new,
+    offline::restore::restore_for_start,
     slot::{self, Slot},
 };
 use crate::{
-    config::ClusterConfig,
+    config::Config,
     telemetry::{NodeRow, Notice, Printer},
 };
 pub(crate) use identity::Mnemonic;
@@ -63,12 +63,11 @@ pub(crate) enum Members {
 /// Starts members, and returns when they serve clients. Dropping the future abandons the start: its progress is on
 /// disk, and the next start repeats an unfinished fork or load.
 pub(crate) async fn start(
-    mut config: ClusterConfig,
+    mut config: Config,
     members: Members,
     mnemonic: Mnemonic,
     printer: &Printer,
 ) -> Result<Nodes, NodeError> {
-    let mut history = config.chain.local().history;
     let slots = open(&mut config, &members, printer).await?;
     let dirs = slots.iter().filter_map(|slot| slot.data.dir());
     let surveys = dirs
@@ -81,13 +80,9 @@ pub(crate) async fn start(
         cluster,
         changes,
     } = plan;
-    let is_new_chain = config.chain.local().history.is_new_chain;
     if root.is_some() && config.resumed.is_none() && !surveys.iter().any(DirSurvey::is_used) {
         genesis::settle_by_import(&mut config);
     }
-    // The spec may come from a backup or from another reading of the config.
-    history.is_new_chain = is_new_chain;
-    config.chain.local_mut().history = history;
     for message in config.warnings() {
         printer.warning(&message);
     }
@@ -106,7 +101,7 @@ pub(crate) async fn start(
         upstream: forking::upstream(&config.fork),
         output: Output::new(&config.display, printer),
         printer: printer.clone(),
-        config: Arc::new(config),
+        config,
         cluster,
         root,
         has_accounts: !phrase.is_open(),
@@ -137,7 +132,7 @@ pub(crate) async fn start(
 
 /// Chooses the mnemonic and plans the start. Also returns the location of the data, if this process runs all members.
 fn decide(
-    mut config: ClusterConfig,
+    mut config: Config,
     members: Members,
     mnemonic: Mnemonic,
     surveys: &[DirSurvey],
@@ -168,7 +163,7 @@ async fn configure(
     surveys: &[DirSurvey],
     mut phrase: Phrase,
     changes: Option<Changes>,
-) -> Result<Arc<ClusterConfig>, NodeError> {
+) -> Result<Config, NodeError> {
     let (printer, is_alone) = (&shared.printer, shared.root.is_none());
     let replica = member.backend();
     if is_alone {
@@ -180,8 +175,8 @@ async fn configure(
         .settle(&shared.config, replica, surveys, printer)
         .await?
     {
-        Some((config, changes)) => (Arc::new(config), changes),
-        None => (Arc::clone(&shared.config), changes),
+        Some((config, changes)) => (config, changes),
+        None => (shared.config.clone(), changes),
     };
     let paths = surveys.iter().map(|survey| survey.path.clone()).collect();
     let (replica, printer) = (replica.clone(), printer.clone());
@@ -202,7 +197,7 @@ async fn configure(
 
 /// Locks the members' directories and binds their sockets. A backup is restored into the directories.
 async fn open(
-    config: &mut ClusterConfig,
+    config: &mut Config,
     members: &Members,
     printer: &Printer,
 ) -> Result<Vec<Slot>, NodeError> {
@@ -235,7 +230,7 @@ async fn open(
             DirSurvey::of_locked(dir)?;
         }
         let _notice = Notice::start(printer, format!("Restoring `{}`", file.display()));
-        let restored = restore_new(file, config, &dirs, printer).await;
+        let restored = restore_for_start(file, config, &dirs, printer).await;
         restored.map_err(Box::new)?;
     }
     Ok(slots)
@@ -258,7 +253,7 @@ async fn start_members(
                 // A member that lost its directory begins with the chain of the others.
                 settings::begin(&config.rules(), &config.chain, dir.path());
             }
-            dir.mark(config, shared.cluster, survey)?;
+            dir.mark(config, &config.local, shared.cluster, survey)?;
         }
         let (rpc, peer) = (slot.listeners.rpc_address, slot.listeners.peer_address);
         let member = shared.start_member(slot).await?;

@@ -16,7 +16,7 @@ use super::{
     settings::{Changes, InitialSpec, resume},
 };
 use crate::{
-    config::ClusterConfig,
+    config::Config,
     node::{
         NodeError,
         dir::{
@@ -48,7 +48,7 @@ pub(super) enum Scope<'a> {
 #[derive(Debug)]
 pub(super) struct StartPlan {
     /// The config, with the initial chain spec.
-    pub(super) config: ClusterConfig,
+    pub(super) config: Config,
     /// The cluster's id, if this process runs all members and it is known.
     pub(super) cluster: Option<ClusterId>,
     /// The changes since the last start; `None` if the own directories have no chain.
@@ -57,7 +57,7 @@ pub(super) struct StartPlan {
 
 /// Decides the start of the members with the directories `own`, which are none if the data is in memory.
 pub(super) fn plan(
-    mut config: ClusterConfig,
+    mut config: Config,
     own: &[DirSurvey],
     scope: Scope<'_>,
 ) -> Result<StartPlan, NodeError> {
@@ -103,7 +103,7 @@ pub(super) fn plan(
     for survey in own {
         check_owner(&config, survey)?;
     }
-    config.chain.local_mut().history.is_new_chain = is_new_chain;
+    config.local.history.is_new_chain = is_new_chain;
     Ok(StartPlan {
         config,
         cluster,
@@ -112,7 +112,7 @@ pub(super) fn plan(
 }
 
 /// Returns whether the chain is known to have begun with version 0.3.0 or a later one.
-fn is_new_chain(config: &ClusterConfig, own: &[DirSurvey], siblings: &[DirSurvey]) -> bool {
+fn is_new_chain(config: &Config, own: &[DirSurvey], siblings: &[DirSurvey]) -> bool {
     let known = own
         .iter()
         .chain(siblings)
@@ -129,7 +129,7 @@ fn is_new_chain(config: &ClusterConfig, own: &[DirSurvey], siblings: &[DirSurvey
 }
 
 /// Returns the config with a sibling's chain spec, unless the sibling has other members or another chain.
-fn with_spec_of(config: &ClusterConfig, sibling: &DirSurvey) -> Option<ClusterConfig> {
+fn with_spec_of(config: &Config, sibling: &DirSurvey) -> Option<Config> {
     let identity = sibling.identity?;
     let member = config.member_named(sibling.path.file_name()?.to_str()?)?;
     let (key, founders) = (member.member.public_key, config.initial_members_digest());

@@ -10,14 +10,14 @@
 //! Settings that only matter while a block is built or a transaction is filled follow the config of each node.
 
 use crate::{
-    config::{ClusterConfig, Resumed},
+    config::{ClusterConfig, Config, Resumed},
     node::{
         NodeError,
         dir::{
             data_dir::{RULES_FILE, SETTINGS_FILE, write_durably},
             survey::{DirSurvey, StoredSettings},
         },
-        dump::RETRY_PAUSE,
+        retry::until_available,
     },
     telemetry::Printer,
 };
@@ -119,7 +119,7 @@ pub(in crate::node) struct Changes {
 
 /// Gives the config the spec of an existing chain, and returns the other changes.
 pub(in crate::node) fn resume(
-    config: &mut ClusterConfig,
+    config: &mut Config,
     first: &InitialSpec<'_>,
 ) -> Result<Changes, NodeError> {
     let mut spec = first.spec(&config.chain)?;
@@ -159,13 +159,13 @@ pub(in crate::node) fn resume(
 }
 
 /// Gives the genesis file the meaning that it had in version 0.2.0, if the chain `made` began with that.
-pub(in crate::node) fn keep_earlier_reading(config: &mut ClusterConfig, made: &ChainSpec) {
+pub(in crate::node) fn keep_earlier_reading(config: &mut Config, made: &ChainSpec) {
     let asked = &config.chain;
     let is_earlier = |earlier: &&ChainSpec| {
         asked.genesis.system_contracts
             || (difference(made, asked).is_some() && difference(made, earlier).is_none())
     };
-    let earlier = earlier_reading(asked).filter(|_| !made.genesis.system_contracts);
+    let earlier = earlier_reading(config).filter(|_| !made.genesis.system_contracts);
     if let Some(mut earlier) = earlier.filter(is_earlier).cloned() {
         // The chain's random mnemonic may have replaced the accounts since the file was read.
         for account in asked
@@ -180,19 +180,19 @@ pub(in crate::node) fn keep_earlier_reading(config: &mut ClusterConfig, made: &C
                 .extend(funded.map(|funded| (account.address, funded)));
         }
         earlier.accounts.clone_from(&asked.accounts);
-        config.chain = earlier;
+        config.read_as(earlier);
     }
 }
 
 /// Returns the chain spec that version 0.2.0 made of the same genesis file, if that is another one.
-pub(super) fn earlier_reading(spec: &ChainSpec) -> Option<&ChainSpec> {
-    spec.local().genesis_source.as_ref()?.earlier.as_ref()
+pub(super) fn earlier_reading(config: &Config) -> Option<&ChainSpec> {
+    config.local.genesis_source.as_ref()?.earlier.as_ref()
 }
 
 /// Returns whether a config can continue the chain of its `cluster.first_rules`.
 pub(crate) fn continues_first_rules(config: &ClusterConfig) -> bool {
     let first = InitialSpec::of_config(config).ok().flatten();
-    first.is_some_and(|first| resume(&mut config.clone(), &first).is_ok())
+    first.is_some_and(|first| resume(&mut config.clone().into(), &first).is_ok())
 }
 
 /// Returns the changes that lead from the chain's start to the config.
@@ -320,7 +320,6 @@ fn properties(spec: &ChainSpec) -> Vec<(&'static str, String)> {
 pub(in crate::node) fn follow_config(spec: &mut ChainSpec, config: &ChainSpec) {
     spec.network_id = config.network_id;
     spec.order = config.order;
-    spec.local_mut().shares_seconds = config.local().shares_seconds;
     spec.limits.transactions_per_block = config.limits.transactions_per_block;
     let (dev, config) = (&mut spec.dev, &config.dev);
     dev.default_gas_price = config.default_gas_price;
@@ -495,12 +494,9 @@ fn is_about_account(cheat: &Cheat) -> bool {
 
 /// Writes as soon as there is a leader.
 async fn write_with_retry(backend: &dyn Backend, write: Write) -> Result<(), WriteError> {
-    loop {
-        match backend.write(write.clone()).await {
-            Err(WriteError::Unavailable(_)) => tokio::time::sleep(RETRY_PAUSE).await,
-            result => return result.map(drop),
-        }
-    }
+    until_available(|| backend.write(write.clone()))
+        .await
+        .map(drop)
 }
 
 /// Returns the content of `settings.json` for the initial chain spec `first` and the current one, `last`.

@@ -5,7 +5,7 @@
 //! initialized, or until the heartbeats have stopped. So the upstream client's timeouts bound the start, too.
 
 use super::{InitialData, Initializer, JOIN_LIMIT};
-use crate::node::{DumpFileError, NodeError, dump::RETRY_PAUSE};
+use crate::node::{DumpFileError, NodeError, retry::RETRY_PAUSE};
 use praline_chain::{Rejection, startup::Filling};
 use praline_replica::{api::WriteError, load::LoadError};
 use std::{collections::BTreeSet, pin::pin, time::Duration};

@@ -13,12 +13,14 @@ const THEN: u64 = 1_700_000_000;
 const RANDOM_ID: ClusterId = B256::repeat_byte(0xdd);
 const JOINED: ClusterId = B256::repeat_byte(0xcc);
 
-fn config<const N: usize>(flags: [(&'static str, &'static str); N]) -> ClusterConfig {
-    ClusterConfig::generate(&[[1; 32], [2; 32]], 0, &Settings::from(flags)).unwrap()
+fn config<const N: usize>(flags: [(&'static str, &'static str); N]) -> Config {
+    crate::config::ClusterConfig::generate(&[[1; 32], [2; 32]], 0, &Settings::from(flags))
+        .unwrap()
+        .into()
 }
 
 /// Returns the config with which the chain in the directories began.
-fn first() -> ClusterConfig {
+fn first() -> Config {
     let mut config = config([]);
     config.settle_genesis_time(THEN);
     config
@@ -53,7 +55,7 @@ fn empty(name: &str) -> DirSurvey {
 }
 
 /// Describes a plan in words, or returns the error message.
-fn describe(config: ClusterConfig, own: &[DirSurvey], scope: Scope<'_>) -> String {
+fn describe(config: Config, own: &[DirSurvey], scope: Scope<'_>) -> String {
     let plan = match plan(config, own, scope) {
         Ok(plan) => plan,
         Err(error) => return error.to_string(),

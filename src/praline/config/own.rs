@@ -1,0 +1,104 @@
+//! The program's own config. [`ClusterConfig`] is released and cannot grow, so newer settings stand beside it here.
+
+use super::{
+    BUILTIN_CONFIG, ClusterConfig, ConfigError, DEFAULT_CONFIG_PATH, Settings, document::Document,
+    resolve::resolve, text,
+};
+use praline_chain::spec::{ChainSpec, LocalOptions};
+use std::{
+    mem,
+    ops::{Deref, DerefMut},
+    path::Path,
+    sync::Arc,
+};
+
+/// The checked settings of a cluster, with those that each member has for itself.
+#[derive(Clone, Debug)]
+pub(crate) struct Config {
+    pub(super) cluster: Arc<ClusterConfig>,
+    /// The settings that are neither stored with the chain nor compared between members.
+    pub(crate) local: LocalOptions,
+}
+
+impl Config {
+    /// Reads a file, applies the flags and checks the result.
+    pub(crate) fn load(path: &Path, settings: &Settings) -> Result<Self, ConfigError> {
+        let text = text::read(path).map_err(|source| ConfigError::Read {
+            path: path.to_owned(),
+            source,
+        })?;
+        Self::parse(&text, Some(path), settings)
+    }
+
+    /// Reads the given config, the default file, or the built-in one.
+    pub(crate) fn find(path: Option<&Path>, settings: &Settings) -> Result<Self, ConfigError> {
+        let default = Path::new(DEFAULT_CONFIG_PATH);
+        match path.or(default.exists().then_some(default)) {
+            Some(path) => Self::load(path, settings),
+            None => Self::parse(BUILTIN_CONFIG, None, settings),
+        }
+    }
+
+    /// Reads a text. Relative paths start at the directory of `path`.
+    pub(crate) fn parse(
+        text: &str,
+        path: Option<&Path>,
+        settings: &Settings,
+    ) -> Result<Self, ConfigError> {
+        let document = Document::of_file(path, text)?;
+        let dir = path.and_then(Path::parent).unwrap_or(Path::new(""));
+        let file = settings.over(&document, dir)?;
+        resolve(&document, file, path, settings)
+    }
+
+    /// Replaces the chain spec by another reading of the same config.
+    pub(crate) fn read_as(&mut self, mut spec: ChainSpec) {
+        let source = spec.local_mut().genesis_source.take();
+        self.local.genesis_source = source.or(self.local.genesis_source.take());
+        self.chain = spec;
+    }
+
+    /// Returns the chain spec for a replica, whose released constructor takes the rule for shared seconds from there.
+    pub(crate) fn replica_rules(&self) -> Arc<ChainSpec> {
+        let mut rules = self.rules();
+        Arc::make_mut(&mut rules).local_mut().shares_seconds = self.local.shares_seconds;
+        rules
+    }
+
+    /// Returns warnings for the user, to be shown before the start.
+    pub(crate) fn warnings(&self) -> Vec<String> {
+        self.warnings_with(&self.local)
+    }
+}
+
+impl Deref for Config {
+    type Target = ClusterConfig;
+
+    fn deref(&self) -> &ClusterConfig {
+        &self.cluster
+    }
+}
+
+impl DerefMut for Config {
+    fn deref_mut(&mut self) -> &mut ClusterConfig {
+        Arc::make_mut(&mut self.cluster)
+    }
+}
+
+/// The released API has the local settings in the chain spec.
+impl From<ClusterConfig> for Config {
+    fn from(mut cluster: ClusterConfig) -> Self {
+        Self {
+            local: mem::take(cluster.chain.local_mut()),
+            cluster: Arc::new(cluster),
+        }
+    }
+}
+
+impl From<Config> for ClusterConfig {
+    fn from(config: Config) -> Self {
+        let mut cluster = Arc::unwrap_or_clone(config.cluster);
+        *cluster.chain.local_mut() = config.local;
+        cluster
+    }
+}
