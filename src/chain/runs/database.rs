@@ -11,17 +11,21 @@ use alloy::primitives::{
     Address, B256, U256,
     map::{AddressMap, AddressSet, B256Map, HashMap},
 };
+use alloy_evm::eth::EthEvmContext;
 use praline_chain_core::{
     cancel::CancelFlag,
     evm::overlay_database::{DatabaseError, revm_account},
     state::{BlockHashes, StateRead},
 };
 use revm::{
-    Database, DatabaseCommit, DatabaseRef,
+    Database, DatabaseCommit, DatabaseRef, Inspector,
     bytecode::Bytecode,
     state::{Account, AccountInfo as RevmAccountInfo},
 };
 use std::collections::BTreeMap;
+
+/// The inspector of a run. With a type for each inspector, revm would be compiled once for each.
+pub(crate) type AnyInspector<'i, 'a> = &'i mut dyn Inspector<EthEvmContext<StateDatabase<'a>>>;
 
 /// The approximate memory of an account in a table, or of the table for an account's slots, bytes.
 const ACCOUNT_BYTES: usize = 256;

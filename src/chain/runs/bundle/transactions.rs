@@ -9,7 +9,7 @@ use crate::{
         request::{Limits, refusal},
     },
     cancel::cancellable,
-    database::StateDatabase,
+    database::{AnyInspector, StateDatabase},
     trace::{TraceError, TraceLimits},
 };
 use alloy::{
@@ -28,6 +28,7 @@ use revm::{
         Cfg as _, TxEnv,
         result::{EVMError, ExecutionResult, InvalidTransaction},
     },
+    inspector::NoOpInspector,
 };
 
 /// The result of one transaction of a bundle.
@@ -77,7 +78,12 @@ pub fn call_bundle(
     };
     let database = StateDatabase::new(context.state, context.block_hash, context.cancel);
     let l2 = context.spec.forks.l2();
-    let evm = l2.prepare(EthEvmBuilder::new(database, environment).build());
+    let none: AnyInspector<'_, '_> = &mut NoOpInspector;
+    let evm = l2.prepare(
+        EthEvmBuilder::new(database, environment)
+            .inspector(none)
+            .build(),
+    );
     let mut evm = cancellable(evm, false);
     let balance = |database: &mut StateDatabase<'_>| -> Result<U256, TraceError> {
         let account = database.basic(author);

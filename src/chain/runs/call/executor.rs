@@ -3,7 +3,7 @@
 use super::{
     super::{
         cancel::cancellable,
-        database::StateDatabase,
+        database::{AnyInspector, StateDatabase},
         low_gas::{self, LOW_GAS},
     },
     CallContext, CallError,
@@ -44,7 +44,7 @@ use revm::{
     state::AccountInfo,
 };
 
-type CallEvm<'a, I> = EthEvm<StateDatabase<'a>, I, PrecompilesMap>;
+type CallEvm<'i, 'a> = EthEvm<StateDatabase<'a>, AnyInspector<'i, 'a>, PrecompilesMap>;
 
 /// The executor of one request, whose runs differ only in their gas.
 pub(crate) struct CallExecutor<'a> {
@@ -256,7 +256,7 @@ impl<'a> CallExecutor<'a> {
 
     /// Runs the transaction with `gas`, and discards its changes.
     pub(super) fn run(&mut self, gas: u64) -> Result<ExecutionResult, CallError> {
-        let (outcome, _) = self.execute(gas, NoOpInspector {}, |evm| cancellable(evm, false))?;
+        let outcome = self.execute(gas, &mut NoOpInspector, |evm| cancellable(evm, false))?;
         self.console_run = console::is_touched(&outcome.state).then_some(gas);
         Ok(outcome.result)
     }
@@ -281,8 +281,8 @@ impl<'a> CallExecutor<'a> {
         if self.transaction.gas_price > 0 || !low_gas::is_possible(self.environment.cfg_env.spec) {
             return None;
         }
-        let run = self.execute(LOW_GAS, NoOpInspector {}, low_gas::guarded);
-        let (ResultAndState { result, state }, _) = run.ok()?;
+        let run = self.execute(LOW_GAS, &mut NoOpInspector, low_gas::guarded);
+        let ResultAndState { result, state } = run.ok()?;
         let is_same = !result.is_halt()
             && low_gas::had_enough(result.gas().total_gas_spent())
             && !console::is_touched(&state);
@@ -313,12 +313,13 @@ impl<'a> CallExecutor<'a> {
     pub(crate) fn inspect_changes<I>(
         &mut self,
         gas: u64,
-        inspector: I,
+        mut inspector: I,
     ) -> Result<(ResultAndState, I), CallError>
     where
         I: Inspector<EthEvmContext<StateDatabase<'a>>>,
     {
-        self.execute(gas, inspector, |evm| cancellable(evm, true))
+        let outcome = self.execute(gas, &mut inspector, |evm| cancellable(evm, true))?;
+        Ok((outcome, inspector))
     }
 
     /// Returns the block, the transaction and the state.
@@ -336,15 +337,12 @@ impl<'a> CallExecutor<'a> {
     }
 
     /// Runs the transaction in the EVM that `prepare` returns.
-    fn execute<I>(
+    fn execute<'i>(
         &mut self,
         gas: u64,
-        inspector: I,
-        prepare: impl FnOnce(CallEvm<'a, I>) -> CallEvm<'a, I>,
-    ) -> Result<(ResultAndState, I), CallError>
-    where
-        I: Inspector<EthEvmContext<StateDatabase<'a>>>,
-    {
+        inspector: AnyInspector<'i, 'a>,
+        prepare: fn(CallEvm<'i, 'a>) -> CallEvm<'i, 'a>,
+    ) -> Result<ResultAndState, CallError> {
         self.credit_fee(gas)?;
         let transaction = TxEnv {
             gas_limit: gas,
@@ -368,7 +366,7 @@ impl<'a> CallExecutor<'a> {
         let outcome = outcome.map_err(|error| self.error(error))?;
         check_memory(&outcome.result, self.spec, self.limits)
             .map_err(|exceeded| CallError::Halted(exceeded.into()))?;
-        Ok((outcome, evm.inspector))
+        Ok(outcome)
     }
 
     /// Converts the result of a failed run with `gas` to the client's error.

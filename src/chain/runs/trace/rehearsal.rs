@@ -233,14 +233,15 @@ impl Run {
                 run.tx_type = u8::from(spec.is_enabled_in(SpecId::BERLIN));
             }
         };
-        let (result, (frames, balances)) = replay.transact_in(
+        let mut inspector = (Frames::default(), Balances::default());
+        let result = replay.transact_in(
             environment,
             transaction,
             &change,
-            (Frames::default(), Balances::default()),
-            true,
+            Some(&mut inspector),
             false,
         );
+        let (frames, balances) = inspector;
         let mut run = Self {
             outcome: Outcome {
                 ending: Ending::Success,

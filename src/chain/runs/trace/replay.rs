@@ -5,7 +5,10 @@
 //! CREATE and CREATE2 run without EIP-7610: an old state cannot tell which addresses have storage.
 
 use super::{
-    super::{cancel::cancellable, database::StateDatabase},
+    super::{
+        cancel::cancellable,
+        database::{AnyInspector, StateDatabase},
+    },
     TraceError, TracedBlock,
     limits::{LimitedInspector, RecordedSize, TraceLimits},
 };
@@ -89,8 +92,9 @@ impl<'a> Replay<'a> {
         // Only forks have non-zero beacon roots, and there the system calls never write zero.
         let root = block.header.parent_beacon_block_root;
         database.overwrite(root.is_some_and(|root| !root.is_zero()));
-        let evm = EthEvmBuilder::new(database, self.environment.clone()).build();
-        let mut evm = self.l2.prepare(evm);
+        let none: AnyInspector<'_, 'a> = &mut NoOpInspector;
+        let evm = EthEvmBuilder::new(database, self.environment.clone()).inspector(none);
+        let mut evm = self.l2.prepare(evm.build());
         let outcome = SystemCaller::new(rules).apply_pre_execution_changes(block.header, &mut evm);
         self.database = evm.into_inner().ctx.journaled_state.database;
         self.database.overwrite(false);
@@ -117,7 +121,7 @@ impl<'a> Replay<'a> {
 
     /// Executes a transaction and applies its changes.
     pub(super) fn run(&mut self, transaction: &SignedTransaction) -> Result<(), TraceError> {
-        let (outcome, _) = self.execute(transaction, NoOpInspector {}, false);
+        let outcome = self.execute(transaction, None);
         self.commit(outcome.map_err(failed)?);
         Ok(())
     }
@@ -126,12 +130,12 @@ impl<'a> Replay<'a> {
     pub(super) fn inspect<'w, T>(
         &mut self,
         transaction: &SignedTransaction,
-        inspector: LimitedInspector<'w, T>,
+        mut inspector: LimitedInspector<'w, T>,
     ) -> Result<(ResultAndState, LimitedInspector<'w, T>), TraceError>
     where
         T: RecordedSize + Inspector<EthEvmContext<StateDatabase<'a>>>,
     {
-        let (outcome, inspector) = self.execute(transaction, inspector, true);
+        let outcome = self.execute(transaction, Some(&mut inspector));
         if let Some(error) = inspector.error() {
             return Err(error);
         }
@@ -140,15 +144,11 @@ impl<'a> Replay<'a> {
     }
 
     /// Runs the next transaction with the rules that its receipt shows.
-    fn execute<I>(
+    fn execute(
         &mut self,
         transaction: &SignedTransaction,
-        inspector: I,
-        inspect: bool,
-    ) -> (Result<ResultAndState, EVMError<DatabaseError>>, I)
-    where
-        I: Inspector<EthEvmContext<StateDatabase<'a>>>,
-    {
+        inspector: Option<AnyInspector<'_, 'a>>,
+    ) -> Result<ResultAndState, EVMError<DatabaseError>> {
         let has_net_gas = self.may_have_net_gas && self.contradicts_receipt(transaction, false);
         let collision = self.collision(transaction, has_net_gas);
         if let Some((address, mut account)) = collision.clone() {
@@ -156,7 +156,7 @@ impl<'a> Replay<'a> {
             account.nonce = 1;
             self.database.override_account(address, account);
         }
-        let (mut outcome, inspector) = self.transact(transaction, inspector, inspect, has_net_gas);
+        let mut outcome = self.transact(transaction, inspector, has_net_gas);
         if let Some((address, account)) = collision {
             if let Ok(outcome) = &mut outcome
                 && let Some(loaded) = outcome.state.get_mut(&address)
@@ -165,7 +165,7 @@ impl<'a> Replay<'a> {
             }
             self.database.override_account(address, account);
         }
-        (outcome, inspector)
+        outcome
     }
 
     /// Returns the account with which the next transaction's own creation collided (EIP-7610).
@@ -195,46 +195,36 @@ impl<'a> Replay<'a> {
         };
         // Receipts before Byzantium have no status.
         let status = record.receipt.status_or_post_state().as_eip658();
-        let (outcome, _) = self.transact(transaction, NoOpInspector {}, false, has_net_gas);
+        let outcome = self.transact(transaction, None, has_net_gas);
         outcome.is_ok_and(|ResultAndState { result, .. }| {
             result.tx_gas_used() != record.gas_used || status == Some(!result.is_success())
         })
     }
 
-    fn transact<I>(
+    fn transact(
         &mut self,
         transaction: &SignedTransaction,
-        inspector: I,
-        inspect: bool,
+        inspector: Option<AnyInspector<'_, 'a>>,
         has_net_gas: bool,
-    ) -> (Result<ResultAndState, EVMError<DatabaseError>>, I)
-    where
-        I: Inspector<EthEvmContext<StateDatabase<'a>>>,
-    {
+    ) -> Result<ResultAndState, EVMError<DatabaseError>> {
         let environment = self.environment.clone();
-        self.transact_in(
-            environment,
-            transaction,
-            &|_| {},
-            inspector,
-            inspect,
-            has_net_gas,
-        )
+        self.transact_in(environment, transaction, &|_| {}, inspector, has_net_gas)
     }
 
     /// Runs a transaction in any environment and with other fields, without applying its changes.
-    pub(super) fn transact_in<I>(
+    pub(super) fn transact_in(
         &mut self,
         environment: EvmEnv<SpecId>,
         transaction: &SignedTransaction,
         change: &dyn Fn(&mut TxEnv),
-        inspector: I,
-        inspect: bool,
+        inspector: Option<AnyInspector<'_, 'a>>,
         has_net_gas: bool,
-    ) -> (Result<ResultAndState, EVMError<DatabaseError>>, I)
-    where
-        I: Inspector<EthEvmContext<StateDatabase<'a>>>,
-    {
+    ) -> Result<ResultAndState, EVMError<DatabaseError>> {
+        let (inspect, mut none) = (inspector.is_some(), NoOpInspector);
+        let inspector: AnyInspector<'_, 'a> = match inspector {
+            Some(inspector) => inspector,
+            None => &mut none,
+        };
         // The EVM owns its database during the run.
         let fresh = self.database.fresh();
         let database = std::mem::replace(&mut self.database, fresh);
@@ -253,7 +243,7 @@ impl<'a> Replay<'a> {
         let outcome = outcome.map(|(outcome, _)| outcome);
         let evm = evm.into_inner();
         self.database = evm.ctx.journaled_state.database;
-        (outcome, evm.inspector)
+        outcome
     }
 
     /// Applies the changes of a transaction.
