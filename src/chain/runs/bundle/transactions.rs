@@ -79,12 +79,8 @@ pub fn call_bundle(
     let database = StateDatabase::new(context.state, context.block_hash, context.cancel);
     let l2 = context.spec.forks.l2();
     let none: AnyInspector<'_, '_> = &mut NoOpInspector;
-    let evm = l2.prepare(
-        EthEvmBuilder::new(database, environment)
-            .inspector(none)
-            .build(),
-    );
-    let mut evm = cancellable(evm, false);
+    let evm = EthEvmBuilder::new(database, environment).inspector(none);
+    let mut evm = cancellable(l2.prepare(evm.build()), false);
     let balance = |database: &mut StateDatabase<'_>| -> Result<U256, TraceError> {
         let account = database.basic(author);
         let account = account.map_err(|error| TraceError::State(error.0))?;

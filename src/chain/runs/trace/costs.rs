@@ -4,8 +4,9 @@
 
 use super::{
     TraceError, TracedBlock,
+    jumps::available,
     limits::{LimitedInspector, RecordedSize, TraceLimits},
-    paths::{Frame, Position, Recorder, available},
+    paths::{Frame, Position, Recorder},
     replay::Replay,
 };
 use revm::{

@@ -1,7 +1,6 @@
 //! Records the execution path that led to the failure of a transaction or a call, by executing it again.
 //!
-//! A frame's jumps and its code give all instructions that it executed. Of its inner calls only the last one is kept,
-//! because a failure that travels up the stack comes from there.
+//! Of a frame's inner calls only the last one is kept, because a failure that travels up the stack comes from there.
 
 use super::{
     super::{
@@ -13,6 +12,7 @@ use super::{
         database::StateDatabase,
     },
     TraceError, TracedBlock, TracedCall,
+    jumps::{Way, stretches},
     limits::{LimitedInspector, RecordedSize, TraceLimits},
     replay::Replay,
 };
@@ -21,7 +21,7 @@ use alloy_evm::eth::EthEvmContext;
 use praline_chain_core::mocks::holder_behind;
 use revm::{
     Database, Inspector,
-    bytecode::opcode::{EXTCODESIZE, JUMP, JUMPI},
+    bytecode::opcode::EXTCODESIZE,
     context::{ContextTr, result::HaltReason},
     interpreter::{
         CallInputs, CallOutcome, CreateInputs, CreateOutcome, Interpreter, InterpreterResult,
@@ -29,6 +29,8 @@ use revm::{
     },
 };
 use std::ops::RangeInclusive;
+
+pub use super::jumps::Position;
 
 /// A call or a creation that has ended.
 #[derive(Clone, Debug, Default)]
@@ -53,10 +55,9 @@ pub struct Frame {
     pub without_code: Option<(Position, Address)>,
     /// Whether a mock has ended the frame, so that none of `code` ran.
     pub is_mocked: bool,
-    /// The jumps that were taken, from and to. A frame that succeeded keeps none.
-    jumps: Vec<(u32, u32)>,
+    /// A frame that succeeded keeps no jumps.
+    way: Way,
     last_step: LastStep,
-    last_opcode: u8,
 }
 
 /// The end of a frame.
@@ -71,23 +72,10 @@ pub enum End {
     Halt(String),
 }
 
-/// A moment of a frame's execution.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Position {
-    /// The number of jumps before it.
-    pub jumps: usize,
-    /// The program counter.
-    pub pc: u32,
-}
-
 impl Frame {
     /// Returns the stretches of code that ran without a jump, up to a position.
     pub fn path(&self, end: Position) -> impl DoubleEndedIterator<Item = RangeInclusive<u32>> {
-        let jumps = self.jumps.get(..end.jumps).unwrap_or_default();
-        (0..=jumps.len()).map(move |index| {
-            let first = index.checked_sub(1).map_or(0, |before| jumps[before].1);
-            first..=jumps.get(index).map_or(end.pc, |jump| jump.0)
-        })
+        stretches(self.way.jumps.get(..end.jumps).unwrap_or_default(), end.pc)
     }
 
     /// Turns the failed frame of a mocked address into that of its own code: the inner frame to which the call was
@@ -102,7 +90,7 @@ impl Frame {
                 code,
                 is_mocked: true,
                 position: Position::default(),
-                jumps: Vec::new(),
+                way: Way::default(),
                 ..self
             },
         }
@@ -113,7 +101,7 @@ impl Frame {
             .last_call
             .as_ref()
             .map_or(0, |(_, frame)| frame.bytes());
-        self.input.len() + self.output.len() + size_of_val(&self.jumps[..]) + inner
+        self.input.len() + self.output.len() + size_of_val(&self.way.jumps[..]) + inner
     }
 }
 
@@ -141,7 +129,7 @@ impl Recorder {
         frame.output = result.output.clone();
         frame.end = match SuccessOrHalt::<HaltReason>::from(result.result) {
             SuccessOrHalt::Success(_) => {
-                (frame.jumps, frame.last_call) = (Vec::new(), None);
+                (frame.way, frame.last_call) = (Way::default(), None);
                 End::Success
             }
             SuccessOrHalt::Halt(reason) => End::Halt(halt_message(&reason, frame.last_step)),
@@ -181,17 +169,9 @@ impl<C: ContextTr> Inspector<C> for Recorder {
         let Some(frame) = self.open.last_mut() else {
             return;
         };
-        let (pc, opcode) = (
-            interpreter.bytecode.pc() as u32,
-            interpreter.bytecode.opcode(),
-        );
-        if matches!(frame.last_opcode, JUMP | JUMPI) && pc != frame.position.pc + 1 {
-            frame.jumps.push((frame.position.pc, pc));
-            self.bytes += size_of::<(u32, u32)>();
-        }
-        let jumps = frame.jumps.len();
-        frame.position = Position { jumps, pc };
-        frame.last_opcode = opcode;
+        let opcode = interpreter.bytecode.opcode();
+        self.bytes += frame.way.step(interpreter);
+        frame.position = frame.way.position();
         frame.last_step = LastStep::new(opcode, interpreter.stack.len());
         let operand = interpreter.stack.data().last();
         let operand = operand.filter(|_| opcode == EXTCODESIZE);

@@ -30,6 +30,7 @@ mod erc7562;
 pub mod failed_run;
 pub mod failure;
 mod geth;
+mod jumps;
 mod keccak;
 mod limits;
 mod mined;

@@ -1,27 +1,26 @@
 //! Records the path of each frame through its code, for coverage and for gas by function.
 //!
-//! A frame's jumps and its code give all instructions that it executed. Gas includes state gas (EIP-8037).
+//! Gas includes state gas (EIP-8037).
 
 use super::{
     super::call::CallContext,
     TraceError, TracedBlock, TracedCall,
     failed_run::record_call,
+    jumps::{Way, available, stretches},
     limits::{LimitedInspector, RecordedSize, TraceLimits},
     replay::Replay,
 };
 use alloy::primitives::{Address, Bytes};
 use revm::{
     Inspector,
-    bytecode::opcode::OPCODE_INFO,
     context::ContextTr,
     interpreter::{
-        CallInputs, CallOutcome, CreateInputs, CreateOutcome, Gas, Interpreter, InterpreterResult,
-        interpreter_types::Jumps as _,
+        CallInputs, CallOutcome, CreateInputs, CreateOutcome, Interpreter, InterpreterResult,
     },
 };
-use std::{mem, ops::RangeInclusive};
+use std::ops::RangeInclusive;
 
-pub use super::failed_run::Position;
+pub use super::jumps::{Jump, Position};
 
 /// A call or a creation that has ended. A list of frames is in the order of their starts.
 #[derive(Clone, Debug, Default)]
@@ -49,30 +48,10 @@ pub struct Frame {
     pub last_pc: u32,
 }
 
-/// A jump that was taken.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Jump {
-    /// The program counter of the jump.
-    pub from: u32,
-    /// The program counter of its target.
-    pub to: u32,
-    /// The gas that the frame had used after the jump. It falls where state gas is given back.
-    pub gas: u64,
-}
-
 impl Frame {
     /// Returns the stretches of code that ran without a jump, in order. Each but the last ends with a jump.
     pub fn stretches(&self) -> impl DoubleEndedIterator<Item = RangeInclusive<u32>> {
-        let jumps = &self.jumps;
-        let count = if self.code.is_empty() {
-            0
-        } else {
-            jumps.len() + 1
-        };
-        (0..count).map(move |index| {
-            let first = index.checked_sub(1).map_or(0, |before| jumps[before].to);
-            first..=jumps.get(index).map_or(self.last_pc, |jump| jump.from)
-        })
+        stretches(&self.jumps, self.last_pc).filter(|_| !self.code.is_empty())
     }
 }
 
@@ -80,10 +59,7 @@ impl Frame {
 #[derive(Debug)]
 struct Open {
     index: usize,
-    /// The gas at its start, if it has code.
-    gas: Option<u64>,
-    /// The program counter that follows unless the last instruction has jumped.
-    next_pc: u32,
+    way: Way,
 }
 
 #[derive(Debug, Default)]
@@ -93,23 +69,13 @@ pub(super) struct Recorder {
     bytes: usize,
 }
 
-/// Returns the gas that a frame can still use.
-pub(super) fn available(gas: &Gas) -> u64 {
-    gas.remaining().saturating_add(gas.reservoir())
-}
-
 impl Recorder {
     fn enter(&mut self, mut frame: Frame) {
-        frame.parent = self.open.last().map(|Open { index, .. }| {
-            let parent = &self.frames[*index];
-            let (jumps, pc) = (parent.jumps.len(), parent.last_pc);
-            (*index, Position { jumps, pc })
-        });
+        frame.parent = (self.open.last()).map(|open| (open.index, open.way.position()));
         self.bytes += size_of::<Frame>() + frame.input.len();
         self.open.push(Open {
             index: self.frames.len(),
-            gas: None,
-            next_pc: 0,
+            way: Way::default(),
         });
         self.frames.push(frame);
     }
@@ -125,11 +91,12 @@ impl Recorder {
             frame.revert_data = result.output.clone();
             self.bytes += result.output.len();
         }
-        frame.gas = match open.gas {
+        frame.gas = match open.way.gas {
             _ if result.result.is_halt() => gas.limit(),
             Some(at_start) => at_start.saturating_sub(available(&gas)),
             None => gas.total_gas_spent(),
         };
+        (frame.last_pc, frame.jumps) = (open.way.position().pc, open.way.jumps);
     }
 }
 
@@ -142,28 +109,15 @@ impl RecordedSize for Recorder {
 impl<C: ContextTr> Inspector<C> for Recorder {
     fn initialize_interp(&mut self, interpreter: &mut Interpreter, _: &mut C) {
         if let Some(open) = self.open.last_mut() {
-            open.gas = Some(available(&interpreter.gas));
+            open.way.begin(interpreter);
             self.frames[open.index].code = interpreter.bytecode.original_bytes();
         }
     }
 
     fn step(&mut self, interpreter: &mut Interpreter, _: &mut C) {
-        let Some(open) = self.open.last_mut() else {
-            return;
-        };
-        let (frame, pc) = (
-            &mut self.frames[open.index],
-            interpreter.bytecode.pc() as u32,
-        );
-        let from = mem::replace(&mut frame.last_pc, pc);
-        if pc != open.next_pc {
-            let at_start = open.gas.unwrap_or_default();
-            let gas = at_start.saturating_sub(available(&interpreter.gas));
-            frame.jumps.push(Jump { from, to: pc, gas });
-            self.bytes += size_of::<Jump>();
+        if let Some(open) = self.open.last_mut() {
+            self.bytes += open.way.step(interpreter);
         }
-        let info = OPCODE_INFO[usize::from(interpreter.bytecode.opcode())];
-        open.next_pc = pc + 1 + info.map_or(0, |info| u32::from(info.immediate_size()));
     }
 
     fn call(&mut self, context: &mut C, inputs: &mut CallInputs) -> Option<CallOutcome> {
