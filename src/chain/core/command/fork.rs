@@ -1,10 +1,11 @@
 //! Defines the content of the log entry with which a fork of an upstream network begins.
 
+use super::origin::Origin;
 use crate::{
     block::ImportedBlock,
     facts::Facts,
     fork::RulesSource,
-    l2::{Details, Family, L2Rules},
+    l2::{Family, L2Rules},
     spec::{ChainSpec, ForkSchedule, GenesisSpec, Hardfork},
     wire,
 };
@@ -97,16 +98,12 @@ enum WireRest {
         Option<Arc<ImportedBlock>>,
         #[serde(with = "wire::json")] Arc<LiveNetwork>,
     ),
-    /// The same for a fork with [`Details`]. Version 0.2.0 would execute it without them, so it must fail to decode it.
+    /// The same for a fork with details of an L2. Version 0.2.0 would execute it without them, so it must fail to decode it.
     NetworkWithDetails(
         Option<Arc<ImportedBlock>>,
         #[serde(with = "wire::json")] Arc<LiveNetwork>,
     ),
 }
-
-/// The start of [`ForkBase::shown`] if it holds [`Details`]. They are kept there because `ForkBase` and its parts are
-/// released types, which cannot get a field.
-const DETAILS_PREFIX: &str = r#"{"pralineRules":"#;
 
 impl Serialize for ForkBase {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
@@ -167,35 +164,12 @@ impl<'de> Deserialize<'de> for ForkBase {
 impl ForkBase {
     /// Returns the block's JSON from the upstream node.
     pub fn block_json(&self) -> String {
-        match self.split_details() {
-            Some((_, members)) => format!("{{{members}"),
-            None => self.shown.clone(),
-        }
+        Origin::read(self).block.into_owned()
     }
 
     /// Returns whether the fork has rules of an L2 that version 0.2.0 lacks.
     pub(crate) fn has_l2_details(&self) -> bool {
-        self.details().is_some()
-    }
-
-    pub(crate) fn details(&self) -> Option<Details> {
-        self.split_details().map(|(details, _)| details)
-    }
-
-    pub(crate) fn set_details(&mut self, details: Details) {
-        let block = self.block_json();
-        if let Some(members) = block.trim_start().strip_prefix('{') {
-            self.shown = format!("{DETAILS_PREFIX}{},{members}", serde_json::json!(details));
-        }
-    }
-
-    /// Returns the details, and the block's JSON after its opening brace.
-    fn split_details(&self) -> Option<(Details, &str)> {
-        let text = self.shown.strip_prefix(DETAILS_PREFIX);
-        let text = text.filter(|_| !self.family().is_ethereum())?;
-        let mut values = serde_json::Deserializer::from_str(text).into_iter();
-        let details = values.next()?.ok()?;
-        Some((details, text[values.byte_offset()..].strip_prefix(',')?))
+        Origin::read(self).details.is_some()
     }
 
     /// Returns the kind of network.
@@ -248,7 +222,7 @@ impl ForkBase {
         let header = &self.header;
         let network_id = self.network.as_ref().and_then(|network| network.network_id);
         let mut forks = ForkSchedule::at_genesis(self.hardfork);
-        let (family, details) = (self.family(), self.details());
+        let (family, details) = (self.family(), Origin::read(self).details);
         forks.set_l2(L2Rules { family, details });
         let coinbase = match details {
             Some(details) if configured.genesis.coinbase.is_zero() => details.coinbase(),

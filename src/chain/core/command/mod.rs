@@ -7,6 +7,7 @@ mod codec;
 mod envelope;
 mod fork;
 pub mod load;
+pub(crate) mod origin;
 mod protocol;
 mod start;
 

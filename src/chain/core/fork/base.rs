@@ -6,6 +6,7 @@
 use super::{RulesSource, network::UpstreamBlock};
 use crate::{
     block::{ImportedBlock, beacon_slot},
+    command::origin::Origin,
     command::{ForkBase, LiveNetwork},
     facts::Facts,
     l2::{DEPOSIT_TYPE, Deposit, Details, Family, FamilyName},
@@ -145,7 +146,11 @@ impl ForkBase {
             .base_fee_per_gas
             .map(|fee| choices.base_fee.unwrap_or(fee));
         let own_limit = Some(header.gas_limit).filter(|limit| *limit > 0);
-        let mut base = Self {
+        let origin = Origin {
+            block: responses.block.into(),
+            details,
+        };
+        Ok(Self {
             hash,
             chain_id: choices.chain_id.unwrap_or(responses.chain_id),
             hardfork,
@@ -154,16 +159,12 @@ impl ForkBase {
                 block: hash,
                 ..Facts::default()
             }),
-            shown: responses.block.to_owned(),
+            shown: origin.into_shown(),
             keeps_delegations: choices.keeps_delegations,
             replay: replay.transpose()?.map(Arc::new),
             network: Some(Arc::new(network)),
             header,
-        };
-        if let Some(details) = details {
-            base.set_details(details);
-        }
-        Ok(base)
+        })
     }
 
     /// Adds first facts. A mock of the network may lack the family's predeploy, which is then added.
@@ -181,9 +182,10 @@ impl ForkBase {
             });
             read.codes.push(code);
         }
-        if let Some(Details::Arbitrum(mut fees)) = self.details() {
+        let mut origin = Origin::read(self);
+        if let Some(Details::Arbitrum(fees)) = &mut origin.details {
             fees.read_floor(&read);
-            self.set_details(Details::Arbitrum(fees));
+            self.shown = origin.into_shown();
         }
         Arc::make_mut(&mut self.facts).extend(read);
     }

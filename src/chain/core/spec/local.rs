@@ -1,13 +1,13 @@
-//! Carries what a node's config says about a chain, and what is no part of the stored chain spec.
+//! Defines what a member's config says about a chain, and what is no part of the stored chain spec.
 //!
-//! [`ChainSpec`] is a released type, so these values are in a private field of its schedule. They are neither stored,
-//! nor compared, nor in the config's digest, and no log entry depends on them.
+//! The released API has these values in [`ChainSpec`]. The program keeps them beside the spec, and converts where it
+//! meets that API. They are neither stored nor in the config's digest, and no log entry depends on them.
 
 use super::{ChainSpec, history::HistoryOptions};
 use std::{path::PathBuf, sync::Arc};
 
 /// The settings of one node's config.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct LocalOptions {
     /// Whether this node, as the leader, lets blocks share a second; `None`: it keeps the chain's rule.
@@ -21,7 +21,7 @@ pub struct LocalOptions {
 }
 
 /// What a node measures, with the files for the reports at its end. An empty path means no file.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Measures {
     /// The coverage of Solidity sources.
@@ -32,16 +32,8 @@ pub struct Measures {
     pub gas_report: Option<PathBuf>,
 }
 
-impl PartialEq for LocalOptions {
-    fn eq(&self, _: &Self) -> bool {
-        true
-    }
-}
-
-impl Eq for LocalOptions {}
-
 /// What a config has made of its genesis file.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct GenesisSource {
     /// The file's name, for messages.

@@ -161,6 +161,8 @@ fn added_accounts_are_stored_and_local_options_are_not() {
     spec.local_mut().shares_seconds = Some(true);
     let bytes = |spec: &ChainSpec| postcard::to_allocvec(spec).unwrap();
     assert_eq!(bytes(&spec), bytes(&plain));
+    assert_ne!(spec, plain);
+    let mut spec = plain;
     spec.set_added_accounts(vec![Address::repeat_byte(0x11)]);
     let text = serde_json::to_string(&spec).unwrap();
     let stored = format!(r#""added_accounts":["0x{}"]"#, "11".repeat(20));
