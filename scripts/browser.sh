@@ -41,7 +41,8 @@ step() { echo "$1" >&2; }
 step "The node for tabs"
 CARGO_TARGET_DIR="$tab" wasm_cargo rustc --locked -p praline-tab --lib --crate-type cdylib --profile tab
 built="$tab/$wasm/tab/praline_tab.wasm"
-if [[ ! -f $web/praline_bg.wasm || $built -nt $web/praline_bg.wasm ]]; then
+# Checkouts that share the directory take turns, so the times of the files say nothing.
+if [[ ! -d $web ]] || ! cmp -s "$built" "$tab/bound.wasm"; then
     step "Its JavaScript"
     CARGO_TARGET_DIR="$tab" cargo build --locked --release --manifest-path scripts/bindgen/Cargo.toml
     # The folder appears complete, also if this is interrupted or runs twice.
@@ -51,6 +52,7 @@ if [[ ! -f $web/praline_bg.wasm || $built -nt $web/praline_bg.wasm ]]; then
     gzip -k9 "$new/praline_bg.wasm"
     rm -rf "$web"
     mv "$new" "$web"
+    cp "$built" "$tab/bound.wasm"
 fi
 cp -p src/tab/web/* "$web"
 if [[ $mode == --build-tab ]]; then
@@ -67,8 +69,7 @@ if [[ -z "${PRALINE:-}" ]]; then
 fi
 export PRALINE PRALINE_TAB="$web"
 if [[ $mode == --test || $mode == --bench || $mode == --pictures ]]; then
-    installed=tests/clients/node_modules/.package-lock.json
-    [[ $installed -nt tests/clients/package-lock.json ]] || npm ci --prefix tests/clients --ignore-scripts --no-audit --no-fund
+    scripts/npm_install.sh tests/clients
 fi
 case $mode in
 --build-only) ;;

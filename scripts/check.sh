@@ -5,21 +5,15 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-# The fuzz targets are a workspace of their own. They depend on the program as a user does, without the features of tests.
-check_fuzz_targets() {
-    cp Cargo.lock tests/fuzz/
-    cargo check --manifest-path tests/fuzz/Cargo.toml --target-dir "${CARGO_TARGET_DIR:-target}" "$@"
-}
-
 if [[ ${1:-} == --js-tracer ]]; then
-    check_fuzz_targets --features js-tracer
-    exit
+    exec cargo check --locked --package praline --features js-tracer
 fi
 
 cargo fmt --all --check
 cargo clippy --locked --workspace --all-targets -- -D warnings
 RUSTDOCFLAGS="-D warnings" cargo doc --locked --workspace --no-deps --document-private-items
-check_fuzz_targets
+# The program as users and the fuzz targets build it, without the features of tests.
+cargo check --locked --package praline --features fuzzing
 
 # The tests of each member share their dependencies with those of the workspace: see src/test_features.
 builds() { cargo tree --locked "$@" --prefix none --format '{p} {f}' | sed -e 's/ (\*)$//' -e '/^$/d' | grep -vF " ($PWD" | sort -u; }

@@ -27,8 +27,7 @@ check() {
 }
 
 npm_tools() {
-    [[ scripts/lint/node_modules/.package-lock.json -nt scripts/lint/package-lock.json ]] ||
-        npm ci --prefix scripts/lint --ignore-scripts --no-audit --no-fund
+    scripts/npm_install.sh scripts/lint
 }
 
 javascript() {

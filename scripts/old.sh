@@ -4,8 +4,9 @@
 #
 #   PRALINE_OLD=$(scripts/old.sh) cargo test --workspace --test cluster golden::
 #
-# Arguments name some of the directories in tests/cluster/golden; `--last` names the newest. Each binary is kept in
-# target/VERSION. A version whose commit is not in this clone is skipped. PRALINE_SKIPS: see scripts/test.sh.
+# Arguments name some of the directories in tests/cluster/golden; `--last [N]` names the newest, or the N newest. Each
+# binary is kept in target/VERSION. A version whose commit is not in this clone is skipped.
+# PRALINE_SKIPS: see scripts/test.sh.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 mkdir -p "${CARGO_TARGET_DIR:-target}"
@@ -18,10 +19,17 @@ skip() { echo "$1; \`git fetch --unshallow\` fetches the history" | tee -a "${PR
 
 # Builds the commit $1 to the path $2.
 build() {
-    local source="$work/$1" flags=(--locked --workspace --bin praline)
+    local source="$work/$1" flags=(--workspace --bin praline)
     mkdir -p "$source" "$(dirname "$2")"
     # With the commit's file times, the sources would look older than the build of another version.
     git archive "$1" | tar -xm -C "$source"
+    # With the present profiles and versions of libraries, the dependencies are those that the tests have compiled.
+    sed -e '/^\[profile\./,$d' "$source/Cargo.toml" >"$work/manifest"
+    sed -n -e '/^\[patch\./,$p' "$source/Cargo.toml" >>"$work/manifest"
+    sed -e '/^\[profile\.dev\]/,/^\[profile\.release\]/!d' -e '/^\[profile\.release\]/d' Cargo.toml >>"$work/manifest"
+    echo '[profile.dev.package.praline-chain]'$'\n''opt-level = 1' >>"$work/manifest"
+    cp "$work/manifest" "$source/Cargo.toml"
+    cp Cargo.lock "$source"
     # An example activates the dev-dependencies, so the features are those of `cargo test --workspace`.
     [[ ! -f $source/src/praline/examples/reorg.rs ]] || flags+=(--example reorg)
     # The dependencies are shared through the build directory, while the binary goes elsewhere and leaves debug/praline alone.
@@ -34,12 +42,13 @@ build() {
 
 if [[ ${1:-} == --last ]]; then
     # Commits are listed newest first.
-    last=$(cat "$golden"/*/commit | git rev-list --no-walk --ignore-missing --stdin 2>/dev/null | sed -n 1p) || true
+    last=$(cat "$golden"/*/commit | git rev-list --no-walk --ignore-missing --stdin 2>/dev/null | sed -n "1,${2:-1}p") || true
     if [[ -z $last ]]; then
         skip "the last release: this clone has no commit of an earlier version"
         exit
     fi
-    set -- "$(dirname "$(grep -l "^${last:0:7}" "$golden"/*/commit)")"
+    set --
+    for commit in $last; do set -- "$@" "$(dirname "$(grep -l "^${commit:0:7}" "$golden"/*/commit)")"; done
 fi
 [[ $# -gt 0 ]] || set -- "$golden"/*/
 programs=

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# Runs all tests: lints, the Rust tests, client libraries, the page, browser tabs, the npm package, Hardhat and Foundry projects.
+# Runs the tests, in two tiers.
 #
-#   scripts/test.sh                 the steps that every change must pass
+#   scripts/test.sh                 what shows that the product works: the Rust tests, client libraries, the page, projects
+#   scripts/test.sh --all           also the lints, browser tabs, the npm package, and upgrades from earlier releases
 #   scripts/test.sh STEP…           these steps, after the builds and installs that they need
 #   scripts/test.sh --only STEP…    these steps alone, with whatever is built and installed
 #
@@ -10,35 +11,35 @@
 #   --anvil     adds a run of the clients against anvil, which checks the tests
 #   --list      prints the selected steps instead of running them
 #
-# Needs Rust, Node 20 with npm, and Python 3.10 with pip and venv. Packages are installed to ignored directories; Chromium is
-# installed with apt if it is missing. Servers use free ports and temporary directories. The last line has the numbers of
+# Needs Rust, Node 20 with npm, and Python 3.10 with pip and venv. With cargo-nextest the Rust tests take less time.
+# Packages are installed to ignored directories; missing tools, such as Chromium, with apt-get and sudo.
+# Servers use free ports and temporary directories. The last line has the numbers of
 # passed, failed and skipped tests; the exit code is 1 if any failed. Tests that cannot run here are listed with their reasons.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
 
 # The schedule. A group's steps run in order; `side_by_side` runs two groups at a time. Steps in two groups must not write to the
 # same directory. The tests in `timed` have tight time limits, so nothing runs beside them.
-first='tab' # may use apt, so `with_apt` waits for it
-installs='clients-install pip recipes-install npm-install projects-install'
-builds='check js-tracer old build'
-with_apt='lints proxy browser'
-timed='rust page tabs web3-own'
+installs='clients-install pip recipes-install npm-install projects-install lints proxy browser'
+builds='tab build old check js-tracer'
+timed='rust upgrade page tabs web3-own'
 shared=('projects-on-one projects-on-three drop-in' clients-on-three clients-on-one clients-on-two-of-three clients-on-anvil npm
     clients-on-branch clients-on-three-in-one recipes measured accuracy month)
+second_tier='check lints tab tabs npm npm-install old upgrade'
 weekly='js-tracer accuracy clients-on-one clients-on-two-of-three clients-on-three-in-one'
-known="$first $installs $builds $with_apt $timed ${shared[*]}"
+known="$builds $installs $timed ${shared[*]}"
 
 # Prints the steps that prepare a step.
 needs() {
-    local program='tab build clients-install'
+    local program='build clients-install'
     case $1 in
-    check | js-tracer | build) echo tab ;;
-    rust) echo "$program old proxy" ;;
+    rust) echo "$program proxy" ;;
+    upgrade) echo build old ;;
     page) echo "$program browser proxy projects-install" ;;
-    tabs) echo "$program browser" ;;
+    tabs) echo "tab $program browser" ;;
     clients-on-* | web3-own) echo "$program pip" ;;
     recipes) echo "$program pip recipes-install" ;;
-    month) echo tab build ;;
+    month) echo build ;;
     npm) echo tab build npm-install ;;
     projects-on-* | drop-in | accuracy) echo "$program projects-install" ;;
     measured) echo "$program projects-install pip" ;;
@@ -47,21 +48,23 @@ needs() {
 
 perform() {
     case $1 in
-    tab) scripts/browser.sh --build-tab ;;
+    # The program then contains the node for browser tabs, as released ones do.
+    tab) scripts/browser.sh --build-tab && export PRALINE_EMBED_TAB="$target/tab/web" ;;
     # Format, lints and docs count as one test.
     check) scripts/check.sh && echo "check 1 0 0" >>"$counts" ;;
     js-tracer) scripts/check.sh --js-tracer && echo "js-tracer 1 0 0" >>"$counts" ;;
-    old) [[ -n "${PRALINE_OLD:-}" ]] || scripts/old.sh --last >"$log/old" ;;
+    old) [[ -n "${PRALINE_OLD:-}" ]] || scripts/old.sh --last 2 >"$log/old" ;;
     build) cargo test --locked --workspace --no-run ;;
     lints) scripts/lint.sh ;;
     # The contracts are compiled here, so that suites that run side by side only read them.
-    clients-install) npm_install tests/clients && node tests/clients/lib/contracts.mjs >/dev/null ;;
-    recipes-install | npm-install) npm_install "tests/${1%-install}" ;;
+    clients-install) scripts/npm_install.sh tests/clients && node tests/clients/lib/contracts.mjs >/dev/null ;;
+    recipes-install | npm-install) scripts/npm_install.sh "tests/${1%-install}" ;;
     projects-install) node tests/projects/install.mjs ;;
     pip) python_environment ;;
     proxy) proxy || echo "the tools for the manual's proxy are missing" ;;
     browser) browser ;;
-    rust) rust_tests ;;
+    rust) rust_tests rust --skip upgraded ;;
+    upgrade) PRALINE_OLD="${PRALINE_OLD:-$(cat "$log/old")}" rust_tests upgrade upgraded ;;
     page) node tests/clients/page/run.mjs ;;
     tabs) scripts/browser.sh --test ;;
     web3-own) node tests/clients/run.mjs three web3_integration ;;
@@ -84,23 +87,31 @@ perform() {
     esac
 }
 
+# Runs the Rust tests that the arguments after $1 select, and counts them under the name $1.
 rust_tests() {
-    : >"$log/rust-skips"
-    PRALINE_OLD="${PRALINE_OLD:-$(cat "$log/old")}" PRALINE_SKIPS="$log/rust-skips" \
-        cargo test --locked --workspace --no-fail-fast 2>&1 | tee "$log/cargo"
-    local code=$? skipped
-    # For cargo these tests have passed.
-    skipped=$(sed 's/: .*//' "$log/rust-skips" | sort -u | wc -l)
-    sort -u "$log/rust-skips" >>"$PRALINE_SKIPS"
-    # One line for each binary: test result: ok. 12 passed; 0 failed; 1 ignored; …
-    awk -v skipped="$skipped" '/^test result: / { for (i = 2; i <= NF; i++) {
-            if ($i ~ /^passed/) passed += $(i - 1); if ($i ~ /^failed/) failed += $(i - 1); if ($i ~ /^ignored/) ignored += $(i - 1) } }
-         END { print "rust", passed - skipped, failed + 0, ignored + skipped }' "$log/cargo" >>"$counts"
+    local name=$1 code=0 skipped
+    local -x PRALINE_SKIPS="$log/$name-skips"
+    shift
+    : >"$PRALINE_SKIPS"
+    {
+        if cargo nextest --version >/dev/null 2>&1; then
+            cargo nextest run --locked --workspace --hide-progress-bar --color never -- "$@" || code=1
+            [[ $name != rust ]] || cargo test --locked --workspace --no-fail-fast --doc || code=1
+        else
+            cargo test --locked --workspace --no-fail-fast -- "$@" || code=1
+        fi
+        exit $code
+    } 2>&1 | tee "$log/$name.cargo"
+    code=$?
+    # For their runner these tests have passed.
+    skipped=$(sed 's/: .*//' "$PRALINE_SKIPS" | sort -u | wc -l)
+    sort -u "$PRALINE_SKIPS" >>"$log/skips"
+    # cargo prints a line for each binary, `test result: ok. 12 passed; 0 failed; …`, and nextest a summary. That repeats
+    # cargo's lines of failed tests, with an indent.
+    awk -v name="$name" -v skipped="$skipped" '/^test result: |^ +Summary / { for (i = 2; i <= NF; i++) {
+            if ($i ~ /^passed/) passed += $(i - 1); if ($i ~ /^(failed|timed)/) failed += $(i - 1) } }
+         END { print name, passed - skipped, failed + 0, skipped }' "$log/$name.cargo" >>"$counts"
     return $code
-}
-
-npm_install() {
-    [[ $1/node_modules/.package-lock.json -nt $1/package-lock.json ]] || npm ci --prefix "$1" --ignore-scripts --no-audit --no-fund
 }
 
 python_environment() {
@@ -170,6 +181,7 @@ side_by_side() {
 named='' added='' only='' list=''
 for argument; do
     case $argument in
+    --all) added+=" $second_tier" ;;
     --weekly) added+=" $weekly" ;;
     --anvil) added+=" clients-on-anvil" ;;
     --only) only=1 ;;
@@ -185,7 +197,7 @@ for argument; do
     esac
 done
 if [[ -z $named ]]; then
-    for step in $known; do has "$weekly clients-on-anvil" "$step" || named+=" $step"; done
+    for step in $known; do has "$second_tier $weekly clients-on-anvil" "$step" || named+=" $step"; done
 fi
 selected="$named$added"
 if [[ -z $only ]]; then
@@ -206,10 +218,7 @@ export PRALINE_COUNTS="$counts" PRALINE_SKIPS="$log/skips" # a line for each tes
 export PATH="$PATH:/usr/sbin:$target/nginx/usr/sbin"
 touch "$counts" "$PRALINE_SKIPS" "$log/old"
 
-side_by_side "$first" "$installs"
-# The program contains the node for browser tabs, as released ones do.
-[[ ! -d $target/tab/web ]] || export PRALINE_EMBED_TAB="$target/tab/web"
-side_by_side "$builds" "$with_apt"
+side_by_side "$builds" "$installs"
 # After a failed build the tests would run an older program.
 if ! grep -qs FAILED "$log/build.result"; then
     # The clients use the program that the Rust tests are built with.
@@ -220,10 +229,10 @@ if ! grep -qs FAILED "$log/build.result"; then
 fi
 
 # The reasons come last, because viewers of long logs show the end.
-if grep -qs 'panicked at' "$log/cargo"; then
+if grep -qs 'panicked at' "$log"/*.cargo; then
     echo
     echo "=== why Rust tests failed"
-    grep -A8 'panicked at' "$log/cargo" | cut -c1-300 | head -80
+    grep -h -A8 'panicked at' "$log"/*.cargo | cut -c1-300 | head -80
 fi
 if [[ -s $PRALINE_SKIPS ]]; then
     echo

@@ -27,7 +27,7 @@ jobs:
           - name: fuzzing
             run: cargo install --locked cargo-fuzz && scripts/fuzz.sh 300
           - name: JavaScript tracers
-            run: cargo test --locked -p praline-chain -p praline-rpc --features praline-chain/js-tracer,praline-rpc/js-tracer
+            run: cargo test --locked -p praline-chain -p praline-chain-runs -p praline-rpc --features praline-chain/js-tracer,praline-rpc/js-tracer
           - name: weekly steps
             run: scripts/test.sh js-tracer accuracy clients-on-one clients-on-two-of-three clients-on-three-in-one
           - name: real tools

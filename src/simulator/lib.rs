@@ -102,7 +102,7 @@ impl Settings {
     /// Returns the command that reproduces the run.
     pub fn command(&self) -> String {
         let mut command = format!(
-            "cargo run --release -p simulator -- --seed {} --steps {}",
+            "cargo run --release --bin simulator -- --seed {} --steps {}",
             self.seed, self.steps
         );
         if let Some(only) = &self.only {

@@ -102,7 +102,7 @@ fn lists_of_steps_are_written_as_ranges() {
     };
     assert_eq!(
         settings.command(),
-        "cargo run --release -p simulator -- --seed 5 --steps 60 --only 1-3,7,9-10"
+        "cargo run --release --bin simulator -- --seed 5 --steps 60 --only 1-3,7,9-10"
     );
 }
 

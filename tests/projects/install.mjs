@@ -9,9 +9,9 @@ import { delimiter, dirname } from 'node:path';
 import { node22 } from './node22.mjs';
 
 const here = fileURLToPath(new URL('.', import.meta.url));
-const options = ['ci', '--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error'];
+const install = `${here}../../scripts/npm_install.sh`;
 
-if (Number(process.versions.node.split('.')[0]) < 22) execFileSync('npm', options, { cwd: `${here}node`, stdio: 'inherit' });
+if (Number(process.versions.node.split('.')[0]) < 22) execFileSync(install, [`${here}node`], { stdio: 'inherit' });
 const PATH = `${dirname(node22())}${delimiter}${process.env.PATH}`;
 for (const folder of [here, `${here}hardhat2`])
-  execFileSync('npm', options, { cwd: folder, stdio: 'inherit', env: { ...process.env, PATH } });
+  execFileSync(install, [folder], { stdio: 'inherit', env: { ...process.env, PATH } });

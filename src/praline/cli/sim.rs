@@ -11,7 +11,7 @@ const NAMES: [&str; 2] = ["praline-simulator", "simulator"];
 #[derive(Debug, thiserror::Error)]
 pub(super) enum SimError {
     #[error(
-        "the simulator is not beside this program; in a clone, run `cargo run --release -p simulator -- --seed 7`, or \
+        "the simulator is not beside this program; in a clone, run `cargo run --release --bin simulator -- --seed 7`, or \
          install it with `cargo install --locked --path src/simulator`"
     )]
     Missing,

@@ -33,6 +33,30 @@ fn corpus_files_and_their_mutations_cause_no_panic() {
     }
 }
 
+/// The fuzzer's programs are a workspace of their own, whose build would share no dependency with the tests.
+#[test]
+fn each_target_has_a_program_that_only_calls_it() {
+    let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fuzz");
+    let manifest = fs::read_to_string(dir.join("Cargo.toml")).unwrap();
+    assert_eq!(manifest.matches("[[bin]]").count(), TARGETS.len());
+    for (name, _) in TARGETS {
+        let path = format!("fuzz_targets/{name}.rs");
+        assert!(
+            manifest.contains(&format!("name = \"{name}\"\npath = \"{path}\"")),
+            "{name}"
+        );
+        let program = fs::read_to_string(dir.join(path)).unwrap();
+        let call = format!(
+            "libfuzzer_sys::fuzz_target!(|data: &[u8]| praline::fuzzing::run(\"{name}\", data));"
+        );
+        let code: Vec<_> = program
+            .lines()
+            .filter(|line| !line.is_empty() && !line.starts_with("//"))
+            .collect();
+        assert_eq!(code, ["#![no_main]", &call]);
+    }
+}
+
 fn super_seed() -> proptest::test_runner::TestRng {
     let algorithm = proptest::test_runner::RngAlgorithm::ChaCha;
     proptest::test_runner::TestRng::from_seed(algorithm, &[7; 32])

@@ -38,7 +38,7 @@ async fn a_cluster_of_0_1_0_keeps_the_hash_of_block_0_until_a_reset() {
 }
 
 #[tokio::test]
-async fn the_id_is_not_logged_while_a_member_that_may_be_older_is_down() {
+async fn the_id_is_not_logged_while_a_member_that_may_not_be_upgraded_is_down() {
     for old in old_programs() {
         let old: Vec<&str> = old.iter().map(String::as_str).collect();
         let mut cluster = Cluster::unpacked(&archive("0.1.0", "three"));
