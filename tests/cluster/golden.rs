@@ -2,7 +2,8 @@
 //! tests upgrade a cluster node by node.
 //!
 //! `golden/VERSION/` holds archives, each made by that version's program and never changed afterwards. The file `commit`
-//! names its sources: `0.1.0` is a build close to release 9bdc5ad, `0.2.0` an early build of that version, and `7da27606` its release.
+//! names its sources: `0.1.0` is a build close to release 9bdc5ad, `0.2.0` an early build of that version, `7da27606` its
+//! release, and `e1c40187` release 0.3.0.
 //!
 //! | archive | content |
 //! |---|---|
@@ -51,7 +52,7 @@ const RECIPIENT: &str = "0x00000000000000000000000000000000000000aa";
 const LOADED: &str = "0x00000000000000000000000000000000000010ad";
 const PAID: &str = "0x00000000000000000000000000000000bac00003";
 /// The versions whose data is kept, oldest first.
-const VERSIONS: [&str; 4] = ["0.1.0", "5780f8d", "0.2.0", "7da27606"];
+const VERSIONS: [&str; 5] = ["0.1.0", "5780f8d", "0.2.0", "7da27606", "e1c40187"];
 
 fn archive(version: &str, name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -274,6 +275,8 @@ async fn upgrade_node_by_node(old: &[String]) {
     // The builds that cannot fork cannot read permitted transactions either.
     let help = ended(old, cluster.dir(), &["--help"]).await.stdout;
     let is_first = !help.contains("--fork-facts");
+    // Extensions came with the version that can prune.
+    let has_extensions = help.contains("--keep-history");
     for node in 0..3 {
         cluster.nodes[node].stop().await;
         pay(&cluster, &from).await;
@@ -302,12 +305,16 @@ async fn upgrade_node_by_node(old: &[String]) {
             "{sent:?}"
         );
         let is_one_entry = funds_all_or_none(&cluster, &cluster.nodes[node]).await;
-        assert_eq!(is_one_entry, node == 2, "after the upgrade of node {node}");
+        assert_eq!(
+            is_one_entry,
+            has_extensions || node == 2,
+            "after the upgrade of node {node}"
+        );
     }
 }
 
 /// Funds two accounts through an upgraded node, of which the second one overflows. Returns whether the first one stays
-/// as it was on all nodes. That needs an extension, which no earlier version can read.
+/// as it was on all nodes. That needs an extension, which no version before 0.3.0 can read.
 async fn funds_all_or_none(cluster: &Cluster, through: &Node) -> bool {
     let (first, second) = (LOADED, "0x000000000000000000000000000000000000f011");
     let both = json!([first, second]);
