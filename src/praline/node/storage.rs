@@ -1,5 +1,6 @@
 //! Provides a member's storage on disk or in memory.
 
+use super::dir::stranded;
 use super::{DataLocation, dir::data_dir::Identity};
 use crate::config::sync_name;
 use praline_chain::{
@@ -54,9 +55,19 @@ impl MemberStorage<Tokio> for NodeStorage {
     fn open_chain(&self) -> Result<Arc<dyn Store>, AssembleError> {
         Ok(match &self.0 {
             None => Arc::new(MemoryStore::default()),
-            Some(dir) => Arc::new(
-                ChainStore::open(dir).map_err(|error| AssembleError::Store(Box::new(error)))?,
-            ),
+            Some(dir) => {
+                if stranded::take_home(dir)
+                    .map_err(|error| AssembleError::Store(Box::new(error)))?
+                {
+                    tracing::warn!(
+                        "an interrupted `praline compact` had left the chain in a temporary directory; it is back in `{}`",
+                        dir.display()
+                    );
+                }
+                Arc::new(
+                    ChainStore::open(dir).map_err(|error| AssembleError::Store(Box::new(error)))?,
+                )
+            }
         })
     }
 

@@ -9,4 +9,5 @@ pub(crate) mod mnemonic;
 pub(crate) mod new_file;
 mod protocols;
 mod root;
+pub(crate) mod stranded;
 pub(crate) mod survey;

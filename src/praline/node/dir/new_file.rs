@@ -12,7 +12,6 @@ use std::{
     io::{self, BufWriter},
     path::{Path, PathBuf},
     sync::LazyLock,
-    time::Duration,
 };
 
 /// Makes the temporary names of this process. Other processes may write the same file, and process ids are not unique
@@ -21,8 +20,6 @@ static NAMES: LazyLock<RandomState> = LazyLock::new(RandomState::new);
 
 /// The extension of a file that is being written.
 const UNFINISHED: &str = "unfinished";
-/// The time within which a writer locks the file that it has created.
-const LOCK_DELAY: Duration = Duration::from_secs(10);
 
 /// A complete file that has not replaced the old one yet. It is removed on drop.
 #[derive(Debug)]
@@ -41,9 +38,16 @@ impl NewFile {
     ) -> Result<Self, DumpError> {
         let path = temporary_path(target);
         remove_leftovers(target);
-        let temp = TempFile::create(path.with_added_extension(UNFINISHED), Access::Default)?;
-        // The lock ends with the process. Where the file system has none, no leftover is removed.
-        let _ = temp.file().try_lock();
+        let unfinished = path.with_added_extension(UNFINISHED);
+        let temp = loop {
+            let temp = TempFile::create(unfinished.clone(), Access::Default)?;
+            // The lock ends with the process. Where the file system has none, no leftover is removed.
+            let _ = temp.file().lock();
+            // Until it was locked, another process may have taken it for a leftover.
+            if unfinished.try_exists()? {
+                break temp;
+            }
+        };
         let mut out = BufWriter::new(temp.file().try_clone()?);
         write(&mut out)?;
         let file = out.into_inner().map_err(io::IntoInnerError::into_error)?;
@@ -132,19 +136,14 @@ fn remove_leftovers(target: &Path) {
         let id = name.strip_prefix(&prefix);
         let id = id.and_then(|rest| rest.strip_suffix(&suffix));
         let is_ours = id.is_some_and(|id| id.len() == 16 && u64::from_str_radix(id, 16).is_ok());
-        if is_ours && is_abandoned(&sibling.path()).unwrap_or(false) {
+        if is_ours
+            && let Ok(file) = File::open(sibling.path())
+            && file.try_lock_shared().is_ok()
+        {
             // A leftover that stays does no harm.
             let _ = fs::remove_file(sibling.path());
         }
     }
-}
-
-/// Returns whether no process writes an incomplete file. A writer locks it before the first byte.
-fn is_abandoned(path: &Path) -> io::Result<bool> {
-    let file = File::open(path)?;
-    let found = file.metadata()?;
-    let age = found.modified()?.elapsed().unwrap_or_default();
-    Ok((found.len() > 0 || age > LOCK_DELAY) && file.try_lock_shared().is_ok())
 }
 
 /// Writes the content of a file to another one, and makes it durable.
@@ -195,7 +194,8 @@ mod tests {
         ]
         .map(|name| dir.path().join(name));
         for path in [&left, &complete, &foreign] {
-            fs::write(path, "{").unwrap();
+            // A writer may be killed before its first byte.
+            fs::write(path, "").unwrap();
         }
         check_target(&target).unwrap();
         assert!(!left.exists() && complete.exists() && foreign.exists());

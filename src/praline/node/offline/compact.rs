@@ -8,7 +8,7 @@
 //! file.
 
 use super::replay::{ReplayError, StoppedNode};
-use crate::config::sync_name;
+use crate::{config::sync_name, node::dir::stranded};
 use praline_chain::{
     archive::Archive,
     disk::{ChainStore, FILE_NAME},
@@ -39,18 +39,8 @@ pub(crate) enum CompactError {
         "{source}; the chain is unchanged. Its new file needs room beside it, or in the directory that TMPDIR names"
     )]
     NoRoom { source: Box<Self> },
-    #[cfg(unix)]
-    #[error(
-        "cannot copy the chain back ({source}): `{}` is a link to `{}`, which must stay; free some space and run \
-         `praline compact` again",
-        link.display(),
-        file.display()
-    )]
-    Linked {
-        link: PathBuf,
-        file: PathBuf,
-        source: io::Error,
-    },
+    #[error(transparent)]
+    Stranded(#[from] stranded::Stranded),
 }
 
 /// The disk space of a directory, bytes.
@@ -99,7 +89,7 @@ fn purge_log(dir: &Path, through: Option<LogPosition>) -> Result<(), CompactErro
 }
 
 fn replace_chain(dir: &Path, spec: &Arc<ChainSpec>) -> Result<(), CompactError> {
-    let work = dir.join(WORK_DIR);
+    let (work, earlier) = (dir.join(WORK_DIR), stranded::linked_file(dir));
     // An interrupted run may have left it.
     let _ = fs::remove_dir_all(&work);
     let created = fs::create_dir(&work).map_err(unwritten(&work));
@@ -109,7 +99,11 @@ fn replace_chain(dir: &Path, spec: &Arc<ChainSpec>) -> Result<(), CompactError> 
         rename(&work.join(FILE_NAME), &chain).map_err(unwritten(&chain))
     });
     let _ = fs::remove_dir_all(&work);
-    replaced.or_else(|error| replace_from_elsewhere(dir, spec, error))
+    let replaced = replaced.or_else(|error| replace_from_elsewhere(dir, spec, error));
+    if let Some(file) = earlier.filter(|file| stranded::linked_file(dir).as_ref() != Some(file)) {
+        stranded::remove(&file);
+    }
+    replaced
 }
 
 /// Writes what the chain of `dir` needs to a new file in `target`, and checks that it loads.
@@ -134,7 +128,7 @@ fn replace_from_elsewhere(
 ) -> Result<(), CompactError> {
     use std::os::unix::fs::{DirBuilderExt as _, symlink};
     let random = crate::node::clock::random_bytes::<8>().map_err(data)?;
-    let name = format!("praline-compact-{:016x}", u64::from_be_bytes(random));
+    let name = format!("{}{:016x}", stranded::PREFIX, u64::from_be_bytes(random));
     let temporary = std::env::temp_dir().join(name);
     let temporary = std::path::absolute(&temporary).map_err(unwritten(&temporary))?;
     let (chain, next) = (dir.join(FILE_NAME), dir.join(format!("{FILE_NAME}.new")));
@@ -150,44 +144,18 @@ fn replace_from_elsewhere(
         }
         let _ = fs::remove_file(&next);
         symlink(&file, &next).map_err(unwritten(&next))?;
+        fs::rename(&next, &chain).map_err(unwritten(&chain))?;
         Ok(true)
     };
-    let copy_back = || {
-        rename(&next, &chain)?;
-        copy_with_holes(&file, &next)?;
-        rename(&next, &chain)
-    };
     let prepared = prepare();
-    if matches!(prepared, Ok(true))
-        && let Err(source) = copy_back()
-    {
-        let _ = fs::remove_file(&next);
-        let link = chain;
-        return Err(CompactError::Linked { link, file, source });
+    if matches!(prepared, Ok(true)) {
+        sync_name(&chain).map_err(unwritten(&chain))?;
+        stranded::take_home(dir)?;
     }
     let _ = fs::remove_dir_all(&temporary);
     prepared.map(drop).map_err(|source| CompactError::NoRoom {
         source: Box::new(source),
     })
-}
-
-/// Copies a file durably. Pages of zeros take no space: redb doubles a file's length when it needs one more page.
-#[cfg(unix)]
-fn copy_with_holes(from: &Path, to: &Path) -> io::Result<()> {
-    use std::os::unix::fs::FileExt as _;
-    const PAGE_BYTES: usize = 4096;
-    let (source, target) = (fs::File::open(from)?, fs::File::create(to)?);
-    let (length, mut page) = (source.metadata()?.len(), [0; PAGE_BYTES]);
-    target.set_len(length)?;
-    for at in (0..length).step_by(PAGE_BYTES) {
-        let count = usize::try_from(length - at).map_or(PAGE_BYTES, |left| left.min(PAGE_BYTES));
-        let page = &mut page[..count];
-        source.read_exact_at(page, at)?;
-        if page.iter().any(|byte| *byte != 0) {
-            target.write_all_at(page, at)?;
-        }
-    }
-    target.sync_all()
 }
 
 /// Without links, the file cannot leave its place safely.
