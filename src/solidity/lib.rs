@@ -7,6 +7,7 @@
 //! cause       the causes and their messages         decode/      calls, logs and proxies → names
 //! values      bytes → values → text                 profile      instructions → gas by function
 //! gas         calls → gas by contract and function  coverage/    frames → statements and branches that ran
+//! syntax      source text → tokens and declarations
 //! ```
 //!
 //! *Invariants.* If the artifacts are ambiguous, a stack trace omits the line, function or cause; it never guesses. The

@@ -73,6 +73,12 @@ impl Source {
         }
     }
 
+    /// Returns its rough size in memory, bytes.
+    pub(crate) fn bytes(&self) -> usize {
+        const OUTLINE_PER_BYTE: usize = 4;
+        self.text.len() * OUTLINE_PER_BYTE + self.flow.get().map_or(0, Flow::bytes)
+    }
+
     /// Returns its statements and branches, which are read at the first call.
     pub(crate) fn flow(&self) -> &Flow {
         self.flow.get_or_init(|| Flow::new(&self.text))

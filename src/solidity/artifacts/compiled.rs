@@ -91,12 +91,31 @@ impl Compiled {
     /// Returns a copy that loads its details again, if some were missing.
     pub(super) fn retried(&self) -> Option<Self> {
         self.details.get().filter(|details| !details.is_complete)?;
-        Some(Self::new(
+        Some(self.unloaded())
+    }
+
+    /// Returns a copy without what was loaded.
+    pub(super) fn unloaded(&self) -> Self {
+        Self::new(
             (self.name.clone(), self.source.clone()),
             Arc::clone(&self.abi_json),
             self.code.clone(),
             Arc::clone(&self.load),
-        ))
+        )
+    }
+
+    /// Returns the sources that it has loaded, which others may share, and the rough memory of the rest, bytes.
+    pub(super) fn loaded(&self) -> Option<(impl Iterator<Item = &Arc<Source>>, usize)> {
+        let (details, derived) = (self.details.get()?, self.derived.get());
+        let maps = [&details.creation_map, &details.runtime_map]
+            .into_iter()
+            .flatten();
+        let bytes = maps.map(String::len).sum::<usize>() + derived.map_or(0, Derived::bytes);
+        let sources = details
+            .sources
+            .values()
+            .chain(derived.into_iter().flat_map(Derived::sources));
+        Some((sources, bytes))
     }
 
     /// Returns the ABI as the compiler wrote it.

@@ -12,6 +12,8 @@ use std::{
 
 /// The number of codes whose results an index keeps.
 const RESULTS_MAX: usize = 16_384;
+/// The memory for the parsed sources of the newest version of each contract, and of all older versions, bytes.
+const PARSED_BYTES_MAX: [usize; 2] = [256 << 20, 16 << 20];
 
 /// A list of contracts that never changes, with the results of earlier searches.
 #[derive(Debug, Default)]
@@ -37,6 +39,32 @@ impl Index {
     /// Returns all contracts.
     pub fn contracts(&self) -> &[Arc<Compiled>] {
         &self.contracts
+    }
+
+    /// Returns a copy whose older contracts have dropped their parsed sources, if those take too much memory.
+    #[doc(hidden)]
+    pub fn unloaded(&self) -> Option<Self> {
+        let (mut names, mut counted) = (HashSet::new(), HashSet::new());
+        let (mut room, mut is_lighter) = (PARSED_BYTES_MAX, false);
+        let contracts = self.contracts.iter().map(|contract| {
+            let is_replaced = !names.insert((&contract.name, &contract.source));
+            if let Some((sources, bytes)) = contract.loaded() {
+                let own = sources.filter(|source| counted.insert(Arc::as_ptr(source)));
+                let room = &mut room[usize::from(is_replaced)];
+                *room =
+                    room.saturating_sub(bytes + own.map(|source| source.bytes()).sum::<usize>());
+                if *room == 0 {
+                    is_lighter = true;
+                    return Arc::new(contract.unloaded());
+                }
+            }
+            Arc::clone(contract)
+        });
+        let contracts = contracts.collect();
+        is_lighter.then(|| Self {
+            root: self.root.clone(),
+            ..Self::new(contracts)
+        })
     }
 
     /// Returns whether a contract has the same code and init code as another one.

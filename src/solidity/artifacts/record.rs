@@ -88,12 +88,21 @@ impl Record {
 }
 
 impl Bundle {
-    /// Joins a record with the texts that `text` finds by their hashes.
+    /// The limit on the sum of a contract's sources, bytes. A text counts for each of its paths.
+    pub const SOURCES_BYTES_MAX: usize = 16 << 20;
+
+    /// Joins a record with the texts that `text` finds by their hashes; with none if they exceed the limit.
     pub fn new(record: Record, mut text: impl FnMut(&B256) -> Option<String>) -> Self {
-        let hashes = record.sources.values().map(|file| file.hash);
-        let texts: BTreeMap<_, _> = hashes
-            .filter_map(|hash| Some((hash, text(&hash)?)))
-            .collect();
+        let (mut texts, mut bytes) = (BTreeMap::new(), 0);
+        for file in record.sources.values() {
+            let found = texts.remove(&file.hash).or_else(|| text(&file.hash));
+            bytes += found.as_ref().map_or(0, String::len);
+            if bytes > Self::SOURCES_BYTES_MAX {
+                texts.clear();
+                break;
+            }
+            texts.extend(found.map(|found| (file.hash, found)));
+        }
         let has_texts = (record.sources.values()).all(|file| texts.contains_key(&file.hash));
         Self {
             is_complete: has_texts && record.deployed_source_map.is_some(),

@@ -171,6 +171,11 @@ pub(super) struct Contract {
 }
 
 impl Flow {
+    /// Returns its rough size in memory, bytes.
+    pub(crate) fn bytes(&self) -> usize {
+        self.nodes.len() * 2 * size_of::<Node>()
+    }
+
     /// Returns the innermost node that contains some bytes.
     pub(super) fn node_at(&self, bytes: &Range<usize>) -> Option<usize> {
         let after = (self.nodes).partition_point(|node| node.bytes.start <= bytes.start);

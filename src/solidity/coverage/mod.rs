@@ -46,6 +46,8 @@ use walk::{Outcome, Walk};
 
 /// The rough size of a count in memory, bytes.
 const COUNT_BYTES: usize = 24;
+/// The rough size of a step of a program with its edges and marks, bytes.
+const STEP_BYTES: usize = 500;
 
 /// How often each node of a source's flow ran. Zero means that it may have; a missing one did not.
 type Counts = BTreeMap<u32, u64>;
@@ -78,6 +80,8 @@ pub(crate) struct Derived {
     own: Option<usize>,
     build: Option<Build>,
     is_live: bool,
+    /// Whether it has the contract's own file, and all that this imports.
+    has_all_files: bool,
     program: OnceLock<Program>,
     /// Of the code, and of the init code.
     marks: [OnceLock<Option<Marks>>; 2],
@@ -108,12 +112,26 @@ impl Derived {
             });
         }
         Self {
+            has_all_files: own.is_some()
+                && bundle.edited.is_empty()
+                && files.len() == record.sources.len(),
             files,
             own,
             build: record.metadata.as_deref().and_then(Build::of_metadata),
             is_live: record.is_live,
             ..Self::default()
         }
+    }
+
+    pub(crate) fn sources(&self) -> impl Iterator<Item = &Arc<Source>> {
+        self.files.iter().map(|file| &file.source)
+    }
+
+    /// Returns its rough size in memory without the sources, bytes.
+    pub(crate) fn bytes(&self) -> usize {
+        self.program
+            .get()
+            .map_or(0, |program| program.steps.len() * STEP_BYTES)
     }
 }
 
@@ -231,10 +249,15 @@ impl Coverage {
 impl CoverageReport {
     /// Returns the text of a report's file by its hash.
     pub fn text_of(project: &Project, hash: B256) -> Option<String> {
-        let mut files = project
-            .contracts()
-            .flat_map(|contract| &contract.derived().files);
-        Some(files.find(|file| file.hash == hash)?.source.text.clone())
+        let files = scope::files(project, &INCLUDED.map(str::to_owned));
+        let listed = files.into_iter().find(|file| file.hash == hash);
+        // Older versions are not parsed for this.
+        let older = || {
+            project
+                .contracts()
+                .find_map(|contract| contract.bundle()?.texts.remove(&hash))
+        };
+        listed.map(|file| file.source.text.clone()).or_else(older)
     }
 }
 

@@ -1,8 +1,8 @@
 //! Selects the files of a report.
 
 use super::File;
-use crate::{Compiled, Project};
-use std::collections::BTreeMap;
+use crate::Project;
+use std::collections::{BTreeMap, HashSet};
 
 const DEPENDENCIES: &str = "dependencies";
 const TESTS: &str = "tests";
@@ -26,14 +26,25 @@ pub fn check_included(words: &[String]) -> Result<(), String> {
 
 /// Returns the newest text of each source that is the project's own or is included, ordered by path.
 pub(super) fn files<'a>(project: &'a Project, include: &[String]) -> Vec<&'a File> {
-    let mut files = BTreeMap::new();
-    let derived = project.present().map(Compiled::derived);
-    for file in derived
-        .filter(|derived| !derived.is_live)
-        .flat_map(|derived| &derived.files)
-    {
-        if group(&file.path).is_none_or(|group| include.iter().any(|word| word == group)) {
-            files.entry(&file.path).or_insert(file);
+    let (mut files, mut whole) = (BTreeMap::new(), HashSet::new());
+    for contract in project.present() {
+        // An older version of a file is not even parsed.
+        if contract
+            .source
+            .as_ref()
+            .is_some_and(|path| whole.contains(path))
+        {
+            continue;
+        }
+        let derived = contract.derived();
+        if derived.is_live {
+            continue;
+        }
+        whole.extend(contract.source.as_ref().filter(|_| derived.has_all_files));
+        for file in &derived.files {
+            if group(&file.path).is_none_or(|group| include.iter().any(|word| word == group)) {
+                files.entry(&file.path).or_insert(file);
+            }
         }
     }
     // Foundry keeps the artifacts of a deleted source. But a node may also have artifacts without any sources.

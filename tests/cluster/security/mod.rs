@@ -1,6 +1,7 @@
 //! Tests the rights and limits of clients.
 
 mod abuse;
+mod contracts;
 mod door;
 mod limits;
 mod memory;

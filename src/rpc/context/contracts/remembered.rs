@@ -10,26 +10,40 @@ use praline_chain::{
 use praline_replica::api::{Backend, WriteError};
 use praline_solidity::{Bundle, Compiled, Index, Publication, Record};
 use std::{
-    collections::{BTreeMap, HashSet},
-    sync::Arc,
+    collections::{BTreeMap, HashMap, HashSet},
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
 };
 
 /// The size at which a log entry is full, and the limit on one source or contract. Together they fit into an entry.
 const PART_BYTES: usize = 1 << 20;
 const TEXT_BYTES_MAX: usize = 8 << 20;
+/// The limit on the texts that a publication names under further paths. Each path is parsed and reported on its own.
+const REPEATED_BYTES_MAX: usize = 4 << 20;
 
 /// The index of the remembered contracts, with the size of the archive's list that it has read.
 #[derive(Debug, Default)]
-pub(super) struct Remembered(Mutex<(RememberedSize, Arc<Index>)>);
+pub(super) struct Remembered {
+    known: Mutex<(RememberedSize, Arc<Index>)>,
+    /// Whether a contract has loaded its sources since the last look at their memory.
+    has_loaded: Arc<AtomicBool>,
+}
 
 impl Remembered {
     /// Returns the contracts, the newest first. Each is read once.
     pub(super) fn index(&self, archive: &Arc<Archive>) -> Arc<Index> {
-        let mut known = self.0.lock();
-        match extended(&known, archive) {
+        let mut known = self.known.lock();
+        match extended(&known, archive, &self.has_loaded) {
             Ok(Some(newer)) => *known = newer,
             Ok(None) => {}
             Err(error) => tracing::warn!(%error, "cannot read the remembered contracts"),
+        }
+        if self.has_loaded.swap(false, Relaxed)
+            && let Some(lighter) = known.1.unloaded()
+        {
+            known.1 = Arc::new(lighter);
         }
         Arc::clone(&known.1)
     }
@@ -38,6 +52,7 @@ impl Remembered {
 fn extended(
     (read, index): &(RememberedSize, Arc<Index>),
     archive: &Arc<Archive>,
+    has_loaded: &Arc<AtomicBool>,
 ) -> Result<Option<(RememberedSize, Arc<Index>)>, StoreError> {
     let size = archive.remembered_size()?;
     let is_continued = size.generation == read.generation && size.contracts >= read.contracts;
@@ -51,8 +66,11 @@ fn extended(
             continue;
         };
         if let Some(record) = record(archive, &hash)? {
-            let archive = Arc::downgrade(archive);
-            let load = move || bundle(&*archive.upgrade()?, &hash);
+            let (archive, has_loaded) = (Arc::downgrade(archive), Arc::clone(has_loaded));
+            let load = move || {
+                has_loaded.store(true, Relaxed);
+                bundle(&*archive.upgrade()?, &hash)
+            };
             contracts.push(Arc::new(Compiled::of_record(&record, load)));
         }
     }
@@ -72,6 +90,21 @@ fn bundle(archive: &Archive, hash: &B256) -> Option<Bundle> {
     Some(Bundle::new(record(archive, hash).ok()??, text))
 }
 
+/// Checks the sum of a contract's sources, and that of the texts which its publication has repeated so far.
+fn check_sums(record: &Record, bytes: usize, repeated: usize) -> Result<(), RpcError> {
+    let (name, limit) = (&record.name, Bundle::SOURCES_BYTES_MAX);
+    let problem = if bytes > limit {
+        format!("the sources of `{name}` have more than {limit} bytes")
+    } else if repeated > REPEATED_BYTES_MAX {
+        format!(
+            "with `{name}`, more than {REPEATED_BYTES_MAX} bytes of sources are repeated under other paths"
+        )
+    } else {
+        return Ok(());
+    };
+    Err(RpcError::invalid_params(problem))
+}
+
 /// The log entries that add what an archive lacks of a publication. Each source precedes the contracts that name it.
 #[derive(Debug, Default)]
 pub(crate) struct Additions {
@@ -87,6 +120,7 @@ impl Additions {
         let texts = publication.sources.iter();
         let texts: BTreeMap<_, _> = texts.map(|text| (keccak256(text), text)).collect();
         let (mut additions, mut seen) = (Self::default(), HashSet::new());
+        let (mut sizes, mut paths, mut repeated) = (HashMap::new(), HashSet::new(), 0);
         for record in &publication.contracts {
             if let Some(fault) = record.fault() {
                 return Err(RpcError::invalid_params(fault));
@@ -96,14 +130,24 @@ impl Additions {
             if !seen.insert(hash) || archive.remembered_contract(&hash)?.is_some() {
                 continue;
             }
+            let mut bytes = 0;
             for (path, file) in &record.sources {
-                if !seen.insert(file.hash) || archive.remembered_source(&file.hash)?.is_some() {
-                    continue;
-                }
-                let source = texts.get(&file.hash).ok_or_else(|| {
-                    RpcError::invalid_params(format!("no source has the hash of `{path}`"))
-                })?;
-                additions.room(path, source)?[0].push((*source).clone());
+                let is_new_path = paths.insert((path, file.hash));
+                let size = if let Some(size) = sizes.get(&file.hash) {
+                    repeated += if is_new_path { *size } else { 0 };
+                    *size
+                } else if let Some(known) = archive.remembered_source(&file.hash)? {
+                    known.len()
+                } else {
+                    let source = texts.get(&file.hash).ok_or_else(|| {
+                        RpcError::invalid_params(format!("no source has the hash of `{path}`"))
+                    })?;
+                    additions.room(path, source)?[0].push((*source).clone());
+                    source.len()
+                };
+                sizes.insert(file.hash, size);
+                bytes += size;
+                check_sums(record, bytes, repeated)?;
             }
             let part = additions.room(&record.name, &text)?;
             part[1].push(text);

@@ -49,6 +49,8 @@ pub(super) async fn contract(call: &Call, path: &str, query: &Fields<'_>) -> Rep
         "match": null, "creationMatch": null, "runtimeMatch": null,
         "chainId": id.to_string(), "address": address.to_string(),
     });
+    let has_texts = ["sources", "stdJsonInput"].map(|field| is_asked(field, query));
+    let describe = move |found: &Found| (found.is_exact(), details(found, has_texts));
     let (is_exact, details) = match find(call, address, describe).await {
         Ok(Some(described)) => described,
         Ok(None) => return (StatusCode::NOT_FOUND, body),
@@ -69,8 +71,14 @@ pub(super) async fn contract(call: &Call, path: &str, query: &Fields<'_>) -> Rep
     }
 }
 
-fn describe(found: &Found) -> (bool, Value) {
-    (found.is_exact(), details(found))
+/// Returns whether the response has a field, or a part of it.
+fn is_asked(field: &str, query: &Fields<'_>) -> bool {
+    let is_named = |name: &str| name == "all" || name.split('.').next() == Some(field);
+    match (query.get("fields"), query.get("omit")) {
+        (Some(names), _) => names.split(',').any(is_named),
+        (None, Some(names)) => names.split(',').all(|name| name != field),
+        (None, None) => false,
+    }
 }
 
 /// Returns the parts that `fields` names, or those that `omit` does not name.
@@ -116,8 +124,8 @@ fn select(mut details: Value, query: &Fields<'_>) -> Result<Value, String> {
     Ok(if omits { details } else { selected })
 }
 
-/// Returns all optional fields.
-fn details(found: &Found) -> Value {
+/// Returns all optional fields. The two with the texts of all sources are `null` unless they are asked for.
+fn details(found: &Found, [has_sources, has_input]: [bool; 2]) -> Value {
     let record = &found.bundle.record;
     let (path, name) = (found.path(), record.name.as_str());
     let ids = record.sources.iter();
@@ -136,7 +144,7 @@ fn details(found: &Found) -> Value {
     json!({
         "abi": record.abi,
         "metadata": found.metadata,
-        "sources": found.sources(),
+        "sources": has_sources.then(|| found.sources()),
         "sourceIds": ids,
         "storageLayout": record.storage_layout,
         "userdoc": output["userdoc"],
@@ -150,7 +158,7 @@ fn details(found: &Found) -> Value {
             "onchainBytecode": found.code, "recompiledBytecode": record.deployed_bytecode,
             "sourceMap": record.deployed_source_map,
         },
-        "stdJsonInput": found.input(),
+        "stdJsonInput": has_input.then(|| found.input()),
         "stdJsonOutput": {"sources": ids, "contracts": {path: {name: compiled}}},
         "deployment": {"transactionHash": null, "blockNumber": null, "transactionIndex": null, "deployer": null},
         "proxyResolution": null,
