@@ -60,6 +60,8 @@ pub fn root_names(source: &str, depth: usize) -> Vec<String> {
     let code: String = product
         .lines()
         .filter(|line| !line.trim_start().starts_with("//"))
+        // This is in a module inside the file.
+        .filter(|line| !line.starts_with("    use super::"))
         .collect();
     let code = code.replace(&"super::".repeat(depth), "crate::");
     let paths = code.split("crate::").skip(1);

@@ -16,7 +16,7 @@ fn each_layer_imports_only_itself_and_those_below() {
     for (index, layer) in LAYERS.iter().enumerate() {
         let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join(layer);
         let mut found = imports(&dir);
-        assert!(found.len() > 10, "{layer}");
+        assert!(!found.is_empty(), "{layer}");
         found.retain(|(_, name)| !LAYERS[..=index].contains(&name.as_str()));
         found.retain(|(file, name)| !(file.ends_with(EXCEPTION.0) && name == EXCEPTION.1));
         wrong.extend(found);

@@ -82,7 +82,7 @@ async fn sim_starts_the_simulator_beside_the_program() {
 
     let ended = sim().await;
     assert_eq!(ended.status.code(), Some(1));
-    assert!(ended.stderr.contains("-p simulator"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("--bin simulator"), "{}", ended.stderr);
 
     // Another process writes the script: a child of this one could inherit the open file and block its execution.
     let write = r#"printf '#!/bin/sh\necho "$@"\nexit 3\n' >praline-simulator"#;

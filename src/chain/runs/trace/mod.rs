@@ -14,6 +14,7 @@
 //! tree         frames as text, as in anvil          rehearsal    the same transaction under other rules
 //! failed_run   the way to a failure, for stacks     recorded     calls from dumps, without a state
 //! paths        the jumps of all frames              costs        the gas of each instruction
+//! jumps        the recorder of a frame's jumps
 //! ```
 //!
 //! Struct logs are written as JSON while the transaction runs, so a trace needs no more memory than its text. Where
