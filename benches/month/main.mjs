@@ -1,16 +1,18 @@
 // Lives through a month of a team's chain as fast as it goes, prints Markdown tables, and fails if a floor is missed.
 //
-//   PRALINE=PROGRAM node benches/month/main.mjs [--days 30] [--blocks 86400] [--idle-seconds 120] [--no-anvil] [--short]
+//   PRALINE=PROGRAM node benches/month/main.mjs [--days 30] [--blocks 86400] [--idle-seconds 120] [--no-anvil] [--short] [--loops]
 //
 // Three processes keep a day of history, and build each block. A day has transactions, reverts, snapshots that are dropped a day
 // later, branches that are forgotten, and a `kill -9` under load; the members take turns. Figures are those of the largest member.
 // A machine's speed drifts, so the floors of times compare the old chain with a young one at the end, by turns.
 //
 // `--short` is a test of some seconds. It judges bytes on disk and counts, and only prints times and memory.
+// The long form ends with loops that replace one thing again and again; `--loops` runs them alone.
 
 import { appendFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import { loops } from './loops.mjs';
 import { startAlone, startAnvil, startCluster } from './processes.mjs';
 import { Team } from './team.mjs';
 
@@ -35,7 +37,7 @@ const ANVIL_MIB_MAX = 1536;
 
 const text = /** @type {const} */ ({ type: 'string' });
 const flag = /** @type {const} */ ({ type: 'boolean' });
-const { values } = parseArgs({ options: { days: text, blocks: text, 'idle-seconds': text, 'no-anvil': flag, short: flag } });
+const { values } = parseArgs({ options: { days: text, blocks: text, 'idle-seconds': text, 'no-anvil': flag, short: flag, loops: flag } });
 const form = values.short
   ? { days: 6, blocks: 600, idleSeconds: 13, parts: 3, transfers: 5 }
   : { days: 30, blocks: 86_400, idleSeconds: 120, parts: 24, transfers: 201 };
@@ -200,6 +202,30 @@ async function growthBeside(branches) {
   return (laterBytes - bytes) / (laterHead - head);
 }
 
+/** @typedef {[name: string, first: number, second: number, ratioMax?: number]} Floor */
+
+/**
+ * Prints a table of floors, and returns whether each holds.
+ * @param {Floor[]} floors
+ */
+function judge(floors) {
+  console.log();
+  row(['floor', 'first', 'second', 'ratio', 'at most']);
+  row(['---', '--:', '--:', '--:', '--:']);
+  return floors.map(([name, first, second, ratioMax = RATIO_MAX]) => {
+    const holds = Number.isFinite(first) && second <= ratioMax * first;
+    row([name, first, second, (second / first).toFixed(2), `${ratioMax}${holds ? '' : ', **missed**'}`]);
+    return holds;
+  });
+}
+
+/** @returns {Promise<Floor[]>} */
+async function ofLoops() {
+  return (await loops()).map(({ name, what, sizes }) => [`${what} after each half of ${name}, MiB`, mib(sizes[0]), mib(sizes[1])]);
+}
+
+if (values.loops) process.exit(judge(await ofLoops()).includes(false) ? 1 : 0);
+
 const anvil = values.short || values['no-anvil'] ? [] : await anvilMemory();
 const growths = () => Promise.all([growthBeside(0), growthBeside(IDLE_BRANCHES)]);
 // Only the short form may disturb its own times.
@@ -208,7 +234,6 @@ const [without, beside] = early ?? (await growths());
 
 const [base, last] = [all[BASE_DAY - 1], all[days - 1]];
 const between = `day ${BASE_DAY} and day ${days}`;
-/** @typedef {[name: string, first: number, second: number, ratioMax?: number]} Floor */
 /** @type {() => Floor[]} */
 const ofLongDays = () => [
   [`disk on ${between}, MiB`, base.disk, last.disk],
@@ -225,14 +250,7 @@ const floors = [
   [`snapshots on ${between}`, base.snapshots, last.snapshots],
   [`bytes a block without and with ${IDLE_BRANCHES} idle branches`, without, beside],
 ];
-console.log();
-row(['floor', 'first', 'second', 'ratio', 'at most']);
-row(['---', '--:', '--:', '--:', '--:']);
-const results = floors.map(([name, first, second, ratioMax = RATIO_MAX]) => {
-  const holds = Number.isFinite(first) && second <= ratioMax * first;
-  row([name, first, second, (second / first).toFixed(2), `${ratioMax}${holds ? '' : ', **missed**'}`]);
-  return holds;
-});
+const results = judge([...floors, ...(values.short ? [] : await ofLoops())]);
 row([`lost or doubled, of ${shown(sent)} acknowledged writes`, '', lost, '', lost === 0 ? '0' : '0, **missed**']);
 results.push(lost === 0);
 if (anvil.length > 0) {

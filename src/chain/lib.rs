@@ -42,7 +42,7 @@ pub mod archive {
             ContractsChange, Entries, Entry, Horizon, KeyRange, MAX_FLUSH_DELAY, MAX_PENDING_BYTES,
             MemoryStore, Order, Pruned, REMEMBERED_BYTES_MAX, RememberedSize, Removal,
             RemovedBlocks, Retention, RevertPoint, StateChanges, Store, StoreError, StoreSnapshot,
-            Table, Visit,
+            Table, UnusedCodes, Visit,
         },
         audit,
     };

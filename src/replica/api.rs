@@ -15,6 +15,7 @@ use praline_chain::{
     block::BlockRecord,
     command::{Command, EntryInfo, Extension, Outcome, Write},
     facts::FactKey,
+    pruning::KeepHistory,
 };
 use praline_types::{LogIndex, MemberId, MemberStatus, Role, Term};
 use std::{
@@ -155,7 +156,7 @@ pub struct ClusterStatus {
 pub enum ChainEvent {
     /// A block became the head.
     Block(Arc<BlockRecord>),
-    /// Blocks left the chain (`evm_revert`), highest first.
+    /// Blocks left the chain (`evm_revert`), highest first. An empty list follows if pruned blocks left, too.
     Removed(Vec<Arc<BlockRecord>>),
     /// A transaction entered the pool, or was mined at once.
     Transaction(B256),
@@ -272,6 +273,10 @@ pub trait Backend: Send + Sync + fmt::Debug + 'static {
     ) -> BoxFuture<'_, Option<String>> {
         drop((member, message, limit));
         Box::pin(async { None })
+    }
+    /// Returns the history that this member keeps as the leader.
+    fn kept_history(&self) -> KeepHistory {
+        KeepHistory::default()
     }
     /// Returns the wall clock for pending blocks, Unix milliseconds.
     fn now_ms(&self) -> u64;

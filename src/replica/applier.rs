@@ -143,6 +143,12 @@ impl Applier {
             stored: self.stored.clone(),
             positions: positions.clone(),
         };
+        let horizon = self.shared.archive.horizon();
+        let removes_pruned = (changes.revert).is_some_and(|point| {
+            horizon
+                .check_blocks(point.block_number + 1, u64::MAX)
+                .is_err()
+        });
         let publishing = self.shared.publishing.lock();
         let removed = self
             .shared
@@ -162,6 +168,9 @@ impl Applier {
             Some(removed) if removed.is_empty() => {}
             Some(removed) => (self.shared.events)(ChainEvent::Removed(removed)),
             None => (self.shared.events)(ChainEvent::Replaced),
+        }
+        if removes_pruned {
+            (self.shared.events)(ChainEvent::Removed(Vec::new()));
         }
         for hash in executable {
             (self.shared.events)(ChainEvent::Transaction(hash));

@@ -568,6 +568,15 @@ impl Backend for Replica {
         self.0.shared.hooks.write().push(hook);
     }
 
+    fn kept_history(&self) -> praline_chain::pruning::KeepHistory {
+        self.0
+            .shared
+            .keep_history
+            .get()
+            .copied()
+            .unwrap_or_default()
+    }
+
     fn now_ms(&self) -> u64 {
         self.0.environment.now_ms()
     }

@@ -26,6 +26,7 @@
 mod fork;
 mod formats;
 mod identity;
+mod keeper;
 mod make;
 mod pruned;
 mod silent;

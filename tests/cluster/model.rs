@@ -7,7 +7,7 @@
 //! 4. a value that was never written equals the upstream value.
 //!
 //! `model/branches.rs` adds a law for branches, `model/lagging.rs` one for lagging backends, and `model/chaos.rs` two
-//! for chaos URLs.
+//! for chaos URLs. `model/pruned.rs` and `model/swept.rs` have those of pruning.
 //!
 //! ```sh
 //! PRALINE_MODEL_SEEDS=100..400 cargo test --test cluster model::
@@ -19,6 +19,7 @@ mod lagging;
 mod pruned;
 mod reads;
 mod steps;
+mod swept;
 
 use crate::harness::{CallError, Program, Running, free_ports, network::Network};
 use futures::FutureExt as _;

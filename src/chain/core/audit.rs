@@ -259,6 +259,9 @@ pub fn audit_block(
         let by = "is the genesis block of the chain's rules";
         auditor.same("hash", &block.hash, &genesis.hash, by)?;
     }
+    if horizon.check_whole(&block).is_err() {
+        return Ok(block);
+    }
     auditor.body()?;
     auditor.receipts(chain.spec().rules(&block.header).has_state_gas())?;
     auditor.indexes(archive)?;

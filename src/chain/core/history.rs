@@ -9,7 +9,7 @@ use crate::{
         store::{Order, StoreError},
     },
     block::BlockRecord,
-    state::State,
+    state::{State, StateDiff},
 };
 use alloy::primitives::B256;
 use std::{ops::RangeInclusive, sync::Arc};
@@ -48,6 +48,12 @@ pub trait History {
         version: u64,
     ) -> Result<State, StoreError> {
         self.state(head, head_version, version)
+    }
+
+    /// Returns the values at version `after` of all keys that changed later, up to the newest version `until`; `None` if
+    /// this history cannot tell.
+    fn changed(&self, _after: u64, _until: u64) -> Result<Option<StateDiff>, StoreError> {
+        Ok(None)
     }
 
     /// Returns whether the state of the snapshot with this version is there. Only a branch can lose one.

@@ -64,10 +64,11 @@ pub use cheats::{
     snapshot::{DROP_SNAPSHOTS, SNAPSHOTS_MAX},
 };
 pub use command::{ForkBase, ForkPoint, LiveNetwork};
+pub use dump::genesis_parts;
 pub use dump::load;
 pub use fork::{
     DevAccountsOnFork, Fork, ForkChoices, ForkRecord, LiveAnswers, LiveError, RulesSource,
-    genesis_parts, hardfork_at,
+    hardfork_at,
 };
 pub use hardfork_config::{ForkConfig, ForkConfigs};
 pub use rejection::Rejection;
@@ -90,7 +91,7 @@ pub struct Chain {
     /// The block of an upstream network from which the chain forks.
     fork: Option<Arc<Fork>>,
     head: Arc<Head>,
-    /// The hashes of the newest 256 blocks, for BLOCKHASH.
+    /// The hashes that BLOCKHASH reaches from the head and from the next block.
     hashes: imbl::OrdMap<u64, B256>,
     state: state::State,
     pool: pool::Pool,
@@ -185,7 +186,7 @@ impl Chain {
         &self.head
     }
 
-    /// Returns the hash of one of the newest 256 blocks, and zero for any other, as BLOCKHASH does.
+    /// Returns the hash of the head or of one of the 256 blocks before it, and zero for any other.
     pub fn recent_hash(&self, number: u64) -> B256 {
         self.hashes.get(&number).copied().unwrap_or_default()
     }

@@ -90,7 +90,11 @@ impl View {
     pub fn archive(&self) -> &Arc<Archive> {
         &self.archive
     }
-    /// Returns the block from which on all blocks, receipts and logs are kept.
+    /// Returns the block from which on all transactions, receipts and logs are kept.
+    pub fn first_transaction_block(&self) -> u64 {
+        self.within_chain(self.archive.horizon().first_transaction_block())
+    }
+    /// Returns the block from which on all blocks are kept.
     pub fn first_block(&self) -> u64 {
         self.within_chain(self.archive.horizon().first_block())
     }
@@ -108,8 +112,11 @@ impl View {
         let head = self.chain.head().header.number;
         match tag {
             BlockNumberOrTag::Latest => head,
-            BlockNumberOrTag::Safe => self.chain.safe_number(),
-            BlockNumberOrTag::Finalized => self.chain.finalized_number(),
+            // No rollback reaches below the kept states, so their first block is final.
+            BlockNumberOrTag::Safe => self.chain.safe_number().max(self.first_state_block()),
+            BlockNumberOrTag::Finalized => {
+                self.chain.finalized_number().max(self.first_state_block())
+            }
             BlockNumberOrTag::Pending => head + 1,
             BlockNumberOrTag::Earliest => self.first_block(),
             BlockNumberOrTag::Number(number) => number,
@@ -226,12 +233,7 @@ impl View {
         ) else {
             return Ok(None);
         };
-        let known = self.archive.block(parent)?;
-        // A dump may lack the parent of its first block.
-        let is_orphan =
-            block.from_dump && self.archive.block_hash(parent)? != Some(block.header.parent_hash);
-        // Both blocks may come from a dump without states.
-        if !block.has_state() || is_orphan || known.is_some_and(|parent| !parent.has_state()) {
+        if !self.knows_state_before(block)? {
             return Ok(Some(Arc::new(UnknownState(parent))));
         }
         self.archive.horizon().check_version(version)?;
@@ -240,6 +242,20 @@ impl View {
             .archive
             .state_at(chain.state(), chain.version(), version);
         Ok(Some(state))
+    }
+
+    /// Returns whether the version before a block is the state on which it was executed.
+    fn knows_state_before(&self, block: &BlockRecord) -> Result<bool, StoreError> {
+        let parent = self.archive.block(block.header.number.saturating_sub(1))?;
+        Ok(block.has_state()
+            && match parent {
+                // A dump may lack states, and the parent of its first block.
+                Some(parent) => {
+                    parent.has_state()
+                        && (!block.from_dump || parent.hash == block.header.parent_hash)
+                }
+                None => !block.from_dump,
+            })
     }
 
     /// Returns the whole state after a block, with its trie, for proofs.
@@ -272,6 +288,9 @@ impl View {
         let Some(version) = block.version.checked_sub(1) else {
             return Ok(None);
         };
+        if !self.knows_state_before(block)? {
+            return Err(StateError::Unknown(block.header.number.saturating_sub(1)).into());
+        }
         let chain = &self.chain;
         let state = self
             .archive

@@ -219,12 +219,18 @@ async fn default_first(node: &Node, flags: &TransferFlags, head: u64, printer: &
 
 /// Returns the first block that a node has not pruned; 0 if it does not tell.
 async fn first_kept(node: &Node, flags: &TransferFlags) -> u64 {
-    if raw_block(node, flags, 1).await.is_ok() {
+    let response = work(node, flags, "eth_capabilities", &json!([]))
+        .await
+        .unwrap_or_default();
+    let oldest = |kind: &str| {
+        serde_json::from_value::<U64>(response[kind]["oldestBlock"].clone())
+            .map_or(0, |number| number.to())
+    };
+    // A fork serves earlier blocks from its network.
+    if oldest("tx") == oldest("blocks") && raw_block(node, flags, 1).await.is_ok() {
         return 0;
     }
-    let response = work(node, flags, "eth_capabilities", &json!([])).await;
-    let oldest = response.unwrap_or_default()["blocks"]["oldestBlock"].take();
-    serde_json::from_value::<U64>(oldest).map_or(0, |number| number.to())
+    oldest("tx").max(oldest("blocks"))
 }
 
 async fn number(node: &Node, flags: &TransferFlags, method: &str) -> Result<u64, TransferError> {

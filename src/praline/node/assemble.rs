@@ -52,6 +52,9 @@ use tokio::{
 /// The number of log entries that a node without peers keeps before a checkpoint, for `praline replay`.
 const KEPT_ENTRIES_ALONE: u64 = 1000;
 
+/// The size of the entries between two checkpoints with `--keep-history`. The log has at most twice as much.
+const PRUNED_PART_BYTES: u64 = 8 << 20;
+
 /// The parts that the members of one process share.
 #[derive(Clone, Copy, derive_more::Debug)]
 #[debug("Process(local_peers: {:?})", local_peers)]
@@ -369,7 +372,8 @@ fn workers(engine: Option<&Handle>) -> Workers {
     Workers::new(move |task| drop(runtime.spawn(task)))
 }
 
-fn consensus_config(config: &ClusterConfig) -> ConsensusConfig {
+fn consensus_config(config: &Config) -> ConsensusConfig {
+    let defaults = ConsensusConfig::default();
     let interval = config.storage.snapshot_interval_entries;
     ConsensusConfig {
         cluster_name: config.name(),
@@ -384,6 +388,12 @@ fn consensus_config(config: &ClusterConfig) -> ConsensusConfig {
         },
         shared_clock: config.is_on_one_machine(),
         bootstrap_majority: config.bootstrap_majority,
-        ..ConsensusConfig::default()
+        // A pruned chain is small, and so is the snapshot that replaces its entries.
+        checkpoint_every_bytes: config
+            .local
+            .history
+            .keep
+            .map_or(defaults.checkpoint_every_bytes, |_| PRUNED_PART_BYTES),
+        ..defaults
     }
 }

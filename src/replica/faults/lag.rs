@@ -171,6 +171,10 @@ impl Backend for LaggingBackend {
         self.inner.after_each_event(hook);
     }
 
+    fn kept_history(&self) -> praline_chain::pruning::KeepHistory {
+        self.inner.kept_history()
+    }
+
     fn now_ms(&self) -> u64 {
         self.inner.now_ms()
     }

@@ -201,6 +201,7 @@ impl Producer {
             self.recover(&[], mined);
             self.warn_of_lead(lead);
             self.prune_if_due().await;
+            self.free_codes_if_due().await;
         }
     }
 

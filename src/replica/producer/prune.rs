@@ -5,11 +5,12 @@ use crate::log::versions;
 use alloy::primitives::B256;
 use futures::future::{BoxFuture, FutureExt as _, pending};
 use praline_chain::{
+    archive::UnusedCodes,
     command::{Body, Command, Extension},
     pruning::KeepHistory,
 };
 use praline_types::task::block_in_place;
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 /// The time between two checks. The archive is written as often.
 const CHECK_INTERVAL_MS: u64 = 1000;
@@ -26,6 +27,7 @@ pub(super) struct LastCheck {
     next_ms: u64,
     /// Whether the log has the warning about older members.
     has_warned: bool,
+    codes: UnusedCodes,
 }
 
 impl Producer {
@@ -69,25 +71,60 @@ impl Producer {
             .ok()?
     }
 
-    /// Proposes the entry, and returns whether that was possible.
+    /// Proposes the entries, and returns whether that was possible.
     async fn prune(&mut self, keep: KeepHistory) -> bool {
-        // The entry reads the archive, which must have all blocks of the tip.
-        if self.shared.is_initializing() || !self.leads_a_majority().await || !self.settle().await {
-            return false;
-        }
-        let Some(extension) = self.due_pruning(keep) else {
-            return true;
-        };
-        let command = Command::Extension(extension.clone());
-        if !versions::outdated(&*self.log, &command).await.is_empty() {
-            if !std::mem::replace(&mut self.pruning.has_warned, true) {
-                tracing::warn!("the history is not pruned while a member runs an older version");
+        // One entry is for blocks and states, and one for transactions.
+        for _ in 0..2 {
+            if !self.may_clean_up().await {
+                return false;
             }
-            return false;
+            let Some(extension) = self.due_pruning(keep) else {
+                break;
+            };
+            if !self.clean_up(extension).await {
+                if !std::mem::replace(&mut self.pruning.has_warned, true) {
+                    tracing::warn!(
+                        "some history is not pruned while a member runs an older version"
+                    );
+                }
+                return false;
+            }
+            if keep.transactions.is_none() {
+                break;
+            }
         }
-        let body = Body::Admit(Vec::new());
-        self.propose_envelope(Vec::new(), body, Some(extension), Vec::new(), Vec::new())
-            .await;
         true
+    }
+
+    /// Frees the codes that no kept state has. A branch counts them instead, and ends.
+    pub(super) async fn free_codes_if_due(&mut self) {
+        let archive = Arc::clone(&self.shared.archive);
+        let is_due = self.tip_chain().is_some() && self.pruning.codes.is_due(&archive);
+        if !is_due || self.shared.branch.is_some() || !self.may_clean_up().await {
+            return;
+        }
+        let (chain, codes) = (self.shared.head(), &mut self.pruning.codes);
+        match block_in_place(|| codes.search(&archive, chain.state(), chain.version())) {
+            Ok(unused) if unused.is_empty() => {}
+            Ok(unused) => drop(self.clean_up(Extension::FreeCodes(unused)).await),
+            Err(error) => tracing::error!(%error, "cannot find the unused codes"),
+        }
+    }
+
+    /// Waits until the archive has all entries of the tip, and returns whether this node still leads.
+    async fn may_clean_up(&mut self) -> bool {
+        !self.shared.is_initializing() && self.leads_a_majority().await && self.settle().await
+    }
+
+    /// Proposes an extension, and returns whether all members understand it.
+    async fn clean_up(&mut self, extension: Extension) -> bool {
+        let command = Command::Extension(extension.clone());
+        let is_understood = versions::outdated(&*self.log, &command).await.is_empty();
+        if is_understood {
+            let body = Body::Admit(Vec::new());
+            self.propose_envelope(Vec::new(), body, Some(extension), Vec::new(), Vec::new())
+                .await;
+        }
+        is_understood
     }
 }

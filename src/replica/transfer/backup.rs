@@ -1,7 +1,7 @@
 //! Writes and reads backups: a chain as one stream of bytes for `praline backup`, `restore`, `replay` and `verify`.
 //!
 //! ```text
-//! "PRALINE BACKUP 1\n", or 2 for a chain of which version 0.2.0 would lose a part
+//! "PRALINE BACKUP 1\n", or 2 for a chain of which version 0.2.0 would lose a part, or 3 with blocks that lost transactions
 //! frame: the manifest, JSON on one line: the chain spec, its head, the log index
 //! frames: the archive's canonical snapshot (see `chain::archive`), pieces of at most 1 MiB, each with its own checksum
 //! frame of length 0
@@ -36,6 +36,7 @@ use std::{
 
 const MAGIC: &[u8; 17] = b"PRALINE BACKUP 1\n";
 const MAGIC_2: &[u8; 17] = b"PRALINE BACKUP 2\n";
+const MAGIC_3: &[u8; 17] = b"PRALINE BACKUP 3\n";
 /// The magic bytes of a backup of any version.
 pub const FILE_BEGINNING: &[u8; 14] = b"PRALINE BACKUP";
 const HASH_BYTES: usize = 32;
@@ -145,7 +146,9 @@ pub fn backup_of_cluster(
     if let Some(cluster) = cluster {
         chain = Instance::carry(&chain, cluster)?;
     }
-    let magic = if Appendix::is_needed_by(&chain)? {
+    let magic = if Appendix::lacks_transactions(&chain)? {
+        MAGIC_3
+    } else if Appendix::is_needed_by(&chain)? {
         MAGIC_2
     } else {
         MAGIC
@@ -264,7 +267,7 @@ impl<R: Read> BackupReader<R> {
         if !magic.starts_with(FILE_BEGINNING) {
             return Err(BackupError::NotABackup);
         }
-        if magic != *MAGIC && magic != *MAGIC_2 {
+        if ![MAGIC, MAGIC_2, MAGIC_3].contains(&&magic) {
             return Err(malformed("a newer version has written it"));
         }
         let manifest = read_frame(&mut input, MANIFEST_BYTES_MAX)?;

@@ -128,7 +128,7 @@ async fn load_with(
         written.map_err(|error| interrupted(error, "its blocks"))?;
     }
     if let Some(first) = dump.first_kept_block() {
-        let marked = mark_pruned(backend, first, is_start).await;
+        let marked = mark_pruned(backend, dump, first, is_start).await;
         marked.map_err(|error| interrupted(error, "its blocks"))?;
     }
     if let Some(height) = block_in_place(|| dump.height_without_blocks(&chain)) {
@@ -139,24 +139,33 @@ async fn load_with(
 }
 
 /// Makes the gap before the first block of a pruned dump pruned history, unless the chain has its own blocks there.
-async fn mark_pruned(backend: &dyn Backend, first: u64, is_start: bool) -> Result<(), WriteError> {
+async fn mark_pruned(
+    backend: &dyn Backend,
+    dump: &Dump,
+    first: u64,
+    is_start: bool,
+) -> Result<(), WriteError> {
     let (chain, archive) = (backend.local(), backend.archive());
     let before = archive.nearest_block(first.saturating_sub(1), Order::Descending);
     let is_gap = before.is_ok_and(|before| before == Some(chain.spec().genesis.number));
     let is_loaded = matches!(archive.block(first), Ok(Some(_)));
-    // A branch keeps all that it adds.
-    if !is_gap || !is_loaded || first <= archive.horizon().first_block() || archive.is_branch() {
+    if !is_gap || !is_loaded {
         return Ok(());
     }
-    let prune = Extension::Prune {
+    // A branch keeps all that it adds.
+    let prunes = first > archive.horizon().first_block() && !archive.is_branch();
+    let prune = prunes.then_some(Extension::Prune {
         first_block: first,
         first_state_block: first,
-    };
-    match retried(is_start, || backend.write_extension(prune.clone())).await {
-        // With a member of an older version, the gap stays one.
-        Ok(_) | Err(WriteError::Rejected(_)) => Ok(()),
-        Err(error) => Err(error),
+    });
+    for extension in prune.into_iter().chain(dump.earlier_hashes()) {
+        match retried(is_start, || backend.write_extension(extension.clone())).await {
+            // With a member of an older version, the gap stays one.
+            Ok(_) | Err(WriteError::Rejected(_)) => {}
+            Err(error) => return Err(error),
+        }
     }
+    Ok(())
 }
 
 /// Mines empty blocks up to a dump's height, because its contracts may have stored block numbers.

@@ -8,7 +8,7 @@ use crate::protocol::{error::RpcError, format::Json, limits::Group, params::Budg
 use alloy::eips::{BlockId, BlockNumberOrTag};
 use praline_chain::{
     Chain,
-    archive::StoreError,
+    archive::{Archive, StoreError},
     block::BlockRecord,
     cancel::CancelFlag,
     chaos::{ChaosStep, UrlId},
@@ -22,10 +22,13 @@ use std::{
     sync::{Arc, LazyLock},
     time::Duration,
 };
-use tokio::sync::SemaphorePermit;
+use tokio::sync::{OnceCell, SemaphorePermit};
 
-/// The number of attempts to find the chain of a lagging backend.
-const LAGGING_ATTEMPTS_MAX: u32 = 16;
+/// The number of attempts to pin an archive while the chain is replaced.
+const PIN_ATTEMPTS_MAX: u32 = 100;
+
+/// A chain and the archive of its history.
+type Source = (Arc<Chain>, Arc<Archive>);
 
 /// The result of a method.
 pub(crate) type RpcResult = Result<Json, RpcError>;
@@ -43,10 +46,14 @@ pub(crate) struct Call {
     pub(crate) behind: u64,
     /// The chaos URL that delays the call's transaction by some blocks, or with `None` drops it.
     pub(crate) held: Option<(UrlId, Option<u64>)>,
+    /// The node's uptime at the beginning of the call, if it measures executions.
+    pub(super) began: Duration,
     /// Cancels the blocking work of this call.
     cancel: CancelFlag,
     /// Collects the upstream values that a fork has not fetched yet; see [`Self::collecting`].
     missing: Option<MissingFacts>,
+    /// What all reads of this call see, from the first one on; see [`Self::pinned`].
+    pin: Option<Arc<OnceCell<Source>>>,
 }
 
 impl Deref for Call {
@@ -70,8 +77,13 @@ impl Call {
             context: Arc::clone(context),
             behind: 0,
             held: None,
+            began: context
+                .node
+                .meter()
+                .map_or(Duration::ZERO, |_| context.node.host.uptime()),
             cancel: CancelFlag::within(&caller.quota.node_limits),
             missing: None,
+            pin: None,
         };
         let guard = CancelOnDrop(call.cancel.clone());
         (call, guard)
@@ -88,8 +100,10 @@ impl Call {
             context: Arc::clone(context),
             behind: 0,
             held: None,
+            began: Duration::ZERO,
             cancel: CancelFlag::within(&context.node.workers.quota(Group::Local).node_limits),
             missing: None,
+            pin: None,
         }
     }
 
@@ -154,41 +168,88 @@ impl Call {
     pub(crate) fn collecting(&self, missing: &MissingFacts) -> Self {
         Self {
             missing: Some(missing.clone()),
+            // Fetched facts are in a later chain.
+            pin: self.pin.as_ref().map(|_| Arc::default()),
             ..self.clone()
         }
     }
 
-    /// Reads the chain. The result includes every write that was acknowledged before this call.
-    pub(crate) async fn chain(&self) -> Result<Arc<Chain>, RpcError> {
-        let chain = match self.behind {
-            0 => self.context.chain().await?,
-            _ => Arc::new(self.lagging_chain().await?),
-        };
-        Ok(match &self.missing {
-            Some(missing) if chain.fork().is_some() => Arc::new(chain.collecting(missing)),
-            _ => chain,
-        })
-    }
-
-    /// Reads the chain [`Self::behind`] blocks before the head, again if a reorg replaces that head meanwhile.
-    async fn lagging_chain(&self) -> Result<Chain, RpcError> {
-        let mut attempts = 1;
-        loop {
-            let head = self.context.chain().await?;
-            match head.earlier(self.behind, &**self.backend.archive()) {
-                Err(StoreError::Stale) if attempts < LAGGING_ATTEMPTS_MAX => attempts += 1,
-                earlier => return Ok(earlier?),
-            }
-            self.node.host.sleep(Duration::from_millis(1)).await;
+    /// Returns a copy of this call whose reads all see one chain, which neither a revert nor pruning changes.
+    pub(crate) fn pinned(&self) -> Self {
+        Self {
+            pin: Some(Arc::default()),
+            ..self.clone()
         }
     }
 
-    /// Returns a consistent view of the latest chain and its history. Work on it is cancelled when the call ends.
+    /// Runs a read that changes nothing. If a revert or pruning has come between its steps, it runs once more, pinned.
+    pub(crate) async fn in_one_view<T, F: Future<Output = Result<T, RpcError>>>(
+        &self,
+        read: impl Fn(Self) -> F,
+    ) -> Result<T, RpcError> {
+        let (archive, version) = (self.backend.archive(), self.backend.local().version());
+        let result = read(self.clone()).await;
+        let is_pruned = result.is_err() && archive.is_pruned_since(version);
+        if !is_pruned && !archive.is_reverted_since(version) {
+            return result;
+        }
+        let mut again = self.pinned();
+        // What has run to its end is already printed and measured.
+        again.caller.is_quiet |= result
+            .err()
+            .is_none_or(|error| error.failure_data().is_some());
+        Box::pin(read(again)).await
+    }
+
+    /// Reads the chain. The result includes every write that was acknowledged before this call.
+    pub(crate) async fn chain(&self) -> Result<Arc<Chain>, RpcError> {
+        Ok(self.source().await?.0)
+    }
+
+    /// Returns a view of the latest chain and its history. Work on it is cancelled when the call ends.
     pub(crate) async fn view(&self) -> Result<View, RpcError> {
-        let chain = self.chain().await?;
-        let archive = Arc::clone(self.backend.archive());
+        let (chain, archive) = self.source().await?;
         let view = View::new(chain, archive, self.backend.now_ms());
         Ok(view.cancelled_by(self.cancel.clone()))
+    }
+
+    async fn source(&self) -> Result<Source, RpcError> {
+        let (chain, archive) = if self.pin.is_none() && self.behind == 0 {
+            (
+                self.context.chain().await?,
+                Arc::clone(self.backend.archive()),
+            )
+        } else {
+            let own = OnceCell::new();
+            let pin = self.pin.as_deref().unwrap_or(&own);
+            Box::pin(pin.get_or_try_init(|| self.pinned_source()))
+                .await?
+                .clone()
+        };
+        Ok(match &self.missing {
+            Some(missing) if chain.fork().is_some() => {
+                (Arc::new(chain.collecting(missing)), archive)
+            }
+            _ => (chain, archive),
+        })
+    }
+
+    /// Returns the chain [`Self::behind`] blocks before the head, and a pinned archive that fits it.
+    async fn pinned_source(&self) -> Result<Source, RpcError> {
+        let mut head = self.context.chain().await?;
+        for _ in 0..PIN_ATTEMPTS_MAX {
+            let (archive, version) = (self.backend.archive().pinned()?, head.version());
+            if !archive.is_reverted_since(version) && !archive.is_pruned_since(version) {
+                if self.behind > 0 {
+                    head = Arc::new(head.earlier(self.behind, &archive)?);
+                }
+                return Ok((head, Arc::new(archive)));
+            }
+            // The archive changes a moment before the head.
+            self.node.host.sleep(Duration::from_millis(1)).await;
+            head = self.backend.local();
+        }
+        Err(StoreError::Stale.into())
     }
 
     /// Writes a transaction, which a chaos URL may hold back.

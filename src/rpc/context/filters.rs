@@ -10,6 +10,7 @@
 mod store;
 
 use super::{
+    delivered::Delivered,
     event_bus::EventBus,
     host::{Host, random_id},
     logs,
@@ -200,6 +201,7 @@ impl Filters {
         let filter = Filter {
             kind: Arc::new(kind),
             next: 0,
+            delivered: Arc::default(),
             used: self.host.uptime(),
             _held: (reservation, permit, watcher),
         };
@@ -230,9 +232,14 @@ impl Filters {
     /// Returns the changes since the last request.
     pub(crate) fn changes(&self, id: &str) -> Result<Json, RpcError> {
         let now = self.host.uptime();
-        let read = self.change(|chain| Some((chain.touch(id, now)?, chain.read(id))));
-        let (kind, events) = read.ok_or_else(not_found)?;
-        let changes = Changes::of(&kind, &events, (self.max_changes, self.max_bytes));
+        let read = self.change(|chain| Some((chain.touch(id, now)?, chain.read(id)?)));
+        let (kind, (events, delivered)) = read.ok_or_else(not_found)?;
+        let changes = Changes::of(
+            &kind,
+            &events,
+            &delivered,
+            (self.max_changes, self.max_bytes),
+        );
         changes.inspect_err(|_| {
             // The client never receives these changes, so the filter would have a gap.
             self.remove(id);
@@ -260,17 +267,24 @@ fn not_found() -> RpcError {
 }
 
 /// The list of changes in a response.
-struct Changes {
+struct Changes<'a> {
+    delivered: &'a Delivered,
     out: Vec<u8>,
     count: usize,
     max_count: usize,
     max_bytes: usize,
 }
 
-impl Changes {
+impl<'a> Changes<'a> {
     /// Converts events to the changes of one filter.
-    fn of(kind: &FilterKind, events: &[Event], limits: (usize, usize)) -> Result<Json, RpcError> {
+    fn of(
+        kind: &FilterKind,
+        events: &[Event],
+        delivered: &'a Delivered,
+        limits: (usize, usize),
+    ) -> Result<Json, RpcError> {
         let mut changes = Self {
+            delivered,
             out: vec![b'['],
             count: 0,
             max_count: limits.0,
@@ -289,6 +303,11 @@ impl Changes {
                     for block in blocks {
                         changes.add_logs(criteria, block, true);
                     }
+                }
+                (_, Event::RemovedPruned) if delivered.has_logs() => {
+                    return Err(RpcError::server(
+                        "filter not found: it was removed, because a revert may have taken logs of it whose blocks are pruned",
+                    ));
                 }
                 _ => {}
             }
@@ -313,6 +332,7 @@ impl Changes {
                 if self.out.len() > self.max_bytes {
                     return;
                 }
+                self.delivered.note(block, removed);
                 self.add(|out| log(out, entry, &place));
             }
         }

@@ -5,14 +5,16 @@
 //!
 //! *Invariants.* Nothing here changes a chain. A report has all executions whose responses preceded its request.
 
+mod lane;
 mod ledger;
 mod members;
 mod work;
 
 use super::{call::Call, contracts::Contracts, host::Host};
-use crate::protocol::limits::Limits;
+use crate::protocol::limits::{Group, Limits};
 use alloy::eips::BlockId;
 use futures::{FutureExt as _, future::BoxFuture};
+use lane::Lane;
 use ledger::{Counts, Ledger, Tally};
 use members::Peer;
 use parking_lot::Mutex;
@@ -23,13 +25,12 @@ use praline_replica::{
 };
 use praline_solidity::{Coverage, GasUsage};
 use std::sync::{Arc, Weak};
-use tokio::sync::{mpsc, watch};
 use work::{Asked, Job};
 
 pub(crate) use members::Occasion;
 
-/// The number of executions that may wait to be measured. Beyond it, further requests wait.
-const WAITING_MAX: u64 = 1_024;
+/// The index of the lane for blocks. Those before it are for the calls of each [`Group`].
+const BLOCKS: usize = Group::ALL.len();
 
 /// The measurements of a node, which all its chains share.
 #[derive(derive_more::Debug)]
@@ -39,18 +40,10 @@ pub(crate) struct Meter {
     gas: Option<Mutex<Ledger<GasUsage>>>,
     /// The kinds of sources that a report of coverage includes unless its request names others.
     pub(crate) include: Vec<String>,
-    queue: mpsc::UnboundedSender<Job>,
-    progress: watch::Sender<Progress>,
+    lanes: Vec<Lane<Job>>,
     contracts: Arc<Contracts>,
     host: Arc<dyn Host>,
     limits: Limits,
-}
-
-/// The numbers of jobs since the start.
-#[derive(Clone, Copy, Debug, Default)]
-struct Progress {
-    queued: u64,
-    done: u64,
 }
 
 /// The sum over all members, with what it lacks.
@@ -124,19 +117,20 @@ impl Meter {
     ) -> Option<Arc<Self>> {
         let (coverage, gas) = (&measures.coverage, &measures.gas_report);
         coverage.as_ref().or(gas.as_ref())?;
-        let (queue, jobs) = mpsc::unbounded_channel();
+        let (lanes, queues): (_, Vec<_>) = (0..=BLOCKS).map(|_| Lane::new()).unzip();
         let meter = Arc::new(Self {
             coverage: coverage.as_ref().map(|_| Mutex::new(Ledger::new(origin))),
             gas: gas.as_ref().map(|_| Mutex::new(Ledger::new(origin))),
             include: measures.include.clone(),
-            queue,
-            progress: watch::Sender::default(),
+            lanes,
             contracts: Arc::clone(contracts),
             host: Arc::clone(host),
             limits: limits.clone(),
         });
-        let working = work::work(Arc::downgrade(&meter), jobs);
-        host.spawn(Box::pin(working.map(drop)));
+        for (lane, jobs) in queues.into_iter().enumerate() {
+            let working = work::work(Arc::downgrade(&meter), lane, jobs);
+            host.spawn(Box::pin(working.map(drop)));
+        }
         let exchanging = members::exchange_regularly(Arc::downgrade(&meter));
         host.spawn(Box::pin(exchanging.map(drop)));
         Some(meter)
@@ -148,28 +142,14 @@ impl Meter {
         backend.observe(observer);
     }
 
-    fn push(&self, job: Job) {
-        // The count and the queue must have one order.
-        self.progress.send_modify(|progress| {
-            progress.queued += u64::from(self.queue.send(job).is_ok());
-        });
-    }
-
-    async fn wait_until(&self, holds: impl FnMut(&Progress) -> bool) {
-        // The sender lives as long as `self`.
-        let _ = self.progress.subscribe().wait_for(holds).await;
-    }
-
-    /// Waits until a further execution may wait to be measured.
+    /// Waits until a further block may wait to be measured.
     pub(crate) async fn room(&self) {
-        self.wait_until(|progress| progress.queued - progress.done < WAITING_MAX)
-            .await;
+        self.lanes[BLOCKS].room().await;
     }
 
     /// Waits until all executions so far are measured.
     async fn catch_up(&self) {
-        let queued = self.progress.borrow().queued;
-        self.wait_until(|progress| progress.done >= queued).await;
+        futures::future::join_all(self.lanes.iter().map(Lane::caught_up)).await;
     }
 
     /// Returns the sum over all members, or `None` if this node does not measure that. With `reset`, all members then
@@ -217,7 +197,7 @@ impl Meter {
 
 impl Observer for Meter {
     fn mined(&self, mined: Mined) {
-        self.push(Job::Block(mined));
+        self.lanes[BLOCKS].push(Job::Block(mined));
     }
 
     fn respond(self: Arc<Self>, message: String) -> BoxFuture<'static, String> {
@@ -238,22 +218,22 @@ pub(crate) async fn count_call(
     };
     // The box keeps this out of the future of each call.
     Box::pin(async move {
-        let Ok(view) = call.view().await else {
+        let took = call.node.host.uptime().saturating_sub(call.began);
+        let cost = u64::try_from(took.as_millis()).unwrap_or(0) + (work::bytes(asked) >> 16) as u64;
+        // A revert could remove an old state.
+        let is_old = !block.is_latest() && !block.is_pending();
+        let reader = if is_old { call.pinned() } else { call.clone() };
+        let Ok(view) = reader.view().await else {
             return;
         };
-        meter.push(Job::Call(Asked {
+        let job = Job::Call(Asked {
             call: Arc::clone(asked),
             view: view.cancelled_by(CancelFlag::within(&call.caller.quota.node_limits)),
             block,
             gas: call.node.limits.call_gas.of(call.group()),
             has_failed,
-        }));
-        if block.is_latest() || block.is_pending() {
-            meter.room().await;
-        } else {
-            // A revert could remove an old state.
-            meter.catch_up().await;
-        }
+        });
+        meter.lanes[call.group() as usize].admit(job, cost).await;
     })
     .await;
 }

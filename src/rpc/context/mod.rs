@@ -7,6 +7,7 @@ pub(crate) mod call;
 pub(crate) mod caller;
 pub(crate) mod cluster_watch;
 pub(crate) mod contracts;
+mod delivered;
 pub(crate) mod event_bus;
 pub(crate) mod execution;
 pub(crate) mod failures;

@@ -2,6 +2,7 @@
 
 use super::{
     Context,
+    delivered::Delivered,
     host::{Host, random_id},
     logs,
 };
@@ -43,6 +44,7 @@ pub(crate) enum Topic {
 pub(crate) struct Subscription {
     id: String,
     topic: Topic,
+    delivered: Arc<Delivered>,
     /// What it holds until its end: the memory of its criteria, and the mining of a branch.
     _held: Arc<dyn Debug + Send + Sync>,
 }
@@ -97,6 +99,7 @@ impl Session {
         Arc::make_mut(&mut subscriptions).push(Subscription {
             id: id.clone(),
             topic,
+            delivered: Arc::default(),
             _held: Arc::new(held),
         });
         Ok(id)
@@ -110,13 +113,21 @@ impl Session {
         subscriptions.len() < before
     }
 
-    /// Ends all subscriptions to chain events, because events were lost. Returns a final `null` notification for each.
-    pub(crate) fn end_with_gap(&self) -> Vec<Vec<u8>> {
+    /// Returns whether an event leaves a subscription with a gap.
+    pub(crate) fn has_gap(&self, event: &ChainEvent) -> bool {
+        self.subscriptions
+            .lock()
+            .iter()
+            .any(|subscription| subscription.has_gap(event))
+    }
+
+    /// Ends those subscriptions, and returns a final `null` notification for each.
+    pub(crate) fn end_with_gap(&self, event: &ChainEvent) -> Vec<Vec<u8>> {
         let mut subscriptions = self.subscriptions.lock();
-        let (kept, ended): (Vec<_>, Vec<_>) =
-            subscriptions.iter().cloned().partition(|subscription| {
-                matches!(subscription.topic, Topic::Cluster(_) | Topic::Syncing)
-            });
+        let (ended, kept): (Vec<_>, Vec<_>) = subscriptions
+            .iter()
+            .cloned()
+            .partition(|subscription| subscription.has_gap(event));
         *subscriptions = Arc::new(kept);
         ended
             .iter()
@@ -164,6 +175,14 @@ impl Subscription {
         matches!(self.topic, Topic::Cluster(_))
     }
 
+    fn has_gap(&self, event: &ChainEvent) -> bool {
+        match event {
+            ChainEvent::Replaced => !matches!(self.topic, Topic::Cluster(_) | Topic::Syncing),
+            ChainEvent::Removed(blocks) => blocks.is_empty() && self.delivered.has_logs(),
+            _ => false,
+        }
+    }
+
     fn message(&self, json: &Json) -> Vec<u8> {
         let mut message = Vec::with_capacity(json.as_bytes().len() + 128);
         jsonrpc::write_notification(&mut message, &self.id, json);
@@ -209,6 +228,7 @@ impl Subscription {
         removed: bool,
     ) -> impl Iterator<Item = Vec<u8>> + Send + 'a {
         logs::matching(block, filter, removed)
+            .inspect(move |_| self.delivered.note(block, removed))
             .map(|(entry, place)| self.message(&Json::build(|out| format::log(out, entry, &place))))
     }
 }

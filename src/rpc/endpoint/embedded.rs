@@ -107,8 +107,9 @@ impl Notifications {
             };
             let messages = match event {
                 None => self.cluster_messages(),
-                Some(Ok(ChainEvent::Replaced) | Err(RecvError::Lagged(_))) => {
-                    self.session.end_with_gap()
+                Some(Err(RecvError::Lagged(_))) => self.session.end_with_gap(&ChainEvent::Replaced),
+                Some(Ok(event)) if self.session.has_gap(&event) => {
+                    self.session.end_with_gap(&event)
                 }
                 Some(Ok(event)) => self.messages(&event),
                 Some(Err(RecvError::Closed)) => return None,

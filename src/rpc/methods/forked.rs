@@ -186,8 +186,19 @@ async fn fee_history(
     Ok(Some(Json::raw(before.to_string())))
 }
 
-/// Runs a method, and falls back to the upstream node on a fork.
+/// Runs a method. A read sees one state of the chain.
 pub(crate) async fn run(method: &Method, call: Call, params: Option<&str>) -> RpcResult {
+    let may_repeat = matches!(method.access, Access::Read | Access::Sign | Access::Names);
+    if may_repeat && method.concurrency == Concurrency::Reads {
+        call.in_one_view(|call| run_once(method, call, params))
+            .await
+    } else {
+        run_on_fork(method, call, params).await
+    }
+}
+
+/// Runs a read, and falls back to the upstream node on a fork.
+async fn run_once(method: &Method, call: Call, params: Option<&str>) -> RpcResult {
     let is_fork = |call: &Call| call.backend.local().fork().is_some();
     if is_fork(&call) || !changes_nothing(method) {
         return run_on_fork(method, call, params).await;

@@ -565,6 +565,7 @@ impl From<StoreError> for RpcError {
                 let message = "pruned history unavailable";
                 Self::with_data(access_list::PRUNED_HISTORY, message, data)
             }
+            None if matches!(error, StoreError::Stale) => Self::limit_exceeded(error.to_string()),
             None => Self::internal(error.to_string()),
         }
     }

@@ -1,8 +1,8 @@
 //! Tests `--keep-history`, anvil's flags for it, and `praline compact`.
 
 use crate::harness::{
-    CallError, Cluster, Node, Options, Program, SmallDisk, alone, alone_with, assert_refused,
-    eventually, quantity, run, skip, unpack,
+    CallError, Cluster, Connection, Node, Options, Program, Running, SmallDisk, alone, alone_with,
+    assert_refused, eventually, node_at, quantity, run, skip, unpack,
 };
 use serde_json::{Value, json};
 use std::{fs, path::Path};
@@ -192,8 +192,8 @@ async fn anvil_s_flags_prune_only_chains_that_this_version_began() {
     program.kill().await;
     let flags = ["--prune-history", "2", "--transaction-block-keeper", "6"];
     let (program, node) = alone_with(&[], dir.path(), &flags).await;
-    until_oldest(&node, "blocks", 5).await;
-    assert_eq!(oldest(&node, "state").await, 8);
+    until_oldest(&node, "receipts", 5).await;
+    until_oldest(&node, "state", 8).await;
     let balance = node.call("eth_getBalance", json!([RECIPIENT, "0x7"])).await;
     assert_eq!(balance.unwrap_err().code(), Some(PRUNED));
     node.ask("eth_getBlockReceipts", json!(["0x5"])).await;
@@ -214,6 +214,268 @@ async fn anvil_s_flags_prune_only_chains_that_this_version_began() {
     let head = quantity(&node.head().await["number"]);
     assert!(eventually(async || oldest(&node, "blocks").await + 64 >= head).await);
     program.kill().await;
+}
+
+/// Wake passes these flags by default.
+#[tokio::test]
+async fn the_keeper_deletes_transactions_and_neither_headers_nor_states() {
+    let dir = tempfile::tempdir().unwrap();
+    let dir = dir.path();
+    let flags = [
+        "--prune-history=100",
+        "--transaction-block-keeper=10",
+        "--state=state.json",
+    ];
+    let (mut program, mut node) = alone_with(&[], dir, &flags).await;
+    node.ask("anvil_setCode", json!([RECIPIENT, "0x5f5fa0"]))
+        .await;
+    let early = pay(&node, 10).await;
+    let header = node.head().await;
+    pay(&node, 30).await;
+    for _ in 0..2 {
+        until_oldest(&node, "logs", 31).await;
+        let block = node
+            .ask("eth_getBlockByNumber", json!(["0xa", false]))
+            .await;
+        assert_eq!(
+            (&block["hash"], &block["transactions"]),
+            (&header["hash"], &json!([]))
+        );
+        assert_eq!(
+            node.ask("eth_getBalance", json!([RECIPIENT, "0xa"])).await,
+            "0xa"
+        );
+        assert_eq!(
+            node.ask("eth_getTransactionReceipt", json!([early])).await,
+            Value::Null
+        );
+        let logs = node.ask("eth_getLogs", json!([{"fromBlock": "0x0"}])).await;
+        assert_eq!(logs.as_array().unwrap().len(), 10);
+        let raw = node.call("debug_getRawBlock", json!(["0xa"])).await;
+        assert_eq!(raw.unwrap_err().code(), Some(PRUNED));
+        let kept = node.ask("eth_capabilities", json!([])).await;
+        assert_eq!(
+            kept["blocks"],
+            json!({"disabled": false, "oldestBlock": "0x0"})
+        );
+        assert_eq!(
+            kept["tx"]["deleteStrategy"],
+            json!({"type": "window", "retentionBlocks": "0xa"})
+        );
+        let url = format!("http://{}", node.rpc);
+        for file in ["chain.backup", "blocks.rlp"] {
+            let _ = fs::remove_file(dir.join(file));
+        }
+        succeeds(dir, ["backup", "chain.backup", "--url", &url]).await;
+        succeeds(dir, ["verify", "chain.backup"]).await;
+        succeeds(dir, ["export", "blocks.rlp", "--url", &url]).await;
+        program.signal("TERM");
+        program.ended().await;
+        succeeds(dir, ["compact", "data"]).await;
+        succeeds(dir, ["verify", "data"]).await;
+        (program, node) = alone_with(&[], dir, &flags).await;
+    }
+    program.kill().await;
+    let mut loaded = Running::start(dir, 1, &["--ephemeral", "--load-state=state.json"]).await;
+    let block = loaded
+        .ask("eth_getBlockByNumber", json!(["0xa", false]))
+        .await;
+    assert_eq!(block["hash"], header["hash"]);
+    assert_eq!(
+        loaded.ask("eth_getBalance", json!([RECIPIENT])).await,
+        "0x28"
+    );
+    loaded.kill().await;
+}
+
+#[tokio::test]
+async fn a_pruned_dump_keeps_the_hashes_of_earlier_blocks() {
+    let dir = tempfile::tempdir().unwrap();
+    let flags = ["--ephemeral", "--keep-history=10", "--state=state.json"];
+    let (mut hash, call) = (Value::Null, json!([{"data": "0x6032405f5260205ff3"}]));
+    // The last start loads the dump of a loaded dump.
+    for start in 0..3 {
+        let mut running = Running::start(dir.path(), 1, &flags).await;
+        if start == 0 {
+            running.ask("anvil_mine", json!([50])).await;
+            hash = running
+                .ask("eth_getBlockByNumber", json!(["0x32", false]))
+                .await["hash"]
+                .take();
+            running.ask("anvil_mine", json!([50])).await;
+        }
+        until_oldest(&node_at(running.port), "blocks", 91).await;
+        assert_eq!(
+            running.ask("eth_call", call.clone()).await,
+            hash,
+            "start {start}"
+        );
+        running.stop().await;
+    }
+}
+
+#[tokio::test]
+async fn safe_and_finalized_name_kept_blocks() {
+    let dir = tempfile::tempdir().unwrap();
+    let (program, node) = alone_with(
+        &[],
+        dir.path(),
+        &["--keep-history=20", "--slots-in-an-epoch=4"],
+    )
+    .await;
+    let assert_kept = async || {
+        for tag in ["safe", "finalized"] {
+            node.ask("eth_getBlockByNumber", json!([tag, false])).await;
+            node.ask("eth_getBalance", json!([RECIPIENT, tag])).await;
+        }
+    };
+    node.ask("anvil_mine", json!([10])).await;
+    let id = node.ask("evm_snapshot", json!([])).await;
+    node.ask("anvil_mine", json!([50])).await;
+    until_oldest(&node, "blocks", 41).await;
+    node.ask("anvil_rollback", json!([15])).await;
+    assert_kept().await;
+    node.ask("evm_revert", json!([id])).await;
+    assert_kept().await;
+    node.ask("anvil_mine", json!([20])).await;
+    node.ask("chaos_setFinality", json!([{"halted": true}]))
+        .await;
+    let finalized = node
+        .ask("eth_getBlockByNumber", json!(["finalized", false]))
+        .await;
+    node.ask("anvil_mine", json!([60])).await;
+    until_oldest(&node, "blocks", quantity(&finalized["number"])).await;
+    assert_eq!(
+        node.ask("eth_getBlockByNumber", json!(["finalized", false]))
+            .await,
+        finalized
+    );
+    program.kill().await;
+}
+
+#[tokio::test]
+async fn a_loaded_block_is_not_traced_on_the_state_before_the_load() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut source = Running::start(dir.path(), 1, &["--ephemeral"]).await;
+    source
+        .ask("anvil_setCode", json!([RECIPIENT, "0x60015f55"]))
+        .await;
+    let hash = pay(&node_at(source.port), 3).await;
+    let dump = source.ask("anvil_dumpState", json!([])).await;
+    source.kill().await;
+    let (program, node) = alone_with(&[], dir.path(), &["--keep-history=5"]).await;
+    node.ask("anvil_loadState", json!([dump])).await;
+    let id = node.ask("evm_snapshot", json!([])).await;
+    node.ask("anvil_mine", json!([20])).await;
+    until_oldest(&node, "blocks", 19).await;
+    node.ask("evm_revert", json!([id])).await;
+    let error = node
+        .call("debug_traceTransaction", json!([hash]))
+        .await
+        .unwrap_err();
+    assert!(
+        error.to_string().contains("--preserve-historical-states"),
+        "{error}"
+    );
+    program.kill().await;
+}
+
+#[tokio::test]
+async fn a_revert_across_the_horizon_ends_only_filters_that_owe_a_removal() {
+    let dir = tempfile::tempdir().unwrap();
+    let (program, node) = alone_with(&[], dir.path(), &["--keep-history=5"]).await;
+    node.ask("anvil_setCode", json!([RECIPIENT, "0x5f5fa0"]))
+        .await;
+    let changes = async |id: &Value| node.call("eth_getFilterChanges", json!([id])).await;
+    let id = node.ask("evm_snapshot", json!([])).await;
+    let blocks = node.ask("eth_newBlockFilter", json!([])).await;
+    let early = node.ask("eth_newFilter", json!([{}])).await;
+    pay(&node, 1).await;
+    let late = node.ask("eth_newFilter", json!([{}])).await;
+    node.ask("anvil_mine", json!([20])).await;
+    pay(&node, 1).await;
+    until_oldest(&node, "blocks", 18).await;
+    for filter in [&blocks, &early, &late] {
+        changes(filter).await.unwrap();
+    }
+    node.ask("evm_revert", json!([id])).await;
+    node.ask("evm_mine", json!([])).await;
+    assert_eq!(
+        changes(&blocks).await.unwrap(),
+        json!([node.head().await["hash"]])
+    );
+    assert_eq!(changes(&late).await.unwrap()[0]["removed"], true);
+    let error = changes(&early).await.unwrap_err().to_string();
+    assert!(
+        error.contains("filter not found") && error.contains("pruned"),
+        "{error}"
+    );
+    program.kill().await;
+}
+
+#[tokio::test]
+async fn a_branch_traces_the_pruned_block_to_which_it_reverts() {
+    let dir = tempfile::tempdir().unwrap();
+    let (program, node) = alone_with(&[], dir.path(), &["--keep-history=5"]).await;
+    node.ask("anvil_mine", json!([300])).await;
+    let hash = pay(&node, 1).await;
+    let oldest_hash = json!([{"data": "0x6101004303405f5260205ff3"}]);
+    let wanted = node.ask("eth_call", oldest_hash.clone()).await;
+    let id = node.ask("evm_snapshot", json!([])).await;
+    node.ask("anvil_mine", json!([300])).await;
+    until_oldest(&node, "blocks", 597).await;
+    node.ask("branch_create", json!([{"name": "b"}])).await;
+    for path in ["/branch/b", "/"] {
+        let mut chain = Connection::open(node.rpc)
+            .await
+            .unwrap()
+            .at(path.to_owned());
+        assert_eq!(chain.ask("evm_revert", json!([id])).await, true);
+        chain.ask("debug_traceTransaction", json!([hash])).await;
+        assert_eq!(
+            chain.ask("eth_call", oldest_hash.clone()).await,
+            wanted,
+            "{path}"
+        );
+    }
+    program.kill().await;
+}
+
+#[cfg(unix)]
+#[tokio::test]
+async fn a_chain_that_a_killed_compact_has_left_elsewhere_comes_home() {
+    let dir = tempfile::tempdir().unwrap();
+    let dir = dir.path();
+    let (program, node) = alone(&[], dir).await;
+    pay(&node, 3).await;
+    program.signal("TERM");
+    program.ended().await;
+    let (link, temporary) = (
+        dir.join("data/node1/chain.redb"),
+        dir.join("praline-compact-00000000000000aa"),
+    );
+    let strand = || {
+        fs::create_dir(&temporary).unwrap();
+        fs::rename(&link, temporary.join("chain.redb")).unwrap();
+        std::os::unix::fs::symlink(temporary.join("chain.redb"), &link).unwrap();
+    };
+    strand();
+    succeeds(dir, ["compact", "data"]).await;
+    assert!(!link.is_symlink() && !temporary.exists());
+    strand();
+    let (program, node) = alone(&[], dir).await;
+    assert!(!link.is_symlink() && !temporary.exists());
+    assert_eq!(node.balance(RECIPIENT).await, 3);
+    let said = program.kill().await.stderr;
+    assert!(said.contains("temporary directory"), "{said}");
+    strand();
+    fs::remove_dir_all(&temporary).unwrap();
+    for command in [
+        &["--nodes=1", "--port=0", "--data-dir=data"][..],
+        &["compact", "data"],
+    ] {
+        assert_refused(&run(dir, command).await, 1, &["praline compact", "is gone"]);
+    }
 }
 
 /// Mines until the node stops, and returns the last block that it has acknowledged.

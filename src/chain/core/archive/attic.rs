@@ -93,12 +93,17 @@ impl Attic {
         self.each(|held| {
             held.swept.version = held.swept.version.max(horizon.version);
             held.swept.snapshots = Arc::clone(snapshots);
+            let stripped = horizon.transaction_block.min(held.shared.block);
+            held.horizon.transaction_block = held.horizon.transaction_block.max(stripped);
         });
         loop {
             let mut behind = None;
             self.each(|held| {
                 if held.can_follow(horizon) {
-                    held.horizon = horizon.clone();
+                    held.horizon = Horizon {
+                        transaction_block: held.horizon.transaction_block,
+                        ..horizon.clone()
+                    };
                 } else if behind.is_none() && held.is_reached_by(horizon) {
                     behind = Some(held.clone());
                 }

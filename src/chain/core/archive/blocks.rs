@@ -10,7 +10,7 @@ use super::{
 use crate::{
     block::{BlockRecord, EmptyRange, StateVersion},
     history::{self, History},
-    state::State,
+    state::{State, StateDiff},
     transaction::SignedTransaction,
 };
 use alloy::primitives::{B256, Bloom};
@@ -75,6 +75,10 @@ impl History for Archive {
         }
     }
 
+    fn changed(&self, after: u64, until: u64) -> Result<Option<StateDiff>, StoreError> {
+        self.changes_since(after, until).map(Some)
+    }
+
     fn keeps_snapshot(&self, version: u64) -> bool {
         let hold = self.hold.as_ref();
         hold.is_none_or(|hold| hold.held.lock().swept.spares(version))
@@ -90,12 +94,13 @@ impl Archive {
     pub fn block_by_number(&self, number: u64) -> Result<Option<Arc<BlockRecord>>, StoreError> {
         let block = self.stored_block(number)?;
         // The horizon moves before anything is deleted, so it is read last.
-        self.horizon().check_blocks(number, number)?;
-        Ok(block)
+        let horizon = self.horizon();
+        horizon.check_blocks(number, number)?;
+        Ok(block.map(|block| horizon.served(block)))
     }
 
     /// Returns a block, also a pruned one that is not deleted.
-    fn stored_block(&self, number: u64) -> Result<Option<Arc<BlockRecord>>, StoreError> {
+    pub(super) fn stored_block(&self, number: u64) -> Result<Option<Arc<BlockRecord>>, StoreError> {
         let epoch = {
             let inner = self.read();
             match inner.block(number) {
@@ -410,12 +415,8 @@ impl Archive {
         Ok(found.into_iter().collect())
     }
 
-    /// Returns the blocks above a number, highest first; `None` if they have more than [`REMOVED_BYTES_MAX`], or if
-    /// some are pruned.
+    /// Returns the kept blocks above a number, highest first; `None` if they have more than [`REMOVED_BYTES_MAX`].
     pub(super) fn blocks_above(&self, number: u64) -> Result<Option<RemovedBlocks>, StoreError> {
-        if self.horizon().check_blocks(number + 1, u64::MAX).is_err() {
-            return Ok(None);
-        }
         let (mut blocks, mut bytes) = (Vec::new(), 0);
         for block in history::blocks(self, number + 1..=u64::MAX, Order::Ascending) {
             let block = block?;

@@ -13,6 +13,7 @@ use super::{
     layer::Layer,
     store::{Batch, Entry, KeyRange, Order, Store, StoreError, StoreSnapshot, Table, Visit},
 };
+use crate::block::BlockRecord;
 use parking_lot::{Mutex, RwLock};
 use std::{
     mem,
@@ -113,11 +114,12 @@ impl Archive {
 }
 
 impl Hold {
-    /// Follows a revert of the branch. `chain` is the branch after it.
+    /// Follows a revert of the branch. `added_again` has its new head if that is pruned, and `chain` is the branch after it.
     pub(super) fn revert(
         &self,
         point: RevertPoint,
         changes: &StateChanges,
+        added_again: &[Arc<BlockRecord>],
         chain: Option<&dyn Retention>,
     ) {
         let mut held = self.held.lock();
@@ -130,7 +132,20 @@ impl Hold {
             let loaded = changes.blocks.first().filter(|block| block.from_dump);
             let first = loaded.map_or(point.block_number, |block| block.first_number());
             let hash = |number| chain.recent_hash(number);
-            held.horizon.lowered(first, point.version, hash)
+            // A snapshot keeps the state before its block, too.
+            let head = added_again
+                .last()
+                .filter(|_| loaded.is_none() && held.swept.spares(point.version));
+            let version = head
+                .filter(|head| held.horizon.hides(head.header.number))
+                .and_then(|head| head.first_version());
+            let mut lowered = held
+                .horizon
+                .lowered(first, version.unwrap_or(point.version), hash);
+            if loaded.is_some() {
+                lowered.transaction_block = lowered.transaction_block.min(first);
+            }
+            lowered
         };
     }
 }

@@ -3,9 +3,9 @@
 use super::{
     RevertPoint,
     encoding::{
-        Changed, account_history_key, blob_key, corrupt, decode_block, decode_place, decode_places,
-        encode_account, encode_place, encode_places, encode_value, meta, slot_history_key,
-        slot_key, version_of,
+        Changed, account_history_key, blob_key, corrupt, decode_block, decode_hash, decode_place,
+        decode_places, encode_account, encode_place, encode_places, encode_value, meta,
+        slot_history_key, slot_key, version_of,
     },
     layer::{Head, Layer},
     rows::keys_of_version,
@@ -15,7 +15,7 @@ use crate::{
     block::BlockRecord,
     state::{State, Update},
 };
-use alloy::primitives::B256;
+use alloy::primitives::{B256, map::B256Set};
 use std::ops::Bound;
 
 /// Returns the changes that bring `store` up to date with `layer`, whose newest chain is `head` with this checkpoint.
@@ -31,7 +31,7 @@ pub(super) fn batch(
     let state = &head.state;
     if let Some(point) = layer.revert {
         remove_blocks(point, store, &mut batch)?;
-        remove_changes(point, state, store, &mut batch)?;
+        remove_changes(point, &mut batch);
     }
     for block in layer.blocks.values() {
         put_block(block, &mut batch);
@@ -52,6 +52,7 @@ pub(super) fn batch(
         let index = index.to_be_bytes().to_vec();
         batch.put(Table::LogIndexes, &number.to_be_bytes(), index);
     }
+    put_codes(state, stored.as_ref(), store, &mut batch)?;
     // A reset may remove millions of keys, which a store does without a list of them.
     let is_reset = layer.revert.is_some_and(|point| point.version == 0);
     put_state(state, stored.filter(|_| !is_reset), &mut batch);
@@ -66,9 +67,6 @@ pub(super) fn batch(
             let key = slot_history_key(*address, *slot, *version);
             batch.put(Table::SlotHistory, &key, encode_value(*before));
         }
-    }
-    for (hash, code) in &layer.codes {
-        batch.put(Table::Codes, &hash[..], code.to_vec());
     }
     for (version, changed) in &layer.changes {
         batch.put(Table::Changes, &version.to_be_bytes(), changed.encode());
@@ -227,43 +225,42 @@ fn remove_blocks(
     })
 }
 
-/// Removes the history above the point, and the codes that the head has lost.
-fn remove_changes(
-    point: RevertPoint,
-    state: &State,
-    store: &dyn Store,
-    batch: &mut Batch,
-) -> Result<(), StoreError> {
+/// Removes the history above the point.
+fn remove_changes(point: RevertPoint, batch: &mut Batch) {
     let last = point.version.to_be_bytes();
     batch.remove_above(Table::Changes, &last, |key, value| {
         let version = version_of(Table::Changes, key)?;
         Ok(keys_of_version(version, &Changed::decode(value)?))
     });
-    if point.version == 0 {
-        return remove_lost_codes(state, store, batch);
-    }
-    store.each(Table::Changes, above(&last), |_, value| {
-        let changed = Changed::decode(value)?;
-        for hash in changed.codes.iter().filter(|hash| !state.has_code(hash)) {
-            batch.delete(Table::Codes, &hash[..]);
-        }
-        Ok(())
-    })
 }
 
-/// Looks at all stored codes. After pruning, no list has those that came since the genesis.
-fn remove_lost_codes(
+/// Gives the store the codes of a state, and no others.
+fn put_codes(
     state: &State,
+    stored: Option<&State>,
     store: &dyn Store,
     batch: &mut Batch,
 ) -> Result<(), StoreError> {
-    let all = (Bound::Unbounded, Bound::Unbounded);
-    store.each(Table::Codes, all, |hash, _| {
-        if !B256::try_from(hash).is_ok_and(|hash| state.has_code(&hash)) {
-            batch.delete(Table::Codes, hash);
-        }
-        Ok(())
-    })
+    let mut known = B256Set::default();
+    match stored {
+        Some(stored) if stored.shares_codes_with(state) => return Ok(()),
+        Some(stored) => known.extend(stored.code_hashes()),
+        None => store.each(
+            Table::Codes,
+            (Bound::Unbounded, Bound::Unbounded),
+            |hash, _| {
+                known.insert(decode_hash(Table::Codes, hash)?);
+                Ok(())
+            },
+        )?,
+    }
+    for (hash, code) in state.codes().filter(|(hash, _)| !known.remove(*hash)) {
+        batch.put(Table::Codes, &hash[..], code.to_vec());
+    }
+    for hash in known {
+        batch.delete(Table::Codes, &hash[..]);
+    }
+    Ok(())
 }
 
 /// Returns the range of all keys above `last`, in a table whose keys are numbers.

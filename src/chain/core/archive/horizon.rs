@@ -14,7 +14,7 @@ use crate::{
 };
 use alloy::primitives::{B256, Bytes};
 use serde::{Deserialize, Serialize};
-use std::io;
+use std::{io, sync::Arc};
 
 /// The beginning of a chain's kept history.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,6 +30,14 @@ pub struct Horizon {
     pub(crate) version: u64,
     /// The hashes that BLOCKHASH reaches from `block`, ascending; zero for a block that the chain never had.
     pub(crate) hashes: Bytes,
+    /// The block from which on blocks keep their transactions, receipts and logs.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub(crate) transaction_block: u64,
+}
+
+#[allow(clippy::trivially_copy_pass_by_ref)] // serde's signature
+fn is_zero(number: &u64) -> bool {
+    *number == 0
 }
 
 /// What a chain needs of its archive.
@@ -40,11 +48,16 @@ pub trait Retention {
     /// Returns the points of the snapshots whose block is below `number`, ascending.
     fn snapshots_below(&self, number: u64) -> Vec<RevertPoint>;
 
-    /// Returns the hash of one of the newest 256 blocks, and zero for any other.
+    /// Returns the hash of the head or of one of the 256 blocks before it, and zero for any other.
     fn recent_hash(&self, number: u64) -> B256;
 
     /// Returns the version with which the chain's fork began.
     fn forked_at(&self) -> Option<u64>;
+
+    /// Returns the number of the head, and the version of the newest snapshot or 0. With `None`, every version is kept.
+    fn newest(&self) -> Option<(u64, u64)> {
+        None
+    }
 }
 
 impl Horizon {
@@ -58,9 +71,41 @@ impl Horizon {
         }
     }
 
-    /// Returns the block from which on all blocks, receipts and logs are kept.
+    /// Returns the block from which on all blocks are kept.
     pub fn first_block(&self) -> u64 {
         self.block
+    }
+
+    /// Returns the block from which on all transactions, receipts and logs are kept.
+    pub fn first_transaction_block(&self) -> u64 {
+        self.transaction_block.max(self.block)
+    }
+
+    /// Fails if a block is served without transactions that it had.
+    pub fn check_whole(&self, block: &BlockRecord) -> Result<(), StoreError> {
+        let has_lost = block.header.number < self.transaction_block
+            && !block.header.transaction_root_is_empty();
+        check(!has_lost, self.transaction_block)
+    }
+
+    /// Returns a block as it is served.
+    pub(super) fn served(&self, block: Arc<BlockRecord>) -> Arc<BlockRecord> {
+        if block.header.number < self.transaction_block && !block.transactions.is_empty() {
+            return Arc::new(block.stripped());
+        }
+        block
+    }
+
+    /// Returns whether two horizons keep the same blocks and states.
+    pub(super) fn begins_as(&self, other: &Self) -> bool {
+        let first = |horizon: &Self| {
+            (
+                horizon.block,
+                horizon.state_block,
+                horizon.transaction_block,
+            )
+        };
+        first(self) == first(other)
     }
 
     /// Returns the block from which on all states are kept.
@@ -142,7 +187,21 @@ impl Horizon {
         }
         next.state_block = self.state_block.min(block);
         next.version = self.version.min(version);
+        next.transaction_block = self.transaction_block.min(block.saturating_add(1));
         next
+    }
+
+    /// Adds hashes of the blocks before the first kept one.
+    pub(crate) fn add_hashes(&mut self, hash: impl Fn(u64) -> Option<B256>) {
+        let known = self.clone();
+        let Ok(()) = self.move_to(known.block, |number| {
+            Ok::<_, std::convert::Infallible>(
+                known
+                    .hash(number)
+                    .or_else(|| hash(number))
+                    .unwrap_or_default(),
+            )
+        });
     }
 
     fn move_to<E>(&mut self, block: u64, hash: impl Fn(u64) -> Result<B256, E>) -> Result<(), E> {
@@ -167,7 +226,7 @@ fn check(is_kept: bool, first_block: u64) -> Result<(), StoreError> {
 pub(crate) fn block_from(
     number: u64,
     history: &dyn History,
-) -> Result<Option<std::sync::Arc<BlockRecord>>, StoreError> {
+) -> Result<Option<Arc<BlockRecord>>, StoreError> {
     if let Some(block) = history.block(number)? {
         return Ok(Some(block));
     }
@@ -178,6 +237,16 @@ pub(crate) fn block_from(
 }
 
 impl BlockRecord {
+    /// Returns the block without its transactions and receipts. Its header and its hash stay.
+    pub(super) fn stripped(&self) -> Self {
+        Self {
+            transactions: Vec::new(),
+            receipts: Vec::new(),
+            access_list: None,
+            ..self.clone()
+        }
+    }
+
     /// Returns the version on which the block was executed, which its traces need; `None` if its state is unknown.
     pub(crate) fn first_version(&self) -> Option<u64> {
         self.has_state().then(|| self.version.saturating_sub(1))

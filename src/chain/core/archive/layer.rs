@@ -54,7 +54,6 @@ pub(super) struct Layer {
     pub(super) accounts: OrdMap<Address, Versions<Option<AccountInfo>>>,
     /// The same for slots.
     pub(super) slots: OrdMap<(Address, U256), Versions<U256>>,
-    pub(super) codes: OrdMap<B256, Bytes>,
     pub(super) changes: OrdMap<u64, Arc<Changed>>,
     /// Facts of a fork, by the version that brought them.
     pub(super) facts: OrdMap<u64, Arc<Facts>>,
@@ -75,9 +74,9 @@ pub(super) enum Lookup<T> {
 }
 
 impl Layer {
-    /// Adds the changes of an entry, except its revert.
-    pub(super) fn add(&mut self, changes: &StateChanges, head: Head) {
-        for (version, diff) in &changes.diffs {
+    /// Adds the changes of an entry, except its revert, with `diffs` in place of its own.
+    pub(super) fn add(&mut self, changes: &StateChanges, diffs: &[(u64, StateDiff)], head: Head) {
+        for (version, diff) in diffs {
             self.add_diff(*version, diff);
         }
         for block in &changes.blocks {
@@ -100,17 +99,13 @@ impl Layer {
             add_version(&mut self.slots, *key, version, *before);
         }
         self.bytes += (self.accounts.len() + self.slots.len() - keys_before) * KEY_BYTES;
-        for (hash, code) in &diff.codes {
-            if self.codes.insert(*hash, code.clone()).is_none() {
-                self.bytes += code.len();
-            }
-        }
-        if version > 0 {
+        // The head has the codes, and a flush takes them from there.
+        self.bytes += diff.codes.values().map(|code| code.len()).sum::<usize>();
+        if version > 0 && !(diff.accounts.is_empty() && diff.storage.is_empty()) {
             let changed = Changed {
                 accounts: diff.accounts.keys().copied().collect(),
                 slots: diff.storage.keys().copied().collect(),
-                codes: diff.codes.keys().copied().collect(),
-                values: Vec::new(),
+                ..Changed::default()
             };
             self.bytes += previous_bytes(&changed);
             self.changes.insert(version, Arc::new(changed));
@@ -141,9 +136,8 @@ impl Layer {
         self.blocks.insert(number, Arc::clone(block));
     }
 
-    /// Removes everything above the point, here and in the layers below. `state` is the chain's after the revert: it
-    /// may keep the code of a removed contract, and then a new contract with this code does not bring it again.
-    pub(super) fn revert(&mut self, point: RevertPoint, state: &State) {
+    /// Removes everything above the point, here and in the layers below.
+    pub(super) fn revert(&mut self, point: RevertPoint) {
         take_above(&mut self.log_indexes, point.block_number);
         let mut freed = 0;
         for (_, traces) in take_above(&mut self.traces, point.block_number) {
@@ -177,9 +171,6 @@ impl Layer {
             }
             for key in &changed.slots {
                 truncate(self.slots.get_mut(key), point.version);
-            }
-            for hash in changed.codes.iter().filter(|hash| !state.has_code(hash)) {
-                freed += self.codes.remove(hash).map_or(0, |code| code.len());
             }
         }
         self.bytes = self.bytes.saturating_sub(freed);

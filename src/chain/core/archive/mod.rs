@@ -10,6 +10,8 @@
 //!
 //! A pruned chain has a [`Horizon`]. Reads before it fail, and `sweep.rs` deletes their data in the background.
 //!
+//! Only versions that a block or a snapshot names are read, so `repeated.rs` leaves out the changes between them.
+//!
 //! *Invariants.* One caller appends, while any number of readers read and one thread flushes. No lock is held during
 //! disk I/O. No read returns a mix of two histories: after a revert below the read's head, it fails with
 //! [`StoreError::Stale`].
@@ -20,6 +22,7 @@ mod blocks;
 mod branch;
 mod cache;
 mod canonical;
+mod codes;
 mod encoding;
 mod flush;
 mod history;
@@ -30,6 +33,7 @@ mod load;
 mod memory;
 pub(crate) mod packed;
 mod remembered;
+mod repeated;
 mod rewound;
 mod rows;
 mod snapshot;
@@ -42,6 +46,7 @@ mod traces;
 pub use crate::store_error::Pruned;
 pub use attic::BRANCH_KEPT_BLOCKS;
 pub use blocks::RemovedBlocks;
+pub use codes::UnusedCodes;
 pub use horizon::{Horizon, Retention};
 pub use memory::MemoryStore;
 pub use remembered::{CodeWatcher, ContractsChange, REMEMBERED_BYTES_MAX, RememberedSize};
@@ -175,6 +180,12 @@ struct Inner {
     recent: VecDeque<Recent>,
     rewound: rewound::Rewound,
     horizon: Horizon,
+    /// The chain's version after the last entry that removed blocks or versions.
+    reverted_at: u64,
+    /// The chain's version after the last entry that moved the horizon.
+    pruned_at: u64,
+    /// The bytes of all codes that were appended since the start.
+    code_bytes: u64,
 }
 
 /// The whole state at a recent version.
@@ -209,7 +220,7 @@ impl Archive {
 
     /// Appends the changes of an entry; `head` is the state after it. Readers see them at once. They are on disk after
     /// the next [`Archive::flush`], which this method calls if more than [`MAX_PENDING_BYTES`] are unflushed. Returns
-    /// the blocks that `revert` removed, or `None` if they are too large or pruned. If that flush fails, the changes
+    /// the kept blocks that `revert` removed, or `None` if they are too large. If that flush fails, the changes
     /// are appended all the same.
     pub fn append(
         &self,
@@ -228,6 +239,7 @@ impl Archive {
         if changes.revert.is_some() {
             self.pending_block.clear();
         }
+        let diffs = self.first_changes(changes, checkpoint.retention())?;
         let head = Head {
             state: head.clone(),
             version: changes.version,
@@ -237,9 +249,10 @@ impl Archive {
             let mut inner = self.write();
             if let Some(point) = changes.revert {
                 self.epoch.fetch_add(1, Ordering::AcqRel);
-                inner.revert(point, changes.first_version(), &head.state);
+                inner.reverted_at = changes.version;
+                inner.revert(point, changes.first_version());
                 if let Some(hold) = &self.hold {
-                    hold.revert(point, changes, head.checkpoint.retention());
+                    hold.revert(point, changes, &last_records, head.checkpoint.retention());
                 }
                 let mut cache = self.cache.lock();
                 cache.remove_above(point.block_number);
@@ -249,10 +262,21 @@ impl Archive {
                 }
             }
             if let Some(chain) = head.checkpoint.retention() {
-                inner.horizon = chain.horizon();
+                let horizon = chain.horizon();
+                if !horizon.begins_as(&inner.horizon) {
+                    inner.pruned_at = changes.version;
+                }
+                inner.horizon = horizon;
             }
             inner.keep_recent(changes, &head.state);
-            inner.active.add(changes, head);
+            let codes = changes
+                .diffs
+                .iter()
+                .flat_map(|(_, diff)| diff.codes.values());
+            inner.code_bytes += codes.map(|code| code.len() as u64).sum::<u64>();
+            inner
+                .active
+                .add(changes, diffs.as_ref().unwrap_or(&changes.diffs), head);
             inner.pending_bytes()
         };
         self.remembered.report_codes(changes);
@@ -267,6 +291,17 @@ impl Archive {
             self.flush()?;
         }
         Ok(removed)
+    }
+
+    /// Returns whether blocks or versions were removed after the chain had this version. A read of that chain may then
+    /// have mixed two histories, unless it used a [pinned](Self::pinned) archive for which this is `false`.
+    pub fn is_reverted_since(&self, version: u64) -> bool {
+        self.read().reverted_at > version
+    }
+
+    /// Returns whether the horizon has moved after the chain had this version.
+    pub fn is_pruned_since(&self, version: u64) -> bool {
+        self.read().pruned_at > version
     }
 
     /// Returns the cache of the pending block, which all readers of the chain share.
@@ -382,10 +417,13 @@ impl Archive {
         let _one = self.flushing.lock();
         let mut entries = entries.chain(self.attic.save_all(&*self.store)?);
         // Readers would otherwise see a mix of two histories.
-        let reverted = {
+        let before = {
             let mut inner = self.write();
             self.epoch.fetch_add(1, Ordering::AcqRel);
-            mem::replace(&mut inner.reverted, iter::once(0..u64::MAX).collect())
+            (
+                mem::replace(&mut inner.reverted, iter::once(0..u64::MAX).collect()),
+                mem::replace(&mut inner.reverted_at, u64::MAX),
+            )
         };
         *self.stored_state.lock() = None;
         let installed = self
@@ -397,6 +435,7 @@ impl Archive {
             Ok(version) => {
                 *inner = Inner {
                     reverted: iter::once(0..version.unwrap_or(0)).collect(),
+                    reverted_at: version.unwrap_or(0),
                     installed: self.epoch.fetch_add(1, Ordering::AcqRel) + 1,
                     // It is nearer to the new one than none is, until the chain is restored.
                     horizon: inner.horizon.clone(),
@@ -408,7 +447,7 @@ impl Archive {
                 Ok(())
             }
             Err(error) => {
-                inner.reverted = reverted;
+                (inner.reverted, inner.reverted_at) = before;
                 Err(error)
             }
         }
@@ -479,8 +518,8 @@ impl Inner {
         self.layers().map(|layer| layer.bytes).sum()
     }
 
-    fn revert(&mut self, point: RevertPoint, first_version: u64, state: &State) {
-        self.active.revert(point, state);
+    fn revert(&mut self, point: RevertPoint, first_version: u64) {
+        self.active.revert(point);
         self.recent.retain(|recent| recent.version <= point.version);
         self.rewound.revert(point.version);
         // Ranges above the point are contained in the new one.

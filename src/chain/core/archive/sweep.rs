@@ -17,7 +17,6 @@ use super::{
     rows::{keys_of_block, next_rows},
     store::{Batch, Store, StoreError, Table},
 };
-use crate::block::BlockRecord;
 use alloy::primitives::{Address, U256, map::HashSet};
 use std::{mem, sync::Arc};
 
@@ -36,6 +35,8 @@ pub(super) struct Sweeper {
 struct Done {
     /// The lowest block that was not looked at.
     next_block: u64,
+    /// The lowest block that may still have pruned transactions.
+    next_whole: u64,
     /// The highest version that was looked at.
     version: u64,
     /// The version of the last snapshot before it, or else that of the fork.
@@ -77,7 +78,12 @@ impl Archive {
         // After an error, the sweep starts again.
         let mut done = mem::take(&mut sweeper.done);
         let mut batch = Batch::default();
-        sweeper.delete_blocks(&*self.store, &mut done, &mut batch)?;
+        // Both change the index of transactions, and neither sees the other's batch.
+        if sweeper.first_block(&done) < sweeper.horizon.block {
+            sweeper.delete_blocks(&*self.store, &mut done, &mut batch)?;
+        } else {
+            sweeper.delete_transactions(&*self.store, &mut done, &mut batch)?;
+        }
         sweeper.delete_versions(&*self.store, &mut done, &mut batch)?;
         if !batch.is_empty() {
             self.store.write(&batch)?;
@@ -98,12 +104,15 @@ impl Sweeper {
         if revert.is_some_and(is_undone) || !snapshots.starts_with(self.snapshots.as_slice()) {
             self.done = Done::default();
         }
+        let stays = revert.map_or(u64::MAX, |point| point.block_number);
+        self.done.next_whole = self.done.next_whole.min(stays);
         (self.horizon, self.snapshots) = (horizon, Arc::new(snapshots));
         self.forked_at = chain.forked_at();
     }
 
     fn has_work(&self) -> bool {
         self.first_block(&self.done) < self.horizon.block
+            || self.done.next_whole < self.horizon.transaction_block
             || self.done.version < self.horizon.version
     }
 
@@ -128,32 +137,61 @@ impl Sweeper {
         done.next_block = rows.last().map_or(self.horizon.block, |row| row.0 + 1);
         for (number, value) in rows {
             if !self.keeps_block(number) {
-                self.delete_block(&decode_block(&value)?, store, batch)?;
+                batch.delete(Table::Blocks, &number.to_be_bytes());
+                self.delete_keys(keys_of_block(&decode_block(&value)?), store, batch)?;
             }
         }
         Ok(())
     }
 
-    fn delete_block(
+    /// Writes blocks again without their transactions.
+    fn delete_transactions(
         &self,
-        block: &BlockRecord,
+        store: &dyn Store,
+        done: &mut Done,
+        batch: &mut Batch,
+    ) -> Result<(), StoreError> {
+        let end = self.horizon.transaction_block;
+        let rows = next_rows(store, Table::Blocks, done.next_whole..end)?;
+        done.next_whole = rows.last().map_or(end, |row| row.0 + 1);
+        for (number, value) in rows {
+            let block = decode_block(&value)?;
+            if !block.transactions.is_empty() {
+                let mut keys = keys_of_block(&block);
+                keys.retain(|(table, _)| ![Table::BlockNumbers, Table::LogIndexes].contains(table));
+                self.delete_keys(keys, store, batch)?;
+                batch.put(
+                    Table::Blocks,
+                    &number.to_be_bytes(),
+                    block.stripped().encode(),
+                );
+            }
+        }
+        Ok(())
+    }
+
+    /// Deletes entries of indexes, unless a kept block needs them, too.
+    fn delete_keys(
+        &self,
+        keys: Vec<(Table, Vec<u8>)>,
         store: &dyn Store,
         batch: &mut Batch,
     ) -> Result<(), StoreError> {
-        batch.delete(Table::Blocks, &block.header.number.to_be_bytes());
-        for (table, key) in keys_of_block(block) {
+        let is_whole =
+            |number| self.keeps_block(number) && number >= self.horizon.transaction_block;
+        for (table, key) in keys {
             let Some(value) = store.get(table, &key)? else {
                 continue;
             };
             let is_needed = match table {
                 Table::Transactions => {
                     let mut places = decode_places(&value)?;
-                    places.retain(|(number, _)| self.keeps_block(*number));
+                    places.retain(|(number, _)| is_whole(*number));
                     let is_needed = !places.is_empty();
                     batch.put(table, &key, encode_places(places));
                     is_needed
                 }
-                Table::Blobs => self.keeps_block(decode_place(&value)?.0),
+                Table::Blobs => is_whole(decode_place(&value)?.0),
                 Table::BlockNumbers => self.keeps_block(decode_u64(table, &value)?),
                 _ => false,
             };

@@ -83,7 +83,7 @@ impl Chain {
     pub(crate) fn pass_range(&mut self, last: &BlockRecord) {
         let Some(range) = last.range else { return };
         let number = last.header.number;
-        let reached = number.saturating_sub(HASHES - 1);
+        let reached = number.saturating_sub(HASHES);
         let kept = self.hashes.range(reached..).map(|(at, hash)| (*at, *hash));
         let passed = (range.first.max(reached)..number).map(|at| (at, range.hash(at)));
         self.hashes = kept.chain(passed).collect();

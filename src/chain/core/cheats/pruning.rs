@@ -9,10 +9,12 @@ mod tests;
 use crate::{
     Chain, Rejection,
     archive::{Horizon, Retention, RevertPoint, StoreError, horizon::block_from},
+    block::HASHES,
     command::{Cheat, Extension},
     history::History,
 };
 use alloy::primitives::B256;
+use std::collections::BTreeMap;
 
 pub use crate::spec::history::{HistoryOptions, KeepHistory, Window, WindowError};
 
@@ -22,29 +24,39 @@ const STEPS_PER_WINDOW: u64 = 256;
 impl Chain {
     /// Returns the block from which on all blocks, receipts and logs are kept.
     pub fn first_kept_block(&self) -> u64 {
-        Retention::horizon(self).first_block()
+        Retention::horizon(self).first_transaction_block()
     }
 
-    /// Returns the entry that prunes what `keep` does not ask for; `None` if that is too little.
+    /// Returns the next entry that prunes what `keep` does not ask for; `None` if that is too little. The blocks from
+    /// `finalized` on stay, with their states.
     pub fn due_pruning(
         &self,
         keep: KeepHistory,
         history: &dyn History,
     ) -> Result<Option<Extension>, StoreError> {
         let horizon = Retention::horizon(self);
-        let first_block = self.window_start(keep.blocks, horizon.block, history)?;
-        let first_state_block = self.window_start(keep.states, horizon.state_block, history)?;
+        let start = |window, lowest: u64| {
+            let start = self.window_start(window, lowest, history)?;
+            Ok::<_, StoreError>(start.min(self.finalized_number()).max(lowest))
+        };
+        let first_block = start(keep.blocks, horizon.block)?;
+        let first_state_block = start(keep.states, horizon.state_block)?;
         let head = self.head.header.number;
-        let is_due = |next: u64, now: u64| next - now > (head - next) / STEPS_PER_WINDOW;
-        let is_due =
-            is_due(first_block, horizon.block) || is_due(first_state_block, horizon.state_block);
-        Ok(is_due.then_some(Extension::Prune {
-            first_block,
-            first_state_block,
-        }))
+        let is_due = |next: u64, now: u64| {
+            next > now && next - now > head.saturating_sub(next) / STEPS_PER_WINDOW
+        };
+        if is_due(first_block, horizon.block) || is_due(first_state_block, horizon.state_block) {
+            return Ok(Some(Extension::Prune {
+                first_block,
+                first_state_block,
+            }));
+        }
+        let whole = horizon.first_transaction_block();
+        let first_block = self.window_start(keep.transactions, whole, history)?;
+        Ok(is_due(first_block, whole).then_some(Extension::PruneTransactions { first_block }))
     }
 
-    /// Returns the first block of a window, from `lowest` on. The two epochs up to `finalized` are in every window.
+    /// Returns the first block of a window, from `lowest` on.
     fn window_start(
         &self,
         window: Option<Window>,
@@ -70,8 +82,7 @@ impl Chain {
                 low
             }
         };
-        let lag = self.settings.finality.slots_in_an_epoch.saturating_mul(2);
-        Ok(start.min(head.number.saturating_sub(lag)).max(lowest))
+        Ok(start.max(lowest))
     }
 
     /// Moves the horizon to these blocks, at most to the head.
@@ -86,6 +97,30 @@ impl Chain {
         self.snapshots.unload_below(horizon.state_block);
         self.appendix.horizon = Some(horizon);
         Ok(())
+    }
+
+    /// Gives up the transactions before a block, at most before the head.
+    pub(crate) fn prune_transactions(&mut self, block: u64) {
+        let mut horizon = Retention::horizon(self);
+        horizon.transaction_block = horizon
+            .transaction_block
+            .max(block.min(self.head.header.number));
+        self.appendix.horizon = Some(horizon);
+    }
+
+    /// Adds the hashes of the blocks before `block` that the chain lacks, as a pruned dump has them.
+    pub(crate) fn add_earlier_hashes(&mut self, block: u64, hashes: &[B256]) {
+        let numbered = (self.spec.genesis.number + 1..block)
+            .rev()
+            .zip(hashes.iter().rev().copied());
+        let earlier: BTreeMap<u64, B256> = numbered.filter(|(_, hash)| !hash.is_zero()).collect();
+        let head = self.head.header.number;
+        for (number, hash) in earlier.range(head.saturating_sub(HASHES)..head) {
+            self.hashes.entry(*number).or_insert(*hash);
+        }
+        if let Some(horizon) = &mut self.appendix.horizon {
+            horizon.add_hashes(|number| earlier.get(&number).copied());
+        }
     }
 
     /// Lowers the horizon after a revert, if that has gone back to the chain's start or to a snapshot before it.
@@ -104,7 +139,10 @@ impl Chain {
             let version = version.unwrap_or(point.version);
             horizon.lowered(number, version, |number| self.recent_hash(number))
         } else {
-            horizon
+            Horizon {
+                transaction_block: horizon.transaction_block.min(number + 1),
+                ..horizon
+            }
         });
         Ok(())
     }
@@ -113,6 +151,7 @@ impl Chain {
     pub(crate) fn load_horizon(&mut self, number: u64) {
         if let Some(horizon) = &mut self.appendix.horizon {
             *horizon = horizon.lowered(number, u64::MAX, |_| B256::ZERO);
+            horizon.transaction_block = horizon.transaction_block.min(number);
         }
     }
 
@@ -169,5 +208,13 @@ impl Retention for Chain {
 
     fn forked_at(&self) -> Option<u64> {
         self.state.forked_at()
+    }
+
+    fn newest(&self) -> Option<(u64, u64)> {
+        let snapshot = self.snapshots.live.get_max();
+        Some((
+            self.head.header.number,
+            snapshot.map_or(0, |(_, snapshot)| snapshot.version),
+        ))
     }
 }

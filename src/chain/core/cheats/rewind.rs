@@ -24,7 +24,6 @@ use crate::{
     block::HASHES,
     block::{BlockRecord, RecentAncestors},
     history::{History, blocks},
-    state::StateDiff,
 };
 use alloy::primitives::U256;
 use std::sync::Arc;
@@ -180,7 +179,7 @@ impl Chain {
         let head = self.head.header.number;
         // The archive may have a first block from before a fork.
         let first = self.spec.genesis.number;
-        let lowest = head.saturating_sub(HASHES - 1).max(first);
+        let lowest = head.saturating_sub(HASHES).max(first);
         let (mut hashes, _) = self.hashes.split(&(head + 1));
         hashes.insert(head, self.head.hash);
         for number in lowest..head {
@@ -207,13 +206,6 @@ impl Chain {
             block_number: number,
             version: 0,
         });
-        // A fork may have removed a code that its contracts and these share.
-        let codes = fresh.state.codes().map(|(hash, code)| (*hash, code));
-        let genesis_codes = StateDiff {
-            codes: codes.collect(),
-            ..StateDiff::default()
-        };
-        changes.diffs.push((0, genesis_codes));
         // A loaded dump may have replaced the genesis block.
         let first = history.block(number)?;
         if first.is_none_or(|first| first.hash != fresh.genesis_hash || first.version != 0) {

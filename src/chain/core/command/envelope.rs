@@ -61,6 +61,20 @@ pub enum Extension {
     Contracts(Arc<ContractsChange>),
     /// Mocks a call, or clears mocks.
     Mocks(MockChange),
+    /// Gives up the transactions, receipts and logs before a block. Headers and states stay.
+    PruneTransactions {
+        /// The block from which on they stay.
+        first_block: u64,
+    },
+    /// Brings the hashes that BLOCKHASH reaches from the first block of a pruned dump.
+    EarlierHashes {
+        /// That block.
+        first_block: u64,
+        /// The hashes of the blocks before it, ascending.
+        hashes: Vec<B256>,
+    },
+    /// Removes codes that no kept state has. Only the leader makes this entry.
+    FreeCodes(Vec<B256>),
 }
 
 /// A change that a node sends to the leader.
@@ -147,7 +161,12 @@ impl Envelope {
                 | Extension::Mocks(_),
             ) => true,
             Some(Extension::AccountCheats(cheats)) => cheats.len() > LONG_CHEATS,
-            Some(Extension::Identity(_)) => false,
+            Some(
+                Extension::Identity(_)
+                | Extension::PruneTransactions { .. }
+                | Extension::EarlierHashes { .. },
+            ) => false,
+            Some(Extension::FreeCodes(hashes)) => hashes.len() > LONG_CHEATS,
             Some(Extension::Chaos(step)) => matches!(step, ChaosStep::Reorg { .. }),
         }
     }
@@ -167,9 +186,11 @@ impl Chain {
             | Extension::Traces(_)
             | Extension::SetBlockRules(_)
             | Extension::Prune { .. }
+            | Extension::PruneTransactions { .. }
+            | Extension::EarlierHashes { .. }
             | Extension::Identity(_)
             | Extension::Contracts(_) => Ok(()),
-            Extension::Reorg(_) => Err(Rejection::InvalidValue(
+            Extension::Reorg(_) | Extension::FreeCodes(_) => Err(Rejection::InvalidValue(
                 "only the leader makes this entry".to_owned(),
             )),
             Extension::Chaos(step) => self.check_chaos(step),
@@ -202,6 +223,12 @@ impl Chain {
                 first_block,
                 first_state_block,
             } => chain.prune(*first_block, *first_state_block, history)?,
+            Extension::PruneTransactions { first_block } => chain.prune_transactions(*first_block),
+            Extension::EarlierHashes {
+                first_block,
+                hashes,
+            } => chain.add_earlier_hashes(*first_block, hashes),
+            Extension::FreeCodes(hashes) => chain.state.remove_codes(hashes),
             Extension::Reorg(blocks) => chain.replace_blocks(blocks, history, changes)?,
             Extension::Chaos(step) => chain.apply_chaos(step, history, changes)?,
             Extension::Mocks(change) => chain.apply_mocks(change, changes)?,

@@ -9,6 +9,7 @@
 //! | 1 | 5780f8d, which calls itself 0.1.0, too |
 //! | 2 | 0.2.0 |
 //! | 3 | 0.3.0 |
+//! | 4 | 0.4.0 |
 //!
 //! *Invariant.* No match here has a wildcard arm, so a new variant does not compile before it has a protocol.
 
@@ -114,6 +115,11 @@ impl Command {
             Self::Extension(Extension::SetBlockRules(_)) => since(3, "change the rules of blocks"),
             Self::Extension(Extension::Prune { .. }) => since(3, "prune the history"),
             Self::Extension(Extension::Mocks(_)) => since(3, "mock calls"),
+            Self::Extension(Extension::PruneTransactions { .. }) => since(4, "prune transactions"),
+            Self::Extension(Extension::EarlierHashes { .. }) => {
+                since(4, "load hashes of pruned blocks")
+            }
+            Self::Extension(Extension::FreeCodes(_)) => since(4, "free unused codes"),
         }
     }
 
@@ -123,7 +129,7 @@ impl Command {
         let writes = match self {
             Self::Write(write) => vec![older_write(write)?],
             // A chain works without them.
-            Self::Extension(Extension::Traces(_)) => Vec::new(),
+            Self::Extension(Extension::Traces(_) | Extension::EarlierHashes { .. }) => Vec::new(),
             Self::Extension(Extension::Contracts(_)) => return None,
             Self::Extension(Extension::AccountCheats(cheats)) => {
                 cheats.iter().cloned().map(Write::Cheat).collect()
@@ -136,7 +142,9 @@ impl Command {
                 | Extension::Identity(_)
                 | Extension::Reorg(_)
                 | Extension::Chaos(_)
-                | Extension::Mocks(_),
+                | Extension::Mocks(_)
+                | Extension::PruneTransactions { .. }
+                | Extension::FreeCodes(_),
             ) => {
                 return None;
             }

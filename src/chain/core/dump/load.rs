@@ -205,8 +205,7 @@ impl Chain {
         }
     }
 
-    /// Removes the blocks from `number` on, but not their states. The dump is applied to the newest state, of version
-    /// `base`.
+    /// Removes the blocks from `number` on. The dump is applied to the newest state, of version `base`, so that stays.
     fn make_room_for(
         &mut self,
         number: u64,
@@ -226,15 +225,55 @@ impl Chain {
             stays = first;
         }
         self.load_horizon(number);
+        let version =
+            self.fold_replaced(stays.min(number.saturating_sub(1)), base, history, changes)?;
         changes.revert = Some(RevertPoint {
             block_number: stays,
-            version: base,
+            version,
         });
         // An earlier dump may have left a gap.
         if let Some(block) = blocks(history, first..=stays, Order::Descending).next() {
             self.set_older_head(&*block?, history)?;
         }
         Ok(())
+    }
+
+    /// Joins the versions after block `stays` into the version `base`, because no block names them any more. Returns the
+    /// last version before the joined one.
+    fn fold_replaced(
+        &self,
+        stays: u64,
+        base: u64,
+        history: &dyn History,
+        changes: &mut StateChanges,
+    ) -> Result<u64, ApplyError> {
+        // A revert to version 0 is a reset.
+        let mut kept = (history.horizon().version).max(self.state.forked_at().unwrap_or(1));
+        for block in blocks(history, self.spec.genesis.number..=stays, Order::Descending) {
+            let block = block?;
+            if block.has_state() {
+                kept = kept.max(block.version);
+                break;
+            }
+        }
+        let folded = if kept < base {
+            history.changed(kept, base)?
+        } else {
+            None
+        };
+        let Some(mut folded) = folded else {
+            return Ok(base);
+        };
+        // The reads of a fork ask whether a key has ever changed.
+        if self.fork.is_none() {
+            let later = || changes.diffs.iter().map(|(_, diff)| diff);
+            folded.storage.retain(|key, before| {
+                let at_base = later().find_map(|diff| diff.storage.get(key).copied());
+                *before != at_base.unwrap_or_else(|| self.state.stored_slot(key.0, key.1))
+            });
+        }
+        changes.diffs.insert(0, (base, folded));
+        Ok(kept)
     }
 
     /// Makes an empty block the head, which takes the place of the blocks that the dump lacks. If the chain is already

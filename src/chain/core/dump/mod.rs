@@ -12,10 +12,11 @@
 //! | `earliest_next_timestamp` | the time of the next block, if a cheat has moved it |
 //! | `hash` of a block | its hash, which other networks compute differently |
 //! | `range` of a block | the empty blocks before it, which are not listed |
-//! | `praline.format` | [`FORMAT`], 3 with a `range`, 4 for a fork of an L2; a dump without it has format 1, or is anvil's |
+//! | `praline.format` | [`FORMAT`], 3 with a `range`, 4 for a fork of an L2, 5 with `earlier_hashes`; a dump without it has format 1, or is anvil's |
 //! | `praline.marks`, `marks` of an old state | see `marks` |
 //! | `praline.fork` | the block from which the chain forks, with all facts, so that a load needs no network |
 //! | `praline.first_block` | the first kept block, if earlier ones were pruned |
+//! | `praline.earlier_hashes` | the hashes that BLOCKHASH reaches from that block, ascending |
 //! | `praline.rules` | the values of the flags that decide the results of transactions |
 //! | `gas_by_kind` of a transaction, `error` and `precompile` of a call | what `callTracer` shows beyond anvil's traces |
 //! | `praline.fork_flags` | a digest of the fork flags of the run that wrote the file |
@@ -39,7 +40,10 @@ mod traces;
 mod warnings;
 mod write;
 
-use crate::{Chain, ForkRecord, archive::store::StoreError, dump::recorded::Trace};
+use crate::{
+    Chain, ForkRecord, Rejection, archive::store::StoreError, command::load::LoadPart,
+    dump::recorded::Trace, fork::genesis_parts_except,
+};
 use alloy::{
     consensus::{Header, ReceiptEnvelope},
     eips::eip4895::Withdrawals,
@@ -63,6 +67,8 @@ pub const FORMAT: u32 = 2;
 const FORMAT_WITH_RANGES: u32 = 3;
 /// The same for a fork with rules of an L2 that a reader of format 3 would ignore.
 const FORMAT_WITH_L2_DETAILS: u32 = 4;
+/// The same for a pruned chain, whose earlier hashes a reader of format 4 would lose.
+const FORMAT_WITH_HASHES: u32 = 5;
 
 /// A dump that cannot be written or read.
 #[derive(Debug, thiserror::Error)]
@@ -119,13 +125,15 @@ struct Extension {
     rules: warnings::Rules,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     first_block: Option<u64>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    earlier_hashes: Vec<B256>,
 }
 
 fn known_format<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u32, D::Error> {
     match u32::deserialize(deserializer)? {
-        format @ ..=FORMAT_WITH_L2_DETAILS => Ok(format),
+        format @ ..=FORMAT_WITH_HASHES => Ok(format),
         format => Err(de::Error::custom(format!(
-            "it has format {format}, and this version reads up to {FORMAT_WITH_L2_DETAILS}; use the newer version of praline that wrote it"
+            "it has format {format}, and this version reads up to {FORMAT_WITH_HASHES}; use the newer version of praline that wrote it"
         ))),
     }
 }
@@ -283,6 +291,19 @@ impl Dump {
         self.praline.as_ref()?.first_block
     }
 
+    /// Returns the entry with the hashes of the blocks before that one, if the dump has them.
+    pub fn earlier_hashes(&self) -> Option<crate::command::Extension> {
+        let own = self.praline.as_ref()?;
+        let reached = own
+            .earlier_hashes
+            .rchunks(crate::block::HASHES as usize)
+            .next()?;
+        Some(crate::command::Extension::EarlierHashes {
+            first_block: own.first_block?,
+            hashes: reached.to_vec(),
+        })
+    }
+
     /// Returns whether a fork must be reset to [`Dump::fork`] before it can load the dump: it is of another
     /// block of the same network, or has destroyed a contract whose slots the dump leaves to the network.
     pub fn needs_own_fork(&self, chain: &Chain) -> bool {
@@ -298,6 +319,19 @@ impl Dump {
         own.base.chain_id == other.base.chain_id
             && (own.base.hash != other.base.hash || self.accounts.iter().any(is_destroyed))
     }
+}
+
+/// Returns the parts that put the accounts of the genesis file on a new fork. There are none without such a file.
+///
+/// `dump` is loaded afterwards. The dump of a fork is a complete state, so the accounts that it lists are left to it.
+pub fn genesis_parts(
+    chain: &Chain,
+    dump: Option<&Dump>,
+) -> Result<Vec<std::sync::Arc<LoadPart>>, Rejection> {
+    let dump = dump.filter(|dump| dump.fork().is_some());
+    genesis_parts_except(chain, |address| {
+        dump.is_some_and(|dump| dump.lists(address))
+    })
 }
 
 /// The number of bytes in which [`Dump::read`] looks for text before the JSON.

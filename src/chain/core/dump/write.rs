@@ -2,7 +2,8 @@
 //! that they do not share.
 
 use super::{
-    DumpError, Extension, FORMAT, FORMAT_WITH_L2_DETAILS, FORMAT_WITH_RANGES, bytecode,
+    DumpError, Extension, FORMAT, FORMAT_WITH_HASHES, FORMAT_WITH_L2_DETAILS, FORMAT_WITH_RANGES,
+    bytecode,
     json::{Out, Separator, data, field, quantity, quoted},
     marks::{Listing, Origin},
     records::{Block, Mined},
@@ -140,14 +141,23 @@ fn write_all(
     if chain.fork().is_some_and(|fork| fork.base.has_l2_details()) {
         format = FORMAT_WITH_L2_DETAILS;
     }
+    let horizon = archive.horizon();
+    if !horizon.hashes.is_empty() {
+        format = FORMAT_WITH_HASHES;
+    }
     let extension = Extension {
         format,
         marks: listing.marks,
         fork: fork_record(chain),
         fork_flags: options.fork_flags,
         rules: rules(chain, &head.header),
-        first_block: Some(archive.horizon().first_block())
+        first_block: Some(horizon.first_block())
             .filter(|first| *first > chain.spec().genesis.number),
+        earlier_hashes: horizon
+            .hashes
+            .chunks_exact(B256::len_bytes())
+            .map(B256::from_slice)
+            .collect(),
     };
     serde_json::to_writer(&mut *out, &extension)?;
     Ok(out.write_all(b"}")?)

@@ -9,7 +9,6 @@ use super::{Fork, has_public_keys, is_delegation};
 use crate::{
     Chain, Rejection,
     command::load::{AccountChange, LoadPart, LoadStep, SLOTS_PER_CHANGE, parts},
-    dump::Dump,
     spec::{ChainSpec, GenesisAccount},
     state::{AccountInfo, State, StateRead as _},
 };
@@ -26,10 +25,11 @@ impl Fork {
     }
 }
 
-/// Returns the parts that put the accounts of the genesis file on a new fork. There are none without such a file.
-///
-/// `dump` is loaded afterwards. The dump of a fork is a complete state, so the accounts that it lists are left to it.
-pub fn genesis_parts(chain: &Chain, dump: Option<&Dump>) -> Result<Vec<Arc<LoadPart>>, Rejection> {
+/// Returns the parts that put the accounts of the genesis file on a new fork, except those for which `is_left` holds.
+pub(crate) fn genesis_parts_except(
+    chain: &Chain,
+    is_left: impl Fn(Address) -> bool,
+) -> Result<Vec<Arc<LoadPart>>, Rejection> {
     let spec = chain.configured_spec();
     let Some(fork) = chain.fork().filter(|_| has_genesis_file(spec)) else {
         return Ok(Vec::new());
@@ -48,9 +48,7 @@ pub fn genesis_parts(chain: &Chain, dump: Option<&Dump>) -> Result<Vec<Arc<LoadP
     let loses_delegation = !fork.base.keeps_delegations && has_public_keys(spec);
     let funded = omitted_dev_accounts(spec);
     changes.extend(funded.filter_map(|address| funding(state, address, loses_delegation)));
-    if let Some(dump) = dump.filter(|dump| dump.fork().is_some()) {
-        changes.retain(|change| !dump.lists(change.target().0));
-    }
+    changes.retain(|change| !is_left(change.target().0));
     let steps = changes
         .into_iter()
         .map(|change| LoadStep::Accounts(vec![change]));

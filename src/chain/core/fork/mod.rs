@@ -35,7 +35,7 @@ use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, sync::Arc};
 
 pub use base::{ForkChoices, LiveAnswers, LiveError};
-pub use genesis::genesis_parts;
+pub(crate) use genesis::genesis_parts_except;
 pub use network::{RulesSource, hardfork_at};
 
 /// The origin of a forked chain.
@@ -231,7 +231,7 @@ impl Chain {
             _ => Vec::new(),
         };
         // Reading these first keeps a failure of the upstream node from leaving a fork without the file's accounts.
-        let parts = genesis_parts(&next, None).unwrap_or_default();
+        let parts = genesis_parts_except(&next, |_| false).unwrap_or_default();
         missing.extend(next.missing_for_load(parts.iter().map(|part| &**part)));
         missing
     }

@@ -17,7 +17,7 @@ use crate::{
     history::NoHistory,
     holder::holder,
     spec::Hardfork,
-    state::{AccountInfo, StateError, StateRead},
+    state::{StateError, StateRead},
 };
 use alloy::primitives::{Address, Bytes, KECCAK256_EMPTY};
 use dispatcher::{Dispatcher, Header, Original};
@@ -88,24 +88,35 @@ fn code_at(state: &dyn StateRead, address: Address) -> Result<Bytecode, StateErr
 
 impl Chain {
     /// Returns the addresses that were mocked on this chain, and those whose dispatcher was replaced since. The mocks
-    /// of an upstream node are a part of its network. The search reads each code once, and needs no missing fact.
+    /// of an upstream node are a part of its network. The search reads each account, and needs no missing fact.
     pub fn mocked_addresses(&self) -> Vec<Address> {
-        let codes = self.state.codes();
-        let named = codes.filter_map(|(_, code)| Some(Header::of(&code)?.address));
-        let own_code = |address: Address| {
-            let hash = |account: AccountInfo| account.code_hash;
-            let upstream = self.state.network_account(address).map(hash);
-            let own = self.state.stored_account(address).map(hash);
-            own.filter(|own| *own != KECCAK256_EMPTY && Some(*own) != upstream)
-        };
-        let is_mocked = |address: &Address| {
-            let code = own_code(*address).and_then(|hash| self.state.code(hash).ok());
-            let header = code.and_then(|code| Header::of(code.original_byte_slice()));
-            header.is_some_and(|header| header.address == *address)
-                || own_code(holder(*address)).is_some()
-        };
-        let named: BTreeSet<Address> = named.collect();
-        named.into_iter().filter(is_mocked).collect()
+        let with_own_code = self
+            .state
+            .unordered_accounts()
+            .filter(|(address, info, _)| {
+                let upstream = self.state.network_account(*address);
+                info.code_hash != KECCAK256_EMPTY
+                    && upstream.is_none_or(|known| known.code_hash != info.code_hash)
+            });
+        let (mut mocked, mut holders) = (BTreeSet::new(), BTreeSet::new());
+        for (address, info, _) in with_own_code {
+            let code = self.state.code(info.code_hash).unwrap_or_default();
+            if is_holder(address) {
+                holders.insert(address);
+            } else if Header::of(code.original_byte_slice())
+                .is_some_and(|header| header.address == address)
+            {
+                mocked.insert(address);
+            }
+        }
+        for address in &mocked {
+            holders.remove(&holder(*address));
+        }
+        if !holders.is_empty() {
+            let addresses = self.state.unordered_accounts().map(|account| account.0);
+            mocked.extend(addresses.filter(|address| holders.contains(&holder(*address))));
+        }
+        mocked.into_iter().collect()
     }
 
     /// Checks a change on the leader.

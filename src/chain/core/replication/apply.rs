@@ -419,7 +419,7 @@ impl Chain {
         self.settings.finality.add_block(block.first_number());
         self.pass_range(block);
         self.hashes.insert(header.number, block.hash);
-        if let Some(old) = header.number.checked_sub(HASHES) {
+        if let Some(old) = header.number.checked_sub(HASHES + 1) {
             self.hashes.remove(&old);
         }
         // The first block of a loaded dump replaces the genesis block.

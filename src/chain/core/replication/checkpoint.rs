@@ -281,6 +281,12 @@ impl Appendix {
         appendix.instance = None;
         Ok(appendix != Self::default())
     }
+
+    /// Returns whether the chain of a checkpoint has blocks without their transactions, which version 0.3.0 takes for damage.
+    pub fn lacks_transactions(checkpoint: &[u8]) -> Result<bool, CheckpointError> {
+        let horizon = decode(checkpoint)?.0.appendix.horizon;
+        Ok(horizon.is_some_and(|horizon| horizon.transaction_block > 0))
+    }
 }
 
 impl Sessions {

@@ -64,12 +64,18 @@ pub struct KeepHistory {
     pub blocks: Option<Window>,
     /// The blocks whose states are kept, if they are fewer.
     pub states: Option<Window>,
+    /// The blocks whose transactions, receipts and logs are kept, if they are fewer.
+    pub transactions: Option<Window>,
 }
 
 impl KeepHistory {
     /// Keeps these blocks, and of them these states.
     pub fn new(blocks: Option<Window>, states: Option<Window>) -> Self {
-        Self { blocks, states }
+        Self {
+            blocks,
+            states,
+            transactions: None,
+        }
     }
 }
 
@@ -90,7 +96,11 @@ impl HistoryOptions {
     pub fn kept(self) -> KeepHistory {
         let of_anvil = self.is_new_chain.then_some(self.of_anvil);
         let of_anvil = of_anvil.unwrap_or_default();
-        KeepHistory::new(self.keep.or(of_anvil.blocks), of_anvil.states)
+        KeepHistory {
+            blocks: self.keep,
+            states: of_anvil.states,
+            transactions: of_anvil.blocks,
+        }
     }
 
     /// Returns whether anvil's flags are given, and have no effect.

@@ -21,7 +21,7 @@ mod trie;
 mod witness;
 
 use crate::facts::FactKey;
-use alloy::primitives::{Address, B256, Bytes, KECCAK256_EMPTY, U256};
+use alloy::primitives::{Address, B256, Bytes, KECCAK256_EMPTY, U256, map::B256Map};
 use alloy_trie::EMPTY_ROOT_HASH;
 use known::{Known, NotKnown};
 pub(crate) use leaf::hashed_address;
@@ -62,7 +62,7 @@ pub enum StateError {
     Store(#[from] crate::store_error::StoreError),
     /// The block comes from a dump without its state.
     #[error(
-        "the state of block {0} is not known: it was loaded from a dump without historical states (dump with `--preserve-historical-states`)"
+        "the state of block {0} is not known: it was loaded from a dump without historical states (dump with `--preserve-historical-states`), or was pruned since its load"
     )]
     Unknown(u64),
 }
@@ -85,7 +85,7 @@ pub trait StateRead {
 #[debug("State({:?}, {} codes)", accounts, codes.len())]
 pub struct State {
     accounts: Trie<Account>,
-    /// Every code that an account has or had, with its jump table.
+    /// Every code that an account has, or had in the kept history, with its jump table.
     codes: imbl::HashMap<B256, Bytecode>,
     /// The facts about the upstream network, on a fork.
     known: Option<Known>,
@@ -198,6 +198,41 @@ impl State {
         self.codes
             .iter()
             .map(|(hash, code)| (hash, code.original_bytes()))
+    }
+
+    pub(crate) fn code_hashes(&self) -> impl Iterator<Item = B256> + '_ {
+        self.codes.keys().copied()
+    }
+
+    /// Returns whether two states have their codes in the same memory, and so the same ones.
+    pub(crate) fn shares_codes_with(&self, other: &Self) -> bool {
+        self.codes.ptr_eq(&other.codes)
+    }
+
+    /// Returns the codes that neither an account nor a fact of a fork has, with their sizes.
+    pub(crate) fn orphaned_codes(&self) -> B256Map<usize> {
+        let sizes = self.codes.iter().map(|(hash, code)| (*hash, code.len()));
+        let mut orphans: B256Map<usize> = sizes.collect();
+        let facts = self
+            .known
+            .iter()
+            .flat_map(|known| known.index.accounts.values());
+        let facts = facts.filter_map(|(_, info)| info.as_ref());
+        for info in self
+            .unordered_accounts()
+            .map(|account| account.1)
+            .chain(facts)
+        {
+            orphans.remove(&info.code_hash);
+        }
+        orphans
+    }
+
+    /// Removes codes that no kept state has.
+    pub(crate) fn remove_codes(&mut self, hashes: &[B256]) {
+        for hash in hashes {
+            self.codes.remove(hash);
+        }
     }
 
     /// Returns the account in the trie, for the archive. Executions and clients read through [`StateRead::account`].

@@ -6,7 +6,7 @@
 //! *Invariant.* A filter has no gap: one whose unread event is dropped is removed.
 
 use super::FilterKind;
-use crate::protocol::block_size::block_bytes;
+use crate::{context::delivered::Delivered, protocol::block_size::block_bytes};
 use alloy::primitives::B256;
 use praline_chain::block::BlockRecord;
 use praline_replica::{api::ChainEvent, branch::Watcher};
@@ -38,6 +38,8 @@ pub(super) enum Event {
     Block(B256, Option<Arc<BlockRecord>>),
     /// Blocks with logs that were removed from the chain.
     Removed(Vec<Arc<BlockRecord>>),
+    /// Pruned blocks were removed from the chain.
+    RemovedPruned,
     /// A new transaction.
     Transaction(B256),
 }
@@ -55,6 +57,7 @@ pub(super) struct Filter {
     pub(super) kind: Arc<FilterKind>,
     /// The sequence number of the next event that this filter will read.
     pub(super) next: u64,
+    pub(super) delivered: Arc<Delivered>,
     /// The time of the last request.
     pub(super) used: Duration,
     /// The memory of its criteria, its place among the node's filters, and its hold on a branch's mining.
@@ -106,6 +109,9 @@ impl Census {
                 None => (Event::Block(block.hash, None), 0),
                 kept => (Event::Block(block.hash, kept), block_bytes(block)),
             },
+            ChainEvent::Removed(blocks) if blocks.is_empty() && self.logs > 0 => {
+                (Event::RemovedPruned, 0)
+            }
             ChainEvent::Removed(blocks) => {
                 let blocks: Vec<_> = blocks.iter().filter_map(with_logs).collect();
                 if blocks.is_empty() {
@@ -167,16 +173,15 @@ impl ChainFilters {
         self.stored.iter().skip(read)
     }
 
-    /// Returns those events, and moves the filter behind them.
-    pub(super) fn read(&mut self, id: &str) -> Vec<Event> {
+    /// Returns those events and what the filter has delivered, and moves it behind them.
+    pub(super) fn read(&mut self, id: &str) -> Option<(Vec<Event>, Arc<Delivered>)> {
         let events = self.unread(id).map(|stored| stored.event.clone());
         let (events, end) = (events.collect(), self.end());
-        if let Some(filter) = self.filters.get_mut(id) {
-            self.census.remove(filter);
-            filter.next = end;
-            self.census.add(filter);
-        }
-        events
+        let filter = self.filters.get_mut(id)?;
+        self.census.remove(filter);
+        filter.next = end;
+        self.census.add(filter);
+        Some((events, Arc::clone(&filter.delivered)))
     }
 
     /// Returns the memory of the filters and their events.

@@ -17,11 +17,17 @@ use praline_chain::{
 };
 use praline_replica::observer::Mined;
 use praline_solidity::{Coverage, GasUsage, Project};
-use std::sync::{Arc, Weak};
+use std::{
+    collections::VecDeque,
+    sync::{Arc, Weak},
+    time::Duration,
+};
 use tokio::sync::mpsc::UnboundedReceiver;
 
 /// The number of jobs that share a thread, and a look at the compiler's directories.
 const BATCH_MAX: usize = 256;
+/// The time after which a batch ends early, and frees its room and the contracts that it has parsed.
+const BATCH_TIME: Duration = Duration::from_millis(100);
 
 #[derive(Debug)]
 pub(super) enum Job {
@@ -48,24 +54,58 @@ struct Batch {
     calls: u64,
 }
 
-/// Does the jobs in order, until the server stops.
-pub(super) async fn work(meter: Weak<Meter>, mut queue: UnboundedReceiver<Job>) -> Option<()> {
+/// Returns the rough memory of a call, bytes.
+pub(super) fn bytes(call: &TracedCall) -> usize {
+    const ENTRY_BYTES: usize = 128;
+    let request = &call.request;
+    let accounts = call
+        .state
+        .iter()
+        .flat_map(|state| state.values())
+        .map(|account| {
+            let slots = [&account.state, &account.state_diff]
+                .into_iter()
+                .flatten()
+                .map(std::collections::HashMap::len);
+            account.code.as_ref().map_or(0, |code| code.len())
+                + (1 + slots.sum::<usize>()) * ENTRY_BYTES
+        });
+    let input = request.input.input().map_or(0, |input| input.len());
+    input
+        + request
+            .access_list
+            .as_ref()
+            .map_or(0, alloy::eips::eip2930::AccessList::size)
+        + accounts.sum::<usize>()
+}
+
+/// Does the jobs of a lane in order, until the server stops.
+pub(super) async fn work(
+    meter: Weak<Meter>,
+    lane: usize,
+    mut queue: UnboundedReceiver<(Job, u64)>,
+) -> Option<()> {
     loop {
         let mut jobs = Vec::new();
-        let count = queue.recv_many(&mut jobs, BATCH_MAX).await as u64;
-        let meter = meter.upgrade()?;
-        let working = Arc::clone(&meter);
-        blocking(&*meter.host, move || working.measure(jobs)).await;
-        meter
-            .progress
-            .send_modify(|progress| progress.done += count);
+        queue.recv_many(&mut jobs, BATCH_MAX).await;
+        let (meter, mut jobs) = (meter.upgrade()?, VecDeque::from(jobs));
+        let cost = |jobs: &VecDeque<(Job, u64)>| jobs.iter().map(|(_, cost)| cost).sum::<u64>();
+        while !jobs.is_empty() {
+            let (working, before) = (Arc::clone(&meter), cost(&jobs));
+            jobs = blocking(&*meter.host, move || working.measure(jobs))
+                .await
+                .unwrap_or_default();
+            meter.lanes[lane].finish(before - cost(&jobs));
+        }
     }
 }
 
 impl Meter {
-    fn measure(&self, jobs: Vec<Job>) {
+    /// Measures the first jobs, and returns the others.
+    fn measure(&self, mut jobs: VecDeque<(Job, u64)>) -> VecDeque<(Job, u64)> {
         let (project, mut batch) = (self.contracts.project(), Batch::default());
-        for job in jobs {
+        let end = self.host.uptime() + BATCH_TIME;
+        while let Some((job, _)) = jobs.pop_front() {
             let host = Arc::clone(&self.host);
             let stopwatch = Deadline::new(host, &self.limits, None, CancelFlag::new());
             let limits = TraceLimits {
@@ -80,6 +120,9 @@ impl Meter {
             if let Err(error) = measured {
                 tracing::warn!("cannot measure an execution: {}", error.message());
             }
+            if self.host.uptime() > end {
+                break;
+            }
         }
         if let Some(ledger) = &self.coverage {
             ledger
@@ -93,6 +136,7 @@ impl Meter {
         {
             ledger.lock().add(&batch.gas, batch.transactions);
         }
+        jobs
     }
 
     fn measure_block(

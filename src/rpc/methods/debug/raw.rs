@@ -31,8 +31,14 @@ async fn sealed_block(call: &Call, id: BlockId) -> Result<Arc<BlockRecord>, RpcE
     )))
 }
 
+/// Returns a block, or an error if its transactions are deleted, without which its encodings would not fit its header.
+fn whole(call: &Call, block: Arc<BlockRecord>) -> Result<Arc<BlockRecord>, RpcError> {
+    call.backend.archive().horizon().check_whole(&block)?;
+    Ok(block)
+}
+
 async fn raw_block(call: Call, block: BlockId) -> RpcResult {
-    let block = sealed_block(&call, block).await?;
+    let block = whole(&call, sealed_block(&call, block).await?)?;
     call.run_if(is_large(&block), move || Ok(Json::data(block.to_rlp())))
         .await
 }
@@ -43,7 +49,7 @@ async fn raw_header(call: Call, block: BlockId) -> RpcResult {
 }
 
 async fn raw_receipts(call: Call, block: BlockId) -> RpcResult {
-    let block = call.existing_block(block).await?;
+    let block = whole(&call, call.existing_block(block).await?)?;
     call.run_if(is_large(&block), move || {
         let pairs = block.transactions.iter().zip(&block.receipts);
         Ok(Json::data_list(
@@ -61,7 +67,7 @@ async fn raw_transaction(view: View, hash: B256) -> RpcResult {
 
 /// Encodes the transactions of a block, in order.
 async fn raw_transactions(call: Call, block: BlockId) -> RpcResult {
-    let block = call.existing_block(block).await?;
+    let block = whole(&call, call.existing_block(block).await?)?;
     call.run_if(is_large(&block), move || {
         let transactions = block.transactions.iter();
         Ok(Json::data_list(transactions.map(|tx| tx.encode_2718())))

@@ -1,7 +1,7 @@
 //! `anvil_getBlob*`: the blobs of mined transactions (EIP-4844). The chain keeps all of them.
 
 use crate::{
-    context::call::{Call, RpcResult},
+    context::call::RpcResult,
     methods::table::{Method, methods},
     protocol::format::Json,
 };
@@ -14,9 +14,8 @@ pub(super) const METHODS: &[Method] = methods![
 ];
 
 /// Finds a blob by its versioned hash; `null` if no mined transaction has it.
-async fn by_hash(call: Call, hash: B256) -> RpcResult {
-    call.chain().await?;
-    let carrier = call.backend.archive().blob_carrier(hash)?;
+async fn by_hash(view: View, hash: B256) -> RpcResult {
+    let carrier = view.archive().blob_carrier(hash)?;
     let sidecar = carrier.and_then(|transaction| transaction.sidecar.clone());
     let blob = sidecar
         .as_ref()

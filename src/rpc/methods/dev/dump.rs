@@ -17,7 +17,7 @@ use alloy::primitives::Bytes;
 use flate2::{Compression, read::GzDecoder, write::GzEncoder};
 use praline_chain::{
     Chain,
-    archive::Order,
+    archive::{Order, StoreError},
     cancel::CancelFlag,
     dump::{self, Dump, DumpError},
     history::blocks,
@@ -41,8 +41,6 @@ const FREE_VALUES: usize = 65_536;
 const OBJECT_BYTES: usize = 800;
 /// The memory per value in the parsed dump and in the steps that load it, in bytes.
 const VALUE_BYTES: usize = 200;
-/// The number of attempts to create a dump, because a revert can interrupt it.
-const TRIES: usize = 3;
 /// The default level takes up to four times as long, and saves a twentieth of the size.
 const COMPRESSION: Compression = Compression::new(2);
 
@@ -51,50 +49,46 @@ async fn dump_state(call: Call, historical: Option<bool>) -> RpcResult {
     let historical = historical.unwrap_or_default();
     let limit = call.node.limits.response_bytes;
     let blocks_max = call.node.limits.dump_blocks(call.group());
-    for _ in 0..TRIES {
-        let view = call.view().await?;
-        let host = Arc::clone(&call.node.host);
-        let cancel = call.cancel_flag().clone();
-        // The dump is worth more than its traces, so they get half of the time.
-        let mut for_traces = call.node.limits.clone();
-        for_traces.run /= 2;
-        let work = move || {
-            let chain = view.chain();
-            if historical && blocks_max.value < Limit::NONE {
-                let all = chain.spec().genesis.number..=chain.head().header.number;
-                refuse_long_history(
-                    blocks(&**view.archive(), all, Order::Descending),
-                    blocks_max,
-                )?;
-            }
-            // The response has two digits for each byte, in quotation marks.
-            let out = Limited::new(limit / 2 - 4);
-            let encoder = GzEncoder::new(out, COMPRESSION);
-            let mut out = Cancellable {
-                out: encoder,
-                cancel: cancel.clone(),
-            };
-            let stopwatch = Deadline::new(host, &for_traces, Some(for_traces.run), cancel.clone());
-            let options = dump::Options {
-                historical_states: historical,
-                fork_flags: None,
-            };
-            let written = dump::write_traced(&view, options, &stopwatch, &mut out)
-                .and_then(|()| Ok(out.out.finish()?.bytes));
-            match written {
-                Ok(bytes) => Ok(Some(Json::data(bytes))),
-                Err(DumpError::Write(error)) if error.kind() == io::ErrorKind::OutOfMemory => {
-                    Err(too_large(limit))
-                }
-                Err(DumpError::Changed | DumpError::Store(_)) => Ok(None),
-                Err(error) => Err(RpcError::internal(error.to_string())),
-            }
-        };
-        if let Some(dump) = call.run(work).await? {
-            return Ok(dump);
+    let view = call.view().await?;
+    let host = Arc::clone(&call.node.host);
+    let cancel = call.cancel_flag().clone();
+    // The dump is worth more than its traces, so they get half of the time.
+    let mut for_traces = call.node.limits.clone();
+    for_traces.run /= 2;
+    let work = move || {
+        let chain = view.chain();
+        if historical && blocks_max.value < Limit::NONE {
+            let all = chain.spec().genesis.number..=chain.head().header.number;
+            refuse_long_history(
+                blocks(&**view.archive(), all, Order::Descending),
+                blocks_max,
+            )?;
         }
-    }
-    Err(RpcError::server(DumpError::Changed.to_string()))
+        // The response has two digits for each byte, in quotation marks.
+        let out = Limited::new(limit / 2 - 4);
+        let encoder = GzEncoder::new(out, COMPRESSION);
+        let mut out = Cancellable {
+            out: encoder,
+            cancel: cancel.clone(),
+        };
+        let stopwatch = Deadline::new(host, &for_traces, Some(for_traces.run), cancel.clone());
+        let options = dump::Options {
+            historical_states: historical,
+            fork_flags: None,
+        };
+        let written = dump::write_traced(&view, options, &stopwatch, &mut out)
+            .and_then(|()| Ok(out.out.finish()?.bytes));
+        match written {
+            Ok(bytes) => Ok(Json::data(bytes)),
+            Err(DumpError::Write(error)) if error.kind() == io::ErrorKind::OutOfMemory => {
+                Err(too_large(limit))
+            }
+            Err(DumpError::Changed) => Err(StoreError::Stale.into()),
+            Err(DumpError::Store(error)) => Err(error.into()),
+            Err(error) => Err(RpcError::internal(error.to_string())),
+        }
+    };
+    call.run(work).await
 }
 
 /// Rejects historical states for too many blocks. The blocks are counted one by one, because a loaded dump may leave a

@@ -1,11 +1,11 @@
 //! The capabilities of the chain and the node: EIP-7910's `eth_config`, and `eth_capabilities`.
 
 use crate::{
-    context::call::RpcResult,
+    context::call::{Call, RpcResult},
     methods::table::{Method, methods},
     protocol::format::{Json, Object},
 };
-use praline_chain::{Chain, ForkConfig, view::View};
+use praline_chain::{Chain, ForkConfig, pruning::Window};
 use std::sync::Arc;
 
 pub(super) const METHODS: &[Method] = methods![
@@ -50,25 +50,42 @@ fn fork(o: &mut Object<'_>, config: &ForkConfig) {
     });
 }
 
-/// Reports the first block for which the node keeps each kind of data.
-async fn capabilities(view: View) -> RpcResult {
-    let (chain, blocks, states) = (view.chain(), view.first_block(), view.first_state_block());
+/// Reports the first block for which the node keeps each kind of data, and whether that block moves.
+async fn capabilities(call: Call) -> RpcResult {
+    let (view, keep) = (call.view().await?, call.backend.kept_history());
+    let chain = view.chain();
+    let kept = |first: u64, own: Option<Window>| {
+        let blocks = |window| match window {
+            Window::Blocks(count) => count,
+            // A time has as many blocks as it has now.
+            _ => chain.head().header.number.saturating_sub(first) + 1,
+        };
+        (first, own.into_iter().chain(keep.blocks).map(blocks).min())
+    };
+    let states = kept(view.first_state_block(), keep.states);
+    let transactions = kept(view.first_transaction_block(), keep.transactions);
     Ok(Json::object(|o| {
         o.object("head", |o| {
             o.quantity("number", chain.head().header.number);
             o.data("hash", chain.head().hash);
         });
-        for (resource, oldest) in [
+        for (resource, (oldest, window)) in [
             ("state", states),
-            ("tx", blocks),
-            ("logs", blocks),
-            ("receipts", blocks),
-            ("blocks", blocks),
+            ("tx", transactions),
+            ("logs", transactions),
+            ("receipts", transactions),
+            ("blocks", kept(view.first_block(), None)),
             ("stateproofs", states),
         ] {
             o.object(resource, |o| {
                 o.bool("disabled", false);
                 o.quantity("oldestBlock", oldest);
+                if let Some(blocks) = window {
+                    o.object("deleteStrategy", |o| {
+                        o.text("type", "window");
+                        o.quantity("retentionBlocks", blocks);
+                    });
+                }
             });
         }
     }))

@@ -164,7 +164,7 @@ async fn blobs(call: &Call, id: &str, query: &str, is_ssz: bool) -> Result<Body,
             });
         }))))
     };
-    let found = call.run_on_view(work).await;
+    let found = call.pinned().run_on_view(work).await;
     found.map_err(|error| unavailable(&error))?
 }
 

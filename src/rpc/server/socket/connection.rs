@@ -74,6 +74,8 @@ pub(super) enum End {
     EventsUnread,
     #[error("this node has skipped events: subscribe again")]
     Skipped,
+    #[error("a revert may have taken logs whose blocks are pruned: subscribe again")]
+    Pruned,
     #[error("the client reads its events too slowly")]
     Lagged,
     #[error("the token was revoked")]
@@ -201,6 +203,7 @@ async fn notify(
         _ if !session.is_subscribed() => Ok(()),
         // A subscription must not have a gap. After a disconnect, the client can read the state again.
         Ok(ChainEvent::Replaced) => Err(End::Skipped),
+        Ok(event) if session.has_gap(&event) => Err(End::Pruned),
         Err(RecvError::Lagged(_)) => Err(End::Lagged),
         Ok(event) => {
             match endpoint.event(&event) {

@@ -218,7 +218,7 @@ fn members_keep_all_codes_and_old_states_over_restarts_and_snapshots() {
 
 /// Prints the seeds `FROM..TO` that fail.
 #[test]
-#[ignore = "searches; `FROM=0 TO=1000 cargo test -p praline-chain try_histories -- --ignored --nocapture`"]
+#[ignore = "searches; `FROM=0 TO=1000 cargo test -p praline-chain-core try_histories -- --ignored --nocapture`"]
 #[allow(clippy::print_stderr)]
 fn try_histories() {
     let number = |name: &str| std::env::var(name).unwrap().parse::<u64>().unwrap();

@@ -1,0 +1,110 @@
+// Loops that replace something again and again. What they replace must be freed.
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { startAlone } from './processes.mjs';
+
+/** @typedef {import('./processes.mjs').Server} Server */
+/**
+ * @typedef {object} Loop
+ * @property {string} name
+ * @property {number} rounds
+ * @property {string[]} judged The files that must not grow, and `memory`.
+ * @property {string[]} [flags]
+ * @property {(node: Server) => Promise<(round: number) => Promise<unknown>>} begin Returns what each round does.
+ */
+
+const SENDER = '0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266';
+const CONTRACT = `0x${'53'.repeat(20)}`;
+/** Stores the block's time in 50 slots. */
+const FILLING = '0x60325b4281556001900380600257';
+/** The time in which a node prunes, writes its chain's file, and sweeps it. */
+const SETTLE_MS = 3000;
+
+const word = (/** @type {number} */ number) => number.toString(16).padStart(64, '0');
+
+/** @type {Loop[]} */
+const LOOPS = [
+  {
+    name: 'loads of one fixture',
+    rounds: 1000,
+    judged: ['chain.redb', 'memory'],
+    async begin(node) {
+      const fill = () => node.call('eth_sendTransaction', { from: SENDER, to: CONTRACT, gas: '0x200000' });
+      await node.call('anvil_setCode', CONTRACT, FILLING);
+      await node.call('anvil_mine', 5);
+      const dump = await node.call('anvil_dumpState');
+      return async () => {
+        await node.call('anvil_loadState', dump);
+        await fill();
+        await fill();
+      };
+    },
+  },
+  {
+    name: 'updates of one mock',
+    rounds: 10_000,
+    judged: ['chain.redb', 'memory'],
+    async begin(node) {
+      await node.call('anvil_mockCall', CONTRACT, '0xffffffff', `0x${'5a'.repeat(20_000)}`);
+      return (round) => node.call('anvil_mockCall', CONTRACT, '0x70a08231', `0x${word(round)}`);
+    },
+  },
+  {
+    name: 'codes of `anvil_setCode`, each with a block',
+    rounds: 10_000,
+    judged: ['chain.redb', 'memory'],
+    begin: async (node) => async (round) => {
+      await node.call('anvil_setCode', CONTRACT, `0x00${word(round).repeat(100)}`);
+      await node.call('evm_mine');
+    },
+  },
+  {
+    name: 'published versions of a contract, with `--coverage`',
+    rounds: 1000,
+    // The cluster remembers each text.
+    judged: ['memory'],
+    flags: ['--coverage'],
+    begin: async (node) => async (round) => {
+      const functions = Array.from({ length: 280 }, (_, index) => `function f${index}(uint b) public { if (b > 1) { a += b; } else { a = ${round}; } }`);
+      const [text, code] = [`contract C { uint a; ${functions.join('\n')} }`, `0x7f${word(round)}5000`];
+      const sources = { 'C.sol': { id: 0, hash: await node.call('web3_sha3', `0x${Buffer.from(text).toString('hex')}`) } };
+      const contract = { name: 'C', source: 'C.sol', abi: [], deployedBytecode: code, deployedSourceMap: '0:10:0:-;;', sources };
+      await node.call('cluster_publish', { contracts: [contract], sources: [text] });
+      await node.call('anvil_setCode', CONTRACT, code);
+      await node.call('eth_call', { to: CONTRACT });
+    },
+  },
+  {
+    name: 'calls of `anvil_mine` for 1,000 blocks',
+    rounds: 200,
+    judged: ['log'],
+    begin: async (node) => () => node.call('anvil_mine', 1000),
+  },
+];
+
+/**
+ * Runs each loop on a pruned node, and returns its sizes after the first half and after the second one, in bytes. The log grows
+ * and is cut by turns, so its size is the largest one in each half.
+ */
+export async function loops() {
+  /** @type {{name: string, what: string, sizes: number[]}[]} */
+  const results = [];
+  for (const { name, rounds, judged, flags = [], begin } of LOOPS) {
+    // From Cancun on, each block adds slots to the state.
+    const node = await startAlone(['--keep-history', '100', '--hardfork', 'shanghai', ...flags]);
+    const [step, half] = [await begin(node), rounds / 2];
+    const own = judged.map((what) => ({ name: `${rounds.toLocaleString('en')} ${name}`, what, sizes: [0, 0] }));
+    for (const part of [0, 1]) {
+      let log = 0;
+      for (let round = 0; round < half; round += 1) {
+        await step(part * half + round);
+        if (judged.includes('log')) log = Math.max(log, node.diskBytes('log'));
+      }
+      await sleep(SETTLE_MS);
+      for (const { what, sizes } of own) sizes[part] = { log, memory: node.memoryBytes() }[what] ?? node.diskBytes(what);
+    }
+    await node.kill();
+    results.push(...own);
+  }
+  return results;
+}
