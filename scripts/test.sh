@@ -22,7 +22,7 @@ cd "$(dirname "$0")/.." || exit 1
 # same directory. The tests in `timed` have tight time limits, so nothing runs beside them.
 installs='clients-install pip recipes-install npm-install projects-install lints proxy browser'
 builds='tab build old check js-tracer'
-timed='rust upgrade page tabs web3-own'
+timed='rust upgrade machines page tabs web3-own'
 shared=('projects-on-one projects-on-three drop-in' clients-on-three clients-on-one clients-on-two-of-three clients-on-anvil npm
     clients-on-branch clients-on-three-in-one recipes measured accuracy month)
 second_tier='check lints tab tabs npm npm-install old upgrade'
@@ -35,6 +35,7 @@ needs() {
     case $1 in
     rust) echo "$program proxy" ;;
     upgrade) echo build old ;;
+    machines) echo "$program pip proxy" ;;
     page) echo "$program browser proxy projects-install" ;;
     tabs) echo "tab $program browser" ;;
     clients-on-* | web3-own) echo "$program pip" ;;
@@ -65,6 +66,7 @@ perform() {
     browser) browser ;;
     rust) rust_tests rust --skip upgraded ;;
     upgrade) PRALINE_OLD="${PRALINE_OLD:-$(cat "$log/old")}" rust_tests upgrade upgraded ;;
+    machines) node tests/clients/machines/run.mjs ;;
     page) node tests/clients/page/run.mjs ;;
     tabs) scripts/browser.sh --test ;;
     web3-own) node tests/clients/run.mjs three web3_integration ;;
@@ -135,10 +137,11 @@ browser() {
     apt install --yes --no-install-recommends chromium
 }
 
-# The tools for the test of the manual's proxy, which is skipped without them. nginx is only unpacked, because its
+# The tools for the tests of the manual's proxies, which are skipped without them. nginx is only unpacked, because its
 # installation would start a server on port 80.
 proxy() {
     hash curl openssl 2>/dev/null || apt install --yes --no-install-recommends curl openssl
+    hash haproxy ip 2>/dev/null || apt install --yes --no-install-recommends haproxy iproute2
     hash nginx 2>/dev/null || (cd "$log" && apt download nginx && dpkg -x nginx_*.deb "$target/nginx")
 }
 

@@ -15,8 +15,8 @@ import { startAlone } from './processes.mjs';
 
 const SENDER = '0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266';
 const CONTRACT = `0x${'53'.repeat(20)}`;
-/** Stores the block's time in 50 slots. */
-const FILLING = '0x60325b4281556001900380600257';
+/** Stores the block's time in 300 slots. */
+const FILLING = '0x61012c5b4281556001900380600357';
 /** The time in which a node prunes, writes its chain's file, and sweeps it. */
 const SETTLE_MS = 3000;
 
@@ -29,14 +29,13 @@ const LOOPS = [
     rounds: 1000,
     judged: ['chain.redb', 'memory'],
     async begin(node) {
-      const fill = () => node.call('eth_sendTransaction', { from: SENDER, to: CONTRACT, gas: '0x200000' });
+      const fill = () => node.call('eth_sendTransaction', { from: SENDER, to: CONTRACT, gas: '0x800000' });
       await node.call('anvil_setCode', CONTRACT, FILLING);
       await node.call('anvil_mine', 5);
       const dump = await node.call('anvil_dumpState');
       return async () => {
         await node.call('anvil_loadState', dump);
-        await fill();
-        await fill();
+        for (let sent = 0; sent < 10; sent += 1) await fill();
       };
     },
   },
@@ -45,7 +44,7 @@ const LOOPS = [
     rounds: 10_000,
     judged: ['chain.redb', 'memory'],
     async begin(node) {
-      await node.call('anvil_mockCall', CONTRACT, '0xffffffff', `0x${'5a'.repeat(20_000)}`);
+      await node.call('anvil_mockCall', CONTRACT, '0xffffffff', `0x${'5a'.repeat(100_000)}`);
       return (round) => node.call('anvil_mockCall', CONTRACT, '0x70a08231', `0x${word(round)}`);
     },
   },

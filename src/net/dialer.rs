@@ -14,6 +14,7 @@ use super::{
 use parking_lot::Mutex;
 use praline_types::{Member, MemberId, PublicKey};
 use std::{
+    io,
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering},
@@ -35,6 +36,8 @@ pub(super) struct Peer {
     removed: watch::Sender<bool>,
     /// Whether its last greeting was that of release 9bdc5ad.
     is_older: AtomicBool,
+    /// Whether its machine refused the last attempt to connect.
+    is_refusing: AtomicBool,
 }
 
 impl Peer {
@@ -48,12 +51,17 @@ impl Peer {
             retry: Notify::new(),
             removed: watch::Sender::new(false),
             is_older: AtomicBool::new(false),
+            is_refusing: AtomicBool::new(false),
         }
     }
 
     /// Returns the live connection, if there is one.
     pub(super) fn link(&self) -> Option<Arc<Link>> {
         self.link.lock().clone()
+    }
+
+    pub(super) fn is_stopped(&self) -> bool {
+        self.is_refusing.load(Ordering::Relaxed) && self.link().is_none()
     }
 
     /// Returns the member, without its RPC address.
@@ -121,7 +129,10 @@ async fn keep_connected(shared: &Arc<Shared>, peer: &Peer) {
     let mut pause = RECONNECT_MIN;
     let mut is_logged = false;
     loop {
-        match connect(shared, peer).await {
+        let result = connect(shared, peer).await;
+        let is_refusing = matches!(&result, Err(HandshakeError::Io(error)) if error.kind() == io::ErrorKind::ConnectionRefused);
+        peer.is_refusing.store(is_refusing, Ordering::Relaxed);
+        match result {
             Ok(ended) => {
                 // The peer may restart with a newer version.
                 peer.is_older.store(false, Ordering::Relaxed);

@@ -393,6 +393,10 @@ impl Transport for Net {
         id == self.shared.id || self.shared.link(id).is_some()
     }
 
+    fn is_stopped(&self, id: MemberId) -> bool {
+        self.shared.peer(id).is_some_and(|peer| peer.is_stopped())
+    }
+
     fn serve(&self, kind: MessageKind, service: Option<Arc<dyn PeerService>>) {
         self.shared.services.set(kind, service);
     }

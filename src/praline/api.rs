@@ -217,6 +217,12 @@ pub struct Status {
     pub branches: Option<u64>,
     /// The number of snapshots to which the chain can revert.
     pub snapshots: Option<u64>,
+    /// Whether it has lost contact with a majority. Versions before 0.4.0 lack this field and the following.
+    #[serde(default)]
+    pub isolated: bool,
+    /// What an operator should look at, such as a wrong clock.
+    #[serde(default)]
+    pub warnings: Vec<String>,
 }
 
 /// A node's data directory.
@@ -290,6 +296,9 @@ pub struct Identity {
     pub genesis_timestamp: u64,
     /// The initial chain spec, for `first_rules` in the config's `[cluster]`.
     pub first_rules: Option<String>,
+    /// The node's access rules and pruning, by their keys in a config; `null`: not set. Only an admin gets them.
+    #[serde(default)]
+    pub config: std::collections::BTreeMap<String, Value>,
 }
 
 /// A value under a key.

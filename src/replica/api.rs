@@ -6,6 +6,7 @@ use crate::{
     certificate::Certificate,
     fork::source::{ForkTarget, Upstream, UpstreamError},
     observer::Observer,
+    peers::Peers,
 };
 use alloy::primitives::B256;
 use futures::future::BoxFuture;
@@ -17,7 +18,7 @@ use praline_chain::{
     facts::FactKey,
     pruning::KeepHistory,
 };
-use praline_types::{LogIndex, MemberId, MemberStatus, Role, Term};
+use praline_types::{LogIndex, MemberId, MemberStatus, RequestId, Role, Term};
 use std::{
     fmt,
     sync::{Arc, Weak},
@@ -188,6 +189,17 @@ pub trait Backend: Send + Sync + fmt::Debug + 'static {
             Ok(outcome)
         })
     }
+    /// Commits a command as [`Self::write`] does, once for all members that are given it under the same id.
+    fn write_once(
+        &self,
+        command: Command,
+        _request: RequestId,
+    ) -> BoxFuture<'_, Result<Outcome, WriteError>> {
+        match command {
+            Command::Write(write) => self.write(write),
+            Command::Extension(extension) => self.write_extension(extension),
+        }
+    }
     /// Returns the chain, at least as new as everything acknowledged before the call. With `reads = "local"`, this is
     /// the local head. The call has a time limit.
     fn read(&self) -> BoxFuture<'_, Result<Arc<Chain>, ReadError>>;
@@ -277,6 +289,14 @@ pub trait Backend: Send + Sync + fmt::Debug + 'static {
     /// Returns the history that this member keeps as the leader.
     fn kept_history(&self) -> KeepHistory {
         KeepHistory::default()
+    }
+    /// Returns the other members; `None` for a single node and a branch.
+    fn peers(&self) -> Option<Peers> {
+        None
+    }
+    /// Returns what an operator should look at, such as a wrong clock.
+    fn warnings(&self) -> Vec<String> {
+        Vec::new()
     }
     /// Returns the wall clock for pending blocks, Unix milliseconds.
     fn now_ms(&self) -> u64;

@@ -117,6 +117,7 @@ impl Applier {
     fn publish(
         &mut self,
         applied: Applied,
+        payload: Option<&Payload>,
         at: LogPosition,
         record: &[u8],
     ) -> Result<(), ApplicationError> {
@@ -125,7 +126,7 @@ impl Applier {
             mut changes,
             answers,
             admitted,
-            skipped: _,
+            skipped,
         } = applied;
         changes.log_index = at.index;
         let chain = Arc::new(chain);
@@ -164,25 +165,25 @@ impl Applier {
         self.shared.set_head(chain, positions);
         drop(publishing);
         // Events are published first, so that a client that has its response finds them in its filters.
-        match removed {
-            Some(removed) if removed.is_empty() => {}
-            Some(removed) => (self.shared.events)(ChainEvent::Removed(removed)),
-            None => (self.shared.events)(ChainEvent::Replaced),
-        }
-        if removes_pruned {
-            (self.shared.events)(ChainEvent::Removed(Vec::new()));
-        }
-        for hash in executable {
-            (self.shared.events)(ChainEvent::Transaction(hash));
-        }
-        for hash in changes.console_callers {
-            (self.shared.events)(ChainEvent::Console(hash));
-        }
-        for block in changes.blocks {
-            (self.shared.events)(ChainEvent::Block(block));
-        }
-        if is_new {
-            (self.shared.events)(ChainEvent::Entry(entry));
+        let removed = match removed {
+            Some(removed) => (!removed.is_empty()).then_some(ChainEvent::Removed(removed)),
+            None => Some(ChainEvent::Replaced),
+        };
+        let events = (removed.into_iter())
+            .chain(removes_pruned.then(|| ChainEvent::Removed(Vec::new())))
+            .chain(executable.into_iter().map(ChainEvent::Transaction))
+            .chain(changes.console_callers.into_iter().map(ChainEvent::Console))
+            .chain(changes.blocks.into_iter().map(ChainEvent::Block))
+            .chain(is_new.then_some(ChainEvent::Entry(entry)));
+        if let Some(listener) = self.shared.listener() {
+            let events: Vec<_> = events.collect();
+            let notice = payload
+                .filter(|_| !skipped)
+                .and_then(|payload| Envelope::notice_in(&payload.0));
+            listener.applied(at.index, &events, notice.as_ref().map(|notice| &notice[..]));
+            events.into_iter().for_each(&self.shared.events);
+        } else {
+            events.for_each(&self.shared.events);
         }
         self.shared.advance(at.index);
         for (request, _) in &answers {
@@ -255,7 +256,7 @@ impl Application for Applier {
             }
             Ok::<_, ApplicationError>(applied)
         })?;
-        self.publish(applied, position, &record)
+        self.publish(applied, payload, position, &record)
     }
 
     fn checkpoint(&self) -> Result<(AppliedState, Arc<dyn SnapshotSource>), ApplicationError> {
@@ -289,6 +290,9 @@ impl Application for Applier {
             self.shared.set_head(Arc::new(chain), positions);
         }
         if let Some(position) = stored.position {
+            if let Some(listener) = self.shared.listener() {
+                listener.replaced(position.index);
+            }
             self.shared.advance(position.index);
         }
         if failpoint::is_enabled(Failpoint::SnapshotLeavesWritesOpen) {

@@ -79,6 +79,8 @@ pub(super) enum Request {
         /// The longest wait for that entry.
         limit_ms: u64,
     },
+    /// Passes a message to the member's server. Versions up to 0.3.0 refuse it.
+    Server(Bytes),
 }
 
 impl Request {
@@ -113,12 +115,14 @@ pub(super) enum Response {
     ChangeMembers(Result<MemberId, MembershipError>),
     /// The response of the upstream network.
     Upstream(Result<UpstreamResponse, UpstreamError>),
-    /// The last entry that the member has applied.
+    /// The last entry that the member has applied. From 0.4.0 on, an `Option<Pulse>` follows.
     Applied(Option<LogIndex>),
     /// The numbers of the chaos URLs that live at the member.
     ChaosUrls(Vec<u64>),
     /// The response of the member's observer; empty if it has none.
     Observer(String),
+    /// The response of the member's server; empty if it has none.
+    Server(Bytes),
 }
 
 /// A request of a member without a working URL. It may hold a URL with a key, so it is never printed.

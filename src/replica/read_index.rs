@@ -139,7 +139,10 @@ impl Task {
         let mut unfinished = None;
         loop {
             let left = deadline.saturating_sub(self.environment.monotonic_ms());
-            if left == 0 || self.shared.outage().is_some() {
+            if left == 0
+                || self.shared.outage().is_some()
+                || self.shared.gives_up(self.timeout_ms - left)
+            {
                 let fault = unavailable(&*self.log, &self.shared, false);
                 let unconfirmed = self
                     .members

@@ -1,6 +1,9 @@
 //! Holds the state that the applier writes and all other parts read.
 
-use crate::{api::ChainEvent, branch::BranchHandle, router::pending_requests::PendingRequests};
+use crate::{
+    api::ChainEvent, branch::BranchHandle, contact::Contact, peers::Listener,
+    router::pending_requests::PendingRequests,
+};
 use alloy::primitives::B256;
 use parking_lot::{Mutex, RwLock, RwLockReadGuard};
 use praline_chain::{
@@ -18,7 +21,7 @@ use std::{
     collections::VecDeque,
     fmt,
     sync::{
-        Arc, OnceLock,
+        Arc, OnceLock, Weak,
         atomic::{AtomicBool, Ordering},
     },
 };
@@ -31,6 +34,9 @@ pub type EventHook = Box<dyn Fn() + Send + Sync>;
 
 /// The number of locally built blocks that may wait for their commit. Beyond it, the oldest is executed again.
 const BUILT_MAX: usize = 1024;
+
+/// The time for which a request waits at a node that is cut off, because the contact may just be coming back.
+pub(super) const PATIENCE_MS: u64 = 1_000;
 
 /// The leader's own result of an entry.
 #[derive(Debug)]
@@ -90,6 +96,11 @@ pub(super) struct Shared {
     pub(super) observed: crate::observer::Observed,
     /// The members in this process; see [`crate::Replica::join`].
     pub(super) siblings: OnceLock<crate::Siblings>,
+    /// The contact with the other members; a branch and a single node have none.
+    pub(super) contact: OnceLock<Arc<Contact>>,
+    pub(super) listener: OnceLock<Weak<dyn Listener>>,
+    /// Why pruning waited when this node last led.
+    pub(super) pruning_warning: Mutex<Option<String>>,
 }
 
 impl fmt::Debug for Shared {
@@ -138,7 +149,23 @@ impl Shared {
             chaos_urls: crate::chaos::ChaosUrls::default(),
             observed: crate::observer::Observed::default(),
             siblings: OnceLock::new(),
+            contact: OnceLock::new(),
+            listener: OnceLock::new(),
+            pruning_warning: Mutex::default(),
         }
+    }
+
+    pub(super) fn listener(&self) -> Option<Arc<dyn Listener>> {
+        self.listener.get()?.upgrade()
+    }
+
+    /// Returns whether a request of this age fails before its time limit, so that its client can try another node.
+    pub(super) fn gives_up(&self, age_ms: u64) -> bool {
+        age_ms >= PATIENCE_MS
+            && self
+                .contact
+                .get()
+                .is_some_and(|contact| contact.isolation().is_some())
     }
 
     /// Returns whether the chain is being initialized.

@@ -8,6 +8,7 @@ use crate::{
         Certificate,
         collect::{CertificateError, CertifierContext, Sign},
     },
+    contact::Contact,
     environment::Environment,
     fork::{
         fetcher::{Fetcher, Fetches, Pooled},
@@ -15,6 +16,7 @@ use crate::{
     },
     log::{LogStatus, ReplicatedLog},
     members::Members,
+    peers::Peers,
     producer::{self, MissingLists},
     read_index::ReadIndex,
     router::{FORWARDED_TOTAL_MAX, Router},
@@ -32,7 +34,7 @@ use praline_chain::{
     spec::ChainSpec,
 };
 use praline_consensus::{AppliedState, MemberChange, Membership, MembershipError};
-use praline_types::{ByteBudget, LogIndex, Member, MemberId, MemberStatus, Role};
+use praline_types::{ByteBudget, LogIndex, Member, MemberId, MemberStatus, RequestId, Role};
 use std::{
     collections::BTreeMap,
     sync::{Arc, Weak},
@@ -142,8 +144,6 @@ impl Prepared {
         main: Option<Arc<Router>>,
     ) -> Replica {
         let shared = self.shared;
-        let (submissions, missing) =
-            producer::start(log.clone(), environment, shared.clone(), &config);
         let members = Members {
             log: log.clone(),
             environment: environment.clone(),
@@ -154,6 +154,15 @@ impl Prepared {
                 index: None,
             },
         };
+        let mut environment = Arc::clone(environment);
+        if config.members.len() > 1 {
+            let contact;
+            (contact, environment) = Contact::start(members.clone());
+            shared.contact.get_or_init(|| contact);
+        }
+        let environment = &environment;
+        let (submissions, missing) =
+            producer::start(log.clone(), environment, shared.clone(), &config);
         let read_index = ReadIndex::start(
             log.clone(),
             environment,
@@ -391,6 +400,15 @@ impl Replica {
     /// Returns why writes cannot succeed at the moment.
     fn blocked(&self, status: &LogStatus, membership: &Membership) -> Option<String> {
         let log = &self.0.log;
+        let isolation = self
+            .0
+            .shared
+            .contact
+            .get()
+            .and_then(|contact| contact.isolation());
+        if let Some(isolation) = isolation.filter(|isolation| isolation.is_partition) {
+            return Some(isolation.reason);
+        }
         if let Some(waiting) = log.waiting() {
             return Some(waiting);
         }
@@ -415,6 +433,41 @@ impl Backend for Replica {
 
     fn write_extension(&self, extension: Extension) -> BoxFuture<'_, Result<Outcome, WriteError>> {
         Box::pin(self.commit(Command::Extension(extension)))
+    }
+
+    fn write_once(
+        &self,
+        command: Command,
+        request: RequestId,
+    ) -> BoxFuture<'_, Result<Outcome, WriteError>> {
+        Box::pin(async move {
+            let outcome = self.0.router.write_once(command, request).await?;
+            self.0.router.after_chaos().await;
+            Ok(outcome)
+        })
+    }
+
+    fn peers(&self) -> Option<Peers> {
+        let (members, shared) = (self.0.members.clone(), Arc::clone(&self.0.shared));
+        let contact = Arc::clone(shared.contact.get()?);
+        Some(Peers {
+            members,
+            contact,
+            shared,
+        })
+    }
+
+    fn warnings(&self) -> Vec<String> {
+        let shared = &self.0.shared;
+        let clocks = shared
+            .contact
+            .get()
+            .into_iter()
+            .flat_map(|contact| contact.clock_warnings().into_values());
+        let pruning = shared.pruning_warning.lock().clone();
+        clocks
+            .chain(pruning.filter(|_| self.0.log.view().leads()))
+            .collect()
     }
 
     fn read(&self) -> BoxFuture<'_, Result<Arc<Chain>, ReadError>> {
@@ -442,7 +495,19 @@ impl Backend for Replica {
 
     fn status(&self) -> ClusterStatus {
         let inner = &self.0;
-        let status = inner.log.status();
+        let mut status = inner.log.status();
+        // Raft keeps its leader until it hears of a newer one.
+        if inner
+            .shared
+            .contact
+            .get()
+            .is_some_and(|contact| contact.is_cut_off())
+        {
+            status.view.leader = None;
+            if status.view.role != Role::Learner {
+                status.view.role = Role::Candidate;
+            }
+        }
         let membership = inner.members.membership();
         // A removed member still has its name.
         let own = membership.members.get(&inner.config.id);

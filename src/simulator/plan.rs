@@ -229,6 +229,8 @@ pub(super) struct ClusterConfig {
     pub(super) is_amsterdam: bool,
     /// The number of blocks that leaders keep; `None`: all.
     pub(super) kept_blocks: Option<u64>,
+    /// The time that they keep instead.
+    pub(super) kept_seconds: Option<u64>,
 }
 
 /// Returns three nodes with a fast network and fast disks.
@@ -256,6 +258,7 @@ impl Default for ClusterConfig {
             trials: Vec::new(),
             is_amsterdam: false,
             kept_blocks: None,
+            kept_seconds: None,
         }
     }
 }

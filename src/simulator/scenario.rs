@@ -82,6 +82,7 @@ pub(super) async fn scenario(plan: RunPlan, ended: Rc<RefCell<Option<Cluster>>>)
         sizes: plan.config.sizes,
         timeout_ms: plan.config.timeout_ms,
         kept_blocks: plan.config.kept_blocks,
+        kept_seconds: plan.config.kept_seconds,
         newest: NewestBlocks::default(),
     };
     let foreign = match plan.config.foreign_writes {

@@ -77,6 +77,29 @@ fn a_cluster_prunes_its_history() {
     }
 }
 
+/// Clocks jump by up to five weeks, also those of a majority.
+#[test]
+fn wrong_clocks_prune_nothing() {
+    let mut jumps = 0;
+    for seed in 0..8 {
+        let settings = Settings {
+            conditions: "+clock,-fork".parse().unwrap(),
+            ..Settings::new(seed, STEPS)
+        };
+        let mut plan = plan::RunPlan::new(seed, settings.steps, &settings.conditions);
+        plan.config.kept_seconds = Some(7 * 86_400);
+        for (_, step) in &mut plan.steps {
+            if let plan::Step::Fault(plan::Fault::Clock(_, ms)) = step {
+                *ms *= 10_000;
+                jumps += 1;
+            }
+        }
+        let report = simulation::run_plan(&settings, plan);
+        assert_eq!(report.violation, None, "{report}");
+    }
+    assert!(jumps > 8, "{jumps}");
+}
+
 #[test]
 fn a_failing_run_is_made_smaller_and_fails_again() {
     run_with(Failpoint::AppliedTwice, || {

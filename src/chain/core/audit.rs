@@ -253,7 +253,8 @@ pub fn audit_block(
         let by = "is its pruned parent's hash";
         auditor.same("parentHash", &block.header.parent_hash, &hash, by)?;
     }
-    let follows_pruned = horizon.origin < horizon.block && block.first_number() <= horizon.block;
+    let first = horizon.first_transaction_block();
+    let follows_pruned = horizon.origin < first && block.first_number() <= first;
     if parent.is_none() && (number == horizon.origin || !follows_pruned) {
         let (genesis, ..) = genesis::genesis(chain.spec());
         let by = "is the genesis block of the chain's rules";

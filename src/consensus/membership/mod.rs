@@ -102,7 +102,9 @@ pub enum MembershipError {
         names: String,
     },
     /// The new member has the name, key or address of another one.
-    #[error("the {what} `{value}` belongs to {by}; give the new member its own")]
+    #[error(
+        "the {what} `{value}` belongs to {by}; give the new member its own, or first run `praline member remove {by}` if it replaces that one"
+    )]
     Taken {
         /// The field that collides: "name", "public key", …
         what: String,
@@ -166,7 +168,8 @@ pub enum MembershipError {
     Uncertain,
     /// The node runs without peers.
     #[error(
-        "this node was started alone and does not listen for peers; only clusters of two or more can grow"
+        "this node was started alone and does not listen for peers; only clusters of two or more can grow. Move its chain to \
+         such a cluster with `praline backup` and `praline restore`"
     )]
     Alone,
     /// The node has stopped, for this reason.
@@ -204,6 +207,11 @@ pub(super) fn id_after(membership_at: Option<LogIndex>) -> MemberId {
 }
 
 impl Membership {
+    /// Returns whether a member with this id was added after these members, or will be.
+    pub fn precedes(&self, id: MemberId) -> bool {
+        id >= id_after(self.index)
+    }
+
     /// Returns the id of the member with a name.
     pub fn named(&self, name: &str) -> Result<MemberId, MembershipError> {
         let found = self.members.iter().find(|(_, member)| member.name == name);
@@ -222,7 +230,8 @@ impl Membership {
             .map_or_else(|| id.to_string(), |member| member.name.clone())
     }
 
-    pub(super) fn names<'a>(&self, ids: impl IntoIterator<Item = &'a MemberId>) -> Vec<String> {
+    /// Returns the names of members, for messages.
+    pub fn names<'a>(&self, ids: impl IntoIterator<Item = &'a MemberId>) -> Vec<String> {
         ids.into_iter().map(|id| self.name(*id)).collect()
     }
 

@@ -70,6 +70,11 @@ pub trait Transport: Send + Sync + 'static {
     /// Returns whether there is a live connection to the member.
     fn reachable(&self, id: MemberId) -> bool;
 
+    /// Returns whether the member's machine refused the last attempt to connect, so that the member does not run.
+    fn is_stopped(&self, _id: MemberId) -> bool {
+        false
+    }
+
     /// Sets the service for requests of a kind; `None` removes it.
     fn serve(&self, kind: MessageKind, service: Option<Arc<dyn PeerService>>);
 
@@ -94,6 +99,10 @@ pub trait PeerCalls: Send + Sync + 'static {
     ) -> BoxFuture<'static, Result<Bytes, PeerError>>;
     /// Returns whether there is a live connection to the member.
     fn reachable(&self, id: MemberId) -> bool;
+    /// Returns whether the member's machine refused the last attempt to connect, so that the member does not run.
+    fn is_stopped(&self, _id: MemberId) -> bool {
+        false
+    }
 }
 
 /// Implements [`PeerCalls`] with the runtime's clock.
@@ -132,5 +141,9 @@ impl<RT: AsyncRuntime> PeerCalls for TimedCalls<RT> {
 
     fn reachable(&self, id: MemberId) -> bool {
         self.transport.reachable(id)
+    }
+
+    fn is_stopped(&self, id: MemberId) -> bool {
+        self.transport.is_stopped(id)
     }
 }

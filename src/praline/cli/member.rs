@@ -1,7 +1,7 @@
 //! `praline member`: lists and changes the members of a running cluster.
 //!
 //! *Invariants.* The cluster decides; any of its nodes forwards the change. The config for a new machine combines the
-//! local config with the identity of the cluster. It must be one for the cluster's chain, so that a wrong file is
+//! local config with the cluster's identity and the asked node's access rules. It must be one for the cluster's chain, so that a wrong file is
 //! detected here and not on the other machine.
 
 use super::{
@@ -269,7 +269,7 @@ impl Cluster {
         let members = self.members().await?;
         // Earlier versions take no parameter.
         let plain = async |node: &Node| node.request("cluster_identity", rpc_params![]).await;
-        let identity = self.work(plain).await?;
+        let identity: Identity = self.work(plain).await?;
         let Err(refusal) = base.check(&identity, &members, &self.url) else {
             return Ok(identity);
         };
@@ -396,15 +396,50 @@ impl Base {
         name: &str,
         key_file: &Path,
     ) -> Result<String, MemberError> {
-        let table = self.joined(identity, members, Some((name, key_file)));
+        let mut table = self.joined(identity, members, Some((name, key_file)));
+        for (key, value) in &identity.config {
+            let (section, key) = key.split_once('.').unwrap_or_default();
+            match Toml::try_from(value) {
+                Ok(value) => set(&mut table, section, key, value),
+                Err(_) => drop(
+                    table
+                        .get_mut(section)
+                        .and_then(Toml::as_table_mut)
+                        .map(|section| section.remove(key)),
+                ),
+            }
+        }
+        let own = members.iter().find(|member| member.name == name);
+        let host = own.and_then(|own| {
+            Some(
+                own.peer_address
+                    .rsplit_once(':')?
+                    .0
+                    .trim_matches(['[', ']']),
+            )
+        });
+        if let Some(host) = host.filter(|host| !praline_types::is_loopback_host(host)) {
+            set(
+                &mut table,
+                "peers",
+                "host",
+                if host.contains(':') { "::" } else { "0.0.0.0" }.into(),
+            );
+        }
         let genesis = table
             .get("chain")
             .and_then(|chain| chain.get("genesis_file"))
             .and_then(Toml::as_str)
             .map(|path| format!("# It needs `{path}` of the cluster's machines beside it.\n"));
+        let unknown = "# The node has not told its access rules and its pruning: add `anonymous` and `keep_history` as the others have them.\n";
         Ok(format!(
             "# The config of {name}, made by `praline member add`: start it with `praline node --config FILE --node {name}`,\n\
-             # with its key file beside this file (mode 0600).\n{}\n{}",
+             # with its key file beside this file (mode 0600).\n{}{}\n{}",
+            if identity.config.is_empty() {
+                unknown
+            } else {
+                ""
+            },
             genesis.unwrap_or_default(),
             toml::to_string(&table)?
         ))

@@ -7,6 +7,7 @@ use crate::{
     telemetry::{Format, Printer, Target, bytes_text},
 };
 use futures::future::join_all;
+use jsonrpsee::{core::client::ClientT as _, rpc_params};
 use serde_json::{Value, json};
 use std::{
     collections::BTreeMap,
@@ -82,7 +83,7 @@ pub(super) fn run(flags: &StatusFlags, printer: &Printer) -> Result<(), CliError
     };
     start::block_on(async move {
         let mut wait = StartWait::new(Instant::now());
-        let (rows, verdict) = loop {
+        let (mut rows, verdict) = loop {
             let requests = targets
                 .iter()
                 .map(|(name, url)| request_status(name.clone(), url.clone()));
@@ -97,6 +98,9 @@ pub(super) fn run(flags: &StatusFlags, printer: &Printer) -> Result<(), CliError
             }
             tokio::time::sleep(START_PAUSE).await;
         };
+        if let [(_, url)] = &targets[..] {
+            add_others(&mut rows, url).await;
+        }
         let text = match printer.format() {
             Format::Json => as_json(&rows).to_string(),
             Format::Text | Format::Quiet => table(&rows),
@@ -156,6 +160,43 @@ async fn request_status(name: String, url: String) -> Row {
         url,
         response,
     }
+}
+
+/// Adds the other members as the node at a URL reaches them. Behind a proxy that may be another node than before.
+async fn add_others(rows: &mut Vec<Row>, url: &str) {
+    #[derive(serde::Deserialize)]
+    struct Reached {
+        node: String,
+        status: Option<Status>,
+    }
+    let all = async |node: &client::Node| {
+        node.request::<Vec<Reached>, _>("cluster_statuses", rpc_params![])
+            .await
+    };
+    let Some(first) = rows.first().filter(|row| {
+        row.response
+            .as_ref()
+            .is_ok_and(|status| status.members.len() > 1)
+    }) else {
+        return;
+    };
+    let (name, shown) = (first.name.clone(), first.url.clone());
+    // Earlier versions lack the method.
+    let all = client::ask(url, client::LONG, all)
+        .await
+        .unwrap_or_default();
+    let asked = all.first().map(|own| own.node.clone()).unwrap_or_default();
+    rows.extend(
+        all.into_iter()
+            .filter(|member| member.node != name)
+            .map(|member| Row {
+                name: member.node,
+                url: shown.clone(),
+                response: member.status.ok_or_else(|| {
+                    format!("it does not respond to {asked}, or runs an earlier version")
+                }),
+            }),
+    );
 }
 
 /// Replaces the members of the config with those of the cluster.
@@ -279,6 +320,16 @@ fn table(rows: &[Row]) -> String {
                 if status.disk.is_some_and(|disk| disk.is_low) {
                     notes.push(format!("{} is low on disk space", row.name));
                 }
+                let reason = status
+                    .reason
+                    .iter()
+                    .filter(|_| status.isolated || status.leader.is_none());
+                for note in reason.chain(&status.warnings) {
+                    // All members name a wrong clock.
+                    if !notes.iter().any(|known| known.ends_with(note)) {
+                        notes.push(format!("{}: {note}", row.name));
+                    }
+                }
             }
             Err(reason) => {
                 let mut line = TITLES.map(|_| "-".to_owned());
@@ -349,6 +400,7 @@ fn as_json(rows: &[Row]) -> Value {
                     .map(|member| &member.name).collect::<Vec<_>>(),
                 "disk": status.disk, "firstBlock": status.first_block,
                 "branches": status.branches, "snapshots": status.snapshots,
+                "isolated": status.isolated, "warnings": status.warnings,
             }),
             Err(reason) => {
                 json!({ "node": row.name, "url": row.url, "up": false, "reason": reason })

@@ -131,14 +131,17 @@ pub enum Problem {
     )]
     SecretKeyHalves,
     #[error(
-        "this secret key belongs to the public key {actual}, not to {expected}; they must be a pair from `praline keys`"
+        "this secret key belongs to the public key {actual}, not to {expected}; they must be a pair from `praline keys`. \
+         A member whose key is lost needs `praline member remove`, and then `praline member add` with a new key"
     )]
     KeyMismatch { expected: String, actual: String },
     #[error("give either `secret_key` or `key_file`, not both")]
     TwoSecrets,
     #[error("others can read it (mode {0:03o}); run `chmod 600` on it")]
     KeyFileMode(u32),
-    #[error("cannot be read: {0}")]
+    #[error(
+        "cannot be read: {0}. A member whose key is lost needs `praline member remove`, and then `praline member add` with a new key"
+    )]
     KeyFileRead(io::Error),
     #[error(
         "{} ms is not longer than `heartbeat_interval_ms` = {}; choose a greater value",

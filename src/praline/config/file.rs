@@ -148,6 +148,7 @@ pub(super) struct StorageSection {
     pub(super) snapshot_interval_entries: Option<Number<10, 100_000_000>>,
     #[serde(deserialize_with = "window")]
     pub(super) keep_history: Option<Window>,
+    pub(super) prune_wait_seconds: Option<Number>,
     pub(super) prune_history: Option<Number>,
     pub(super) transaction_block_keeper: Option<Number>,
 }

@@ -3,15 +3,11 @@
 //! *Invariant.* Members may have different settings here, such as URLs, because the fork itself is an entry of the log.
 
 use super::{
-    chain::{DEFAULT_BASE_FEE, DEFAULT_CHAIN_ID},
     file::{ChainSection, Clock},
     values::{GasLimit, GenesisTimestamp, Number, list, number, parsed},
 };
 use alloy::primitives::B256;
-use praline_chain::{
-    ForkChoices,
-    spec::{GenesisSpec, Hardfork},
-};
+use praline_chain::{ForkChoices, spec::Hardfork};
 use praline_replica::upstream::ForkTarget;
 use praline_upstream::{BadUrl, CacheUse, Options, UpstreamUrl};
 use serde::Deserialize;
@@ -181,7 +177,7 @@ const TIMEOUT_MAX: Duration = Duration::from_mins(10);
 
 impl ForkSection {
     /// Returns the settings of each fork.
-    fn choices(&self, chain: &ChainSection) -> ForkChoices {
+    fn choices(&self, chain: &ChainSection, is_added: bool) -> ForkChoices {
         ForkChoices {
             chain_id: number(self.own_chain_id),
             network_id: number(self.own_network_id),
@@ -190,13 +186,13 @@ impl ForkSection {
             gas_limit: number(self.own_gas_limit),
             base_fee: number(self.own_base_fee),
             keeps_delegations: self.keep_delegations,
-            unapplied: self.unapplied(chain),
+            unapplied: self.unapplied(chain, is_added),
         }
     }
 
     /// Names the keys of `[chain]` that are set, and that a fork takes from its network. Each key is listed here, so a
     /// new key does not compile until it is classified.
-    fn unapplied(&self, chain: &ChainSection) -> Option<String> {
+    fn unapplied(&self, chain: &ChainSection, is_added: bool) -> Option<String> {
         #[rustfmt::skip]
         let ChainSection {
             chain_id, network_id, hardfork, gas_limit, base_fee, genesis_file, genesis_timestamp, clock,
@@ -207,18 +203,18 @@ impl ForkSection {
             memory_limit_bytes: _, default_gas_price: _, default_transaction_gas: _, suggested_tip: _,
             pool_balance_checks: _, unlocked: _, genesis_as: _,
         } = chain;
-        // The shipped configs spell out defaults, and a flag sets both keys.
-        let differs = |set: Option<u64>, usual| set.is_some_and(|value| value != usual);
-        let usual_limit = GenesisSpec::gas_limit_at(Hardfork::LATEST);
+        // A flag sets both keys.
         #[rustfmt::skip]
         let keys = [
-            (differs(number(*chain_id), DEFAULT_CHAIN_ID) && self.own_chain_id.is_none(), "`chain.chain_id` (a fork's is `fork.own_chain_id`)"),
+            (chain_id.is_some() && self.own_chain_id.is_none(), "`chain.chain_id` (a fork's is `fork.own_chain_id`)"),
             (network_id.is_some() && self.own_network_id.is_none(), "`chain.network_id` (a fork's is `fork.own_network_id`)"),
             (hardfork.is_some() && self.rules.is_none(), "`chain.hardfork` (a fork's is `fork.rules`)"),
-            (differs(number(*gas_limit), usual_limit) && self.own_gas_limit.is_none(), "`chain.gas_limit` (a fork's is `fork.own_gas_limit`)"),
-            (differs(number(*base_fee), DEFAULT_BASE_FEE) && self.own_base_fee.is_none(), "`chain.base_fee` (a fork's is `fork.own_base_fee`)"),
+            (gas_limit.is_some() && self.own_gas_limit.is_none(), "`chain.gas_limit` (a fork's is `fork.own_gas_limit`)"),
+            (base_fee.is_some() && self.own_base_fee.is_none(), "`chain.base_fee` (a fork's is `fork.own_base_fee`)"),
             (genesis_file.is_some(), "the block and the hardforks of `--genesis` or `--init` (its accounts are applied)"),
-            (matches!(genesis_timestamp, Some(GenesisTimestamp::At(_))) || *clock == Some(Clock::Genesis), "`--timestamp`"),
+            (*clock == Some(Clock::Genesis), "`--timestamp` (`chain.clock`)"),
+            // `praline member add` writes it.
+            (matches!(genesis_timestamp, Some(GenesisTimestamp::At(_))) && *clock != Some(Clock::Genesis) && !is_added, "`chain.genesis_timestamp`"),
             (genesis_number.is_some(), "`--number`"),
             (difficulty.is_some(), "`--difficulty`"),
             (*create2_deployer == Some(false), "`--disable-default-create2-deployer`"),
@@ -233,8 +229,8 @@ impl ForkSection {
     }
 
     /// Checks the section, with the settings of `[chain]` that concern forks.
-    pub(super) fn resolve(self, chain: &ChainSection) -> ForkConfig {
-        let choices = self.choices(chain);
+    pub(super) fn resolve(self, chain: &ChainSection, is_added: bool) -> ForkConfig {
+        let choices = self.choices(chain, is_added);
         let mut config = ForkConfig::from(self);
         config.options.choices = choices;
         config

@@ -69,7 +69,7 @@ pub(super) fn resolve(
         timing: timing(&file.cluster, &origins)?,
         bootstrap_majority: file.cluster.bootstrap_majority,
         reads: file.cluster.reads,
-        fork: file.fork.resolve(&file.chain),
+        fork: file.fork.resolve(&file.chain, founders.is_some()),
         server,
         peer_host: peer_host
             .map_err(|message| origins.invalid(Key::of("peers", "host"), Problem::Type(message)))?,
@@ -136,6 +136,7 @@ fn history(section: &StorageSection) -> HistoryOptions {
     let states = number(section.prune_history).map(|count| count.saturating_add(1));
     let mut options = HistoryOptions::default();
     options.keep = section.keep_history;
+    options.wait_seconds = number(section.prune_wait_seconds);
     options.of_anvil = KeepHistory::new(blocks.map(Window::Blocks), states.map(Window::Blocks));
     options
 }

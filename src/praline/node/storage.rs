@@ -56,14 +56,7 @@ impl MemberStorage<Tokio> for NodeStorage {
         Ok(match &self.0 {
             None => Arc::new(MemoryStore::default()),
             Some(dir) => {
-                if stranded::take_home(dir)
-                    .map_err(|error| AssembleError::Store(Box::new(error)))?
-                {
-                    tracing::warn!(
-                        "an interrupted `praline compact` had left the chain in a temporary directory; it is back in `{}`",
-                        dir.display()
-                    );
-                }
+                stranded::take_home(dir).map_err(|error| AssembleError::Store(Box::new(error)))?;
                 Arc::new(
                     ChainStore::open(dir).map_err(|error| AssembleError::Store(Box::new(error)))?,
                 )

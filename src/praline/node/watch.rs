@@ -47,7 +47,10 @@ impl ClusterWatch {
     async fn watch(&self) {
         let (mut since, mut reporter) = (None, Reporter::default());
         loop {
-            let waiting = self.consensus.waiting();
+            let isolation = self.replica.peers().and_then(|peers| peers.isolation());
+            let partition = isolation.filter(|isolation| isolation.is_partition);
+            // In a partition the others may work, so its errors stay those that clients retry.
+            let waiting = self.consensus.waiting().filter(|_| partition.is_none());
             let waiting = waiting.map(|waiting| format!("{waiting}{}", self.remedy));
             if waiting.is_none() {
                 since = None;
@@ -56,6 +59,7 @@ impl ClusterWatch {
             }
             let is_long = since.is_some_and(|since| since.elapsed() >= self.timeout);
             self.replica.set_outage(waiting.clone().filter(|_| is_long));
+            let waiting = waiting.or(partition.map(|partition| partition.reason));
             if let Some(printer) = &self.printer {
                 let waiting = match waiting {
                     None => self.lost_votes().await,

@@ -171,6 +171,22 @@ impl Backend for LaggingBackend {
         self.inner.after_each_event(hook);
     }
 
+    fn write_once(
+        &self,
+        command: praline_chain::command::Command,
+        request: praline_types::RequestId,
+    ) -> BoxFuture<'_, Result<Outcome, WriteError>> {
+        self.inner.write_once(command, request)
+    }
+
+    fn peers(&self) -> Option<crate::peers::Peers> {
+        self.inner.peers()
+    }
+
+    fn warnings(&self) -> Vec<String> {
+        self.inner.warnings()
+    }
+
     fn kept_history(&self) -> praline_chain::pruning::KeepHistory {
         self.inner.kept_history()
     }

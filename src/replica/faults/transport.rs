@@ -175,6 +175,10 @@ impl Transport for FaultyTransport {
         !self.faults.is_cut(id) && self.inner.reachable(id)
     }
 
+    fn is_stopped(&self, id: MemberId) -> bool {
+        !self.faults.is_cut(id) && self.inner.is_stopped(id)
+    }
+
     fn connect_members(&self, members: &BTreeMap<MemberId, Member>) {
         self.inner.connect_members(members);
     }

@@ -97,4 +97,8 @@ pub trait ReplicatedLog: Send + Sync + fmt::Debug + 'static {
     }
     /// Returns whether there is a live connection to a member. A node reaches itself.
     fn reachable(&self, member: MemberId) -> bool;
+    /// Returns whether the member's machine refused the last attempt to connect, so that the member does not run.
+    fn is_stopped(&self, _member: MemberId) -> bool {
+        false
+    }
 }

@@ -132,4 +132,8 @@ impl<RT: AsyncRuntime> ReplicatedLog for RaftLog<RT> {
     fn reachable(&self, member: MemberId) -> bool {
         member == self.consensus.id() || self.peers.reachable(member)
     }
+
+    fn is_stopped(&self, member: MemberId) -> bool {
+        self.peers.is_stopped(member)
+    }
 }

@@ -111,10 +111,9 @@ impl Follower {
                 }
             }
         }
-        let was_in = self
-            .known
-            .as_ref()
-            .is_none_or(|known| known.members.contains_key(&own));
+        let was_in = (self.known.as_ref()).map_or(!membership.precedes(own), |known| {
+            known.members.contains_key(&own)
+        });
         if was_in && !membership.members.contains_key(&own) {
             tracing::warn!("this node was removed from the cluster; shut it down");
         }

@@ -90,6 +90,14 @@ pub(super) fn start(
         environment: environment.clone(),
         shared,
         build_ms: config.timeout_ms / BUILD_SHARE,
+        outcome_ms: if config.members.len() > 1 {
+            config
+                .timeout_ms
+                .saturating_mul(2)
+                .max(prune::OUTCOME_MS_MIN)
+        } else {
+            0
+        },
         limits: Arc::clone(&config.limits),
         tip: None,
         in_flight: FuturesUnordered::new(),
@@ -127,6 +135,8 @@ struct Producer {
     shared: Arc<Shared>,
     /// The time limit for executing a block.
     build_ms: u64,
+    /// The time after which no one repeats a request.
+    outcome_ms: u64,
     limits: Arc<NodeLimits>,
     /// The chain after all entries in flight; `None` without leadership.
     tip: Option<Tip>,
@@ -202,6 +212,7 @@ impl Producer {
             self.warn_of_lead(lead);
             self.prune_if_due().await;
             self.free_codes_if_due().await;
+            self.drop_outcomes_if_due().await;
         }
     }
 
@@ -256,6 +267,9 @@ impl Producer {
         let shared = self.shared.clone();
         let applied = async move { shared.applied.wait(index).await }.boxed();
         with_timeout(&self.environment, applied).await?.ok()?;
+        if let Some(contact) = self.shared.contact.get() {
+            contact.compare_clocks().await;
+        }
         let view = self.log.view();
         (view.leads() && view.term == term).then(|| Tip::new(&self.shared.head(), term))
     }

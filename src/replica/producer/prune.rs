@@ -1,16 +1,16 @@
 //! Proposes the entries that bound the chain's history, by this leader's config.
 
 use super::Producer;
-use crate::log::versions;
+use crate::{contact::clocks::span_text, log::versions, shared::Shared};
 use alloy::primitives::B256;
 use futures::future::{BoxFuture, FutureExt as _, pending};
 use praline_chain::{
     archive::UnusedCodes,
     command::{Body, Command, Extension},
-    pruning::KeepHistory,
+    pruning::{KeepHistory, Window},
 };
 use praline_types::task::block_in_place;
-use std::{sync::Arc, time::Duration};
+use std::{collections::VecDeque, sync::Arc, time::Duration};
 
 /// The time between two checks. The archive is written as often.
 const CHECK_INTERVAL_MS: u64 = 1000;
@@ -28,7 +28,18 @@ pub(super) struct LastCheck {
     /// Whether the log has the warning about older members.
     has_warned: bool,
     codes: UnusedCodes,
+    /// The head when this leader began to wait for a jump of time, and that moment by the monotonic clock.
+    waiting: Option<(u64, u64)>,
+    /// The age of the chain's outcomes at moments of the monotonic clock, about a second apart.
+    outcomes: VecDeque<(u64, u64)>,
+    /// The block up to which it has waited for all jumps.
+    waited: u64,
 }
+
+/// The shortest time for which a cluster keeps the outcome of a request. A proxy may repeat it at another member.
+pub(super) const OUTCOME_MS_MIN: u64 = 10_000;
+/// The default of `--prune-wait`.
+const WAIT_SECONDS: u64 = 86_400;
 
 impl Producer {
     /// Returns the config, if this node leads a chain that is bounded and has changed since the last check.
@@ -58,9 +69,63 @@ impl Producer {
         }
         (last.hash, last.number) = (head.hash, head.header.number);
         last.next_ms = now_ms.saturating_add(CHECK_INTERVAL_MS);
+        let keep = self.before_jumps(keep, now_ms);
         if self.due_pruning(keep).is_some() && !self.prune(keep).await {
             self.pruning.hash = B256::ZERO;
         }
+    }
+
+    /// Returns what is kept if an age counts from the time before a recent jump, which may be a wrong clock's.
+    fn before_jumps(&mut self, keep: KeepHistory, now_ms: u64) -> KeepHistory {
+        let Some(Window::Seconds(window)) = keep.blocks else {
+            return keep;
+        };
+        let (chain, last) = (self.shared.head(), &mut self.pruning);
+        let (head, wait) = (
+            &chain.head().header,
+            keep.wait_seconds.unwrap_or(WAIT_SECONDS),
+        );
+        // A chain that is seldom used has too few blocks to show that the time has passed.
+        if let Some((number, _)) = last
+            .waiting
+            .take_if(|(_, since)| (now_ms - *since) / 1000 >= wait)
+        {
+            last.waited = number;
+        }
+        last.waited = last.waited.min(head.number);
+        let jump =
+            block_in_place(|| chain.recent_jump(last.waited, window, wait, &*self.shared.archive));
+        let mut held = keep;
+        let mut warning = None;
+        match jump {
+            Ok(None) => last.waiting = None,
+            Ok(Some(jump)) => {
+                last.waiting.get_or_insert((head.number, now_ms));
+                held.blocks = Some(Window::Seconds(
+                    window.saturating_add(head.timestamp.saturating_sub(jump.from)),
+                ));
+                warning = Some(format!(
+                    "the chain's time jumps by {} at block {}, so pruning by age waits for {} (`--prune-wait`). If the time is wrong, \
+                     restart all members without `--keep-history`, and take a backup",
+                    span_text(jump.seconds),
+                    jump.block,
+                    span_text(wait)
+                ));
+            }
+            Err(error) => {
+                tracing::error!(%error, "cannot search the history for jumps of time");
+                held.blocks = None;
+            }
+        }
+        let is_known = warning.is_some() && *self.shared.pruning_warning.lock() == warning;
+        if !is_known {
+            let warning = warning.filter(|_| self.due_pruning(keep) != self.due_pruning(held));
+            if let Some(warning) = &warning {
+                tracing::warn!("{warning}");
+            }
+            *self.shared.pruning_warning.lock() = warning;
+        }
+        held
     }
 
     /// Returns the entry that the applied chain needs.
@@ -108,6 +173,39 @@ impl Producer {
             Ok(unused) if unused.is_empty() => {}
             Ok(unused) => drop(self.clean_up(Extension::FreeCodes(unused)).await),
             Err(error) => tracing::error!(%error, "cannot find the unused codes"),
+        }
+    }
+
+    /// Drops the outcomes of requests that no one repeats any more, if the chain is bounded.
+    pub(super) async fn drop_outcomes_if_due(&mut self) {
+        let is_bounded = self
+            .shared
+            .keep_history
+            .get()
+            .is_some_and(|keep| keep.blocks.is_some());
+        if !is_bounded || self.tip.is_none() {
+            return self.pruning.outcomes.clear();
+        }
+        let (now_ms, marks) = (self.environment.monotonic_ms(), &mut self.pruning.outcomes);
+        if marks
+            .back()
+            .is_some_and(|(at_ms, _)| now_ms < at_ms + CHECK_INTERVAL_MS)
+        {
+            return;
+        }
+        marks.push_back((now_ms, self.shared.head().sessions().age()));
+        let mut old = None;
+        while let Some((_, age)) =
+            marks.pop_front_if(|(at_ms, _)| now_ms - *at_ms > self.outcome_ms)
+        {
+            old = Some(age);
+        }
+        let kept = |shared: &Shared| shared.head().sessions().worth_keeping(old?);
+        if kept(&self.shared).is_some()
+            && self.may_clean_up().await
+            && let Some(count) = kept(&self.shared)
+        {
+            self.clean_up(Extension::KeepOutcomes(count)).await;
         }
     }
 

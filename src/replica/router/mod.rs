@@ -21,7 +21,7 @@ use crate::{
     message::{self, Request, Response, Submitted},
     producer::{Submissions, too_large},
     read_index::{ReadIndex, ask, unavailable},
-    shared::Shared,
+    shared::{PATIENCE_MS, Shared},
 };
 use alloy::consensus::Transaction as _;
 use attempts::Attempts;
@@ -48,6 +48,8 @@ use tracing::Instrument as _;
 
 /// The pause before the next attempt without a leader.
 const RETRY_MS: u64 = 10;
+/// The interval at which a waiting write checks whether this node is cut off.
+const CONTACT_CHECK_MS: u64 = 100;
 
 /// The maximum size of a forwarded write, bytes. JSON uses two digits for each byte.
 const FORWARDED_BYTES_MAX: usize = 2 * MAX_ENTRY_BYTES + (64 << 10);
@@ -102,24 +104,56 @@ impl Router {
         self.write_with_note(command, "nothing was changed").await
     }
 
+    /// Commits a write under a given id; see [`crate::api::Backend::write_once`].
+    pub(super) async fn write_once(
+        &self,
+        command: Command,
+        request: RequestId,
+    ) -> Result<Outcome, WriteError> {
+        self.mine_missed().await;
+        let [command] = &self.readable(command.clone()).await?[..] else {
+            return self.write(command).await;
+        };
+        let result = self.commit(command, request, "nothing was changed").await;
+        if matches!(result, Err(WriteError::Rejected(_))) {
+            // The same request through another member may be the reason.
+            self.caught_up().await?;
+            return self
+                .shared
+                .head()
+                .sessions()
+                .outcome(&request)
+                .cloned()
+                .map_or(result, Ok);
+        }
+        result
+    }
+
     /// Commits a write. `note` is appended to an upstream error, and says in which state the failure leaves the chain.
     async fn write_with_note(&self, command: Command, note: &str) -> Result<Outcome, WriteError> {
         let mut outcome = Outcome::Done;
         for command in self.readable(command).await? {
-            outcome = self.commit(&command, note).await?;
+            outcome = self
+                .commit(&command, self.environment.request_id(), note)
+                .await?;
         }
         Ok(outcome)
     }
 
     /// Commits a command that all members understand.
-    async fn commit(&self, command: &Command, note: &str) -> Result<Outcome, WriteError> {
+    async fn commit(
+        &self,
+        command: &Command,
+        request: RequestId,
+        note: &str,
+    ) -> Result<Outcome, WriteError> {
         // Only the first round prefetches the call's predicted reads.
         let mut call = self
             .fetcher
             .fork_point()
             .and_then(|_| fetcher::call_of(command.as_write()?));
         // A delayed earlier attempt may succeed once the facts are there, so all attempts share one request id.
-        let attempts = Attempts::new(self.environment.request_id());
+        let attempts = Attempts::new(request);
         let may_happen = || attempts.may_happen() || self.has_begun(&attempts.request);
         // Each round brings new facts, so their number bounds the rounds.
         let mut facts = 0;
@@ -284,12 +318,27 @@ impl Router {
         }))
     }
 
-    /// Waits until the deadline. If no leader has received the write, the allowance for its execution is not waited
-    /// for.
+    /// Waits until the deadline, or until this node is cut off. If no leader has received the write, the allowance for its
+    /// execution is not waited for.
     async fn time_is_over(&self, began_ms: u64, deadline_ms: u64, attempts: &Attempts) {
+        let mut step_ms = PATIENCE_MS;
         for end_ms in [began_ms.saturating_add(self.timeout_ms), deadline_ms] {
-            let left_ms = end_ms.saturating_sub(self.environment.monotonic_ms());
-            self.environment.sleep(Duration::from_millis(left_ms)).await;
+            loop {
+                let left_ms = end_ms.saturating_sub(self.environment.monotonic_ms());
+                let pause_ms = left_ms.min(std::mem::replace(&mut step_ms, CONTACT_CHECK_MS));
+                self.environment
+                    .sleep(Duration::from_millis(pause_ms))
+                    .await;
+                if self
+                    .shared
+                    .gives_up(self.environment.monotonic_ms().saturating_sub(began_ms))
+                {
+                    return;
+                }
+                if pause_ms == left_ms {
+                    break;
+                }
+            }
             if !attempts.may_happen() {
                 return;
             }

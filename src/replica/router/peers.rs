@@ -73,6 +73,13 @@ impl Router {
         message::encode(&(Response::Upstream(response), data)).unwrap_or_default()
     }
 
+    async fn serve_applied(&self, index: LogIndex, limit_ms: u64) -> Bytes {
+        self.wait_for(&self.shared.applied, index, limit_ms).await;
+        let response = Response::Applied(self.shared.applied.applied());
+        let pulse = self.shared.contact.get().map(|contact| contact.pulse());
+        message::encode(&(response, pulse)).unwrap_or_default()
+    }
+
     /// Serves a peer's request.
     pub(crate) async fn serve(&self, encoded: &[u8]) -> Bytes {
         let response = match message::decode_with(encoded) {
@@ -118,9 +125,12 @@ impl Router {
             }
             Ok((Request::Upstream(query), _)) => return self.serve_upstream(query).await,
             Ok((Request::Applied { index, limit_ms }, _)) => {
-                self.wait_for(&self.shared.applied, index, limit_ms).await;
-                Response::Applied(self.shared.applied.applied())
+                return self.serve_applied(index, limit_ms).await;
             }
+            Ok((Request::Server(message), _)) => Response::Server(match self.shared.listener() {
+                Some(listener) => listener.respond(message).await,
+                None => Bytes::new(),
+            }),
             Ok((Request::ChaosUrls { index, limit_ms }, _)) => {
                 self.wait_for(&self.shared.applied, index, limit_ms).await;
                 Response::ChaosUrls(self.shared.chaos_urls.alive())

@@ -32,7 +32,7 @@ pub(crate) enum Access {
 }
 
 /// The origin of a request.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub(crate) enum Client {
     /// A program on the node's machine.
     Local,
@@ -43,7 +43,7 @@ pub(crate) enum Client {
 }
 
 /// The role of callers without a token, except for programs on the node's machine.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Anonymous {
     /// They are refused.
@@ -58,7 +58,7 @@ pub enum Anonymous {
 }
 
 /// The permissions that a node's flags grant.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub(crate) struct Policy {
     /// Whether cheats are allowed.
     pub(crate) cheats: bool,
@@ -95,6 +95,9 @@ impl Policy {
 
     /// Refuses a caller without the permission for `what`.
     pub(crate) fn check(self, what: &str, access: Access, caller: &Caller) -> Result<(), RpcError> {
+        if let Some(front) = caller.front.filter(|front| *front != self) {
+            front.check(what, access, caller)?;
+        }
         let has_token = caller.grant.is_some();
         let is_local = caller.client == Client::Local && !has_token;
         let needed = match access {

@@ -1,8 +1,8 @@
 //! Represents one call of a method, with its access to the node and its cancellation.
 
 use super::{
-    Context, access::Access, caller::Caller, quota::Quota, report::printer::ExecutionPrinter,
-    work::CancelOnDrop,
+    Context, access::Access, attempt::CallKey, caller::Caller, peers, quota::Quota,
+    report::printer::ExecutionPrinter, work::CancelOnDrop,
 };
 use crate::protocol::{error::RpcError, format::Json, limits::Group, params::Budget};
 use alloy::eips::{BlockId, BlockNumberOrTag};
@@ -12,7 +12,7 @@ use praline_chain::{
     block::BlockRecord,
     cancel::CancelFlag,
     chaos::{ChaosStep, UrlId},
-    command::{Extension, Outcome, Write},
+    command::{Cheat, Extension, Outcome, Write},
     facts::MissingFacts,
     state::StateRead,
     view::View,
@@ -46,6 +46,8 @@ pub(crate) struct Call {
     pub(crate) behind: u64,
     /// The chaos URL that delays the call's transaction by some blocks, or with `None` drops it.
     pub(crate) held: Option<(UrlId, Option<u64>)>,
+    /// What makes a repetition at another member the same call.
+    pub(crate) key: Option<Arc<CallKey>>,
     /// The node's uptime at the beginning of the call, if it measures executions.
     pub(super) began: Duration,
     /// Cancels the blocking work of this call.
@@ -77,6 +79,7 @@ impl Call {
             context: Arc::clone(context),
             behind: 0,
             held: None,
+            key: None,
             began: context
                 .node
                 .meter()
@@ -100,6 +103,7 @@ impl Call {
             context: Arc::clone(context),
             behind: 0,
             held: None,
+            key: None,
             began: Duration::ZERO,
             cancel: CancelFlag::within(&context.node.workers.quota(Group::Local).node_limits),
             missing: None,
@@ -252,10 +256,38 @@ impl Call {
         Err(StoreError::Stale.into())
     }
 
+    /// Sends a write, and waits until this node has applied it.
+    pub(crate) async fn write(&self, write: Write) -> Result<Outcome, RpcError> {
+        let id = self
+            .key
+            .as_ref()
+            .map(|key| key.next_id(&peers::encode(&write)));
+        self.write_as(write, id).await
+    }
+
+    /// Sends a cheat.
+    pub(crate) async fn cheat(&self, cheat: Cheat) -> Result<Outcome, RpcError> {
+        self.write(Write::Cheat(cheat)).await
+    }
+
+    async fn write_as(
+        &self,
+        write: Write,
+        id: Option<praline_types::RequestId>,
+    ) -> Result<Outcome, RpcError> {
+        Ok(match id {
+            Some(id) => self.backend.write_once(write.into(), id).await?,
+            None => self.backend.write(write).await?,
+        })
+    }
+
     /// Writes a transaction, which a chaos URL may hold back.
     pub(crate) async fn send(&self, write: Write) -> Result<Outcome, RpcError> {
         let Some((url, blocks)) = self.held else {
-            return self.write(write).await;
+            // Another attempt may fill in other values.
+            return self
+                .write_as(write, self.key.as_ref().map(|key| key.next_id(&[])))
+                .await;
         };
         let write = Box::new(write);
         let extension = Extension::Chaos(ChaosStep::Send { url, write, blocks });

@@ -3,7 +3,13 @@
 //! `server/http/client.rs` builds the caller of an HTTP request or a WebSocket. IPC clients and the program in a
 //! browser tab are local callers.
 
-use super::{Context, access::Client, quota::Quota, session::Session};
+use super::{
+    Context,
+    access::{Client, Policy},
+    attempt::Attempt,
+    quota::Quota,
+    session::Session,
+};
 use crate::protocol::limits::Group;
 use praline_chain::tokens::{Role, Token};
 use praline_replica::api::Backend;
@@ -27,6 +33,10 @@ pub(crate) struct Caller {
     pub(crate) session: Option<Arc<Session>>,
     /// The base URL through which it reaches this node, or `None` if its transport has no URL.
     pub(crate) server_url: Option<Arc<str>>,
+    /// The rights at the member that has relayed the request. They apply, too.
+    pub(crate) front: Option<Policy>,
+    /// Its HTTP request, if a proxy may repeat that at another member.
+    pub(crate) attempt: Option<Arc<Attempt>>,
 }
 
 impl Caller {
@@ -41,6 +51,8 @@ impl Caller {
             quota: Arc::clone(quota),
             session: None,
             server_url: None,
+            front: None,
+            attempt: None,
         }
     }
 
@@ -69,6 +81,24 @@ impl Grant {
             token: issuer.local().tokens().find(secret)?.clone(),
             issuer: Arc::clone(issuer),
         })
+    }
+
+    /// Looks up a token that another member has checked.
+    pub(crate) fn named(name: &str, issuer: &Arc<dyn Backend>) -> Option<Self> {
+        let token = issuer
+            .local()
+            .tokens()
+            .iter()
+            .find(|token| token.name == name)?
+            .clone();
+        Some(Self {
+            token,
+            issuer: Arc::clone(issuer),
+        })
+    }
+
+    pub(crate) fn name(&self) -> &str {
+        &self.token.name
     }
 
     pub(crate) fn role(&self) -> Role {

@@ -14,6 +14,14 @@ impl Default for Delivered {
 }
 
 impl Delivered {
+    pub(super) fn new(lowest: u64) -> Self {
+        Self(AtomicU64::new(lowest))
+    }
+
+    pub(super) fn lowest(&self) -> u64 {
+        self.0.load(Relaxed)
+    }
+
     /// Records a log that is sent. Blocks are removed from the highest one down.
     pub(super) fn note(&self, block: &BlockRecord, removed: bool) {
         let number = block.header.number;

@@ -1,12 +1,14 @@
 //! Implements filters (`eth_newFilter` and related methods).
 //!
-//! As in other Ethereum clients, a filter is local to one node and expires after a few minutes without a poll. A chain
+//! A filter expires after a few minutes without a poll. On the main chain of a cluster it belongs to all members
+//! ([`shared`]); any other one is local to its node. A chain
 //! hands each event to its filters before it goes on, so no speed of mining loses one, and a poll sees the changes of
 //! all acknowledged writes. Events are matched when a filter is polled, outside the lock.
 //!
 //! The number of filters, the size of their events and the number of changes per response are limited. A filter that
 //! falls too far behind is removed, because a gap would mislead its client.
 
+pub(crate) mod shared;
 mod store;
 
 use super::{
@@ -29,7 +31,7 @@ use praline_chain::block::BlockRecord;
 use praline_replica::{EventHook, api::ChainEvent, branch::BranchHandle};
 use praline_types::{ByteBudget, Reservation};
 use std::{sync::Arc, time::Duration};
-use store::{ChainFilters, ChainId, Event, Filter, MAIN, Store};
+use store::{ChainFilters, ChainId, Event, Filter, MAIN, SHARED, Store};
 use tokio::sync::Semaphore;
 
 /// The kind of a filter.
@@ -161,11 +163,11 @@ impl Filters {
         self.current().change(self.chain, work)
     }
 
-    /// Removes the expired filters of all chains. Called periodically.
+    /// Removes the expired local filters of all chains. Called periodically.
     pub(crate) fn tick(&self) {
         let (now, mut store) = (self.host.uptime(), self.current());
         let is_used = |filter: &Filter| now.saturating_sub(filter.used) < self.idle;
-        for id in store.chains() {
+        for id in store.chains().into_iter().filter(|id| *id != SHARED) {
             store.change(id, |chain| chain.retain(is_used));
         }
     }
@@ -175,37 +177,46 @@ impl Filters {
         self.change(|chain| chain.bytes())
     }
 
-    /// Creates a filter for a client of this group, and returns its id.
-    pub(crate) fn create(&self, kind: FilterKind, group: Group) -> Result<String, RpcError> {
-        let id = random_id(&*self.host)?;
+    /// Returns a filter that holds its place within the limits of its group.
+    fn admit(&self, kind: Arc<FilterKind>, group: Group) -> Result<Filter, RpcError> {
         let room = &self.rooms[group as usize];
-        let reservation = match &kind {
+        let reservation = match &*kind {
             FilterKind::Logs(_) => Some(room.reserve(kind.bytes())?),
             FilterKind::Blocks | FilterKind::Transactions => None,
         };
-        let mut store = self.current();
         let Ok(permit) = Arc::clone(&room.permits).try_acquire_owned() else {
             return Err(RpcError::server(format!(
                 "too many filters: the limit of this node is {}; uninstall some",
                 room.count
             )));
         };
-        let watcher = match &self.source {
+        Ok(Filter {
+            kind,
+            group,
+            next: 0,
+            polls: shared::Polls::default(),
+            delivered: Arc::default(),
+            used: self.host.uptime(),
+            held: (reservation, permit, None),
+        })
+    }
+
+    /// Creates a local filter for a client of this group, and returns its id.
+    pub(crate) fn create(&self, kind: FilterKind, group: Group) -> Result<String, RpcError> {
+        let (id, mut store) = (random_id(&*self.host)?, self.current());
+        let mut filter = self.admit(Arc::new(kind), group)?;
+        filter.held.2 = match &self.source {
             Source::Main(events) => {
                 store.channel.get_or_insert_with(|| events.subscribe());
                 None
             }
             // Missed blocks may become a range, of which the filter would get the last one only.
-            Source::Branch(branch) => (kind == FilterKind::Blocks).then(|| branch.watch()),
+            Source::Branch(branch) => (*filter.kind == FilterKind::Blocks).then(|| branch.watch()),
         };
-        let filter = Filter {
-            kind: Arc::new(kind),
-            next: 0,
-            delivered: Arc::default(),
-            used: self.host.uptime(),
-            _held: (reservation, permit, watcher),
-        };
-        store.change(self.chain, |chain| chain.insert(id.clone(), filter));
+        store.change(self.chain, |chain| {
+            filter.next = chain.end;
+            chain.insert(id.clone(), filter);
+        });
         Ok(id)
     }
 
@@ -214,7 +225,15 @@ impl Filters {
         self.rooms[group as usize].reserve(bytes)
     }
 
-    /// Removes a filter; returns whether it existed.
+    /// Returns whether a filter is a local one of this chain.
+    pub(crate) fn has(&self, id: &str) -> bool {
+        self.store
+            .lock()
+            .get(self.chain)
+            .is_some_and(|chain| chain.filters.contains_key(id))
+    }
+
+    /// Removes a local filter; returns whether it existed.
     pub(crate) fn remove(&self, id: &str) -> bool {
         self.change(|chain| chain.remove(id))
     }
@@ -249,7 +268,7 @@ impl Filters {
     /// Returns the criteria of a filter for logs.
     pub(crate) fn criteria(&self, id: &str) -> Result<FilterCriteria, RpcError> {
         let kind = self.change(|chain| chain.touch(id, self.host.uptime()));
-        match kind.as_deref() {
+        match kind.or_else(|| self.touch_shared(id)).as_deref() {
             Some(FilterKind::Logs(criteria)) => Ok(criteria.clone()),
             _ => Err(not_found()),
         }
@@ -292,11 +311,11 @@ impl<'a> Changes<'a> {
         };
         for event in events {
             match (kind, event) {
-                (FilterKind::Blocks, Event::Block(hash, _))
+                (FilterKind::Blocks, Event::Block(_, hash, _))
                 | (FilterKind::Transactions, Event::Transaction(hash)) => {
                     changes.add(|out| write_data(out, hash.as_slice()));
                 }
-                (FilterKind::Logs(criteria), Event::Block(_, Some(block))) => {
+                (FilterKind::Logs(criteria), Event::Block(_, _, Some(block))) => {
                     changes.add_logs(criteria, block, false);
                 }
                 (FilterKind::Logs(criteria), Event::Removed(blocks)) => {

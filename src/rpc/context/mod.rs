@@ -3,6 +3,7 @@
 //! *Invariant.* This layer does not depend on methods or transports, and only passes the URLs on.
 
 pub(crate) mod access;
+pub(crate) mod attempt;
 pub(crate) mod call;
 pub(crate) mod caller;
 pub(crate) mod cluster_watch;
@@ -17,8 +18,10 @@ pub(crate) mod logs;
 pub(crate) mod meter;
 pub(crate) mod node;
 pub(crate) mod old_states;
+pub(crate) mod peers;
 pub(crate) mod quota;
 pub(crate) mod report;
+pub(crate) mod rules;
 pub(crate) mod session;
 pub(crate) mod traces;
 pub(crate) mod work;
@@ -28,10 +31,7 @@ use cluster_watch::ClusterWatch;
 use event_bus::EventBus;
 use filters::Filters;
 use node::Node;
-use praline_chain::{
-    Chain,
-    command::{Cheat, Outcome, Write},
-};
+use praline_chain::Chain;
 use praline_replica::{
     api::Backend,
     branch::{BranchHandle, Watcher},
@@ -143,6 +143,11 @@ impl Context {
         }
     }
 
+    /// Returns what an operator should look at.
+    pub(crate) fn warnings(&self) -> Vec<String> {
+        [self.backend.warnings(), self.node.rules.differences()].concat()
+    }
+
     /// Returns the log of this chain's requests.
     pub(crate) fn request_log(&self) -> &dyn RequestLog {
         match &self.printer.narrator {
@@ -174,15 +179,5 @@ impl Context {
     /// Reads the chain. The result includes every write that was acknowledged before this call.
     pub(crate) async fn chain(&self) -> Result<Arc<Chain>, RpcError> {
         Ok(self.backend.read().await?)
-    }
-
-    /// Sends a write, and waits until this node has applied it.
-    pub(crate) async fn write(&self, write: Write) -> Result<Outcome, RpcError> {
-        Ok(self.backend.write(write).await?)
-    }
-
-    /// Sends a cheat.
-    pub(crate) async fn cheat(&self, cheat: Cheat) -> Result<Outcome, RpcError> {
-        self.write(Write::Cheat(cheat)).await
     }
 }

@@ -6,6 +6,7 @@ use super::{
     host::Host,
     meter::Meter,
     report::{request_log::OnRequest, usage::Usage},
+    rules::Rules,
     work::Workers,
 };
 use crate::endpoint::urls::Urls;
@@ -16,7 +17,10 @@ use crate::protocol::{
 };
 use alloy::primitives::B256;
 use futures::future::BoxFuture;
-use praline_replica::faults::Control;
+use praline_replica::{
+    faults::Control,
+    peers::{Isolation, Peers},
+};
 use std::sync::{Arc, Weak};
 
 /// Identifies a cluster in the config of a joining machine.
@@ -63,6 +67,12 @@ pub(crate) struct Node {
     pub(crate) contracts: Arc<Contracts>,
     /// The measurements of coverage and gas; see [`Self::meter`].
     pub(crate) meter: Option<Arc<Meter>>,
+    /// The other members; see [`Self::peers`].
+    pub(crate) peers: Option<Peers>,
+    /// Follows [`Self::isolation`], for those that wait for it.
+    pub(crate) is_isolated: tokio::sync::watch::Sender<bool>,
+    /// The settings that all members should share.
+    pub(crate) rules: Rules,
     /// What the node uses beside its chain.
     pub(crate) usage: Arc<Usage>,
     /// Fault injection, if the node allows it.
@@ -91,6 +101,9 @@ impl Node {
             metrics: None,
             contracts: Arc::default(),
             meter: None,
+            peers: None,
+            is_isolated: tokio::sync::watch::Sender::default(),
+            rules: Rules::default(),
             usage: Arc::default(),
             faults: None,
             restart: None,
@@ -102,6 +115,17 @@ impl Node {
     pub(crate) fn meter(&self) -> Option<&Arc<Meter>> {
         // The constant keeps them out of the node for tabs.
         self.meter.as_ref().filter(|_| cfg!(feature = "server"))
+    }
+
+    /// Returns the other members, if there are any and this node has a server.
+    pub(crate) fn peers(&self) -> Option<&Peers> {
+        // The constant keeps their messages out of the node for tabs.
+        self.peers.as_ref().filter(|_| cfg!(feature = "server"))
+    }
+
+    /// Returns why this node is cut off from its cluster.
+    pub(crate) fn isolation(&self) -> Option<Isolation> {
+        self.peers()?.isolation()
     }
 
     /// Returns the client that this node emulates (`--like`).

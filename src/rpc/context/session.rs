@@ -145,6 +145,11 @@ impl Session {
         !self.subscriptions.lock().is_empty()
     }
 
+    /// Returns whether there is a subscription to events of the chain.
+    pub(crate) fn waits_for_chain(&self) -> bool {
+        self.has_gap(&ChainEvent::Replaced)
+    }
+
     /// Returns whether there is a subscription to the state of the cluster.
     pub(crate) fn wants_cluster(&self) -> bool {
         self.subscriptions

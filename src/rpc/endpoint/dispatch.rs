@@ -1,6 +1,6 @@
 //! Responds to a message: finds the method of each call, runs it behind the layers, and confines a panic to its call.
 
-use super::{Endpoint, layer::Next, log};
+use super::{Endpoint, layer::Next, log, relay};
 #[cfg(feature = "server")]
 use crate::context::work::aside;
 use crate::{
@@ -21,6 +21,7 @@ use praline_types::task::yield_now;
 use std::{
     panic::AssertUnwindSafe,
     pin::{Pin, pin},
+    sync::Arc,
     time::Duration,
 };
 use tracing::Instrument as _;
@@ -132,7 +133,8 @@ impl Endpoint {
         }
         #[cfg(feature = "server")]
         let begun = context.node.host.uptime();
-        let result = self.run(name, method, request.params, caller).await;
+        let result = self.run(name, method, request, caller).await;
+        let result = self.noted(method, result, caller);
         let explanation = result.as_ref().err().and_then(RpcError::explanation);
         let result = result.map_err(|error| error.in_profile(context.node.errors).without_tokens());
         #[cfg(feature = "server")]
@@ -158,6 +160,35 @@ impl Endpoint {
         payload
     }
 
+    /// Explains an outage of a node that is cut off, and notes whether a proxy may repeat the call's request.
+    fn noted(
+        &self,
+        method: &Method,
+        result: Result<Vec<u8>, RpcError>,
+        caller: &Caller,
+    ) -> Result<Vec<u8>, RpcError> {
+        let may_happen = result.as_ref().err().and_then(RpcError::may_happen);
+        let isolation = may_happen.and_then(|_| self.context.node.isolation());
+        if let Some(attempt) = &caller.attempt {
+            // A signed transaction has an effect once.
+            let is_repeatable = method.concurrency == Concurrency::Reads
+                || method.names[0] == "eth_sendRawTransaction";
+            if !is_repeatable && may_happen != Some(false) {
+                attempt.note_effect();
+            }
+            if isolation
+                .as_ref()
+                .is_some_and(|isolation| isolation.is_partition)
+            {
+                attempt.turn_away();
+            }
+        }
+        match isolation {
+            Some(isolation) => result.map_err(|error| error.cut_off(&isolation.reason)),
+            None => result,
+        }
+    }
+
     /// Drives a call, and wakes its batch after each slow poll, so that other tasks of this thread can run. Also
     /// returns whether the last poll was slow.
     async fn step_by_step<T>(&self, mut call: Pin<&mut impl Future<Output = T>>) -> (T, bool) {
@@ -180,16 +211,31 @@ impl Endpoint {
         &self,
         name: &'static str,
         method: &Method,
-        params: Option<&str>,
+        request: &Request<'_>,
         caller: &Caller,
     ) -> Result<Vec<u8>, RpcError> {
+        let params = request.params;
         let limit = self.context.node.limits.parameter_bytes(caller.quota.group);
         check_parameters(params.unwrap_or_default(), limit)?;
-        let (call, _cancel) = Call::new(&self.context, name, caller);
+        let (mut call, _cancel) = Call::new(&self.context, name, caller);
+        if let (Some(attempt), Some(id)) = (&caller.attempt, request.id)
+            && method.concurrency != Concurrency::Reads
+        {
+            call.key = attempt
+                .key_of([id, name, params.unwrap_or_default()])
+                .map(Arc::new);
+        }
         let span = tracing::debug_span!("rpc", method = name);
-        let running = Next::new(&self.layers, method, params)
-            .run(call)
-            .instrument(span);
+        let next = Next::new(&self.layers, method, params);
+        let running =
+            match self.context.node.peers().filter(|_| relay::concerns(name)) {
+                Some(peers) => Box::pin(async move {
+                    relay::run(&call, peers, params, next.run(call.clone())).await
+                })
+                .left_future(),
+                None => next.run(call).right_future(),
+            };
+        let running = running.instrument(span);
         let Ok(result) = AssertUnwindSafe(running).catch_unwind().await else {
             tracing::error!(method = name, "a method panicked");
             return Err(RpcError::internal("the method failed inside the node"));

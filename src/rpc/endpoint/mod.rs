@@ -4,6 +4,7 @@
 //! urls               the endpoints of a server: the main chain, branches/ and chaos/ URLs
 //! layer              the hooks; rpc_fault and chaos/ implement them
 //! dispatch, batch    turn a message into its response
+//! relay              calls about the URLs of other members
 //! registry           all methods by name
 //! ```
 //!
@@ -18,6 +19,7 @@ pub(crate) mod embedded;
 pub(crate) mod layer;
 mod log;
 pub(crate) mod registry;
+pub(crate) mod relay;
 mod rpc_fault;
 pub(crate) mod urls;
 

@@ -1,6 +1,6 @@
 //! Lists all methods: those of a chain, and those that create and delete endpoints.
 
-use super::{branches, chaos};
+use super::{branches, chaos, relay};
 use crate::{
     context::call::{Call, RpcResult},
     methods::{
@@ -15,7 +15,12 @@ const METHODS: &[Method] = methods![
     read "rpc_modules" => modules;
 ];
 
-static TABLES: &[&[Method]] = &[branches::methods::METHODS, chaos::methods::METHODS, METHODS];
+static TABLES: &[&[Method]] = &[
+    branches::methods::METHODS,
+    chaos::methods::METHODS,
+    relay::METHODS,
+    METHODS,
+];
 
 /// Returns all methods.
 pub(crate) fn all() -> impl Iterator<Item = &'static Method> {

@@ -55,6 +55,10 @@ impl Urls {
 
     /// Sends the cluster's status to its subscribers on all chains, if it has changed.
     pub(crate) fn publish_status(&self) {
+        let node = self.main.node();
+        let is_isolated = node.isolation().is_some();
+        node.is_isolated
+            .send_if_modified(|known| std::mem::replace(known, is_isolated) != is_isolated);
         // The status counts the branches, so their lock must be free.
         let branches = self.branches.map(|_, _, branch| Arc::clone(branch));
         for chain in branches.iter().chain([self.main.context()]) {

@@ -109,6 +109,9 @@ enum Cause {
     NoNotifications,
     Undecodable(String),
     UnknownTransaction(B256),
+    Unavailable {
+        may_happen: bool,
+    },
     /// An error with ganache's text, and the data of its failure.
     AsGanache(Bytes),
     /// Another provider's error, at a chaos URL.
@@ -357,7 +360,34 @@ impl RpcError {
         } else {
             LIMIT_EXCEEDED
         };
-        Self::with_data(code, message, data)
+        let may_happen = fault.may_happen;
+        Self::with_data(code, message, data).because(Cause::Unavailable { may_happen })
+    }
+
+    /// Returns whether the write may still happen, if the cluster did not respond.
+    pub(crate) fn may_happen(&self) -> Option<bool> {
+        match self.cause.as_deref()? {
+            Cause::Unavailable { may_happen } => Some(*may_happen),
+            _ => None,
+        }
+    }
+
+    /// Gives such an error the reason for which this node is cut off. That of a long outage stays.
+    pub(crate) fn cut_off(self, reason: &str) -> Self {
+        match self.may_happen().filter(|_| self.code() == LIMIT_EXCEEDED) {
+            Some(true) => self.reworded(
+                LIMIT_EXCEEDED,
+                format!("{reason}; the write may still happen"),
+            ),
+            Some(false) => self.reworded(LIMIT_EXCEEDED, reason),
+            None => self,
+        }
+    }
+
+    /// Reads the result of [`Self::to_json`].
+    pub(crate) fn from_json(json: &[u8]) -> Self {
+        serde_json::from_slice::<ErrorObjectOwned>(json)
+            .map_or_else(|error| Self::internal(error.to_string()), Self::from)
     }
 
     /// Returns the error for an invalid imported block. The data has block, field and both values.

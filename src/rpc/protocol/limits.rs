@@ -165,7 +165,7 @@ pub(crate) use table;
 const EVM_RUNS_MIN: usize = 3;
 
 /// A group of callers that share their limits.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub(crate) enum Group {
     /// The programs of this machine, and pages that it serves.
     Local,

@@ -8,12 +8,14 @@ mod contracts;
 mod host;
 mod http;
 mod incoming;
+mod members;
 mod outgoing;
 pub(crate) mod reasons;
 pub(crate) mod reports;
 pub(crate) mod serve;
 mod shared;
 mod socket;
+mod streams;
 
 pub(crate) use host::Tokio;
 pub(super) use http::client::is_local;
@@ -160,6 +162,7 @@ pub(super) async fn start(
         .max(1);
     let connections = Arc::new(Semaphore::new(max_connections as usize));
     let ipc_connections = Arc::new(Semaphore::new(max_connections as usize));
+    members::start(&shared, &connections);
     let status = repeat(
         cluster_watch::PERIOD,
         Urls::publish_status,

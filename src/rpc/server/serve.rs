@@ -1,6 +1,9 @@
 //! Starts a server.
 
-use super::{RpcServer, Tokio, config::RpcConfig};
+use super::{
+    RpcServer, Tokio,
+    config::{Allowed, Listen, RpcConfig},
+};
 use crate::{
     context::{
         Context,
@@ -16,6 +19,7 @@ use crate::{
             request_log::OnRequest,
             usage::{DiskUsage, Usage},
         },
+        rules::Rules,
     },
     endpoint::{registry, urls::Urls},
     server,
@@ -23,6 +27,7 @@ use crate::{
 use futures::{FutureExt as _, future::BoxFuture};
 use praline_chain::spec::Measures;
 use praline_replica::api::{Backend, ChainEvent};
+use serde_json::json;
 use std::{io, sync::Arc};
 use tokio::sync::{broadcast, watch};
 
@@ -71,6 +76,42 @@ impl RpcServer {
     }
 }
 
+/// Returns a server's access rules and its member's pruning, as a config has them.
+fn rules(config: &RpcConfig, backend: &dyn Backend) -> Rules {
+    let list = |allowed: &Allowed| match allowed {
+        Allowed::Any => vec!["*".to_owned()],
+        Allowed::Only(list) => list.clone(),
+    };
+    let address = match &config.listen {
+        Listen::Address(address) => Some(*address),
+        Listen::Bound(listener) => listener.local_addr().ok(),
+    };
+    let is_open = address.is_some_and(|address| !address.ip().is_loopback());
+    let (origins, kept) = (list(&config.origins), backend.kept_history());
+    Rules::new([
+        ("server.anonymous", json!(config.anonymous)),
+        ("server.cheats", json!(config.cheats)),
+        ("server.allow_remote_admin", json!(config.remote_admin)),
+        ("server.allow_faults", json!(config.faults.is_some())),
+        ("server.allowed_hosts", json!(list(&config.hosts))),
+        ("server.cors", json!(!origins.is_empty())),
+        (
+            "server.allow_origin",
+            json!((!origins.is_empty()).then(|| origins.join(","))),
+        ),
+        ("server.rpc_endpoint", json!(config.endpoint)),
+        (
+            "server.host",
+            json!(if is_open { "0.0.0.0" } else { "127.0.0.1" }),
+        ),
+        (
+            "storage.keep_history",
+            json!(kept.blocks.map(|window| window.to_string())),
+        ),
+        ("storage.prune_wait_seconds", json!(kept.wait_seconds)),
+    ])
+}
+
 /// Like [`serve`], but with a custom check for local clients.
 pub(crate) async fn serve_where(
     (mut config, measures): (RpcConfig, Measures),
@@ -107,6 +148,8 @@ pub(crate) async fn serve_where(
         usage: Arc::clone(&usage),
         contracts,
         meter,
+        peers: backend.peers(),
+        rules: rules(&config, &*backend),
         faults: config.faults.clone(),
         restart: config.restart.take(),
         ..Node::new(config.limits.clone(), host)

@@ -1,8 +1,8 @@
 //! Holds the state of the server that its connections share, and the state of each connection.
 
-use super::incoming::Incoming;
+use super::{incoming::Incoming, streams::Streams};
 use crate::{
-    context::{Context, caller::Caller, quota::threads_of_connection},
+    context::{Context, access::Policy, caller::Caller, quota::threads_of_connection},
     endpoint::urls::Urls,
     protocol::limits::Group,
     server::config::{Allowed, RpcConfig},
@@ -46,6 +46,8 @@ pub(super) struct Shared {
     pub(super) remote_permits: Arc<Semaphore>,
     /// The permits for backups.
     pub(super) backups: Arc<Semaphore>,
+    /// The connections of clients that are relayed to other members, or from them.
+    pub(super) streams: Arc<Streams>,
 }
 
 impl Shared {
@@ -74,6 +76,7 @@ impl Shared {
             remote_idle: ConnectionLimiter::default(),
             remote_permits: Arc::new(Semaphore::new((limits.connections / 2).max(1))),
             backups: Arc::new(Semaphore::new(limits.backups)),
+            streams: Streams::new(limits.send),
         })
     }
 
@@ -104,6 +107,8 @@ impl Shared {
 pub(super) struct Link {
     /// Whether the client is on this machine.
     pub(super) is_local: bool,
+    /// The rights at the member that relays the connection.
+    pub(super) front: Option<Policy>,
     /// Parked while the connection is idle.
     pub(super) slot: IdleSlot,
     /// The connection's permits for blocking threads.
@@ -127,6 +132,7 @@ impl Link {
         };
         Self {
             is_local,
+            front: None,
             slot: idle.register(),
             threads: threads_of_connection(&shared.main().node.limits),
             _permits: (permit, remote_permit),

@@ -175,6 +175,12 @@ fn inspect(cluster: &Cluster, id: MemberId) -> Result<(), String> {
     let head = chain.head().header.number;
     // Blocks before the fork point exist only upstream.
     let first = chain.fork().map_or(0, |fork| fork.point().number);
+    if cluster.common().kept_seconds.is_some() && chain.first_kept_block() > first {
+        return Err(format!(
+            "node {id} has pruned young blocks, up to {}",
+            chain.first_kept_block()
+        ));
+    }
     for number in first.max(head.saturating_sub(255))..=head {
         let hash = process.replica.archive().block_hash(number);
         let hash =

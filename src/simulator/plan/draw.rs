@@ -111,6 +111,7 @@ impl ClusterConfig {
             trials: trials(random, conditions, timeout_ms),
             is_amsterdam: false,
             kept_blocks: None,
+            kept_seconds: None,
         }
     }
 }

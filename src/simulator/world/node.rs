@@ -54,6 +54,8 @@ pub(crate) struct Common {
     pub(crate) timeout_ms: u64,
     /// The number of blocks that the first member keeps as the leader. Others keep one or two more.
     pub(crate) kept_blocks: Option<u64>,
+    /// The time that members keep instead. It is longer than a run, so only a wrong clock could prune a block.
+    pub(crate) kept_seconds: Option<u64>,
     /// The newest blocks, for `view`.
     pub(crate) newest: NewestBlocks,
 }
@@ -252,6 +254,7 @@ pub(crate) async fn start(
     let window = common
         .kept_blocks
         .map(|count| Window::Blocks(count + (hardware.id - 1) % 3));
+    let window = common.kept_seconds.map(Window::Seconds).or(window);
     running
         .replica
         .set_keep_history(KeepHistory::new(window, None));

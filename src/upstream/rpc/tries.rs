@@ -1,10 +1,14 @@
 //! Backs off between failed requests, and decides when to give up.
 
 use super::Endpoint;
+use crate::Options;
 use crate::fault::{Fault, Kind, NO_STATE, says};
 use praline_replica::upstream::UpstreamError;
 use std::{sync::atomic::Ordering::Relaxed, time::Duration};
 
+/// The retries for a server that has served before and takes no connection, unless more than the default are asked for. They
+/// end before the ten seconds for which viem waits.
+const GONE_RETRIES: u32 = 3;
 /// The number of units that most providers charge for a read.
 const UNITS_PER_CALL: u64 = 20;
 /// The longest pause before a retry.
@@ -74,7 +78,14 @@ impl<'a> Tries<'a> {
             }
         }
         self.count += 1;
-        if self.count > endpoint.options.retries || endpoint.is_failing.load(Relaxed) {
+        let is_gone = fault.kind == Kind::Down
+            && served > 0
+            && endpoint.options.retries <= Options::default().retries;
+        let retries = endpoint
+            .options
+            .retries
+            .min(if is_gone { GONE_RETRIES } else { u32::MAX });
+        if self.count > retries || endpoint.is_failing.load(Relaxed) {
             endpoint.is_failing.fetch_or(!is_behind, Relaxed);
             return Err(self.last_error(fault));
         }

@@ -1,4 +1,4 @@
-//! Runs the team's command of `docs/operating.md` twice.
+//! Runs the command for one machine of `docs/operating.md` twice.
 
 use super::tools::read;
 use crate::harness::{Program, eventually, free_ports, node_at};

@@ -6,17 +6,15 @@ use crate::harness::{
     CallError, Cluster, Node, Options, Running, eventually, network::DEV, node_at, quantity,
 };
 use serde_json::{Value, json};
+use std::fs;
 
 const ROUNDS: usize = 5;
 const CONTRACT: &str = "0x00000000000000000000000000000000000000aa";
 /// Logs, and fills 100 slots of this block with the hash of the block that its input's number lies back.
 const CODE: &str = "0x5f5fa060645b5f35430340814360081b01556001900380600557";
 const MOCKED: &str = "0x00000000000000000000000000000000000000bb";
-const FLAGS: [&str; 3] = [
-    "--timestamp=1800000000",
-    "--timestamp-increment=1",
-    "--slots-in-an-epoch=2",
-];
+/// With these lines, members and the plain node build the same blocks.
+const RULES: &str = "genesis_timestamp = 1800000000\n[mining]\ntimestamp_increment_seconds = 1\nslots_in_an_epoch = 2\n[accounts]";
 
 struct Pair {
     seed: u64,
@@ -148,8 +146,7 @@ impl Pair {
         if self.dice.below(2) == 0 {
             let victim = &mut self.cluster.nodes[self.dice.below(3) as usize];
             victim.kill().await;
-            victim.launch_with(&FLAGS);
-            victim.until_listening().await;
+            victim.restart().await;
             self.cluster.agree().await;
         }
         let kept = self.dice.below(self.snapshots.len() as u64 + 1) as usize;
@@ -161,19 +158,23 @@ impl Pair {
 }
 
 async fn run_seed(seed: u64) {
-    let mut cluster = Cluster::planned(&Options {
-        storage: "keep_history = 8\nsnapshot_interval_entries = 50",
+    let storage = "keep_history = 8\nsnapshot_interval_entries = 50";
+    let cluster = Cluster::planned(&Options {
+        storage,
         ..Options::default()
     });
-    cluster
-        .nodes
-        .iter_mut()
-        .for_each(|node| node.launch_with(&FLAGS));
-    let plain = Running::start(cluster.dir(), 1, &[&FLAGS[..], &["--ephemeral"]].concat()).await;
-    for node in &mut cluster.nodes {
-        node.until_listening().await;
-    }
-    cluster.leader().await;
+    let file = cluster.dir().join("cluster.toml");
+    let config = fs::read_to_string(&file)
+        .unwrap()
+        .replace("[accounts]", RULES);
+    fs::write(
+        cluster.dir().join("plain.toml"),
+        config.replace(storage, ""),
+    )
+    .unwrap();
+    fs::write(file, config).unwrap();
+    let cluster = cluster.started().await;
+    let plain = Running::start(cluster.dir(), 1, &["--config=plain.toml", "--ephemeral"]).await;
     let mut pair = Pair {
         seed,
         dice: Dice::new(seed),

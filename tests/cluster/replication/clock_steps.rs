@@ -2,7 +2,8 @@
 //!
 //! A preloaded library (`clock_steps.c`) shifts the clock of each process by the offset in a file.
 
-use crate::harness::{Cluster, Options, load::Load, quantity};
+use super::one_url::http;
+use crate::harness::{Cluster, Node, Options, alone_with, eventually, load::Load, quantity, run};
 use serde_json::json;
 use std::{
     fs,
@@ -39,7 +40,10 @@ struct Clocks {
 
 impl Clocks {
     async fn start(library: &Path) -> Self {
-        let mut cluster = Cluster::planned(&Options::default());
+        let mut cluster = Cluster::planned(&Options {
+            storage: "keep_history = \"7d\"",
+            ..Options::default()
+        });
         let mut files = Vec::new();
         for (number, node) in cluster.nodes.iter_mut().enumerate() {
             let file = library.with_file_name(format!("clock-{number}"));
@@ -89,8 +93,8 @@ async fn clocks_that_are_stepped_under_load_lose_nothing() {
     load.more(100).await;
     let ahead = clocks.head_timestamp().await - now();
     assert!(
-        (DAY - HOUR..DAY + HOUR).contains(&ahead),
-        "the step of the leader's clock was not seen: {ahead} seconds"
+        ahead < HOUR,
+        "blocks have the time of the leader's clock: {ahead} seconds ahead"
     );
     let followers = [(leader + 1) % 3, (leader + 2) % 3];
     clocks.step(followers[0], -HOUR);
@@ -119,4 +123,61 @@ async fn clocks_that_are_stepped_under_load_lose_nothing() {
         assert!(timestamp >= before, "block {number} is before its parent");
         before = timestamp;
     }
+}
+
+#[tokio::test]
+async fn a_leader_with_a_wrong_clock_is_named_and_neither_stamps_nor_prunes_by_it() {
+    let dir = tempfile::tempdir().unwrap();
+    let Some(library) = library(dir.path()) else {
+        return;
+    };
+    let mut clocks = Clocks::start(&library).await;
+    clocks.cluster.nodes[0].ask("anvil_mine", json!([20])).await;
+    clocks.cluster.nodes[1].kill().await;
+    clocks.step(1, 30 * DAY);
+    clocks.cluster.nodes[1].restart().await;
+    clocks.cluster.agree().await;
+    let (node, wrong) = (
+        &clocks.cluster.nodes[0],
+        "the clock of node2 is 30 days ahead",
+    );
+    node.ask("cluster_transferLeader", json!(["node2"])).await;
+    node.ask("anvil_mine", json!([2])).await;
+    assert!(clocks.head_timestamp().await - now() < HOUR);
+    assert!(eventually(async || clocks.cluster.printed().matches(wrong).count() >= 3).await);
+    let url = format!("--url=http://{}", node.rpc);
+    let table = run(dir.path(), ["status", &url]).await.stdout;
+    assert!(table.contains(wrong) && table.contains("node3"), "{table}");
+    let metrics = http(node, "/metrics", "", "").await.1;
+    assert!(
+        metrics.contains(r#"clock_offset_seconds{peer="node2"} 2592000"#),
+        "{metrics}"
+    );
+}
+
+#[tokio::test]
+async fn pruning_by_age_waits_after_a_jump_also_over_a_restart() {
+    let dir = tempfile::tempdir().unwrap();
+    let mine = async |node: &Node| node.ask("anvil_mine", json!([3])).await;
+    let status = async |node: &Node| node.ask("cluster_status", json!([])).await;
+    for start in 0..2 {
+        let (program, node) = alone_with(&[], dir.path(), &["--keep-history=7d"]).await;
+        mine(&node).await;
+        // A second jump does not count as the time that has passed since the first one.
+        node.ask("evm_increaseTime", json!([30 * DAY])).await;
+        mine(&node).await;
+        assert!(
+            eventually(async || status(&node).await["warnings"]
+                .to_string()
+                .contains("jumps by 30 days at block 4"))
+            .await
+        );
+        assert_eq!(status(&node).await["firstBlock"], 0, "start {start}");
+        program.kill().await;
+    }
+    let (program, node) =
+        alone_with(&[], dir.path(), &["--keep-history=7d", "--prune-wait=5"]).await;
+    node.ask("anvil_mine", json!([10, 1])).await;
+    assert!(eventually(async || status(&node).await["firstBlock"] == 10).await);
+    program.kill().await;
 }

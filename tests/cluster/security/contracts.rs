@@ -38,7 +38,7 @@ fn publication(code: &str, text: &str, paths: usize) -> Value {
     });
     let contract = json!({
         "name": "C", "source": "src/C0.sol", "abi": [], "deployedBytecode": code, "deployedSourceMap": "0:10:0:-;;",
-        "sources": Map::from_iter(files),
+        "sources": files.collect::<Map<_, _>>(),
     });
     json!([{"contracts": [contract], "sources": [text]}])
 }

@@ -83,7 +83,7 @@ async fn latest_exists_while_another_client_reverts() {
     ];
     let calls = reads.iter().cycle().take(45).enumerate();
     let calls = calls.map(|(id, (method, params))| json!({"jsonrpc": "2.0", "id": id, "method": method, "params": params}));
-    let (batch, is_done) = (Value::from_iter(calls).to_string(), Cell::new(false));
+    let (batch, is_done) = (calls.collect::<Value>().to_string(), Cell::new(false));
     let mut reader = Connection::open(node_at(running.port).rpc).await.unwrap();
     let reading = async {
         for _ in 0..30 {

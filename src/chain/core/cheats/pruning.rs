@@ -3,6 +3,7 @@
 //! The leader compares the chain with its config, and proposes an entry that moves the [`Horizon`]. So the horizon is a
 //! part of the chain, and each member deletes what is before it in its own time.
 
+mod jumps;
 #[cfg(test)]
 mod tests;
 
@@ -17,6 +18,7 @@ use alloy::primitives::B256;
 use std::collections::BTreeMap;
 
 pub use crate::spec::history::{HistoryOptions, KeepHistory, Window, WindowError};
+pub use jumps::Jump;
 
 /// The horizon waits until it can move by this part of the kept blocks, so that few entries are needed.
 const STEPS_PER_WINDOW: u64 = 256;
@@ -35,9 +37,13 @@ impl Chain {
         history: &dyn History,
     ) -> Result<Option<Extension>, StoreError> {
         let horizon = Retention::horizon(self);
+        let epochs = self.settings.finality.slots_in_an_epoch.saturating_mul(2);
+        let last_start = self
+            .finalized_number()
+            .min(self.head.header.number.saturating_sub(epochs));
         let start = |window, lowest: u64| {
             let start = self.window_start(window, lowest, history)?;
-            Ok::<_, StoreError>(start.min(self.finalized_number()).max(lowest))
+            Ok::<_, StoreError>(start.min(last_start).max(lowest))
         };
         let first_block = start(keep.blocks, horizon.block)?;
         let first_state_block = start(keep.states, horizon.state_block)?;

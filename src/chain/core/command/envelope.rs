@@ -75,6 +75,10 @@ pub enum Extension {
     },
     /// Removes codes that no kept state has. Only the leader makes this entry.
     FreeCodes(Vec<B256>),
+    /// Changes nothing. It shows a message to the servers of all members, at one place among the chain's events.
+    Notice(alloy::primitives::Bytes),
+    /// Keeps the outcomes of this many requests. Only the leader makes this entry.
+    KeepOutcomes(u64),
 }
 
 /// A change that a node sends to the leader.
@@ -146,6 +150,14 @@ impl Envelope {
         }
     }
 
+    /// Returns the message of a payload with a [notice](Extension::Notice).
+    pub fn notice_in(bytes: &[u8]) -> Option<alloy::primitives::Bytes> {
+        match postcard::take_from_bytes(bytes.strip_prefix(&[FORMAT])?) {
+            Ok((Extension::Notice(message), _)) => Some(message),
+            _ => None,
+        }
+    }
+
     /// Returns whether applying the envelope may take more than some milliseconds.
     pub fn is_long(&self) -> bool {
         match &self.extension {
@@ -164,7 +176,9 @@ impl Envelope {
             Some(
                 Extension::Identity(_)
                 | Extension::PruneTransactions { .. }
-                | Extension::EarlierHashes { .. },
+                | Extension::EarlierHashes { .. }
+                | Extension::Notice(_)
+                | Extension::KeepOutcomes(_),
             ) => false,
             Some(Extension::FreeCodes(hashes)) => hashes.len() > LONG_CHEATS,
             Some(Extension::Chaos(step)) => matches!(step, ChaosStep::Reorg { .. }),
@@ -189,10 +203,11 @@ impl Chain {
             | Extension::PruneTransactions { .. }
             | Extension::EarlierHashes { .. }
             | Extension::Identity(_)
+            | Extension::Notice(_)
             | Extension::Contracts(_) => Ok(()),
-            Extension::Reorg(_) | Extension::FreeCodes(_) => Err(Rejection::InvalidValue(
-                "only the leader makes this entry".to_owned(),
-            )),
+            Extension::Reorg(_) | Extension::FreeCodes(_) | Extension::KeepOutcomes(_) => Err(
+                Rejection::InvalidValue("only the leader makes this entry".to_owned()),
+            ),
             Extension::Chaos(step) => self.check_chaos(step),
             Extension::Mocks(change) => self.check_mocks(change),
         }
@@ -213,7 +228,7 @@ impl Chain {
         let Applied { chain, changes, .. } = &mut applied;
         match extension {
             Extension::Identity(identity) => chain.keep_identity(identity),
-            Extension::Contracts(_) | Extension::Traces(_) => {}
+            Extension::Contracts(_) | Extension::Traces(_) | Extension::Notice(_) => {}
             Extension::AccountCheats(cheats) => {
                 for cheat in cheats {
                     chain.apply_account_cheat(cheat, changes)?;
@@ -228,6 +243,7 @@ impl Chain {
                 first_block,
                 hashes,
             } => chain.add_earlier_hashes(*first_block, hashes),
+            Extension::KeepOutcomes(count) => chain.sessions.keep_newest(*count),
             Extension::FreeCodes(hashes) => chain.state.remove_codes(hashes),
             Extension::Reorg(blocks) => chain.replace_blocks(blocks, history, changes)?,
             Extension::Chaos(step) => chain.apply_chaos(step, history, changes)?,

@@ -120,6 +120,8 @@ impl Command {
                 since(4, "load hashes of pruned blocks")
             }
             Self::Extension(Extension::FreeCodes(_)) => since(4, "free unused codes"),
+            Self::Extension(Extension::Notice(_)) => since(4, "share filters"),
+            Self::Extension(Extension::KeepOutcomes(_)) => since(4, "drop old outcomes"),
         }
     }
 
@@ -144,7 +146,9 @@ impl Command {
                 | Extension::Chaos(_)
                 | Extension::Mocks(_)
                 | Extension::PruneTransactions { .. }
-                | Extension::FreeCodes(_),
+                | Extension::FreeCodes(_)
+                | Extension::Notice(_)
+                | Extension::KeepOutcomes(_),
             ) => {
                 return None;
             }

@@ -1,7 +1,7 @@
 //! Outcomes of clients' requests, which make a retried request take effect once.
 //!
 //! They are a part of the replicated chain. Only the newest [`SESSIONS_MAX`] are kept. A retry may come later than
-//! that, from a node that was paused or cut off, so it names an [`Anchor`].
+//! that, from a node that was paused or cut off, so it names an [`Anchor`]. On a pruned chain, the leader drops them sooner.
 
 use crate::command::Outcome;
 use praline_types::RequestId;
@@ -10,6 +10,12 @@ use std::ops::RangeInclusive;
 
 /// The number of requests whose outcomes are kept.
 pub const SESSIONS_MAX: usize = 65_536;
+
+/// The number of outcomes that such a chain keeps whatever their age, and the number that is worth an entry.
+const KEPT_MIN: u64 = 1024;
+const DROPPED_MIN: u64 = 256;
+/// The request of all entries that drop outcomes. It never finishes, so it is no anchor.
+const DROPPING: RequestId = RequestId([0xff; 16]);
 
 /// The outcome of one request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -65,8 +71,34 @@ impl Sessions {
     /// Returns whether the outcomes of all requests since the anchor are kept. Only then does a missing outcome prove
     /// that a request was not executed.
     pub fn has_all_since(&self, Anchor(anchor): Anchor) -> bool {
-        self.by_age.len() < SESSIONS_MAX
-            || anchor.is_some_and(|request| self.get(&request).is_some())
+        self.has_all() || anchor.is_some_and(|request| self.get(&request).is_some())
+    }
+
+    fn has_all(&self) -> bool {
+        self.by_age.len() < SESSIONS_MAX && self.get(&DROPPING).is_none()
+    }
+
+    /// Returns a number that grows with each outcome.
+    pub fn age(&self) -> u64 {
+        self.next_age
+    }
+
+    /// Returns how many outcomes to keep if those before this [age](Self::age) are old; `None` if too few are.
+    pub fn worth_keeping(&self, age: u64) -> Option<u64> {
+        let kept = self.next_age.saturating_sub(age).max(KEPT_MIN);
+        (self.by_age.len() as u64 >= kept + DROPPED_MIN).then_some(kept)
+    }
+
+    /// Drops all outcomes but the newest ones.
+    pub(crate) fn keep_newest(&mut self, count: u64) {
+        self.trim(usize::try_from(count).unwrap_or(SESSIONS_MAX));
+        self.put(
+            DROPPING,
+            Session {
+                outcome: Outcome::Done,
+                complete: false,
+            },
+        );
     }
 
     /// Returns the ids of all requests, oldest first.
@@ -79,8 +111,7 @@ impl Sessions {
     /// proves nothing.
     pub fn lacks_newest_of(&self, earlier: &Self) -> bool {
         let newest = earlier.newest();
-        self.by_age.len() < SESSIONS_MAX
-            && newest.is_some_and(|request| self.get(&request).is_none())
+        self.has_all() && newest.is_some_and(|request| self.get(&request).is_none())
     }
 
     /// Stores the outcome of a request and drops the oldest ones beyond [`SESSIONS_MAX`].
@@ -91,7 +122,11 @@ impl Sessions {
             self.by_age.remove(&old_age);
         }
         self.by_age.insert(age, request);
-        while self.by_age.len() > SESSIONS_MAX {
+        self.trim(SESSIONS_MAX);
+    }
+
+    fn trim(&mut self, count: usize) {
+        while self.by_age.len() > count {
             let Some((oldest, request)) = self.by_age.get_min().map(|(age, id)| (*age, *id)) else {
                 break;
             };

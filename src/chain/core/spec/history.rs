@@ -66,6 +66,8 @@ pub struct KeepHistory {
     pub states: Option<Window>,
     /// The blocks whose transactions, receipts and logs are kept, if they are fewer.
     pub transactions: Option<Window>,
+    /// The seconds for which pruning by age waits after a jump of time; `None`: a day.
+    pub wait_seconds: Option<u64>,
 }
 
 impl KeepHistory {
@@ -75,6 +77,7 @@ impl KeepHistory {
             blocks,
             states,
             transactions: None,
+            wait_seconds: None,
         }
     }
 }
@@ -85,6 +88,8 @@ impl KeepHistory {
 pub struct HistoryOptions {
     /// `--keep-history`.
     pub keep: Option<Window>,
+    /// `--prune-wait`.
+    pub wait_seconds: Option<u64>,
     /// anvil's `--transaction-block-keeper` and `--prune-history`, which version 0.2.0 ignored.
     pub of_anvil: KeepHistory,
     /// Whether a version that follows anvil's flags began the chain. An older chain must not lose data by an upgrade.
@@ -100,6 +105,7 @@ impl HistoryOptions {
             blocks: self.keep,
             states: of_anvil.states,
             transactions: of_anvil.blocks,
+            wait_seconds: self.keep.and(self.wait_seconds),
         }
     }
 

@@ -32,6 +32,13 @@ fn config(text: &str) -> ClusterConfig {
 
 fn identity_of(config: &ClusterConfig) -> Identity {
     Identity {
+        config: [
+            ("server.anonymous", json!("read")),
+            ("storage.keep_history", json!("7d")),
+            ("server.rpc_endpoint", Value::Null),
+        ]
+        .map(|(key, value)| (key.to_owned(), value))
+        .into(),
         cluster_id: config.cluster_id(),
         founders: config.initial_members_digest(),
         genesis_timestamp: config.chain.genesis.timestamp,
@@ -150,4 +157,19 @@ async fn a_new_member_is_waited_for_at_a_node_that_is_behind() {
     let members = Cluster { url, others }.members_with("c").await.unwrap();
     assert_eq!(members.len(), 2);
     server.await.unwrap();
+}
+
+#[test]
+fn a_member_on_another_machine_listens_for_its_peers() {
+    let mut members = members();
+    members[1].peer_address = "10.0.0.2:30545".to_owned();
+    let text = base(BASE).render(
+        &identity_of(&config(BASE)),
+        &members,
+        "c",
+        Path::new("c.key"),
+    );
+    let table: Table = text.unwrap().parse().unwrap();
+    assert_eq!(table["peers"]["host"].as_str(), Some("0.0.0.0"));
+    assert_eq!(table["server"]["anonymous"].as_str(), Some("read"));
 }

@@ -155,13 +155,12 @@ fn flags_bound_the_history() {
     let week = KeepHistory::new(Some(Window::Seconds(604_800)), None);
     assert_eq!(kept(&[], true), KeepHistory::default());
     assert_eq!(kept(&["--keep-history", "7d"], false), week);
+    let mut keeper = KeepHistory::default();
+    keeper.transactions = blocks(5);
     for (words, wanted) in [
         (&["--prune-history"][..], KeepHistory::new(None, blocks(1))),
         (&["--prune-history", "5"], KeepHistory::new(None, blocks(6))),
-        (
-            &["--transaction-block-keeper", "5"],
-            KeepHistory::new(blocks(5), None),
-        ),
+        (&["--transaction-block-keeper", "5"], keeper),
     ] {
         assert_eq!(kept(words, true), wanted, "{words:?}");
         assert_eq!(kept(words, false), KeepHistory::default(), "{words:?}");

@@ -52,11 +52,11 @@ pub(crate) fn check(dir: &Path) -> Result<(), Stranded> {
     }
 }
 
-/// Replaces such a link by its file, and returns whether there was one.
-pub(crate) fn take_home(dir: &Path) -> Result<bool, Stranded> {
+/// Replaces such a link by its file.
+pub(crate) fn take_home(dir: &Path) -> Result<(), Stranded> {
     check(dir)?;
     let Some(file) = linked_file(dir) else {
-        return Ok(false);
+        return Ok(());
     };
     let link = dir.join(FILE_NAME);
     let next = link.with_added_extension("new");
@@ -68,7 +68,7 @@ pub(crate) fn take_home(dir: &Path) -> Result<bool, Stranded> {
         return Err(Stranded::NoRoom { link, file, source });
     }
     remove(&file);
-    Ok(true)
+    Ok(())
 }
 
 /// Removes a temporary file with its directory. If they stay, they do no harm.

@@ -86,6 +86,13 @@ pub(crate) async fn start(
     for message in config.warnings() {
         printer.warning(&message);
     }
+    for file in surveys
+        .iter()
+        .filter_map(|survey| super::dir::stranded::linked_file(&survey.path))
+    {
+        let file = file.display();
+        printer.warning(&format!("`praline compact` has left the chain in a temporary directory, as `{file}`; taking it home"));
+    }
     let dumps = DumpFiles::of(&config, surveys.first().map(|survey| &*survey.path));
     let initial_data =
         InitialData::read(&config, &dumps, &surveys, root.is_some(), printer).await?;
@@ -166,6 +173,10 @@ async fn configure(
 ) -> Result<Config, NodeError> {
     let (printer, is_alone) = (&shared.printer, shared.root.is_none());
     let replica = member.backend();
+    if shared.config.founders.is_some() && !surveys.iter().any(DirSurvey::is_used) {
+        // The banner of an added member describes the cluster's chain, if that comes in time.
+        drop(praline_replica::api::Backend::read(replica).await);
+    }
     if is_alone {
         tokio::spawn(identity::until_upgraded(member.consensus.clone()));
     }

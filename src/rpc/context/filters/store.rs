@@ -5,8 +5,11 @@
 //!
 //! *Invariant.* A filter has no gap: one whose unread event is dropped is removed.
 
-use super::FilterKind;
-use crate::{context::delivered::Delivered, protocol::block_size::block_bytes};
+use super::{FilterKind, shared::Polls};
+use crate::{
+    context::delivered::Delivered,
+    protocol::{block_size::block_bytes, limits::Group},
+};
 use alloy::primitives::B256;
 use praline_chain::block::BlockRecord;
 use praline_replica::{api::ChainEvent, branch::Watcher};
@@ -30,12 +33,14 @@ const FILTER_BYTES: usize = 512;
 pub(super) type ChainId = u64;
 /// The id of the main chain.
 pub(super) const MAIN: ChainId = 0;
+/// The id of the main chain's filters that all members have. The position of their events is the index of the entry.
+pub(super) const SHARED: ChainId = ChainId::MAX;
 
 /// An event for filters.
 #[derive(Clone, Debug)]
 pub(super) enum Event {
-    /// A new block's hash. The block itself is kept only for its logs.
-    Block(B256, Option<Arc<BlockRecord>>),
+    /// A new block's number and hash. The block itself is kept only for its logs.
+    Block(u64, B256, Option<Arc<BlockRecord>>),
     /// Blocks with logs that were removed from the chain.
     Removed(Vec<Arc<BlockRecord>>),
     /// Pruned blocks were removed from the chain.
@@ -48,6 +53,8 @@ pub(super) enum Event {
 pub(super) struct StoredEvent {
     pub(super) event: Event,
     pub(super) bytes: usize,
+    /// Orders the events of its chain.
+    pub(super) position: u64,
     /// Orders the events of all chains.
     age: u64,
 }
@@ -55,13 +62,15 @@ pub(super) struct StoredEvent {
 #[derive(Debug)]
 pub(super) struct Filter {
     pub(super) kind: Arc<FilterKind>,
-    /// The sequence number of the next event that this filter will read.
+    pub(super) group: Group,
+    /// The position from which on this filter needs the events.
     pub(super) next: u64,
+    pub(super) polls: Polls,
     pub(super) delivered: Arc<Delivered>,
     /// The time of the last request.
     pub(super) used: Duration,
     /// The memory of its criteria, its place among the node's filters, and its hold on a branch's mining.
-    pub(super) _held: (Option<Reservation>, OwnedSemaphorePermit, Option<Watcher>),
+    pub(super) held: (Option<Reservation>, OwnedSemaphorePermit, Option<Watcher>),
 }
 
 /// Aggregates over a chain's filters, so that neither events nor requests have to iterate over them.
@@ -106,8 +115,11 @@ impl Census {
         let (event, bytes) = match event {
             ChainEvent::Block(block) => match with_logs(block) {
                 None if self.blocks == 0 => return None,
-                None => (Event::Block(block.hash, None), 0),
-                kept => (Event::Block(block.hash, kept), block_bytes(block)),
+                None => (Event::Block(block.header.number, block.hash, None), 0),
+                kept => (
+                    Event::Block(block.header.number, block.hash, kept),
+                    block_bytes(block),
+                ),
             },
             ChainEvent::Removed(blocks) if blocks.is_empty() && self.logs > 0 => {
                 (Event::RemovedPruned, 0)
@@ -132,24 +144,18 @@ impl Census {
 /// The filters of one chain, and their events.
 #[derive(Debug, Default)]
 pub(super) struct ChainFilters {
-    filters: HashMap<String, Filter>,
+    pub(super) filters: HashMap<String, Filter>,
     census: Census,
-    stored: VecDeque<StoredEvent>,
-    /// The sequence number of the oldest event in the list.
-    first: u64,
+    pub(super) stored: VecDeque<StoredEvent>,
+    /// The position of the next event of a chain that is not [`SHARED`].
+    pub(super) end: u64,
     /// The sum of the events.
     stored_bytes: usize,
 }
 
 impl ChainFilters {
-    /// Returns the sequence number of the next event.
-    fn end(&self) -> u64 {
-        self.first + self.stored.len() as u64
-    }
-
-    /// Adds a filter that reads all later events.
-    pub(super) fn insert(&mut self, id: String, mut filter: Filter) {
-        filter.next = self.end();
+    pub(super) fn insert(&mut self, id: String, filter: Filter) {
+        self.remove(&id);
         self.census.add(&filter);
         self.filters.insert(id, filter);
     }
@@ -169,19 +175,40 @@ impl ChainFilters {
     /// Returns the events that a filter has not read.
     pub(super) fn unread(&self, id: &str) -> impl Iterator<Item = &StoredEvent> + use<'_> {
         let next = self.filters.get(id).map_or(u64::MAX, |filter| filter.next);
-        let read = usize::try_from(next.saturating_sub(self.first)).unwrap_or(usize::MAX);
-        self.stored.iter().skip(read)
+        self.since(next)
     }
 
-    /// Returns those events and what the filter has delivered, and moves it behind them.
+    /// Returns the events from a position on.
+    pub(super) fn since(&self, position: u64) -> impl Iterator<Item = &StoredEvent> + use<'_> {
+        self.stored.range(
+            self.stored
+                .partition_point(|stored| stored.position < position)..,
+        )
+    }
+
+    /// Returns a filter's unread events and what it has delivered, and moves it behind them.
     pub(super) fn read(&mut self, id: &str) -> Option<(Vec<Event>, Arc<Delivered>)> {
-        let events = self.unread(id).map(|stored| stored.event.clone());
-        let (events, end) = (events.collect(), self.end());
+        let (events, end) = (
+            self.unread(id).map(|stored| stored.event.clone()).collect(),
+            self.end,
+        );
+        self.update(id, |filter| {
+            filter.next = end;
+            (events, Arc::clone(&filter.delivered))
+        })
+    }
+
+    /// Changes a filter, but not its kind.
+    pub(super) fn update<T>(
+        &mut self,
+        id: &str,
+        change: impl FnOnce(&mut Filter) -> T,
+    ) -> Option<T> {
         let filter = self.filters.get_mut(id)?;
         self.census.remove(filter);
-        filter.next = end;
+        let result = change(filter);
         self.census.add(filter);
-        Some((events, Arc::clone(&filter.delivered)))
+        Some(result)
     }
 
     /// Returns the memory of the filters and their events.
@@ -201,10 +228,10 @@ impl ChainFilters {
     /// Removes the events that all filters have read.
     fn drop_read_events(&mut self) {
         let oldest = self.census.positions.keys().next().copied();
-        while oldest.is_none_or(|oldest| self.first < oldest)
-            && let Some(read) = self.stored.pop_front()
+        while let Some(read) = self
+            .stored
+            .pop_front_if(|stored| oldest.is_none_or(|oldest| stored.position < oldest))
         {
-            self.first += 1;
             self.stored_bytes -= read.bytes;
         }
         if self.stored.len() < self.stored.capacity() / 4 {
@@ -220,6 +247,8 @@ pub(super) struct Store {
     chains: BTreeMap<ChainId, ChainFilters>,
     /// The events of the main chain, while it has filters.
     pub(super) channel: Option<Receiver<ChainEvent>>,
+    /// What this member knows of the [`SHARED`] filters.
+    pub(super) sharing: super::shared::Sharing,
     last_chain: ChainId,
     next_age: u64,
     /// The sum of all events.
@@ -275,8 +304,21 @@ impl Store {
         }
     }
 
-    /// Gives an event to the filters of a chain.
+    pub(super) fn get(&self, id: ChainId) -> Option<&ChainFilters> {
+        self.chains.get(&id)
+    }
+
+    /// Gives an event to the filters of a chain that is not [`SHARED`].
     pub(super) fn push(&mut self, id: ChainId, event: &ChainEvent) {
+        if let Some(chain) = self.chains.get_mut(&id) {
+            let position = chain.end;
+            chain.end += 1;
+            self.push_at(id, position, event);
+        }
+    }
+
+    /// Gives an event to the filters of a chain.
+    pub(super) fn push_at(&mut self, id: ChainId, position: u64, event: &ChainEvent) {
         let Some(chain) = self.chains.get(&id) else {
             return;
         };
@@ -285,6 +327,11 @@ impl Store {
             (ChainEvent::Replaced, _) | (_, Some(_)) => return self.drop_filters(id, |_| false),
             (_, None) => return,
         };
+        self.keep(id, position, event, bytes);
+    }
+
+    /// Stores an event, and makes room for it.
+    pub(super) fn keep(&mut self, id: ChainId, position: u64, event: Event, bytes: usize) {
         while self.bytes + bytes > self.bytes_max
             && let Some((oldest, first)) = self.oldest_event()
         {
@@ -293,17 +340,26 @@ impl Store {
         let age = self.next_age;
         self.next_age += 1;
         if let Some(chain) = self.chains.get_mut(&id) {
-            chain.stored.push_back(StoredEvent { event, bytes, age });
+            chain.stored.push_back(StoredEvent {
+                event,
+                bytes,
+                position,
+                age,
+            });
             chain.stored_bytes += bytes;
             self.bytes += bytes;
         }
     }
 
-    /// Returns the chain with the node's oldest event, and that event's sequence number.
+    /// Returns the chain with the node's oldest event, and that event's position.
     fn oldest_event(&self) -> Option<(ChainId, u64)> {
         let chains = self.chains.iter();
-        let fronts =
-            chains.filter_map(|(id, chain)| Some((chain.stored.front()?.age, *id, chain.first)));
+        let fronts = chains.filter_map(|(id, chain)| {
+            chain
+                .stored
+                .front()
+                .map(|first| (first.age, *id, first.position))
+        });
         fronts.min().map(|(_, id, first)| (id, first))
     }
 

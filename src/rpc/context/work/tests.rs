@@ -35,6 +35,8 @@ fn connection(workers: &Workers, group: Group, threads: usize) -> Caller {
         threads: Arc::new(Semaphore::new(threads)),
         session: None,
         server_url: None,
+        front: None,
+        attempt: None,
     }
 }
 

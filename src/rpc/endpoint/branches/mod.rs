@@ -50,7 +50,7 @@ impl Argument for BranchName {
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum BranchesError {
     #[error(
-        "this node has no branch `{0}`: it was deleted, has expired, or was made at another node or before a restart"
+        "this node has no branch `{0}`: it was deleted, has expired, or has ended with the node that made it"
     )]
     Unknown(String),
     #[error("the branch `{0}` exists; reset or delete it, or choose another name")]

@@ -5,6 +5,7 @@
 
 use super::status::{leader_of, member_fields};
 use crate::{
+    context::access::Access,
     context::call::{Call, RpcResult},
     methods::table::{Method, methods},
     protocol::{
@@ -70,6 +71,7 @@ async fn identity(call: Call, with_rules: Option<bool>) -> RpcResult {
         return Err(RpcError::server("this server belongs to no cluster"));
     };
     let chain = call.backend.local();
+    let is_admin = call.check_access_for(call.method, Access::Admin).is_ok();
     let first = with_rules.unwrap_or_default().then(|| {
         let spec = chain.configured_spec();
         let accounts: Vec<_> = spec
@@ -86,6 +88,10 @@ async fn identity(call: Call, with_rules: Option<bool>) -> RpcResult {
         o.data("clusterId", identity.cluster_id);
         o.data("founders", identity.founders);
         o.number("genesisTimestamp", identity.genesis_timestamp);
+        if is_admin {
+            o.key("config")
+                .extend(json!(call.node.rules.values).to_string().bytes());
+        }
     }))
 }
 

@@ -61,7 +61,7 @@ async fn status(call: Call) -> RpcResult {
 /// Returns the result of `cluster_status`, which `eth_subscribe("cluster")` also sends.
 pub(crate) fn status_json(context: &Context) -> Json {
     let status = context.backend.status();
-    let chain = context.backend.local();
+    let (chain, peers) = (context.backend.local(), context.node.peers());
     Json::object(|o| {
         o.text("node", &status.name);
         o.text("role", status.role.name());
@@ -75,7 +75,19 @@ pub(crate) fn status_json(context: &Context) -> Json {
         });
         o.list("members", |list| {
             for member in &status.members {
-                Object::write(list.next(), |o| member_fields(o, member));
+                Object::write(list.next(), |o| {
+                    member_fields(o, member);
+                    if let Some(offset_ms) =
+                        peers.and_then(|peers| peers.clock_offset_ms(member.id))
+                    {
+                        // Milliseconds would change a subscriber's status all the time.
+                        o.key("clockOffsetSeconds").extend(
+                            (offset_ms.saturating_add(500).div_euclid(1000))
+                                .to_string()
+                                .bytes(),
+                        );
+                    }
+                });
             }
         });
         o.bool("canWrite", status.blocked.is_none());
@@ -83,6 +95,12 @@ pub(crate) fn status_json(context: &Context) -> Json {
             Some(reason) => o.text("reason", reason),
             None => o.null("reason"),
         }
+        o.bool("isolated", context.node.isolation().is_some());
+        o.key("warnings").extend(
+            serde_json::Value::from(context.warnings())
+                .to_string()
+                .bytes(),
+        );
         super::faults::own(o, "faults", context.node.faults.as_deref());
         o.number("firstBlock", first_block(&*context.backend));
         o.number("snapshots", chain.snapshot_count());

@@ -4,7 +4,7 @@ use crate::{
     context::{
         Context,
         call::{Call, RpcResult},
-        filters::FilterKind,
+        filters::{FilterKind, shared},
         logs::{Search, Step},
     },
     methods::{
@@ -21,6 +21,7 @@ use crate::{
     },
 };
 use praline_chain::view::View;
+use praline_replica::peers::Peers;
 use std::sync::Arc;
 
 pub(super) const METHODS: &[Method] = methods![
@@ -69,7 +70,22 @@ async fn find_own(call: Call, view: View, criteria: FilterCriteria) -> RpcResult
 /// Creates a filter. It reads the chain first, so that the filter gets no events of writes acknowledged earlier.
 async fn create(call: &Call, kind: FilterKind) -> RpcResult {
     call.chain().await?;
+    if let Some(peers) = peers(call)
+        && let Some(id) = Box::pin(shared::create(call, peers, &kind)).await?
+    {
+        return Ok(Json::text(&id));
+    }
     Ok(Json::text(&call.filters.create(kind, call.group())?))
+}
+
+/// Returns the members with which a chain shares its filters.
+fn peers(context: &Context) -> Option<&Peers> {
+    context.node.peers().filter(|_| context.branch.is_none())
+}
+
+/// Returns those members, unless the filter is a local one.
+fn peers_of<'a>(context: &'a Context, id: &str) -> Option<&'a Peers> {
+    peers(context).filter(|_| !context.filters.has(id))
 }
 
 async fn new_filter(call: Call, criteria: Option<FilterCriteria>) -> RpcResult {
@@ -92,27 +108,52 @@ async fn new_transaction_filter(call: Call, _full: Option<Anything>) -> RpcResul
 
 /// Returns the changes since the last poll, including those of all writes acknowledged before this call.
 async fn filter_changes(call: Call, id: String) -> RpcResult {
-    call.chain().await?;
+    let chain = call.chain().await?;
+    if let Some(peers) = peers_of(&call, &id) {
+        let lag = call
+            .node
+            .faults
+            .as_ref()
+            .and_then(|control| control.faults().lag());
+        let head = lag.map_or(u64::MAX, |_| chain.head().header.number);
+        return Box::pin(shared::changes(&call, peers, id, head)).await;
+    }
     let (is_long, context) = (call.filters.is_long(&id), Arc::clone(&call.context));
     call.run_if(is_long, move || context.filters.changes(&id))
         .await
 }
 
 /// Removes a filter whose changes were read but cannot be sent, because a filter must have no gap.
-pub(crate) fn remove_drained_filter(context: &Context, request: &Request<'_>) {
+pub(crate) fn remove_drained_filter(context: &Arc<Context>, request: &Request<'_>) {
     if let Some(params) = request.params
         && let Ok(params) = serde_json::from_str::<Vec<Option<String>>>(params)
         && let Some(Some(id)) = params.first()
     {
+        if let Some(peers) = peers_of(context, id) {
+            let (main, peers, id) = (Arc::clone(context), peers.clone(), id.clone());
+            context.node.host.spawn(Box::pin(async move {
+                drop(shared::remove(&main, &peers, id).await);
+            }));
+        }
         context.filters.remove(id);
     }
 }
 
 async fn filter_logs(call: Call, id: String) -> RpcResult {
+    if let Some(peers) = peers_of(&call, &id) {
+        call.chain().await?;
+        call.filters.until_copied(peers).await?;
+    }
     let criteria = call.filters.criteria(&id)?;
     find(call, criteria).await
 }
 
 async fn uninstall_filter(call: Call, id: String) -> RpcResult {
+    if let Some(peers) = peers_of(&call, &id) {
+        call.chain().await?;
+        return Ok(Json::bool(
+            Box::pin(shared::remove(&call, peers, id)).await?,
+        ));
+    }
     Ok(Json::bool(call.filters.remove(&id)))
 }

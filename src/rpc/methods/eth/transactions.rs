@@ -199,7 +199,14 @@ pub(crate) async fn submit(call: &Call, write: Write) -> Result<B256, RpcError> 
         None
     };
     let estimated = failures::estimated_call(call, &write);
+    let signed = match &write {
+        Write::Transaction(transaction) => Some(*transaction.hash()),
+        _ => None,
+    };
     let outcome = match (write_transaction(call, write).await, estimated) {
+        (Err(_), _) if let Some(hash) = signed.filter(|hash| is_repeated(call, *hash)) => {
+            Outcome::Transaction(hash)
+        }
         (Err(error), Some(asked)) => {
             return Err(failures::report_call(call, asked, BlockId::pending(), error).await);
         }
@@ -215,6 +222,25 @@ pub(crate) async fn submit(call: &Call, write: Write) -> Result<B256, RpcError> 
             "unexpected outcome of a transaction: {outcome:?}"
         ))),
     }
+}
+
+/// Returns whether a refused transaction is probably a proxy's repetition of one that a failed member has passed on.
+fn is_repeated(call: &Call, hash: B256) -> bool {
+    /// The age up to which a mined transaction counts, by the chain's time.
+    const SECONDS_MAX: u64 = 30;
+    let is_unkeyed = call.caller.attempt.is_some() && call.key.is_none();
+    let peers = call
+        .node
+        .peers()
+        .filter(|_| is_unkeyed && call.branch.is_none());
+    if !peers.is_some_and(|peers| peers.all().iter().any(|peer| !peer.responds)) {
+        return false;
+    }
+    let view = View::new(call.backend.local(), Arc::clone(call.backend.archive()), 0);
+    let (chain, mined) = (view.chain(), view.transaction(hash).ok().flatten());
+    let oldest = chain.head().header.timestamp.saturating_sub(SECONDS_MAX);
+    chain.pool().get(&hash).is_some()
+        || mined.is_some_and(|(block, _)| block.header.timestamp >= oldest)
 }
 
 /// Writes a transaction. If its gas estimate fails, anvil sends it anyway, with the block gas limit.

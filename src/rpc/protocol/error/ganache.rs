@@ -115,7 +115,9 @@ impl RpcError {
             {
                 ErrorObjectOwned::owned(PLAIN_ERROR, object.message(), object.data())
             }
-            None | Some(Cause::AsGanache(_) | Cause::Imitated(_)) => object,
+            None | Some(Cause::AsGanache(_) | Cause::Imitated(_) | Cause::Unavailable { .. }) => {
+                object
+            }
         };
         Self {
             object,

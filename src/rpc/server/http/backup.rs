@@ -35,7 +35,7 @@ const WAITING_MAX: usize = 4;
 const OCTETS: HeaderValue = HeaderValue::from_static("application/octet-stream");
 
 /// The body of a response.
-pub(super) type ResponseBody = Either<Parts, Pieces>;
+pub(super) type ResponseBody = Either<Parts, Either<Pieces, hyper::body::Incoming>>;
 
 /// A stream of chunks. Dropping it stops the reading.
 #[derive(Debug)]
@@ -112,10 +112,10 @@ pub(super) async fn respond(
             }
         }
     });
-    let mut response = Response::new(Either::Right(Pieces {
+    let mut response = Response::new(Either::Right(Either::Left(Pieces {
         pieces,
         _permit: permit,
-    }));
+    })));
     let headers = response.headers_mut();
     headers.insert(header::CONTENT_TYPE, OCTETS);
     Ok(response)

@@ -5,7 +5,7 @@ use super::{
     response::{JSON, TEXT, crowded, parts, plain, text, with_fault},
 };
 use crate::{
-    context::caller::Caller,
+    context::{access::Client, attempt::Attempt, caller::Caller},
     endpoint::Endpoint,
     protocol::limits::Limits,
     server::{
@@ -19,9 +19,11 @@ use hyper::{
     body::{Body as _, Bytes, Incoming},
     header::{CONNECTION, HeaderValue},
 };
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 use tokio::time::timeout;
 
+/// The header that is the same in all attempts of a proxy or a client.
+const IDEMPOTENCY_KEY: &str = "idempotency-key";
 /// The time for which the rest of a refused body is read.
 const DISCARD_LIMIT: Duration = Duration::from_secs(10);
 /// The pause in such a body after which its connection is closed.
@@ -36,11 +38,29 @@ pub(super) async fn respond(
     link: &Link,
 ) -> Response<Parts> {
     let (limits, memory) = (&endpoint.node().limits, shared.incoming(caller));
+    let key = request
+        .headers()
+        .get(IDEMPOTENCY_KEY)
+        .map(HeaderValue::as_bytes);
+    let may_be_repeated =
+        endpoint.node().peers().is_some() && (key.is_some() || caller.client != Client::Local);
+    let attempt = may_be_repeated.then(|| Arc::new(Attempt::new(key)));
     let (body, _room) = match read_body(request.into_body(), memory, limits).await {
         Ok(whole) => whole,
         Err(response) => return response,
     };
-    respond_to(&body, endpoint, caller, link).await
+    let Some(attempt) = attempt else {
+        return respond_to(&body, endpoint, caller, link).await;
+    };
+    let caller = Caller {
+        attempt: Some(Arc::clone(&attempt)),
+        ..caller.clone()
+    };
+    let mut response = Box::pin(respond_to(&body, endpoint, &caller, link)).await;
+    if attempt.asks_for_repetition() {
+        *response.status_mut() = StatusCode::SERVICE_UNAVAILABLE;
+    }
+    response
 }
 
 /// Responds to a message that was read.

@@ -69,6 +69,8 @@ pub(crate) fn caller(
         quota: Arc::clone(quota),
         session: None,
         server_url: server_url(headers),
+        front: link.front,
+        attempt: None,
     }
 }
 

@@ -12,6 +12,7 @@ pub(crate) mod page;
 pub(crate) mod parts;
 mod pool;
 mod probes;
+mod relay;
 mod response;
 mod route;
 pub(crate) mod token;
@@ -44,7 +45,33 @@ pub(super) async fn respond(
     shared: &Arc<Shared>,
     link: &Arc<Link>,
 ) -> Result<Response<ResponseBody>, Infallible> {
+    let peers = shared.main().node.peers().filter(|_| link.front.is_none());
+    // The member that serves a relayed request reads its token.
+    let credentials = peers.map(|_| {
+        (
+            request.uri().clone(),
+            request.headers().get(header::AUTHORIZATION).cloned(),
+        )
+    });
     let (caller, denied) = admit(&mut request, link, shared).await;
+    let mut unrouted = None;
+    if let (Some(peers), Some((uri, authorization)), None) = (peers, credentials, &denied)
+        && let target = Target::of(request.uri().path(), shared)
+        && target != Target::Main
+        && refusal(&request, target, &caller, false, shared).is_none()
+    {
+        match Box::pin(relay::member_for(&request, peers, shared)).await {
+            Ok(Some(peer)) => {
+                *request.uri_mut() = uri;
+                request
+                    .headers_mut()
+                    .extend(authorization.map(|value| (header::AUTHORIZATION, value)));
+                return Ok(Box::pin(relay::respond(request, (peers, peer), shared, link)).await);
+            }
+            Ok(None) => {}
+            Err(error) => unrouted = Some(error),
+        }
+    }
     let (client, is_own_page) = (caller.client, caller.is_quiet);
     let origin = request.headers().get(header::ORIGIN).cloned();
     let preflight = *request.method() == Method::OPTIONS;
@@ -58,6 +85,8 @@ pub(super) async fn respond(
         && host_is_allowed(&request, &shared.hosts);
     let mut response = if let Some(denied) = denied {
         deny(&denied).map(Either::Left)
+    } else if let Some(error) = unrouted {
+        Response::from(error).map(Either::Left)
     } else if is_backup {
         match backup::respond(request.headers(), &caller, shared).await {
             Ok(response) => {
@@ -165,13 +194,7 @@ async fn route(
     match *request.method() {
         Method::POST => call::respond(request, &endpoint, &caller, shared, link).await,
         Method::GET if opens_websocket(&request, shared) => {
-            if let Err(rejected) = endpoint.admit_websocket() {
-                return rejected.into();
-            }
-            if !link.slot.activate() {
-                return crowded();
-            }
-            websocket::upgrade(request, endpoint, caller, shared, link)
+            open_websocket(request, endpoint, caller, shared, link)
         }
         Method::GET | Method::HEAD if request.uri().path() == READY => ready(shared),
         Method::GET | Method::HEAD if request.uri().path() == METRICS => metrics(shared),
@@ -191,6 +214,32 @@ async fn route(
             response
         }
     }
+}
+
+fn open_websocket(
+    request: Request<Incoming>,
+    endpoint: Arc<Endpoint>,
+    caller: Caller,
+    shared: &Arc<Shared>,
+    link: &Arc<Link>,
+) -> Response<Parts> {
+    if let Err(rejected) = endpoint.admit_websocket() {
+        return rejected.into();
+    }
+    // A proxy then tries another member.
+    let is_proxied =
+        caller.client != Client::Local && !caller.is_quiet && endpoint.context().branch.is_none();
+    if let Some(isolation) = endpoint.node().isolation().filter(|_| is_proxied) {
+        return RouteError {
+            status: StatusCode::SERVICE_UNAVAILABLE,
+            message: isolation.reason,
+        }
+        .into();
+    }
+    if !link.slot.activate() {
+        return crowded();
+    }
+    websocket::upgrade(request, endpoint, caller, shared, link)
 }
 
 /// Handles a request for blobs.

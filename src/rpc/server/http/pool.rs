@@ -96,6 +96,15 @@ pub(super) async fn command(
     Ok(descriptor(&main.url_of(&format!("/{name}"))))
 }
 
+fn name_of(token: &str) -> String {
+    format!("lease-{token}")
+}
+
+/// Returns the branch of the lease that a path releases.
+pub(super) fn released(path: &str) -> Option<String> {
+    path.strip_prefix(RELEASE).map(name_of)
+}
+
 /// Acquires or releases a lease. Returns the body of the response, which a release does not have.
 pub(super) async fn lease(
     main: &Call,
@@ -103,9 +112,8 @@ pub(super) async fn lease(
     path: &str,
 ) -> Result<Option<Value>, RouteError> {
     check_right(main)?;
-    let name_of = |token: &str| format!("lease-{token}");
-    if let Some(token) = path.strip_prefix(RELEASE) {
-        let existed = branches.delete(&name_of(token));
+    if let Some(name) = released(path) {
+        let existed = branches.delete(&name);
         return existed.then_some(None).ok_or_else(RouteError::no_resource);
     }
     let token = random::<16>(&*main.node.host).map_err(|error| RouteError {

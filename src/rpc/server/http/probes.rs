@@ -2,7 +2,7 @@
 
 use super::{
     parts::Parts,
-    response::{plain, text},
+    response::{TEXT, plain, text},
 };
 use crate::{context::report::metrics::Metrics, server::shared::Shared};
 use hyper::{Response, StatusCode, header::HeaderValue};
@@ -22,11 +22,18 @@ const OPENMETRICS: HeaderValue =
 /// The maximum number of entries by which a ready node may lag.
 const READY_LAG_MAX: u64 = 100;
 
-/// Reports whether the node can serve reads and writes: it must have a leader and few entries left to apply.
+/// Reports whether the node can serve reads and writes: it must have a majority, a leader, and few entries left to apply.
 pub(super) fn ready(shared: &Shared) -> Response<Parts> {
     let status = shared.main().backend.status();
     let lag = status.commit_index.saturating_sub(status.applied_index);
-    if status.leader.is_none() {
+    let node = &shared.main().node;
+    if let Some(isolation) = node.isolation() {
+        plain(
+            StatusCode::SERVICE_UNAVAILABLE,
+            format!("{}\n", isolation.reason).into(),
+            Some(TEXT),
+        )
+    } else if status.leader.is_none() || node.peers().is_some_and(|peers| !peers.has_contact()) {
         text(StatusCode::SERVICE_UNAVAILABLE, "no leader is known\n")
     } else if lag > READY_LAG_MAX {
         text(StatusCode::SERVICE_UNAVAILABLE, "catching up\n")

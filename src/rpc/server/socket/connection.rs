@@ -8,7 +8,7 @@ use super::{
     events::{Events, Unread},
 };
 use crate::{
-    context::{caller::Caller, session::Session},
+    context::{access::Client, caller::Caller, session::Session},
     endpoint::{
         Endpoint,
         layer::{Closed, SocketFault},
@@ -16,6 +16,7 @@ use crate::{
     protocol::response::Reply,
     server::{http::token, shared::EVICTION_TIME},
 };
+use futures::FutureExt as _;
 use hyper::body::Bytes;
 use praline_net::limiter::IdleSlot;
 use praline_replica::api::ChainEvent;
@@ -78,6 +79,8 @@ pub(super) enum End {
     Pruned,
     #[error("the client reads its events too slowly")]
     Lagged,
+    #[error("this node has no contact with a majority of its cluster: connect again")]
+    CutOff,
     #[error("the token was revoked")]
     Revoked,
 }
@@ -131,6 +134,7 @@ async fn exchange<T: Transport>(
     probes.reset();
     let mut ended = pin!(ended);
     let mut revoked = pin!(token::revoked(caller.grant.clone()));
+    let mut isolation = endpoint.node().is_isolated.subscribe();
     // A received message that is waiting for its permit. No other message is read until it starts.
     let mut next: Option<Received> = None;
     loop {
@@ -147,6 +151,7 @@ async fn exchange<T: Transport>(
         let step = tokio::select! {
             biased;
             end = &mut ended => Err(end),
+            () = isolation.wait_for(|is_isolated| *is_isolated).map(drop), if needs_majority(endpoint, caller, &session) => Err(End::CutOff),
             () = &mut revoked => Err(End::Revoked),
             () = slot.evicted() => Err(End::Crowded),
             permit = caller.quota.extra(is_first), if next.is_some() => {
@@ -183,6 +188,17 @@ async fn exchange<T: Transport>(
             Err(end) => return Some((transport, end)),
         }
     }
+}
+
+/// Returns whether a connection is closed while its node is cut off, so that its client connects to another one.
+fn needs_majority(endpoint: &Endpoint, caller: &Caller, session: &Session) -> bool {
+    // The node's own page shows the partition, and a branch needs no other member.
+    let is_of_cluster = endpoint.node().peers().is_some()
+        && !caller.is_quiet
+        && endpoint.context().branch.is_none();
+    is_of_cluster
+        && (session.waits_for_chain()
+            || (caller.client != Client::Local && !session.wants_cluster()))
 }
 
 /// Responds to a message, and holds its memory reservation until then.

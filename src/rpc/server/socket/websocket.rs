@@ -213,9 +213,12 @@ impl Transport for Socket {
             End::Gone | End::Stopping | End::Closed(_) => CloseCode::Away,
             End::TooLarge(_) => CloseCode::Size,
             End::Lagged | End::Revoked => CloseCode::Policy,
-            End::Crowded | End::Busy | End::EventsUnread | End::Skipped | End::Pruned => {
-                CloseCode::Again
-            }
+            End::Crowded
+            | End::Busy
+            | End::EventsUnread
+            | End::CutOff
+            | End::Skipped
+            | End::Pruned => CloseCode::Again,
         };
         let reason = end.to_string().into();
         let _ = self.stream.close(Some(CloseFrame { code, reason })).await;

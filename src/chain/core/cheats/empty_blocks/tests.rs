@@ -82,10 +82,10 @@ fn assert_linked(node: &TestNode, numbers: &[u64]) {
         assert_eq!(node.archive.block_by_hash(own.hash).unwrap(), Some(own));
     }
     let head = node.chain.head().header.number;
-    for number in head - 255..=head {
+    for number in head - 256..=head {
         assert_eq!(node.chain.recent_hash(number), block(node, number).hash);
     }
-    assert_eq!(node.chain.hashes.len(), 256);
+    assert_eq!(node.chain.hashes.len(), 257);
     assert_eq!(node.archive.block_by_number(head + 1).unwrap(), None);
 }
 

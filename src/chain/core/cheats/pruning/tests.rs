@@ -362,3 +362,22 @@ fn canonical(archive: &Archive) -> Vec<Vec<u8>> {
     let chunks = snapshot.canonical_chunks(Vec::new()).unwrap();
     chunks.map(Result::unwrap).collect()
 }
+
+#[test]
+fn a_retry_whose_outcome_may_be_dropped_is_known_as_such() {
+    use crate::session::{Session, Sessions};
+    let (mut sessions, mut anchors) = (Sessions::default(), Vec::new());
+    for number in 0..2000_u128 {
+        anchors.push(sessions.anchor());
+        let session = Session {
+            outcome: crate::command::Outcome::Done,
+            complete: true,
+        };
+        sessions.put(praline_types::RequestId(number.to_be_bytes()), session);
+    }
+    assert_eq!(sessions.worth_keeping(100), None);
+    sessions.keep_newest(sessions.worth_keeping(2000).unwrap());
+    let stored = Sessions::from_list(sessions.to_list());
+    assert!(!stored.has_all_since(anchors[500]) && stored.has_all_since(anchors[1500]));
+    assert!(stored.has_all_since(stored.anchor()));
+}

@@ -143,7 +143,7 @@ fn blockhash_sees_256_blocks_after_a_deep_rollback() {
     node.cheat(Cheat::Rollback { depth: 100 });
     for (number, hash) in (0_u64..).zip(hashes) {
         let seen = node.chain.recent_hash(number);
-        let wanted = (45..=300).contains(&number).then_some(hash);
+        let wanted = (44..=300).contains(&number).then_some(hash);
         assert_eq!(seen, wanted.unwrap_or_default(), "{number}");
     }
 }

@@ -1,7 +1,10 @@
 //! Reads the metrics of the chain, the pool and the cluster at scrape time.
 
 use crate::context::report::usage::{Usage, first_block};
-use praline_replica::api::{Backend, ClusterStatus};
+use praline_replica::{
+    api::{Backend, ClusterStatus},
+    peers::Peers,
+};
 use praline_types::Role;
 use prometheus_client::{
     collector::Collector,
@@ -89,6 +92,7 @@ impl Collector for ChainCollector {
             "Snapshots to which the chain can revert",
             snapshots,
         )?;
+        contact(&mut encoder, &status, &*self.0)?;
         roles(&mut encoder, &status)?;
         members(&mut encoder, &status)
     }
@@ -131,6 +135,40 @@ fn gauge(encoder: &mut DescriptorEncoder<'_>, name: &str, help: &str, value: i64
     let gauge = ConstGauge::new(value);
     let metric = encoder.encode_descriptor(name, help, None, gauge.metric_type())?;
     gauge.encode(metric)
+}
+
+fn contact(
+    encoder: &mut DescriptorEncoder<'_>,
+    status: &ClusterStatus,
+    backend: &dyn Backend,
+) -> fmt::Result {
+    let (warnings, peers) = (count(backend.warnings().len()), backend.peers());
+    gauge(
+        encoder,
+        "warnings",
+        "Wrong clocks, and pruning that waits after a jump of time",
+        warnings,
+    )?;
+    let peers = peers.as_ref();
+    let has_contact = i64::from(peers.is_none_or(Peers::has_contact));
+    gauge(
+        encoder,
+        "consensus_has_majority",
+        "1 if this node has contact with a majority",
+        has_contact,
+    )?;
+    let (kind, help) = (
+        ConstGauge::new(0_i64).metric_type(),
+        "By how much the member's clock is ahead of the cluster's time",
+    );
+    let mut family = encoder.encode_descriptor("clock_offset_seconds", help, None, kind)?;
+    for member in &status.members {
+        if let Some(offset_ms) = peers.and_then(|peers| peers.clock_offset_ms(member.id)) {
+            let gauge = ConstGauge::new(offset_ms.saturating_add(500).div_euclid(1000));
+            gauge.encode(family.encode_family(&[("peer", member.member.name.as_str())])?)?;
+        }
+    }
+    Ok(())
 }
 
 /// Writes one metric for each role, with 1 for the current one, so that graphs show changes.

@@ -1,0 +1,114 @@
+//! Connects a member's server with those of the other members.
+
+use crate::{
+    api::ChainEvent,
+    contact::Contact,
+    members::Members,
+    message::{self, Request, Response},
+    shared::Shared,
+};
+use alloy::primitives::Bytes;
+use futures::future::BoxFuture;
+use praline_types::{LogIndex, MemberId};
+use std::{
+    sync::{Arc, Weak},
+    time::Duration,
+};
+
+pub use crate::contact::Isolation;
+
+/// A server, as its member calls it. No method may block.
+pub trait Listener: Send + Sync {
+    /// Receives each entry before any client can see it: its events, and its message if it is a notice.
+    fn applied(&self, index: LogIndex, events: &[ChainEvent], notice: Option<&[u8]>);
+    /// Learns that a snapshot has replaced the entries up to this one.
+    fn replaced(&self, index: LogIndex);
+    /// Responds to the server of another member.
+    fn respond(self: Arc<Self>, message: Bytes) -> BoxFuture<'static, Bytes>;
+}
+
+/// Another member, as this one hears it.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Peer {
+    /// Its id.
+    pub id: MemberId,
+    /// Its name.
+    pub name: String,
+    /// Whether there is a connection to it.
+    pub is_connected: bool,
+    /// Whether it responds at present.
+    pub responds: bool,
+    /// Whether it runs 0.3.0 or earlier, whose server takes no messages.
+    pub is_older: bool,
+}
+
+/// The other members of a cluster.
+#[derive(Clone, Debug)]
+pub struct Peers {
+    pub(crate) members: Members,
+    pub(crate) contact: Arc<Contact>,
+    pub(crate) shared: Arc<Shared>,
+}
+
+impl Peers {
+    /// Returns the id of this member.
+    pub fn own(&self) -> MemberId {
+        self.members.log.id()
+    }
+
+    /// Returns the last entry that this member has applied.
+    pub fn applied(&self) -> LogIndex {
+        self.shared.applied.applied().unwrap_or_default()
+    }
+
+    /// Returns the other members, by id.
+    pub fn all(&self) -> Vec<Peer> {
+        let members = self.members.membership().members.into_iter();
+        let peer = |(id, member): (MemberId, praline_types::Member)| {
+            let (responds, is_older) = self.contact.hears(id);
+            Peer {
+                id,
+                name: member.name,
+                is_connected: self.members.log.reachable(id),
+                responds,
+                is_older,
+            }
+        };
+        members
+            .filter(|(id, _)| *id != self.own())
+            .map(peer)
+            .collect()
+    }
+
+    /// Returns why this node is cut off, if it has lost a contact that it had.
+    pub fn isolation(&self) -> Option<Isolation> {
+        self.contact.isolation()
+    }
+
+    /// Returns whether this node has contact with a majority.
+    pub fn has_contact(&self) -> bool {
+        self.contact.has_begun() && !self.contact.is_cut_off()
+    }
+
+    /// Returns by how much a member's clock is ahead of the cluster's time, milliseconds; `None` if it is not known.
+    pub fn clock_offset_ms(&self, member: MemberId) -> Option<i64> {
+        self.contact.clock_offsets().get(&member).copied()
+    }
+
+    /// Sets the server of this member. A second call has no effect.
+    pub fn listen(&self, listener: Weak<dyn Listener>) {
+        self.shared.listener.get_or_init(|| listener);
+    }
+
+    /// Sends a message to the server of another member. The response is empty if that has none, and `None` if it does not
+    /// come within `limit`.
+    pub async fn ask(&self, member: MemberId, message: Bytes, limit: Duration) -> Option<Bytes> {
+        let request = message::encode(&Request::Server(message)).ok()?;
+        let response = self.members.log.call(member, request, limit).await.ok()?;
+        match message::decode(&response) {
+            Ok(Response::Server(response)) => Some(response),
+            _ => Some(Bytes::new()),
+        }
+    }
+}

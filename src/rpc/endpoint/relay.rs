@@ -1,0 +1,218 @@
+//! Passes calls about a branch or a chaos URL to the member that has it, and gathers lists from all members.
+//!
+//! *Invariants.* A node's own name comes first. A relayed call is not relayed again, and needs the rights of both members.
+
+use super::{METHODS as ALL, urls::Urls};
+use crate::{
+    context::{
+        call::{Call, RpcResult},
+        caller::{Caller, Grant},
+        peers::{Message, Name, QUICK, RelayedCall, ask, ask_all},
+    },
+    methods::{
+        forked, status_json,
+        table::{Method, methods},
+    },
+    protocol::{error::RpcError, format::Json},
+};
+use alloy::primitives::Bytes;
+use futures::StreamExt as _;
+use praline_replica::peers::{Peer, Peers};
+use serde_json::{Value, json, value::RawValue};
+use std::{collections::HashMap, sync::Arc, time::Duration};
+
+pub(super) const METHODS: &[Method] = methods![
+    read "cluster_statuses" => statuses;
+];
+
+/// The time limit of a relayed call. `chaos_check` may search a long chain.
+const CALL_LIMIT: Duration = Duration::from_mins(1);
+
+/// The JSON of a result or of an error.
+type Outcome = Result<Bytes, Bytes>;
+
+impl Urls {
+    /// Returns whether a name is one of this node's.
+    pub(crate) fn has(&self, name: &Name) -> bool {
+        match name {
+            Name::Branch(name) => self.branches.get(name).is_ok(),
+            Name::Chaos(name) => self.providers.get(name).is_ok(),
+        }
+    }
+
+    /// Runs a call that another member has received.
+    pub(crate) async fn serve_relayed(&self, relayed: RelayedCall) -> Outcome {
+        let context = self.main.context();
+        let run = async {
+            let (name, method) = ALL
+                .get_key_value(&*relayed.method)
+                .ok_or_else(|| RpcError::method_not_found(&relayed.method))?;
+            let mut grant = None;
+            if let Some(token) = &relayed.token {
+                // The token may be newer than this member's chain. Without a majority, it counts as it is known.
+                grant = Grant::named(token, &context.backend);
+                if grant.is_none() {
+                    context.chain().await?;
+                    grant = Some(
+                        Grant::named(token, &context.backend)
+                            .ok_or_else(|| RpcError::unauthorized("the token was revoked"))?,
+                    );
+                }
+            }
+            let quota = context.node.workers.quota(relayed.group);
+            let caller = Caller {
+                client: relayed.client,
+                grant: grant.map(Arc::new),
+                threads: Arc::clone(&quota.threads),
+                quota: Arc::clone(quota),
+                server_url: relayed.server_url.as_deref().map(Arc::from),
+                front: Some(relayed.front),
+                ..Caller::local(context)
+            };
+            context.node.policy.check(name, method.access, &caller)?;
+            let (call, _cancel) = Call::new(context, name, &caller);
+            forked::run(method, call, relayed.params.as_deref()).await
+        };
+        let result = run.await;
+        result
+            .map(|json| json.into_bytes().into())
+            .map_err(|error| error.to_json().into())
+    }
+}
+
+/// Returns the member that has a name.
+pub(crate) async fn owner(peers: &Peers, name: Name) -> Option<Peer> {
+    let message = Message::Has(name);
+    let mut responses = ask_all(peers, &message, QUICK);
+    while let Some((peer, has)) = responses.next().await {
+        if has == Some(true) {
+            return Some(peer);
+        }
+    }
+    None
+}
+
+/// Returns whether a method may be about another member's URLs.
+pub(super) fn concerns(method: &str) -> bool {
+    method.starts_with("branch_") || method.starts_with("chaos_")
+}
+
+/// Runs such a method here, as `local` does, or at the member that has the name in its parameters.
+pub(super) async fn run(
+    call: &Call,
+    peers: &Peers,
+    params: Option<&str>,
+    local: impl Future<Output = RpcResult>,
+) -> RpcResult {
+    let message = || message(call, call.method, params);
+    if matches!(call.method, "branch_list" | "chaos_list") {
+        return joined(
+            call,
+            &local.await?,
+            ask_all(peers, &message(), QUICK).collect().await,
+        );
+    }
+    let is_own = |name: &Name| Urls::of(&call.node).is_none_or(|urls| urls.has(name));
+    let Some(name) = params
+        .and_then(|params| name_in(call.method, params))
+        .filter(|name| !is_own(name))
+    else {
+        return local.await;
+    };
+    let Some(peer) = owner(peers, name).await else {
+        return match peers.isolation().filter(|isolation| isolation.is_partition) {
+            Some(isolation) => Err(RpcError::limit_exceeded(isolation.reason)),
+            None => local.await,
+        };
+    };
+    match ask::<Outcome>(peers, peer.id, &message(), CALL_LIMIT).await {
+        Some(outcome) => outcome
+            .map(|json| Json::raw(Vec::from(json)))
+            .map_err(|json| RpcError::from_json(&json)),
+        None => Err(RpcError::limit_exceeded(format!(
+            "{} has this name, and has stopped responding; the call may have happened",
+            peer.name
+        ))),
+    }
+}
+
+fn message(call: &Call, method: &str, params: Option<&str>) -> Message {
+    let caller = &call.caller;
+    Message::Call(RelayedCall {
+        method: method.to_owned(),
+        params: params.map(str::to_owned),
+        client: caller.client,
+        group: call.group(),
+        token: caller.grant.as_ref().map(|grant| grant.name().to_owned()),
+        server_url: caller.server_url.as_deref().map(str::to_owned),
+        front: caller.front.unwrap_or(call.node.policy),
+    })
+}
+
+/// Returns the existing URL that a call names. The method itself reports invalid parameters.
+fn name_in(method: &str, params: &str) -> Option<Name> {
+    #[derive(serde::Deserialize)]
+    struct Parent {
+        from: Option<String>,
+        branch: Option<String>,
+    }
+    let mut first = serde_json::Deserializer::from_str(params.trim_start().strip_prefix('[')?)
+        .into_iter::<&RawValue>();
+    let first = first.next()?.ok()?.get();
+    let parent = || serde_json::from_str::<Parent>(first).ok();
+    match method {
+        "branch_create" => parent()?.from.map(Name::Branch),
+        "chaos_create" => parent()?.branch.map(Name::Branch),
+        _ if method.starts_with("branch_") => serde_json::from_str(first).ok().map(Name::Branch),
+        _ => serde_json::from_str(first).ok().map(Name::Chaos),
+    }
+}
+
+/// Appends the other members' lists to this node's, and names the member of each item.
+fn joined(call: &Call, own: &Json, mut others: Vec<(Peer, Option<Outcome>)>) -> RpcResult {
+    others.sort_unstable_by_key(|(peer, _)| peer.id);
+    let others = others
+        .iter()
+        .filter_map(|(peer, list)| Some((peer.name.clone(), &list.as_ref()?.as_ref().ok()?[..])));
+    let mut all = Vec::<Value>::new();
+    for (node, list) in [(call.backend.status().name, own.as_bytes())]
+        .into_iter()
+        .chain(others)
+    {
+        let list: Vec<Value> =
+            serde_json::from_slice(list).map_err(|error| RpcError::internal(error.to_string()))?;
+        let earlier = all.len();
+        for mut item in list {
+            if all[..earlier]
+                .iter()
+                .all(|known| known["name"] != item["name"])
+            {
+                item["node"] = node.as_str().into();
+                all.push(item);
+            }
+        }
+    }
+    Ok(Json::raw(Value::from(all).to_string()))
+}
+
+/// Returns the status of each member, this node's first. That of a member that does not respond is `null`.
+async fn statuses(call: Call) -> RpcResult {
+    let parsed = |json: &[u8]| serde_json::from_slice::<Value>(json).ok();
+    let mut all = vec![
+        json!({"node": call.backend.status().name, "status": parsed(status_json(&call).as_bytes())}),
+    ];
+    if let Some(peers) = call.node.peers() {
+        let message = message(&call, "cluster_status", None);
+        let responses =
+            ask_all::<Outcome>(peers, &message, QUICK).map(|(peer, status)| (peer.id, status));
+        let mut responses: HashMap<_, _> = responses.collect().await;
+        for peer in peers.all() {
+            let status = responses
+                .remove(&peer.id)
+                .flatten()
+                .and_then(|status| parsed(&status.ok()?));
+            all.push(json!({"node": peer.name, "status": status}));
+        }
+    }
+    Ok(Json::raw(Value::from(all).to_string()))
+}

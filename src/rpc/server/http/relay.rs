@@ -1,0 +1,144 @@
+//! Passes a request for a branch or a chaos URL to the member that has it. That member serves the client's own bytes, so
+//! calls, WebSockets, the page and injected faults work as they do there.
+
+use super::{
+    backup::ResponseBody,
+    page, pool,
+    response::crowded,
+    route::{RouteError, Target},
+};
+use crate::{
+    context::{
+        host::random,
+        peers::{Name, Opening},
+    },
+    endpoint::relay::owner,
+    server::shared::{Link, Shared, stopped},
+};
+use http_body_util::Either;
+use hyper::{
+    Method, Request, Response, StatusCode, body::Incoming, client::conn::http1, upgrade::OnUpgrade,
+};
+use hyper_util::rt::TokioIo;
+use praline_replica::peers::{Peer, Peers};
+use std::sync::Arc;
+
+/// Returns the member that has the URL of a request, unless that is this node, or none.
+pub(super) async fn member_for(
+    request: &Request<Incoming>,
+    peers: &Peers,
+    shared: &Shared,
+) -> Result<Option<Peer>, RouteError> {
+    let (path, target) = (
+        request.uri().path(),
+        Target::of(request.uri().path(), shared),
+    );
+    let first = |path: &str| path.split('/').next().unwrap_or_default().to_owned();
+    let name = match target {
+        Target::Branch(path) => Name::Branch(first(path)),
+        Target::Chaos(path) => Name::Chaos(first(path)),
+        Target::Instance(name) | Target::Command(name, _) => Name::Branch(name.to_owned()),
+        Target::Lease(path) => match pool::released(path) {
+            Some(name) => Name::Branch(name),
+            None => return Ok(None),
+        },
+        Target::Main | Target::Unknown => return Ok(None),
+    };
+    if request.method() == Method::OPTIONS || page::asset(path).is_some() || shared.urls.has(&name)
+    {
+        return Ok(None);
+    }
+    if let Some(peer) = owner(peers, name.clone()).await {
+        return Ok(Some(peer));
+    }
+    if let Some(isolation) = peers.isolation().filter(|isolation| isolation.is_partition) {
+        return Err(RouteError {
+            status: StatusCode::SERVICE_UNAVAILABLE,
+            message: isolation.reason,
+        });
+    }
+    let silent: Vec<_> = peers
+        .all()
+        .into_iter()
+        .filter(|peer| !peer.responds)
+        .map(|peer| peer.name)
+        .collect();
+    let (kind, name) = match (name, target) {
+        (Name::Branch(name), Target::Branch(_)) if !silent.is_empty() => ("branch", name),
+        (Name::Chaos(name), _) if !silent.is_empty() => ("chaos URL", name),
+        _ => return Ok(None),
+    };
+    let message = format!(
+        "this node has no {kind} `{name:.80}`, and no member that responds has it. It ends with the member that made it, and these do not respond: {}",
+        silent.join(", ")
+    );
+    Err(RouteError {
+        status: StatusCode::NOT_FOUND,
+        message,
+    })
+}
+
+/// Returns that member's response.
+pub(super) async fn respond(
+    mut request: Request<Incoming>,
+    (peers, peer): (&Peers, Peer),
+    shared: &Shared,
+    link: &Arc<Link>,
+) -> Response<ResponseBody> {
+    if !link.slot.activate() {
+        return crowded().map(Either::Left);
+    }
+    let (node, upgraded) = (&shared.main().node, hyper::upgrade::on(&mut request));
+    let opening = Opening {
+        from: peers.own(),
+        is_local: link.is_local,
+        front: node.policy,
+    };
+    let exchange = async {
+        let id = u128::from_be_bytes(random(&*node.host).ok()?);
+        let stream = shared.streams.connect(peers, peer.id, id, Some(opening));
+        let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await.ok()?;
+        tokio::spawn(connection.with_upgrades());
+        sender.send_request(request).await.ok()
+    };
+    let Some(mut response) = exchange.await else {
+        link.slot.park();
+        let message = format!(
+            "{} has this URL, and has stopped responding; the URL ends with it",
+            peer.name
+        );
+        return Response::from(RouteError {
+            status: StatusCode::BAD_GATEWAY,
+            message,
+        })
+        .map(Either::Left);
+    };
+    if response.status() == StatusCode::SWITCHING_PROTOCOLS {
+        let (ends, link, mut stop) = (
+            [upgraded, hyper::upgrade::on(&mut response)],
+            Arc::clone(link),
+            shared.stop.clone(),
+        );
+        tokio::spawn(async move {
+            link.slot.park_as(true);
+            tokio::select! {
+                _ = join(ends) => {}
+                () = link.slot.evicted() => {}
+                () = stopped(&mut stop) => {}
+            }
+        });
+    } else {
+        link.slot.park();
+    }
+    response.map(|body| Either::Right(Either::Right(body)))
+}
+
+/// Copies between two upgraded connections, until one of them ends.
+async fn join([client, member]: [OnUpgrade; 2]) -> Option<()> {
+    let (mut from_client, mut to_client) = tokio::io::split(TokioIo::new(client.await.ok()?));
+    let (mut from_member, mut to_member) = tokio::io::split(TokioIo::new(member.await.ok()?));
+    tokio::select! {
+        _ = tokio::io::copy(&mut from_client, &mut to_member) => Some(()),
+        _ = tokio::io::copy(&mut from_member, &mut to_client) => Some(()),
+    }
+}

@@ -1,0 +1,163 @@
+//! Serves the other members' servers, and keeps this one's view of their filters and rules.
+
+use super::{
+    serve_http,
+    shared::{EVICTION_TIME, Link, Shared, admit, stopped},
+};
+use crate::context::{
+    host::blocking,
+    peers::{Message, Opening, encode},
+};
+use alloy::primitives::Bytes;
+use futures::future::BoxFuture;
+use praline_net::TaskGroup;
+use praline_replica::{
+    api::ChainEvent,
+    peers::{Listener, Peers},
+};
+use praline_types::LogIndex;
+use std::{sync::Arc, time::Duration};
+use tokio::{
+    runtime::Handle,
+    sync::{Notify, Semaphore},
+    time::{sleep, timeout},
+};
+
+/// The pauses between two requests for the filters: the first one, and the longest.
+const COPY_PAUSES: [Duration; 2] = [Duration::from_millis(10), Duration::from_millis(250)];
+/// The time between two comparisons of the members' rules.
+const RULES_PERIOD: Duration = Duration::from_secs(2);
+
+/// A server, as its member sees it.
+#[derive(Debug)]
+struct ForMembers {
+    shared: Arc<Shared>,
+    peers: Peers,
+    connections: Arc<Semaphore>,
+    /// The runtime of the server. Messages arrive on that of the consensus, which must not wait for them.
+    runtime: Handle,
+    lacks_filters: Notify,
+}
+
+/// Serves the other members until the server stops.
+pub(super) fn start(shared: &Arc<Shared>, connections: &Arc<Semaphore>) {
+    let Some(peers) = shared.main().node.peers() else {
+        return;
+    };
+    let server = Arc::new(ForMembers {
+        shared: Arc::clone(shared),
+        peers: peers.clone(),
+        connections: Arc::clone(connections),
+        runtime: Handle::current(),
+        lacks_filters: Notify::new(),
+    });
+    peers.listen(Arc::<ForMembers>::downgrade(&server));
+    tokio::spawn(async move {
+        let (context, peers) = (server.shared.main(), &server.peers);
+        let reporting = async {
+            loop {
+                sleep(context.filters.report_period()).await;
+                context.filters.report(peers);
+            }
+        };
+        let comparing = async {
+            loop {
+                sleep(RULES_PERIOD).await;
+                context.node.rules.compare(peers).await;
+            }
+        };
+        let mut stop = server.shared.stop.clone();
+        tokio::select! {
+            () = stopped(&mut stop) => {}
+            () = server.keep_filters() => {}
+            () = reporting => {}
+            () = comparing => {}
+        }
+    });
+}
+
+impl ForMembers {
+    /// Fetches the filters whenever this member lacks them.
+    async fn keep_filters(&self) {
+        let filters = &self.shared.main().filters;
+        loop {
+            let mut pause = COPY_PAUSES[0];
+            filters.fetch_copy(&self.peers).await;
+            while !filters.is_copied() {
+                sleep(pause).await;
+                pause = COPY_PAUSES[1].min(pause * 5 / 4);
+                filters.fetch_copy(&self.peers).await;
+            }
+            self.lacks_filters.notified().await;
+        }
+    }
+
+    async fn serve(&self, message: &[u8]) -> Option<Bytes> {
+        let (urls, context) = (&self.shared.urls, Arc::clone(self.shared.main()));
+        Some(match postcard::from_bytes(message).ok()? {
+            Message::CopyFilters => {
+                blocking(&*urls.main.node().host, move || {
+                    encode(&context.filters.copy())
+                })
+                .await?
+            }
+            Message::Polled(polls) => {
+                context.filters.note_polls(polls);
+                encode(&true)
+            }
+            Message::Rules => encode(&context.node.rules.compared()),
+            Message::Has(name) => encode(&urls.has(&name)),
+            Message::Call(call) => encode(&urls.serve_relayed(call).await),
+            Message::Stream(part) => {
+                if let Some(opening) = part.opening {
+                    self.accept(part.id, opening);
+                }
+                encode(&self.shared.streams.receive(part).await)
+            }
+        })
+    }
+
+    /// Serves the connection of another member's client, within the limits of this node's own ones.
+    fn accept(&self, id: u128, opening: Opening) {
+        let stream = self
+            .shared
+            .streams
+            .connect(&self.peers, opening.from, id, None);
+        let (shared, connections) = (Arc::clone(&self.shared), Arc::clone(&self.connections));
+        tokio::spawn(async move {
+            let permits = async {
+                let mut remote = None;
+                if !opening.is_local {
+                    remote = Some(
+                        admit(&shared.remote_permits, || shared.remote_idle.evict_oldest()).await?,
+                    );
+                }
+                Some((admit(&connections, || shared.evict_oldest()).await?, remote))
+            };
+            let (permit, remote) = timeout(2 * EVICTION_TIME, permits).await.ok()??;
+            let mut link = Link::new(&shared, permit, remote);
+            link.front = Some(opening.front);
+            TaskGroup::run_alone(Box::pin(serve_http(stream, shared, link))).await;
+            Some(())
+        });
+    }
+}
+
+impl Listener for ForMembers {
+    fn applied(&self, index: LogIndex, events: &[ChainEvent], notice: Option<&[u8]>) {
+        self.shared.main().filters.applied(index, events, notice);
+    }
+
+    fn replaced(&self, index: LogIndex) {
+        self.shared.main().filters.replaced(index);
+        self.lacks_filters.notify_one();
+    }
+
+    fn respond(self: Arc<Self>, message: Bytes) -> BoxFuture<'static, Bytes> {
+        let serving = self
+            .runtime
+            .clone()
+            .spawn(async move { self.serve(&message).await });
+        Box::pin(async move { serving.await.ok().flatten().unwrap_or_default() })
+    }
+}
