@@ -35,8 +35,6 @@ pub struct Peer {
     pub id: MemberId,
     /// Its name.
     pub name: String,
-    /// Whether there is a connection to it.
-    pub is_connected: bool,
     /// Whether it responds at present.
     pub responds: bool,
     /// Whether it runs 0.3.0 or earlier, whose server takes no messages.
@@ -70,7 +68,6 @@ impl Peers {
             Peer {
                 id,
                 name: member.name,
-                is_connected: self.members.log.reachable(id),
                 responds,
                 is_older,
             }

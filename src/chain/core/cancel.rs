@@ -43,6 +43,7 @@ impl CancelFlag {
     }
 
     /// Returns whether the execution must stop.
+    #[inline]
     pub fn is_cancelled(&self) -> bool {
         self.0
             .as_ref()

@@ -101,6 +101,7 @@ impl CancelFlag {
     }
 
     /// Returns the limits of the executions: those of [`CancelFlag::within`], and [`DEFAULT`] for any other flag.
+    #[inline]
     pub fn limits(&self) -> &NodeLimits {
         match self.carried() {
             LimitsInForce::Default => &DEFAULT,

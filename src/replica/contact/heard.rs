@@ -65,7 +65,7 @@ impl Heard {
             .is_some_and(|response| response.is_older)
     }
 
-    pub(super) fn hears(&self, member: MemberId) -> bool {
+    fn hears(&self, member: MemberId) -> bool {
         self.is_recent(self.responses.get(&member).map(|response| response.at_ms))
     }
 

@@ -58,6 +58,8 @@ struct State {
     /// Whether it has had contact since its start. Until then requests wait, as a cluster is starting.
     has_begun: bool,
     isolation: Option<Isolation>,
+    /// The members that are connected, and have left their last request without a response.
+    mute: BTreeSet<MemberId>,
     wrong_clocks: BTreeSet<MemberId>,
 }
 
@@ -128,8 +130,11 @@ impl Contact {
     /// Returns whether a member responds, and whether it runs 0.3.0 or earlier.
     pub(crate) fn hears(&self, member: MemberId) -> (bool, bool) {
         let is_reachable = self.members.log.reachable(member);
-        let heard = &self.state.lock().heard;
-        (is_reachable && heard.hears(member), heard.is_older(member))
+        let state = self.state.lock();
+        (
+            is_reachable && !state.mute.contains(&member),
+            state.heard.is_older(member),
+        )
     }
 
     /// Returns by how much each known clock is ahead of the cluster's time, milliseconds.
@@ -195,11 +200,15 @@ impl Contact {
 
     fn record(&self, (member, asked_ms, response): Asked) {
         let Some(pulse) = response else {
+            if self.members.log.reachable(member) {
+                self.state.lock().mute.insert(member);
+            }
             return;
         };
         let (now_ms, mut state) = (self.members.environment.monotonic_ms(), self.state.lock());
         state.advance(now_ms);
         state.heard.record(member, pulse);
+        state.mute.remove(&member);
         // After a longer time, this process may have been suspended.
         if let Some(pulse) = pulse.filter(|_| now_ms - asked_ms <= SILENCE_MS) {
             let base_ms = clocks::base(pulse.now_ms, asked_ms.midpoint(now_ms));
@@ -301,6 +310,9 @@ async fn run(weak: Weak<Contact>) -> Option<()> {
         for member in others {
             let pause = pauses.entry(member).or_default();
             let (is_reachable, is_older) = (log.reachable(member), contact.hears(member).1);
+            if !is_reachable {
+                contact.state.lock().mute.remove(&member);
+            }
             if is_older && is_reachable {
                 contact.state.lock().heard.record(member, None);
             } else if *pause < u64::MAX {

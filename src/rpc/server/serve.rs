@@ -28,7 +28,7 @@ use futures::{FutureExt as _, future::BoxFuture};
 use praline_chain::spec::Measures;
 use praline_replica::api::{Backend, ChainEvent};
 use serde_json::json;
-use std::{io, sync::Arc};
+use std::{collections::BTreeSet, io, sync::Arc};
 use tokio::sync::{broadcast, watch};
 
 /// Starts a server in front of `backend`.
@@ -80,7 +80,12 @@ impl RpcServer {
 fn rules(config: &RpcConfig, backend: &dyn Backend) -> Rules {
     let list = |allowed: &Allowed| match allowed {
         Allowed::Any => vec!["*".to_owned()],
-        Allowed::Only(list) => list.clone(),
+        Allowed::Only(list) => list
+            .iter()
+            .collect::<BTreeSet<_>>()
+            .into_iter()
+            .cloned()
+            .collect(),
     };
     let address = match &config.listen {
         Listen::Address(address) => Some(*address),

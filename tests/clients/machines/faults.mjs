@@ -12,7 +12,8 @@ import { start } from '../lib/serve.mjs';
 import { Machines, NAMES, block, until } from './setup.mjs';
 
 const CONTRACT = '0x0000000000000000000000000000000000001065';
-const WAIT_MS_MAX = 5000;
+/** A watcher's wait is the time between two of its events, beyond that between two blocks. */
+const [WAIT_MS_MAX, BLOCK_MS] = [5000, Number(block('toml').match(/interval_ms = (\d+)/)[1])];
 const NOTICE_MS_MAX = 2000;
 const [downMs, cutMs] = process.argv.includes('--long') ? [5000, 15_000] : [2500, 4000];
 
@@ -69,7 +70,10 @@ await until('all filters are made', async () => (await madeFilters()) === 3);
 const viem = createWalletClient({ account: privateKeyToAccount(keys[0]), chain: foundry, transport: http(url) });
 const ethers = new Wallet(keys[1], provider);
 python.child.stdin.write('\n');
+// A library needs several requests for a send. These need one, so that each block has logs; a repetition must not double them.
+const unsigned = (await machines.call('eth_accounts')).slice(0, 2).map((from) => ({ from, to: CONTRACT, gas: '0x10000' }));
 const senders = [
+  ...unsigned.map((request) => keepSending('eth_sendTransaction', () => machines.call('eth_sendTransaction', [request]))),
   keepSending('viem', () => viem.sendTransaction({ to: CONTRACT })),
   keepSending('ethers', async () => (await ethers.sendTransaction({ to: CONTRACT })).hash),
 ];
@@ -98,7 +102,7 @@ for (const name of NAMES) {
   await machines.untilReady(name);
   await sleep(1500);
 }
-const waits = Object.entries(watchers).map(([name, own]) => [name, Math.max(own.waited, performance.now() - own.last)]);
+const waits = Object.entries(watchers).map(([name, own]) => [name, Math.max(own.waited, performance.now() - own.last) - BLOCK_MS]);
 isSending = false;
 python.child.stdin.write('\n');
 await Promise.all([...senders, python.until(/done/g)]);
@@ -117,6 +121,7 @@ console.log(`logs missed or doubled: ${wrong.map(([name, count]) => `${name} ${c
 console.log(`longest wait, ms: ${waits.map(([name, ms]) => `${name} ${Math.round(ms)}`).join(', ')}`);
 console.log(`a member that was cut off said so after at most ${Math.round(noticeMs)} ms`);
 assert.deepEqual(failed, []);
+assert.equal(mined.size, sent.length);
 assert.ok(sent.length > 30 && lost === 0 && wrong.every(([, count]) => count === 0));
 assert.ok(waits.every(([, ms]) => ms <= WAIT_MS_MAX) && noticeMs <= NOTICE_MS_MAX);
 process.exit(0);

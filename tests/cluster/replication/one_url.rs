@@ -352,7 +352,19 @@ async fn branches_and_chaos_urls_are_reached_at_any_member() {
             .1
             .contains("result")
     );
+}
 
+#[tokio::test]
+async fn any_member_manages_a_branch_which_ends_with_its_own() {
+    let mut cluster = start("", &[]).await;
+    let [owner, second, third] = [0, 1, 2].map(|node| &cluster.nodes[node]);
+    let mine = request("evm_mine", &json!([]));
+    owner.ask("branch_create", json!([{"name": "b"}])).await;
+    at(owner, "/branch/b")
+        .await
+        .ask("evm_mine", json!([]))
+        .await;
+    owner.ask("chaos_create", json!([{"name": "c"}])).await;
     assert_eq!(
         third.ask("branch_list", json!([])).await[0]["node"],
         "node1"

@@ -161,6 +161,8 @@ pub(super) struct LimitedInspector<'a, T> {
     pub(super) limits: TraceLimits<'a>,
     /// Bytes of the response before this trace.
     bytes_before: usize,
+    /// The recorded bytes at the last check.
+    checked_bytes: Option<usize>,
     steps: usize,
     /// The size of what the tracer keeps without counting it.
     output_bytes: usize,
@@ -189,6 +191,7 @@ impl<'a, T> LimitedInspector<'a, T> {
             stopped: None,
             limits,
             bytes_before,
+            checked_bytes: None,
             steps: 0,
             output_bytes: 0,
             destruction: None,
@@ -246,12 +249,20 @@ impl<T: RecordedSize> LimitedInspector<'_, T> {
 
     /// Returns whether a limit stops the run. The clock is read at calls, which may run a slow precompile, and
     /// otherwise seldom.
+    #[inline]
     fn check<C>(&mut self, context: &mut C, is_call: bool) -> bool
     where
         C: ContextTr<Journal: JournalExt>,
     {
         if self.stopped.is_none() {
-            let checked = self.limits.check(self.bytes_before + self.bytes());
+            // Most instructions record nothing.
+            let bytes = self.bytes();
+            let is_checked = self.checked_bytes.replace(bytes) == Some(bytes);
+            let checked = if is_checked {
+                Ok(())
+            } else {
+                self.limits.check(self.bytes_before + bytes)
+            };
             if let Err(error) = checked {
                 let is_busy = matches!(error, TraceError::Busy);
                 self.stopped = Some(if is_busy {

@@ -187,6 +187,11 @@ impl StoppedNode {
             path: path.to_owned(),
             missing,
         };
+        if crate::node::dir::stranded::check(path).is_err() {
+            return Err(not_a_dir(
+                "chain.redb: an interrupted `praline compact` has left a link, whose file is gone",
+            ));
+        }
         if !path.join("log").is_dir() {
             return Err(not_a_dir("log"));
         }

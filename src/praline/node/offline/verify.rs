@@ -145,7 +145,10 @@ pub fn backup(path: &Path, printer: &Printer) -> Result<Verified, VerifyError> {
 
 /// Does steps 3 and 4, and returns the numbers of blocks and of state roots.
 fn audit(chain: &Chain, archive: &Archive, printer: &Printer) -> Result<(u64, u64), AuditError> {
-    let first = chain.first_kept_block();
+    let first = archive
+        .horizon()
+        .first_block()
+        .max(chain.spec().genesis.number);
     let last = chain.head().header.number;
     let mut progress = Progress::new(printer.clone(), "Checking blocks", last - first + 1);
     let (mut blocks, mut parent, mut expected) = (0, None, first);

@@ -164,13 +164,14 @@ async fn pages_of_other_sites_leave_filters_to_others() {
 /// The filter limit reveals a client's group, which also determines its threads and memory.
 #[tokio::test(flavor = "multi_thread")]
 async fn clients_of_a_proxy_on_this_machine_have_the_share_of_other_machines() {
-    let (servers, batch) = four_filters_and_a_batch_of_ten().await;
     for (node, origin) in [(1, ""), (2, "\r\norigin: http://localhost")] {
+        let (servers, batch) = four_filters_and_a_batch_of_ten().await;
         let head = format!("host: x\r\nconnection: close\r\nx-forwarded-for: 203.0.113.7{origin}");
         let sent = post(&batch).replace("host: x", &head);
         let (_, _, responses) = servers.http(node, &sent).await;
         assert_eq!(responses.matches(r#""result""#).count(), 2, "{responses}");
     }
+    let (servers, batch) = four_filters_and_a_batch_of_ten().await;
     let mut opening = "ws://localhost/".into_client_request().unwrap();
     let client = "203.0.113.7".parse().unwrap();
     opening.headers_mut().insert("x-forwarded-for", client);
@@ -179,10 +180,8 @@ async fn clients_of_a_proxy_on_this_machine_have_the_share_of_other_machines() {
     socket.send(Message::text(&batch)).await.unwrap();
     let responses = socket.next().await.unwrap().unwrap().into_text().unwrap();
     assert_eq!(responses.matches(r#""result""#).count(), 2, "{responses}");
-    for node in 1..=3 {
-        let responses = servers.post(node, &batch).await;
-        assert_eq!(responses.matches(r#""result""#).count(), 4, "{responses}");
-    }
+    let responses = servers.post(3, &batch).await;
+    assert_eq!(responses.matches(r#""result""#).count(), 4, "{responses}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -337,6 +337,21 @@ async fn settings_hold_at_the_start_and_after_a_reset() {
     stop(network).await;
 }
 
+#[tokio::test]
+async fn a_key_that_a_fork_does_not_apply_is_named_also_with_its_default() {
+    let dir = tempfile::tempdir().unwrap();
+    let network = crate::harness::network::Network::start(dir.path(), &[]).await;
+    let url = format!("--fork-url={}", network.url);
+    std::fs::write(dir.path().join("own.toml"), "[chain]\nchain_id = 31337\n").unwrap();
+    for (flags, is_named) in [(&[&*url][..], false), (&[&url, "--config=own.toml"], true)] {
+        let printed = crate::harness::Running::start(dir.path(), 1, flags)
+            .await
+            .stop()
+            .await;
+        assert_eq!(printed.contains("`chain.chain_id`"), is_named, "{printed}");
+    }
+}
+
 /// The archive has two directories with forks of one block of the OP Stack: `before` is of the last build without its
 /// rules, and `with` of the first build with them. Each has a transfer, and the second one a deposit, too.
 #[tokio::test]

@@ -6,7 +6,7 @@ use crate::{
     history::History,
 };
 
-/// The time between two blocks is a jump if it exceeds a minute, and this part of the kept time.
+/// The time between two blocks is a jump if it exceeds a minute, this part of the kept time, and twice the block time.
 const JUMPS_PER_WINDOW: u64 = 16;
 const JUMP_SECONDS_MIN: u64 = 60;
 /// The number of blocks that one search reads. Beyond it, the rest counts as one jump.
@@ -34,7 +34,11 @@ impl Chain {
         wait: u64,
         history: &dyn History,
     ) -> Result<Option<Jump>, StoreError> {
-        let step_max = (window / JUMPS_PER_WINDOW).max(JUMP_SECONDS_MIN);
+        let usual = (self.settings.interval_mining_ms / 1000)
+            .max(self.settings.block_timestamp_interval.unwrap_or(0));
+        let step_max = (window / JUMPS_PER_WINDOW)
+            .max(JUMP_SECONDS_MIN)
+            .max(usual.saturating_mul(2));
         // The first block's time is that of a config or of another network, and that block is never pruned.
         let first = after
             .max(Retention::horizon(self).block)

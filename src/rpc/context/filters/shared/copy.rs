@@ -145,16 +145,8 @@ impl Filters {
 
     /// Asks the other members for a copy, once. If none of them has the filters, there are none.
     pub(crate) async fn fetch_copy(&self, peers: &Peers) {
-        // A member that has just connected is about to respond.
-        let is_complete = peers.has_contact()
-            && peers
-                .all()
-                .iter()
-                .all(|peer| peer.responds || !peer.is_connected);
-        let (mut responses, mut has_none) = (
-            ask_all::<Option<Copied>>(peers, &Message::CopyFilters, COPY_LIMIT),
-            is_complete,
-        );
+        let mut has_none = peers.has_contact();
+        let mut responses = ask_all::<Option<Copied>>(peers, &Message::CopyFilters, COPY_LIMIT);
         while let Some((_, response)) = responses.next().await {
             match response {
                 Some(Some(copy)) => {
