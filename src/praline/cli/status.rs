@@ -336,7 +336,9 @@ fn table(rows: &[Row]) -> String {
                 line[0].clone_from(&row.name);
                 "down".clone_into(&mut line[1]);
                 cells.push(line);
-                notes.push(format!("{} at {}: {reason}", row.name, row.url));
+                let is_shared = rows.iter().filter(|other| other.url == row.url).count() > 1;
+                let place = if is_shared { "through" } else { "at" };
+                notes.push(format!("{} {place} {}: {reason}", row.name, row.url));
             }
         }
     }

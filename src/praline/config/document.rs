@@ -79,6 +79,16 @@ impl Document {
 
     /// Takes a config in TOML, or the original cluster's in JSON.
     pub(super) fn of_file(path: Option<&Path>, text: &str) -> Result<Self, ConfigError> {
+        if text == super::BUILTIN_CONFIG {
+            // It only shows these defaults. In a user's file, a written key counts as set.
+            let unset = |text: String, key: &&str| {
+                text.replacen(&format!("\n{key} = "), &format!("\n# {key} = "), 1)
+            };
+            return Ok(Self::new(
+                path,
+                &["chain_id", "base_fee"].iter().fold(text.to_owned(), unset),
+            ));
+        }
         let document = Self::new(path, text);
         if !text.trim_start().starts_with('{') {
             return Ok(document);

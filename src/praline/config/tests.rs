@@ -7,6 +7,8 @@ use alloy::primitives::{U256, hex};
 use praline_chain::spec::Hardfork;
 use std::fs;
 
+const LOST_KEY: &str = ". A member whose key is lost needs `praline member remove`, and then `praline member add` with a new key";
+
 const PAIRS: [(&str, &str); 2] = [
     (
         "d6c922bc69a0cc059565a80996188d11d29e78ded4115b1d24039ba25e655afb",
@@ -156,7 +158,7 @@ fn members_that_contradict_each_other_are_named() {
         (public2, public1, "lab.toml:11: `member.public_key`: this key already belongs to a; make a new pair with `praline keys`".to_owned()),
         (public2, "abc", "lab.toml:11: `member.public_key`: a public key has 64 hex digits (32 bytes), this one has 3 characters".to_owned()),
         (public2, &"g".repeat(64), format!("lab.toml:11: `member.public_key`: `{}` is not hex; use only the digits 0 to 9 and a to f", "g".repeat(64))),
-        (PAIRS[1].1, seed1, format!("lab.toml:12: `member.secret_key`: this secret key belongs to the public key {public1}, not to {public2}; they must be a pair from `praline keys`")),
+        (PAIRS[1].1, seed1, format!("lab.toml:12: `member.secret_key`: this secret key belongs to the public key {public1}, not to {public2}; they must be a pair from `praline keys`{LOST_KEY}")),
         (PAIRS[1].1, "12", "lab.toml:12: `member.secret_key`: a secret key has 128 hex digits (64 bytes: seed and public key) or 64 (the seed), this one has 2 characters".to_owned()),
         ("rpc = \"127.0.0.1:8546\"\n", "", "lab.toml:7: `member`: the key `rpc` is missing".to_owned()),
         ("rpc = \"127.0.0.1:8546\"\n", "rpc = 8546\n", "lab.toml:10: `member.rpc`: invalid type: integer `8546`, expected a string".to_owned()),
@@ -378,7 +380,9 @@ fn a_key_file_must_be_private_and_of_the_pair() {
     };
     assert_eq!(
         said(secret().unwrap_err()),
-        "the key file `b.key` of b: cannot be read: No such file or directory (os error 2)"
+        format!(
+            "the key file `b.key` of b: cannot be read: No such file or directory (os error 2){LOST_KEY}"
+        )
     );
     let seed = |index: usize| {
         let mut seed = [0; 32];

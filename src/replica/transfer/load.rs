@@ -3,7 +3,6 @@
 use crate::api::{Backend, ReadError, Unavailable, WriteError};
 use praline_chain::{
     Chain, ForkRecord, Rejection,
-    archive::Order,
     command::{Extension, Outcome, Write},
     dump::{Dump, DumpError},
     genesis_parts,
@@ -127,9 +126,12 @@ async fn load_with(
         let written = retried(is_start, || backend.write_extension(traces.clone())).await;
         written.map_err(|error| interrupted(error, "its blocks"))?;
     }
-    if let Some(first) = dump.first_kept_block() {
-        let marked = mark_pruned(backend, dump, first, is_start).await;
-        marked.map_err(|error| interrupted(error, "its blocks"))?;
+    for mark in marks_of_pruning(backend, dump) {
+        match retried(is_start, || backend.write_extension(mark.clone())).await {
+            // With a member of an older version, the gap stays one.
+            Ok(_) | Err(WriteError::Rejected(_)) => {}
+            Err(error) => return Err(interrupted(error, "its blocks").into()),
+        }
     }
     if let Some(height) = block_in_place(|| dump.height_without_blocks(&chain)) {
         let mined = mine_to(backend, height).await;
@@ -138,34 +140,29 @@ async fn load_with(
     Ok(())
 }
 
-/// Makes the gap before the first block of a pruned dump pruned history, unless the chain has its own blocks there.
-async fn mark_pruned(
-    backend: &dyn Backend,
-    dump: &Dump,
-    first: u64,
-    is_start: bool,
-) -> Result<(), WriteError> {
+/// Returns the entries that make what a loaded dump lacks pruned history. That replaces the chain's own earlier blocks, as
+/// a whole dump would, unless the dump continues them.
+fn marks_of_pruning(backend: &dyn Backend, dump: &Dump) -> Vec<Extension> {
     let (chain, archive) = (backend.local(), backend.archive());
-    let before = archive.nearest_block(first.saturating_sub(1), Order::Descending);
-    let is_gap = before.is_ok_and(|before| before == Some(chain.spec().genesis.number));
-    let is_loaded = matches!(archive.block(first), Ok(Some(_)));
-    if !is_gap || !is_loaded {
-        return Ok(());
-    }
-    // A branch keeps all that it adds.
-    let prunes = first > archive.horizon().first_block() && !archive.is_branch();
-    let prune = prunes.then_some(Extension::Prune {
+    let block = |number: u64| archive.block(number).ok().flatten();
+    let lacks_parent = |first: &u64| {
+        let parent = block(first.saturating_sub(1)).map(|parent| parent.hash);
+        block(*first).is_some_and(|first| Some(first.header.parent_hash) != parent)
+    };
+    let first = dump.first_kept_block().filter(lacks_parent);
+    let prune = first.filter(|first| *first > archive.horizon().first_block());
+    let prune = prune.map(|first| Extension::Prune {
         first_block: first,
         first_state_block: first,
     });
-    for extension in prune.into_iter().chain(dump.earlier_hashes()) {
-        match retried(is_start, || backend.write_extension(extension.clone())).await {
-            // With a member of an older version, the gap stays one.
-            Ok(_) | Err(WriteError::Rejected(_)) => {}
-            Err(error) => return Err(error),
-        }
-    }
-    Ok(())
+    // A fork takes only the accounts of a plain chain.
+    let has_blocks = chain.fork().is_none() || dump.fork().is_some();
+    let deletions = prune.into_iter().chain(dump.lost_transactions(&chain));
+    // A branch keeps all that it adds.
+    let deletions = deletions.filter(|_| has_blocks && !archive.is_branch());
+    deletions
+        .chain(first.and_then(|_| dump.earlier_hashes()))
+        .collect()
 }
 
 /// Mines empty blocks up to a dump's height, because its contracts may have stored block numbers.

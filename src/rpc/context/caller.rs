@@ -33,6 +33,8 @@ pub(crate) struct Caller {
     pub(crate) session: Option<Arc<Session>>,
     /// The base URL through which it reaches this node, or `None` if its transport has no URL.
     pub(crate) server_url: Option<Arc<str>>,
+    /// Whether it has come through a proxy, which may take its next request to another member.
+    pub(crate) is_forwarded: bool,
     /// The rights at the member that has relayed the request. They apply, too.
     pub(crate) front: Option<Policy>,
     /// Its HTTP request, if a proxy may repeat that at another member.
@@ -51,6 +53,7 @@ impl Caller {
             quota: Arc::clone(quota),
             session: None,
             server_url: None,
+            is_forwarded: false,
             front: None,
             attempt: None,
         }

@@ -92,6 +92,13 @@ pub(crate) async fn owner(peers: &Peers, name: Name) -> Option<Peer> {
     None
 }
 
+/// Lists the members that do not respond, if there are any.
+pub(crate) fn silent(peers: &Peers) -> Option<String> {
+    let silent = peers.all().into_iter().filter(|peer| !peer.responds);
+    let names: Vec<_> = silent.map(|peer| peer.name).collect();
+    (!names.is_empty()).then(|| names.join(", "))
+}
+
 /// Returns whether a method may be about another member's URLs.
 pub(super) fn concerns(method: &str) -> bool {
     method.starts_with("branch_") || method.starts_with("chaos_")
@@ -113,16 +120,30 @@ pub(super) async fn run(
         );
     }
     let is_own = |name: &Name| Urls::of(&call.node).is_none_or(|urls| urls.has(name));
-    let Some(name) = params
-        .and_then(|params| name_in(call.method, params))
-        .filter(|name| !is_own(name))
-    else {
+    let (named, new) = params
+        .and_then(|params| names_in(call.method, params))
+        .unwrap_or_default();
+    // Behind a proxy, one URL would lead to two chains in turn.
+    if let Some(new) = new.filter(|_| call.caller.is_forwarded)
+        && let Some(peer) = owner(peers, new).await
+    {
+        return Err(RpcError::server(format!(
+            "this name exists at {}; reset or delete it, or choose another name",
+            peer.name
+        )));
+    }
+    let Some(name) = named.filter(|name| !is_own(name)) else {
         return local.await;
     };
     let Some(peer) = owner(peers, name).await else {
         return match peers.isolation().filter(|isolation| isolation.is_partition) {
             Some(isolation) => Err(RpcError::limit_exceeded(isolation.reason)),
-            None => local.await,
+            None => local.await.map_err(|error| match silent(peers) {
+                Some(names) => error.noting(&format!(
+                    "these members do not respond, and may have it: {names}"
+                )),
+                None => error,
+            }),
         };
     };
     match ask::<Outcome>(peers, peer.id, &message(), CALL_LIMIT).await {
@@ -149,23 +170,32 @@ fn message(call: &Call, method: &str, params: Option<&str>) -> Message {
     })
 }
 
-/// Returns the existing URL that a call names. The method itself reports invalid parameters.
-fn name_in(method: &str, params: &str) -> Option<Name> {
+/// Returns the existing URL that a call names, and the new one. The method itself reports invalid parameters.
+fn names_in(method: &str, params: &str) -> Option<(Option<Name>, Option<Name>)> {
     #[derive(serde::Deserialize)]
-    struct Parent {
+    struct Options {
+        name: Option<String>,
         from: Option<String>,
         branch: Option<String>,
     }
     let mut first = serde_json::Deserializer::from_str(params.trim_start().strip_prefix('[')?)
         .into_iter::<&RawValue>();
     let first = first.next()?.ok()?.get();
-    let parent = || serde_json::from_str::<Parent>(first).ok();
-    match method {
-        "branch_create" => parent()?.from.map(Name::Branch),
-        "chaos_create" => parent()?.branch.map(Name::Branch),
-        _ if method.starts_with("branch_") => serde_json::from_str(first).ok().map(Name::Branch),
-        _ => serde_json::from_str(first).ok().map(Name::Chaos),
+    let kind = if method.starts_with("branch_") {
+        Name::Branch
+    } else {
+        Name::Chaos
+    };
+    if !method.ends_with("_create") {
+        return Some((serde_json::from_str(first).ok().map(kind), None));
     }
+    let Options { name, from, branch } = serde_json::from_str(first).ok()?;
+    let parent = if method == "branch_create" {
+        from
+    } else {
+        branch
+    };
+    Some((parent.map(Name::Branch), name.map(kind)))
 }
 
 /// Appends the other members' lists to this node's, and names the member of each item.

@@ -201,6 +201,12 @@ impl RpcError {
         Self { object, ..self }
     }
 
+    /// Returns the error with a note behind its text.
+    pub(crate) fn noting(self, note: &str) -> Self {
+        let (code, message) = (self.code(), format!("{}; {note}", self.message()));
+        self.reworded(code, message)
+    }
+
     /// Returns the error for a transaction that was mined and failed.
     pub(crate) fn failed_transaction(hash: B256, failure: &Failure, style: Failures) -> Self {
         if style == Failures::AsGanache {

@@ -381,6 +381,16 @@ async fn any_member_manages_a_branch_which_ends_with_its_own() {
             .await,
         "0x0"
     );
+    for (method, name) in [("branch_create", "b"), ("chaos_create", "c")] {
+        let (_, body) = http(
+            third,
+            "/",
+            PROXY,
+            &request(method, &json!([{"name": name}])),
+        )
+        .await;
+        assert!(body.contains("exists at node1"), "{body}");
+    }
     third.ask("branch_create", json!([{"name": "b"}])).await;
     at(third, "/branch/b")
         .await
@@ -402,5 +412,12 @@ async fn any_member_manages_a_branch_which_ends_with_its_own() {
     assert!(
         status == 404 && body.contains("ends with the member") && body.contains("node1"),
         "{body}"
+    );
+    let reset = cluster.nodes[1].call("branch_reset", json!(["b"])).await;
+    assert!(
+        reset
+            .unwrap_err()
+            .to_string()
+            .contains("may have it: node1")
     );
 }

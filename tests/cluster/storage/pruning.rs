@@ -285,6 +285,7 @@ async fn the_keeper_deletes_transactions_and_neither_headers_nor_states() {
         loaded.ask("eth_getBalance", json!([RECIPIENT])).await,
         "0x28"
     );
+    until_oldest(&node_at(loaded.port), "tx", 31).await;
     loaded.kill().await;
 }
 
@@ -311,6 +312,28 @@ async fn a_pruned_dump_keeps_the_hashes_of_earlier_blocks() {
             "start {start}"
         );
         running.stop().await;
+    }
+    // On a used chain, the dump's history replaces the chain's own.
+    let dump = alloy::hex::encode_prefixed(fs::read(dir.path().join("state.json")).unwrap());
+    for own in [1, 60, 90, 200] {
+        let mut running = Running::start(dir.path(), 1, &["--ephemeral"]).await;
+        running.ask("anvil_mine", json!([own, 7])).await;
+        for _ in 0..2 {
+            running.ask("anvil_loadState", json!([dump])).await;
+            let id = running.ask("evm_snapshot", json!([])).await;
+            running.ask("anvil_mine", json!([300])).await;
+            running.ask("evm_revert", json!([id])).await;
+            assert_eq!(
+                running.ask("eth_call", call.clone()).await,
+                hash,
+                "{own} blocks"
+            );
+            let first = node_at(running.port)
+                .call("eth_getBlockByNumber", json!(["0x1", false]))
+                .await;
+            assert_eq!(first.unwrap_err().code(), Some(PRUNED), "{own} blocks");
+        }
+        running.kill().await;
     }
 }
 
@@ -463,8 +486,10 @@ async fn a_chain_that_a_killed_compact_has_left_elsewhere_comes_home() {
     succeeds(dir, ["compact", "data"]).await;
     assert!(!link.is_symlink() && !temporary.exists());
     strand();
+    let unfinished = dir.join("data/node1/compacting");
+    fs::create_dir(&unfinished).unwrap();
     let (program, node) = alone(&[], dir).await;
-    assert!(!link.is_symlink() && !temporary.exists());
+    assert!(!link.is_symlink() && !temporary.exists() && !unfinished.exists());
     assert_eq!(node.balance(RECIPIENT).await, 3);
     let said = program.kill().await.stderr;
     assert!(said.contains("temporary directory"), "{said}");

@@ -191,14 +191,13 @@ impl Horizon {
         next
     }
 
-    /// Adds hashes of the blocks before the first kept one.
+    /// Sets hashes of the blocks before the first kept one.
     pub(crate) fn add_hashes(&mut self, hash: impl Fn(u64) -> Option<B256>) {
         let known = self.clone();
         let Ok(()) = self.move_to(known.block, |number| {
             Ok::<_, std::convert::Infallible>(
-                known
-                    .hash(number)
-                    .or_else(|| hash(number))
+                hash(number)
+                    .or_else(|| known.hash(number))
                     .unwrap_or_default(),
             )
         });

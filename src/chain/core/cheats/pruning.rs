@@ -114,15 +114,19 @@ impl Chain {
         self.appendix.horizon = Some(horizon);
     }
 
-    /// Adds the hashes of the blocks before `block` that the chain lacks, as a pruned dump has them.
+    /// Takes the hashes of the blocks before `block` from a pruned dump. The chain's own may be of another history.
     pub(crate) fn add_earlier_hashes(&mut self, block: u64, hashes: &[B256]) {
         let numbered = (self.spec.genesis.number + 1..block)
             .rev()
             .zip(hashes.iter().rev().copied());
-        let earlier: BTreeMap<u64, B256> = numbered.filter(|(_, hash)| !hash.is_zero()).collect();
+        let earlier: BTreeMap<u64, B256> = numbered.collect();
         let head = self.head.header.number;
         for (number, hash) in earlier.range(head.saturating_sub(HASHES)..head) {
-            self.hashes.entry(*number).or_insert(*hash);
+            if hash.is_zero() {
+                self.hashes.remove(number);
+            } else {
+                self.hashes.insert(*number, *hash);
+            }
         }
         if let Some(horizon) = &mut self.appendix.horizon {
             horizon.add_hashes(|number| earlier.get(&number).copied());

@@ -304,6 +304,23 @@ impl Dump {
         })
     }
 
+    /// Returns the entry that marks the blocks without their transactions, as `--transaction-block-keeper` leaves them.
+    pub fn lost_transactions(&self, chain: &Chain) -> Option<crate::command::Extension> {
+        let own = self
+            .blocks
+            .iter()
+            .filter(|block| block.header.number > chain.spec().genesis.number);
+        let full = own.filter(|block| !block.header.transaction_root_is_empty());
+        let (lost, whole): (Vec<_>, Vec<_>) = full.partition(|block| block.transactions.is_empty());
+        let first_block = lost
+            .iter()
+            .map(|block| block.header.number)
+            .max()?
+            .saturating_add(1);
+        let deletes_nothing = whole.iter().all(|block| block.header.number >= first_block);
+        deletes_nothing.then_some(crate::command::Extension::PruneTransactions { first_block })
+    }
+
     /// Returns whether a fork must be reset to [`Dump::fork`] before it can load the dump: it is of another
     /// block of the same network, or has destroyed a contract whose slots the dump leaves to the network.
     pub fn needs_own_fork(&self, chain: &Chain) -> bool {

@@ -88,7 +88,8 @@ fn the_config_for_a_new_machine_is_whole_and_of_the_same_cluster() {
     );
     let joined = config(&text);
     assert_eq!(joined.cluster_id(), initial.cluster_id());
-    assert_eq!(joined.chain, initial.chain);
+    let pruned = config(&format!("{BASE}[storage]\nkeep_history = \"7d\"\n"));
+    assert_eq!(joined.chain, pruned.chain);
     assert_eq!(
         joined
             .members

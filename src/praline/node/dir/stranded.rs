@@ -11,6 +11,9 @@ use std::{
 /// The beginning of the name of such a directory. A user's own link to another disk is left alone.
 pub(crate) const PREFIX: &str = "praline-compact-";
 
+/// The directory for the new file of `praline compact`, in the node's directory.
+pub(crate) const WORK_DIR: &str = "compacting";
+
 /// The reason for which a chain's file is not in its directory.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Stranded {
@@ -52,8 +55,9 @@ pub(crate) fn check(dir: &Path) -> Result<(), Stranded> {
     }
 }
 
-/// Replaces such a link by its file.
+/// Replaces such a link by its file, and removes a new file that was never finished.
 pub(crate) fn take_home(dir: &Path) -> Result<(), Stranded> {
+    let _ = fs::remove_dir_all(dir.join(WORK_DIR));
     check(dir)?;
     let Some(file) = linked_file(dir) else {
         return Ok(());

@@ -25,9 +25,6 @@ use std::{
     sync::Arc,
 };
 
-/// The directory for the new file, in the node's directory.
-const WORK_DIR: &str = "compacting";
-
 /// The reason for which a directory was not compacted.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum CompactError {
@@ -89,7 +86,7 @@ fn purge_log(dir: &Path, through: Option<LogPosition>) -> Result<(), CompactErro
 }
 
 fn replace_chain(dir: &Path, spec: &Arc<ChainSpec>) -> Result<(), CompactError> {
-    let (work, earlier) = (dir.join(WORK_DIR), stranded::linked_file(dir));
+    let (work, earlier) = (dir.join(stranded::WORK_DIR), stranded::linked_file(dir));
     // An interrupted run may have left it.
     let _ = fs::remove_dir_all(&work);
     let created = fs::create_dir(&work).map_err(unwritten(&work));

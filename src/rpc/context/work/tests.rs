@@ -35,6 +35,7 @@ fn connection(workers: &Workers, group: Group, threads: usize) -> Caller {
         threads: Arc::new(Semaphore::new(threads)),
         session: None,
         server_url: None,
+        is_forwarded: false,
         front: None,
         attempt: None,
     }

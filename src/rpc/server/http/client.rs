@@ -69,6 +69,7 @@ pub(crate) fn caller(
         quota: Arc::clone(quota),
         session: None,
         server_url: server_url(headers),
+        is_forwarded: is_forwarded(headers),
         front: link.front,
         attempt: None,
     }

@@ -12,7 +12,7 @@ use crate::{
         host::random,
         peers::{Name, Opening},
     },
-    endpoint::relay::owner,
+    endpoint::relay::{owner, silent},
     server::shared::{Link, Shared, stopped},
 };
 use http_body_util::Either;
@@ -57,20 +57,13 @@ pub(super) async fn member_for(
             message: isolation.reason,
         });
     }
-    let silent: Vec<_> = peers
-        .all()
-        .into_iter()
-        .filter(|peer| !peer.responds)
-        .map(|peer| peer.name)
-        .collect();
-    let (kind, name) = match (name, target) {
-        (Name::Branch(name), Target::Branch(_)) if !silent.is_empty() => ("branch", name),
-        (Name::Chaos(name), _) if !silent.is_empty() => ("chaos URL", name),
+    let (kind, name, silent) = match (name, target, silent(peers)) {
+        (Name::Branch(name), Target::Branch(_), Some(silent)) => ("branch", name, silent),
+        (Name::Chaos(name), _, Some(silent)) => ("chaos URL", name, silent),
         _ => return Ok(None),
     };
     let message = format!(
-        "this node has no {kind} `{name:.80}`, and no member that responds has it. It ends with the member that made it, and these do not respond: {}",
-        silent.join(", ")
+        "this node has no {kind} `{name:.80}`, and no member that responds has it. It ends with the member that made it, and these do not respond: {silent}"
     );
     Err(RouteError {
         status: StatusCode::NOT_FOUND,
