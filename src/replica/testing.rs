@@ -289,21 +289,27 @@ impl ReplicatedLog for FakeLog {
         request: Bytes,
         _timeout: Duration,
     ) -> BoxFuture<'static, Result<Bytes, PeerFailure>> {
-        if self.hub().disconnected.load(Ordering::Relaxed) {
+        let hub = self.hub();
+        // A member asks for pulses before the others have started.
+        let replicas = hub
+            .replicas
+            .get()
+            .filter(|_| !hub.disconnected.load(Ordering::Relaxed));
+        let Some(replicas) = replicas else {
             let failure = PeerFailure {
                 to,
                 may_have_happened: false,
                 reason: "there is no connection".to_owned(),
             };
             return async { Err(failure) }.boxed();
-        }
+        };
         let is_held = self.hub().held.borrow().is_some();
         if is_held && matches!(message::decode(&request), Ok(Request::ReadIndex)) {
             let held = &self.hub().held;
             held.send_modify(|held| *held = held.map(|count| count + 1));
             return futures::future::pending().boxed();
         }
-        let response = self.hub().replicas.get().unwrap()[&to].serve_peer(request);
+        let response = replicas[&to].serve_peer(request);
         async move { Ok(response.await) }.boxed()
     }
 

@@ -102,7 +102,13 @@ async fn a_branch_is_made_changed_reset_and_deleted() {
     assert_eq!(servers.call(2, "branch_delete", json!(["a"])).await, false);
     assert_eq!(head(&servers, "/branch/b").await, "0x5");
     assert_eq!(head(&servers, "/").await, "0xa");
-    assert_eq!(servers.call(1, "branch_list", json!([])).await, json!([]));
+    let listed = servers.call(1, "branch_list", json!([])).await;
+    let nodes = listed
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|branch| &branch["node"]);
+    assert_eq!(nodes.collect::<Vec<_>>(), ["node2", "node2"]);
 }
 
 #[tokio::test]

@@ -348,7 +348,10 @@ async fn a_url_exists_on_its_node_until_it_is_deleted() {
         (&listed[0]["seed"], &listed[0]["faults"]["dialect"]),
         (&json!(3), &json!("infura"))
     );
-    assert_eq!(servers.call(2, "chaos_list", json!([])).await, json!([]));
+    assert_eq!(
+        servers.call(2, "chaos_list", json!([])).await[0]["node"],
+        "node1"
+    );
     let _ = url
         .ask("personal_unlockAccount", json!([CONTRACT, "my passphrase"]))
         .await;

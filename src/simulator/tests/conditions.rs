@@ -307,10 +307,11 @@ fn every_rare_write_can_succeed() {
     };
     let writes = funds.iter().chain(RARE_WRITES.iter().flat_map(prepared));
     let send = |write: &RareWrite| Step::Send(2, Operation::Rare(*write, 501));
-    let times_ms = (0..).step_by(30);
+    // A replay waits for the upstream network, and no other write may overtake it.
+    let times_ms = (0..).step_by(500);
     let steps = times_ms
         .zip(writes.map(send))
-        .chain([(3_000, Step::Nothing)]);
+        .chain([(10_000, Step::Nothing)]);
     let report = run_plan(&Settings::new(0, 0), plan(ClusterConfig::default(), steps));
     assert_eq!(report.violation, None, "{report}");
     assert_eq!(report.operations.0, report.operations.1, "{report}");

@@ -42,18 +42,17 @@ macro_rules! found {
 found! {
     a_vote_that_is_not_synced: VoteNotSynced, "", 0;
     entries_acknowledged_before_they_are_synced: AnsweredBeforeSync, "", 0;
-    corruption_that_is_truncated: CorruptionTruncated, "+bit-flip,+leader-return", 841;
     a_checkpoint_that_is_not_flushed: CheckpointNotFlushed, "", 13;
     a_checkpoint_without_requests: CheckpointWithoutRequests, "", 0;
     a_snapshot_that_leaves_the_old_head: SnapshotLeavesOldHead, "", 8;
-    a_member_that_votes_after_data_loss: VotesAfterDataLoss, "+wipe,+isolation,+power-loss", 304;
+    a_member_that_votes_after_data_loss: VotesAfterDataLoss, "+wipe,+isolation,+power-loss", 331;
     a_member_that_follows_any_leader_after_data_loss: FollowsAfterDataLoss, "+leader-return", 22;
     a_read_without_a_read_index: ReadWithoutReadIndex, "", 0;
     a_lease_that_is_not_checked: LeaseNotChecked, "", 52;
     a_retry_that_is_not_recognized: RetryNotDeduplicated, "", 11;
-    a_stale_entry_that_is_applied: StaleEntryApplied, "", 10;
+    a_stale_entry_that_is_applied: StaleEntryApplied, "", 27;
     an_entry_that_is_applied_twice: AppliedTwice, "", 0;
-    a_tip_that_is_kept: SpeculativeChainKept, "", 9;
+    a_tip_that_is_kept: SpeculativeChainKept, "", 27;
     an_unknown_outcome_that_is_reported_as_a_failure: UnknownOutcomeDenied, "", 0;
     a_write_acknowledged_before_its_commit: AnsweredBeforeCommit, "", 0;
     a_member_that_continues_with_a_diverged_history: DivergedHistoryAccepted, "+old-majority", 0;
@@ -61,7 +60,7 @@ found! {
     members_of_another_cluster_that_are_accepted: ClustersMixed, "+foreign-folder", 0;
     a_member_that_asks_only_those_of_its_config: ConfigOnlyAsked, "+first-members,+grow,+remove,+wipe", 0;
     a_guess_about_upstream_state_that_is_proposed: GuessProposed, "+fork", 8;
-    a_snapshot_that_leaves_writes_without_a_response: SnapshotLeavesWritesOpen, "+halted-leader,+isolation", 0;
+    a_snapshot_that_leaves_writes_without_a_response: SnapshotLeavesWritesOpen, "+halted-leader,+isolation", 7;
 }
 
 /// Prints which seeds find which failpoints. `SIM_BUG` selects failpoints, and `SIM_FROM` and `SIM_TO` the seeds.

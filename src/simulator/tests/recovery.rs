@@ -68,6 +68,37 @@ fn at(moment_ms: u64) -> Report {
     run_plan(&Settings::new(0, 0), plan(WIPED_AT_MS + moment_ms))
 }
 
+/// Nodes 1 and 2 have the acknowledged entries. A bit flips at node 2, and node 1 is isolated. The seed chooses the bit.
+#[test]
+fn corruption_that_is_truncated_is_found() {
+    let flipped = |seed| {
+        let asks = (600..1_180).step_by(50);
+        let mut steps: Vec<_> = asks
+            .map(|at_ms| (at_ms, Step::Send(1, Operation::Push(0))))
+            .collect();
+        steps.extend([
+            (590, Step::Fault(Fault::Isolate(3, 620))),
+            (590, Step::Fault(Fault::Work(2, AWAY_MS))),
+            (1_200, Step::Fault(Fault::BitFlip(2, 20))),
+            (1_200, Step::Fault(Fault::Isolate(1, AWAY_MS))),
+            (2_700, Step::Send(3, Operation::Get(0))),
+        ]);
+        let mut plan = ordered(steps);
+        // An applied entry, a checkpoint or a later segment would show that entries are missing.
+        plan.config.consensus = ConsensusConfig::default();
+        plan.config.sizes.segment_bytes = 1 << 20;
+        run_plan(&Settings::new(seed, 0), plan).violation
+    };
+    let found = run_with(Failpoint::CorruptionTruncated, || {
+        (0..100).find(|seed| flipped(*seed).is_some())
+    });
+    assert_eq!(
+        flipped(found.unwrap()),
+        None,
+        "the seed fails without the failpoint, too"
+    );
+}
+
 /// Nodes 1 and 2 have the acknowledged entries. Node 2 loses its log, and then node 1 is isolated. Nodes 2 and 3 must
 /// not continue.
 fn lost_log() -> Report {

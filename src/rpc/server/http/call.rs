@@ -5,7 +5,7 @@ use super::{
     response::{JSON, TEXT, crowded, parts, plain, text, with_fault},
 };
 use crate::{
-    context::{access::Client, attempt::Attempt, caller::Caller},
+    context::{attempt::Attempt, caller::Caller},
     endpoint::Endpoint,
     protocol::limits::Limits,
     server::{
@@ -43,7 +43,7 @@ pub(super) async fn respond(
         .get(IDEMPOTENCY_KEY)
         .map(HeaderValue::as_bytes);
     let may_be_repeated =
-        endpoint.node().peers().is_some() && (key.is_some() || caller.client != Client::Local);
+        endpoint.node().peers().is_some() && (key.is_some() || caller.is_forwarded);
     let attempt = may_be_repeated.then(|| Arc::new(Attempt::new(key)));
     let (body, _room) = match read_body(request.into_body(), memory, limits).await {
         Ok(whole) => whole,
