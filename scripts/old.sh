@@ -24,10 +24,12 @@ build() {
     # With the commit's file times, the sources would look older than the build of another version.
     git archive "$1" | tar -xm -C "$source"
     # With the present profiles and versions of libraries, the dependencies are those that the tests have compiled.
-    sed -e '/^\[profile\./,$d' "$source/Cargo.toml" >"$work/manifest"
-    sed -n -e '/^\[patch\./,$p' "$source/Cargo.toml" >>"$work/manifest"
-    sed -e '/^\[profile\.dev\]/,/^\[profile\.release\]/!d' -e '/^\[profile\.release\]/d' Cargo.toml >>"$work/manifest"
-    echo '[profile.dev.package.praline-chain]'$'\n''opt-level = 1' >>"$work/manifest"
+    {
+        sed -e '/^\[profile\./,$d' "$source/Cargo.toml"
+        sed -n -e '/^\[patch\./,$p' "$source/Cargo.toml"
+        sed -e '/^\[profile\.dev\]/,/^\[profile\.release\]/!d' -e '/^\[profile\.release\]/d' Cargo.toml
+        echo '[profile.dev.package.praline-chain]'$'\n''opt-level = 1'
+    } >"$work/manifest"
     cp "$work/manifest" "$source/Cargo.toml"
     cp Cargo.lock "$source"
     # An example activates the dev-dependencies, so the features are those of `cargo test --workspace`.
