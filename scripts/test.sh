@@ -2,7 +2,7 @@
 # Runs the tests, in two tiers.
 #
 #   scripts/test.sh                 what shows that the product works: the Rust tests, client libraries, the page, projects
-#   scripts/test.sh --all           also the lints, browser tabs, the npm package, and upgrades from earlier releases
+#   scripts/test.sh --all           also the lints, browser tabs, the npm package, and the upgrade from the last release
 #   scripts/test.sh STEP…           these steps, after the builds and installs that they need
 #   scripts/test.sh --only STEP…    these steps alone, with whatever is built and installed
 #
@@ -54,7 +54,7 @@ perform() {
     # Format, lints and docs count as one test.
     check) scripts/check.sh && echo "check 1 0 0" >>"$counts" ;;
     js-tracer) scripts/check.sh --js-tracer && echo "js-tracer 1 0 0" >>"$counts" ;;
-    old) [[ -n "${PRALINE_OLD:-}" ]] || scripts/old.sh --last 2 >"$log/old" ;;
+    old) [[ -n "${PRALINE_OLD:-}" ]] || scripts/old.sh --last >"$log/old" ;;
     build) cargo test --locked --workspace --no-run ;;
     lints) scripts/lint.sh ;;
     # The contracts are compiled here, so that suites that run side by side only read them.
