@@ -38,13 +38,13 @@ pub(super) async fn respond(
     link: &Link,
 ) -> Response<Parts> {
     let (limits, memory) = (&endpoint.node().limits, shared.incoming(caller));
-    let key = request
-        .headers()
-        .get(IDEMPOTENCY_KEY)
-        .map(HeaderValue::as_bytes);
-    let may_be_repeated =
-        endpoint.node().peers().is_some() && (key.is_some() || caller.is_forwarded);
-    let attempt = may_be_repeated.then(|| Arc::new(Attempt::new(key)));
+    let attempt = endpoint.node().peers().and_then(|_| {
+        let key = request
+            .headers()
+            .get(IDEMPOTENCY_KEY)
+            .map(HeaderValue::as_bytes);
+        (key.is_some() || caller.is_forwarded).then(|| Arc::new(Attempt::new(key)))
+    });
     let (body, _room) = match read_body(request.into_body(), memory, limits).await {
         Ok(whole) => whole,
         Err(response) => return response,

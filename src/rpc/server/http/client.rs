@@ -128,7 +128,9 @@ fn of(headers: &HeaderMap, is_local: bool, is_own_page: bool) -> Client {
 
 /// Returns whether a proxy forwarded the request. Its client chooses `Origin`, but cannot remove these headers.
 fn is_forwarded(headers: &HeaderMap) -> bool {
-    OF_PROXIES.iter().any(|name| headers.contains_key(*name))
+    headers
+        .keys()
+        .any(|name| OF_PROXIES.contains(&name.as_str()))
 }
 
 /// Returns whether the request comes from a page of another site. Local pages, such as a dapp in development, and
