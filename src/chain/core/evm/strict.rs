@@ -10,7 +10,7 @@
 //!
 //! Blocks that a dev chain builds itself run without these rules, so that a log of release 9bdc5ad gives the same
 //! blocks.
-//! For the same reason [`check_prague`] runs once, before a block goes into the log. A stored block does not
+//! For the same reason `check_prague` runs once, before a block goes into the log. A stored block does not
 //! say whether it was imported, so traces derive EIP-1283 and EIP-7610 from its receipts (`trace/replay.rs`).
 
 use super::{
