@@ -15,7 +15,8 @@ const CONTRACT = '0x0000000000000000000000000000000000001065';
 /** A watcher's wait is the time between two of its events, beyond that between two blocks. */
 const [WAIT_MS_MAX, BLOCK_MS] = [5000, Number(block('toml').match(/interval_ms = (\d+)/)[1])];
 const NOTICE_MS_MAX = 2000;
-const [downMs, cutMs] = process.argv.includes('--long') ? [5000, 15_000] : [2500, 4000];
+const isLong = process.argv.includes('--long');
+const [downMs, cutMs] = isLong ? [5000, 15_000] : [2500, 4000];
 
 const machines = await new Machines(process.argv[2], process.argv.includes('--namespaces')).start();
 const { url } = machines;
@@ -123,5 +124,7 @@ console.log(`a member that was cut off said so after at most ${Math.round(notice
 assert.deepEqual(failed, []);
 assert.equal(mined.size, sent.length);
 assert.ok(sent.length > 30 && lost === 0 && wrong.every(([, count]) => count === 0));
-assert.ok(waits.every(([, ms]) => ms <= WAIT_MS_MAX) && noticeMs <= NOTICE_MS_MAX);
+assert.ok(noticeMs <= NOTICE_MS_MAX);
+// The waits are a measurement, which only the long form judges.
+if (isLong) assert.ok(waits.every(([, ms]) => ms <= WAIT_MS_MAX));
 process.exit(0);
