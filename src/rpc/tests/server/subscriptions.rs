@@ -160,11 +160,10 @@ async fn filters_have_all_acknowledged_events() {
     );
     assert_eq!(
         servers
-            .error(1, "eth_getFilterChanges", json!([blocks]))
-            .await
-            .0,
-        -32000,
-        "another node's"
+            .call(1, "eth_uninstallFilter", json!([blocks]))
+            .await,
+        true,
+        "at another node"
     );
 }
 

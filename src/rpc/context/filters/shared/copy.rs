@@ -129,6 +129,17 @@ impl Filters {
         self.store.lock().sharing.backlog.is_none()
     }
 
+    /// Returns whether this member has contact with a majority. Its first pulses may come after its first requests.
+    pub(super) async fn finds_contact(&self, peers: &Peers) -> bool {
+        for _ in 0..PAUSES_MAX / 2 {
+            if peers.has_contact() || peers.isolation().is_some() {
+                break;
+            }
+            self.host.sleep(PAUSE).await;
+        }
+        peers.has_contact()
+    }
+
     /// Waits until [`Self::fetch_copy`] has succeeded.
     pub(crate) async fn until_copied(&self, peers: &Peers) -> Result<(), RpcError> {
         for _ in 0..PAUSES_MAX {

@@ -315,7 +315,7 @@ pub(crate) async fn create(
 ) -> Result<Option<String>, RpcError> {
     let (filters, group) = (&call.filters, call.group());
     // With `reads = "local"`, a node serves filters without a majority.
-    if !peers.has_contact() || peers.all().iter().any(|peer| peer.is_older) {
+    if !filters.finds_contact(peers).await || peers.all().iter().any(|peer| peer.is_older) {
         return Ok(None);
     }
     let admit = || filters.admit(Arc::new(kind.clone()), group).map(drop);
