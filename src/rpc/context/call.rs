@@ -6,6 +6,7 @@ use super::{
 };
 use crate::protocol::{error::RpcError, format::Json, limits::Group, params::Budget};
 use alloy::eips::{BlockId, BlockNumberOrTag};
+use futures::{FutureExt as _, future::select};
 use praline_chain::{
     Chain,
     archive::{Archive, StoreError},
@@ -17,6 +18,7 @@ use praline_chain::{
     state::StateRead,
     view::View,
 };
+use praline_replica::api::{ReadError, Unavailable};
 use std::{
     ops::Deref,
     sync::{Arc, LazyLock},
@@ -26,6 +28,9 @@ use tokio::sync::{OnceCell, SemaphorePermit};
 
 /// The number of attempts to pin an archive while the chain is replaced.
 const PIN_ATTEMPTS_MAX: u32 = 100;
+
+/// The period at which a proxy's waiting read looks for a partition.
+const PARTITION_CHECK: Duration = Duration::from_millis(50);
 
 /// A chain and the archive of its history.
 type Source = (Arc<Chain>, Arc<Archive>);
@@ -220,7 +225,7 @@ impl Call {
     async fn source(&self) -> Result<Source, RpcError> {
         let (chain, archive) = if self.pin.is_none() && self.behind == 0 {
             (
-                self.context.chain().await?,
+                self.agreed_chain().await?,
                 Arc::clone(self.backend.archive()),
             )
         } else {
@@ -238,9 +243,42 @@ impl Call {
         })
     }
 
+    /// Reads the main chain or the branch, unless this call [is turned away](Self::is_turned_away) meanwhile.
+    async fn agreed_chain(&self) -> Result<Arc<Chain>, RpcError> {
+        let read = self.context.chain();
+        if self.caller.attempt.is_none() {
+            return read.await;
+        }
+        let turned_away = async {
+            while !self.is_turned_away() {
+                self.node.host.sleep(PARTITION_CHECK).await;
+            }
+            Err(self.refusal())
+        };
+        let first = select(read.boxed(), turned_away.boxed());
+        first.await.factor_first().0
+    }
+
+    /// Returns whether this call waits for no majority, because its proxy can repeat it at a member that has one.
+    fn is_turned_away(&self) -> bool {
+        self.caller.attempt.is_some()
+            && self.context.branch.is_none()
+            && (self.node.isolation()).is_some_and(|isolation| isolation.is_partition)
+    }
+
+    /// Returns the error of a call that is turned away. The endpoint adds the reason.
+    fn refusal(&self) -> RpcError {
+        let fault = Unavailable {
+            term: self.backend.status().term,
+            retry_after_ms: 1_000,
+            ..Unavailable::default()
+        };
+        ReadError::Unavailable(fault).into()
+    }
+
     /// Returns the chain [`Self::behind`] blocks before the head, and a pinned archive that fits it.
     async fn pinned_source(&self) -> Result<Source, RpcError> {
-        let mut head = self.context.chain().await?;
+        let mut head = self.agreed_chain().await?;
         for _ in 0..PIN_ATTEMPTS_MAX {
             let (archive, version) = (self.backend.archive().pinned()?, head.version());
             if !archive.is_reverted_since(version) && !archive.is_pruned_since(version) {
@@ -275,6 +313,9 @@ impl Call {
         write: Write,
         id: Option<praline_types::RequestId>,
     ) -> Result<Outcome, RpcError> {
+        if self.is_turned_away() {
+            return Err(self.refusal());
+        }
         Ok(match id {
             Some(id) => self.backend.write_once(write.into(), id).await?,
             None => self.backend.write(write).await?,

@@ -125,6 +125,5 @@ assert.deepEqual(failed, []);
 assert.equal(mined.size, sent.length);
 assert.ok(sent.length > 30 && lost === 0 && wrong.every(([, count]) => count === 0));
 assert.ok(noticeMs <= NOTICE_MS_MAX);
-// The waits are a measurement, which only the long form judges.
-if (isLong) assert.ok(waits.every(([, ms]) => ms <= WAIT_MS_MAX));
+assert.ok(waits.every(([, ms]) => ms <= WAIT_MS_MAX));
 process.exit(0);
