@@ -17,12 +17,17 @@ const STOP_LIMIT_MS = 5000;
 const DUMP_LIMIT_MS = 600_000;
 /** The time for which `startedSync` waits. */
 const START_LIMIT_MS = 30_000;
+/** The time for which the removal of a busy folder is tried. */
+const REMOVE_LIMIT_MS = 5000;
+
+/** Blocks the event loop. */
+const pause = (ms) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 
 const running = new Set();
 const folders = new Set();
 process.on('exit', () => {
   for (const child of running) child.kill('SIGKILL');
-  for (const folder of folders) rmSync(folder, { recursive: true, force: true });
+  for (const folder of folders) removeFolder(folder);
 });
 
 /** Creates a folder for configs and data, removed by `removeFolder` or at the exit of this process. */
@@ -33,14 +38,26 @@ function makeFolder() {
 }
 
 function removeFolder(folder) {
-  rmSync(folder, { recursive: true, force: true });
+  // On Windows, a killed process holds its working directory a moment longer. Node 20's own retries skip that error.
+  for (const end = Date.now() + REMOVE_LIMIT_MS; ; pause(20)) {
+    try {
+      rmSync(folder, { recursive: true, force: true });
+      break;
+    } catch (error) {
+      if (!['EBUSY', 'EPERM', 'ENOTEMPTY'].includes(error.code) || Date.now() > end) throw error;
+    }
+  }
   folders.delete(folder);
 }
 
 class NodeProcess {
   /**
-   * @param args the arguments; `onLine` is called for each line that is printed after the node listens; `accountsFile`
-   *   is where the node writes its accounts, before it listens.
+   * @param {string[]} args
+   * @param {object} [options]
+   * @param {string} [options.cwd]
+   * @param {Record<string, string>} [options.env]
+   * @param {(line: string) => void} [options.onLine] called for each line that is printed after the node listens
+   * @param {string} [options.accountsFile] where the node writes its accounts, before it listens
    */
   constructor(args, { cwd, env, onLine = () => {}, accountsFile } = {}) {
     this.accountsFile = accountsFile;
@@ -84,7 +101,8 @@ class NodeProcess {
       });
       this.ended.then(({ code, signal, errors: said }) => {
         const reason = said.replace(/^Error: /, '') || `it ended with ${signal ?? `code ${code}`}`;
-        const cause = /already in use/i.test(reason) ? { code: 'EADDRINUSE' } : {};
+        // Windows has other words, in the user's language.
+        const cause = /already in use|os error 10048/i.test(reason) ? { code: 'EADDRINUSE' } : {};
         reject(Object.assign(new Error(`praline cannot start: ${reason}`), { exitCode: code }, cause));
       });
     });
@@ -102,8 +120,7 @@ class NodeProcess {
 
   /** Returns the accounts and the chain that the node has written. Blocks the event loop until the node has started. */
   startedSync() {
-    const pause = new Int32Array(new SharedArrayBuffer(4));
-    for (const end = Date.now() + START_LIMIT_MS; Date.now() < end; Atomics.wait(pause, 0, 0, 5)) {
+    for (const end = Date.now() + START_LIMIT_MS; Date.now() < end; pause(5)) {
       try {
         return JSON.parse(readFileSync(this.accountsFile, 'utf8'));
       } catch {

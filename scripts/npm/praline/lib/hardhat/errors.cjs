@@ -1,0 +1,73 @@
+// Makes the errors that Hardhat's network throws, from those of a node.
+
+'use strict';
+
+/** @typedef {(method: string, ...params: unknown[]) => Promise<any>} Call */
+/** @typedef {{contract?: string, function?: string, file?: string, line?: number, address?: string}} Frame */
+/** @typedef {Error & {code: number, data?: any}} NodeError */
+
+/** The code of a failed execution. */
+const REVERTED = 3;
+
+/** Formats a frame as Hardhat does. */
+function frameLine(/** @type {Frame} */ { contract, function: name, file, line, address }) {
+  const place = file ? `${file}${line ? `:${line}` : ''}` : (address ?? 'unknown');
+  return `\n    at ${contract ?? '<UnrecognizedContract>'}.${name ?? '<unknown>'} (${place})`;
+}
+
+class ChainError extends Error {
+  /** Takes the caller's stack, below any frames of Solidity. */
+  retrace(/** @type {Frame[]} */ frames = []) {
+    const caller = { stack: '' };
+    Error.captureStackTrace(caller, this.retrace);
+    this.stack = `${this.name}: ${this.message}${frames.map(frameLine).join('')}${caller.stack.replace(/^.*/, '')}`;
+  }
+}
+
+/** Any error but a failed execution. Hardhat knows it by `_isProviderError`. */
+class ProviderError extends ChainError {
+  /** @param {NodeError} error */
+  constructor({ message, code, data }) {
+    super(message);
+    Object.assign(this, { name: 'ProviderError', code, data });
+    Object.defineProperty(this, '_isProviderError', { value: true });
+  }
+}
+
+/** A failed execution. */
+class SolidityError extends ChainError {
+  /**
+   * @param {string} message
+   * @param {{data: string, transactionHash?: string, frames: Frame[]}} failure
+   */
+  constructor(message, { data, transactionHash, frames }) {
+    super(message);
+    this.name = 'SolidityError';
+    this.code = REVERTED;
+    this.data = data;
+    this.transactionHash = transactionHash;
+    this.stackTrace = frames.map(({ contract, function: name, file, line, address }) => ({ contract, function: name, file, line, address }));
+  }
+
+  retrace() {
+    super.retrace(this.stackTrace);
+  }
+}
+
+/**
+ * Returns Hardhat's error for a request that the node has just refused.
+ * @type {(call: Call, method: string, params: unknown[], error: NodeError) => Promise<Error>}
+ */
+async function hardhatError(call, method, params, error) {
+  const isSend = method === 'eth_sendTransaction' || method === 'eth_sendRawTransaction';
+  const data = error.data?.data ?? error.data;
+  if (typeof data !== 'string' || !(isSend || method === 'eth_call' || method === 'eth_estimateGas')) return new ProviderError(error);
+  const hash = isSend ? (error.data.txHash ?? (await call('eth_getBlockByNumber', 'latest', false)).transactions.at(-1)) : undefined;
+  const block = params[1] ?? (method === 'eth_call' ? 'latest' : 'pending');
+  const trace = await (isSend ? call('debug_stackTrace', hash) : call('debug_stackTrace', params[0], block)).catch(() => null);
+  // A call with overrides runs otherwise without them.
+  const isSame = trace?.data === data && params.length < 3;
+  return new SolidityError(error.message, { data, transactionHash: isSame ? hash : undefined, frames: isSame ? trace.frames : [] });
+}
+
+module.exports = { ChainError, SolidityError, hardhatError };

@@ -1,0 +1,112 @@
+// Starts one node for each config, which ends with this process.
+//
+// While a run is measured, the process of its task starts the nodes of the workers, too, so that the counts outlive them.
+
+'use strict';
+
+const { writeFileSync } = require('node:fs');
+const { join } = require('node:path');
+const { createInterface } = require('node:readline');
+const { bridge } = require('../bridge.cjs');
+const { NodeProcess, makeFolder, removeFolder } = require('../node-process.cjs');
+const { Provider } = require('../provider.cjs');
+const { warn } = require('./settings.cjs');
+
+/** The variable with the URL at which workers ask for a node. */
+const OWNER = 'PRALINE_HARDHAT_OWNER';
+
+/**
+ * @typedef {object} Order
+ * @property {string} name the network's name
+ * @property {string} config
+ * @property {string[]} flags
+ * @property {string} root the project's directory
+ * @property {string} [block] the block of a fork
+ *
+ * @typedef {{name: string, address: string, block?: string, process: NodeProcess, provider: Provider}} Node
+ * @typedef {{nodes: Map<string, Promise<Node>>, flags: string[]}} Group nodes by their order, and the flags that they share
+ */
+
+/** @type {Group} */
+const plain = { nodes: new Map(), flags: [] };
+/** @type {Group | undefined} */
+let measured;
+/** The branches whose lines are printed. */
+const logged = new Set();
+/** The branch that the node's last marked line was about. Further lines of a block have no mark. */
+let subject = '';
+
+function print(/** @type {string} */ line) {
+  if (logged.size === 0) return;
+  const mark = /\[(\w+)\] /.exec(line);
+  subject = mark?.[1] ?? subject;
+  if (logged.has(subject)) console.log(mark ? line.replace(mark[0], '') : line);
+}
+
+/** Returns a provider of a node or a branch that runs. */
+const providerAt = (/** @type {string} */ address) =>
+  new Provider({ start: async () => address, stop() {}, options() {}, initialAccounts() {} });
+
+/** @type {(order: Order, flags: string[]) => Promise<Node>} */
+async function start({ name, config, flags, root, block }, shared) {
+  const folder = makeFolder();
+  try {
+    const file = join(folder, 'config.toml');
+    writeFileSync(file, config, { mode: 0o600 });
+    const args = ['--config', file, '--nodes', '1', '--port', '0', '--ephemeral', '--disable-console-log', ...shared, ...flags];
+    const child = new NodeProcess(block === undefined ? args : [...args, '--fork-block-number', block], { cwd: root, onLine: print });
+    createInterface(child.child.stderr).on('line', (line) => line.startsWith('Warning: ') && warn(line.replace('Warning: ', '')));
+    const address = await child.started;
+    child.hold(false);
+    return { name, address, block, process: child, provider: providerAt(address) };
+  } finally {
+    removeFolder(folder);
+  }
+}
+
+/**
+ * Makes a branch of the node for an order.
+ * @param {Order} order
+ * @returns {Promise<{name: string, address: string, block?: string, isFirst: boolean}>} `address` and `block` are the node's
+ */
+async function branchFor(order) {
+  const owner = !measured && process.env[OWNER];
+  if (owner) {
+    const response = await fetch(owner, { method: 'POST', body: JSON.stringify({ method: 'branch', params: order }) });
+    const { result, error } = /** @type {any} */ (await response.json());
+    if (error) throw new Error(error.message);
+    return result;
+  }
+  const { nodes, flags } = measured ?? plain;
+  const key = JSON.stringify([order.config, order.flags, order.root]);
+  const known = nodes.get(key);
+  const node = known ?? start(order, flags);
+  nodes.set(key, node);
+  // A failed start is tried again, because the upstream node of a fork may be back.
+  node.catch(() => nodes.delete(key));
+  const { address, block, provider } = await node;
+  const { name } = await provider.request({ method: 'branch_create' });
+  return { name, address, block, isFirst: !known };
+}
+
+/**
+ * Runs an action, for which new nodes get these flags. Returns its result and these nodes.
+ * @template T
+ * @param {string[]} flags
+ * @param {() => Promise<T>} action
+ * @returns {Promise<[T, Node[]]>}
+ */
+async function withNodes(flags, action) {
+  const owner = await bridge({ request: ({ params }) => branchFor(/** @type {Order} */ (params)) });
+  const group = (measured = { nodes: new Map(), flags });
+  process.env[OWNER] = owner.url;
+  try {
+    return [await action(), await Promise.all(group.nodes.values())];
+  } finally {
+    measured = undefined;
+    delete process.env[OWNER];
+    owner.stop();
+  }
+}
+
+module.exports = { branchFor, logged, providerAt, withNodes };

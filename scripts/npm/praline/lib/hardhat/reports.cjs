@@ -1,0 +1,102 @@
+// Measures a run of tests, and prints its coverage and gas with the program's own commands.
+
+'use strict';
+
+const { spawn } = require('node:child_process');
+const { once } = require('node:events');
+const { writeFileSync } = require('node:fs');
+const { join } = require('node:path');
+const { binary } = require('../binary.cjs');
+const { bridge } = require('../bridge.cjs');
+const { withNodes } = require('./nodes.cjs');
+const { warn } = require('./settings.cjs');
+
+/** @typedef {import('./nodes.cjs').Node} Node */
+/** @typedef {{hits: number}} Item */
+
+/** The flags of the task `test`, with their help. */
+const FLAGS = {
+  pralineCov: 'Print the coverage of the contracts as they are compiled, and write lcov.info',
+  pralineGas: 'Print the gas of each function, and write gas-report.json',
+};
+
+/** Runs a command of the program, and returns whether it has succeeded. */
+async function command(/** @type {string[]} */ ...args) {
+  console.log();
+  const [code] = await once(spawn(binary(), args, { stdio: ['ignore', 'inherit', 'inherit'] }), 'close');
+  return code === 0;
+}
+
+/** Adds the lists of several nodes. An item that one of them could not decide is left out, unless another has seen it run. */
+function sumOfItems(/** @type {Item[][]} */ lists) {
+  /** @type {Map<string, {item: Item, lists: number}>} */
+  const sums = new Map();
+  for (const { hits, ...place } of lists.flat()) {
+    const key = JSON.stringify(place);
+    const before = sums.get(key);
+    sums.set(key, { item: { ...place, hits: hits + (before?.item.hits ?? 0) }, lists: 1 + (before?.lists ?? 0) });
+  }
+  return [...sums.values()].filter((sum) => sum.item.hits > 0 || sum.lists === lists.length).map(({ item }) => item);
+}
+
+/** Adds results of `cluster_coverage`. */
+function sumOfCoverage(/** @type {any[]} */ reports) {
+  const all = (/** @type {string} */ key) => reports.flatMap((report) => report[key]);
+  const files = [...new Set(all('files').map(({ path }) => path))].map((path) => {
+    const parts = all('files').filter((file) => file.path === path);
+    const [lines, functions, branches, statements] = ['lines', 'functions', 'branches', 'statements'].map((kind) =>
+      sumOfItems(parts.map((part) => part[kind])),
+    );
+    const [first] = parts;
+    const undecidedStatements = first.undecidedStatements + first.statements.length - statements.length;
+    const undecidedBranches = first.undecidedBranches + first.branches.length - branches.length;
+    return { ...first, lines, functions, branches, statements, undecidedStatements, undecidedBranches };
+  });
+  return { files, builds: [...new Set(all('builds'))], warnings: [...new Set(all('warnings'))] };
+}
+
+/** @type {(nodes: Node[], root: string, min?: number) => Promise<boolean>} */
+async function printCoverage(nodes, root, min) {
+  const sum = sumOfCoverage(await Promise.all(nodes.map(({ provider }) => provider.send('cluster_coverage', []))));
+  const { url, stop } = await bridge({ request: async () => sum });
+  const floor = min === undefined ? [] : ['--min', `${min}`];
+  return command('coverage', '--url', url, '--lcov', join(root, 'lcov.info'), ...floor).finally(stop);
+}
+
+/** Other settings may mean other gas, so each node has a table. The file has that of the node with the most calls. */
+async function printGas(/** @type {Node[]} */ nodes, /** @type {string} */ root) {
+  const measure = async (/** @type {Node} */ node) => {
+    const rows = /** @type {{calls: number}[]} */ (await node.provider.send('debug_gasReport', []));
+    return { ...node, rows, calls: rows.reduce((sum, row) => sum + row.calls, 0) };
+  };
+  const [most, ...others] = (await Promise.all(nodes.map(measure))).sort((a, b) => b.calls - a.calls);
+  writeFileSync(join(root, 'gas-report.json'), `${JSON.stringify(most.rows, null, 2)}\n`);
+  let isOk = await command('gas', '--url', `http://${most.address}`);
+  for (const { name, address } of others.filter(({ calls }) => calls > 0)) {
+    console.log(`\nWith other settings, on the network ${name}:`);
+    isOk = (await command('gas', '--url', `http://${address}`)) && isOk;
+  }
+  return isOk;
+}
+
+/**
+ * Runs tests with the reports that the task's flags ask for. A report that fails sets the exit code.
+ * @template T
+ * @param {{pralineCov?: boolean, pralineGas?: boolean}} flags
+ * @param {{root: string, minCoverage?: number}} project
+ * @param {() => Promise<T>} tests
+ */
+async function withReports({ pralineCov, pralineGas }, { root, minCoverage }, tests) {
+  if (!pralineCov && !pralineGas) return tests();
+  const [result, nodes] = await withNodes([...(pralineCov ? ['--coverage='] : []), ...(pralineGas ? ['--gas-report='] : [])], tests);
+  let isOk = nodes.length > 0;
+  if (!isOk) warn('there is no report, because no test has started a chain on Praline');
+  else {
+    if (pralineGas) isOk = await printGas(nodes, root);
+    if (pralineCov) isOk = (await printCoverage(nodes, root, minCoverage)) && isOk;
+  }
+  if (!isOk) process.exitCode ||= 1;
+  return result;
+}
+
+module.exports = { FLAGS, withReports };

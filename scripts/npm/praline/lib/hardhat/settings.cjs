@@ -1,0 +1,122 @@
+// Converts the settings of a built-in network of Hardhat 2 or 3 to the config of a node.
+
+'use strict';
+
+const { configText } = require('../config.cjs');
+const { deriveKeys } = require('./keys.cjs');
+
+/** @typedef {Record<string, any>} Network a network's config as Hardhat has resolved it, with the values of its variables */
+
+/** The gas cap of EIP-7825. */
+const GAS_CAP = 2 ** 24;
+const MANY = 1 << 20;
+
+/** Hardhat's names of hardforks that differ in more than their case. */
+const HARDFORKS = new Map([
+  ['chainstart', 'frontier'],
+  ['dao', 'homestead'],
+  ['tangerineWhistle', 'tangerine'],
+  ['merge', 'paris'],
+]);
+const WITH_P256 = ['osaka', 'amsterdam'];
+const WITH_TRANSIENT_STORAGE = ['cancun', 'prague', ...WITH_P256];
+
+/** The settings that a node cannot follow: whether a network has it, and what happens instead. */
+const UNPASSED = /** @satisfies {Record<string, [(network: Network) => unknown, string]>} */ ({
+  'mining.interval': [({ mining }) => Array.isArray(mining.interval), 'blocks come at the mean of the range'],
+  transactionGasCap: [({ transactionGasCap: cap }) => cap && Number(cap) !== GAS_CAP, 'the cap is that of the hardfork'],
+  enableRip7212: [(it) => it.enableRip7212 && !WITH_P256.includes(it.hardfork), 'P256VERIFY needs the hardfork osaka'],
+  enableTransientStorage: [
+    (it) => it.enableTransientStorage && !WITH_TRANSIENT_STORAGE.includes(it.hardfork),
+    'transient storage needs the hardfork cancun',
+  ],
+  hardforkHistory: [(it) => it.hasHardforkHistory && it.forking?.enabled, 'the upstream node executes calls before the fork'],
+});
+
+const warned = new Set();
+
+/** Prints a warning once. */
+function warn(/** @type {string} */ text) {
+  if (!warned.has(text)) console.warn(`praline: ${text}`);
+  warned.add(text);
+}
+
+/** Returns the Unix seconds of the user's `initialDate`. Hardhat fills in the time at which it has read the config. */
+function chosenDate(/** @type {Network} */ { initialDate }) {
+  const ms = new Date(initialDate).getTime();
+  return ms >= Math.floor(performance.timeOrigin) - 1000 && ms <= Date.now() ? undefined : Math.floor(ms / 1000);
+}
+
+function accountsOf(/** @type {Network} */ { accounts }) {
+  if (Array.isArray(accounts)) return accounts.map(({ privateKey, balance }) => ({ secretKey: privateKey, balance: BigInt(balance) }));
+  return deriveKeys(accounts).map((secretKey) => ({ secretKey, balance: BigInt(accounts.accountsBalance) }));
+}
+
+/** @param {Record<string, unknown>} entries */
+const defined = (entries) => Object.fromEntries(Object.entries(entries).filter(([, value]) => value !== undefined));
+
+/**
+ * Returns the text of a node's config. It lacks the block of a fork, so that forks of one network share a node.
+ * @param {Network} network
+ */
+function configOf(network) {
+  for (const [name, [isSet, instead]] of Object.entries(UNPASSED)) {
+    if (isSet(network)) warn(`the setting \`${name}\` is not passed to the node: ${instead}`);
+  }
+  const { chainId, networkId, forking, mining, coinbase, initialBaseFeePerGas } = network;
+  // The node knows an OP network's rules by its blocks.
+  const isOp = network.chainType === 'op';
+  const hardfork = isOp ? undefined : (HARDFORKS.get(network.hardfork) ?? network.hardfork.replace(/[A-Z]/g, '-$&').toLowerCase());
+  const gasLimit = network.blockGasLimit || undefined;
+  const size = network.allowUnlimitedContractSize ? 'none' : undefined;
+  const date = chosenDate(network);
+  const [shortest, longest = shortest] = [mining.interval].flat();
+  const start = forking?.enabled
+    ? {}
+    : { chain_id: chainId, network_id: networkId, hardfork, gas_limit: gasLimit, base_fee: initialBaseFeePerGas, genesis_timestamp: date };
+  const config = {
+    chain: defined({
+      ...start,
+      clock: 'genesis_timestamp' in start && date !== undefined ? 'genesis' : undefined,
+      network: isOp ? 'optimism' : undefined,
+      coinbase: coinbase instanceof Uint8Array ? `0x${Buffer.from(coinbase).toString('hex')}` : coinbase,
+      min_gas_price: network.minGasPrice,
+      code_size_limit: size,
+      initcode_size_limit: size,
+      enforce_block_gas_limit: network.blockGasLimit !== false && network.transactionGasCap !== false,
+      create2_deployer: false,
+    }),
+    mining: {
+      automine: mining.auto,
+      interval_ms: Math.round((shortest + longest) / 2),
+      order: mining.mempool.order === 'fifo' ? 'fifo' : 'fees',
+      share_timestamps: Boolean(network.allowBlocksWithSameTimestamp),
+    },
+    accounts: { count: 0 },
+    fork: defined(
+      forking?.enabled
+        ? {
+            url: forking.url,
+            headers: Object.entries(forking.httpHeaders ?? {}).map(([name, value]) => `${name}: ${value}`),
+            own_chain_id: chainId,
+            own_network_id: networkId,
+            rules: hardfork,
+            own_gas_limit: gasLimit,
+            own_base_fee: initialBaseFeePerGas,
+          }
+        : {},
+    ),
+    server: {
+      like: 'hardhat',
+      throw_on_transaction_failures: network.throwOnTransactionFailures,
+      // Hardhat's chains have no such limits, and few suites close their connections.
+      branches_max: MANY,
+      connections_max: MANY,
+      branch_bytes_max: MANY * MANY,
+      branch_idle_seconds: 0,
+    },
+  };
+  return configText({ config, accounts: accountsOf(network) }, []);
+}
+
+module.exports = { chosenDate, configOf, warn };

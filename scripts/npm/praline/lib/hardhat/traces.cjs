@@ -1,0 +1,95 @@
+// Reads call trees for two habits of Hardhat: `console.log` before the response, and estimates that leave gas to inner calls.
+
+'use strict';
+
+/** @typedef {import('./errors.cjs').Call} Call */
+/** @typedef {{to?: string, input: string, error?: string, calls?: Frame[]}} Frame */
+
+/** The address of the console without its leading zeros, as it stands in a contract's code. */
+const CONSOLE = '636f6e736f6c652e6c6f67';
+const TRACER = { tracer: 'callTracer' };
+const CODE_CARRIERS = new Set(['eth_sendTransaction', 'eth_sendRawTransaction', 'eth_call', 'hardhat_setCode']);
+const MAY_MINE = /^(eth_send|eth_getTransactionReceipt|(evm|hardhat)_mine)/;
+
+/** @type {(frame: Frame) => Frame[]} */
+const innerFrames = ({ calls = [] }) => calls.flatMap((frame) => [frame, ...innerFrames(frame)]);
+
+/** The node traces nothing on top of the pending block. */
+const traceable = (/** @type {unknown} */ block) => (block === undefined || block === 'pending' ? 'latest' : block);
+
+/** Prints the `console.log` of one chain. The node's own output would arrive after the test that has caused it. */
+class ConsolePrinter {
+  #call;
+  #decode;
+  /** Nothing is traced until a request has carried code that can log. */
+  #isNeeded = false;
+  /** The transactions that are not printed yet. */
+  #hashes = new Set();
+
+  /**
+   * @param {Call} call
+   * @param {(inputs: Buffer[]) => Promise<string[]>} decode
+   */
+  constructor(call, decode) {
+    this.#call = call;
+    this.#decode = decode;
+  }
+
+  /**
+   * Prints what a request has logged.
+   * @param {string} method
+   * @param {any[]} params
+   * @param {{hash?: unknown, hasFailed?: boolean}} outcome
+   */
+  async after(method, params, { hash, hasFailed }) {
+    this.#isNeeded ||= CODE_CARRIERS.has(method) && JSON.stringify(params).includes(CONSOLE);
+    if (!this.#isNeeded) return;
+    if (method === 'eth_call' || (method === 'eth_estimateGas' && hasFailed)) {
+      await this.#print('debug_traceCall', params[0], traceable(params[1]), { ...TRACER, stateOverrides: params[2] });
+    }
+    if (method.startsWith('eth_send') && typeof hash === 'string') this.#hashes.add(hash);
+    if (!MAY_MINE.test(method)) return;
+    for (const waiting of this.#hashes) {
+      const transaction = await this.#call('eth_getTransactionByHash', waiting);
+      if (transaction?.blockHash === null) continue;
+      this.#hashes.delete(waiting);
+      if (transaction) await this.#print('debug_traceTransaction', waiting, TRACER);
+    }
+  }
+
+  /** @type {Call} */
+  async #print(method, ...params) {
+    const tree = await this.#call(method, ...params).catch((error) => void console.warn(`praline: no console.log: ${error.message}`));
+    const logs = innerFrames(tree ?? {}).filter(({ to }) => to === `0x${CONSOLE.padStart(40, '0')}`);
+    if (logs.length === 0) return;
+    for (const line of await this.#decode(logs.map(({ input }) => Buffer.from(input.slice(2), 'hex')))) console.log(line);
+  }
+}
+
+/**
+ * Raises an estimate until no inner call runs out of gas, as Hardhat 3 does. A contract may catch such a failure.
+ * @type {(call: Call, params: any[], estimate: string) => Promise<string>}
+ */
+async function withInnerGas(call, [request, block, stateOverrides], estimate) {
+  if (estimate === '0x5208') return estimate;
+  /** @type {(gas?: number) => Promise<Frame & {gas: string}>} */
+  const trace = (gas) => call('debug_traceCall', gas ? { ...request, gas: hex(gas) } : request, traceable(block), { ...TRACER, stateOverrides });
+  /** @param {Frame} tree */
+  const starves = (tree) => innerFrames(tree).some(({ error }) => error?.includes('out of gas'));
+  let low = Number(estimate);
+  if (!starves(await trace(low))) return estimate;
+  const most = await trace();
+  let high = Number(most.gas);
+  if (starves(most)) return hex(high);
+  while (high - low > low / 64) {
+    const middle = Math.min(2 * low, Math.floor((low + high) / 2));
+    if (starves(await trace(middle))) low = middle;
+    else high = middle;
+  }
+  return hex(high);
+}
+
+/** @param {number | bigint} number */
+const hex = (number) => `0x${number.toString(16)}`;
+
+module.exports = { ConsolePrinter, hex, withInnerGas };

@@ -1,0 +1,21 @@
+/** The node of a run. */
+export interface TestNode {
+  /** Its main chain, of which each test gets a copy. */
+  url: string;
+  /** Ends the node, unless it is that of `RPC_URL`. */
+  close(): Promise<void>;
+}
+
+/**
+ * For vitest's `globalSetup`: starts a node with the program's own defaults and these flags. If the variable `RPC_URL` names
+ * a running node, it takes that one.
+ */
+export function startNode(options?: { flags?: string[] }): Promise<TestNode>;
+
+/**
+ * Returns a fixture for `test.extend`: what `connect` makes of the URL of a new branch. The error of a failed test gets the
+ * Solidity stack traces of that branch. With `RPC_URL`, the branch of a failed test stays.
+ */
+export function branchFixture<Client>(
+  connect: (url: string) => Client | Promise<Client>,
+): (context: { task: { result?: { errors?: { message: string }[] } } }, use: (client: Client) => Promise<void>) => Promise<void>;

@@ -1,0 +1,177 @@
+// The plugin `praline-node/hardhat` in Hardhat 2 and 3, beside their own networks.
+//
+//   node tests/projects/alone.mjs plugin/test.mjs
+//
+// Needs `scripts/npm_install.sh tests/projects/plugin`.
+
+import assert from 'node:assert/strict';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
+import { startNode } from '../node.mjs';
+import { projectOf } from './project.mjs';
+
+const MARKED = `0x${'12'.repeat(20)}`;
+const NETWORKS = {
+  'of a mnemonic': {
+    accounts: { mnemonic: `${'abandon '.repeat(11)}about`, passphrase: 'pass', path: "m/44'/60'/1'/0", initialIndex: 2, count: 3, accountsBalance: '70000000000000000001' },
+    chainId: 99,
+    hardfork: 'merge',
+    blockGasLimit: 20_000_000,
+    gas: 300_000,
+    initialBaseFeePerGas: 700,
+    initialDate: '2021-06-01T00:00:00Z',
+    coinbase: `0x${'34'.repeat(20)}`,
+    allowUnlimitedContractSize: true,
+    throwOnTransactionFailures: false,
+    throwOnCallFailures: false,
+  },
+  'of keys': {
+    accounts: ['01', '02'].map((byte) => ({ privateKey: `0x${byte.repeat(32)}`, balance: '5000000000000000000' })),
+    from: '0x5050a4f4b3f9338c3472dcc01a87c76a144b3c9c',
+    hardfork: 'muirGlacier',
+    gas: 'auto',
+    gasMultiplier: 2,
+    gasPrice: 5,
+    mining: { auto: false },
+  },
+};
+
+/** Starts a node whose block N gives `MARKED` N wei. */
+async function upstream(t) {
+  const { url, call } = await startNode(t, ['--nodes', '1', '--ephemeral', '--hardfork', 'cancun']);
+  const [from] = await call('eth_accounts');
+  for (let block = 1; block <= 3; block++) await call('eth_sendTransaction', { from, to: MARKED, value: '0x1' });
+  return url;
+}
+
+/** Returns the running processes: their ids, those of their parents, and their commands. */
+const processes = () =>
+  [...execFileSync('ps', ['-Ao', 'pid,ppid,stat,args'], { encoding: 'utf8' }).matchAll(/^ *(\d+) +(\d+) +[^Z\s]\S* +(.*)/gm)].map(
+    ([, id, parent, command]) => ({ id: Number(id), parent: Number(parent), command }),
+  );
+const descendants = (id, all = processes()) => all.filter(({ parent }) => parent === id).flatMap((it) => [it, ...descendants(it.id, all)]);
+
+for (const version of [2, 3]) {
+  describe(`Hardhat ${version}`, () => {
+    let project;
+    const specs = (...names) => ['test', '--no-compile', ...names.map((name) => `specs/${name}.cjs`)];
+    const read = (name) => readFileSync(join(project.folder, name), 'utf8');
+    async function passes(...how) {
+      const { code, output } = await project.run(...how);
+      assert.equal(code, 0, output);
+      return output;
+    }
+    async function facts(network, isOwn) {
+      return JSON.parse(/^facts: (.*)/m.exec(await passes(specs('facts'), { settings: { network }, isOwn }))[1]);
+    }
+
+    before(async () => {
+      project = projectOf(version);
+      await passes(['compile']);
+    });
+    after(() => project.remove());
+
+    test("the project and the habits pass with the counts of Hardhat's network", async () => {
+      const args = [...specs('habits'), version === 2 ? 'test/vault.js' : 'test/vault.ts'];
+      const [own, ours] = [await passes(args, { isOwn: true }), await passes(args)];
+      const counts = (output) => output.match(/\d+ (passing|pending|failing)/g);
+      assert.match(ours, /client: .*praline/);
+      assert.doesNotMatch(own, /client: .*praline/);
+      assert.match(own, /\d\d passing/);
+      assert.deepEqual(counts(ours), counts(own));
+      assert.doesNotMatch(ours, /praline:/);
+    });
+
+    for (const [name, network] of Object.entries(NETWORKS)) {
+      test(`the settings of a network ${name} have Hardhat's effects`, async () => {
+        assert.deepEqual(await facts(network), await facts(network, true));
+      });
+    }
+
+    test('a fork has its block, and moves to others', async (t) => {
+      const url = await upstream(t);
+      const settings = { network: { chainId: 7, forking: { url, blockNumber: 2 } } };
+      const output = await passes(specs('facts', 'forks'), { settings, env: { UPSTREAM: url } });
+      const { ids, marked, first } = JSON.parse(/^facts: (.*)/m.exec(output)[1]);
+      assert.deepEqual([ids[0], marked, first.number], ['0x7', '0x2', '0x2']);
+      assert.match(output, /2 passing/);
+    });
+
+    test('a setting that cannot be passed gets a warning, and logging prints calls', async () => {
+      const network = { mining: { auto: true, interval: [50_000, 70_000] }, loggingEnabled: true };
+      const output = await passes(specs('pay'), { settings: { network } });
+      assert.equal(output.match(/praline: the setting `mining.interval` is not passed/g).length, 1);
+      assert.match(output, /^eth_sendTransaction$/m);
+    });
+
+    test('a node that does not start fails the test with its reason', async () => {
+      const { code, output } = await project.run(specs('pay'), { settings: { praline: { flags: ['--no-such-flag'] } } });
+      assert.notEqual(code, 0);
+      assert.match(output, /praline cannot start: .*--no-such-flag/);
+    });
+
+    test('reports add up the workers, and a minimum fails the run', async () => {
+      const settings = { mocha: { parallel: true, jobs: 2, timeout: 60_000 }, praline: { minCoverage: 99 } };
+      const { code, output } = await project.run([...specs('pay', 'clear'), '--praline-cov', '--praline-gas'], { settings });
+      assert.match(output, /2 passing/);
+      assert.match(output, /below the minimum of 99 %/);
+      assert.equal(code, 1);
+      assert.match(output, /^contracts\/Till.sol +\d+\.\d %/m);
+      for (const row of [/pay\(uint256\) +2 /, /clear\(\) +1 /]) assert.match(output, row);
+      const till = read('lcov.info').split('end_of_record').find((record) => record.includes('SF:contracts/Till.sol'));
+      for (const line of ['DA:19,2', 'DA:26,0', 'DA:30,1']) assert.ok(till.split('\n').includes(line), `${line} in ${till}`);
+      assert.ok(JSON.parse(read('gas-report.json')).some((row) => row.function === 'pay(uint256)' && row.calls === 2));
+    });
+
+    test('no node outlives a Hardhat that is killed', async (t) => {
+      const hardhat = project.begin(specs('waits'));
+      t.after(() => hardhat.stop());
+      await hardhat.until(/the chain runs/g);
+      const nodes = descendants(hardhat.child.pid).filter(({ command }) => command.includes('--ephemeral'));
+      assert.equal(nodes.length, 1);
+      hardhat.child.kill('SIGKILL');
+      await once(hardhat.child, 'close');
+      // A process that is not our child has no event.
+      while (processes().some(({ id }) => id === nodes[0].id)) await setTimeout(50, null, { signal: t.signal });
+    });
+
+    test("the types know the config's key", () => {
+      const source = `${version === 2 ? "import 'praline-node/hardhat';" : "import praline from 'praline-node/hardhat';"}
+        import type { HardhatUserConfig } from 'hardhat/config';
+        export const good: HardhatUserConfig = { ${version === 2 ? '' : 'plugins: [praline],'} praline: { minCoverage: 80 } };
+        // @ts-expect-error: flags are a list
+        export const bad: HardhatUserConfig = { praline: { flags: '-v' } };`;
+      writeFileSync(join(project.folder, 'typed.ts'), source);
+      const tsc = new URL('node_modules/typescript/bin/tsc', import.meta.url).pathname;
+      const options = ['--noEmit', '--strict', '--skipLibCheck', '--target', 'es2022', '--module', version === 2 ? 'commonjs' : 'nodenext'];
+      const { status, stdout } = spawnSync(process.execPath, [tsc, ...options, 'typed.ts'], { cwd: project.folder, encoding: 'utf8' });
+      assert.equal(status, 0, stdout);
+    });
+
+    if (version === 3) {
+      test('Ignition deploys a module', async () => {
+        const config = `import ignition from '@nomicfoundation/hardhat-ignition';
+          import base from './hardhat.config.js';
+          export default { ...base, plugins: [...base.plugins, ignition] };`;
+        const module = `import { buildModule } from '@nomicfoundation/hardhat-ignition/modules';
+          export default buildModule('Shop', (m) => { const till = m.contract('Till'); m.call(till, 'pay', [15]); return { till }; });`;
+        writeFileSync(join(project.folder, 'ignition.config.ts'), config);
+        mkdirSync(join(project.folder, 'ignition/modules'), { recursive: true });
+        writeFileSync(join(project.folder, 'ignition/modules/shop.js'), module);
+        const output = await passes(['--config', 'ignition.config.ts', 'ignition', 'deploy', 'ignition/modules/shop.js']);
+        assert.match(output, /paying 15 of tea/);
+        assert.match(output, /Shop#Till - 0x5FbDB2315678afecb367f032d93F642f64180aa3/);
+      });
+
+      test("`--gas-stats` keeps Hardhat's own network, and says so", async () => {
+        const output = await passes([...specs('pay'), '--gas-stats']);
+        assert.match(output, /praline: the network default stays Hardhat's own/);
+        assert.match(output, /\bpay\b.*\b2\b/);
+      });
+    }
+  });
+}
