@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Lints what is not Rust: JavaScript (oxlint, and tsc outside tests/), shell scripts, Python and the workflows. The files in
-# scripts/lint/exempt.txt are older than these checks; no file joins that list.
+# Lints what is not Rust: JavaScript (oxlint, and tsc outside tests/), shell scripts, Python (ruff, and mypy for the package) and
+# the workflows. The files in scripts/lint/exempt.txt are older than these checks; no file joins that list.
 #
 # Installs its tools: from npm and PyPI to ignored directories, shellcheck with apt, actionlint with micromamba. Without
 # actionlint that check is skipped. PRALINE_COUNTS and PRALINE_SKIPS: see scripts/test.sh.
@@ -57,6 +57,18 @@ python() {
     ruff check --no-cache "$@"
 }
 
+# Checks the package also for Windows, which lacks parts of the standard library.
+python_types() {
+    local environment="$tools/mypy" wanted=scripts/lint/requirements.txt system
+    if ! cmp -s "$wanted" "$environment/installed.txt"; then
+        python3 -m venv --clear "$environment" && "$environment/bin/pip" install --quiet --no-compile -r "$wanted" &&
+            cp "$wanted" "$environment/installed.txt" || return 1
+    fi
+    for system in linux win32; do
+        "$environment/bin/mypy" --config-file scripts/python/pyproject.toml --platform $system --cache-dir "$environment/$system" "$@" || return 1
+    done
+}
+
 workflows() {
     if ! command -v actionlint >/dev/null && ! micromamba create --yes --quiet --prefix "$tools/conda" -c conda-forge actionlint; then
         echo "lint of the workflows: needs actionlint, or micromamba to install it" | tee -a "${PRALINE_SKIPS:-/dev/null}"
@@ -69,6 +81,7 @@ check javascript '\.[cm]?js$'
 check types '^(src|scripts|benches)/.*\.[cm]?js$'
 check shell '\.sh$'
 check python '\.py$'
+check python_types '^scripts/python/.*\.py$'
 check workflows '^\.github/workflows/'
 echo "lint $passed $failed $skipped" | tee -a "${PRALINE_COUNTS:-/dev/null}"
 [[ $failed -eq 0 ]]

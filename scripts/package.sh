@@ -1,19 +1,20 @@
 #!/usr/bin/env bash
-# Builds the packages of a release. The release workflow runs the two steps on different machines.
+# Builds the packages of a release. The release workflow runs the steps on different machines.
 #
-#   scripts/package.sh OUT                   both steps, for this machine
+#   scripts/package.sh OUT                   all steps, for this machine
 #   scripts/package.sh binaries OUT          builds the binaries into OUT/SYSTEM, and tries them
 #   scripts/package.sh archives OUT          packs each OUT/SYSTEM: archives, SHA256SUMS, and npm tarballs in OUT/npm
+#   scripts/package.sh wheels OUT            packs each OUT/SYSTEM as a wheel for Python, in OUT/python
 #
 # SYSTEM is Node's name, such as linux-x64. PRALINE_BUILT names a directory with `praline` and `simulator`, such as target/debug,
 # to take instead of a build. PRALINE_PROFILE replaces the profile `dist`, and PRALINE_EMBED_TAB a build of the node for tabs.
-# Needs Rust, Node and Perl; on Linux also Python with venv. Nothing is published.
+# Needs Rust, Node, Perl, and Python with pip and venv. Nothing is published.
 set -euo pipefail
 
-# The oldest glibc that the Linux binaries run on: that of RHEL 8 and Debian 10.
+# The oldest glibc that the Linux binaries run on: that of RHEL 8 and Debian 10. scripts/python/hatch_build.py names it, too.
 glibc=2.28
-steps=(binaries archives)
-case "${1:-}" in binaries | archives) steps=("$1") && shift ;; esac
+steps=(binaries archives wheels)
+case "${1:-}" in binaries | archives | wheels) steps=("$1") && shift ;; esac
 if [[ $# -ne 1 || $1 == -* ]]; then
     sed -n '2,/^set/s/^# \{0,1\}//p' "$0" >&2
     exit 2
@@ -75,6 +76,17 @@ archives() {
     (cd "$out" && shasum -a 256 praline-*.tar.gz >SHA256SUMS)
     # The order is that of publishing: the main package depends on those of the systems.
     node scripts/npm/build.mjs "$out/npm" "${programs[@]}" >"$out/npm-tarballs.txt"
+}
+
+wheels() {
+    local dir
+    tools=$(mktemp -d)
+    trap 'rm -rf "$tools"' EXIT
+    PIP_ROOT_USER_ACTION=ignore python3 -m pip install --quiet --disable-pip-version-check --no-compile --target "$tools" hatchling==1.33.0
+    for dir in "$out"/*-*64; do
+        chmod +x "$dir"/praline*
+        (cd scripts/python && PRALINE_WHEEL_OF=$dir PYTHONPATH=$tools python3 -B -m hatchling build --target wheel --directory "$out/python")
+    done
 }
 
 for step in "${steps[@]}"; do "$step"; done

@@ -1,7 +1,7 @@
-# A tag `v1.2.3` makes a release: binaries for each system, the npm packages, the image. `version` in Cargo.toml must be the
-# tag's. A tag such as `v1.2.3-rc.1` makes a prerelease. Every job can be run again.
+# A tag `v1.2.3` makes a release: binaries for each system, the npm packages, the wheels, the image. `version` in Cargo.toml
+# must be the tag's. A tag such as `v1.2.3-rc.1` makes a prerelease. Every job can be run again.
 #
-# npm trusts this workflow, so no token is kept. That trust is set up by hand: for the first two releases,
+# npm and PyPI trust this workflow, so no token is kept. That trust is set up by hand: for the first two releases,
 # follow "Releasing" in docs/development.md.
 name: release
 on:
@@ -62,6 +62,21 @@ jobs:
           path: packages/${{ matrix.system }}
           if-no-files-found: error
           overwrite: true
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.12"
+      - name: Build and try the wheel
+        run: |
+          scripts/package.sh wheels packages
+          python3 -m pip install packages/python/*.whl pytest
+          praline --version
+          python3 -m pytest --noconftest tests/python/test_smoke.py
+      - uses: actions/upload-artifact@v6
+        with:
+          name: ${{ matrix.system }}-wheel
+          path: packages/python
+          if-no-files-found: error
+          overwrite: true
   publish:
     needs: binaries
     runs-on: ubuntu-24.04
@@ -74,6 +89,11 @@ jobs:
         with:
           pattern: "*-*64"
           path: packages
+      - uses: actions/download-artifact@v7
+        with:
+          pattern: "*-wheel"
+          path: packages/python
+          merge-multiple: true
       - uses: actions/setup-node@v6
         with:
           node-version: 24
@@ -89,7 +109,7 @@ jobs:
               gh release download "$tag" --pattern '*.tgz' --dir packages/npm --clobber
           else
               [[ -n $is_draft ]] || gh release create "$tag" "${flags[@]}"
-              gh release upload --clobber "$tag" packages/praline-*.tar.gz packages/SHA256SUMS packages/npm/*.tgz
+              gh release upload --clobber "$tag" packages/praline-*.tar.gz packages/SHA256SUMS packages/npm/*.tgz packages/python/*.whl
               gh release edit "$tag" --draft=false
           fi
         env:
@@ -103,6 +123,20 @@ jobs:
               name=$(basename "$tarball" "-$version.tgz")
               [[ $(npm view "$name@$version" version 2>/dev/null) == "$version" ]] || npm publish --access public --tag "$tag" "$tarball"
           done
+  pypi:
+    needs: binaries
+    runs-on: ubuntu-24.04
+    permissions:
+      id-token: write
+    steps:
+      - uses: actions/download-artifact@v7
+        with:
+          pattern: "*-wheel"
+          path: dist
+          merge-multiple: true
+      - uses: pypa/gh-action-pypi-publish@release/v1
+        with:
+          skip-existing: true
   image:
     # The variable IMAGE is the image's name with its registry; USER and the secret IMAGE_TOKEN may push there.
     if: vars.IMAGE != ''

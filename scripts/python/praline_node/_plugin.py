@@ -1,0 +1,140 @@
+"""The plugin for pytest. Every suite of the environment loads it, so web3.py is imported only by its fixtures."""
+
+from collections.abc import Generator, Iterator
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import pytest
+
+from . import _node, _stacks
+from ._coverage import Coverage
+
+if TYPE_CHECKING:
+    from web3 import AsyncWeb3, Web3
+
+    from ._chain import Chain
+    from ._provider import PralineProvider
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    group = parser.getgroup("praline")
+    group.addoption("--praline-cov", action="store_true", help="print the coverage of the project's Solidity sources")
+    group.addoption("--praline-lcov", metavar="FILE", help="also write it to this file, in lcov's format")
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    lcov = config.getoption("praline_lcov")
+    path = config.invocation_params.dir / lcov if lcov else None
+    if path and (path.is_dir() or not path.parent.is_dir()):
+        raise pytest.UsageError(f"--praline-lcov: {path} is not a file in an existing directory")
+    if path or config.getoption("praline_cov"):
+        config.pluginmanager.register(CoveragePlugin(path))
+
+
+@pytest.fixture(scope="session")
+def praline_options() -> dict[str, Any]:
+    """The keywords of the session's `PralineProvider`. Override it in `conftest.py`."""
+    return {}
+
+
+@pytest.fixture(scope="session")
+def _praline_provider(praline_options: dict[str, Any]) -> Iterator["PralineProvider"]:
+    from ._provider import PralineProvider
+
+    with PralineProvider(**praline_options) as provider:
+        yield provider
+
+
+@pytest.fixture
+def _praline_branch(_praline_provider: "PralineProvider") -> Iterator["Chain"]:
+    # Contracts of wider fixtures are bound to the session's provider, so that follows the test to its branch.
+    main = _praline_provider._chain
+    branch = _praline_provider._chain = main.branch()
+    yield branch
+    _praline_provider._chain = main
+    branch.close()
+
+
+@pytest.fixture(autouse=True)
+def _praline_isolation(request: pytest.FixtureRequest) -> None:
+    # A test that takes only a contract of a wider fixture needs its branch, too.
+    if "_praline_provider" in request.fixturenames:
+        request.getfixturevalue("_praline_branch")
+
+
+@pytest.fixture(scope="session")
+def praline_session_w3(_praline_provider: "PralineProvider") -> "Web3":
+    """A `Web3` for fixtures of a wider scope. Each test begins with a copy of what they have deployed."""
+    from web3 import Web3
+
+    return Web3(_praline_provider)
+
+
+@pytest.fixture
+def praline_w3(_praline_branch: "Chain") -> "Web3":
+    """A `Web3` with a chain of this test's own."""
+    from web3 import Web3
+
+    from ._provider import PralineProvider
+
+    return Web3(PralineProvider._on(_praline_branch))
+
+
+@pytest.fixture
+def praline_async_w3(_praline_branch: "Chain") -> "AsyncWeb3[Any]":
+    """An `AsyncWeb3` with the chain of `praline_w3`."""
+    from web3 import AsyncWeb3
+
+    from ._provider import AsyncPralineProvider
+
+    return AsyncWeb3(AsyncPralineProvider._on(_praline_branch))
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_protocol() -> Iterator[None]:
+    outer, _stacks.current = _stacks.current, _stacks.Stacks()
+    yield
+    _stacks.current = outer
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_makereport() -> Generator[None, Any, None]:
+    report = (yield).get_result()
+    if report.failed and _stacks.current and (text := _stacks.current.text()):
+        report.sections.append(("Solidity stack traces", text))
+
+
+class CoveragePlugin:
+    """Measures in every node that the tests start. Each worker of xdist sends its sum to the controller."""
+
+    def __init__(self, lcov: Path | None) -> None:
+        self._lcov = lcov
+        self._coverage = Coverage()
+        _node.extra_options["coverage"] = ""
+        _node.before_stop.append(self._coverage.add_node)
+
+    # After the teardown of the session's fixtures, and before xdist sends a worker's output.
+    @pytest.hookimpl(trylast=True)
+    def pytest_sessionfinish(self, session: pytest.Session) -> None:
+        coverage = self._coverage
+        _node.extra_options.clear()
+        _node.before_stop.remove(coverage.add_node)
+        for node in list(_node.running):
+            coverage.add_node(node)
+        if (output := getattr(session.config, "workeroutput", None)) is not None:
+            output["praline_coverage"] = (coverage.files, coverage.warnings)
+        elif self._lcov:
+            self._lcov.write_text("".join(f"{line}\n" for line in coverage.lcov()), encoding="utf-8")
+
+    @pytest.hookimpl(optionalhook=True)
+    def pytest_testnodedown(self, node: Any) -> None:
+        lost: Any = ({}, ["the counts of a crashed worker are missing"])
+        self._coverage.add(*getattr(node, "workeroutput", {}).get("praline_coverage", lost))
+
+    def pytest_terminal_summary(self, terminalreporter: Any) -> None:
+        terminalreporter.section("Solidity coverage")
+        nothing = ["Nothing was measured: no test has started a node in a compiled project."]
+        for line in self._coverage.table() if self._coverage.files else nothing:
+            terminalreporter.line(line)
+        for warning in sorted(self._coverage.warnings):
+            terminalreporter.line(f"Warning: {warning}", yellow=True)

@@ -1,0 +1,45 @@
+"""What `scripts/package.sh wheels` builds, as pip installs it."""
+
+import os
+import subprocess
+import sys
+from importlib import metadata
+from pathlib import Path
+
+import praline_node
+import pytest
+
+INSTALL = ["-m", "pip", "install", "--no-index", "--no-deps", "--no-compile", "--find-links", os.environ["WHEELS"]]
+PLATFORMS = {
+    "linux-x64": "manylinux_2_28_x86_64",
+    "linux-arm64": "manylinux_2_28_aarch64",
+    "darwin-x64": "macosx_13_0_x86_64",
+    "darwin-arm64": "macosx_15_0_arm64",
+    "win32-x64": "win_amd64",
+}
+
+
+def test_the_command_has_the_version_of_the_package():
+    printed = subprocess.check_output([Path(sys.executable).with_name("praline"), "--version"], text=True)
+    assert printed.replace("-rc.", "rc") == f"praline {metadata.version('praline-node')}\n"
+
+
+def test_the_package_is_installed_with_types_and_licences():
+    assert Path(praline_node.__file__).is_relative_to(sys.prefix)
+    assert {"py.typed", "LICENSE-MIT", "LICENSE-APACHE"} <= {file.name for file in metadata.files("praline-node")}
+
+
+@pytest.mark.parametrize("system", [system for system in PLATFORMS if system != os.environ["SYSTEM"]])
+def test_pip_picks_the_binaries_of_a_system(python, project, system):
+    python(*INSTALL, "--target", "installed", "--platform", PLATFORMS[system], "praline-node")
+    suffix = ".exe" if system.startswith("win32") else ""
+    found = {file.name: file.read_text() for file in (project / "installed/bin").iterdir()}
+    assert found == {name + suffix: f"{name} for {system}\n" for name in ("praline", "praline-simulator")}
+
+
+def test_an_installation_in_a_directory_runs_its_own_binary(python, project):
+    python(*INSTALL, "--target", "installed", "praline-node")
+    program = (
+        "import praline_node, psutil; p = praline_node.PralineProvider(); print(psutil.Process().children()[0].exe())"
+    )
+    assert python("-c", program, PYTHONPATH="installed", PATH="") == f"{project}/installed/bin/praline\n"
