@@ -109,8 +109,19 @@ def test_the_end_of_a_program_waits_for_its_node(python, project):
 
 
 def test_unused_nodes_end_and_a_branch_keeps_its_node():
-    branch = Web3(PralineProvider().branch())
-    for _ in range(40):
-        assert Web3(PralineProvider()).is_connected()
+    branch = Web3(PralineProvider(no_page=True).branch())
+    for _ in range(30):
+        assert Web3(PralineProvider(no_page=True)).is_connected()
         assert len(psutil.Process().children()) <= 20
     assert branch.is_connected()
+
+
+def test_many_providers_have_few_nodes_and_separate_chains():
+    before = len(psutil.Process().children())
+    kept = [Web3(PralineProvider(chain_id=5 + blocks % 2)) for blocks in range(30)]
+    for blocks, w3 in enumerate(kept):
+        w3.testing.mine(blocks)
+    kept.append(Web3(PralineProvider(chain_id=5)))
+    assert len(psutil.Process().children()) <= before + 6
+    expected = [(5 + blocks % 2, blocks) for blocks in range(30)] + [(5, 0)]
+    assert [(w3.eth.chain_id, w3.eth.block_number) for w3 in kept] == expected

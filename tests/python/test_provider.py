@@ -61,7 +61,7 @@ def test_a_missing_binary(monkeypatch, tmp_path):
 
 def test_the_socket_is_used_unless_its_path_is_too_long(monkeypatch, tmp_path):
     def uses_tcp():
-        with PralineProvider() as provider:
+        with PralineProvider(nodes=1) as provider:
             assert Web3(provider).is_connected()
             ports = [connection.raddr.port for connection in psutil.Process().net_connections() if connection.raddr]
             return int(provider.url.rpartition(":")[2]) in ports

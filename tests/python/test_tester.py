@@ -9,9 +9,13 @@ from web3.exceptions import ContractCustomError, ContractLogicError, ContractPan
 LATER = 4_000_000_000
 
 
-@pytest.fixture(params=[PralineProvider, EthereumTesterProvider])
+@pytest.fixture(params=["node", "branch", "eth-tester"])
 def w3(request):
-    return Web3(request.param())
+    if request.param == "eth-tester":
+        yield Web3(EthereumTesterProvider())
+    else:
+        with PralineProvider(nodes=1) as provider:
+            yield Web3(provider if request.param == "node" else provider.branch())
 
 
 @pytest.fixture
@@ -26,6 +30,7 @@ def transfer(w3):
 def test_accounts(w3, tester):
     assert list(tester.get_accounts()) == list(w3.eth.accounts)
     assert [w3.eth.get_balance(account) for account in w3.eth.accounts] == [10**24] * 10
+    assert w3.eth.get_block(0)["gasLimit"] == 30_029_122
     added = tester.add_account("0x" + "12" * 32)
     w3.eth.send_transaction({"to": added, "value": 10**18})
     assert w3.eth.get_transaction(w3.eth.send_transaction({"from": added, "to": added}))["from"] == added
@@ -59,9 +64,9 @@ def test_time_travel(w3, tester):
 
 
 def test_mining(w3, tester):
-    w3.testing.mine(3)
-    hashes = [*tester.mine_blocks(2), tester.mine_block()]
-    assert hashes == [Web3.to_hex(w3.eth.get_block(number)["hash"]) for number in (4, 5, 6)]
+    w3.testing.mine(2)
+    hashes = [*w3.provider.make_request("evm_mine", [1])["result"], *tester.mine_blocks(2), tester.mine_block()]
+    assert hashes == [Web3.to_hex(w3.eth.get_block(number)["hash"]) for number in (3, 4, 5, 6)]
     tester.disable_auto_mine_transactions()
     sent = transfer(w3)
     assert w3.eth.block_number == 6

@@ -1,6 +1,7 @@
 """A chain that lives as long as its object: the main chain of a node, or a branch."""
 
 import json
+import os
 import weakref
 from collections.abc import Mapping
 from contextlib import suppress
@@ -16,7 +17,23 @@ from ._connection import Connections
 from ._errors import PralineError
 from ._node import Node, running
 
+NODES_BEFORE_SHARING = 4
+# With no other keywords than these, a branch of an unused chain is as good as a node.
+SHAREABLE = {"account", "accounts", "balance", "base_fee", "chain_id", "gas_limit", "hardfork", "mnemonic"}
+
 _ids = count()
+_unused: "weakref.WeakValueDictionary[str, Chain]" = weakref.WeakValueDictionary()
+
+
+def new_chain(options: Mapping[str, Any]) -> "Chain":
+    """Starts a node, unless many run: pytest keeps the provider of each failed test, and hundreds stall a machine."""
+    key = repr((options, os.getpid(), os.getcwd(), [item for item in os.environ.items() if "PRALINE_" in item[0]]))
+    unused = _unused.get(key)
+    if unused is None:
+        if len(running) < NODES_BEFORE_SHARING or not options.keys() <= SHAREABLE:
+            return Chain(Node(options))
+        unused = _unused[key] = Chain(Node(options))
+    return unused.branch()
 
 
 class Chain:

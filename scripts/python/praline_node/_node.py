@@ -20,10 +20,15 @@ from urllib.parse import urljoin
 from ._command import command
 from ._errors import PralineError
 
-# The balance is eth-tester's.
-DEFAULTS = {"nodes": 1, "port": 0, "ipc": True, "quiet": True, "ephemeral": True, "balance": 10**6}
+DEFAULTS = {"nodes": 1, "port": 0, "ipc": True, "quiet": True, "ephemeral": True}
+# Suites rely on these values of eth-tester.
+DEFAULTS |= {"balance": 1_000_000, "gas_limit": 30_029_122}
 # These defaults give way to other keywords. `--balance` beside `--account` would add the mnemonic's accounts.
-UNLESS = {"ephemeral": ("data_dir", "db"), "balance": ("account", "config", "like")}
+UNLESS = {
+    "ephemeral": ("data_dir", "db"),
+    "balance": ("account", "config", "like"),
+    "gas_limit": ("config", "like", "hardfork", "genesis", "init", "fork_url"),
+}
 # macOS allows 103 bytes, and further members add a suffix.
 SOCKET_PATH_MAX = 100
 # Unused nodes are looked for whenever this many more are running.

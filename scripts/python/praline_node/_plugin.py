@@ -1,5 +1,7 @@
 """The plugin for pytest. Every suite of the environment loads it, so web3.py is imported only by its fixtures."""
 
+from __future__ import annotations
+
 from collections.abc import Generator, Iterator
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -38,7 +40,7 @@ def praline_options() -> dict[str, Any]:
 
 
 @pytest.fixture(scope="session")
-def _praline_provider(praline_options: dict[str, Any]) -> Iterator["PralineProvider"]:
+def _praline_provider(praline_options: dict[str, Any]) -> Iterator[PralineProvider]:
     from ._provider import PralineProvider
 
     with PralineProvider(**praline_options) as provider:
@@ -46,7 +48,7 @@ def _praline_provider(praline_options: dict[str, Any]) -> Iterator["PralineProvi
 
 
 @pytest.fixture
-def _praline_branch(_praline_provider: "PralineProvider") -> Iterator["Chain"]:
+def _praline_branch(_praline_provider: PralineProvider) -> Iterator[Chain]:
     # Contracts of wider fixtures are bound to the session's provider, so that follows the test to its branch.
     main = _praline_provider._chain
     branch = _praline_provider._chain = main.branch()
@@ -63,7 +65,7 @@ def _praline_isolation(request: pytest.FixtureRequest) -> None:
 
 
 @pytest.fixture(scope="session")
-def praline_session_w3(_praline_provider: "PralineProvider") -> "Web3":
+def praline_session_w3(_praline_provider: PralineProvider) -> Web3:
     """A `Web3` for fixtures of a wider scope. Each test begins with a copy of what they have deployed."""
     from web3 import Web3
 
@@ -71,7 +73,7 @@ def praline_session_w3(_praline_provider: "PralineProvider") -> "Web3":
 
 
 @pytest.fixture
-def praline_w3(_praline_branch: "Chain") -> "Web3":
+def praline_w3(_praline_branch: Chain) -> Web3:
     """A `Web3` with a chain of this test's own."""
     from web3 import Web3
 
@@ -81,7 +83,7 @@ def praline_w3(_praline_branch: "Chain") -> "Web3":
 
 
 @pytest.fixture
-def praline_async_w3(_praline_branch: "Chain") -> "AsyncWeb3[Any]":
+def praline_async_w3(_praline_branch: Chain) -> AsyncWeb3[Any]:
     """An `AsyncWeb3` with the chain of `praline_w3`."""
     from web3 import AsyncWeb3
 

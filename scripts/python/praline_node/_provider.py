@@ -8,8 +8,7 @@ from web3.providers.base import JSONBaseProvider
 from web3.types import RPCEndpoint, RPCResponse
 
 from . import _stacks, _tester
-from ._chain import Chain
-from ._node import Node
+from ._chain import Chain, new_chain
 
 if TYPE_CHECKING:
     from typing_extensions import Self
@@ -19,7 +18,7 @@ class _OnChain:
     def __init__(self, **options: Any) -> None:
         """Starts a node. The keywords are the flags of `praline`, such as `chain_id=5` and `no_mining=True`."""
         super().__init__()
-        self._chain = Chain(Node(options))
+        self._chain = new_chain(options)
 
     @classmethod
     def _on(cls, chain: Chain) -> "Self":
@@ -53,7 +52,7 @@ class _OnChain:
 
 
 class PralineProvider(_OnChain, JSONBaseProvider):
-    """A node of its own for a `Web3`. It ends with `close()`, a `with` block, its last reference, or the program."""
+    """A chain of its own for a `Web3`. It ends with `close()`, a `with` block, its last reference, or the program."""
 
     def make_request(self, method: RPCEndpoint, params: Any) -> RPCResponse:
         return self._request(method, params)

@@ -56,11 +56,12 @@ class Tester:
         self._chain().call("evm_setNextBlockTimestamp", to_timestamp)
 
     def mine_blocks(self, num_blocks: int = 1) -> list[str]:
-        """Returns the hashes of the new blocks."""
+        """Returns the hashes of the new blocks, at most of the last thousand."""
         call = self._chain().call
         call("anvil_mine", num_blocks)
         head = int(call("eth_blockNumber"), 16)
-        return [call("eth_getBlockByNumber", hex(head - back), False)["hash"] for back in reversed(range(num_blocks))]
+        numbers = range(head - num_blocks + 1, head + 1)[-1000:]
+        return [call("eth_getBlockByNumber", hex(number), False)["hash"] for number in numbers]
 
     def mine_block(self) -> str:
         return self.mine_blocks()[0]
@@ -84,9 +85,10 @@ def with_sender(chain: Chain, method: str, params: Any) -> Any:
 def request(chain: Chain, method: str, params: Any) -> dict[str, Any]:
     """Sends a request. Those of `w3.testing` have eth-tester's meaning."""
     tester = Tester(lambda: chain)
+    result: object = True
     match method, params:
         case "evm_mine", [int(blocks)] if blocks < TIMESTAMP_MIN:
-            return chain.request("anvil_mine", [blocks])
+            result = tester.mine_blocks(blocks)
         case "evm_reset", _:
             return chain.request("anvil_reset", [])
         case "evm_revert", [int() | str() as snapshot]:
@@ -95,7 +97,7 @@ def request(chain: Chain, method: str, params: Any) -> dict[str, Any]:
             tester.time_travel(timestamp)
         case _:
             return chain.request(method, params)
-    return {"jsonrpc": "2.0", "id": 0, "result": True}
+    return {"jsonrpc": "2.0", "id": 0, "result": result}
 
 
 def raise_transaction_failed(method: str, error: Mapping[str, Any]) -> None:
