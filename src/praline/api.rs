@@ -124,6 +124,8 @@ pub struct CoverageOptions {
     reset: bool,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     include: Vec<Sources>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    exclude: Vec<String>,
 }
 
 impl CoverageOptions {
@@ -136,6 +138,12 @@ impl CoverageOptions {
     /// Adds sources to the report, in place of those of `measure.coverage_include`.
     pub fn include(mut self, sources: Sources) -> Self {
         self.include.push(sources);
+        self
+    }
+
+    /// Leaves out the sources that match a glob, in place of those of `measure.exclude`.
+    pub fn exclude(mut self, glob: impl Into<String>) -> Self {
+        self.exclude.push(glob.into());
         self
     }
 }

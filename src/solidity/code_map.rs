@@ -94,29 +94,51 @@ pub(crate) struct Mapped {
     pub(crate) jump: u8,
 }
 
-/// Reads solc's source map of a code: `start:length:source:jump` for each instruction, where an empty field repeats.
-pub(crate) fn mapped(code: &[u8], map: &str) -> impl Iterator<Item = Mapped> {
-    let mut entries = map.split(';');
-    let (mut fields, mut jump, mut pc) = ([None::<usize>; 3], b'-', 0);
-    std::iter::from_fn(move || {
-        let opcode = *code.get(pc)?;
-        let span = entries.next().and_then(|entry| {
-            let mut texts = entry.split(':');
-            for (field, text) in fields.iter_mut().zip(texts.by_ref()) {
-                if !text.is_empty() {
-                    *field = text.parse().ok();
-                }
+/// An entry of a source map.
+#[derive(Debug, Default)]
+pub(crate) struct Entry {
+    pub(crate) span: Option<(u32, Range<usize>)>,
+    pub(crate) jump: u8,
+}
+
+impl Entry {
+    /// Returns whether it is that of a jump into a function, or out of one.
+    pub(crate) fn is_marked(&self) -> bool {
+        matches!(self.jump, b'i' | b'o')
+    }
+}
+
+/// Reads solc's source map: `start:length:source:jump` for each instruction, where an empty field repeats.
+pub(crate) fn entries(map: &str) -> impl Iterator<Item = Entry> {
+    let (mut fields, mut jump) = ([None::<usize>; 3], b'-');
+    map.split(';').map(move |entry| {
+        let mut texts = entry.split(':');
+        for (field, text) in fields.iter_mut().zip(texts.by_ref()) {
+            if !text.is_empty() {
+                *field = text.parse().ok();
             }
-            jump = texts
-                .next()
-                .and_then(|text| text.bytes().next())
-                .unwrap_or(jump);
-            let [start, length, number] = fields;
+        }
+        jump = texts
+            .next()
+            .and_then(|text| text.bytes().next())
+            .unwrap_or(jump);
+        let [start, length, number] = fields;
+        let span = || {
             Some((
                 u32::try_from(number?).ok()?,
                 start?..start?.checked_add(length?)?,
             ))
-        });
+        };
+        Entry { span: span(), jump }
+    })
+}
+
+/// Pairs the instructions of a code with the entries of its map.
+pub(crate) fn mapped(code: &[u8], map: &str) -> impl Iterator<Item = Mapped> {
+    let (mut entries, mut pc) = (entries(map), 0);
+    std::iter::from_fn(move || {
+        let opcode = *code.get(pc)?;
+        let Entry { span, jump } = entries.next().unwrap_or_default();
         let length = match opcode {
             PUSH1..=PUSH32 => usize::from(opcode - PUSH1) + 1,
             _ => 0,

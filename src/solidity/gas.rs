@@ -3,12 +3,12 @@
 //! Only what took effect counts: a call that failed, or whose caller did, has stopped early. A row never mixes
 //! two compilations of a contract.
 
-use crate::{Compiled, Project};
+use crate::{Compiled, Project, Scope, abi::Item, artifacts::usual};
 use alloy::primitives::{B256, hex};
 use praline_chain::evm::trace::paths::Frame;
 use serde::{Deserialize, Serialize};
 use std::{
-    collections::{BTreeMap, HashMap, HashSet},
+    collections::{BTreeMap, HashMap},
     iter,
 };
 
@@ -37,6 +37,9 @@ struct Amounts(BTreeMap<u64, u64>);
 pub struct GasRow {
     /// The name of the contract; behind a proxy, that of the implementation.
     pub contract: String,
+    /// The path of its source from the project's root, if that is known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub source: Option<String>,
     /// The signature, or `deployment`, `receive` or `fallback`.
     pub function: String,
     /// The number of calls.
@@ -117,9 +120,9 @@ impl GasUsage {
                 continue;
             }
             let layers = iter::successors(Some(index), |index| passes_to[*index]);
-            let is_creation = frame.address.is_none();
-            let known =
-                layers.filter_map(|index| project.contract(&frames[index].code, is_creation));
+            let known = layers.filter_map(|index| {
+                project.local_contract_at(&frames[index].code, frames[index].address)
+            });
             let Some(contract) = known.last() else {
                 continue;
             };
@@ -149,27 +152,54 @@ impl GasUsage {
         bytes.sum()
     }
 
-    /// Returns the builds that have run, and of whose contract a newer build has run too.
-    fn outdated(&self, project: &Project) -> HashSet<B256> {
-        let mut newest = HashMap::new();
-        let builds = project.contracts().filter_map(|contract| {
-            let (builds, build) = (self.0.get(&contract.name)?, contract.build());
-            builds.get(&build)?;
-            let key = (&contract.name, &contract.source);
-            (*newest.entry(key).or_insert(build) != build).then_some(build)
-        });
-        builds.collect()
+    /// Returns the contracts of the builds that have run, each with whether no newer build has run too.
+    fn builds<'a>(&self, project: &'a Project) -> HashMap<(&'a str, B256), (&'a Compiled, bool)> {
+        let (mut builds, mut newest) = (HashMap::new(), HashMap::new());
+        for contract in project.contracts() {
+            if !self
+                .0
+                .get(&contract.name)
+                .is_some_and(|builds| builds.contains_key(&contract.build()))
+            {
+                continue;
+            }
+            let newest: &Compiled = newest
+                .entry((&contract.name, &contract.source))
+                .or_insert(contract);
+            // A factory with other settings creates another code of the same compilation.
+            let is_current = newest.build() == contract.build()
+                || (project.may_be_current(contract)
+                    && contract.derived().has_texts_of(newest.derived()));
+            builds
+                .entry((contract.name.as_str(), contract.build()))
+                .or_insert((contract, is_current));
+        }
+        builds
     }
 
     /// Returns a row for each function of each contract's newest build that has run. A deployment comes first.
     pub fn rows(&self, project: &Project) -> Vec<GasRow> {
-        let (mut rows, outdated) = (Vec::new(), self.outdated(project));
-        for (contract, builds) in &self.0 {
-            let mut functions = Functions::default();
-            let current = builds
-                .iter()
-                .filter(|(build, _)| !outdated.contains(*build));
-            current.for_each(|(_, more)| functions.merge(more));
+        self.rows_within(project, &Scope::default())
+    }
+
+    /// Returns the rows without those of the sources that a scope excludes.
+    pub fn rows_within(&self, project: &Project, scope: &Scope) -> Vec<GasRow> {
+        let (known, mut contracts) = (self.builds(project), BTreeMap::<_, Functions>::new());
+        for (name, builds) in &self.0 {
+            for (build, functions) in builds {
+                let path = match known.get(&(name.as_str(), *build)) {
+                    Some((_, false)) => continue,
+                    Some((contract, true)) => (contract.derived().path().map(str::to_owned))
+                        .or_else(|| contract.source.as_deref().map(usual)),
+                    None => None,
+                };
+                if !scope.excludes(path.as_ref().unwrap_or(name)) {
+                    contracts.entry((name, path)).or_default().merge(functions);
+                }
+            }
+        }
+        let mut rows = Vec::new();
+        for ((contract, source), functions) in contracts {
             let mut functions: Vec<_> = functions.0.iter().collect();
             functions.sort_by_key(|(function, _)| *function != DEPLOYMENT);
             rows.extend(functions.into_iter().map(|(function, amounts)| {
@@ -177,6 +207,7 @@ impl GasUsage {
                 let last = calls.saturating_sub(1);
                 GasRow {
                     contract: contract.clone(),
+                    source: source.as_deref().map(crate::printable),
                     function: function.clone(),
                     calls,
                     min: amounts.ranked(0),
@@ -194,11 +225,10 @@ fn function(contract: &Compiled, frame: &Frame) -> String {
     if frame.address.is_none() {
         return DEPLOYMENT.to_owned();
     }
-    match contract.abi.called(&frame.input) {
-        Some(item) => item.signature(),
-        // The ABI of a library lacks the functions that change state.
-        None => hex::encode_prefixed(frame.input.get(..4).unwrap_or_default()),
-    }
+    let selector = frame.input.get(..4).unwrap_or_default();
+    let declared = contract.abi.called(&frame.input).map(Item::signature);
+    (declared.or_else(|| contract.signature(selector)))
+        .unwrap_or_else(|| hex::encode_prefixed(selector))
 }
 
 #[cfg(test)]

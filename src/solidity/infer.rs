@@ -8,6 +8,7 @@ use crate::{
     artifacts::{Compiled, Project},
     cause::OUT_OF_GAS,
     code_map::{CodeMap, Span},
+    coverage::stack_at_revert,
     outline::{Owner, Source},
     suspects::Review,
     syntax::{CONSTRUCTOR, FALLBACK},
@@ -23,6 +24,11 @@ const LIBRARY_GUARD: [(usize, u8); 2] = [(0, 0x73), (21, 0x30)];
 
 /// Explains the outermost frame of a failed run.
 pub fn explain(root: &Frame, project: &Project) -> StackTrace {
+    for frame in std::iter::successors(Some(root), |frame| Some(&*frame.last_call.as_ref()?.1)) {
+        if let Some(address) = frame.address.filter(|_| frame.end != End::Success) {
+            project.announce(&frame.code, address);
+        }
+    }
     let mut frames = Vec::new();
     let mut frame = root;
     loop {
@@ -139,7 +145,22 @@ impl<'a> Run<'a> {
             _ => None,
         };
         let end = call.filter(|_| self.map.is_from_ir).unwrap_or(*position);
-        self.shown_stack(end, Some(cause))
+        let stack = self.shown_stack(end, Some(cause));
+        let has_data = !self.frame.is_mocked && !self.frame.output.is_empty();
+        let Some(proven) = self
+            .contract
+            .filter(|_| has_data)
+            .and_then(|contract| stack_at_revert(contract, self.frame))
+        else {
+            return stack;
+        };
+        // The spans of the source map are finer than statements.
+        let is_same = |(own, proven): (&Span<'_>, &Span<'_>)| {
+            own.is_in(proven.function) && !own.is_whole() && proven.bytes.contains(&own.bytes.start)
+        };
+        let is_confirmed =
+            !self.map.is_from_ir && stack.last().zip(proven.last()).is_some_and(is_same);
+        if is_confirmed { stack } else { proven }
     }
 
     fn is_at_last_call(&self, span: &Span<'_>) -> bool {
@@ -280,6 +301,7 @@ impl<'a> Run<'a> {
             function: Some(span.function.name.clone()),
             location: Some(Location::new(span.source, span.bytes.start)),
             address,
+            is_mocked: false,
         };
         let frames: Vec<_> = stack.iter().map(frame).collect();
         if !frames.is_empty() {
@@ -295,6 +317,7 @@ impl<'a> Run<'a> {
             location: own.or_else(inherited),
             contract,
             address,
+            is_mocked: self.frame.is_mocked,
         }]
     }
 

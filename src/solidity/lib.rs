@@ -7,7 +7,8 @@
 //! cause       the causes and their messages         decode/      calls, logs and proxies → names
 //! values      bytes → values → text                 profile      instructions → gas by function
 //! gas         calls → gas by contract and function  coverage/    frames → statements and branches that ran
-//! syntax      source text → tokens and declarations
+//! syntax      source text → tokens and declarations realign      a shifted source map → one that fits
+//! gaps        what a report does not know           scope        the sources of a report
 //! ```
 //!
 //! *Invariants.* If the artifacts are ambiguous, a stack trace omits the line, function or cause; it never guesses. The
@@ -19,10 +20,13 @@ mod cause;
 mod code_map;
 mod coverage;
 mod decode;
+mod gaps;
 mod gas;
 mod infer;
 mod outline;
 mod profile;
+mod realign;
+mod scope;
 mod stack_trace;
 mod suspects;
 mod syntax;
@@ -30,19 +34,28 @@ mod syntax;
 mod tests;
 mod values;
 
+#[doc(hidden)]
+pub use artifacts::FoundryConfig;
 pub use artifacts::{
     Artifact, ArtifactError, Artifacts, Bundle, Compiled, ContractNames, DEFAULT_LIMIT,
     Directories, FILE_BYTES_MAX, Index, Listed, Project, Publication, Record, SourceFile, Sources,
-    project_around,
+    Unreadable, project_around,
 };
 pub use cause::Cause;
 pub use coverage::{
-    BranchCoverage, Coverage, CoverageReport, FileCoverage, FunctionCoverage, INCLUDED,
-    LineCoverage, StatementCoverage, check_included,
+    BranchCoverage, Coverage, CoverageReport, FileCoverage, FunctionCoverage, LineCoverage,
+    StatementCoverage,
 };
 pub use decode::{Accounts, Creation, Decoded, Decoder, Identity, Narrative, ProxyKind, Unit};
+pub use gaps::{Gap, GapKind, UnknownCode};
 pub use gas::{GasRow, GasUsage};
 pub use infer::{explain, locate};
 pub use profile::{Profile, ProfileNode, profile};
+pub use scope::{INCLUDED, Scope, check_included};
 pub use stack_trace::{Location, StackFrame, StackTrace};
 pub use values::{Argument, Value};
+
+/// Replaces the control characters of a name from an artifact, which would forge lines and colours in a terminal.
+fn printable(name: &str) -> String {
+    name.replace(char::is_control, "\u{fffd}")
+}

@@ -65,7 +65,7 @@ impl Source {
         // Hardhat and Truffle put a prefix before the paths of the project.
         let own = ["project/", "project:/"].map(|prefix| path.strip_prefix(prefix));
         Self {
-            path: own.into_iter().flatten().next().unwrap_or(path).to_owned(),
+            path: crate::printable(own.into_iter().flatten().next().unwrap_or(path)),
             text,
             contracts,
             functions,

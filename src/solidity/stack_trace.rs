@@ -36,6 +36,8 @@ pub struct StackFrame {
     pub location: Option<Location>,
     /// The address of the code; `None` in a creation.
     pub address: Option<Address>,
+    /// Whether a mock has responded, so that none of the code ran.
+    pub is_mocked: bool,
 }
 
 /// A line of Solidity.
@@ -104,17 +106,17 @@ impl fmt::Display for StackTrace {
 impl fmt::Display for StackFrame {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         // An artifact is a file from anywhere, and a line break in a name would forge a line of the output.
-        let printable = |text: &String| text.replace(char::is_control, "\u{fffd}");
+        let printable = |text: &String| crate::printable(text);
         let (contract, function) = (self.contract.as_ref(), self.function.as_ref());
         match (contract.map(printable), function.map(printable)) {
             (Some(contract), Some(function)) => write!(f, "{contract}.{function}")?,
             (Some(name), None) | (None, Some(name)) => f.write_str(&name)?,
             (None, None) => write!(f, "{}", self.address.unwrap_or_default())?,
         }
-        match &self.location {
-            Some(Location { path, line, .. }) => write!(f, " ({}:{line})", printable(path)),
-            None => Ok(()),
+        if let Some(Location { path, line, .. }) = &self.location {
+            write!(f, " ({}:{line})", printable(path))?;
         }
+        f.write_str(if self.is_mocked { " [mocked]" } else { "" })
     }
 }
 
@@ -127,6 +129,7 @@ mod tests {
             function: Some("f".to_owned()),
             location: None,
             address: None,
+            is_mocked: false,
         };
         assert_eq!(frame.to_string(), "A\u{fffd}Listening on.f");
     }

@@ -80,14 +80,20 @@ impl<'a> Review<'a> {
         cause: Option<&Cause>,
         own: Option<&Span<'a>>,
     ) {
-        match cause.and_then(Effect::of) {
-            Some(effect) => self.place_failure(stack, effect, own),
-            None => {
-                if let Some(top) = stack.last_mut()
-                    && own.is_none_or(|own| !own.is_in(top.function))
-                {
-                    top.widen();
-                }
+        if let Some(effect) = cause.and_then(Effect::of) {
+            self.place_failure(stack, effect, own);
+        } else {
+            // Only the function of the last instruction is known not to have returned, and the first one.
+            let running = stack
+                .iter()
+                .rposition(|span| own.is_some_and(|own| own.is_in(span.function)));
+            stack.truncate(running.unwrap_or(0) + 1);
+            // The span of a block stands for any of its statements.
+            if let Some(top) = stack
+                .last_mut()
+                .filter(|top| running.is_none() || top.text().ends_with('}'))
+            {
+                top.widen();
             }
         }
         for index in 1..stack.len() {

@@ -74,15 +74,23 @@ pub(crate) struct HttpResponse {
 
 impl HttpResponse {
     /// Reads a whole response.
-    pub(crate) async fn read(mut response: Response) -> Result<Self, TransportError> {
+    pub(crate) async fn read(response: Response) -> Result<Self, TransportError> {
+        Self::read_within(response, RESPONSE_BYTES_MAX).await
+    }
+
+    /// Does the same with another limit on the body, bytes.
+    pub(crate) async fn read_within(
+        mut response: Response,
+        limit: usize,
+    ) -> Result<Self, TransportError> {
         let retry_after = response.headers().get(header::RETRY_AFTER);
         let seconds = retry_after.and_then(|value| value.to_str().ok()?.parse().ok());
-        if response.content_length() > Some(RESPONSE_BYTES_MAX as u64) {
+        if response.content_length() > Some(limit as u64) {
             return Err(TransportError::TooLarge);
         }
         let mut body = Vec::new();
         while let Some(chunk) = response.chunk().await.map_err(|_| TransportError::Cut)? {
-            if body.len() + chunk.len() > RESPONSE_BYTES_MAX {
+            if body.len() + chunk.len() > limit {
                 return Err(TransportError::TooLarge);
             }
             body.extend_from_slice(&chunk);
@@ -91,7 +99,7 @@ impl HttpResponse {
         if encoding.is_some_and(|name| name.as_bytes().eq_ignore_ascii_case(b"gzip"))
             && !body.is_empty()
         {
-            body = decompressed(&body)?;
+            body = decompressed(&body, limit)?;
         }
         Ok(Self {
             status: response.status(),
@@ -102,11 +110,11 @@ impl HttpResponse {
 }
 
 /// Decodes all members of a gzip body (RFC 1952, 2.2). reqwest's decoder refuses a second one.
-fn decompressed(gzip: &[u8]) -> Result<Vec<u8>, TransportError> {
+fn decompressed(gzip: &[u8], limit: usize) -> Result<Vec<u8>, TransportError> {
     let mut body = Vec::new();
-    let mut decoder = MultiGzDecoder::new(gzip).take(RESPONSE_BYTES_MAX as u64 + 1);
+    let mut decoder = MultiGzDecoder::new(gzip).take(limit as u64 + 1);
     match decoder.read_to_end(&mut body) {
-        Ok(length) if length > RESPONSE_BYTES_MAX => Err(TransportError::TooLarge),
+        Ok(length) if length > limit => Err(TransportError::TooLarge),
         Ok(_) => Ok(body),
         Err(_) => Err(TransportError::Gzip),
     }

@@ -10,6 +10,8 @@ use std::time::Duration;
 
 /// The timeout of a request.
 const TIMEOUT: Duration = Duration::from_secs(30);
+/// The limit on a response, bytes.
+const BYTES_MAX: usize = 16 << 20;
 
 /// The connections to a Sourcify.
 #[derive(Debug)]
@@ -30,11 +32,18 @@ impl Sourcify {
     pub(crate) async fn get(&self, target: &str) -> Result<Option<String>, UpstreamError> {
         let failed = |reason: String| UpstreamError::Failed(format!("{}: {reason}", self.url));
         let response = self.exchange(target).await;
-        let HttpResponse { status, body, .. } =
-            response.map_err(|error| failed(error.to_string()))?;
+        let HttpResponse { status, body, .. } = response.map_err(|error| match error {
+            TransportError::TooLarge => failed(format!("its response exceeds {BYTES_MAX} bytes")),
+            error => failed(error.to_string()),
+        })?;
         match status {
             StatusCode::OK => Ok(Some(String::from_utf8_lossy(&body).into_owned())),
-            StatusCode::NOT_FOUND => Ok(None),
+            // A site's page for a wrong path is no JSON.
+            StatusCode::NOT_FOUND
+                if matches!(body.trim_ascii_start().first(), None | Some(b'{')) =>
+            {
+                Ok(None)
+            }
             _ => Err(failed(format!("it responded with HTTP status {status}"))),
         }
     }
@@ -51,6 +60,6 @@ impl Sourcify {
             let url = if url == base { first.clone() } else { url };
             client.get(url).timeout(TIMEOUT)
         };
-        HttpResponse::read(self.http.send(request).await?).await
+        HttpResponse::read_within(self.http.send(request).await?, BYTES_MAX).await
     }
 }

@@ -13,5 +13,5 @@ const install = `${here}../../scripts/npm_install.sh`;
 
 if (Number(process.versions.node.split('.')[0]) < 22) execFileSync(install, [`${here}node`], { stdio: 'inherit' });
 const PATH = `${dirname(node22())}${delimiter}${process.env.PATH}`;
-for (const folder of [here, `${here}hardhat2`])
+for (const folder of [here, `${here}hardhat2`, `${here}coverage/sets/npm`])
   execFileSync(install, [folder], { stdio: 'inherit', env: { ...process.env, PATH } });

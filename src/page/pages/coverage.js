@@ -8,8 +8,8 @@ import { sh } from '../shell.js';
 
 /** @typedef {{ line: number, hits: number }} Item */
 /** @typedef {{ path: string, hash: string, lines: Item[], functions: Item[], branches: Item[], statements: Item[], undecidedStatements: number, undecidedBranches: number }} Covered */
-/** @typedef {{ builds: string[], files: Covered[], warnings: string[], text?: string }} Coverage */
-/** @typedef {{ contract: string, function: string, calls: number, min: number, median: number, max: number }} GasRow */
+/** @typedef {{ builds: string[], files: Covered[], warnings: string[], gaps?: { message: string }[], text?: string }} Coverage */
+/** @typedef {{ contract: string, source?: string, function: string, calls: number, min: number, median: number, max: number }} GasRow */
 
 const ROWS_MAX = 2000;
 const LINES_MAX = 20_000;
@@ -68,8 +68,8 @@ async function findSource(hash) {
 const howToStart = (what, flag) => html`<div class="lesson start"><p>This node does not measure ${what}. Start it with this flag in your project’s directory, then run your tests.</p>${snippet(sh`praline ${flag}`)}</div>`;
 
 const refreshButton = () => html`<button class="plain" @click=${refresh}>Refresh</button>`;
-/** @param {string[]} warnings */
-const warned = (warnings) => warnings.map((warning) => html`<p class="trouble">${printable(warning, 1000)}</p>`);
+/** @param {{ warnings: string[], gaps?: { message: string }[] }} report */
+const warned = ({ warnings, gaps = [] }) => [...warnings, ...gaps.map(({ message }) => message)].map((text) => html`<p class="trouble">${printable(text, 1000)}</p>`);
 /** @type {(count: number, most: number, noun: string) => unknown} */
 const leftOut = (count, most, noun) => count > most && html`<p class="quiet older">Not shown: ${plural(count - most, noun)}.</p>`;
 
@@ -111,10 +111,10 @@ const fileRow = (file) => html`<tr data-row><td><a href=${/^0x[\da-f]{64}$/.test
 /** @param {Coverage | null} report */
 function coverageView(report) {
   if (!report) return howToStart('coverage', '--coverage');
-  const { builds, files, warnings } = report;
+  const { builds, files } = report;
   return html`
     <p class="switches">${OPTIONAL.map(option)}${refreshButton()}</p>
-    ${warned(warnings)}
+    ${warned(report)}
     ${files.length
       ? html`<table class="measured">
           <thead><tr><th>File</th><th class="right">Lines</th><th class="right">Functions</th><th class="right">Branches</th></tr></thead>
@@ -125,15 +125,15 @@ function coverageView(report) {
 }
 
 /** @param {GasRow} row */
-const gasRow = ({ contract, function: name, calls, min, median, max }) =>
-  html`<tr><td>${printable(`${contract}.${name}`)}</td>${[calls, min, median, max].map((value) => html`<td class="right number">${grouped(value)}</td>`)}</tr>`;
+const gasRow = ({ contract, source = '', function: name, calls, min, median, max }) =>
+  html`<tr><td title=${source}>${printable(`${contract}.${name}`)}</td>${[calls, min, median, max].map((value) => html`<td class="right number">${grouped(value)}</td>`)}</tr>`;
 
 /** @param {{ rows: GasRow[], warnings: string[] } | null} report */
 function gasView(report) {
   if (!report) return howToStart('gas', '--gas-report');
-  const { rows, warnings } = report;
+  const { rows } = report;
   return html`
-    ${warned(warnings)}
+    ${warned(report)}
     ${rows.length
       ? html`<table class="measured prices">
           <thead><tr><th>Function</th>${['Calls', 'Min', 'Median', 'Max'].map((name) => html`<th class="right">${name}</th>`)}</tr></thead>
@@ -161,9 +161,10 @@ function marksOf({ lines, branches, statements }) {
 }
 
 /** @param {Coverage & { file?: Covered }} report */
-function sourceView({ file, text, builds, warnings }) {
+function sourceView(report) {
+  const { file, text, builds } = report;
   if (!file || typeof text !== 'string') {
-    return html`<section class="lesson"><h1>Source not found</h1><p>It may have changed since. <a href="#/coverage">Back to all files</a></p></section>`;
+    return html`<section class="lesson"><h1>Source not found</h1><p>It may have changed since, or be a test or a script, which the node does not show. <a href="#/coverage">Back to all files</a></p></section>`;
   }
   const [marks, lines] = [marksOf(file), text.replace(/\r?\n$/, '').split(/\r?\n/)];
   /** @type {(code: string, at: number) => unknown} */
@@ -177,7 +178,7 @@ function sourceView({ file, text, builds, warnings }) {
       <h1 class="deed">${printable(file.path)}</h1>
     </header>
     <p class="switches">${MEASURES.map((measure) => html`<span>${ratio(file[measure])} ${measure}</span>`)}${refreshButton()}</p>
-    ${warned(warnings)}
+    ${warned(report)}
     <div class="source covered">
       <p class="legend"><span class="run">run</span><span class="partly">partly run</span><span class="missed">missed</span></p>
       <pre tabindex="0" role="group" aria-label="Source, with the number of runs of each line">${lines.slice(0, LINES_MAX).map(line)}</pre>

@@ -11,7 +11,7 @@ use crate::{
     node::{NodeError, reports},
     telemetry::Printer,
 };
-use praline_solidity::{CoverageReport, FileCoverage};
+use praline_solidity::{CoverageReport, FileCoverage, Gap};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::{fmt, slice};
@@ -31,6 +31,10 @@ pub(super) enum CoverageError {
     NoSources,
     #[error("the coverage of lines is {lines}, below the minimum of {min} %")]
     TooLow { lines: Share, min: f64 },
+    #[error(
+        "the coverage of lines may be below the minimum of {0} %, because lines are left out; compile again, or `--exclude` them"
+    )]
+    Uncertain(f64),
 }
 
 /// The result of `cluster_coverage`.
@@ -116,13 +120,21 @@ async fn show(flags: &CoverageFlags, printer: &Printer) -> Result<(), CoverageEr
     // After a reset, the counts cannot be asked for again.
     flags.lcov.as_deref().map(reports::prepare).transpose()?;
     let include = Some(&flags.include).filter(|include| !include.is_empty());
-    let options = json!([{"reset": flags.reset, "include": include}]);
+    let mut options = json!([{"reset": flags.reset, "include": include}]);
+    // A node of 0.3.0 refuses the field.
+    if !flags.exclude.is_empty() {
+        options[0]["exclude"] = json!(flags.exclude);
+    }
     let response: Option<Response> = call(&flags.node.url, "cluster_coverage", options).await?;
     let Response { report, warnings } = response.ok_or(CoverageError::NotMeasured)?;
     for warning in &warnings {
         printer.warning(warning);
     }
     if report.files.is_empty() {
+        report
+            .gaps
+            .iter()
+            .for_each(|gap| printer.warning(&gap.message));
         return Err(CoverageError::NoSources);
     }
     if let Some(path) = &flags.lcov {
@@ -156,13 +168,35 @@ async fn show(flags: &CoverageFlags, printer: &Printer) -> Result<(), CoverageEr
             "Left out, because the code does not show whether they ran: {statements} statements, {branches} branches."
         ));
     }
+    for gap in &report.gaps {
+        printer.text(format!("Incomplete: {}.", gap.message));
+    }
     printer.json(&json!({
-        "files": files, "total": total, "builds": report.builds,
+        "files": files, "total": total, "builds": report.builds, "gaps": report.gaps,
         "undecidedStatements": statements, "undecidedBranches": branches,
     }));
     let lines = total.lines;
-    match flags.min {
-        Some(min) if lines.is_below(min) => Err(CoverageError::TooLow { lines, min }),
-        _ => Ok(()),
+    flags
+        .min
+        .map_or(Ok(()), |min| judge(lines, &report.gaps, min))
+}
+
+/// Checks that the share of lines reaches a minimum, whatever the gaps hide.
+fn judge(lines: Share, gaps: &[Gap], min: f64) -> Result<(), CoverageError> {
+    // At worst, none of the lines that the gaps hide has run.
+    let hidden: Option<usize> = gaps.iter().map(|gap| gap.lines).sum();
+    let hidden = hidden
+        .and_then(|hidden| u32::try_from(hidden).ok())
+        .unwrap_or(u32::MAX);
+    let worst = Share {
+        total: lines.total.saturating_add(hidden),
+        ..lines
+    };
+    if lines.is_below(min) {
+        Err(CoverageError::TooLow { lines, min })
+    } else if worst.is_below(min) {
+        Err(CoverageError::Uncertain(min))
+    } else {
+        Ok(())
     }
 }

@@ -1,5 +1,7 @@
 //! `praline gas`: shows the gas by function that a running cluster has measured, and compares it with an earlier report.
 
+mod comparison;
+
 use super::{
     CliError,
     client::{RequestError, call},
@@ -11,7 +13,8 @@ use crate::{
     config::text,
     telemetry::{Printer, Target},
 };
-use praline_solidity::GasRow;
+use comparison::{Change, Pair, figures, pairs, percent};
+use praline_solidity::{Gap, GasRow};
 use serde::Deserialize;
 use serde_json::json;
 use std::{
@@ -38,6 +41,8 @@ pub(super) enum GasError {
 #[derive(Deserialize)]
 struct Response {
     rows: Vec<GasRow>,
+    #[serde(default)]
+    gaps: Vec<Gap>,
     warnings: Vec<String>,
 }
 
@@ -55,27 +60,47 @@ fn read(path: &Path) -> Result<Vec<GasRow>, GasError> {
     serde_json::from_str(&text).map_err(|error| failed(error.to_string()))
 }
 
-fn figures(row: &GasRow) -> [u64; 3] {
-    [row.min, row.median, row.max]
+/// Returns a number with separators between its thousands.
+fn grouped(number: u64) -> String {
+    match number {
+        0..1_000 => number.to_string(),
+        _ => format!("{},{:03}", grouped(number / 1_000), number % 1_000),
+    }
 }
 
-/// Returns the cells of a row, each figure with its change.
-fn cells(row: &GasRow, earlier: Option<&GasRow>) -> [String; 6] {
-    let before = figures(earlier.unwrap_or(row));
-    let [min, median, max] = [0, 1, 2].map(|index| {
-        let gas = figures(row)[index];
-        match i128::from(gas) - i128::from(before[index]) {
-            0 => gas.to_string(),
-            change => format!("{gas} ({change:+})"),
+/// Returns the cells of a function, each figure with its change.
+fn cells(pair: &Pair<'_>, change: Option<Change>) -> [String; 7] {
+    let figure = |index: usize| match [pair.now, pair.earlier]
+        .map(|row| row.map(|row| figures(row)[index]))
+    {
+        [Some(now), Some(earlier)] if now != earlier => {
+            let sign = if now > earlier { '+' } else { '-' };
+            format!(
+                "{} ({sign}{}, {:+.2} %)",
+                grouped(now),
+                grouped(now.abs_diff(earlier)),
+                percent(now, earlier)
+            )
         }
-    });
+        [Some(now), _] => grouped(now),
+        [None, _] => "-".to_owned(),
+    };
+    let word = match change {
+        Some(Change::Dearer) => "dearer",
+        Some(Change::Changed) => "changed",
+        Some(Change::New) => "new",
+        Some(Change::Vanished) => "vanished",
+        Some(Change::None) | None => "",
+    };
+    let calls = grouped(pair.now.map_or(0, |row| row.calls));
     [
-        row.contract.clone(),
-        row.function.clone(),
-        row.calls.to_string(),
-        min,
-        median,
-        max,
+        pair.contract.clone(),
+        pair.function.to_owned(),
+        calls,
+        figure(0),
+        figure(1),
+        figure(2),
+        word.to_owned(),
     ]
 }
 
@@ -87,36 +112,54 @@ async fn show(flags: &GasFlags, printer: &Printer) -> Result<(), GasError> {
         .map(read)
         .transpose()?
         .unwrap_or_default();
-    let options = json!([{"reset": flags.reset}]);
-    let response: Option<Response> = call(&flags.node.url, "cluster_gas", options).await?;
-    let Response { rows, warnings } = response.ok_or(GasError::NotMeasured)?;
-    // The JSON is a file for `--compare`, so it must be all of the standard output.
-    for warning in &warnings {
-        printer.print(Target::Stderr, format!("Warning: {warning}"));
+    let mut options = json!([{"reset": flags.reset}]);
+    // A node of 0.3.0 refuses the field.
+    if !flags.exclude.is_empty() {
+        options[0]["exclude"] = json!(flags.exclude);
     }
-    let earlier_of = |row: &GasRow| {
-        (earlier.iter()).find(|old| old.contract == row.contract && old.function == row.function)
-    };
-    let titles = ["CONTRACT", "FUNCTION", "CALLS", "MIN", "MEDIAN", "MAX"];
+    let response: Option<Response> = call(&flags.node.url, "cluster_gas", options).await?;
+    let Response {
+        rows,
+        gaps,
+        warnings,
+    } = response.ok_or(GasError::NotMeasured)?;
+    let tolerance = flags
+        .compare
+        .as_ref()
+        .map(|_| flags.tolerance.unwrap_or(0.0));
+    let change = |pair: &Pair<'_>| tolerance.map(|tolerance| pair.change(tolerance));
+    let mut pairs = pairs(&rows, &earlier);
+    pairs.sort_by_key(change);
+    let titles = ["CONTRACT", "FUNCTION", "CALLS", "MIN", "MEDIAN", "MAX", ""];
     let mut table = vec![titles.map(str::to_owned)];
-    table.extend(rows.iter().map(|row| cells(row, earlier_of(row))));
+    table.extend(pairs.iter().map(|pair| cells(pair, change(pair))));
     printer.text(if rows.is_empty() {
         "No transaction has reached a known contract yet".to_owned()
     } else {
         with_numbers(&table, 2)
     });
     printer.json(&json!(rows));
+    // The JSON is a file for `--compare`, so it must be all of the standard output.
+    for warning in &warnings {
+        printer.print(Target::Stderr, format!("Warning: {warning}"));
+    }
+    for gap in &gaps {
+        printer.print(Target::Stderr, format!("Incomplete: {}.", gap.message));
+    }
     let Some(path) = flags.compare.clone() else {
         return Ok(());
     };
-    let pairs = rows.iter().filter_map(|row| Some((row, earlier_of(row)?)));
-    if pairs.clone().next().is_none() {
+    if !pairs
+        .iter()
+        .any(|pair| pair.now.and(pair.earlier).is_some())
+    {
         return Err(GasError::Disjoint(path));
     }
-    let dearer =
-        pairs.filter(|(row, old)| (0..3).any(|index| figures(row)[index] > figures(old)[index]));
+    let dearer = pairs
+        .iter()
+        .filter(|pair| change(pair) == Some(Change::Dearer));
     let names: Vec<_> = dearer
-        .map(|(row, _)| format!("{}.{}", row.contract, row.function))
+        .map(|pair| format!("{}.{}", pair.contract, pair.function))
         .collect();
     if names.is_empty() {
         return Ok(());

@@ -28,6 +28,8 @@ pub(super) enum PublishError {
         .0.display()
     )]
     Empty(PathBuf),
+    #[error("artifacts that cannot be read are not published: {0}; compile again")]
+    Unreadable(usize),
 }
 
 pub(super) fn run(flags: &PublishFlags, printer: &Printer) -> Result<(), CliError> {
@@ -49,8 +51,7 @@ async fn publish(flags: &PublishFlags, printer: &Printer) -> Result<(), PublishE
     };
     let node = Node::new(url, LONG).map_err(failed)?;
     let index = Directories::new(directory(&flags.dir), DEFAULT_LIMIT).index();
-    let bundles = index.contracts().iter();
-    let bundles = bundles.filter_map(|contract| contract.bundle());
+    let bundles = index.shareable().filter_map(|contract| contract.bundle());
     let mut bundles = (bundles.filter(|bundle| bundle.record.fault().is_none())).peekable();
     let (mut request, mut bytes, mut sent) = (Publication::default(), 0, HashSet::new());
     let (mut contracts, mut added, mut incomplete) = (0, 0, Vec::new());
@@ -66,6 +67,12 @@ async fn publish(flags: &PublishFlags, printer: &Printer) -> Result<(), PublishE
             added += result.map_err(failed)?["added"].as_u64().unwrap_or(0);
             bytes = 0;
         }
+    }
+    for artifact in index.unreadable() {
+        printer.warning(&format!(
+            "{:?} cannot be read: {}",
+            artifact.path, artifact.reason
+        ));
     }
     if contracts == 0 {
         return Err(PublishError::Empty(flags.dir.clone()));
@@ -84,5 +91,8 @@ async fn publish(flags: &PublishFlags, printer: &Printer) -> Result<(), PublishE
     };
     printer.text(format!("Published {contracts} {noun}, {added} new"));
     printer.json(&json!({"contracts": contracts, "added": added}));
-    Ok(())
+    match index.unreadable().len() {
+        0 => Ok(()),
+        count => Err(PublishError::Unreadable(count)),
+    }
 }

@@ -15,6 +15,8 @@ pub(super) fn with_numbers<const N: usize>(rows: &[[String; N]], first: usize) -
     let line = |row: &[String; N]| {
         let cells = row.iter().zip(&widths).enumerate();
         let padded = cells.map(|(column, (cell, width))| {
+            // A cell may be from a file or a node, and must not forge a line or a colour.
+            let cell = cell.replace(char::is_control, "\u{fffd}");
             if column < first {
                 format!("{cell:width$}")
             } else {

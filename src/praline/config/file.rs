@@ -159,6 +159,8 @@ pub(super) struct MeasureSection {
     pub(super) coverage: Option<PathBuf>,
     #[serde(deserialize_with = "list")]
     pub(super) coverage_include: Option<Vec<String>>,
+    #[serde(deserialize_with = "list")]
+    pub(super) exclude: Option<Vec<String>>,
     pub(super) gas_report: Option<PathBuf>,
 }
 

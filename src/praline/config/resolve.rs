@@ -16,7 +16,7 @@ use praline_chain::{
 };
 use praline_consensus::is_initial_member;
 use praline_rpc::parse_host;
-use praline_solidity::check_included;
+use praline_solidity::{Scope, check_included};
 use std::{path::Path, sync::Arc};
 
 const SNAPSHOT_INTERVAL_DEFAULT: u64 = 16_000;
@@ -149,6 +149,11 @@ fn measures(section: MeasureSection, origins: &Provenance<'_>) -> Result<Measure
             Key::of("measure", "coverage_include"),
             Problem::Type(message),
         )
+    })?;
+    measures.exclude = section.exclude.unwrap_or_default();
+    let scope = Scope::default().excluding(&measures.exclude);
+    scope.map_err(|message| {
+        origins.invalid(Key::of("measure", "exclude"), Problem::Type(message))
     })?;
     let file = (section.coverage.as_ref()).filter(|path| !path.as_os_str().is_empty());
     if file.is_some() && file == section.gas_report.as_ref() {

@@ -1,8 +1,15 @@
 //! Represents one call of a method, with its access to the node and its cancellation.
 
 use super::{
-    Context, access::Access, attempt::CallKey, caller::Caller, peers, quota::Quota,
-    report::printer::ExecutionPrinter, work::CancelOnDrop,
+    Context,
+    access::Access,
+    attempt::CallKey,
+    caller::Caller,
+    contracts::{Lookup, live::Patience},
+    peers,
+    quota::Quota,
+    report::printer::ExecutionPrinter,
+    work::CancelOnDrop,
 };
 use crate::protocol::{error::RpcError, format::Json, limits::Group, params::Budget};
 use alloy::eips::{BlockId, BlockNumberOrTag};
@@ -61,6 +68,7 @@ pub(crate) struct Call {
     missing: Option<MissingFacts>,
     /// What all reads of this call see, from the first one on; see [`Self::pinned`].
     pin: Option<Arc<OnceCell<Source>>>,
+    patience: Option<Patience>,
 }
 
 impl Deref for Call {
@@ -92,6 +100,7 @@ impl Call {
             cancel: CancelFlag::within(&caller.quota.node_limits),
             missing: None,
             pin: None,
+            patience: context.node.contracts.patience(),
         };
         let guard = CancelOnDrop(call.cancel.clone());
         (call, guard)
@@ -113,12 +122,23 @@ impl Call {
             cancel: CancelFlag::within(&context.node.workers.quota(Group::Local).node_limits),
             missing: None,
             pin: None,
+            patience: context.node.contracts.patience(),
         }
     }
 
     /// Checks a permission that only some uses of the method need. `what` names that use in the error.
     pub(crate) fn check_access_for(&self, what: &str, access: Access) -> Result<(), RpcError> {
         self.node.policy.check(what, access, &self.caller)
+    }
+
+    /// Returns what looks up contracts for this call.
+    pub(crate) fn lookup(&self) -> Lookup {
+        Lookup::new(&self.node.contracts, self.patience.clone())
+    }
+
+    /// Returns whether the caller may read the names and sources of contracts.
+    pub(crate) fn may_read_names(&self) -> bool {
+        self.check_access_for(self.method, Access::Names).is_ok()
     }
 
     /// Returns the group of callers whose limits this call shares.

@@ -1,5 +1,5 @@
 //! Knows the node's contracts. Every name, ABI, storage layout and source in this crate comes from a [`Project`] of
-//! [`Contracts::project`].
+//! [`Contracts::project`], or of [`Lookup::project`] where addresses are asked for.
 //!
 //! | question | answer |
 //! | --- | --- |
@@ -11,24 +11,31 @@
 //! They come from the compiler's directories, from what the cluster has [`remembered`], and on a fork from a Sourcify
 //! ([`live`]). The [`keeper`] copies from the first to the second.
 
+pub(crate) mod creations;
 pub(crate) mod keeper;
 pub(crate) mod live;
 pub(crate) mod remembered;
 
 use alloy::primitives::Address;
+use creations::{Creation, Creations};
 use keeper::Inbox;
-use live::Live;
+use live::{Live, Patience};
 use parking_lot::Mutex;
+use praline_chain::view::View;
 use praline_replica::api::Backend;
-use praline_solidity::{Compiled, Directories, Index, Project};
+use praline_solidity::{Directories, Index, Project};
 use remembered::Remembered;
-use std::sync::{Arc, OnceLock, Weak};
+use std::{
+    collections::HashMap,
+    sync::{Arc, OnceLock, Weak},
+};
 
 /// The sources of a node's contracts, which all its chains share.
 #[derive(Debug, Default)]
 pub(crate) struct Contracts {
     directories: Option<Arc<Directories>>,
-    live: Option<Live>,
+    live: Option<Arc<Live>>,
+    creations: Option<Creations>,
     /// The backend of the main chain, whose log and archive have the remembered contracts.
     main: OnceLock<Weak<dyn Backend>>,
     remembered: Remembered,
@@ -38,10 +45,15 @@ pub(crate) struct Contracts {
 }
 
 impl Contracts {
-    pub(crate) fn new(directories: Option<Arc<Directories>>, live: Option<Live>) -> Self {
+    pub(crate) fn new(
+        directories: Option<Arc<Directories>>,
+        live: Option<Arc<Live>>,
+        creations: Creations,
+    ) -> Self {
         Self {
             directories,
             live,
+            creations: Some(creations),
             main: OnceLock::new(),
             remembered: Remembered::default(),
             inbox: Arc::default(),
@@ -65,8 +77,24 @@ impl Contracts {
         (self.directories.as_ref()).filter(|_| cfg!(feature = "server"))
     }
 
-    fn live(&self) -> Option<&Live> {
+    fn live(&self) -> Option<&Arc<Live>> {
         self.live.as_ref().filter(|_| cfg!(feature = "server"))
+    }
+
+    pub(crate) fn has_sourcify(&self) -> bool {
+        self.live().is_some()
+    }
+
+    /// Returns the time for Sourcify that all steps of a new call share, if the node has one.
+    pub(super) fn patience(&self) -> Option<Patience> {
+        self.live().map(|_| Patience::default())
+    }
+
+    /// Returns the creation of a contract on a chain, if that can be found. This blocks.
+    pub(crate) fn creation(&self, view: &View, address: Address) -> Option<Arc<Creation>> {
+        (self.creations.as_ref())
+            .filter(|_| cfg!(feature = "server"))?
+            .of(view, address)
     }
 
     /// Returns whether any contract may be known. It is quick, so it decides whether a run is worth explaining.
@@ -80,12 +108,44 @@ impl Contracts {
     /// Returns the known contracts, for one request. This and their lookups may read files or wait for a server, so
     /// they belong on a blocking thread.
     pub(crate) fn project(self: &Arc<Self>) -> Project {
+        self.patient_project(Patience::default())
+    }
+
+    /// Does the same for a report, which must also notice files that have changed in place.
+    pub(crate) fn listed_project(self: &Arc<Self>) -> Project {
+        self.directories()
+            .map(|directories| directories.listed_index());
+        self.project()
+    }
+
+    fn patient_project(self: &Arc<Self>, patience: Patience) -> Project {
         let compiled = self.directories().map(|directories| directories.index());
         let compiled = compiled.inspect(|compiled| self.notice(compiled));
-        let contracts = Arc::clone(self);
-        Project::new(compiled.unwrap_or_default(), self.remembered()).searching(
-            move |code, is_creation, address| contracts.search(code, is_creation, address),
-        )
+        let (searching, asking) = (Arc::clone(self), Arc::clone(self));
+        let project = Project::new(compiled.unwrap_or_default(), self.remembered()).searching(
+            move |code, is_creation, address| {
+                let compiled =
+                    (searching.directories()).and_then(|all| all.find_new(code, is_creation));
+                let live = || {
+                    searching
+                        .live()?
+                        .wait(searching.begin_to_ask(code, address?)?, &patience)
+                };
+                compiled
+                    .inspect(|_| searching.inbox.add(None))
+                    .or_else(live)
+            },
+        );
+        match self.live() {
+            Some(_) => project.announcing(move |code, address| {
+                asking.begin_to_ask(code, address);
+            }),
+            None => project,
+        }
+    }
+
+    fn begin_to_ask(&self, code: &[u8], address: Address) -> Option<(u64, Address)> {
+        self.live()?.begin(&self.main()?, address, code)
     }
 
     /// Returns the contracts that the cluster remembers.
@@ -104,19 +164,34 @@ impl Contracts {
             self.inbox.add(None);
         }
     }
+}
 
-    /// Looks for a code that no index has.
-    fn search(
-        &self,
-        code: &[u8],
-        is_creation: bool,
-        address: Option<Address>,
-    ) -> Option<Arc<Compiled>> {
-        let compiled = (self.directories()).and_then(|all| all.find_new(code, is_creation));
-        if compiled.is_some() {
-            self.inbox.add(None);
-            return compiled;
+/// What a request takes to a blocking thread, to look contracts up there.
+#[derive(Clone, Debug)]
+pub(crate) struct Lookup {
+    contracts: Arc<Contracts>,
+    patience: Patience,
+}
+
+impl Lookup {
+    pub(crate) fn new(contracts: &Arc<Contracts>, patience: Option<Patience>) -> Self {
+        Self {
+            contracts: Arc::clone(contracts),
+            patience: patience.unwrap_or_default(),
         }
-        self.live()?.find(&self.main()?, address?, code)
+    }
+
+    /// Returns the known contracts, with those at the addresses of a chain.
+    pub(crate) fn project(&self, view: &View) -> Project {
+        let project = self.contracts.patient_project(Arc::clone(&self.patience));
+        let (contracts, view, found) = (
+            Arc::clone(&self.contracts),
+            view.clone(),
+            Mutex::new(HashMap::new()),
+        );
+        project.with_creations(move |address| {
+            let search = || contracts.creation(&view, address)?.code.clone();
+            found.lock().entry(address).or_insert_with(search).clone()
+        })
     }
 }

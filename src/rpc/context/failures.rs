@@ -15,7 +15,7 @@ use praline_chain::{
     evm::trace::{self, TracedCall, failed_run},
     view::View,
 };
-use praline_solidity::{StackTrace, explain};
+use praline_solidity::{Cause, StackTrace, explain};
 use std::sync::Arc;
 
 /// Returns the stack trace of a mined transaction, or `None` if it succeeded.
@@ -23,13 +23,13 @@ pub(crate) async fn of_transaction(
     call: &Call,
     hash: B256,
 ) -> Result<Option<StackTrace>, RpcError> {
-    let contracts = Arc::clone(&call.node.contracts);
+    let lookup = call.lookup();
     run_traced(call, None, move |view, limits, _| {
         let (record, index) = find_transaction(view, hash)?;
         let frame = with_block(view, &record, |block| {
             Ok(failed_run::of_transaction(block, index, limits)?)
         })?;
-        Ok(frame.map(|frame| explain(&frame, &contracts.project())))
+        Ok(frame.map(|frame| explain(&frame, &lookup.project(view))))
     })
     .await
 }
@@ -39,12 +39,12 @@ pub(crate) async fn of_call(
     traced: Arc<TracedCall>,
     id: BlockId,
 ) -> Result<Option<StackTrace>, RpcError> {
-    let contracts = Arc::clone(&call.node.contracts);
+    let lookup = call.lookup();
     run_traced(call, None, move |view, limits, server| {
         let frame = at(view, id, server.call_gas, |context| {
             Ok(failed_run::of_call(context, &traced, limits)?)
         })?;
-        Ok(frame.map(|frame| explain(&frame, &contracts.project())))
+        Ok(frame.map(|frame| explain(&frame, &lookup.project(view))))
     })
     .await
 }
@@ -79,7 +79,15 @@ pub(crate) async fn report_call(
     };
     call.printer().failed_calls.add(&failed, &trace);
     let logged = explanation(call, traced, &trace).await;
-    error.explained(trace.cause, logged)
+    error.explained(shown_cause(call, trace), logged)
+}
+
+/// Returns the cause for the caller's error. Without the right to names, it is what the data alone says.
+fn shown_cause(call: &Call, trace: StackTrace) -> Cause {
+    match trace.cause {
+        Cause::CustomError { .. } if !call.may_read_names() => Cause::of_revert(&trace.data),
+        cause => cause,
+    }
 }
 
 /// Returns the call that estimates a write's gas, if the write has no gas limit and the node has artifacts.
@@ -100,7 +108,7 @@ pub(crate) async fn with_cause(call: &Call, hash: B256, error: RpcError) -> RpcE
         return error;
     }
     match of_transaction(call, hash).await {
-        Ok(Some(trace)) => error.explained(trace.cause, None),
+        Ok(Some(trace)) => error.explained(shown_cause(call, trace), None),
         _ => error,
     }
 }

@@ -23,7 +23,7 @@ use praline_replica::{
     api::Backend,
     observer::{Mined, Observer},
 };
-use praline_solidity::{Coverage, GasUsage};
+use praline_solidity::{Coverage, CoverageReport, Gap, GasRow, GasUsage, Project, Scope};
 use std::sync::{Arc, Weak};
 use work::{Asked, Job};
 
@@ -38,8 +38,9 @@ const BLOCKS: usize = Group::ALL.len();
 pub(crate) struct Meter {
     coverage: Option<Mutex<Ledger<Coverage>>>,
     gas: Option<Mutex<Ledger<GasUsage>>>,
-    /// The kinds of sources that a report of coverage includes unless its request names others.
-    pub(crate) include: Vec<String>,
+    /// What a report includes and excludes unless its request names others.
+    include: Vec<String>,
+    exclude: Vec<String>,
     lanes: Vec<Lane<Job>>,
     contracts: Arc<Contracts>,
     host: Arc<dyn Host>,
@@ -49,8 +50,33 @@ pub(crate) struct Meter {
 /// The sum over all members, with what it lacks.
 #[derive(Debug)]
 pub(crate) struct Sum<T> {
-    pub(crate) tally: T,
+    tally: T,
+    unknown: Option<Gap>,
     pub(crate) warnings: Vec<String>,
+}
+
+impl Sum<Coverage> {
+    pub(crate) fn report(&self, project: &Project, scope: &Scope) -> CoverageReport {
+        let mut report = self.tally.report_within(project, scope);
+        report.gaps.extend(self.unknown.clone());
+        report
+    }
+}
+
+impl Sum<GasUsage> {
+    pub(crate) fn rows(&self, project: &Project, scope: &Scope) -> (Vec<GasRow>, Vec<Gap>) {
+        (
+            self.tally.rows_within(project, scope),
+            Vec::from_iter(self.unknown.clone()),
+        )
+    }
+}
+
+/// Returns the warnings of a report that has no place for its gaps.
+pub(crate) fn with_gaps(warnings: Vec<String>, gaps: Vec<Gap>) -> Vec<String> {
+    (warnings.into_iter())
+        .chain(gaps.into_iter().map(|gap| gap.message))
+        .collect()
 }
 
 /// A thing that a node can measure.
@@ -122,6 +148,7 @@ impl Meter {
             coverage: coverage.as_ref().map(|_| Mutex::new(Ledger::new(origin))),
             gas: gas.as_ref().map(|_| Mutex::new(Ledger::new(origin))),
             include: measures.include.clone(),
+            exclude: measures.exclude.clone(),
             lanes,
             contracts: Arc::clone(contracts),
             host: Arc::clone(host),
@@ -134,6 +161,16 @@ impl Meter {
         let exchanging = members::exchange_regularly(Arc::downgrade(&meter));
         host.spawn(Box::pin(exchanging.map(drop)));
         Some(meter)
+    }
+
+    /// Returns the sources of a report. The error is a message for the user.
+    pub(crate) fn scope(
+        &self,
+        include: Option<&[String]>,
+        exclude: Option<&[String]>,
+    ) -> Result<Scope, String> {
+        Scope::including(include.unwrap_or(&self.include))
+            .excluding(exclude.unwrap_or(&self.exclude))
     }
 
     /// Measures the transactions of a chain from now on.
@@ -162,7 +199,11 @@ impl Meter {
         }
         self.catch_up().await;
         let peers = self.exchange(&*main, occasion).await;
-        let Counts { tally, missed } = {
+        let Counts {
+            tally,
+            missed,
+            unknown,
+        } = {
             let mut ledger = ledger.lock();
             let sum = ledger.sum();
             if reset {
@@ -191,7 +232,11 @@ impl Meter {
         if missed > 0 {
             warnings.push(format!("executions that exceeded a limit are missing: {missed}; the log of their node names it"));
         }
-        Some(Sum { tally, warnings })
+        Some(Sum {
+            tally,
+            unknown: unknown.gap(),
+            warnings,
+        })
     }
 }
 

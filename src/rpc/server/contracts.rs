@@ -3,7 +3,7 @@
 use super::config::RpcConfig;
 use crate::{
     context::{
-        contracts::{Contracts, live::Live},
+        contracts::{Contracts, creations::Creations, live::Live},
         host::Host,
     },
     protocol::limits::{Group, Limit},
@@ -24,7 +24,11 @@ pub(super) fn open(config: &RpcConfig, main: &dyn Backend, host: &Arc<dyn Host>)
     });
     let dir = dir.filter(|dir| !dir.as_os_str().is_empty());
     let directories = dir.map(|dir| shared(dir, config.limits.artifact_bytes(Group::Local)));
-    Arc::new(Contracts::new(directories, Live::of(main, host)))
+    Arc::new(Contracts::new(
+        directories,
+        Live::of(main, host),
+        Creations::new(host, &config.limits),
+    ))
 }
 
 /// Returns the reader of a directory. The members of one process share it, so that they read each file once.

@@ -4,7 +4,7 @@ use super::RpcServer;
 use crate::context::{
     Context,
     host::blocking,
-    meter::{Occasion, Sum},
+    meter::{Occasion, with_gaps},
 };
 use praline_solidity::{Coverage, GasRow, GasUsage};
 use std::sync::Arc;
@@ -26,18 +26,24 @@ impl Reports {
     /// Returns the coverage of all members in lcov's format with its warnings, if it is measured.
     pub async fn lcov(&self) -> Option<(String, Vec<String>)> {
         let (node, meter) = (&self.0.node, self.0.node.meter()?);
-        let Sum { tally, warnings } = meter.sum::<Coverage>(Occasion::End, false).await?;
-        let (contracts, include) = (Arc::clone(&node.contracts), meter.include.clone());
-        let write = move || tally.report(&contracts.project(), &include).lcov();
-        Some((blocking(&*node.host, write).await?, warnings))
+        let sum = meter.sum::<Coverage>(Occasion::End, false).await?;
+        let (contracts, scope) = (Arc::clone(&node.contracts), meter.scope(None, None).ok()?);
+        let write = move || {
+            let report = sum.report(&contracts.listed_project(), &scope);
+            (report.lcov(), with_gaps(sum.warnings, report.gaps))
+        };
+        blocking(&*node.host, write).await
     }
 
     /// Returns the gas of all members with its warnings, if it is measured.
     pub async fn gas(&self) -> Option<(Vec<GasRow>, Vec<String>)> {
         let (node, meter) = (&self.0.node, self.0.node.meter()?);
-        let Sum { tally, warnings } = meter.sum::<GasUsage>(Occasion::End, false).await?;
-        let contracts = Arc::clone(&node.contracts);
-        let rows = move || tally.rows(&contracts.project());
-        Some((blocking(&*node.host, rows).await?, warnings))
+        let sum = meter.sum::<GasUsage>(Occasion::End, false).await?;
+        let (contracts, scope) = (Arc::clone(&node.contracts), meter.scope(None, None).ok()?);
+        let write = move || {
+            let (rows, gaps) = sum.rows(&contracts.project(), &scope);
+            (rows, with_gaps(sum.warnings, gaps))
+        };
+        blocking(&*node.host, write).await
     }
 }

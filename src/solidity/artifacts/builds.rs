@@ -3,7 +3,7 @@
 //! One may have hundreds of megabytes. It is parsed once, for the positions of its contracts and sources, and these are
 //! read when they are needed.
 
-use super::{ArtifactError, Artifacts};
+use super::{ArtifactError, Artifacts, foundry::Cache, modified, read_file, without_bom};
 use parking_lot::Mutex;
 use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::{Map, Value, json, value::RawValue};
@@ -12,6 +12,7 @@ use std::{
     fs,
     io::{Read as _, Seek as _, SeekFrom},
     ops::Range,
+    path::{Path, PathBuf},
     sync::Arc,
     time::SystemTime,
 };
@@ -19,8 +20,7 @@ use std::{
 /// The table of contents of a build file.
 #[derive(Debug)]
 pub(super) struct Build {
-    /// The path in the directory.
-    path: String,
+    path: PathBuf,
     /// The number of each source, by path.
     pub(super) ids: HashMap<String, u32>,
     /// The paths that each source imports, if the output has syntax trees.
@@ -32,12 +32,12 @@ pub(super) struct Build {
     /// The position of each source's entry in the compiler's input.
     sources: HashMap<String, Range<usize>>,
     /// The position of each contract's output, by path and name.
-    contracts: HashMap<(String, String), Range<usize>>,
+    pub(super) contracts: HashMap<(String, String), Range<usize>>,
 }
 
 /// What was parsed from files, by path, each with the file's modification time.
 #[derive(Debug)]
-pub(super) struct Parsed<T>(Mutex<HashMap<String, (SystemTime, Arc<T>)>>);
+pub(super) struct Parsed<T>(Mutex<HashMap<PathBuf, (SystemTime, Arc<T>)>>);
 
 impl<T> Default for Parsed<T> {
     fn default() -> Self {
@@ -99,78 +99,92 @@ impl Artifacts {
     pub(super) fn parsed<T>(
         &self,
         cache: &Parsed<T>,
-        path: &str,
+        path: &Path,
         parse: impl FnOnce(&[u8]) -> Result<T, serde_json::Error>,
     ) -> Result<Arc<T>, ArtifactError> {
-        let modified = self.modified(path).unwrap_or(SystemTime::UNIX_EPOCH);
+        let modified = modified(path).unwrap_or(SystemTime::UNIX_EPOCH);
         // Held while a large file is parsed, so that only one thread has it in memory.
         let mut cache = cache.0.lock();
         if let Some((_, known)) = cache.get(path).filter(|(time, _)| *time == modified) {
             return Ok(Arc::clone(known));
         }
-        let value = parse(&self.text(path)?).map_err(|source| ArtifactError::Parse {
-            path: path.to_owned(),
-            source,
-        })?;
+        let name = path
+            .strip_prefix(self.root())
+            .unwrap_or(path)
+            .to_string_lossy();
+        let value =
+            parse(&read_file(path, &name, self.limit)?).map_err(|source| ArtifactError::Parse {
+                path: name.into_owned(),
+                source,
+            })?;
         let value = Arc::new(value);
-        cache.retain(|path, _| self.root.join(path).exists());
+        cache.retain(|path, _| path.exists());
         cache.insert(path.to_owned(), (modified, Arc::clone(&value)));
         Ok(value)
     }
 
+    /// Returns Foundry's cache, if it is that of this directory.
+    pub(super) fn cache(&self) -> Option<Arc<Cache>> {
+        let cache = self
+            .parsed(&self.cache, self.layout.cache.as_ref()?, Cache::parse)
+            .ok()?;
+        let [linked, own] =
+            [&*self.layout.project.join(&cache.artifacts), self.root()].map(Path::canonicalize);
+        (linked.ok()? == own.ok()?).then_some(cache)
+    }
+
+    /// Returns the path of a build. `name` comes from a file, which may have been written on Windows.
+    pub(super) fn build_path(&self, name: &str) -> PathBuf {
+        self.layout
+            .builds
+            .join(name.rsplit(['/', '\\', ':']).next().unwrap_or(name))
+    }
+
     /// Returns a build, or `None` if there is no such file.
-    pub(super) fn build(&self, path: &str) -> Result<Option<Arc<Build>>, ArtifactError> {
-        match self.parsed(&self.builds, path, |text| Build::parse(path, text)) {
-            Ok(build) => Ok(Some(build)),
-            Err(ArtifactError::Unknown(_)) => Ok(None),
-            Err(error) => Err(error),
-        }
+    pub(super) fn build(&self, path: &Path) -> Result<Option<Arc<Build>>, ArtifactError> {
+        let read = || self.parsed(&self.builds, path, |text| Build::parse(path, text));
+        path.is_file().then(read).transpose()
     }
 
     /// Returns the paths of all builds, with their modification times.
-    pub(super) fn builds(&self) -> Vec<(String, SystemTime)> {
-        let entries = fs::read_dir(self.root.join("build-info"));
-        let build = |entry: fs::DirEntry| {
-            let path = format!("build-info/{}", entry.file_name().to_str()?);
-            Some((path, entry.metadata().ok()?.modified().ok()?))
-        };
-        let entries = entries.into_iter().flatten().flatten();
+    pub(super) fn builds(&self) -> Vec<(PathBuf, SystemTime)> {
+        let entries = fs::read_dir(&self.layout.builds)
+            .into_iter()
+            .flatten()
+            .flatten();
+        let build =
+            |entry: fs::DirEntry| Some((entry.path(), entry.metadata().ok()?.modified().ok()?));
         let mut builds: Vec<_> = entries.filter_map(build).collect();
         builds.sort();
         builds
     }
+}
 
+impl Build {
     /// Returns the text of a source in a build's input.
-    pub(super) fn source_in(&self, build: &Build, path: &str) -> Option<String> {
+    pub(super) fn source(&self, path: &str) -> Option<String> {
         #[derive(Deserialize)]
         struct Entry {
             content: String,
         }
-        let entry: Entry = self.part(build, build.sources.get(path)?)?;
+        let entry: Entry = self.part(self.sources.get(path)?)?;
         Some(entry.content)
     }
 
     /// Returns the compiler's output for a contract.
-    pub(super) fn contract_in<T: DeserializeOwned>(
-        &self,
-        build: &Build,
-        path: &str,
-        name: &str,
-    ) -> Option<T> {
+    pub(super) fn contract<T: DeserializeOwned>(&self, path: &str, name: &str) -> Option<T> {
         let key = (path.to_owned(), name.to_owned());
-        self.part(build, build.contracts.get(&key)?)
+        self.part(self.contracts.get(&key)?)
     }
 
-    fn part<T: DeserializeOwned>(&self, build: &Build, bytes: &Range<usize>) -> Option<T> {
-        let mut file = fs::File::open(self.resolve(&build.path).ok()?).ok()?;
+    fn part<T: DeserializeOwned>(&self, bytes: &Range<usize>) -> Option<T> {
+        let mut file = fs::File::open(&self.path).ok()?;
         file.seek(SeekFrom::Start(bytes.start as u64)).ok()?;
         let mut text = vec![0; bytes.len()];
         file.read_exact(&mut text).ok()?;
         serde_json::from_slice(&text).ok()
     }
-}
 
-impl Build {
     /// Returns a source's path with all that it imports, directly or not.
     pub(super) fn imported_by<'a>(&'a self, path: &'a str) -> HashSet<&'a str> {
         let (mut all, mut pending) = (HashSet::new(), vec![path]);
@@ -193,8 +207,8 @@ impl Build {
         Some(metadata.to_string())
     }
 
-    fn parse(path: &str, text: &[u8]) -> Result<Self, serde_json::Error> {
-        let file: File<'_> = serde_json::from_slice(text)?;
+    fn parse(path: &Path, text: &[u8]) -> Result<Self, serde_json::Error> {
+        let file: File<'_> = serde_json::from_slice(without_bom(text))?;
         let position = |part: &RawValue| {
             let start = part.get().as_ptr().addr() - text.as_ptr().addr();
             start..start + part.get().len()

@@ -1,13 +1,21 @@
 //! Holds a known contract. Only its name, ABI and code are in memory; the rest is loaded at its first use.
 
-use super::{Bundle, Record, names::Templates, value};
-use crate::{abi::Abi, coverage::Derived, outline::Source};
-use alloy::primitives::{B256, keccak256};
+use super::{Bundle, Record, templates::Templates, value};
+use crate::{
+    abi::Abi,
+    code_map::entries,
+    coverage::Derived,
+    outline::Source,
+    printable,
+    realign::{Fit, fit},
+};
+use alloy::primitives::{B256, hex, keccak256};
 use parking_lot::Mutex;
 use serde_json::{Value, value::RawValue};
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     fmt,
+    ops::Range,
     sync::{Arc, LazyLock, OnceLock, Weak},
 };
 
@@ -32,8 +40,10 @@ pub struct Compiled {
 #[derive(Default)]
 struct Details {
     storage_layout: Value,
-    creation_map: Option<String>,
-    runtime_map: Option<String>,
+    /// The source maps of the code and of the init code, and how they fit.
+    maps: [Option<String>; 2],
+    fits: [OnceLock<Fit>; 2],
+    signatures: BTreeMap<String, String>,
     sources: BTreeMap<u32, Arc<Source>>,
     is_complete: bool,
 }
@@ -62,8 +72,9 @@ impl Compiled {
         let json = Arc::clone(&abi_json);
         let parse: Box<dyn FnOnce() -> Abi + Send> = Box::new(move || Abi::new(&value(&json)));
         Self {
-            name,
-            source,
+            // An artifact is a file from anywhere, and its names reach terminals.
+            name: printable(&name),
+            source: source.as_deref().map(printable),
             abi: LazyLock::new(parse),
             abi_json,
             code,
@@ -88,9 +99,55 @@ impl Compiled {
         )
     }
 
-    /// Returns a copy that loads its details again, if some were missing.
-    pub(super) fn retried(&self) -> Option<Self> {
-        self.details.get().filter(|details| !details.is_complete)?;
+    /// Returns what several contracts with one code have in common. It has their lines only if these are the same.
+    pub(super) fn shared(all: Vec<Arc<Self>>, is_creation: bool) -> Option<Self> {
+        let first = Arc::clone(all.first().filter(|_| all.len() > 1)?);
+        let names: BTreeSet<_> = all.iter().map(|contract| contract.name.as_str()).collect();
+        let name = Vec::from_iter(names).join(" or ");
+        let source = first
+            .source
+            .clone()
+            .filter(|_| all.iter().all(|other| other.source == first.source));
+        let load = move || {
+            let (mut bundle, lines) = (all[0].bundle()?, all[0].lines(is_creation));
+            if all.iter().any(|other| other.lines(is_creation) != lines) {
+                (bundle.record.source_map, bundle.record.deployed_source_map) = (None, None);
+                for other in all.iter().filter_map(|other| other.bundle()) {
+                    bundle.record.sources.extend(other.record.sources);
+                    bundle.texts.extend(other.texts);
+                }
+            }
+            Some(bundle)
+        };
+        Some(Self::new(
+            (name, source),
+            Arc::clone(&first.abi_json),
+            first.code.clone(),
+            Arc::new(load),
+        ))
+    }
+
+    /// Returns the place of each instruction that is in a function.
+    fn lines(&self, is_creation: bool) -> Vec<Option<(&str, Range<usize>)>> {
+        let Some((map, sources)) = self.source_map(is_creation) else {
+            return Vec::new();
+        };
+        let place = |(id, bytes): (u32, Range<usize>)| {
+            let source = sources.get(&id)?;
+            source
+                .function_at(&bytes)
+                .map(|_| (source.path.as_str(), bytes))
+        };
+        entries(map)
+            .map(|entry| entry.span.and_then(place))
+            .collect()
+    }
+
+    /// Returns a copy that loads its details again, if some were missing or its build may have changed.
+    pub(super) fn retried(&self, is_rebuilt: bool) -> Option<Self> {
+        self.details
+            .get()
+            .filter(|details| is_rebuilt || !details.is_complete)?;
         Some(self.unloaded())
     }
 
@@ -107,9 +164,7 @@ impl Compiled {
     /// Returns the sources that it has loaded, which others may share, and the rough memory of the rest, bytes.
     pub(super) fn loaded(&self) -> Option<(impl Iterator<Item = &Arc<Source>>, usize)> {
         let (details, derived) = (self.details.get()?, self.derived.get());
-        let maps = [&details.creation_map, &details.runtime_map]
-            .into_iter()
-            .flatten();
+        let maps = details.maps.iter().flatten();
         let bytes = maps.map(String::len).sum::<usize>() + derived.map_or(0, Derived::bytes);
         let sources = details
             .sources
@@ -130,7 +185,20 @@ impl Compiled {
 
     /// Returns the length of the init code, after which a creation has the constructor's arguments.
     pub fn creation_bytes(&self) -> usize {
-        self.code.creation_bytes()
+        self.template(true).len()
+    }
+
+    /// Returns whether Vyper has compiled it.
+    pub fn is_of_vyper(&self) -> bool {
+        self.code.is_of_vyper()
+    }
+
+    /// Returns the signature of a library's function that its ABI lacks.
+    pub(crate) fn signature(&self, selector: &[u8]) -> Option<String> {
+        self.details()
+            .signatures
+            .get(&hex::encode(selector))
+            .map(|signature| printable(signature))
     }
 
     /// Reads all that is known, with the code as hex and the texts of the sources. Nothing of it is cached. Returns
@@ -148,18 +216,22 @@ impl Compiled {
         self.details().is_complete
     }
 
-    /// Returns the source map of the code or the init code, with the sources by number.
+    /// Returns the source map of the code or the init code, with the sources by number; none that does not fit.
     pub(crate) fn source_map(
         &self,
         is_creation: bool,
     ) -> Option<(&str, &BTreeMap<u32, Arc<Source>>)> {
         let details = self.details();
-        let map = if is_creation {
-            &details.creation_map
-        } else {
-            &details.runtime_map
-        };
-        Some((map.as_deref()?, &details.sources))
+        let (kind, sources) = (usize::from(is_creation), &details.sources);
+        let map = details.maps[kind]
+            .as_deref()
+            .filter(|map| !map.is_empty() && !self.is_of_vyper())?;
+        let text = |id: u32| Some(sources.get(&id)?.text.as_str());
+        match details.fits[kind].get_or_init(|| fit(self.template(is_creation), map, text)) {
+            Fit::Exact => Some((map, sources)),
+            Fit::Realigned(map) => Some((map, sources)),
+            Fit::None => None,
+        }
     }
 
     /// Returns the sources to which the maps refer.
@@ -197,8 +269,9 @@ impl Compiled {
             Details {
                 sources,
                 storage_layout: bundle.record.storage_layout,
-                creation_map: bundle.record.source_map,
-                runtime_map: bundle.record.deployed_source_map,
+                maps: [bundle.record.deployed_source_map, bundle.record.source_map],
+                fits: Default::default(),
+                signatures: bundle.record.signatures,
                 is_complete: bundle.is_complete,
             }
         })

@@ -3,18 +3,33 @@
 //! The configs of Hardhat and Truffle are programs and cannot be parsed. So Hardhat's directory is recognized by its
 //! `build-info/`, and Truffle's has its default name.
 
+use super::foundry::{CONFIG as FOUNDRY_CONFIG, FoundryConfig};
 use std::{
-    env, fs,
-    path::{Path, PathBuf},
+    fs,
+    path::{self, Path, PathBuf},
 };
 
-const FOUNDRY_CONFIG: &str = "foundry.toml";
 const HARDHAT_EXTENSIONS: [&str; 6] = ["ts", "js", "cjs", "mjs", "cts", "mts"];
 const TRUFFLE_CONFIG: &str = "truffle-config.js";
 /// The tools' default directories.
 const FOUNDRY_DIR: &str = "out";
 const HARDHAT_DIR: &str = "artifacts";
 const TRUFFLE_DIR: &str = "build/contracts";
+const BUILDS_DIR: &str = "build-info";
+const CACHE_FILE: &str = "solidity-files-cache.json";
+
+/// A directory of artifacts, with the places that belong to it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Layout {
+    pub(super) root: PathBuf,
+    /// The root of the project; without a config, the directory above the artifacts.
+    pub(super) project: PathBuf,
+    pub(super) builds: PathBuf,
+    /// Foundry's cache file.
+    pub(super) cache: Option<PathBuf>,
+    /// The directories of tests and scripts that a config names, from the project's root.
+    private: Vec<String>,
+}
 
 /// Returns the nearest directory with a config of Foundry, Hardhat or Truffle, from `start` upwards.
 pub fn project_around(start: &Path) -> Option<&Path> {
@@ -32,47 +47,98 @@ fn has_hardhat(dir: &Path) -> bool {
     extensions.any(|extension| config(extension).is_file())
 }
 
-/// Returns the directories of artifacts: one for each tool of a project, or else `dir` itself.
-pub(super) fn roots(dir: &Path) -> Vec<PathBuf> {
-    let mut roots = Vec::new();
-    if let Ok(config) = fs::read_to_string(dir.join(FOUNDRY_CONFIG)) {
-        let profile = env::var("FOUNDRY_PROFILE").unwrap_or_default();
-        let out = env::var("FOUNDRY_OUT").ok();
-        let out = (out.as_deref())
-            .or_else(|| foundry_out(&config, &profile))
-            .or_else(|| foundry_out(&config, "default"));
-        roots.push(dir.join(out.unwrap_or(FOUNDRY_DIR)));
-    }
-    if has_hardhat(dir) {
-        let found = of_hardhat(dir, &roots);
-        roots.push(found);
-    }
-    if dir.join(TRUFFLE_CONFIG).is_file() {
-        roots.push(dir.join(TRUFFLE_DIR));
-    }
-    roots.dedup();
-    if roots.is_empty() {
-        roots.push(dir.to_owned());
-    }
-    roots
+/// Returns whether the name of a file says that it is one of Foundry's tests or scripts.
+pub(super) fn is_test_or_script(path: &str) -> bool {
+    let path = path.to_ascii_lowercase();
+    path.ends_with(".t.sol") || path.ends_with(".s.sol")
 }
 
-/// Returns the value of `out` in a profile of `foundry.toml`.
-fn foundry_out<'a>(config: &'a str, profile: &str) -> Option<&'a str> {
-    let heading = format!("[profile.{profile}]");
-    let lines = config.lines().map(str::trim);
-    let section = lines.skip_while(|line| !line.starts_with(&heading)).skip(1);
-    let mut section = section.take_while(|line| !line.starts_with('['));
-    section.find_map(|line| {
-        let value = line.strip_prefix("out")?.trim_start().strip_prefix('=')?;
-        value.split(['"', '\'']).nth(1)
-    })
+impl Layout {
+    /// Returns the directories of artifacts: one for each tool of a project, or else `dir` itself.
+    pub(super) fn all(dir: &Path) -> Vec<Self> {
+        let all = Self::of_tools(dir);
+        if all.is_empty() {
+            vec![Self::around(dir)]
+        } else {
+            all
+        }
+    }
+
+    /// Returns the layout of a directory of artifacts, by the project around it.
+    pub(super) fn around(root: &Path) -> Self {
+        let full = (root.canonicalize().or_else(|_| path::absolute(root)))
+            .unwrap_or_else(|_| root.to_owned());
+        let project = project_around(&full).or(full.parent()).unwrap_or(&full);
+        let own = Self::of_foundry(project).filter(|layout| layout.root == full);
+        Self {
+            root: root.to_owned(),
+            ..own.unwrap_or_else(|| Self::plain(project, root.to_owned()))
+        }
+    }
+
+    fn plain(project: &Path, root: PathBuf) -> Self {
+        Self {
+            project: project
+                .canonicalize()
+                .unwrap_or_else(|_| project.to_owned()),
+            builds: root.join(BUILDS_DIR),
+            root,
+            ..Self::default()
+        }
+    }
+
+    fn of_foundry(project: &Path) -> Option<Self> {
+        let config = FoundryConfig::read(project)?;
+        let place =
+            |key, default: &str| project.join(config.path(key).as_deref().unwrap_or(default));
+        let plain = Self::plain(project, place("out", FOUNDRY_DIR));
+        // A project may keep its tests among its sources.
+        let sources = place("src", "src");
+        let private = ["test", "script"]
+            .into_iter()
+            .filter_map(|key| config.path(key));
+        Some(Self {
+            builds: (config.path("build_info_path"))
+                .map_or_else(|| plain.builds.clone(), |path| project.join(path)),
+            cache: Some(place("cache_path", "cache").join(CACHE_FILE)),
+            private: private
+                .filter(|dir| !sources.starts_with(project.join(dir)))
+                .collect(),
+            ..plain
+        })
+    }
+
+    fn of_tools(project: &Path) -> Vec<Self> {
+        let mut all = Vec::from_iter(Self::of_foundry(project));
+        if has_hardhat(project) {
+            let root = of_hardhat(project, all.first());
+            all.push(Self::plain(project, root));
+        }
+        if project.join(TRUFFLE_CONFIG).is_file() {
+            all.push(Self::plain(project, project.join(TRUFFLE_DIR)));
+        }
+        all.dedup_by(|a, b| a.root == b.root);
+        all
+    }
+
+    /// Returns whether a source is a test or a script, by its path from the project's root.
+    pub(super) fn is_private(&self, path: &str) -> bool {
+        let mut dirs = self
+            .private
+            .iter()
+            .map(String::as_str)
+            .chain(["test", "tests", "script", "scripts"]);
+        is_test_or_script(path)
+            || dirs.any(|dir| Path::new(path).starts_with(dir.trim_start_matches("./")))
+    }
 }
 
 /// Returns the directory with `build-info/`, at most two levels below the project. Foundry's `out/` has one, too, so
-/// `others` are left out, and Hardhat's default name is preferred.
-fn of_hardhat(project: &Path, others: &[PathBuf]) -> PathBuf {
-    let has_builds = |dir: &PathBuf| dir.join("build-info").is_dir() && !others.contains(dir);
+/// that is left out, and Hardhat's default name is preferred.
+fn of_hardhat(project: &Path, foundry: Option<&Layout>) -> PathBuf {
+    let has_builds = |dir: &PathBuf| {
+        dir.join(BUILDS_DIR).is_dir() && foundry.is_none_or(|foundry| foundry.root != *dir)
+    };
     let default = project.join(HARDHAT_DIR);
     if has_builds(&default) {
         return default;
@@ -83,7 +149,7 @@ fn of_hardhat(project: &Path, others: &[PathBuf]) -> PathBuf {
         .unwrap_or(default)
 }
 
-/// Lists subdirectories, except `node_modules`, hidden ones and symlinks.
+/// Lists subdirectories, except `node_modules`, hidden ones, symlinks and other projects.
 fn dirs(parent: &Path) -> impl Iterator<Item = PathBuf> + use<> {
     let entries = fs::read_dir(parent).into_iter().flatten().flatten();
     let own = entries.filter(|entry| {
@@ -91,5 +157,5 @@ fn dirs(parent: &Path) -> impl Iterator<Item = PathBuf> + use<> {
         let is_foreign = name == "node_modules" || name.as_encoded_bytes().starts_with(b".");
         !is_foreign && entry.file_type().is_ok_and(|kind| kind.is_dir())
     });
-    own.map(|entry| entry.path())
+    own.map(|entry| entry.path()).filter(|dir| !is_project(dir))
 }

@@ -7,6 +7,8 @@
 mod builds;
 mod compiled;
 mod directories;
+mod foundry;
+mod index;
 mod layout;
 mod names;
 mod paths;
@@ -14,24 +16,31 @@ mod project;
 mod publication;
 mod record;
 mod sources;
+mod templates;
 mod truffle;
 
 pub use {
     compiled::Compiled,
     directories::Directories,
+    foundry::FoundryConfig,
+    index::{Index, Unreadable},
     layout::project_around,
     names::ContractNames,
-    project::{Index, Project},
+    project::Project,
     publication::Publication,
     record::{Bundle, Record, SourceFile},
     sources::Sources,
 };
 
-pub(crate) use compiled::outlined;
+pub(crate) use {compiled::outlined, paths::usual};
 
 use builds::{Build, Parsed};
+use layout::{Layout, is_test_or_script};
 use praline_chain::limits::Limit;
-use serde::{Deserialize, de::IgnoredAny};
+use serde::{
+    Deserialize,
+    de::{Error as _, IgnoredAny},
+};
 use serde_json::{Value, value::RawValue};
 use std::{
     collections::BTreeMap,
@@ -114,11 +123,12 @@ pub struct Artifact {
 /// A directory of artifacts.
 #[derive(Debug)]
 pub struct Artifacts {
-    root: PathBuf,
+    layout: Layout,
     /// The limit on the size of a file.
     limit: Limit,
     builds: Parsed<Build>,
     truffle: Parsed<truffle::File>,
+    cache: Parsed<foundry::Cache>,
 }
 
 /// The used fields of Foundry's and Hardhat's artifacts.
@@ -153,6 +163,20 @@ struct File {
     schema_version: Option<IgnoredAny>,
     #[serde(default)]
     id: Option<u32>,
+    #[serde(default)]
+    method_identifiers: Option<BTreeMap<String, String>>,
+    /// The codes of an artifact that has the shape of the compiler's output, as Waffle's.
+    #[serde(default)]
+    evm: Option<Evm>,
+}
+
+/// The used fields of the compiler's `evm`.
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+struct Evm {
+    bytecode: Option<Code>,
+    deployed_bytecode: Option<Code>,
+    method_identifiers: BTreeMap<String, String>,
 }
 
 /// The bytecode as hex, or with a source map.
@@ -222,6 +246,14 @@ impl File {
         serde_json::from_str(self.metadata.as_ref()?.get()).ok()
     }
 
+    /// Returns whether it is one of Foundry's tests or scripts, which run on no chain and often hold keys.
+    fn is_test_or_script(&self, source: Option<&str>) -> bool {
+        source.is_some_and(is_test_or_script)
+            || ["\"IS_TEST\"", "\"IS_SCRIPT\""]
+                .iter()
+                .any(|name| self.abi.get().contains(name))
+    }
+
     /// Returns the init code and the deployed code as hex.
     fn codes(&self) -> [&str; 2] {
         [&self.bytecode, &self.deployed_bytecode].map(|code| code.as_ref().map_or("", Code::hex))
@@ -238,7 +270,7 @@ impl File {
                 Value::String(text) => text,
                 object => object.to_string(),
             });
-        let record = Record {
+        let mut record = Record {
             name,
             source,
             abi: value(&self.abi),
@@ -254,6 +286,7 @@ impl File {
             metadata: self.raw_metadata.clone().or(metadata),
             ..Record::default()
         };
+        record.add_signatures(self.method_identifiers.clone().unwrap_or_default());
         Bundle {
             record,
             ..Bundle::default()
@@ -268,24 +301,30 @@ fn value(json: &RawValue) -> Value {
 
 impl Artifacts {
     /// Creates the reader of a directory, which may not exist yet. `limit` bounds the size of each file.
+    #[allow(clippy::needless_pass_by_value)] // a released signature
     pub fn new(root: PathBuf, limit: Limit) -> Self {
+        Self::of(Layout::around(&root), limit)
+    }
+
+    fn of(layout: Layout, limit: Limit) -> Self {
         Self {
-            root,
+            layout,
             limit,
             builds: Parsed::default(),
             truffle: Parsed::default(),
+            cache: Parsed::default(),
         }
     }
 
     /// Returns the directory.
     pub fn root(&self) -> &Path {
-        &self.root
+        &self.layout.root
     }
 
     /// Returns all artifacts, ordered by path.
     pub fn list(&self) -> Vec<Listed> {
         let mut listed = Vec::new();
-        list(&self.root, "", &mut listed);
+        list(self.root(), "", &mut listed);
         listed.sort_by(|a, b| a.path.cmp(&b.path));
         listed
     }
@@ -309,19 +348,14 @@ impl Artifacts {
         read_file(&self.resolve(path)?, path, self.limit)
     }
 
-    /// Returns the modification time of a file or directory.
-    fn modified(&self, path: &str) -> Option<SystemTime> {
-        fs::metadata(self.root.join(path)).ok()?.modified().ok()
-    }
-
     /// Returns the full path of a JSON file in the directory.
     fn resolve(&self, path: &str) -> Result<PathBuf, ArtifactError> {
         let unknown = || ArtifactError::Unknown(path.chars().take(200).collect());
-        let is_plain = |part: Component<'_>| matches!(part, Component::Normal(_));
+        let is_plain = |part: Component<'_>| matches!(part, Component::Normal(name) if !is_skipped(&name.to_string_lossy()));
         if !is_json(path) || !Path::new(path).components().all(is_plain) {
             return Err(unknown());
         }
-        let root = self.root.canonicalize().map_err(|_| unknown())?;
+        let root = self.root().canonicalize().map_err(|_| unknown())?;
         // A symlink may lead out of the directory.
         let full = root.join(path).canonicalize().map_err(|_| unknown())?;
         if !full.starts_with(&root) {
@@ -331,11 +365,42 @@ impl Artifacts {
     }
 }
 
+/// Returns the modification time of a file or directory.
+fn modified(path: &Path) -> Option<SystemTime> {
+    fs::metadata(path).ok()?.modified().ok()
+}
+
+fn unix_ms(time: SystemTime) -> u64 {
+    let since = time.duration_since(UNIX_EPOCH).unwrap_or_default();
+    u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
+}
+
+fn without_bom(text: &[u8]) -> &[u8] {
+    text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(text)
+}
+
 fn parse(path: &str, text: &[u8]) -> Result<File, ArtifactError> {
-    serde_json::from_slice(text).map_err(|source| ArtifactError::Parse {
-        path: path.to_owned(),
-        source,
-    })
+    let text = without_bom(text);
+    let parsed = serde_json::from_slice::<File>(text).map(|file| {
+        // A struct is also read from a list.
+        Some(file).filter(|file| {
+            text.trim_ascii_start().starts_with(b"{") && file.abi.get().starts_with('[')
+        })
+    });
+    let source = match parsed {
+        Ok(Some(mut file)) => {
+            if let Some(evm) = file.evm.take() {
+                file.bytecode = evm.bytecode.or(file.bytecode);
+                file.deployed_bytecode = evm.deployed_bytecode.or(file.deployed_bytecode);
+            }
+            return Ok(file);
+        }
+        Err(error) if !error.is_data() => error,
+        // The parser would quote the file, which may be any.
+        _ => serde_json::Error::custom("it is other JSON"),
+    };
+    let path = path.to_owned();
+    Err(ArtifactError::Parse { path, source })
 }
 
 /// Reads a file within a size limit. `path` is its name for messages.
@@ -360,12 +425,11 @@ fn read_file(full: &Path, path: &str, limit: Limit) -> Result<Vec<u8>, ArtifactE
     fs::read(full).map_err(failed)
 }
 
-/// Returns whether a file or directory holds build info, dependencies, tests or scripts.
+/// Returns whether a file or directory is hidden, or holds build info, dependencies, tests or scripts.
 fn is_skipped(name: &str) -> bool {
     matches!(name, "build-info" | "cache" | "node_modules")
-        || name.ends_with(".dbg.json")
-        || name.ends_with(".t.sol")
-        || name.ends_with(".s.sol")
+        || name.starts_with('.')
+        || is_test_or_script(name)
 }
 
 fn is_json(name: &str) -> bool {
@@ -388,16 +452,11 @@ fn list(dir: &Path, prefix: &str, listed: &mut Vec<Listed>) {
             continue;
         }
         let path = format!("{prefix}{name}");
-        if metadata.is_dir() {
+        if metadata.is_dir() && !layout::is_project(&entry.path()) {
             list(&entry.path(), &format!("{path}/"), listed);
-        } else if metadata.is_file() && is_json(&name) {
-            let modified = metadata.modified().ok();
-            let since = modified.and_then(|time| time.duration_since(UNIX_EPOCH).ok());
-            let modified_ms = since.map_or(0, |since| since.as_millis());
-            listed.push(Listed {
-                path,
-                modified_ms: u64::try_from(modified_ms).unwrap_or(u64::MAX),
-            });
+        } else if metadata.is_file() && is_json(&name) && !name.ends_with(".dbg.json") {
+            let modified_ms = metadata.modified().map_or(0, unix_ms);
+            listed.push(Listed { path, modified_ms });
         }
     }
 }

@@ -1,8 +1,8 @@
 //! Names contracts by their code, and functions by their selectors.
 
-use super::{Artifacts, DEFAULT_LIMIT, layout, parse, value};
+use super::{Artifacts, DEFAULT_LIMIT, layout::Layout, parse, templates::Templates, value};
 use crate::abi::Abi;
-use alloy::primitives::{Selector, hex};
+use alloy::primitives::Selector;
 use std::{collections::HashMap, path::Path};
 
 /// The contracts and functions in a directory of artifacts.
@@ -18,58 +18,12 @@ struct Contract {
     code: Templates,
 }
 
-/// The init code and the deployed code of a contract, with zeros for what differs between deployments.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Templates {
-    creation: Vec<u8>,
-    deployed: Vec<u8>,
-}
-
-impl Templates {
-    /// Reads the init code and the deployed code from hex.
-    pub(super) fn new([creation, deployed]: [&str; 2]) -> Self {
-        Self {
-            creation: template(creation),
-            deployed: template(deployed),
-        }
-    }
-
-    /// Returns whether there is code, unlike for an interface or an abstract contract.
-    pub(super) fn has_code(&self) -> bool {
-        !self.creation.is_empty() || !self.deployed.is_empty()
-    }
-
-    /// Returns the length of the init code without arguments.
-    pub(super) fn creation_bytes(&self) -> usize {
-        self.creation.len()
-    }
-
-    /// Returns the code or the init code.
-    pub(super) fn get(&self, is_creation: bool) -> &[u8] {
-        if is_creation {
-            &self.creation
-        } else {
-            &self.deployed
-        }
-    }
-
-    /// Returns whether this is the contract's code, or its init code, which ends with arguments.
-    pub(super) fn fit(&self, code: &[u8], is_creation: bool) -> bool {
-        if is_creation {
-            code.get(..self.creation.len())
-                .is_some_and(|start| fits(start, &self.creation))
-        } else {
-            fits(code, &self.deployed)
-        }
-    }
-}
-
 impl ContractNames {
     /// Reads the artifacts in a directory. Other files are skipped.
     pub fn read(dir: &Path) -> Self {
         let mut names = Self::default();
-        for root in layout::roots(dir) {
-            let artifacts = Artifacts::new(root, DEFAULT_LIMIT);
+        for layout in Layout::all(dir) {
+            let artifacts = Artifacts::of(layout, DEFAULT_LIMIT);
             for listed in artifacts.list() {
                 let text = artifacts.text(&listed.path);
                 let Ok(file) = text.and_then(|text| parse(&listed.path, &text)) else {
@@ -105,35 +59,11 @@ impl ContractNames {
     }
 }
 
-/// Returns an artifact's code with zeros for library addresses. The compiler already writes zeros for immutables.
-fn template(code: &str) -> Vec<u8> {
-    /// The length of a library's placeholder, which begins with `__`.
-    const PLACEHOLDER: usize = 40;
-    let mut digits = code.as_bytes().to_vec();
-    let mut end = 0;
-    for (at, _) in code.match_indices('_') {
-        if at >= end {
-            end = code.len().min(at + PLACEHOLDER);
-            digits[at..end].fill(b'0');
-        }
-    }
-    hex::decode(digits).unwrap_or_default()
-}
-
-/// Compares code with a template, whose zeros match any byte. The empty template of an interface matches nothing.
-fn fits(code: &[u8], template: &[u8]) -> bool {
-    // Codes differ soonest at their ends, where the metadata's hash is.
-    let mut pairs = code.iter().zip(template).rev();
-    !code.is_empty()
-        && code.len() == template.len()
-        && pairs.all(|(got, wanted)| *wanted == 0 || got == wanted)
-}
-
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
-    use alloy::primitives::keccak256;
+    use alloy::primitives::{hex, keccak256};
     use serde_json::json;
 
     #[test]
@@ -144,13 +74,13 @@ mod tests {
         let vault = json!({
             "abi": [{"type": "function", "name": "take", "inputs": [{"type": "uint256"}, order]}],
             "bytecode": {"object": "0x6001"},
-            "deployedBytecode": {"object": format!("0x61000073__${}$__ff", "a".repeat(34))},
+            "deployedBytecode": {"object": format!("0x7f{}73__${}$__ff", "0".repeat(64), "a".repeat(34))},
         });
         let interface = json!({"abi": [], "bytecode": "0x", "deployedBytecode": "0x"});
         std::fs::write(dir.path().join("Vault.json"), vault.to_string()).unwrap();
         std::fs::write(dir.path().join("IVault.json"), interface.to_string()).unwrap();
         let names = ContractNames::read(dir.path());
-        let code = |last: u8| [&hex!("61123473")[..], &[7; 20], &[last]].concat();
+        let code = |last: u8| [&[0x7f][..], &[9; 32], &[0x73], &[7; 20], &[last]].concat();
         assert_eq!(names.contract(&code(0xff), false), Some("Vault"));
         assert_eq!(names.contract(&code(0xfe), false), None);
         assert_eq!(names.contract(&hex!("60010007"), true), Some("Vault"));

@@ -1,11 +1,9 @@
 //! Finds a source's path from the project's root. The compiler sees other paths: Hardhat and Truffle name a package's
 //! file as it is imported, and put a prefix before the project's own.
 
-use super::{Artifacts, Record, layout};
-use std::path::{Path, PathBuf};
+use super::{Artifacts, Record};
+use std::path::Path;
 
-/// The number of directories above a project in which its packages are searched, as in a workspace of npm.
-const HOISTED_MAX: usize = 4;
 const PACKAGES: &str = "node_modules/";
 
 impl Record {
@@ -15,8 +13,13 @@ impl Record {
     }
 }
 
+/// Returns the path under which an artifact names a source of a build.
+pub(super) fn as_imported(path: &str) -> String {
+    usual(path).trim_start_matches(PACKAGES).to_owned()
+}
+
 /// Returns the path that a source has by its name alone.
-fn usual(path: &str) -> String {
+pub(crate) fn usual(path: &str) -> String {
     let own = ["project/", "project:/", "./"].map(|prefix| path.strip_prefix(prefix));
     if let Some(own) = own.into_iter().flatten().next() {
         return own.to_owned();
@@ -36,19 +39,10 @@ fn usual(path: &str) -> String {
 }
 
 impl Artifacts {
-    /// Returns the root of the project, if the directory exists.
-    pub(super) fn project(&self) -> Option<PathBuf> {
-        let root = self.root.canonicalize().ok()?;
-        Some(layout::project_around(&root).or(root.parent())?.to_owned())
-    }
-
     /// Notes in a record those sources that are not at their usual paths.
     pub(super) fn locate(&self, record: &mut Record) {
-        let Some(project) = self.project() else {
-            return;
-        };
         for path in record.sources.keys() {
-            if let Some(found) = unusual(&project, path) {
+            if let Some(found) = unusual(&self.layout.project, path) {
                 record.paths.insert(path.clone(), found);
             }
         }
@@ -64,7 +58,9 @@ fn unusual(project: &Path, path: &str) -> Option<String> {
         return None;
     }
     let imported = usual.strip_prefix(PACKAGES).unwrap_or(&usual);
-    let packaged = (0..=HOISTED_MAX).map(|up| format!("{}{PACKAGES}{imported}", "../".repeat(up)));
+    // A workspace of npm has its packages above the project.
+    let packaged = (0..project.ancestors().count())
+        .map(|up| format!("{}{PACKAGES}{imported}", "../".repeat(up)));
     let mut places = std::iter::once(path.to_owned()).chain(packaged);
     places.find(|place| project.join(place).is_file())
 }

@@ -1,140 +1,31 @@
-//! Finds the known contract of a code, at a cost that does not depend on the number of contracts.
+//! Joins the contracts that a node knows, and finds the one that runs at an address.
 
-use super::{Compiled, Record};
-use alloy::primitives::{Address, B256, Selector, keccak256};
-use parking_lot::Mutex;
+use super::{Compiled, Index};
+use alloy::primitives::{Address, Bytes, Selector};
 use std::{
-    collections::{HashMap, HashSet},
+    collections::HashSet,
     fmt, iter,
-    path::PathBuf,
     sync::{Arc, OnceLock},
 };
 
-/// The number of codes whose results an index keeps.
-const RESULTS_MAX: usize = 16_384;
-/// The memory for the parsed sources of the newest version of each contract, and of all older versions, bytes.
-const PARSED_BYTES_MAX: [usize; 2] = [256 << 20, 16 << 20];
-
-/// A list of contracts that never changes, with the results of earlier searches.
-#[derive(Debug, Default)]
-pub struct Index {
-    contracts: Vec<Arc<Compiled>>,
-    /// The root of the project, if the contracts are from its files.
-    pub(super) root: Option<PathBuf>,
-    /// The position for the hash of a code or init code.
-    results: Mutex<HashMap<(B256, bool), Option<usize>>>,
-    /// The positions of the contracts with a function or an error.
-    selectors: OnceLock<HashMap<Selector, Vec<usize>>>,
-}
-
-impl Index {
-    /// Creates an index. Of two contracts with the same name and code, the first one is found.
-    pub fn new(contracts: Vec<Arc<Compiled>>) -> Self {
-        Self {
-            contracts,
-            ..Self::default()
-        }
-    }
-
-    /// Returns all contracts.
-    pub fn contracts(&self) -> &[Arc<Compiled>] {
-        &self.contracts
-    }
-
-    /// Returns a copy whose older contracts have dropped their parsed sources, if those take too much memory.
-    #[doc(hidden)]
-    pub fn unloaded(&self) -> Option<Self> {
-        let (mut names, mut counted) = (HashSet::new(), HashSet::new());
-        let (mut room, mut is_lighter) = (PARSED_BYTES_MAX, false);
-        let contracts = self.contracts.iter().map(|contract| {
-            let is_replaced = !names.insert((&contract.name, &contract.source));
-            if let Some((sources, bytes)) = contract.loaded() {
-                let own = sources.filter(|source| counted.insert(Arc::as_ptr(source)));
-                let room = &mut room[usize::from(is_replaced)];
-                *room =
-                    room.saturating_sub(bytes + own.map(|source| source.bytes()).sum::<usize>());
-                if *room == 0 {
-                    is_lighter = true;
-                    return Arc::new(contract.unloaded());
-                }
-            }
-            Arc::clone(contract)
-        });
-        let contracts = contracts.collect();
-        is_lighter.then(|| Self {
-            root: self.root.clone(),
-            ..Self::new(contracts)
-        })
-    }
-
-    /// Returns whether a contract has the same code and init code as another one.
-    pub fn has_code_of(&self, other: &Compiled) -> bool {
-        (self.contracts.iter()).any(|contract| contract.code == other.code)
-    }
-
-    /// Returns whether a contract has the code of a record, all its sources, and further ones.
-    pub fn has_more_of(&self, record: &Record) -> bool {
-        let code = record.templates();
-        let same = (self.contracts.iter()).filter(|contract| contract.code == code);
-        same.filter_map(|contract| contract.bundle()).any(|known| {
-            let mut sources = record.sources.values();
-            known.record.sources.len() > record.sources.len()
-                && sources.all(|file| known.texts.contains_key(&file.hash))
-        })
-    }
-
-    /// Returns the contract with this code or init code, unless contracts of different names match.
-    pub fn find(&self, code: &[u8], is_creation: bool) -> Option<&Arc<Compiled>> {
-        if self.contracts.is_empty() {
-            return None;
-        }
-        let key = (keccak256(code), is_creation);
-        let known = self.results.lock().get(&key).copied();
-        let position = known.unwrap_or_else(|| {
-            let position = self.search(code, is_creation);
-            let mut results = self.results.lock();
-            if results.len() >= RESULTS_MAX {
-                results.clear();
-            }
-            results.insert(key, position);
-            position
-        });
-        self.contracts.get(position?)
-    }
-
-    fn search(&self, code: &[u8], is_creation: bool) -> Option<usize> {
-        let contracts = self.contracts.iter().enumerate();
-        let mut found = contracts.filter(|(_, contract)| contract.code.fit(code, is_creation));
-        let (position, first) = found.next()?;
-        (found.all(|(_, other)| other.name == first.name)).then_some(position)
-    }
-
-    fn declaring(&self, selector: Selector) -> impl Iterator<Item = &Compiled> {
-        let selectors = self.selectors.get_or_init(|| {
-            let mut selectors = HashMap::<Selector, Vec<usize>>::new();
-            for (position, contract) in self.contracts.iter().enumerate() {
-                for selector in contract.abi.selectors() {
-                    selectors.entry(selector).or_default().push(position);
-                }
-            }
-            selectors
-        });
-        let positions = selectors.get(&selector).into_iter().flatten();
-        positions.map(|position| &*self.contracts[*position])
-    }
-}
-
 /// Searches for a code or an init code that no index has. The address is that of the code.
 type Search = Box<dyn Fn(&[u8], bool, Option<Address>) -> Option<Arc<Compiled>> + Send + Sync>;
+
+/// Begins to search for the code at an address, without waiting.
+type Announce = Box<dyn Fn(&[u8], Address) + Send + Sync>;
+/// Returns the init code that has created the contract at an address.
+type Creations = Box<dyn Fn(Address) -> Option<Bytes> + Send + Sync>;
 
 /// The contracts that a node knows, for the time of one request. Its methods may read files, or wait for a server.
 #[derive(Default)]
 pub struct Project {
     /// The contracts in the directories of artifacts.
-    compiled: Arc<Index>,
+    pub(crate) compiled: Arc<Index>,
     /// The contracts that the cluster remembers, the newest first.
     remembered: Arc<Index>,
     search: Option<Search>,
+    announce: Option<Announce>,
+    creations: Option<Creations>,
     /// The results of `search`. A list that only grows can lend them as long as the project lives.
     searched: OnceLock<Box<Searched>>,
 }
@@ -172,31 +63,106 @@ impl Project {
         }
     }
 
+    /// Sets what learns of unknown codes before they are searched, so that a server is asked for all at once.
+    #[must_use]
+    pub fn announcing(self, announce: impl Fn(&[u8], Address) + Send + Sync + 'static) -> Self {
+        Self {
+            announce: Some(Box::new(announce)),
+            ..self
+        }
+    }
+
+    /// Sets what finds the init code of an address, which tells contracts with the same code apart.
+    #[must_use]
+    pub fn with_creations(
+        self,
+        find: impl Fn(Address) -> Option<Bytes> + Send + Sync + 'static,
+    ) -> Self {
+        Self {
+            creations: Some(Box::new(find)),
+            ..self
+        }
+    }
+
+    /// Says that the contract at an address will be needed.
+    pub fn announce(&self, code: &[u8], address: Address) {
+        if let Some(announce) = self.announce.as_ref().filter(|_| !code.is_empty())
+            && [&self.compiled, &self.remembered]
+                .iter()
+                .all(|index| index.fitting(code, false).positions.is_empty())
+        {
+            announce(code, address);
+        }
+    }
+
     /// Returns the contract with this code, or with this init code, which ends with arguments.
     pub fn contract(&self, code: &[u8], is_creation: bool) -> Option<&Compiled> {
-        self.find(code, is_creation, None)
+        self.find(code, is_creation, None, None)
     }
 
     /// Returns the contract with the code that is at an address; without an address, with an init code. Unlike
     /// [`Self::contract`], this also finds the live contracts of a fork.
     pub fn contract_at(&self, code: &[u8], address: Option<Address>) -> Option<&Compiled> {
-        self.find(code, address.is_none(), address)
+        self.find(code, address.is_none(), address, address)
     }
 
-    fn find(&self, code: &[u8], is_creation: bool, address: Option<Address>) -> Option<&Compiled> {
+    /// Does the same as [`Self::contract_at`], and asks no server.
+    pub(crate) fn local_contract_at(
+        &self,
+        code: &[u8],
+        address: Option<Address>,
+    ) -> Option<&Compiled> {
+        self.find(code, address.is_none(), address, None)
+    }
+
+    /// `live` is the address about which a server may be asked.
+    fn find(
+        &self,
+        code: &[u8],
+        is_creation: bool,
+        address: Option<Address>,
+        live: Option<Address>,
+    ) -> Option<&Compiled> {
         if code.is_empty() {
             return None;
         }
-        let found = [&self.compiled, &self.remembered].map(|index| index.find(code, is_creation));
+        let found = [&self.compiled, &self.remembered]
+            .map(|index| self.choose(index, code, is_creation, address));
         match found {
             // The files are newer, but their sources may have changed since the compilation.
-            [Some(compiled), Some(_)] if compiled.is_complete() => Some(&**compiled),
-            [_, Some(contract)] | [Some(contract), None] => Some(&**contract),
+            [Some(compiled), Some(_)] if compiled.is_complete() => Some(compiled),
+            [_, Some(contract)] | [Some(contract), None] => Some(contract),
             [None, None] => {
                 let search = self.search.as_ref()?;
-                Some(self.keep(&search(code, is_creation, address)?))
+                Some(self.keep(&search(code, is_creation, live)?))
             }
         }
+    }
+
+    /// Returns the contract of an index that fits a code. Of several, it is the one that was created at the address, or else
+    /// what they have in common.
+    fn choose<'a>(
+        &'a self,
+        index: &'a Index,
+        code: &[u8],
+        is_creation: bool,
+        address: Option<Address>,
+    ) -> Option<&'a Compiled> {
+        let fitting = index.fitting(code, is_creation);
+        let mut all = fitting
+            .positions
+            .iter()
+            .map(|position| &**index.at(*position));
+        let Some(shared) = &fitting.shared else {
+            return all.next();
+        };
+        let init = address.and_then(|address| self.creations.as_ref()?(address));
+        let mut created = all.filter(|contract| {
+            init.as_ref()
+                .is_some_and(|init| contract.code.fit(init, true))
+        });
+        let only = created.next().filter(|_| created.next().is_none());
+        Some(only.unwrap_or_else(|| self.keep(shared)))
     }
 
     fn keep(&self, contract: &Arc<Compiled>) -> &Compiled {
@@ -222,18 +188,22 @@ impl Project {
 
     /// Returns all contracts, those in files first. One that is also remembered comes twice; see [`Self::all`].
     pub fn contracts(&self) -> impl Iterator<Item = &Compiled> {
-        let indexed = self.compiled.contracts.iter();
-        let indexed = indexed.chain(&self.remembered.contracts);
+        let indexed = self
+            .compiled
+            .contracts()
+            .iter()
+            .chain(self.compiled.known_variants());
+        let indexed = indexed.chain(self.remembered.contracts());
         indexed.map(|contract| &**contract).chain(self.searched())
     }
 
     /// Returns the contracts that make up the project, the newest first: those in files, or else the remembered ones.
     /// A file whose source was edited after the compilation is followed by what is remembered of it.
     pub(crate) fn present(&self) -> impl Iterator<Item = &Compiled> {
-        let compiled = &self.compiled.contracts;
+        let compiled = self.compiled.contracts();
         let edited = compiled.iter().filter(|contract| !contract.is_complete());
         let edited: Vec<_> = edited.map(|contract| &contract.code).collect();
-        let remembered = (self.remembered.contracts.iter())
+        let remembered = (self.remembered.contracts().iter())
             .filter(move |contract| compiled.is_empty() || edited.contains(&&contract.code));
         compiled
             .iter()
@@ -241,9 +211,31 @@ impl Project {
             .map(|contract| &**contract)
     }
 
+    /// Returns whether a contract belongs to the last compilation, as far as files tell.
+    pub(crate) fn may_be_current(&self, contract: &Compiled) -> bool {
+        let mut variants = self.compiled.known_variants().iter();
+        self.compiled.contracts().is_empty()
+            || variants.any(|variant| variant.code == contract.code)
+    }
+
     /// Returns whether the project has a file, by its path from the root.
     pub(crate) fn has_file(&self, path: &str) -> bool {
-        (self.compiled.root.as_ref()).is_some_and(|root| root.join(path).is_file())
+        (self.compiled.root()).is_some_and(|root| root.join(path).is_file())
+    }
+
+    /// Returns the present text of a source, by its path from the root.
+    pub(crate) fn file(&self, path: &str) -> Option<String> {
+        let text = super::read_file(
+            &self.compiled.root()?.join(path),
+            path,
+            super::DEFAULT_LIMIT,
+        );
+        String::from_utf8(text.ok()?).ok()
+    }
+
+    /// Returns whether a source is a test or a script, whose text is not given to clients.
+    pub fn is_private(&self, path: &str) -> bool {
+        self.compiled.is_private(path)
     }
 
     /// Returns each contract once. Older versions of a contract follow the newest one.

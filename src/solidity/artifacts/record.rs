@@ -2,8 +2,9 @@
 //!
 //! *Invariant.* The JSON of a [`Record`] is a format: clusters store it, and `cluster_publish` takes it.
 
-use super::names::Templates;
-use alloy::primitives::{B256, keccak256};
+use super::templates::Templates;
+use crate::abi::Abi;
+use alloy::primitives::{B256, hex, keccak256};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -37,6 +38,9 @@ pub struct Record {
     /// The path from the project's root of each source for which its name does not tell it.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub paths: BTreeMap<String, String>,
+    /// The signatures of a library's functions, by their selectors in hex. Its ABI lacks those that change state.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub signatures: BTreeMap<String, String>,
     /// Whether it is a contract of a forked network, and so no part of the project.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_live: bool,
@@ -71,6 +75,20 @@ impl Record {
     pub fn encode(&self) -> String {
         // All keys are strings, so this cannot fail.
         serde_json::to_string(self).unwrap_or_default()
+    }
+
+    /// Keeps those of the compiler's `methodIdentifiers` that the ABI does not give.
+    pub(super) fn add_signatures(&mut self, identifiers: BTreeMap<String, String>) {
+        let abi = Abi::new(&self.abi);
+        let known: BTreeSet<_> = abi
+            .functions()
+            .map(|function| hex::encode(function.selector()))
+            .collect();
+        let further = identifiers
+            .into_iter()
+            .filter(|(_, selector)| !known.contains(selector));
+        self.signatures
+            .extend(further.map(|(signature, selector)| (selector, signature)));
     }
 
     pub(super) fn templates(&self) -> Templates {

@@ -4,31 +4,29 @@
 //! project; hashes in the metadata prove that a text was compiled. Hardhat keeps everything in `build-info/`.
 
 use super::{
-    ArtifactError, Artifacts, Bundle, Code, File, Metadata, builds::Build, parse, read_file,
+    ArtifactError, Artifacts, Bundle, Code, Compiled, Evm, File, Metadata, Record, builds::Build,
+    is_test_or_script, modified, parse, paths::as_imported, read_file, without_bom,
 };
 use alloy::primitives::{hex, keccak256};
 use serde::Deserialize;
 use serde_json::Value;
-use std::{collections::BTreeMap, path::Path, sync::Arc};
+use std::{
+    collections::BTreeMap,
+    path::{Component, Path, PathBuf},
+    sync::Arc,
+};
 
-/// The number of parent directories that are searched for the project's root.
+/// The number of directories from that of the artifacts upwards in which sources are searched, if no config has them.
 const PROJECT_DEPTH: usize = 4;
 
 /// The used fields of the compiler's output for a contract.
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
 struct Contract {
+    abi: Value,
     evm: Evm,
     metadata: Option<String>,
-    #[serde(default)]
     storage_layout: Value,
-}
-
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct Evm {
-    bytecode: Option<Code>,
-    deployed_bytecode: Option<Code>,
 }
 
 /// A contract's source maps, and the source files to which they refer.
@@ -95,7 +93,17 @@ impl Artifacts {
         bundle: &mut Bundle,
     ) -> bool {
         let own = bundle.record.source.clone().zip(file.id);
-        let build = (own.as_ref()).and_then(|own| self.foundry_build(path, own, metadata));
+        let has_all = |build: &Arc<Build>| {
+            metadata
+                .sources
+                .keys()
+                .all(|path| build.ids.contains_key(path))
+        };
+        let build = self.linked_build(path).filter(has_all).or_else(|| {
+            let (source, id) = own.as_ref()?;
+            self.builds_near(path)
+                .find(|build| build.ids.get(source) == Some(id) && has_all(build))
+        });
         for (source, expected) in &metadata.sources {
             let id = match (&build, &own) {
                 (Some(build), _) => build.ids.get(source).copied(),
@@ -111,41 +119,53 @@ impl Artifacts {
         sources.len() == metadata.sources.len() && sources.values().all(|file| file.id.is_some())
     }
 
-    /// Returns the build of an artifact of Foundry. Several builds may give its source the same number, and its imports
-    /// other ones, so the one that was written at the same time is preferred.
-    fn foundry_build(
-        &self,
-        path: &str,
-        (source, id): &(String, u32),
-        metadata: &Metadata,
-    ) -> Option<Arc<Build>> {
-        let written = self.modified(path)?;
-        let mut builds = self.builds();
-        builds.sort_by_key(|(_, time)| {
-            (time.duration_since(written)).unwrap_or_else(|earlier| earlier.duration())
-        });
-        let builds = builds.iter();
-        let mut builds = builds.filter_map(|(path, _)| self.build(path).ok().flatten());
-        builds.find(|build| {
-            let mut imported = metadata.sources.keys();
-            build.ids.get(source) == Some(id) && imported.all(|path| build.ids.contains_key(path))
-        })
+    /// Returns the build that Foundry's cache names for an artifact. With compiler profiles, the artifact's own `id` is wrong.
+    fn linked_build(&self, path: &str) -> Option<Arc<Build>> {
+        let cache = self.cache()?;
+        let name = self.build_path(&format!("{}.json", cache.links.get(path)?.1));
+        self.build(
+            &self
+                .layout
+                .project
+                .join(&cache.builds)
+                .join(name.file_name()?),
+        )
+        .ok()?
     }
 
-    /// Returns the text of a source in the project, if it has the hash of the compiled text.
+    /// Returns all builds, that first which was written with an artifact.
+    fn builds_near(&self, path: &str) -> impl Iterator<Item = Arc<Build>> {
+        let (written, mut builds) = (modified(&self.root().join(path)), self.builds());
+        builds.sort_by_key(|(_, time)| {
+            written.map(|written| {
+                (time.duration_since(written)).unwrap_or_else(|earlier| earlier.duration())
+            })
+        });
+        builds
+            .into_iter()
+            .filter_map(|(path, _)| self.build(&path).ok()?)
+    }
+
+    /// Returns the text of a source, if it has the hash of the compiled text. So an artifact can name no secret.
     fn source(&self, path: &str, hash: &str) -> Option<String> {
-        let root = self.root.canonicalize().ok()?;
-        let dirs = root.ancestors().take(PROJECT_DEPTH);
-        let inside = inside_project(path, root.parent()?)?;
-        dirs.filter(|dir| dir.parent().is_some()).find_map(|dir| {
-            let text = read_file(&dir.join(&inside), path, self.limit).ok()?;
-            let text = String::from_utf8(text).ok()?;
-            let is_compiled = |text: &String| hex::encode_prefixed(keccak256(text)) == hash;
-            // Foundry converts the line ends of Windows before it compiles.
-            [text.replace("\r\n", "\n"), text]
-                .into_iter()
-                .find(is_compiled)
-        })
+        let (root, project) = (self.root().canonicalize().ok()?, &self.layout.project);
+        let dirs = root
+            .ancestors()
+            .take(PROJECT_DEPTH)
+            .filter(|dir| dir.parent().is_some());
+        let inside = inside_project(path, project);
+        let elsewhere = dirs.filter_map(|dir| Some(dir.join(inside.as_ref()?)));
+        std::iter::once(project.join(path))
+            .chain(elsewhere)
+            .find_map(|place| {
+                let text = read_file(&place, path, self.limit).ok()?;
+                let text = String::from_utf8(text).ok()?;
+                let is_compiled = |text: &String| hex::encode_prefixed(keccak256(text)) == hash;
+                // Foundry converts the line ends of Windows before it compiles.
+                [text.replace("\r\n", "\n"), text]
+                    .into_iter()
+                    .find(is_compiled)
+            })
     }
 
     fn of_hardhat(
@@ -154,24 +174,59 @@ impl Artifacts {
         file: &File,
         bundle: &mut Bundle,
     ) -> Result<bool, ArtifactError> {
-        let (input, output) = match &file.build_info_id {
-            Some(id) => (
-                format!("build-info/{id}.json"),
-                format!("build-info/{id}.output.json"),
-            ),
-            None => match self.build_of(path) {
-                Some(build) => (build.clone(), build),
-                None => return Ok(false),
-            },
+        let output = match &file.build_info_id {
+            Some(id) => Some(self.build_path(&format!("{id}.output.json"))),
+            None => self.build_of(path),
         };
-        let own = file
-            .input_source_name
-            .as_ref()
-            .or(file.source_name.as_ref());
-        let (Some(own), Some(output)) = (own, self.build(&output)?) else {
+        match (
+            output,
+            file.input_source_name
+                .as_ref()
+                .or(file.source_name.as_ref()),
+        ) {
+            (Some(output), Some(own)) => self.of_build(&output, own, bundle),
+            _ => Ok(false),
+        }
+    }
+
+    /// Passes on each contract with code in the builds that have the compiler's output.
+    pub(super) fn read_builds(self: &Arc<Self>, visit: &mut dyn FnMut(Compiled)) {
+        let mut builds = self.builds();
+        builds.sort_by_key(|(_, time)| std::cmp::Reverse(*time));
+        for (path, _) in builds {
+            let Ok(Some(build)) = self.build(&path) else {
+                continue;
+            };
+            for key in build
+                .contracts
+                .keys()
+                .filter(|(source, _)| !is_test_or_script(source))
+            {
+                let Some(record) =
+                    record_in(&build, key).filter(|record| record.templates().has_code())
+                else {
+                    continue;
+                };
+                let (artifacts, path, key) = (Arc::clone(self), path.clone(), key.clone());
+                visit(Compiled::of_record(&record, move || {
+                    let mut bundle = Bundle {
+                        record: record_in(&*artifacts.build(&path).ok()??, &key)?,
+                        ..Bundle::default()
+                    };
+                    bundle.is_complete = artifacts.of_build(&path, &key.0, &mut bundle).ok()?;
+                    artifacts.locate(&mut bundle.record);
+                    Some(bundle)
+                }));
+            }
+        }
+    }
+
+    /// Adds what the build with this output has about a contract of a source. Returns whether all sources were found.
+    fn of_build(&self, path: &Path, own: &str, bundle: &mut Bundle) -> Result<bool, ArtifactError> {
+        let Some(output) = self.build(path)? else {
             return Ok(false);
         };
-        let Some(contract) = self.contract_in::<Contract>(&output, own, &bundle.record.name) else {
+        let Some(contract) = output.contract::<Contract>(own, &bundle.record.name) else {
             return Ok(false);
         };
         let record = &mut bundle.record;
@@ -179,10 +234,16 @@ impl Artifacts {
         let deployed = contract.evm.deployed_bytecode.as_ref();
         record.deployed_source_map = deployed.and_then(Code::source_map);
         record.metadata = contract.metadata;
+        record.add_signatures(contract.evm.method_identifiers);
         if !contract.storage_layout.is_null() {
             record.storage_layout = contract.storage_layout;
         }
         let (mapped, imported) = (record.mapped_ids(), output.imported_by(own));
+        // Hardhat 3 has the input in a file of its own.
+        let input = path
+            .to_str()
+            .and_then(|path| path.strip_suffix(".output.json"));
+        let input = input.map_or_else(|| path.to_owned(), |stem| format!("{stem}.json").into());
         let Some(input) = self.build(&input)? else {
             return Ok(false);
         };
@@ -192,7 +253,7 @@ impl Artifacts {
         let mut has_sources = true;
         for (source, id) in &output.ids {
             if mapped.contains(id) || imported.contains(source.as_str()) {
-                match self.source_in(&input, source) {
+                match input.source(source) {
                     Some(text) => bundle.add_source(source.clone(), Some(*id), text),
                     None => has_sources = false,
                 }
@@ -202,7 +263,7 @@ impl Artifacts {
     }
 
     /// Returns the build of an artifact of Hardhat 2.
-    fn build_of(&self, path: &str) -> Option<String> {
+    fn build_of(&self, path: &str) -> Option<PathBuf> {
         #[derive(Deserialize)]
         #[serde(rename_all = "camelCase")]
         struct Debug {
@@ -210,16 +271,33 @@ impl Artifacts {
         }
         let path = format!("{}.dbg.json", path.strip_suffix(".json")?);
         let text = self.text(&path).ok()?;
-        let debug: Debug = serde_json::from_slice(&text).ok()?;
-        let name = Path::new(&debug.build_info).file_name()?.to_str()?;
-        Some(format!("build-info/{name}"))
+        let debug: Debug = serde_json::from_slice(without_bom(&text)).ok()?;
+        Some(self.build_path(&debug.build_info))
     }
+}
+
+/// Returns the names, the ABI and the codes of a contract in a build.
+fn record_in(build: &Build, (source, name): &(String, String)) -> Option<Record> {
+    let Contract { abi, evm, .. } = build.contract(source, name)?;
+    let hex = |code: Option<Code>| {
+        format!(
+            "0x{}",
+            code.as_ref().map_or("", Code::hex).trim_start_matches("0x")
+        )
+    };
+    Some(Record {
+        name: name.clone(),
+        source: Some(as_imported(source)),
+        abi,
+        bytecode: hex(evm.bytecode),
+        deployed_bytecode: hex(evm.deployed_bytecode),
+        ..Record::default()
+    })
 }
 
 /// Returns the path of a source in a form that cannot leave a directory. A leading `..` is dropped, because the
 /// directories above the project are searched anyway.
-fn inside_project(path: &str, project: &std::path::Path) -> Option<std::path::PathBuf> {
-    use std::path::{Component, Path};
+fn inside_project(path: &str, project: &Path) -> Option<PathBuf> {
     let path = Path::new(path);
     let parts = path.strip_prefix(project).unwrap_or(path).components();
     let parts = parts.skip_while(|part| matches!(part, Component::ParentDir | Component::CurDir));
@@ -233,7 +311,7 @@ mod tests {
     use std::path::{Path, PathBuf};
 
     #[test]
-    fn an_artifact_names_no_source_outside_its_project() {
+    fn a_source_is_searched_below_the_directories_around_the_artifacts() {
         for (path, expected) in [
             ("src/A.sol", Some("src/A.sol")),
             ("../lib/A.sol", Some("lib/A.sol")),

@@ -3,7 +3,7 @@
 //! Each artifact has its own source, and an AST with the source's number. Imported sources are in other artifacts,
 //! which may come from another compilation with other numbers. So an import is matched by its AST id and its path.
 
-use super::{Artifacts, Bundle};
+use super::{Artifacts, Bundle, without_bom};
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -38,7 +38,9 @@ struct Import {
 impl Artifacts {
     pub(super) fn of_truffle(&self, path: &str, bundle: &mut Bundle) -> Option<()> {
         let read = |path: &str| {
-            let parsed = self.parsed(&self.truffle, path, |text| serde_json::from_slice(text));
+            let parsed = self.parsed(&self.truffle, &self.root().join(path), |text| {
+                serde_json::from_slice(without_bom(text))
+            });
             parsed.ok()
         };
         let own = read(path)?;

@@ -1,10 +1,11 @@
 //! Defines the control flow of a source: its statements and branches as a graph without cycles.
 //!
-//! A *unit* is what runs from top to bottom: a function, a modifier, an initializer, or one iteration of a loop. A loop
+//! A *unit* is what runs from top to bottom: a function, also of assembly, a modifier, an initializer, or one iteration of a loop. A loop
 //! statement calls its iterations. A unit is named by the index of its first node, and its edges only lead forward.
 //!
 //! *Invariant.* Nodes are ordered by their first byte, and a node comes before those that it contains.
 
+use alloy::primitives::Selector;
 use std::{collections::HashMap, ops::Range};
 
 /// The targets of the edges that leave a unit: to the next iteration, out of the loop, and out of the function.
@@ -18,7 +19,7 @@ pub(crate) struct Flow {
     pub(super) nodes: Vec<Node>,
     pub(super) functions: Vec<Function>,
     pub(super) contracts: Vec<Contract>,
-    /// The sides of each `if`, `?:`, `require`, `assert` and `try`.
+    /// The sides of each `if`, `?:`, `require`, `assert`, `try` and `switch`.
     pub(super) forks: Vec<Vec<usize>>,
     /// The names of the functions that `using` binds to operators.
     pub(super) operators: Vec<String>,
@@ -27,6 +28,7 @@ pub(crate) struct Flow {
     pub(super) structs: Vec<String>,
     /// The names and texts of the constants that are strings.
     pub(super) texts: Vec<(String, String)>,
+    pub(super) has_assembly: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -92,6 +94,10 @@ pub(super) struct Node {
     pub(super) next: Vec<usize>,
     /// The names that it calls, without those of the nodes in it.
     pub(super) calls: Vec<Call>,
+    /// For each call of a function of assembly, the units with that name.
+    pub(super) local_calls: Vec<Vec<usize>>,
+    /// The sides of a `try`.
+    pub(super) clauses: Vec<usize>,
     /// What it reverts with, if its text tells.
     pub(super) reason: Option<Reason>,
 }
@@ -105,6 +111,10 @@ pub(super) enum Reason {
     Constant(String),
     /// The name of a custom error.
     Named(String),
+    /// The name of a custom error, and a string among its arguments.
+    Labelled(String, String),
+    /// The selector that assembly has written.
+    Selector(Selector),
     Assertion,
 }
 

@@ -1,6 +1,7 @@
 //! Writes a report in the tracefile format of lcov.
 
 use super::{BranchCoverage, CoverageReport, FileCoverage};
+use crate::printable;
 use std::fmt;
 
 impl CoverageReport {
@@ -22,13 +23,13 @@ impl fmt::Display for Record<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self(name, file) = self;
         // An artifact is a file from anywhere, and a line break in a path would forge a record.
-        let path = file.path.replace(char::is_control, "\u{fffd}");
+        let path = printable(&file.path);
         writeln!(f, "TN:{name}\nSF:{path}")?;
         for function in &file.functions {
-            writeln!(f, "FN:{},{}", function.line, function.name)?;
+            writeln!(f, "FN:{},{}", function.line, printable(&function.name))?;
         }
         for function in &file.functions {
-            writeln!(f, "FNDA:{},{}", function.hits, function.name)?;
+            writeln!(f, "FNDA:{},{}", function.hits, printable(&function.name))?;
         }
         totals(f, "FN", file.functions.iter().map(|function| function.hits))?;
         let mut counts = Vec::new();

@@ -17,6 +17,8 @@ const PUSH0: u8 = 0x5f;
 const DUP1: u8 = 0x80;
 const SWAP16: u8 = 0x9f;
 const REVERT: u8 = 0xfd;
+/// `CREATE`, `CALL`, `DELEGATECALL`, `CREATE2` and `STATICCALL`.
+const CALLS: [u8; 5] = [0xf0, 0xf1, 0xf4, 0xf5, 0xfa];
 /// The opcodes without operands whose result is the same throughout a frame, from `ADDRESS` to `BLOBBASEFEE`.
 const CONSTANTS: [u8; 14] = [
     0x30, 0x32, 0x33, 0x34, 0x36, 0x3a, 0x41, 0x42, 0x43, 0x44, 0x45, 0x46, 0x48, 0x4a,
@@ -95,6 +97,8 @@ pub(super) enum Sign {
     },
     /// A function begins here, if a call has jumped here.
     Entry(usize),
+    /// It is the external call of a `try`.
+    Attempt(usize),
     /// It jumps into a function.
     Call,
     /// It jumps out of a function.
@@ -226,6 +230,11 @@ impl Marks {
                     self.is_marked[step] = true;
                 }
             }
+            let attempt = placed
+                .step
+                .filter(|step| CALLS.contains(&opcode) && !program.steps[*step].clauses.is_empty());
+            self.signs
+                .extend(attempt.map(|step| (pc, Sign::Attempt(step))));
             self.read_jumps(placed, next, all, program);
             if matches!(opcode, JUMP | JUMPI | JUMPDEST) {
                 last = None;

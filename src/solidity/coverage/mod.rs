@@ -4,12 +4,15 @@
 //! parse → flow     a source → its statements as a graph     marks   a code → instructions that show statements
 //! names → program  a contract's sources → one graph         walk    a frame → passes through functions and loops
 //! route            a pass → the statements that it ran      report  the sums → files, lines and lcov
+//! failure          a walk → the statement that reverted     gaps    a project → its files, and what they lack
 //! ```
 //!
 //! *Invariant.* A frame is judged once, by its own code and path. What it may have run is noted as undecided, so the
 //! sums need no build, and do not depend on the order of additions.
 
+mod failure;
 mod flow;
+mod gaps;
 mod lcov;
 mod marks;
 mod names;
@@ -17,25 +20,28 @@ mod parse;
 mod program;
 mod report;
 mod route;
-mod scope;
 #[cfg(test)]
 mod tests;
 mod walk;
 
-pub(crate) use flow::Flow;
 pub use report::{
     BranchCoverage, CoverageReport, FileCoverage, FunctionCoverage, LineCoverage, StatementCoverage,
 };
-pub use scope::{INCLUDED, check_included};
+pub(crate) use {failure::stack_at_revert, flow::Flow};
 
-use crate::{Bundle, Compiled, Project, artifacts::outlined, code_map::CodeMap, outline::Source};
+use crate::{
+    Bundle, Compiled, GapKind, INCLUDED, Project, Scope, Value,
+    artifacts::{outlined, usual},
+    code_map::CodeMap,
+    outline::Source,
+};
 use alloy::{
-    primitives::B256,
+    primitives::{B256, keccak256},
     sol_types::{Panic, PanicKind, Revert, SolError as _},
 };
 use flow::Reason;
 use marks::{Build, Marks};
-use praline_chain::evm::trace::paths::Frame;
+use praline_chain::evm::trace::paths::{Frame, Position};
 use program::Program;
 use serde::{Deserialize, Serialize};
 use std::{
@@ -56,9 +62,11 @@ type Counts = BTreeMap<u32, u64>;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Coverage {
-    /// By the hash of the source's text.
+    /// By the [key](File::key) of the source.
     sources: BTreeMap<B256, Counts>,
     builds: BTreeSet<Build>,
+    /// The hashes of the sources that contracts may have run unnoticed, by the reason and the contract's name.
+    unmeasured: BTreeMap<GapKind, BTreeMap<String, BTreeSet<B256>>>,
 }
 
 /// A source of a contract.
@@ -72,10 +80,25 @@ struct File {
     source: Arc<Source>,
 }
 
+impl File {
+    /// Returns the key of its counts. Members up to 0.3.0 number the nodes without those of assembly.
+    fn key(&self) -> B256 {
+        if self.source.flow().has_assembly {
+            keccak256(self.hash)
+        } else {
+            self.hash
+        }
+    }
+}
+
 /// What coverage derives from a contract. All but its files is made when its code first runs.
 #[derive(Debug, Default)]
 pub(crate) struct Derived {
+    /// The name in its source.
+    name: String,
     files: Vec<File>,
+    /// The sources that were edited since its compilation, with the hashes of the compiled texts.
+    edited: Vec<(String, Option<B256>)>,
     /// The index of the file that declares the contract.
     own: Option<usize>,
     build: Option<Build>,
@@ -111,7 +134,24 @@ impl Derived {
                 source,
             });
         }
+        let metadata = record
+            .metadata
+            .as_deref()
+            .filter(|_| !bundle.edited.is_empty());
+        let metadata: serde_json::Value = metadata
+            .and_then(|text| serde_json::from_str(text).ok())
+            .unwrap_or_default();
+        let edited = |path: &String| {
+            (
+                usual(path),
+                metadata["sources"][path]["keccak256"]
+                    .as_str()
+                    .and_then(|hash| hash.parse().ok()),
+            )
+        };
         Self {
+            name: record.name.clone(),
+            edited: bundle.edited.iter().map(edited).collect(),
             has_all_files: own.is_some()
                 && bundle.edited.is_empty()
                 && files.len() == record.sources.len(),
@@ -121,6 +161,17 @@ impl Derived {
             is_live: record.is_live,
             ..Self::default()
         }
+    }
+
+    /// Returns whether another contract was compiled from the same texts.
+    pub(crate) fn has_texts_of(&self, other: &Self) -> bool {
+        let hash = |file: &File| file.hash;
+        !self.files.is_empty() && self.files.iter().map(hash).eq(other.files.iter().map(hash))
+    }
+
+    /// Returns the path of the contract's source from the project's root.
+    pub(crate) fn path(&self) -> Option<&str> {
+        Some(&self.files[self.own?].path)
     }
 
     pub(crate) fn sources(&self) -> impl Iterator<Item = &Arc<Source>> {
@@ -138,17 +189,20 @@ impl Derived {
 /// Returns the graph and the marks of a contract's code or init code, if it has sources and a source map.
 fn marked(contract: &Compiled, is_creation: bool) -> Option<(&Program, &Marks)> {
     let derived = contract.derived();
-    if derived.files.is_empty() || derived.is_live {
+    if derived.files.is_empty() {
         return None;
     }
-    let program =
-        (derived.program).get_or_init(|| Program::new(&derived.files, &contract.name, derived.own));
+    let program = (derived.program).get_or_init(|| {
+        let mut program = Program::new(&derived.files, &derived.name, derived.own);
+        program.is_whole &= derived.edited.is_empty();
+        program
+    });
     let marks = derived.marks[usize::from(is_creation)].get_or_init(|| {
         let (map, sources) = contract.source_map(is_creation)?;
         let code = contract.template(is_creation);
         let guess = || Build::of_code(code, map, CodeMap::new(code, map, sources).is_from_ir);
         let build = derived.build.unwrap_or_else(guess);
-        (!map.is_empty()).then(|| Marks::new(code, map, build, &derived.files, program))
+        Some(Marks::new(code, map, build, &derived.files, program))
     });
     Some((program, marks.as_ref()?))
 }
@@ -158,67 +212,109 @@ impl Coverage {
     pub fn add(&mut self, frames: &[Frame], project: &Project) -> bool {
         // A search hashes the code, and the frames of one contract share theirs.
         let mut found = HashMap::new();
-        // The revert data of each frame's last call, which it may only have passed on.
-        let mut passed_on = vec![None; frames.len()];
+        let mut calls = vec![Vec::new(); frames.len()];
         for frame in frames {
-            if let Some(last) = frame
-                .parent
-                .and_then(|(parent, _)| passed_on.get_mut(parent))
+            if let Some((parent, position)) = frame.parent
+                && let Some(calls) = calls.get_mut(parent)
             {
-                *last = Some(&frame.revert_data);
+                calls.push((position, frame));
             }
         }
-        for (frame, passed_on) in frames
+        for (frame, calls) in frames
             .iter()
-            .zip(passed_on)
+            .zip(calls)
             .filter(|(frame, _)| !frame.code.is_empty())
         {
-            let is_creation = frame.address.is_none();
-            let key = (frame.code.as_ptr(), frame.code.len(), is_creation);
-            let search = || project.contract(&frame.code, is_creation);
+            let key = (frame.code.as_ptr(), frame.code.len(), frame.address);
+            let search = || project.local_contract_at(&frame.code, frame.address);
             if let Some(contract) = *found.entry(key).or_insert_with(search) {
-                self.add_frame(frame, contract, passed_on != Some(&frame.revert_data));
+                self.add_frame(frame, contract, &calls);
             }
         }
         found.values().all(Option::is_some)
     }
 
-    fn add_frame(&mut self, frame: &Frame, contract: &Compiled, has_own_data: bool) {
-        let is_creation = frame.address.is_none();
-        let Some((program, marks)) = marked(contract, is_creation) else {
+    fn add_frame(&mut self, frame: &Frame, contract: &Compiled, calls: &[(Position, &Frame)]) {
+        let (is_creation, derived) = (frame.address.is_none(), contract.derived());
+        if derived.is_live {
             return;
+        }
+        self.note(
+            GapKind::EditedSource,
+            contract,
+            derived.edited.iter().filter_map(|(_, hash)| *hash),
+        );
+        let Some((program, marks)) = marked(contract, is_creation) else {
+            return self.note(
+                GapKind::UnfitMap,
+                contract,
+                derived.files.iter().map(|file| file.hash),
+            );
         };
-        let entry = if is_creation {
-            program.creation
-        } else {
-            let called = contract.abi.called(&frame.input);
-            let entry = called.and_then(|item| program.entry(item.name(), item.parameters()));
-            entry.unwrap_or(program.unknown)
-        };
+        self.note(
+            GapKind::UnfitMap,
+            contract,
+            derived
+                .files
+                .iter()
+                .filter(|file| file.id.is_none())
+                .map(|file| file.hash),
+        );
+        // It may only have passed on the revert data of its last call.
+        let has_own_data = calls
+            .last()
+            .is_none_or(|(_, last)| last.revert_data != frame.revert_data);
         let outcome = if frame.has_succeeded {
             Outcome::Success
         } else if has_own_data && !frame.revert_data.is_empty() {
-            let reason = reason(&frame.revert_data, contract);
-            Outcome::Reverted(reason.and_then(|reason| program.reasons.get(&reason).copied()))
+            Outcome::Reverted(reasons(&frame.revert_data, contract, program))
         } else {
             Outcome::Failure
         };
-        let counts = Walk::count((program, marks), entry, frame.stretches(), outcome);
+        let calls: Vec<_> = calls
+            .iter()
+            .map(|(position, inner)| (*position, inner.has_succeeded))
+            .collect();
+        let entry = program.entry_of(contract, is_creation, &frame.input);
+        let counts =
+            Walk::follow((program, marks), entry, frame.stretches(), &calls).count(&outcome);
         self.builds.insert(marks.build);
-        for (file, offset) in contract.derived().files.iter().zip(&program.offsets) {
+        for (file, offset) in derived.files.iter().zip(&program.offsets) {
             let mut own = counts
                 .range(*offset..offset + file.source.flow().nodes.len())
                 .peekable();
             if own.peek().is_some() {
-                let sums = self.sources.entry(file.hash).or_default();
+                let sums = self.sources.entry(file.key()).or_default();
                 own.for_each(|(step, count)| add(sums, (step - offset) as u32, *count));
             }
+        }
+    }
+
+    /// Notes sources that a contract may have run unnoticed.
+    fn note(&mut self, kind: GapKind, contract: &Compiled, hashes: impl Iterator<Item = B256>) {
+        for hash in hashes {
+            self.unmeasured
+                .entry(kind)
+                .or_default()
+                .entry(contract.name.clone())
+                .or_default()
+                .insert(hash);
         }
     }
 
     /// Adds other sums.
     pub fn merge(&mut self, other: &Self) {
         self.builds.extend(&other.builds);
+        for (kind, contracts) in &other.unmeasured {
+            for (name, hashes) in contracts {
+                self.unmeasured
+                    .entry(*kind)
+                    .or_default()
+                    .entry(name.clone())
+                    .or_default()
+                    .extend(hashes);
+            }
+        }
         for (hash, counts) in &other.sources {
             let sums = self.sources.entry(*hash).or_default();
             for (node, count) in counts {
@@ -235,22 +331,25 @@ impl Coverage {
     /// Returns the rough size in memory, bytes.
     pub fn bytes(&self) -> usize {
         let source = |counts: &Counts| size_of::<(B256, Counts)>() + counts.len() * COUNT_BYTES;
-        self.sources.values().map(source).sum()
+        let unmeasured = self
+            .unmeasured
+            .values()
+            .flatten()
+            .map(|(name, hashes)| name.len() + hashes.len() * size_of::<B256>());
+        self.sources.values().map(source).chain(unmeasured).sum()
     }
 
     /// Returns the coverage of the project's sources. `include` has words of [`INCLUDED`]; others are ignored.
     pub fn report(&self, project: &Project, include: &[String]) -> CoverageReport {
-        let files = scope::files(project, include).into_iter();
-        let counted = files.map(|file| (file, self.sources.get(&file.hash)));
-        CoverageReport::new(counted, self.builds.iter().map(|build| build.name()))
+        self.report_within(project, &Scope::including(include))
     }
 }
 
 impl CoverageReport {
     /// Returns the text of a report's file by its hash.
     pub fn text_of(project: &Project, hash: B256) -> Option<String> {
-        let files = scope::files(project, &INCLUDED.map(str::to_owned));
-        let listed = files.into_iter().find(|file| file.hash == hash);
+        let files = gaps::files(project, &Scope::including(&INCLUDED.map(str::to_owned)));
+        let listed = files.into_values().find(|file| file.hash == hash);
         // Older versions are not parsed for this.
         let older = || {
             project
@@ -261,15 +360,29 @@ impl CoverageReport {
     }
 }
 
-/// Returns what revert data says about the statement that made it.
-fn reason(data: &[u8], contract: &Compiled) -> Option<Reason> {
+/// Returns the units of the reasons that revert data may have, the most telling one first.
+fn reasons(data: &[u8], contract: &Compiled, program: &Program) -> Vec<usize> {
+    let mut reasons = Vec::new();
     if let Ok(Revert { reason }) = Revert::abi_decode(data) {
-        Some(Reason::Text(reason))
+        reasons.push(Reason::Text(reason));
     } else if let Ok(panic) = Panic::abi_decode(data) {
-        (panic.kind() == Some(PanicKind::Assert)).then_some(Reason::Assertion)
-    } else {
-        Some(Reason::Named(contract.abi.error(data)?.name().to_owned()))
+        reasons.extend((panic.kind() == Some(PanicKind::Assert)).then_some(Reason::Assertion));
+    } else if let Some(error) = contract.abi.error(data) {
+        for argument in error.arguments(data).unwrap_or_default() {
+            if let Value::Text(text) = argument.value {
+                reasons.push(Reason::Labelled(error.name().to_owned(), text));
+            }
+        }
+        reasons.push(Reason::Named(error.name().to_owned()));
     }
+    reasons.extend(
+        data.first_chunk::<4>()
+            .map(|selector| Reason::Selector(selector.into())),
+    );
+    reasons
+        .iter()
+        .filter_map(|reason| program.reasons.get(reason).copied())
+        .collect()
 }
 
 fn add(sums: &mut Counts, node: u32, count: u64) {

@@ -1,5 +1,6 @@
 //! Reads the declarations of a source into its [`Flow`]; [`statements`] reads their bodies.
 
+mod assembly;
 mod statements;
 mod types;
 
@@ -27,6 +28,7 @@ struct Parser<'a> {
     locals: HashMap<&'a str, Option<Type>>,
     /// The original of each name that an import has given.
     aliases: HashMap<&'a str, &'a str>,
+    assembly: assembly::Assembly<'a>,
     depth: usize,
 }
 
@@ -81,6 +83,8 @@ impl<'a> Parser<'a> {
             contract: self.contract,
             next: Vec::new(),
             calls: Vec::new(),
+            local_calls: Vec::new(),
+            clauses: Vec::new(),
             reason: None,
         });
         self.open.push(index);

@@ -5,6 +5,7 @@ use super::{
     flow::{AGAIN, Kind, RETURN, Reason, Visibility},
     names::Names,
 };
+use crate::{Compiled, abi::Item};
 use std::collections::{HashMap, VecDeque};
 
 /// The limit on the calls between a statement and a function whose instructions show that it ran.
@@ -20,6 +21,8 @@ pub(super) struct Step {
     pub(super) end: usize,
     pub(super) next: Vec<usize>,
     pub(super) calls: Vec<Target>,
+    /// The sides of a `try`.
+    pub(super) clauses: Vec<usize>,
     /// Whether the revert data shows it.
     pub(super) has_reason: bool,
 }
@@ -111,6 +114,11 @@ impl Program {
         for (index, node) in nodes.iter().enumerate() {
             let caller = node.contract.map(|contract| (number, contract));
             let calls = node.calls.iter().map(|call| names.target(call, caller));
+            let local = node.local_calls.iter().map(|units| Target {
+                units: units.iter().map(|unit| unit + offset).collect(),
+                is_certain: units.len() == 1 && node.kind != Kind::Iteration,
+                ..Target::default()
+            });
             let moved = |next: &usize| if *next < AGAIN { next + offset } else { *next };
             self.steps.push(Step {
                 kind: node.kind,
@@ -119,7 +127,11 @@ impl Program {
                 end: 0,
                 has_reason: false,
                 next: node.next.iter().map(moved).collect(),
-                calls: calls.filter(|target| !target.units.is_empty()).collect(),
+                clauses: node.clauses.iter().map(moved).collect(),
+                calls: calls
+                    .chain(local)
+                    .filter(|target| !target.units.is_empty())
+                    .collect(),
             });
             self.steps[node.unit + offset].end = index + offset + 1;
             if let (Kind::Iteration, Some(statement)) = (node.kind, node.parent) {
@@ -174,6 +186,7 @@ impl Program {
             end: unit + 1,
             next: vec![RETURN],
             calls,
+            clauses: Vec::new(),
             has_reason: false,
         });
         unit
@@ -218,9 +231,22 @@ impl Program {
         self.distances.get(&unit)
     }
 
-    /// Returns the entry of an external function.
-    pub(super) fn entry(&self, name: &str, parameters: usize) -> Option<usize> {
-        self.entries.get(name)?.get(&parameters).copied()
+    /// Returns the unit with which a frame begins.
+    pub(super) fn entry_of(&self, contract: &Compiled, is_creation: bool, input: &[u8]) -> usize {
+        if is_creation {
+            return self.creation;
+        }
+        let entry = |item: &Item| {
+            self.entries
+                .get(item.name())?
+                .get(&item.parameters())
+                .copied()
+        };
+        contract
+            .abi
+            .called(input)
+            .and_then(entry)
+            .unwrap_or(self.unknown)
     }
 
     /// Returns the steps of a unit, without those of its loops' iterations.

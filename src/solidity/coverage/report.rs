@@ -4,6 +4,7 @@ use super::{
     Counts, File,
     flow::{Flow, Function, Kind},
 };
+use crate::{Gap, printable};
 use alloy::primitives::B256;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -17,6 +18,9 @@ pub struct CoverageReport {
     pub files: Vec<FileCoverage>,
     /// The kinds of build whose code ran, such as `with the optimizer`.
     pub builds: Vec<String>,
+    /// What the report does not know.
+    #[serde(default)]
+    pub gaps: Vec<Gap>,
 }
 
 /// The coverage of a source. What is undecided is in none of its lists.
@@ -32,7 +36,7 @@ pub struct FileCoverage {
     pub lines: Vec<LineCoverage>,
     /// The functions and modifiers with a body.
     pub functions: Vec<FunctionCoverage>,
-    /// The sides of `if`, `?:`, `require`, `assert` and `try`.
+    /// The sides of `if`, `?:`, `require`, `assert`, `try` and `switch`.
     pub branches: Vec<BranchCoverage>,
     /// The statements, and the state variables with a value.
     pub statements: Vec<StatementCoverage>,
@@ -72,7 +76,7 @@ pub struct BranchCoverage {
     pub line: usize,
     /// The number of the fork in its file, in the order of the text.
     pub block: usize,
-    /// 0 for a condition that holds, or a `try` that succeeds; 1 for the opposite; more for later `catch` clauses.
+    /// 0 for a condition that holds, or a `try` that succeeds; 1 for the opposite; more for later `catch` clauses and cases.
     pub branch: usize,
     /// How often it was taken.
     pub hits: u64,
@@ -94,43 +98,55 @@ pub struct StatementCoverage {
 
 impl CoverageReport {
     pub(super) fn new<'a>(
-        files: impl Iterator<Item = (&'a File, Option<&'a Counts>)>,
+        files: impl Iterator<Item = &'a Counted<'a>>,
         builds: impl Iterator<Item = &'static str>,
     ) -> Self {
-        let files = files.map(|(file, counts)| Counted::new(file, counts).coverage());
+        let files = files.map(Counted::coverage);
         let has_code =
             |file: &FileCoverage| !file.lines.is_empty() || file.undecided_statements > 0;
         Self {
             files: files.filter(has_code).collect(),
             builds: builds.map(str::to_owned).collect(),
+            gaps: Vec::new(),
         }
     }
 }
 
 /// A file with its counts.
-struct Counted<'a> {
-    file: &'a File,
+pub(super) struct Counted<'a> {
+    pub(super) file: &'a File,
     flow: &'a Flow,
     counts: Option<&'a Counts>,
     /// The offsets of its line feeds.
     breaks: Vec<usize>,
+    /// Whether code of it may have run that was not measured.
+    is_blurred: bool,
 }
 
 impl<'a> Counted<'a> {
-    fn new(file: &'a File, counts: Option<&'a Counts>) -> Self {
+    pub(super) fn new(file: &'a File, counts: Option<&'a Counts>) -> Self {
         let breaks = file.source.text.match_indices('\n');
         Self {
             file,
             flow: file.source.flow(),
             counts,
             breaks: breaks.map(|(at, _)| at).collect(),
+            is_blurred: false,
         }
+    }
+
+    /// Leaves out what has no count, and returns the number of those lines.
+    pub(super) fn blur(&mut self) -> usize {
+        let before = self.coverage().lines.len();
+        self.is_blurred = true;
+        before - self.coverage().lines.len()
     }
 
     /// Returns how often a node ran, unless that is undecided.
     fn hits(&self, node: usize) -> Option<u64> {
         match self.counts.and_then(|counts| counts.get(&(node as u32))) {
             Some(0) => None,
+            None if self.is_blurred => None,
             count => Some(count.copied().unwrap_or(0)),
         }
     }
@@ -142,7 +158,7 @@ impl<'a> Counted<'a> {
 
     fn coverage(&self) -> FileCoverage {
         let mut coverage = FileCoverage {
-            path: self.file.path.clone(),
+            path: printable(&self.file.path),
             hash: self.file.hash,
             ..FileCoverage::default()
         };
@@ -208,7 +224,7 @@ impl<'a> Counted<'a> {
             }
             let line = self.line(function.unit);
             functions.extend((self.hits(function.unit)).map(|hits| FunctionCoverage {
-                name,
+                name: printable(&name),
                 line,
                 hits,
             }));

@@ -12,6 +12,7 @@ use super::{
     program::{DISTANCE_MAX, Program},
     route::End,
 };
+use praline_chain::evm::trace::paths::Position;
 use std::{
     collections::{BTreeMap, HashMap},
     mem,
@@ -22,17 +23,19 @@ use std::{
 const PASSES_MAX: usize = 2_048;
 
 /// How a frame ended.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Debug, PartialEq, Eq)]
 pub(super) enum Outcome {
     Success,
-    /// It reverted with data of its own; with the unit of that reason, if a statement has it.
-    Reverted(Option<usize>),
+    /// It reverted with data of its own; with the units of the reasons that fit it.
+    Reverted(Vec<usize>),
     Failure,
 }
 
 /// What a pass has observed of a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Seen {
+    /// It is a side of a `try` whose call has ended otherwise.
+    Excluded,
     No,
     /// It is one of several that may have made a call.
     Perhaps,
@@ -102,13 +105,13 @@ pub(super) struct Walk<'a> {
 }
 
 impl<'a> Walk<'a> {
-    /// Returns how often each step ran in a frame that began with a unit; zero for those that may have run.
-    pub(super) fn count(
+    /// Follows a frame that began with a unit. `calls` has the places of its external calls, and whether they succeeded.
+    pub(super) fn follow(
         (program, marks): (&'a Program, &'a Marks),
         entry: usize,
         stretches: impl Iterator<Item = RangeInclusive<u32>>,
-        outcome: Outcome,
-    ) -> BTreeMap<usize, u64> {
+        calls: &[(Position, bool)],
+    ) -> Self {
         let mut walk = Self {
             program,
             marks,
@@ -124,19 +127,22 @@ impl<'a> Walk<'a> {
             counts: BTreeMap::new(),
         };
         walk.begin(entry, None);
-        walk.follow(stretches);
-        walk.finish(outcome);
-        walk.counts
+        walk.read(stretches, calls);
+        walk
     }
 
-    fn follow(&mut self, stretches: impl Iterator<Item = RangeInclusive<u32>>) {
+    fn read(
+        &mut self,
+        stretches: impl Iterator<Item = RangeInclusive<u32>>,
+        calls: &[(Position, bool)],
+    ) {
         // For each jump target, whether its last push leads into a merged block, whose spans are those of its twin.
         let mut merged = BTreeMap::new();
         // For each return address, the number of open calls at each of its pushes. The optimizer removes a jump to the
         // next instruction, so jumps in and out do not always come in pairs.
         let mut kept = BTreeMap::<u32, Vec<usize>>::new();
         let (marks, mut is_called, mut is_returned) = (self.marks, false, false);
-        for pcs in stretches {
+        for (jumps, pcs) in stretches.enumerate() {
             let mut is_merged = merged.get(pcs.start()) == Some(&true);
             let is_call = mem::take(&mut is_called);
             if mem::take(&mut is_returned)
@@ -160,6 +166,13 @@ impl<'a> Walk<'a> {
                             self.check = is_check.then_some(step);
                         }
                     }
+                    Sign::Attempt(step) if !is_merged => {
+                        let found =
+                            calls.binary_search_by_key(&(jumps, pc), |(at, _)| (at.jumps, at.pc));
+                        if let Ok(call) = found {
+                            self.attempted(step, calls[call].1);
+                        }
+                    }
                     Sign::Push { target, is_foreign } => {
                         merged.insert(target, is_foreign || is_merged);
                     }
@@ -169,9 +182,24 @@ impl<'a> Walk<'a> {
                     }
                     Sign::Return => is_returned = true,
                     Sign::Keep(target) => kept.entry(target).or_default().push(self.calls.len()),
-                    Sign::Entry(_) | Sign::Step { .. } => {}
+                    Sign::Entry(_) | Sign::Step { .. } | Sign::Attempt(_) => {}
                 }
             }
+        }
+    }
+
+    /// Notes which sides the call of a `try` allows. An empty one has no instruction that would show it.
+    fn attempted(&mut self, step: usize, has_succeeded: bool) {
+        let step = &self.program.steps[step];
+        let Some(pass) = self.newest(step.unit) else {
+            return;
+        };
+        for (number, side) in step.clauses.iter().enumerate() {
+            self.passes[pass].seen[side - step.unit] = if (number == 0) == has_succeeded {
+                Seen::Perhaps
+            } else {
+                Seen::Excluded
+            };
         }
     }
 

@@ -27,7 +27,7 @@ use alloy::{
 };
 use praline_chain::{
     evm::call::{CallContext, call},
-    mocks::unmocked_code,
+    mocks::{holder_behind, mock_of, unmocked_code},
 };
 use std::{cell::RefCell, rc::Rc, sync::LazyLock};
 
@@ -72,6 +72,20 @@ const DECIMALS: [u8; 4] = hex!("313ce567");
 /// The gas of the decoder's own calls, which only read a variable.
 const GETTER_GAS: u64 = 200_000;
 
+/// Returns whether a code needs no artifact: that of a clone, of a mock, or of the CREATE2 deployer.
+pub(crate) fn is_standard(code: &[u8], address: Option<Address>) -> bool {
+    /// The bytes with which an init code returns a clone.
+    const CREATION_BYTES_MAX: usize = 16;
+    let starts = if address.is_none() {
+        CREATION_BYTES_MAX
+    } else {
+        1
+    };
+    address == Some(CREATE2_DEPLOYER)
+        || holder_behind(code).is_some()
+        || (0..starts.min(code.len())).any(|start| proxy::in_code(&code[start..]).is_some())
+}
+
 /// The state that a decoder reads. What cannot be read counts as empty.
 pub trait Accounts {
     /// Returns the code at an address, apart from its mocks.
@@ -80,11 +94,19 @@ pub trait Accounts {
     fn storage(&self, address: Address, slot: U256) -> U256;
     /// Returns the output of a getter, unless it fails.
     fn call(&self, to: Address, input: &[u8]) -> Option<Bytes>;
+    /// Returns the data with which a mock responds to a call.
+    fn mocked(&self, _to: Address, _input: &[u8]) -> Option<Bytes> {
+        None
+    }
 }
 
 impl Accounts for CallContext<'_> {
     fn code(&self, address: Address) -> Bytes {
         unmocked_code(self.state, address).unwrap_or_default()
+    }
+
+    fn mocked(&self, to: Address, input: &[u8]) -> Option<Bytes> {
+        Some(mock_of(self.state, to, input)?.output)
     }
 
     fn storage(&self, address: Address, slot: U256) -> U256 {
@@ -212,6 +234,18 @@ impl<'a> Decoder<'a> {
                     .unwrap_or_default(),
             })
         }))
+    }
+
+    /// Says that the contract at an address will be needed.
+    pub fn announce(&self, address: Address) {
+        for step in proxy::steps(self.accounts, address) {
+            self.project.announce(&step.code, step.address);
+        }
+    }
+
+    /// Returns whether a mock has given a call this output, or this revert data.
+    pub fn is_mocked(&self, to: Address, input: &[u8], output: &[u8]) -> bool {
+        (self.accounts.mocked(to, input)).is_some_and(|mocked| mocked[..] == *output)
     }
 
     /// Returns the ABIs of the codes that an address runs.

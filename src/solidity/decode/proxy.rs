@@ -83,7 +83,7 @@ pub(super) fn steps(accounts: &dyn Accounts, owner: Address) -> Vec<Step> {
     steps
 }
 
-fn in_code(code: &[u8]) -> Option<(ProxyKind, Address)> {
+pub(super) fn in_code(code: &[u8]) -> Option<(ProxyKind, Address)> {
     if let Some(address) = code.strip_prefix(&DELEGATION) {
         return Some((ProxyKind::Delegation, Address::try_from(address).ok()?));
     }

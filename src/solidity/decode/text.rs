@@ -128,6 +128,10 @@ impl TreeNames for Narrative<'_> {
         ))
     }
 
+    fn is_mocked(&self, to: Address, input: &[u8], output: &[u8]) -> bool {
+        self.decoder.is_mocked(to, input, output)
+    }
+
     fn error(&self, of: Address, data: &Bytes) -> Option<String> {
         match self.decoder.failure(Some(of), data) {
             Cause::CustomError { name, arguments } => {

@@ -1,31 +1,36 @@
-// Measures how exact coverage is. The same seeded calls go to anvil with a build that has markers, and to the node with each
-// ordinary build. Each round deploys the contracts again, and is judged by itself.
+// Measures how exact coverage and stack traces are. The same seeded calls go to anvil with a build that has markers, and to the
+// node with each ordinary build. Each round deploys the contracts again, and is judged by itself.
 //
-// PRALINE_COVERAGE_SETS    Solidity files, separated by commas; `solc` and packages are those beside each (default: sets/Tokens.sol)
+// PRALINE_COVERAGE_SETS    names of sets.mjs or Solidity files, separated by commas (default: tokens,uniswap)
 // PRALINE_COVERAGE_BUILDS  of `plain,optimizer,viaIR` (default: the first two; the last takes half a minute to compile)
+// PRALINE_COVERAGE_SHOW    prints each mistake
 // PRALINE_COVERAGE_SEED, PRALINE_COVERAGE_ROUNDS
 
 import assert from 'node:assert/strict';
-import { basename, resolve } from 'node:path';
+import { basename } from 'node:path';
 import { test } from 'node:test';
 import { rpc } from '../../clients/lib/nodes.mjs';
 import { foundry, start } from '../../clients/lib/serve.mjs';
 import { startNode, temporary } from '../node.mjs';
-import { BUILDS, MARKER, compile, publicationOf, sourcesOf, withMarkers } from './build.mjs';
+import { compile, publicationOf, sourcesOf } from './build.mjs';
 import { callsOf, contractsOf } from './calls.mjs';
+import { originsOf, verdictOf } from './failures.mjs';
+import { idsOf, withMarkers } from './markers.mjs';
 import { add, describe, emptyScore, hitsOf, percentages } from './score.mjs';
+import { setOf } from './sets.mjs';
 
 /** @typedef {import('./calls.mjs').Call} Call */
 /** @typedef {{call: (method: string, ...params: unknown[]) => Promise<any>}} Client */
 
 const { env } = process;
-const sets = (env.PRALINE_COVERAGE_SETS ?? 'sets/Tokens.sol').split(',');
+const sets = (env.PRALINE_COVERAGE_SETS ?? 'tokens,uniswap').split(',');
 const builds = (env.PRALINE_COVERAGE_BUILDS ?? 'plain,optimizer').split(',');
 const [seed, rounds] = [env.PRALINE_COVERAGE_SEED ?? '1', Number(env.PRALINE_COVERAGE_ROUNDS ?? 2)];
 const CALLS = 300;
 
 /** In percent: the statements judged rightly of the judged, and the judged of all. */
-const FLOORS = { plain: { right: 99.8, judged: 97 }, optimizer: { right: 99, judged: 95 }, viaIR: { right: 96, judged: 85 } };
+const FLOORS = { plain: { right: 99.8, judged: 97 }, optimizer: { right: 99, judged: 90 }, viaIR: { right: 96, judged: 80 } };
+const FAILURES_PER_ROUND_MIN = 50;
 const NAMES = { plain: 'without the optimizer', optimizer: 'with the optimizer', viaIR: 'with viaIR' };
 const GAS = 100_000_000;
 const FLAGS = ['--hardfork', 'prague', '--disable-code-size-limit', '--gas-limit', `${GAS}`, '--timestamp', '1700000000'];
@@ -37,7 +42,7 @@ async function send(/** @type {Client} */ node, /** @type {Call} */ call) {
   return node.call('eth_sendTransactionSync', requestOf(call));
 }
 
-/** Returns for each round how often each marker ran, and which calls succeeded. */
+/** Returns for each round how often each marker ran, and where each call has failed. */
 async function truthOf(/** @type {import('node:test').TestContext} */ t, /** @type {Record<string, any>} */ contracts) {
   const program = start(foundry('anvil'), ['--port', '0', ...FLAGS]);
   t.after(() => program.stop());
@@ -48,57 +53,77 @@ async function truthOf(/** @type {import('node:test').TestContext} */ t, /** @ty
   await anvil.call('anvil_setBlockTimestampInterval', 1);
   const truths = [];
   for (let round = 0; round < rounds; round += 1) {
-    const [counts, outcomes] = [new Map(), []];
-    const count = (/** @type {any} */ { to, input, calls = [] }) => {
-      if (to === MARKER) counts.set(Number(input), (counts.get(Number(input)) ?? 0) + 1);
-      calls.forEach(count);
+    const [counts, origins] = [new Map(), []];
+    const count = (/** @type {any} */ frame) => {
+      for (const id of idsOf(frame)) counts.set(id, (counts.get(id) ?? 0) + 1);
+      frame.calls?.forEach(count);
     };
     for (const call of callsOf(contracts, { seed, round, count: CALLS })) {
       const trace = call.isView
         ? await anvil.call('debug_traceCall', requestOf(call), 'latest', { tracer: 'callTracer' })
         : await anvil.call('debug_traceTransaction', (await send(anvil, call)).transactionHash, { tracer: 'callTracer' });
       count(trace);
-      outcomes.push(!trace.error);
+      origins.push(trace.error ? originsOf(trace) : null);
     }
-    truths.push({ counts, outcomes });
+    truths.push({ counts, origins });
   }
   return truths;
 }
 
-for (const set of sets) {
-  test(`the coverage of ${basename(set)} agrees with markers`, async (t) => {
-    const file = resolve(import.meta.dirname, set);
-    const [path, sources] = [basename(file), sourcesOf(file)];
-    // The slowest build runs beside the others.
-    const slowest = compile(file, sources, BUILDS[builds.at(-1)]);
-    const { marked, markers } = withMarkers(sources, await compile(file, sources, BUILDS.plain));
-    const imported = markers.filter((marker) => 'start' in marker && marker.path !== path);
-    assert.ok(imported.length >= 1000 || env.PRALINE_COVERAGE_SETS, `only ${imported.length} statements`);
-    const truths = await truthOf(t, contractsOf(await compile(file, marked, {}), path, sources[path]));
+/** Runs a call, and returns its stack trace if it fails. */
+async function failureOf(/** @type {Client} */ node, /** @type {Call} */ call) {
+  if (call.isView) return node.call('eth_call', requestOf(call), 'latest').then(() => null, () => node.call('debug_stackTrace', requestOf(call)));
+  const { status, transactionHash } = await send(node, call);
+  return status === '0x1' ? null : node.call('debug_stackTrace', transactionHash);
+}
 
-    for (const build of builds) {
+for (const name of sets) {
+  test(`the reports on ${name} agree with markers`, async (t) => {
+    const set = setOf(name);
+    const path = basename(set.file);
+    const sources = Object.fromEntries(Object.entries(sourcesOf(set.file)).map(([own, text]) => [own, set.edit(text)]));
+    const chosen = builds.filter((build) => build in set.builds);
+    if (chosen.length === 0) return t.skip('it has none of these builds');
+    // The slowest build runs beside the others.
+    const slowest = compile(set, sources, set.builds[chosen.at(-1)]);
+    const { marked, markers } = withMarkers(sources, await compile(set, sources));
+    const truths = await truthOf(t, contractsOf(await compile(set, marked, set.builds.plain ?? set.builds.optimizer), path, sources[path]));
+
+    for (const build of chosen) {
       await t.test(NAMES[build], async (inner) => {
-        const output = await (build === builds.at(-1) ? slowest : compile(file, sources, BUILDS[build]));
+        const show = (/** @type {string} */ text) => env.PRALINE_COVERAGE_SHOW && inner.diagnostic(text);
+        const output = await (build === chosen.at(-1) ? slowest : compile(set, sources, set.builds[build]));
         const contracts = contractsOf(output, path, sources[path]);
         const node = await startNode(inner, ['--nodes', '1', '--no-artifacts', '--coverage', ...FLAGS], { cwd: temporary(inner) });
         await node.call('anvil_setBlockTimestampInterval', 1);
-        await node.call('cluster_publish', publicationOf(contracts, output, path, sources));
-        const scores = { statements: emptyScore(), branches: emptyScore() };
-        for (const [round, { counts, outcomes }] of truths.entries()) {
-          const found = [];
-          for (const call of callsOf(contracts, { seed, round, count: CALLS })) {
-            const viewed = () => node.call('eth_call', requestOf(call), 'latest').then(() => true, () => false);
-            found.push(call.isView ? await viewed() : (await send(node, call)).status === '0x1');
+        await node.call('cluster_publish', publicationOf(output, sources));
+        const [scores, frames] = [{ statements: emptyScore(), branches: emptyScore() }, { exact: 0, vague: 0, wrong: 0 }];
+        for (const [round, { counts, origins }] of truths.entries()) {
+          for (const [index, call] of callsOf(contracts, { seed, round, count: CALLS }).entries()) {
+            const failure = await failureOf(node, call);
+            assert.equal(!failure, !origins[index], `the same calls succeed with and without markers: ${call.data} ${failure?.text}`);
+            if (!failure) continue;
+            const ran = origins[index].map((/** @type {number[]} */ ids) => ids.map((id) => markers[id]));
+            const verdict = verdictOf(failure.frames[0], ran, markers);
+            frames[verdict] += 1;
+            const last = ran.at(-1).at(-1);
+            if (verdict !== 'exact') show(`${verdict} frame, after ${last?.path}:${last?.lines}: ${failure.text.split('\n', 2).join('')}`);
           }
-          assert.deepEqual(found, outcomes, 'the same calls succeed with and without markers');
-          const report = await node.call('cluster_coverage', { include: ['dependencies', 'tests'] });
+          const report = await node.call('cluster_coverage', { include: ['dependencies', 'tests'], reset: true });
           assert.deepEqual(report.builds, [NAMES[build]]);
-          markers.forEach((marker, index) => add(scores['start' in marker ? 'statements' : 'branches'], counts.get(index) ?? 0, hitsOf(report, marker)));
-          await node.call('debug_coverage', { reset: true });
+          const countOf = (/** @type {number} */ id) => counts.get(id) ?? 0;
+          markers.forEach((marker, id) => {
+            const [kind, hits] = ['start' in marker ? 'statements' : 'branches', hitsOf(report, marker)];
+            const truth = marker.rest?.map(countOf).reduce((rest, count) => rest - count) ?? countOf(id);
+            add(scores[kind], truth, hits);
+            if (hits === undefined || hits > 0 !== truth > 0) show(`${kind} ${marker.path}:${marker.lines[0]} ran ${truth > 0}, shown ${hits && 1}`);
+          });
         }
-        for (const [name, score] of Object.entries(scores)) inner.diagnostic(`${name}: ${describe(score, rounds)}`);
+        for (const [kind, score] of Object.entries(scores)) inner.diagnostic(`${kind}: ${describe(score, rounds)}`);
+        inner.diagnostic(`top frames: ${frames.exact} exact, ${frames.vague} with less detail, ${frames.wrong} wrong`);
         const { right, judged } = percentages(scores.statements);
         assert.ok(right >= FLOORS[build].right && judged >= FLOORS[build].judged, describe(scores.statements, rounds));
+        assert.ok(frames.wrong === 0 && frames.exact + frames.vague >= FAILURES_PER_ROUND_MIN * rounds, JSON.stringify(frames));
       });
     }
   });

@@ -53,7 +53,7 @@ export function callsOf(contracts, { seed, round, count }) {
   };
   const abis = names.map((name) => new Interface(contracts[name].abi));
   const deployments = names.map((name, index) => {
-    const named = (/** @type {ParamType} */ input) => addresses[names.findIndex((other) => other.toLowerCase() === input.name.toLowerCase())];
+    const named = (/** @type {ParamType} */ input) => addresses[names.findIndex((other) => other.toLowerCase() === input.name.replace(/_$/, '').toLowerCase())];
     const values = abis[index].deploy.inputs.map((input) => named(input) ?? USERS[0]);
     // A set has at most one library to link, which comes first.
     const code = contracts[name].evm.bytecode.object.replaceAll(/__\$\w{34}\$__/g, addresses[0].slice(2));

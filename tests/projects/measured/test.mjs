@@ -125,7 +125,7 @@ for (const hardfork of ['osaka', 'amsterdam']) {
     await node.call('eth_call', request(till, 'add', 1));
     const rowOf = async (name) => (await node.call('debug_gasReport')).find((row) => row.contract === 'Till' && row.function === name);
     const [min, median, max] = receipts.toSorted((a, b) => a - b);
-    assert.deepEqual(await rowOf('add(uint256)'), { contract: 'Till', function: 'add(uint256)', calls: 3, min, median, max });
+    assert.deepEqual(await rowOf('add(uint256)'), { contract: 'Till', source: 'sources/Till.sol', function: 'add(uint256)', calls: 3, min, median, max });
     assert.equal((await rowOf('deployment')).max, Number(creation.gasUsed));
 
     const { transactionHash } = await send(node, request(clerk, 'pay', till));
@@ -151,8 +151,9 @@ test('the commands judge by their exit codes, and the files are written at the e
     writeFileSync(join(cwd, 'before.json'), JSON.stringify([rows[0], { ...rows[1], median: rows[1].median + change }]));
     return command('gas', '--compare', 'before.json');
   };
-  assert.match((await compare(7)).stdout, /add\(uint256\) +2 +\d+ +\d+ \(-7\) /);
+  assert.match((await compare(7)).stdout, /MAX\nTill +add\(uint256\) +2 +[\d,]+ +[\d,]+ \(-7, -0\.02 %\) +[\d,]+ +changed\n/);
   await assert.rejects(compare(-1), { code: 1, stderr: /dearer than in `before.json`: Till\.add\(uint256\)\n/ });
+  await command('gas', '--compare', 'before.json', '--tolerance', '0.1');
   writeFileSync(join(cwd, 'empty.json'), '[]');
   await assert.rejects(command('gas', '--compare', 'empty.json'), { code: 1, stderr: /nothing can be compared/ });
 

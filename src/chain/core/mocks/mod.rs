@@ -68,6 +68,22 @@ pub fn unmocked_code(state: &dyn StateRead, address: Address) -> Result<Bytes, S
     }
 }
 
+/// Returns the mocks of an address, the longest prefix first.
+pub fn mocks_at(state: &dyn StateRead, address: Address) -> Result<Vec<Mock>, StateError> {
+    let dispatcher = Dispatcher::parse(address, code_at(state, address)?.original_byte_slice());
+    Ok(dispatcher
+        .map(|dispatcher| dispatcher.mocks().to_vec())
+        .unwrap_or_default())
+}
+
+/// Returns the mock that responds to a call.
+pub fn mock_of(state: &dyn StateRead, address: Address, input: &[u8]) -> Option<Mock> {
+    mocks_at(state, address)
+        .ok()?
+        .into_iter()
+        .find(|mock| input.starts_with(&mock.prefix))
+}
+
 /// Returns the dispatcher of an address without code, in one step.
 #[cfg(feature = "test-utils")]
 #[doc(hidden)]

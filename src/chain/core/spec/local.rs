@@ -28,6 +28,8 @@ pub struct Measures {
     pub coverage: Option<PathBuf>,
     /// The kinds of sources that coverage includes beside the project's own, such as `dependencies`.
     pub include: Vec<String>,
+    /// The globs of the sources that both reports leave out.
+    pub exclude: Vec<String>,
     /// The gas by function.
     pub gas_report: Option<PathBuf>,
 }

@@ -30,6 +30,8 @@ pub struct Frame {
     pub parent: Option<(usize, Position)>,
     /// The address of the code; `None` for a creation.
     pub address: Option<Address>,
+    /// The address of the contract that it has created.
+    pub created: Option<Address>,
     /// The code that ran; for a creation with its arguments. Empty for a precompile or an account without code.
     pub code: Bytes,
     /// The call data.
@@ -141,6 +143,9 @@ impl<C: ContextTr> Inspector<C> for Recorder {
     }
 
     fn create_end(&mut self, _: &mut C, _: &CreateInputs, outcome: &mut CreateOutcome) {
+        if let Some(open) = self.open.last().filter(|_| outcome.result.is_ok()) {
+            self.frames[open.index].created = outcome.address;
+        }
         self.leave(&outcome.result);
     }
 }

@@ -44,6 +44,10 @@ pub trait TreeNames {
     fn creation(&self, code: &[u8]) -> Option<String>;
     /// Decodes a call, and its output if it succeeded.
     fn call(&self, to: Address, input: &[u8], output: Option<&[u8]>) -> Option<NamedCall>;
+    /// Returns whether a mock has given a call this output, or this revert data.
+    fn is_mocked(&self, _to: Address, _input: &[u8], _output: &[u8]) -> bool {
+        false
+    }
     /// Decodes a custom error.
     fn error(&self, of: Address, data: &Bytes) -> Option<String>;
     /// Returns the name of an event, and the name and text of each argument.
@@ -275,6 +279,16 @@ fn name(node: &mut CallTraceNode, names: &dyn TreeNames) {
         });
     }
     decoded.return_data = returned.or(decoded.return_data.take());
+    if node.children.is_empty() && names.is_mocked(trace.address, &trace.data, &trace.output) {
+        let output = Some(trace.output.to_string()).filter(|_| !trace.output.is_empty());
+        let text = trace
+            .decoded()
+            .return_data
+            .take()
+            .or(output)
+            .unwrap_or_default();
+        trace.decoded().return_data = Some(format!("{text} [mocked]").trim_start().to_owned());
+    }
 }
 
 /// Returns the name of the precompile at an address: Solidity's, or else that of its EIP.

@@ -52,6 +52,7 @@ const GROUPS: &[(&str, Of, &[Row])] = &[
     ("Coverage and gas", Of::Nodes, &[
         ("measure.coverage", "--coverage [FILE=lcov.info]", "Measure the coverage of the project's Solidity sources, and write it in lcov's format at the end; an empty FILE writes none [default without a file: lcov.info]"),
         ("measure.coverage_include", "--coverage-include <KINDS>...", "Sources that coverage includes beside the project's own: dependencies, tests, scripts"),
+        ("measure.exclude", "--exclude <GLOB>...", "Sources that coverage and the gas report leave out, such as contracts/mocks"),
         ("measure.gas_report", "--gas-report [FILE=gas-report.json]", "Measure the gas of each function, and write it as JSON at the end; an empty FILE writes none [default without a file: gas-report.json]"),
     ]),
     ("Fork", Of::Nodes, &[

@@ -108,12 +108,15 @@ pub(in crate::cli) struct CoverageFlags {
     /// Also write the coverage to this file, in lcov's format
     #[arg(long, value_name = "FILE")]
     pub(in crate::cli) lcov: Option<PathBuf>,
-    /// Exit with code 1 if less than this share of the lines has run
+    /// Exit with code 1 if less than this share of the lines has run, or may have
     #[arg(long, value_name = "PERCENT", value_parser = percent)]
     pub(in crate::cli) min: Option<f64>,
     /// Sources beside the project's own [default: the node's `--coverage-include`]
     #[arg(long, value_name = "KINDS", value_delimiter = ',', value_parser = INCLUDED)]
     pub(in crate::cli) include: Vec<String>,
+    /// Sources to leave out, such as contracts/mocks [default: the node's `--exclude`]
+    #[arg(long, value_name = "GLOB", value_delimiter = ',')]
+    pub(in crate::cli) exclude: Vec<String>,
     /// Begin at zero afterwards
     #[arg(long)]
     pub(in crate::cli) reset: bool,
@@ -132,6 +135,12 @@ pub(in crate::cli) struct GasFlags {
     /// An earlier report as JSON; exit with code 1 if a function's minimum, median or maximum has risen
     #[arg(long, value_name = "FILE")]
     pub(in crate::cli) compare: Option<PathBuf>,
+    /// The rise that `--compare` allows
+    #[arg(long, value_name = "PERCENT", value_parser = percent, requires = "compare")]
+    pub(in crate::cli) tolerance: Option<f64>,
+    /// Sources to leave out, such as contracts/mocks [default: the node's `--exclude`]
+    #[arg(long, value_name = "GLOB", value_delimiter = ',')]
+    pub(in crate::cli) exclude: Vec<String>,
     /// Begin at zero afterwards
     #[arg(long)]
     pub(in crate::cli) reset: bool,

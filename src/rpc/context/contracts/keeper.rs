@@ -183,7 +183,7 @@ fn collect(contracts: &Contracts, codes: &[Bytes], handled: &mut Handled) -> Pub
         return publication;
     };
     let mut index = directories.index();
-    if codes.iter().any(|code| index.find(code, false).is_none()) {
+    if codes.iter().any(|code| index.find_all(code).is_empty()) {
         index = directories.listed_index();
     }
     contracts.notice(&index);
@@ -213,7 +213,7 @@ fn collect(contracts: &Contracts, codes: &[Bytes], handled: &mut Handled) -> Pub
         publication.add(bundle, &mut included);
         Some(others)
     };
-    let deployed = codes.iter().filter_map(|code| index.find(code, false));
+    let deployed = codes.iter().flat_map(|code| index.find_all(code));
     let others: Vec<_> = deployed
         .filter_map(|contract| add(contract, true))
         .flatten()

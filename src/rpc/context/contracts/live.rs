@@ -1,34 +1,42 @@
 //! Asks a Sourcify about the contracts of a fork's upstream network (`--fork-sources`).
 //!
-//! Each address is asked for once. What is found is also remembered by the cluster, so other members and later starts
-//! need no request.
+//! Each address is asked for once, by a task that outlives the request. What is found is also remembered by the cluster, so
+//! other members and later starts need no request.
+//!
+//! *Invariant.* A request waits at most [`WAIT`] for all its addresses together.
+
+mod response;
 
 use super::remembered::Additions;
-use crate::context::host::Host;
-use alloy::primitives::{Address, hex};
-use parking_lot::Mutex;
+use crate::context::host::{Host, blocking};
+use alloy::primitives::{Address, Bytes};
+use parking_lot::{Condvar, Mutex};
 use praline_chain::archive::REMEMBERED_BYTES_MAX;
 use praline_replica::{api::Backend, upstream::Upstream};
 use praline_solidity::{Bundle, Compiled, Publication};
-use serde::Deserialize;
-use serde_json::Value;
+use response::{FIELDS, ResponseError, Subject};
 use std::{
-    collections::{BTreeMap, HashMap, HashSet},
-    sync::{Arc, OnceLock, mpsc},
+    collections::{HashMap, HashSet, VecDeque},
+    sync::{Arc, OnceLock, Weak},
     time::Duration,
 };
+use tokio::sync::Semaphore;
 
-const FIELDS: &str =
-    "abi,compilation,metadata,sources,storageLayout,runtimeBytecode.sourceMap,stdJsonOutput";
-/// The time that a request waits for Sourcify.
-const TIMEOUT: Duration = Duration::from_secs(5);
-/// The time after a failure in which nothing is asked, so that an outage delays one request.
+/// The time that a request waits for Sourcify, and for which an address is waited for.
+const WAIT: Duration = Duration::from_secs(5);
+/// The time after a failure in which nothing is asked.
 const PAUSE: Duration = Duration::from_secs(30);
-/// The number of addresses whose responses are kept.
+/// The limits on the addresses that are kept or asked for, and on those that are asked for at a time.
 const ADDRESSES_MAX: usize = 1_024;
+const REQUESTS_MAX: usize = 12;
+/// The limit on the responses that are kept, bytes. With its parsed sources, one takes up to eight times as much.
+const KEPT_BYTES_MAX: usize = 16 << 20;
 
-/// A contract, none, or `Err` if Sourcify has not responded.
-type Outcome = Result<Option<Arc<Compiled>>, ()>;
+/// A network and an address.
+type Key = (u64, Address);
+
+/// The uptime until which a request waits for Sourcify, from its first wait on.
+pub(crate) type Patience = Arc<OnceLock<Duration>>;
 
 /// The responses of a Sourcify.
 #[derive(derive_more::Debug)]
@@ -36,85 +44,160 @@ type Outcome = Result<Option<Arc<Compiled>>, ()>;
 pub(crate) struct Live {
     upstream: Arc<dyn Upstream>,
     host: Arc<dyn Host>,
+    turns: Semaphore,
+    /// Held while a response is parsed, so that only one takes that memory.
+    parsing: Mutex<()>,
     state: Mutex<State>,
+    responded: Condvar,
+}
+
+enum Asked {
+    /// It is waited for until this uptime.
+    Pending(Duration),
+    Done(Option<Arc<Compiled>>),
 }
 
 #[derive(Default)]
 struct State {
-    /// By network and address. Concurrent lookups wait for the same cell.
-    asked: HashMap<(u64, Address), Arc<OnceLock<Outcome>>>,
+    asked: HashMap<Key, Asked>,
+    /// Those that are done, the oldest first, with the sizes of their responses.
+    done: VecDeque<(Key, usize)>,
     /// The uptime before which nothing is asked.
     paused_until: Duration,
 }
 
+impl State {
+    /// Drops the oldest responses until there is room for another address.
+    fn make_room(&mut self) {
+        let mut bytes: usize = self.done.iter().map(|(_, bytes)| bytes).sum();
+        while (bytes > KEPT_BYTES_MAX || self.asked.len() >= ADDRESSES_MAX)
+            && let Some((key, size)) = self.done.pop_front()
+        {
+            self.asked.remove(&key);
+            bytes -= size;
+        }
+    }
+}
+
 impl Live {
     /// Returns the reader, if the node's config names a Sourcify.
-    pub(crate) fn of(main: &dyn Backend, host: &Arc<dyn Host>) -> Option<Self> {
-        Some(Self {
+    pub(crate) fn of(main: &dyn Backend, host: &Arc<dyn Host>) -> Option<Arc<Self>> {
+        Some(Arc::new(Self {
             upstream: main.upstream().filter(|upstream| upstream.has_sourcify())?,
             host: Arc::clone(host),
+            turns: Semaphore::new(REQUESTS_MAX),
+            parsing: Mutex::default(),
             state: Mutex::default(),
-        })
+            responded: Condvar::new(),
+        }))
     }
 
-    /// Returns the contract at an address, if its code is that of the upstream network. Blocks during the request.
-    pub(super) fn find(
-        &self,
+    /// Begins to ask for an address, if its code is that of the upstream network.
+    pub(super) fn begin(
+        self: &Arc<Self>,
         main: &Arc<dyn Backend>,
         address: Address,
         code: &[u8],
-    ) -> Option<Arc<Compiled>> {
+    ) -> Option<Key> {
         let key = (main.local().network_of_code(address, code)?, address);
-        let cell = {
-            let mut state = self.state.lock();
-            if !state.asked.contains_key(&key) {
-                if self.host.uptime() < state.paused_until {
-                    return None;
-                }
-                if state.asked.len() >= ADDRESSES_MAX {
-                    state.asked.clear();
-                }
+        let (now, mut state) = (self.host.uptime(), self.state.lock());
+        if !state.asked.contains_key(&key) {
+            state.make_room();
+            if now < state.paused_until || state.asked.len() >= ADDRESSES_MAX {
+                return None;
             }
-            Arc::clone(state.asked.entry(key).or_default())
-        };
-        let outcome = cell.get_or_init(|| match self.ask(key) {
-            Ok(text) => {
-                let bundle = text.and_then(|text| bundle(&text, code));
-                Ok(bundle.map(|bundle| self.keep(main, bundle)))
-            }
-            Err(reason) => {
-                tracing::warn!("cannot read {address} from `--fork-sources`: {reason}");
-                let mut state = self.state.lock();
-                state.paused_until = self.host.uptime() + PAUSE;
-                state.asked.remove(&key);
-                Err(())
-            }
-        });
-        outcome.clone().ok()?
+            state.asked.insert(key, Asked::Pending(now + WAIT));
+            let subject = (key.0, address, Bytes::copy_from_slice(code));
+            self.host.spawn(Box::pin(
+                Arc::clone(self).ask(Arc::downgrade(main), subject),
+            ));
+        }
+        Some(key)
     }
 
-    fn ask(&self, (network, address): (u64, Address)) -> Result<Option<String>, String> {
-        let (sender, receiver) = mpsc::channel();
-        let upstream = Arc::clone(&self.upstream);
-        let path = format!("/v2/contract/{network}/{address}?fields={FIELDS}");
-        (self.host).spawn(Box::pin(async move {
-            // The receiver may have given up.
-            drop(sender.send(upstream.ask_sourcify(path).await));
-        }));
-        match receiver.recv_timeout(TIMEOUT) {
-            Ok(response) => response.map_err(|error| error.to_string()),
-            Err(_) => Err(format!("no response within {} s", TIMEOUT.as_secs())),
+    /// Returns the contract at an address, if Sourcify responds in time. This blocks.
+    pub(super) fn wait(&self, key: Key, patience: &Patience) -> Option<Arc<Compiled>> {
+        let mut state = self.state.lock();
+        loop {
+            let until = match state.asked.get(&key)? {
+                Asked::Done(contract) => return contract.clone(),
+                Asked::Pending(until) => *until,
+            };
+            let now = self.host.uptime();
+            let left = until
+                .min(*patience.get_or_init(|| until))
+                .checked_sub(now)?;
+            self.responded.wait_for(&mut state, left);
         }
     }
 
+    async fn ask(self: Arc<Self>, main: Weak<dyn Backend>, subject: Subject) {
+        let key @ (network, address) = (subject.0, subject.1);
+        let _turn = self.turns.acquire().await;
+        let is_paused = self.host.uptime() < self.state.lock().paused_until;
+        let found = if is_paused {
+            None
+        } else {
+            match self
+                .upstream
+                .ask_sourcify(format!("/v2/contract/{network}/{address}?fields={FIELDS}"))
+                .await
+            {
+                Ok(Some(text)) => {
+                    let own = Arc::clone(&self);
+                    let read = blocking(&*self.host, move || own.read(&main, text, subject)).await;
+                    read.map(|read| read.map_err(|error| error.to_string()))
+                }
+                Ok(None) => Some(Ok(None)),
+                Err(error) => Some(Err(error.to_string())),
+            }
+        };
+        let mut state = self.state.lock();
+        state.asked.remove(&key);
+        match found {
+            Some(Ok(found)) => {
+                let (contract, bytes) = found.unzip();
+                state.make_room();
+                state.asked.insert(key, Asked::Done(contract));
+                state.done.push_back((key, bytes.unwrap_or(0)));
+            }
+            Some(Err(reason)) => {
+                tracing::warn!("cannot read {address} from `--fork-sources`: {reason}");
+                state.paused_until = self.host.uptime() + PAUSE;
+            }
+            None => {}
+        }
+        self.responded.notify_all();
+    }
+
+    /// Returns the contract of a response, with the size of that.
+    fn read(
+        &self,
+        main: &Weak<dyn Backend>,
+        text: String,
+        subject: Subject,
+    ) -> Result<Option<(Arc<Compiled>, usize)>, ResponseError> {
+        let _alone = self.parsing.lock();
+        let Some(bundle) = response::bundle(&text, &subject)? else {
+            return Ok(None);
+        };
+        let bytes = text.len();
+        let contract = Compiled::of_record(&bundle.record, move || {
+            response::bundle(&text, &subject).ok()?
+        });
+        if let Some(main) = main.upgrade() {
+            self.remember(main, bundle);
+        }
+        Ok(Some((Arc::new(contract), bytes)))
+    }
+
     /// Lets the cluster remember a contract. Any reader can cause this, so half of the limit is left to projects.
-    fn keep(&self, main: &Arc<dyn Backend>, bundle: Bundle) -> Arc<Compiled> {
+    fn remember(&self, main: Arc<dyn Backend>, bundle: Bundle) {
         let size = main.archive().remembered_size();
         if size.is_ok_and(|size| size.bytes < REMEMBERED_BYTES_MAX / 2) {
             let mut publication = Publication::default();
-            publication.add(bundle.clone(), &mut HashSet::new());
+            publication.add(bundle, &mut HashSet::new());
             if let Ok(additions) = Additions::of(&publication, main.archive()) {
-                let main = Arc::clone(main);
                 self.host.spawn(Box::pin(async move {
                     if let Err(error) = additions.write(&*main).await {
                         tracing::debug!(%error, "cannot remember a live contract");
@@ -122,52 +205,5 @@ impl Live {
                 }));
             }
         }
-        Arc::new(bundle.into())
     }
-}
-
-/// The used fields of Sourcify's response. It writes `null` for what it lacks.
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct Verified {
-    #[serde(default)]
-    abi: Value,
-    #[serde(default)]
-    compilation: Value,
-    #[serde(default)]
-    metadata: Value,
-    #[serde(default)]
-    storage_layout: Value,
-    #[serde(default)]
-    runtime_bytecode: Value,
-    #[serde(default)]
-    std_json_output: Value,
-    sources: Option<BTreeMap<String, Content>>,
-}
-
-#[derive(Deserialize)]
-struct Content {
-    content: String,
-}
-
-/// Reads a response about a code.
-fn bundle(text: &str, code: &[u8]) -> Option<Bundle> {
-    let verified: Verified = serde_json::from_str(text).ok()?;
-    let owned = |value: &Value| value.as_str().map(str::to_owned);
-    let mut bundle = Bundle::default();
-    let record = &mut bundle.record;
-    record.name = owned(&verified.compilation["name"])?;
-    let qualified = verified.compilation["fullyQualifiedName"].as_str();
-    record.source = qualified.and_then(|name| Some(name.rsplit_once(':')?.0.to_owned()));
-    record.abi = verified.abi;
-    record.is_live = true;
-    record.deployed_bytecode = hex::encode_prefixed(code);
-    record.deployed_source_map = owned(&verified.runtime_bytecode["sourceMap"]);
-    record.storage_layout = verified.storage_layout;
-    record.metadata = (verified.metadata.is_object()).then(|| verified.metadata.to_string());
-    for (path, Content { content }) in verified.sources.unwrap_or_default() {
-        let id = verified.std_json_output["sources"][path.as_str()]["id"].as_u64();
-        bundle.add_source(path, id.and_then(|id| id.try_into().ok()), content);
-    }
-    bundle.record.fault().is_none().then_some(bundle)
 }

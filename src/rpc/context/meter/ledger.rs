@@ -3,6 +3,7 @@
 //! *Invariants.* A part only grows, so its highest version is the true one, and outlives its member in the copies. A
 //! reset begins an epoch, which ends all parts of earlier ones.
 
+use praline_solidity::UnknownCode;
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -24,6 +25,8 @@ pub(crate) struct Counts<T> {
     pub(crate) tally: T,
     /// The number of executions that are missing, because they exceeded a limit.
     pub(crate) missed: u64,
+    #[serde(default)]
+    pub(crate) unknown: UnknownCode,
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -70,6 +73,7 @@ impl<T: Tally> Ledger<T> {
             counts.missed += executions;
         }
         counts.missed += new.missed;
+        counts.unknown.merge(&new.unknown);
         part.version += 1;
     }
 
@@ -78,6 +82,7 @@ impl<T: Tally> Ledger<T> {
         for part in self.parts.values() {
             sum.tally.merge(&part.counts.tally);
             sum.missed += part.counts.missed;
+            sum.unknown.merge(&part.counts.unknown);
         }
         sum
     }
@@ -138,7 +143,13 @@ mod tests {
     }
 
     fn add(ledger: &mut Ledger<usize>, tally: usize) {
-        ledger.add(&Counts { tally, missed: 0 }, 1);
+        ledger.add(
+            &Counts {
+                tally,
+                ..Counts::default()
+            },
+            1,
+        );
     }
 
     /// Lets one member ask another one, and returns its sum.

@@ -3,6 +3,7 @@
 use super::{Meter, ledger::Counts};
 use crate::{
     context::{
+        contracts::Lookup,
         execution::at,
         host::blocking,
         traces::{Deadline, on_state},
@@ -24,7 +25,7 @@ use std::{
 };
 use tokio::sync::mpsc::UnboundedReceiver;
 
-/// The number of jobs that share a thread, and a look at the compiler's directories.
+/// The number of jobs that share a thread.
 const BATCH_MAX: usize = 256;
 /// The time after which a batch ends early, and frees its room and the contracts that it has parsed.
 const BATCH_TIME: Duration = Duration::from_millis(100);
@@ -103,7 +104,7 @@ pub(super) async fn work(
 impl Meter {
     /// Measures the first jobs, and returns the others.
     fn measure(&self, mut jobs: VecDeque<(Job, u64)>) -> VecDeque<(Job, u64)> {
-        let (project, mut batch) = (self.contracts.project(), Batch::default());
+        let (lookup, mut batch) = (Lookup::new(&self.contracts, None), Batch::default());
         let end = self.host.uptime() + BATCH_TIME;
         while let Some((job, _)) = jobs.pop_front() {
             let host = Arc::clone(&self.host);
@@ -114,8 +115,12 @@ impl Meter {
                 memory: None,
             };
             let measured = match job {
-                Job::Block(mined) => self.measure_block(&mined, &project, limits, &mut batch),
-                Job::Call(asked) => measure_call(&asked, &project, limits, &mut batch),
+                Job::Block(mined) => {
+                    self.measure_block(&mined, &lookup.project(&mined.view), limits, &mut batch)
+                }
+                Job::Call(asked) => {
+                    measure_call(&asked, &lookup.project(&asked.view), limits, &mut batch)
+                }
             };
             if let Err(error) = measured {
                 tracing::warn!("cannot measure an execution: {}", error.message());
@@ -155,12 +160,13 @@ impl Meter {
         } = mined;
         let mut left = indexes.len() as u64;
         let mut count = |index: usize, frames: Vec<paths::Frame>| {
-            if self.coverage.is_some() {
-                batch.coverage.tally.add(&frames, project);
+            if self.coverage.is_some() && !batch.coverage.tally.add(&frames, project) {
+                batch.coverage.unknown.add(&frames, project);
             }
             if self.gas.is_some() {
                 let gas = block.receipts[index].gas_used;
                 batch.gas.tally.add(&frames, gas, project);
+                batch.gas.unknown.add(&frames, project);
             }
             batch.transactions += 1;
             left -= 1;
@@ -193,7 +199,9 @@ fn measure_call(
         .first()
         .is_some_and(|root| root.has_succeeded != asked.has_failed)
     {
-        batch.coverage.tally.add(&frames, project);
+        if !batch.coverage.tally.add(&frames, project) {
+            batch.coverage.unknown.add(&frames, project);
+        }
         batch.calls += 1;
     }
     Ok(())

@@ -8,6 +8,7 @@ use crate::{
     context::{
         Context,
         call::Call,
+        contracts::Lookup,
         execution::with_context,
         failures::reason_in,
         traces::{Deadline, with_block},
@@ -158,16 +159,12 @@ fn local_view(context: &Context) -> View {
 
 /// Calls `run` with the names after a block. Without that block or its state, the newest state gives them. This blocks.
 pub(crate) fn with_names<T>(
-    context: &Context,
+    call: &Call,
     block: Option<B256>,
     run: impl FnOnce(&Narrative<'_>) -> Result<T, RpcError>,
 ) -> Result<T, RpcError> {
-    names_in(
-        &local_view(context),
-        &context.node.contracts.project(),
-        block,
-        run,
-    )
+    let view = local_view(call);
+    names_in(&view, &call.lookup().project(&view), block, run)
 }
 
 fn names_in<T>(
@@ -224,7 +221,7 @@ fn describe(
     let (has_details, may_know) = (context.printer.is_narrated(), contracts.may_know());
     let mut reports = vec![TransactionReport::default(); block.transactions.len()];
     // The first lookup may read many files, and a revert may remove the state meanwhile. So the runs come before it.
-    let project = LazyCell::new(|| contracts.project());
+    let project = LazyCell::new(|| Lookup::new(contracts, None).project(&view));
     let mut failures = 0;
     for (index, report) in reports.iter_mut().enumerate() {
         if has_details && console_callers.contains(block.transactions[index].hash()) {
@@ -267,13 +264,13 @@ pub(crate) async fn explanation(
         call.printer().print_stack_trace(trace);
         return None;
     }
-    let (context, trace) = (Arc::clone(&call.context), trace.clone());
+    let (named, trace) = (call.clone(), trace.clone());
     let lines = call.run(move || {
         let request = &traced.request;
         let to = request.to.and_then(|to| to.to().copied());
         let input = request.input.input().map_or(&[][..], |input| &input[..]);
         let from = request.from.filter(|from| !from.is_zero());
-        with_names(&context, None, |names| {
+        with_names(&named, None, |names| {
             let headline = names.headline(from, to, input, request.value.unwrap_or_default());
             Ok(format!("{headline}\n    {}", names.failure(&trace)))
         })

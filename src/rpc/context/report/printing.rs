@@ -180,13 +180,14 @@ async fn print_traces(context: Arc<Context>, hash: B256) {
         return;
     };
     let call = Call::own(&context);
+    let named = call.clone();
     let texts = run_traced(&call, None, move |view, limits, _| {
         let (record, index) = find_transaction(view, hash)?;
         with_block(view, &record, |block| {
             let mut texts = Vec::new();
             let failed = !record.receipts[index].receipt.status();
             if let Some(trees) = trees.filter(|trees| failed || !trees.failed_only) {
-                let tree = with_names(&context, Some(record.hash), |names| {
+                let tree = with_names(&named, Some(record.hash), |names| {
                     let tree =
                         named_transaction_tree(block, index, trees.style, Some(names), limits);
                     Ok(tree?)

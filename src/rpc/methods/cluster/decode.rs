@@ -4,7 +4,6 @@
 
 use crate::{
     context::{
-        access::Access,
         call::{Call, RpcResult},
         execution::at,
     },
@@ -23,10 +22,9 @@ use alloy::{
     eips::BlockId,
     primitives::{Address, B256, Bytes, LogData},
 };
-use praline_chain::evm::trace::console::line_of_call;
+use praline_chain::{evm::trace::console::line_of_call, mocks::mock_of, state::StateRead};
 use praline_solidity::{Decoder, Project};
 use serde_json::Value;
-use std::sync::Arc;
 
 pub(super) const METHODS: &[Method] = methods![
     read own "cluster_decode" => decode;
@@ -85,25 +83,46 @@ async fn decode(call: Call, items: Vec<Encoded>, block: Option<BlockId>) -> RpcR
         let problem = format!("{} items, and the limit is {ITEMS_MAX}", items.len());
         return Err(RpcError::invalid_argument(0, problem));
     }
-    let has_names = call.check_access_for(call.method, Access::Names).is_ok();
-    let contracts = Arc::clone(&call.node.contracts);
+    let has_names = call.may_read_names();
+    let lookup = call.lookup();
+    let has_sourcify = call.node.contracts.has_sourcify();
     let call_gas = call.node.limits.call_gas.of(call.group());
     let bytes_max = call.node.limits.response_bytes;
     call.run_on_view(move |view| {
         let project = if has_names {
-            contracts.project()
+            lookup.project(view)
         } else {
             Project::default()
         };
         at(view, block.unwrap_or_default(), call_gas, |evm| {
             let mut decoder = Decoder::new(&project, evm);
+            for item in items.iter().filter(|_| has_sourcify) {
+                let (Subject::Contract(address)
+                | Subject::Log(address, _)
+                | Subject::Call {
+                    to: Some(address), ..
+                }) = &item.subject
+                else {
+                    continue;
+                };
+                decoder.announce(*address);
+            }
+            // A mock that a block has met may have been cleared before the next one.
+            let before = block
+                .filter(|block| !block.is_latest() && !block.is_pending())
+                .and_then(|block| view.state_before(&*view.block(block).ok()??).ok()?);
             let mut is_whole = true;
             let json = Json::build(|out| {
                 List::write(out, |list| {
                     is_whole = items.iter().all(|item| {
                         decoder.supply(&item.abi);
                         let out = list.next();
-                        write(out, &decoder, &item.subject);
+                        write(
+                            out,
+                            &decoder,
+                            before.as_deref().map(|state| state as _),
+                            &item.subject,
+                        );
                         out.len() <= bytes_max
                     });
                 });
@@ -117,10 +136,10 @@ async fn decode(call: Call, items: Vec<Encoded>, block: Option<BlockId>) -> RpcR
 /// Returns `{name, abi, storageLayout, sources}` of the code that an address runs; `null` if it is not known.
 async fn artifact_at(call: Call, address: Address, with_sources: Option<bool>) -> RpcResult {
     with_facts(&call, None, |call| async move {
-        let contracts = Arc::clone(&call.node.contracts);
+        let lookup = call.lookup();
         let call_gas = call.node.limits.call_gas.of(call.group());
         let read = call.run_on_view(move |view| {
-            let project = contracts.project();
+            let project = lookup.project(view);
             at(view, BlockId::latest(), call_gas, |evm| {
                 let contract = Decoder::new(&project, evm).contract(address);
                 let write = |contract| decoded::artifact(contract, with_sources == Some(true));
@@ -132,7 +151,12 @@ async fn artifact_at(call: Call, address: Address, with_sources: Option<bool>) -
     .await
 }
 
-fn write(out: &mut Vec<u8>, decoder: &Decoder<'_>, subject: &Subject) {
+fn write(
+    out: &mut Vec<u8>,
+    decoder: &Decoder<'_>,
+    before: Option<&dyn StateRead>,
+    subject: &Subject,
+) {
     match subject {
         Subject::Contract(address) => match decoder.identity(*address) {
             Some(identity) => decoded::contract(out, &identity, &decoder.unit(*address)),
@@ -157,6 +181,15 @@ fn write(out: &mut Vec<u8>, decoder: &Decoder<'_>, subject: &Subject) {
                 to.and_then(|to| decoder.call(to, input, returned.map(|data| &data[..])))
             {
                 decoded::item_fields(o, &function);
+            }
+            let data = output.clone().unwrap_or_default();
+            let was_mocked = |to| {
+                before
+                    .and_then(|state| mock_of(state, to, input))
+                    .is_some_and(|mock| mock.output == data)
+            };
+            if to.is_some_and(|to| decoder.is_mocked(to, input, &data) || was_mocked(to)) {
+                o.bool("mocked", true);
             }
             if let Some(data) = output.as_ref().filter(|_| *has_failed) {
                 let cause = decoder.failure(*to, data);

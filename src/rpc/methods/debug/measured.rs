@@ -5,7 +5,7 @@ use crate::{
     context::{
         access::Access,
         call::{Call, RpcResult},
-        meter::{Measure, Occasion, Sum},
+        meter::{Measure, Occasion, Sum, with_gaps},
     },
     methods::table::{Method, methods},
     protocol::{
@@ -14,7 +14,7 @@ use crate::{
         params::{Argument, Fields, Input},
     },
 };
-use praline_solidity::{Coverage, CoverageReport, GasRow, GasUsage, check_included};
+use praline_solidity::{Coverage, CoverageReport, Gap, GasRow, GasUsage, Scope, check_included};
 use serde::Serialize;
 use std::sync::Arc;
 
@@ -30,6 +30,7 @@ struct CoverageOptions {
     reset: bool,
     /// The kinds of sources beside the project's own.
     include: Option<Vec<String>>,
+    exclude: Option<Vec<String>>,
     /// The path of the only file to report, with its text.
     source: Option<String>,
 }
@@ -37,28 +38,32 @@ struct CoverageOptions {
 impl Argument for CoverageOptions {
     fn read(json: Input<'_>) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
-        fields.only(&["reset", "include", "source"])?;
+        fields.only(&["reset", "include", "exclude", "source"])?;
         let include: Option<Vec<String>> = fields.get(&["include"])?;
         check_included(include.as_deref().unwrap_or_default())?;
         Ok(Self {
             reset: fields.flag("reset")?,
             include,
+            exclude: fields.get(&["exclude"])?,
             source: fields.get(&["source"])?,
         })
     }
 }
 
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Debug, Default)]
 struct GasOptions {
     reset: bool,
+    exclude: Option<Vec<String>>,
 }
 
 impl Argument for GasOptions {
     fn read(json: Input<'_>) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
-        fields.only(&["reset"])?;
-        let reset = fields.flag("reset")?;
-        Ok(Self { reset })
+        fields.only(&["reset", "exclude"])?;
+        Ok(Self {
+            reset: fields.flag("reset")?,
+            exclude: fields.get(&["exclude"])?,
+        })
     }
 }
 
@@ -74,18 +79,29 @@ struct CoverageResponse {
 #[derive(Serialize)]
 struct GasResponse {
     rows: Vec<GasRow>,
+    gaps: Vec<Gap>,
     warnings: Vec<String>,
 }
 
-async fn sum<T: Measure>(call: &Call, reset: bool) -> Result<Option<Sum<T>>, RpcError> {
+/// Returns the counts with the sources to report, if the node has such counts.
+async fn sum<T: Measure>(
+    call: &Call,
+    reset: bool,
+    [include, exclude]: [Option<Vec<String>>; 2],
+) -> Result<Option<(Sum<T>, Scope)>, RpcError> {
     if reset {
         // The counts belong to all clients. They are no part of the chain, so `--no-cheats` allows this.
         call.check_access_for("`reset`", Access::Sign)?;
     }
-    Ok(match call.node.meter() {
-        Some(meter) => meter.sum(Occasion::Report, reset).await,
-        None => None,
-    })
+    let Some(meter) = call.node.meter() else {
+        return Ok(None);
+    };
+    let scope = meter.scope(include.as_deref(), exclude.as_deref());
+    let scope = scope.map_err(|problem| RpcError::invalid_argument(0, problem))?;
+    Ok(meter
+        .sum(Occasion::Report, reset)
+        .await
+        .map(|sum| (sum, scope)))
 }
 
 fn not_measured<T: Measure>() -> RpcError {
@@ -101,8 +117,8 @@ fn json(call: &Call, value: &impl Serialize) -> RpcResult {
 }
 
 /// Logs the warnings of a response that has no place for them.
-fn log(warnings: &[String]) {
-    for warning in warnings {
+fn log(warnings: Vec<String>, gaps: Vec<Gap>) {
+    for warning in with_gaps(warnings, gaps) {
         tracing::warn!("a report is incomplete: {warning}");
     }
 }
@@ -114,26 +130,24 @@ async fn coverage_of(
     let CoverageOptions {
         reset,
         include,
+        exclude,
         source,
     } = options.unwrap_or_default();
-    let (Some(meter), Some(Sum { tally, warnings })) =
-        (call.node.meter(), sum::<Coverage>(call, reset).await?)
-    else {
+    let Some((sum, scope)) = sum::<Coverage>(call, reset, [include, exclude]).await? else {
         return Ok(None);
     };
-    let include = include.unwrap_or_else(|| meter.include.clone());
     let contracts = Arc::clone(&call.node.contracts);
     call.run(move || {
-        let project = contracts.project();
-        let (mut report, mut text) = (tally.report(&project, &include), None);
+        let project = contracts.listed_project();
+        let (mut report, mut text) = (sum.report(&project, &scope), None);
         if let Some(path) = source {
             report.files.retain(|file| file.path == path);
-            let file = report.files.first();
+            let file = report.files.first().filter(|_| !project.is_private(&path));
             text = file.and_then(|file| CoverageReport::text_of(&project, file.hash));
         }
         Ok(Some(CoverageResponse {
             report,
-            warnings,
+            warnings: sum.warnings,
             text,
         }))
     })
@@ -141,11 +155,16 @@ async fn coverage_of(
 }
 
 async fn gas_of(call: &Call, options: Option<GasOptions>) -> Result<Option<GasResponse>, RpcError> {
-    let sum = sum::<GasUsage>(call, options.unwrap_or_default().reset).await?;
+    let GasOptions { reset, exclude } = options.unwrap_or_default();
+    let sum = sum::<GasUsage>(call, reset, [None, exclude]).await?;
     let contracts = Arc::clone(&call.node.contracts);
-    let respond = move |Sum { tally, warnings }: Sum<GasUsage>| GasResponse {
-        rows: tally.rows(&contracts.project()),
-        warnings,
+    let respond = move |(sum, scope): (Sum<GasUsage>, Scope)| {
+        let (rows, gaps) = sum.rows(&contracts.project(), &scope);
+        GasResponse {
+            rows,
+            gaps,
+            warnings: sum.warnings,
+        }
     };
     call.run(move || Ok(sum.map(respond))).await
 }
@@ -154,25 +173,26 @@ async fn gas_of(call: &Call, options: Option<GasOptions>) -> Result<Option<GasRe
 async fn lcov(call: Call, options: Option<CoverageOptions>) -> RpcResult {
     let response = coverage_of(&call, options).await?;
     let response = response.ok_or_else(not_measured::<Coverage>)?;
-    log(&response.warnings);
-    Ok(Json::text(&response.report.lcov()))
+    let text = response.report.lcov();
+    log(response.warnings, response.report.gaps);
+    Ok(Json::text(&text))
 }
 
-/// Returns `[{contract, function, calls, min, median, max}]`.
+/// Returns `[{contract, source, function, calls, min, median, max}]`.
 async fn gas_rows(call: Call, options: Option<GasOptions>) -> RpcResult {
     let response = gas_of(&call, options).await?;
     let response = response.ok_or_else(not_measured::<GasUsage>)?;
-    log(&response.warnings);
+    log(response.warnings, response.gaps);
     json(&call, &response.rows)
 }
 
-/// Returns `{builds, files, warnings, text}`, or `null` if the node does not measure coverage.
+/// Returns `{builds, files, gaps, warnings, text}`, or `null` if the node does not measure coverage.
 async fn coverage(call: Call, options: Option<CoverageOptions>) -> RpcResult {
     let response = coverage_of(&call, options).await?;
     response.map_or_else(|| Ok(Json::null()), |response| json(&call, &response))
 }
 
-/// Returns `{rows, warnings}`, or `null` if the node does not measure gas.
+/// Returns `{rows, gaps, warnings}`, or `null` if the node does not measure gas.
 async fn gas(call: Call, options: Option<GasOptions>) -> RpcResult {
     let response = gas_of(&call, options).await?;
     response.map_or_else(|| Ok(Json::null()), |response| json(&call, &response))

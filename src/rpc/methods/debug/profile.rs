@@ -18,7 +18,6 @@ use crate::{
 use alloy::primitives::B256;
 use praline_chain::evm::trace::costs;
 use praline_solidity::{Profile, ProfileNode, profile};
-use std::sync::Arc;
 
 pub(super) const METHODS: &[Method] = methods![
     names beside_reads own "debug_gasProfile" => gas_profile;
@@ -36,7 +35,7 @@ async fn gas_profile(call: Call, hash: B256) -> RpcResult {
         ));
     }
     with_facts(&call, None, |call| async move {
-        let contracts = Arc::clone(&call.node.contracts);
+        let lookup = call.lookup();
         let is_fork = call.backend.local().fork().is_some();
         run_traced(&call, None, move |view, limits, _| {
             if is_fork && view.transaction(hash)?.is_none() {
@@ -46,7 +45,7 @@ async fn gas_profile(call: Call, hash: B256) -> RpcResult {
             let costs = with_block(view, &record, |block| {
                 Ok(costs::of_transaction(block, index, limits)?)
             })?;
-            Ok(json(&profile(&costs, &contracts.project())))
+            Ok(json(&profile(&costs, &lookup.project(view))))
         })
         .await
     })

@@ -117,10 +117,10 @@ async fn run_call(call: &Call, asked: Arc<TracedCall>, id: BlockId) -> RpcResult
         return Ok(Json::data(result.output));
     }
     let (style, console) = (call.printer().tree_style(), call.printer().wants_console());
-    let named = Arc::clone(&call.context);
+    let named = style.map(|style| (style, call.clone()));
     let (called, tree) = run_at(call, id, move |context| {
         let (request, state, block) = (&asked.request, asked.state.as_ref(), asked.block.as_ref());
-        if let (true, Some(style)) = (CAN_PRINT, style) {
+        if let (true, Some((style, named))) = (CAN_PRINT, named) {
             let (called, tree) = with_names(&named, None, |names| {
                 let run =
                     call_with_named_tree(context, request, (state, block), style, Some(names));

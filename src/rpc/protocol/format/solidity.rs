@@ -88,6 +88,9 @@ fn frame_fields(o: &mut Object<'_>, frame: &StackFrame) {
     if let Some(address) = frame.address {
         o.data("address", address);
     }
+    if frame.is_mocked {
+        o.bool("mocked", true);
+    }
 }
 
 fn location_fields(o: &mut Object<'_>, location: &Location) {

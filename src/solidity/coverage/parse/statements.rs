@@ -8,7 +8,7 @@ use crate::{
 use std::mem;
 
 /// The limit on the nesting of statements and brackets. What is deeper counts as a part of its statement.
-const DEPTH_MAX: usize = 300;
+pub(super) const DEPTH_MAX: usize = 300;
 
 impl Parser<'_> {
     pub(super) fn block(&mut self, mut tokens: Tokens, parent: usize) {
@@ -33,14 +33,7 @@ impl Parser<'_> {
             ("if", "(") => self.condition(tokens, parent),
             ("for" | "while", "(") | ("do", _) => self.repetition(tokens, parent),
             ("try", _) => self.attempt(tokens, parent),
-            ("assembly", _) => {
-                let whole = start..self.skip(self.find(tokens, &["{"]));
-                let ends = |at| matches!(self.word(at), "return" | "stop" | "selfdestruct");
-                let can_end = whole.clone().any(ends);
-                let kind = if can_end { Kind::Ending } else { Kind::Plain };
-                self.add(kind, &whole, Some(parent));
-                whole.end
-            }
+            ("assembly", _) => self.assembly(tokens, parent),
             _ => self.simple(tokens, parent),
         };
         self.depth -= 1;
@@ -104,7 +97,13 @@ impl Parser<'_> {
         let name = self.original(bracket - 1);
         let is_error =
             given.start == list || name.starts_with(|first: char| first.is_ascii_uppercase());
-        (bracket < given.end && is_error).then(|| Reason::Named(name.to_owned()))
+        let mut arguments = self.items(self.inside(bracket)).into_iter();
+        (bracket < given.end && is_error).then(|| {
+            match arguments.find_map(|argument| self.text(&argument)) {
+                Some(text) => Reason::Labelled(name.to_owned(), text),
+                None => Reason::Named(name.to_owned()),
+            }
+        })
     }
 
     /// Reads the statement that is a side of a fork, and returns the side with the index after it.
@@ -156,6 +155,7 @@ impl Parser<'_> {
             start = block(self, end);
         };
         self.open = after;
+        self.flow.nodes[node].clauses.clone_from(&sides);
         self.flow.forks.push(sides);
         self.end(node, end);
         end
@@ -171,33 +171,47 @@ impl Parser<'_> {
             self.expression(test.start..first, node, false);
             (test, step) = (first + 1..second, second + 1..test.end);
         }
+        let start = if keyword == "do" { list } else { test.start };
+        self.iterations(node, &(start..tokens.end), |parser, iteration| {
+            if keyword == "do" {
+                let end = parser.statement(list..tokens.end, iteration);
+                parser.open.append(&mut parser.continued);
+                parser.expression(parser.inside(end + 1), iteration, true);
+                parser.may_lead_to(DONE);
+                return parser.skip(end + 1) + 1;
+            }
+            let is_endless =
+                test.is_empty() || (test.len() == 1 && parser.word(test.start) == "true");
+            parser.expression(test, iteration, false);
+            parser.expression(step, iteration, true);
+            if !is_endless {
+                parser.may_lead_to(DONE);
+            }
+            parser.statement(parser.skip(list)..tokens.end, iteration)
+        })
+    }
+
+    /// Adds the unit of a loop's iterations, whose nodes `read` adds. Both return the index after the loop.
+    pub(super) fn iterations(
+        &mut self,
+        node: usize,
+        tokens: &Tokens,
+        read: impl FnOnce(&mut Self, usize) -> usize,
+    ) -> usize {
         let before = mem::take(&mut self.open);
         let outer = (self.unit, mem::take(&mut self.continued));
-        let start = if keyword == "do" { list } else { test.start };
-        let iteration = self.begin(Kind::Iteration, &(start..tokens.end), Some(node));
-        let end = if keyword == "do" {
-            let end = self.statement(list..tokens.end, iteration);
-            self.open.append(&mut self.continued);
-            self.expression(self.inside(end + 1), iteration, true);
-            self.may_lead_to(DONE);
-            self.skip(end + 1) + 1
-        } else {
-            let is_endless =
-                test.is_empty() || (test.len() == 1 && self.word(test.start) == "true");
-            self.expression(test, iteration, false);
-            self.expression(step, iteration, true);
-            if !is_endless {
-                self.may_lead_to(DONE);
-            }
-            self.statement(self.skip(list)..tokens.end, iteration)
-        };
+        let iteration = self.begin(Kind::Iteration, tokens, Some(node));
+        let end = read(self, iteration);
         self.open.append(&mut self.continued);
         self.lead_to(AGAIN);
         self.end(iteration, end);
         self.end(node, end);
         (self.unit, self.continued) = outer;
         let inner = &self.flow.nodes[iteration..];
-        if inner.iter().any(|inner| inner.next.contains(&RETURN)) {
+        if inner
+            .iter()
+            .any(|inner| inner.unit == iteration && inner.next.contains(&RETURN))
+        {
             self.open.clone_from(&before);
             self.add(Kind::Returned, &(end..end), Some(node));
             self.lead_to(RETURN);
@@ -207,7 +221,7 @@ impl Parser<'_> {
     }
 
     /// Gives the open nodes an edge, and leaves them open.
-    fn may_lead_to(&mut self, target: usize) {
+    pub(super) fn may_lead_to(&mut self, target: usize) {
         let open = self.open.clone();
         self.lead_to(target);
         self.open = open;

@@ -1,5 +1,5 @@
 use super::{Made, index, optimized};
-use crate::{Coverage, CoverageReport, Project, check_included, coverage::scope};
+use crate::{Coverage, CoverageReport, Project, check_included, scope};
 use serde_json::json;
 use std::sync::Arc;
 

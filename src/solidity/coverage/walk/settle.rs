@@ -6,6 +6,7 @@ use crate::coverage::{
     marks::Build,
     route::{End, IMPOSSIBLE, MISSING, Route},
 };
+use std::collections::BTreeMap;
 
 /// The weights of a step that was observed, and of one whose callee was.
 const SEEN: i64 = 4;
@@ -23,19 +24,45 @@ struct Unseen {
 }
 
 impl Walk<'_> {
+    /// Returns the step that has reverted with one of some reasons, and those that have called it, each with whether no
+    /// other step of its unit may be meant.
+    pub(in super::super) fn stack_at(mut self, reasons: &[usize]) -> Option<Vec<(usize, bool)>> {
+        let reason = reasons.iter().find_map(|reason| self.call(*reason))?;
+        let callers = self
+            .chain(reason)
+            .filter_map(|pass| self.passes[pass].caller);
+        let step = |(pass, step): (usize, usize)| {
+            (
+                step,
+                self.passes[pass].seen[step - self.passes[pass].unit] >= Seen::Implied,
+            )
+        };
+        Some(callers.map(step).collect())
+    }
+
+    /// Returns how often each step ran in the frame; zero for those that may have run.
+    pub(in super::super) fn count(mut self, outcome: &Outcome) -> BTreeMap<usize, u64> {
+        self.finish(outcome);
+        self.counts
+    }
+
     /// Ends all passes at the end of the frame.
-    pub(super) fn finish(&mut self, outcome: Outcome) {
-        let last = self.program.steps[self.passes[self.current].at].kind;
+    fn finish(&mut self, outcome: &Outcome) {
+        let steps = &self.program.steps;
+        let mut around = std::iter::successors(Some(self.passes[self.current].at), |step| {
+            steps[*step].parent
+        });
+        let may_have_ended = around.any(|step| steps[step].kind == Kind::Ending);
         let is_explained = match outcome {
             Outcome::Success => true,
             Outcome::Failure => false,
-            Outcome::Reverted(reason) => reason.and_then(|reason| self.call(reason)).is_some(),
+            Outcome::Reverted(reasons) => reasons.iter().any(|reason| self.call(*reason).is_some()),
         };
         self.has_data = matches!(outcome, Outcome::Reverted(_));
         if is_explained {
             self.check = None;
         }
-        if outcome == Outcome::Success && last != Kind::Ending {
+        if *outcome == Outcome::Success && !may_have_ended {
             self.close(0, End::Left);
             return;
         }
@@ -102,6 +129,7 @@ impl Walk<'_> {
             (_, Seen::Yes) => SEEN,
             (_, Seen::Implied) => IMPLIED,
             (_, Seen::Perhaps) => 0,
+            (_, Seen::Excluded) => -IMPLIED,
             _ if node.has_reason && self.has_data => MISSING,
             (Kind::Failure, _) if end == End::Stopped && self.check == node.parent => IMPLIED,
             (Kind::Failure, _) if end != End::Stopped => IMPOSSIBLE,

@@ -2,13 +2,16 @@
 
 use super::{
     Fields, PUBLISH,
-    found::{Found, find},
+    found::{Place, describe},
 };
 use crate::context::call::Call;
+use alloy::primitives::hex;
 use serde_json::{Value, json};
 
 const UNVERIFIED: &str = "Contract source code not verified";
 const VERIFIED: &str = "Contract source code already verified";
+/// Etherscan's limit on the addresses of `getcontractcreation`.
+const CREATIONS_MAX: usize = 5;
 
 /// Returns an error in Etherscan's form.
 pub(super) fn failure(message: &str) -> Value {
@@ -23,15 +26,15 @@ pub(super) async fn respond(call: &Call, fields: &Fields<'_>) -> Value {
     }
 }
 
-/// Describes the contract whose address is in a field, if that is known.
-async fn ask(
+/// Describes the address in a field.
+async fn ask<T: Send + 'static>(
     call: &Call,
     address: Option<String>,
-    describe: fn(&Found) -> Value,
-) -> Result<Option<Value>, String> {
+    write: fn(&Place) -> T,
+) -> Result<T, String> {
     let address = address.and_then(|text| text.parse().ok());
-    let found = find(call, address.ok_or("Invalid Address format")?, describe).await;
-    found.map_err(|error| error.message().to_owned())
+    let described = describe(call, address.ok_or("Invalid Address format")?, write).await;
+    described.map_err(|error| error.message().to_owned())
 }
 
 async fn result(call: &Call, fields: &Fields<'_>) -> Result<Value, String> {
@@ -42,23 +45,49 @@ async fn result(call: &Call, fields: &Fields<'_>) -> Result<Value, String> {
             text.ok_or_else(|| UNVERIFIED.to_owned())
         }
         ("contract", "getsourcecode") => {
-            let source = ask(call, fields.get("address"), source_code).await?;
-            Ok(json!([source.unwrap_or_else(unverified)]))
+            Ok(json!([ask(call, fields.get("address"), source_code).await?]))
         }
+        ("contract", "getcontractcreation") => creations(call, &fields.get("contractaddresses").unwrap_or_default()).await,
         ("contract", "verifysourcecode") => {
-            let known = ask(call, fields.get("contractaddress"), |_| Value::Null).await?;
-            Err(known.map_or(PUBLISH, |_| VERIFIED).to_owned())
+            let is_known = ask(call, fields.get("contractaddress"), |place| place.found.is_some()).await?;
+            Err(if is_known { VERIFIED } else { PUBLISH }.to_owned())
         }
         ("contract", "checkverifystatus") => Err(PUBLISH.to_owned()),
         _ => Err(
-            "of Etherscan's API this node has only `getabi` and `getsourcecode` of the module `contract`"
+            "of Etherscan's API this node has only `getabi`, `getsourcecode` and `getcontractcreation` of the module `contract`"
                 .to_owned(),
         ),
     }
 }
 
-fn abi(found: &Found) -> Value {
-    found.bundle.record.abi.to_string().into()
+fn abi(place: &Place) -> Option<Value> {
+    Some(place.found.as_ref()?.bundle.record.abi.to_string().into())
+}
+
+async fn creations(call: &Call, addresses: &str) -> Result<Value, String> {
+    if addresses.split(',').count() > CREATIONS_MAX {
+        return Err(format!(
+            "Maximum {CREATIONS_MAX} contract addresses per request"
+        ));
+    }
+    let mut all = Vec::new();
+    for address in addresses.split(',') {
+        let creation = ask(call, Some(address.to_owned()), |place| {
+            place.creation.clone()
+        })
+        .await?;
+        all.extend(creation.map(|creation| json!({
+            "contractAddress": address.to_ascii_lowercase(), "contractCreator": creation.sender, "txHash": creation.transaction,
+            "blockNumber": creation.block.to_string(), "timestamp": creation.timestamp.to_string(),
+            "contractFactory": creation.factory.map(hex::encode_prefixed).unwrap_or_default(),
+            "creationBytecode": creation.code.as_ref().map(hex::encode_prefixed).unwrap_or_default(),
+        })));
+    }
+    if all.is_empty() {
+        Err("No data found".to_owned())
+    } else {
+        Ok(all.into())
+    }
 }
 
 fn unverified() -> Value {
@@ -69,18 +98,39 @@ fn unverified() -> Value {
     })
 }
 
-fn source_code(found: &Found) -> Value {
+fn source_code(place: &Place) -> Value {
+    let mut entry = unverified();
+    if let Some(proxy) = &place.proxy {
+        (entry["Proxy"], entry["Implementation"]) = ("1".into(), json!(proxy.implementation));
+    }
+    let Some(found) = &place.found else {
+        return entry;
+    };
     let (record, settings) = (&found.bundle.record, &found.metadata["settings"]);
     let optimizer = &settings["optimizer"];
     let license = found.metadata["sources"][found.path()]["license"].as_str();
-    let mut entry = unverified();
+    // Etherscan marks a standard input by a second pair of braces.
+    let input = found
+        .bundle
+        .sources()
+        .next()
+        .map(|_| format!("{{{}}}", found.input()));
+    let version = Some(found.compiler()).filter(|version| !version.is_empty());
     for (name, value) in [
-        // Etherscan marks a standard input by a second pair of braces.
-        ("SourceCode", format!("{{{}}}", found.input())),
+        ("SourceCode", input.unwrap_or_default()),
+        (
+            "ConstructorArguments",
+            place.arguments().map(hex::encode).unwrap_or_default(),
+        ),
         ("ABI", record.abi.to_string()),
         ("ContractName", record.name.clone()),
         ("ContractFileName", found.path().to_owned()),
-        ("CompilerVersion", format!("v{}", found.compiler())),
+        (
+            "CompilerVersion",
+            version
+                .map(|version| format!("v{version}"))
+                .unwrap_or_default(),
+        ),
         (
             "OptimizationUsed",
             u8::from(optimizer["enabled"] == true).to_string(),

@@ -1,9 +1,16 @@
 //! Finds the known contract at an address, and derives what explorers say about its compilation.
 
-use crate::{context::call::Call, methods::forked::with_facts, protocol::error::RpcError};
-use alloy::primitives::{Address, Bytes};
+use crate::{
+    context::{call::Call, contracts::creations::Creation, execution::at},
+    methods::forked::with_facts,
+    protocol::error::RpcError,
+};
+use alloy::{
+    eips::BlockId,
+    primitives::{Address, Bytes},
+};
 use praline_chain::mocks::unmocked_code;
-use praline_solidity::{Bundle, Record};
+use praline_solidity::{Bundle, Decoder, ProxyKind, Record};
 use serde_json::{Map, Value, json};
 use sha2::{Digest as _, Sha256};
 use std::sync::Arc;
@@ -13,12 +20,29 @@ const BLOCK_BYTES: usize = 256 << 10;
 /// The number of bytes at the end of a code in which the compiler writes the metadata's hash.
 const TRAILER_BYTES: usize = 128;
 
+/// What the node knows about an address.
+pub(super) struct Place {
+    pub(super) found: Option<Found>,
+    pub(super) proxy: Option<Proxy>,
+    pub(super) creation: Option<Arc<Creation>>,
+}
+
+/// The code to which an address passes its calls.
+pub(super) struct Proxy {
+    pub(super) kind: ProxyKind,
+    pub(super) implementation: Address,
+    pub(super) name: Option<String>,
+}
+
 /// A known contract with its code on the chain.
 pub(super) struct Found {
     pub(super) code: Bytes,
     pub(super) bundle: Bundle,
     /// The compiler's metadata, as far as it is known.
     pub(super) metadata: Value,
+    pub(super) is_of_vyper: bool,
+    /// The length of the init code without arguments.
+    creation_bytes: usize,
 }
 
 /// Parses a record's metadata. Clients read the ABI and the list of sources there, so these are added if it lacks them.
@@ -32,31 +56,66 @@ fn metadata(record: &Record) -> Value {
     metadata.into()
 }
 
-/// Returns what `describe` says about the contract at an address, if that is known.
-pub(super) async fn find<T: Send + 'static>(
+/// Returns what `write` says about an address.
+pub(super) async fn describe<T: Send + 'static>(
     call: &Call,
     address: Address,
-    describe: impl FnOnce(&Found) -> T + Send + 'static,
-) -> Result<Option<T>, RpcError> {
+    write: impl FnOnce(&Place) -> T + Send + 'static,
+) -> Result<T, RpcError> {
     let read = |call: Call| async move {
-        Ok::<_, RpcError>(unmocked_code(call.chain().await?.state(), address)?)
+        let (lookup, contracts) = (call.lookup(), Arc::clone(&call.node.contracts));
+        let call_gas = call.node.limits.call_gas.of(call.group());
+        let read = call.run_on_view(move |view| {
+            let (project, code) = (
+                lookup.project(view),
+                unmocked_code(view.chain().state(), address)?,
+            );
+            let proxy = at(view, BlockId::latest(), call_gas, |evm| {
+                let decoder = Decoder::new(&project, evm);
+                decoder.announce(address);
+                let proxy = decoder
+                    .identity(address)
+                    .and_then(|identity| identity.proxy);
+                Ok(proxy.map(|(kind, implementation)| Proxy {
+                    kind,
+                    implementation,
+                    name: decoder
+                        .contract(implementation)
+                        .map(|contract| contract.name.clone()),
+                }))
+            })?;
+            let found = project
+                .contract_at(&code, Some(address))
+                .and_then(|contract| {
+                    let bundle = contract.bundle()?;
+                    Some(Found {
+                        code,
+                        metadata: metadata(&bundle.record),
+                        bundle,
+                        is_of_vyper: contract.is_of_vyper(),
+                        creation_bytes: contract.creation_bytes(),
+                    })
+                });
+            Ok(Place {
+                found,
+                proxy,
+                creation: contracts.creation(view, address),
+            })
+        });
+        read.await
     };
-    let code = with_facts(call, None, read).await?;
-    let contracts = Arc::clone(&call.node.contracts);
-    call.run(move || {
-        let project = contracts.project();
-        let contract = project.contract_at(&code, Some(address));
-        let Some(bundle) = contract.and_then(praline_solidity::Compiled::bundle) else {
-            return Ok(None);
-        };
-        let metadata = metadata(&bundle.record);
-        Ok(Some(describe(&Found {
-            code,
-            bundle,
-            metadata,
-        })))
-    })
-    .await
+    let place = with_facts(call, None, read).await?;
+    call.run(move || Ok(write(&place))).await
+}
+
+impl Place {
+    /// Returns the arguments of the constructor, if the contract's creation is known.
+    pub(super) fn arguments(&self) -> Option<Bytes> {
+        let (found, code) = (self.found.as_ref()?, self.creation.as_ref()?.code.as_ref()?);
+        (1..=code.len())
+            .contains(&found.creation_bytes)
+            .then(|| code.slice(found.creation_bytes..))
+    }
 }
 
 impl Found {
@@ -92,7 +151,12 @@ impl Found {
     }
 
     pub(super) fn language(&self) -> &str {
-        self.metadata["language"].as_str().unwrap_or("Solidity")
+        let by_code = if self.is_of_vyper {
+            "Vyper"
+        } else {
+            "Solidity"
+        };
+        self.metadata["language"].as_str().unwrap_or(by_code)
     }
 
     /// Returns the sources as `{path: {content}}`.

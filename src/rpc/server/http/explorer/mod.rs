@@ -1,10 +1,11 @@
-//! Serves known contracts as Sourcify and Etherscan do, below the path of any chain.
+//! Serves known contracts as Sourcify, Etherscan and Blockscout do, below the path of any chain.
 //!
 //! The node runs no compiler. Tools ask whether a contract is verified before they submit it, so for a known contract
 //! they end with success.
 //!
 //! *Invariant.* JSON-RPC and WebSockets at a path that ends with `/api` are not affected.
 
+mod blockscout;
 mod etherscan;
 mod found;
 mod sourcify;
@@ -44,6 +45,10 @@ enum Route {
     Contract(String),
     /// Sourcify's `/v2/verify/…`.
     Verify(String),
+    /// Sourcify's `/check-all-by-addresses`.
+    Check,
+    /// Blockscout's `/api/v2/smart-contracts/…`.
+    SmartContract(String),
     /// Etherscan's `/api`.
     Api,
 }
@@ -55,6 +60,10 @@ fn find<'a>(request: &'a Request<Incoming>, shared: &Shared) -> Option<(Target<'
         (base, Route::Contract(rest.to_owned()))
     } else if let Some((base, rest)) = path.rsplit_once("/v2/verify/") {
         (base, Route::Verify(rest.to_owned()))
+    } else if let Some((base, rest)) = path.rsplit_once("/api/v2/smart-contracts/") {
+        (base, Route::SmartContract(rest.to_owned()))
+    } else if let Some(base) = path.strip_suffix("/check-all-by-addresses") {
+        (base, Route::Check)
     } else {
         let base = path.trim_end_matches('/').strip_suffix("/api")?;
         (base, Route::Api)
@@ -131,14 +140,22 @@ async fn serve(
         (Ok(()), Route::Api) => (StatusCode::OK, etherscan::respond(&call, &fields).await),
         (Ok(()), Route::Contract(rest)) => sourcify::contract(&call, rest, &fields).await,
         (Ok(()), Route::Verify(rest)) => sourcify::verify(&call, rest).await,
+        (Ok(()), Route::Check) => sourcify::check(&call, &fields).await,
+        (Ok(()), Route::SmartContract(rest)) => blockscout::contract(&call, rest).await,
     };
     link.slot.park();
-    reserved(
+    let mut response = reserved(
         status,
         (JSON, value.to_string().into_bytes()),
         limits,
         caller,
-    )
+    );
+    // A page of another port could read sources from the browser's cache.
+    (response.headers_mut()).insert(
+        header::CACHE_CONTROL,
+        header::HeaderValue::from_static("no-store"),
+    );
+    response
 }
 
 fn check_access(call: &Call, headers: &HeaderMap, shared: &Shared) -> Result<(), RpcError> {

@@ -1,12 +1,13 @@
-//! Serves version 2 of Sourcify's API.
+//! Serves version 2 of Sourcify's API, and the check of version 1 that Hardhat 2 makes.
 
 use super::{
     Fields, PUBLISH,
-    found::{Found, find},
+    found::{Found, Place, describe},
 };
 use crate::{context::call::Call, protocol::error::RpcError};
 use alloy::primitives::Address;
 use hyper::StatusCode;
+use praline_solidity::ProxyKind;
 use serde_json::{Value, json};
 
 type Reply = (StatusCode, Value);
@@ -50,8 +51,10 @@ pub(super) async fn contract(call: &Call, path: &str, query: &Fields<'_>) -> Rep
         "chainId": id.to_string(), "address": address.to_string(),
     });
     let has_texts = ["sources", "stdJsonInput"].map(|field| is_asked(field, query));
-    let describe = move |found: &Found| (found.is_exact(), details(found, has_texts));
-    let (is_exact, details) = match find(call, address, describe).await {
+    let write = move |place: &Place| {
+        (place.found.as_ref()).map(|found| (found.is_exact(), details(place, found, has_texts)))
+    };
+    let (is_exact, details) = match describe(call, address, write).await {
         Ok(Some(described)) => described,
         Ok(None) => return (StatusCode::NOT_FOUND, body),
         Err(error) => return unavailable(&error),
@@ -59,6 +62,8 @@ pub(super) async fn contract(call: &Call, path: &str, query: &Fields<'_>) -> Rep
     let kind = if is_exact { "exact_match" } else { "match" };
     body["match"] = kind.into();
     body["runtimeMatch"] = kind.into();
+    // Nothing was submitted, so there is no time and no number.
+    (body["verifiedAt"], body["matchId"]) = (Value::Null, Value::Null);
     match select(details, query) {
         Ok(Value::Object(selected)) => {
             for (name, value) in selected {
@@ -125,7 +130,7 @@ fn select(mut details: Value, query: &Fields<'_>) -> Result<Value, String> {
 }
 
 /// Returns all optional fields. The two with the texts of all sources are `null` unless they are asked for.
-fn details(found: &Found, [has_sources, has_input]: [bool; 2]) -> Value {
+fn details(place: &Place, found: &Found, [has_sources, has_input]: [bool; 2]) -> Value {
     let record = &found.bundle.record;
     let (path, name) = (found.path(), record.name.as_str());
     let ids = record.sources.iter();
@@ -141,29 +146,72 @@ fn details(found: &Found, [has_sources, has_input]: [bool; 2]) -> Value {
             "deployedBytecode": object(&record.deployed_bytecode, record.deployed_source_map.as_deref()),
         },
     });
+    let creation = place.creation.as_deref();
     json!({
         "abi": record.abi,
         "metadata": found.metadata,
         "sources": has_sources.then(|| found.sources()),
         "sourceIds": ids,
         "storageLayout": record.storage_layout,
+        "transientStorageLayout": null,
         "userdoc": output["userdoc"],
         "devdoc": output["devdoc"],
         "compilation": {
-            "language": found.language(), "compiler": "solc", "compilerVersion": found.compiler(),
+            "language": found.language(), "compiler": if found.is_of_vyper { "vyper" } else { "solc" },
+            "compilerVersion": found.compiler(),
             "compilerSettings": found.settings(), "name": name, "fullyQualifiedName": format!("{path}:{name}"),
         },
-        "creationBytecode": {"onchainBytecode": null, "recompiledBytecode": record.bytecode, "sourceMap": record.source_map},
+        "creationBytecode": {
+            "onchainBytecode": creation.map(|creation| &creation.code), "recompiledBytecode": record.bytecode,
+            "sourceMap": record.source_map,
+        },
         "runtimeBytecode": {
             "onchainBytecode": found.code, "recompiledBytecode": record.deployed_bytecode,
             "sourceMap": record.deployed_source_map,
         },
         "stdJsonInput": has_input.then(|| found.input()),
         "stdJsonOutput": {"sources": ids, "contracts": {path: {name: compiled}}},
-        "deployment": {"transactionHash": null, "blockNumber": null, "transactionIndex": null, "deployer": null},
-        "proxyResolution": null,
+        "deployment": {
+            "transactionHash": creation.map(|creation| creation.transaction),
+            "blockNumber": creation.map(|creation| creation.block.to_string()),
+            "transactionIndex": creation.map(|creation| creation.index.to_string()),
+            "deployer": creation.map(|creation| creation.sender.to_string()),
+        },
+        "proxyResolution": proxy_resolution(place),
         "signatures": null,
     })
+}
+
+fn proxy_resolution(place: &Place) -> Value {
+    let kind = place.proxy.as_ref().map(|proxy| match proxy.kind {
+        ProxyKind::Slot | ProxyKind::Beacon => "EIP1967Proxy",
+        _ => "FixedProxy",
+    });
+    let implementations = (place.proxy.iter())
+        .map(|proxy| json!({"address": proxy.implementation.to_string(), "name": proxy.name}));
+    json!({"isProxy": kind.is_some(), "proxyType": kind, "implementations": implementations.collect::<Vec<_>>()})
+}
+
+/// Responds to `/check-all-by-addresses` for one address and chain.
+pub(super) async fn check(call: &Call, query: &Fields<'_>) -> Reply {
+    let [id, address] = ["chainIds", "addresses"].map(|name| query.get(name).unwrap_or_default());
+    let (id, address) = match place(call, &format!("{id}/{address}")).await {
+        Ok(place) => place,
+        Err(reply) => return reply,
+    };
+    let mut entry = json!({"address": address.to_string()});
+    match describe(call, address, |place| {
+        place.found.as_ref().map(Found::is_exact)
+    })
+    .await
+    {
+        Ok(Some(is_exact)) => {
+            entry["chainIds"] = json!([{"chainId": id.to_string(), "status": if is_exact { "perfect" } else { "partial" }}]);
+        }
+        Ok(None) => entry["status"] = "false".into(),
+        Err(error) => return unavailable(&error),
+    }
+    (StatusCode::OK, json!([entry]))
 }
 
 /// Responds to `/v2/verify/CHAIN/ADDRESS`. No job is ever started.
@@ -176,12 +224,12 @@ pub(super) async fn verify(call: &Call, path: &str) -> Reply {
         Ok((_, address)) => address,
         Err(reply) => return reply,
     };
-    match find(call, address, |_| ()).await {
-        Ok(Some(())) => {
+    match describe(call, address, |place| place.found.is_some()).await {
+        Ok(true) => {
             let message = format!("Contract {address} is already verified");
             failure(StatusCode::CONFLICT, "already_verified", &message)
         }
-        Ok(None) => failure(StatusCode::BAD_REQUEST, "no_match", PUBLISH),
+        Ok(false) => failure(StatusCode::BAD_REQUEST, "no_match", PUBLISH),
         Err(error) => unavailable(&error),
     }
 }

@@ -1,0 +1,146 @@
+//! Reads a project's `foundry.toml` as forge does, and the cache in which forge links artifacts to builds.
+
+use super::without_bom;
+use serde::Deserialize;
+use std::{
+    collections::HashMap,
+    env, fs,
+    path::{Path, PathBuf},
+};
+use toml::{Table, Value};
+
+pub(super) const CONFIG: &str = "foundry.toml";
+const DEFAULT_PROFILE: &str = "default";
+
+/// The config of a Foundry project, with the variables of its `.env`.
+#[derive(Debug)]
+pub struct FoundryConfig {
+    /// The file, and then the one that it extends.
+    files: Vec<Table>,
+    profile: String,
+    variables: HashMap<String, String>,
+}
+
+fn table(path: &Path) -> Option<Table> {
+    toml::from_slice(without_bom(&fs::read(path).ok()?)).ok()
+}
+
+impl FoundryConfig {
+    /// Reads the config in a directory. One that is no TOML has no settings, and forge reports that.
+    pub fn read(project: &Path) -> Option<Self> {
+        let path = project.join(CONFIG);
+        if !path.is_file() {
+            return None;
+        }
+        let variables = fs::read(project.join(".env")).unwrap_or_default();
+        let mut config = Self {
+            files: table(&path).into_iter().collect(),
+            profile: DEFAULT_PROFILE.to_owned(),
+            variables: dotenvy::from_read_iter(without_bom(&variables))
+                .flatten()
+                .collect(),
+        };
+        if let Some(profile) = config.variable("FOUNDRY_PROFILE") {
+            config.profile = profile;
+        }
+        let extends = config.values("extends").next();
+        let base = extends.and_then(|extends| extends.get("path").unwrap_or(extends).as_str());
+        let base = base.and_then(|base| table(&project.join(base)));
+        config.files.extend(base);
+        Some(config)
+    }
+
+    /// Returns a variable of the environment, or else of `.env`.
+    pub fn variable(&self, name: &str) -> Option<String> {
+        (env::var(name).ok()).or_else(|| self.variables.get(name).cloned())
+    }
+
+    /// Returns the values that the chosen and the default profile have for a key, by precedence.
+    fn values(&self, key: &str) -> impl Iterator<Item = &Value> {
+        let profiles = [self.profile.as_str(), DEFAULT_PROFILE].into_iter();
+        let sections = profiles.flat_map(|name| self.files.iter().map(move |file| (file, name)));
+        sections.filter_map(move |(file, name)| {
+            // The oldest configs have `[default]`.
+            let all = file
+                .get("profile")
+                .and_then(Value::as_table)
+                .into_iter()
+                .chain([file]);
+            let mut named = all
+                .flatten()
+                .filter(|(own, _)| own.eq_ignore_ascii_case(name));
+            named.find_map(|(_, profile)| profile.get(key))
+        })
+    }
+
+    /// Returns a path of the config, such as `out`.
+    pub(super) fn path(&self, key: &str) -> Option<String> {
+        let variable = self.variable(&format!("FOUNDRY_{}", key.to_ascii_uppercase()));
+        variable.or_else(|| Some(self.values(key).next()?.as_str()?.to_owned()))
+    }
+
+    /// Returns the URL with a name in `rpc_endpoints`, in which variables are not replaced yet.
+    pub fn endpoint(&self, name: &str) -> Option<&str> {
+        const KEY: &str = "rpc_endpoints";
+        let mut tables = self
+            .values(KEY)
+            .chain(self.files.iter().filter_map(|file| file.get(KEY)));
+        let entry = tables.find_map(|table| table.get(name))?;
+        entry
+            .get("endpoint")
+            .or(entry.get("url"))
+            .unwrap_or(entry)
+            .as_str()
+    }
+}
+
+/// What `solidity-files-cache.json` says about the artifacts.
+#[derive(Debug, Default)]
+pub(super) struct Cache {
+    /// The directories of artifacts and of builds, from the project's root.
+    pub(super) artifacts: PathBuf,
+    pub(super) builds: PathBuf,
+    /// The source and the id of the build, by the path of the artifact.
+    pub(super) links: HashMap<String, (String, String)>,
+}
+
+impl Cache {
+    pub(super) fn parse(text: &[u8]) -> Result<Self, serde_json::Error> {
+        #[derive(Deserialize)]
+        struct File {
+            paths: Paths,
+            files: HashMap<String, Source>,
+        }
+        #[derive(Deserialize)]
+        struct Paths {
+            artifacts: PathBuf,
+            build_infos: PathBuf,
+        }
+        #[derive(Deserialize)]
+        struct Source {
+            /// By contract, compiler and profile.
+            artifacts: HashMap<String, HashMap<String, HashMap<String, Link>>>,
+        }
+        #[derive(Deserialize)]
+        struct Link {
+            path: String,
+            build_id: String,
+        }
+        let File { paths, files } = serde_json::from_slice(text)?;
+        let mut links = HashMap::new();
+        for (source, Source { artifacts }) in files {
+            let compilers = artifacts.into_values().flat_map(HashMap::into_values);
+            for Link { path, build_id } in compilers.flat_map(HashMap::into_values) {
+                links.insert(
+                    path.replace('\\', "/"),
+                    (source.replace('\\', "/"), build_id),
+                );
+            }
+        }
+        Ok(Self {
+            artifacts: paths.artifacts,
+            builds: paths.build_infos,
+            links,
+        })
+    }
+}

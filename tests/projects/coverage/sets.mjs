@@ -1,0 +1,34 @@
+// Names the sets of contracts on which the accuracy of reports is measured, each with its compiler and builds.
+
+import { resolve } from 'node:path';
+
+const optimized = (/** @type {number} */ runs) => ({ optimizer: { enabled: true, runs } });
+const usual = { plain: {}, optimizer: optimized(200), viaIR: { ...optimized(200), viaIR: true } };
+const [POOL, SAMPLES] = ['@uniswap/v3-core-optimism/contracts', '@account-abstraction/contracts'];
+
+const SETS = {
+  tokens: { file: 'Tokens.sol' },
+  governance: { file: 'Governance.sol' },
+  // Uniswap's only package with the pool's source links its libraries. On Ethereum they are internal.
+  uniswap: {
+    file: 'npm/Uniswap.sol',
+    solc: 'solc-0.7.6',
+    builds: { optimizer: { ...optimized(800), metadata: { bytecodeHash: 'none' } } },
+    created: [`${POOL}/UniswapV3Pool.sol`],
+    edit: (/** @type {string} */ text) => (/^library /m.test(text) ? text.replaceAll(/\bpublic\b/g, 'internal') : text),
+  },
+  accounts: {
+    file: 'npm/Accounts.sol',
+    solc: 'solc-0.8.23',
+    builds: { optimizer: optimized(1_000_000), viaIR: { ...optimized(1_000_000), viaIR: true } },
+    created: [`${SAMPLES}/core/SenderCreator.sol`, `${SAMPLES}/samples/SimpleAccount.sol`, '@openzeppelin/contracts/proxy/ERC1967/ERC1967Proxy.sol'],
+  },
+  solady: { file: 'npm/Solady.sol' },
+};
+
+/** Returns a set by its name. Any other name is the path of a Solidity file, which has `solc` and its packages beside it. */
+export function setOf(/** @type {string} */ name) {
+  const { file, ...own } = SETS[name] ?? { file: resolve(name) };
+  const edit = (/** @type {string} */ text) => text;
+  return { solc: 'solc', builds: usual, created: [], edit, ...own, file: resolve(import.meta.dirname, 'sets', file) };
+}
