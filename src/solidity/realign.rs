@@ -5,11 +5,13 @@
 //! instructions and entries undoes that. An instruction keeps a span only if all pairings that are nearly as cheap agree.
 
 use crate::code_map::{Entry, Mapped, entries, mapped};
-use std::{fmt::Write as _, ops::Range};
+use std::ops::Range;
 
+const CODECOPY: u8 = 0x39;
 const JUMP: u8 = 0x56;
 const JUMPI: u8 = 0x57;
 const JUMPDEST: u8 = 0x5b;
+const RETURN: u8 = 0xf3;
 const REVERT: u8 = 0xfd;
 const INVALID: u8 = 0xfe;
 
@@ -69,7 +71,7 @@ struct Pairing<'a> {
 /// Tells how a map fits a code. `text` returns the source with a number.
 pub(crate) fn fit<'a>(code: &[u8], map: &str, text: impl Fn(u32) -> Option<&'a str>) -> Fit {
     let entries: Vec<_> = entries(map).collect();
-    let instructions: Vec<_> = mapped(code, "").collect();
+    let mut instructions: Vec<_> = mapped(code, "").collect();
     let is_beyond =
         |(id, bytes): &(u32, Range<usize>)| text(*id).is_some_and(|text| bytes.end > text.len());
     if entries
@@ -103,12 +105,38 @@ pub(crate) fn fit<'a>(code: &[u8], map: &str, text: impl Fn(u32) -> Option<&'a s
         let (id, bytes) = entry.span.clone()?;
         text(id)?.get(bytes)
     };
+    let written = immutables(&instructions);
+    instructions.drain(written.clone());
     let pairing = Pairing {
         instructions: &instructions[..instructions.len().min(entries.len() + SHIFT_MAX)],
         entries: &entries,
         texts: entries.iter().map(text).map(Text::of).collect(),
     };
-    pairing.map().map_or(unaligned, Fit::Realigned)
+    let Some(mut chosen) = pairing.chosen() else {
+        return unaligned;
+    };
+    if written.start < chosen.len() {
+        chosen.splice(written.start..written.start, written.map(|_| Entry { span: None, jump: b'-' }));
+    }
+    let text = |Entry { span, jump }: &Entry| match span {
+        Some((id, bytes)) => format!("{}:{}:{id}:{}", bytes.start, bytes.len(), char::from(*jump)),
+        None => format!("-1:-1:-1:{}", char::from(*jump)),
+    };
+    Fit::Realigned(chosen.iter().map(text).collect::<Vec<_>>().join(";"))
+}
+
+/// Returns the instructions with which an init code writes its immutables. Older versions map all of one immutable as one.
+fn immutables(instructions: &[Mapped]) -> Range<usize> {
+    let blocks = instructions.split_inclusive(|instruction| matches!(instruction.opcode, CODECOPY | JUMP | JUMPI | JUMPDEST | RETURN));
+    let mut start = 0_usize;
+    for block in blocks {
+        let follows_copy = start.checked_sub(1).is_some_and(|before| instructions[before].opcode == CODECOPY);
+        if follows_copy && block.last().is_some_and(|last| last.opcode == RETURN) {
+            return start..start + block.len() - 1;
+        }
+        start += block.len();
+    }
+    0..0
 }
 
 /// Returns whether the mapped instructions can end before this one.
@@ -120,7 +148,7 @@ fn is_end(instructions: &[Mapped], index: usize) -> bool {
     };
     let ends_block = matches!(
         opcode(index.wrapping_sub(1)),
-        Some(0x00 | JUMP | 0xf3 | REVERT..=0xff)
+        Some(0x00 | JUMP | RETURN | REVERT..=0xff)
     );
     ends_block && matches!(opcode(index), None | Some(0x00 | INVALID))
 }
@@ -224,8 +252,8 @@ impl Pairing<'_> {
         rows
     }
 
-    /// Returns the realigned map, unless the marked jumps do not fit in any way.
-    fn map(&self) -> Option<String> {
+    /// Returns the entry of each instruction, unless the map is that of another code.
+    fn chosen(&self) -> Option<Vec<Entry>> {
         let before = self.costs_before();
         let last_column = |index: usize| {
             (self.entries.len() - 1 + SHIFT_MAX)
@@ -240,7 +268,7 @@ impl Pairing<'_> {
         let jumps = self.instructions[..=last]
             .iter()
             .filter(|instruction| matches!(instruction.opcode, JUMP | JUMPI | JUMPDEST));
-        if usize::from(least) > 2 * jumps.count() + usize::from(LOST) / 2 {
+        if usize::from(least) > 2 * jumps.count() + usize::from(LOST) {
             return None;
         }
         let mut after = [u16::MAX; WIDTH];
@@ -256,17 +284,8 @@ impl Pairing<'_> {
             ));
             after = self.costs_from(index, &after);
         }
-        let mut map = String::new();
-        for Entry { span, jump } in chosen.into_iter().rev() {
-            let jump = char::from(jump);
-            // Writing to a String cannot fail.
-            let _ = match span {
-                Some((id, bytes)) => write!(map, "{}:{}:{id}:{jump};", bytes.start, bytes.len()),
-                None => write!(map, "-1:-1:-1:{jump};"),
-            };
-        }
-        map.pop();
-        Some(map)
+        chosen.reverse();
+        Some(chosen)
     }
 
     /// Takes the least costs after an instruction, by its column, and returns those after the one before it.

@@ -83,17 +83,15 @@ impl<'a> Review<'a> {
         if let Some(effect) = cause.and_then(Effect::of) {
             self.place_failure(stack, effect, own);
         } else {
-            // Only the function of the last instruction is known not to have returned, and the first one.
-            let running = stack
-                .iter()
-                .rposition(|span| own.is_some_and(|own| own.is_in(span.function)));
+            // Only the span of a call is its own: constants and blocks stand for any statement. Any function but the first
+            // may have returned.
+            let call = own.filter(|own| own.text().ends_with(')'));
+            let running = stack.iter().rposition(|span| call.is_some_and(|call| call.is_in(span.function)));
             stack.truncate(running.unwrap_or(0) + 1);
-            // The span of a block stands for any of its statements.
-            if let Some(top) = stack
-                .last_mut()
-                .filter(|top| running.is_none() || top.text().ends_with('}'))
-            {
-                top.widen();
+            match (stack.last_mut(), call.filter(|_| running.is_some())) {
+                (Some(top), Some(call)) => *top = call.clone(),
+                (Some(top), None) => top.widen(),
+                (None, _) => {}
             }
         }
         for index in 1..stack.len() {

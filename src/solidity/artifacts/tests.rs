@@ -156,11 +156,13 @@ fn the_artifacts_of_a_hardhat_project_are_found_after_its_compilation() {
     let artifacts = Directories::new(found, DEFAULT_LIMIT);
     let compile = |dir: &str, name: &str| {
         project.write(&format!("{dir}/build-info/1.json"), "{}");
-        project.write(&format!("{dir}/{name}"), "{}");
+        project.write(&format!("{dir}/{name}"), r#"{"abi": []}"#);
         let listed = artifacts.list().into_iter();
         listed.map(|artifact| artifact.path).collect::<Vec<_>>()
     };
     assert!(compile("node_modules/artifacts", "Foreign.json").is_empty());
+    project.write("other/foundry.toml", "");
+    assert!(compile("other/out", "Foreign.json").is_empty());
     assert_eq!(compile("abis", "Any.json"), ["Any.json"]);
     assert_eq!(compile("build/artifacts", "Moved.json"), ["Moved.json"]);
     assert_eq!(compile("artifacts", "Default.json"), ["Default.json"]);

@@ -66,6 +66,7 @@ pub struct Coverage {
     sources: BTreeMap<B256, Counts>,
     builds: BTreeSet<Build>,
     /// The hashes of the sources that contracts may have run unnoticed, by the reason and the contract's name.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     unmeasured: BTreeMap<GapKind, BTreeMap<String, BTreeSet<B256>>>,
 }
 

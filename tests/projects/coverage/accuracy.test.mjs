@@ -113,6 +113,7 @@ for (const name of sets) {
           assert.deepEqual(report.builds, [NAMES[build]]);
           const countOf = (/** @type {number} */ id) => counts.get(id) ?? 0;
           markers.forEach((marker, id) => {
+            if (!('start' in marker || 'branch' in marker)) return;
             const [kind, hits] = ['start' in marker ? 'statements' : 'branches', hitsOf(report, marker)];
             const truth = marker.rest?.map(countOf).reduce((rest, count) => rest - count) ?? countOf(id);
             add(scores[kind], truth, hits);

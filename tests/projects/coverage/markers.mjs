@@ -6,7 +6,7 @@
 /** @typedef {import('./build.mjs').Sources} Sources */
 /** @typedef {{name: string, lines: number[], modifiers: string[]}} Scope a function, with the lines of its header */
 /**
- * @typedef {object} Marker a statement, which has `start`, or a branch
+ * @typedef {object} Marker a statement, which has `start`; a branch, which has `branch`; or a part of a loop
  * @property {string} path
  * @property {number[]} lines the first and the last line of its statement, without a body
  * @property {Scope} [scope]
@@ -94,6 +94,9 @@ function mark(/** @type {string} */ path, /** @type {string} */ text, /** @type 
     }
     // As in Solidity, the first and the last part of a `for` belong to the loop.
     for (const [key, inner] of Object.entries(node)) if (key !== 'pre' && key !== 'post') visit(inner, scope, own);
+    for (const inner of [node.pre, node.post].flatMap((part) => part?.statements ?? [])) {
+      insertions.push([bytesOf(inner)[0], ` hit$(${add(inner, {})}) `]);
+    }
   };
   visit(tree, undefined, undefined);
   forks.sort((a, b) => a.at - b.at).forEach(({ sides }, block) => sides.forEach((side) => Object.assign(side, { block })));

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { AbiCoder, getCreateAddress } from 'ethers';
 import { freePorts, praline, root } from '../../clients/lib/serve.mjs';
 import { clientOf } from '../node.mjs';
-import { OWNER, measuring, run, withForge, withHardhat } from './projects.mjs';
+import { FORGE, OWNER, measuring, run, withForge, withHardhat } from './projects.mjs';
 
 const box = (name, step = 1) => `contract ${name} {
   uint256 public total;
@@ -19,7 +19,7 @@ const box = (name, step = 1) => `contract ${name} {
 const ADDED = { 3: 1, 4: 1, 5: 1 };
 const edit = (path, change) => writeFileSync(path, change(readFileSync(path, 'utf8')));
 
-test('each gap is named, hides its lines, and fails a gate that it could change', async (t) => {
+test('each gap is named, hides its lines, and fails a gate that it could change', FORGE, async (t) => {
   const cwd = await withForge(t, { 'src/A.sol': box('A'), 'src/B.sol': box('B', 2) });
   const [source, artifact] = [join(cwd, 'src/B.sol'), join(cwd, 'out/B.sol/B.json')];
   const [text, json] = [source, artifact].map((path) => readFileSync(path, 'utf8'));
@@ -57,7 +57,7 @@ test('each gap is named, hides its lines, and fails a gate that it could change'
   assert.match((await node.command('gas')).stderr, named);
 });
 
-test('contracts with one code, one name or nearly one code are told apart', async (t) => {
+test('contracts with one code, one name or nearly one code are told apart', FORGE, async (t) => {
   const heirs = `import "./Coin.sol";
     contract Gold is Coin { constructor() { total = 1; } }
     contract Silver is Coin { constructor() { total = 2; } }
@@ -86,7 +86,7 @@ test('contracts with one code, one name or nearly one code are told apart', asyn
   assert.match((await node.command('gas', '--exclude', 'Heirs.sol')).stdout, /MAX\nsrc\/v1\/Vault\.sol:Vault /);
 });
 
-test('Foundry’s profiles, base configs and far directories are followed', async (t) => {
+test('Foundry’s profiles, base configs and far directories are followed', FORGE, async (t) => {
   const base = `[profile.ci]
     out = "build/a/b/c/out"
     build_info_path = "infos"
@@ -138,7 +138,7 @@ test('what a factory creates under Hardhat’s overrides is known, and so are a 
   assert.deepEqual(await node.gaps(), [['editedSource', 0]]);
 });
 
-test('assembly and an empty catch have their statements and branches', async (t) => {
+test('assembly and an empty catch have their statements and branches', FORGE, async (t) => {
   const cwd = await withForge(t, {
     'src/a:b.sol': `contract A { // A comment that a lone CR ends.\r function pick(uint256 x) external pure returns (uint256 y) {
       assembly {
@@ -161,7 +161,7 @@ test('assembly and an empty catch have their statements and branches', async (t)
   assert.deepEqual(await branches(), [1, 1, 1, 0, 0, 1, 1]);
 });
 
-test('no token gets a script, a test, another project or another file', async (t) => {
+test('no token gets a script, a test, another project or another file', FORGE, async (t) => {
   const cwd = await withForge(t, {
     'src/A.sol': box('A'),
     'script/Deploy.s.sol': box('Deploy'),
@@ -184,7 +184,7 @@ test('no token gets a script, a test, another project or another file', async (t
   assert.match((await node.command('publish')).stdout, /^Published 1 contract,/);
 });
 
-test('the explorers’ routes tell proxies and creations, and names stay text', async (t) => {
+test('the explorers’ routes tell proxies and creations, and names stay text', FORGE, async (t) => {
   const cwd = await withForge(t, { 'src/A.sol': box('A').replace('{', '{ constructor(uint256 first) { total = first; }') });
   edit(join(cwd, 'out/A.sol/A.json'), (json) => json.replace('{', '{"contractName": "A\\n\\u001b[31m",'));
   const node = await measuring(t, cwd, ['--print-traces']);
@@ -212,7 +212,7 @@ test('the explorers’ routes tell proxies and creations, and names stay text', 
   for (const text of [node.program.output, (await node.command('gas')).stdout]) assert.ok(text.includes('A\uFFFD\uFFFD[31m') && !text.includes('\u001B[31m'), text);
 });
 
-test('a mock is listed, and marked in traces and for the page', async (t) => {
+test('a mock is listed, and marked in traces and for the page', FORGE, async (t) => {
   const node = await measuring(t, await withForge(t, { 'src/A.sol': box('A') }), ['--print-traces']);
   const address = await node.deploy('out/A.sol/A.json');
   const { data } = node.request(address, 'add(uint256)', 1);

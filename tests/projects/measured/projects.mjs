@@ -1,16 +1,20 @@
 // Makes and compiles small projects of Foundry and Hardhat 2, and starts a measuring node in them.
 
 import { execFile } from 'node:child_process';
-import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { Interface } from 'ethers';
-import { foundry, praline, root } from '../../clients/lib/serve.mjs';
+import { praline, root } from '../../clients/lib/serve.mjs';
 import { startNode, temporary } from '../node.mjs';
 
 export const OWNER = '0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266';
 const projects = join(root, 'tests/projects');
+const forge = join(projects, 'node_modules/@foundry-rs/forge-linux-amd64/bin/forge');
 export const run = (command, args, cwd, env = {}) => promisify(execFile)(command, args, { cwd, env: { ...process.env, ...env } });
+
+/** The options of a test that needs forge. */
+export const FORGE = { skip: !existsSync(forge) && 'npm has forge only for Linux on x64' };
 
 function write(project, files) {
   for (const [path, text] of Object.entries(files)) {
@@ -23,7 +27,7 @@ function write(project, files) {
 export async function withForge(t, files) {
   const project = join(temporary(t), 'a/b/app');
   write(project, { 'foundry.toml': '', ...files });
-  await run(foundry('forge'), ['build', '--offline', '--use', join(projects, 'foundry/solc')], project);
+  await run(forge, ['build', '--offline', '--use', join(projects, 'foundry/solc')], project);
   return project;
 }
 

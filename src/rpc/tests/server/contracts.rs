@@ -184,6 +184,7 @@ async fn explorers_serve_known_contracts_below_each_path_to_those_with_the_right
     let expected = json!({
         "match": "match", "runtimeMatch": "match", "creationMatch": null, "chainId": "31337", "address": ADDRESS,
         "abi": abi(), "sources": {"A.sol": {"content": SOURCE}}, "compilation": {"name": "A"},
+        "verifiedAt": null, "matchId": null,
     });
     assert_eq!((status, found), (200, expected));
     let (_, found) = http(&servers, "GET", &format!("{base}{etherscan}"), PROXY, "").await;

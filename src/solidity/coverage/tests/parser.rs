@@ -48,6 +48,8 @@ fn statements_functions_and_branches_are_found() {
         "i();",
         "revert No({a: 1});",
         r#"assembly ("memory-safe") { if x { return(0, 0) } }"#,
+        "if x { return(0, 0) }",
+        "return(0, 0)",
         "(a, b) = (x[1:], y);",
         "assert(old);",
     ];
@@ -69,7 +71,7 @@ fn statements_functions_and_branches_are_found() {
     );
     let sides = file.branches.iter().filter(|branch| branch.branch > 0);
     let lines: Vec<_> = sides.map(|branch| branch.line).collect();
-    assert_eq!(lines, [2, 2, 10, 13, 13, 16, 16, 21]);
+    assert_eq!(lines, [2, 2, 10, 13, 13, 16, 16, 17, 21]);
     let flow = Flow::new(TEXT);
     assert_eq!(flow.contracts[0].bases, ["Root", "Other"]);
     assert_eq!(flow.contracts[0].getters, ["map"]);
