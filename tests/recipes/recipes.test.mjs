@@ -27,7 +27,9 @@ function projectOf(t, page) {
   cpSync(join(root, 'scripts/npm/praline'), join(project, 'node_modules/praline-node'), { recursive: true });
   for (const name of ['viem', 'vitest', 'ws']) symlinkSync(join(here, 'node_modules', name), join(project, 'node_modules', name));
   mkdirSync(join(project, 'out/Token.sol'), { recursive: true });
-  writeFileSync(join(project, 'out/Token.sol/Token.json'), JSON.stringify({ abi: Token.abi, bytecode: { object: Token.bytecode } }));
+  const artifact = { abi: Token.abi, bytecode: { object: Token.bytecode }, deployedBytecode: { object: Token.deployedBytecode } };
+  writeFileSync(join(project, 'out/Token.sol/Token.json'), JSON.stringify(artifact));
+  writeFileSync(join(project, 'foundry.toml'), '');
   return project;
 }
 
@@ -68,6 +70,30 @@ test('vitest with a running node keeps the chain of the failed test alone', asyn
   assert.equal(await rpc(/stays at (\S+)/.exec(output)[1], 'eth_blockNumber'), '0x2');
   assert.equal(await rpc(url, 'eth_blockNumber'), '0x1');
   assert.equal((await rpc(url, 'branch_list')).length, 1);
+});
+
+test('vitest explains a failed test by its own chain, also with the node for debugging', async (t) => {
+  const project = projectOf(t, 'docs/branches.md');
+  const tests = `const send = async (chain, amount, gas) => {
+      const [account, to] = await chain.getAddresses();
+      return chain.writeContract({ ...token, account, functionName: 'transfer', args: [to, amount], gas });
+    };
+    test.concurrent('expected', ({ chain }) => expect(send(chain, 1001n)).rejects.toThrow());
+    test.concurrent('refused', ({ chain }) => send(chain, 1002n));
+    test.concurrent('mined', async ({ chain }) => {
+      expect((await chain.waitForTransactionReceipt({ hash: await send(chain, 1003n, 90_000n) })).status).toBe('success');
+    });`;
+  replaceIn(join(project, 'token.test.mjs'), /^test\.concurrent.*/ms, tests);
+  const node = start(praline, ['--port', '0'], { cwd: project });
+  t.after(() => node.stop());
+  await node.until(/Listening on \S+\n/g, 3);
+  for (const variables of [{}, { RPC_URL: `http://${/Listening on (\S+)/.exec(node.output)[1]}` }]) {
+    const { output } = await run(project, process.execPath, VITEST, variables);
+    assert.match(output, /2 failed \| 1 passed/);
+    const causes = [...output.matchAll(/chain of this test:\n(\w+) .*reverted with InsufficientBalance\(.*needed: (\d+)\)/g)];
+    assert.deepEqual(causes.map(([, kind, amount]) => `${kind} ${amount}`), ['eth_sendTransaction 1002', 'transaction 1003'], output);
+    assert.doesNotMatch(output, /needed: 1001/);
+  }
 });
 
 test('pytest-xdist', { skip: !python && 'needs PRALINE_PYTHON' }, async (t) => {

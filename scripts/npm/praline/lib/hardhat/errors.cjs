@@ -36,6 +36,8 @@ class ProviderError extends ChainError {
 
 /** A failed execution. */
 class SolidityError extends ChainError {
+  #frames;
+
   /**
    * @param {string} message
    * @param {{data: string, transactionHash?: string, frames: Frame[]}} failure
@@ -46,11 +48,13 @@ class SolidityError extends ChainError {
     this.code = REVERTED;
     this.data = data;
     this.transactionHash = transactionHash;
-    this.stackTrace = frames.map(({ contract, function: name, file, line, address }) => ({ contract, function: name, file, line, address }));
+    this.#frames = frames;
+    // Waffle reads the last entry, which is the innermost. ethers copies all into its message.
+    this.stackTrace = frames.length > 0 ? frames.map((frame) => frameLine(frame).trim()).reverse() : ['at <unknown>'];
   }
 
   retrace() {
-    super.retrace(this.stackTrace);
+    super.retrace(this.#frames);
   }
 }
 
