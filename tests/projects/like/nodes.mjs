@@ -1,0 +1,74 @@
+// Starts a real dev node and Praline's likeness of it, each with a new chain and the usual accounts.
+
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
+import { foundry, praline, root, start } from '../../clients/lib/serve.mjs';
+
+const MNEMONIC = `${'test '.repeat(11)}junk`;
+/** @typedef {{url: string, stop(): Promise<unknown>, settle?(): Promise<void>}} Server */
+
+/** @returns {Promise<Server>} */
+async function program(command, args) {
+  const node = start(command, ['--port', '0', ...args]);
+  await node.until(/Listening on \S+\n/g);
+  return { url: `http://${/Listening on (\S+)/.exec(node.output)[1]}`, stop: () => (node.child.kill('SIGKILL'), node.ended) };
+}
+
+let hre;
+
+/** @type {Record<string, () => Promise<Server>>} */
+export const PEERS = {
+  // The server of `hardhat node`, without a new process for each chain.
+  async hardhat() {
+    hre ??= await (await import('hardhat/hre')).createHardhatRuntimeEnvironment({}, {}, join(root, 'tests/projects'));
+    const server = await hre.network.createServer({ network: 'node', override: { initialDate: new Date() } }, '127.0.0.1', 0);
+    return { url: `http://127.0.0.1:${(await server.listen()).port}`, stop: () => server.close() };
+  },
+  async anvil() {
+    const server = await program(foundry('anvil'), []);
+    // anvil's automine works after the response, and some transactions stay in its pool.
+    async function settle() {
+      for (let polls = 0; polls < 500; polls++, await setTimeout(2)) {
+        const [automine, pool] = await send(server, ['anvil_getAutomine'], ['txpool_status']);
+        if (!automine.result || pool.result.pending === '0x0') return;
+      }
+    }
+    return { ...server, settle };
+  },
+  async ganache() {
+    const server = createRequire(import.meta.url)('ganache').server({ wallet: { mnemonic: MNEMONIC }, logging: { quiet: true } });
+    await server.listen(0, '127.0.0.1');
+    return { url: `http://127.0.0.1:${server.address().port}`, stop: () => server.close() };
+  },
+};
+
+const likeness = (/** @type {string} */ name) =>
+  program(praline, ['--like', name, '--mnemonic', MNEMONIC, '--ephemeral', '--no-artifacts', '--write-timeout', '30000']);
+
+/**
+ * Runs an action with a real node and its likeness.
+ * @template T
+ * @param {string} name
+ * @param {(servers: Server[]) => Promise<T>} action
+ */
+export async function withPair(name, action) {
+  const starts = [PEERS[name](), likeness(name)];
+  try {
+    return await action(await Promise.all(starts));
+  } finally {
+    await Promise.allSettled(starts.map(async (started) => (await started).stop()));
+  }
+}
+
+/**
+ * Sends calls as one batch, and returns their responses.
+ * @param {Server} server
+ * @param {[string, ...unknown[]][]} calls
+ * @returns {Promise<{result?: any, error?: {code: number, message: string}}[]>}
+ */
+export async function send({ url }, ...calls) {
+  const body = JSON.stringify(calls.map(([method, ...params], id) => ({ jsonrpc: '2.0', id, method, params })));
+  const response = await fetch(url, { method: 'POST', headers: { 'content-type': 'application/json' }, body, signal: AbortSignal.timeout(60_000) });
+  return (await response.json()).sort((a, b) => a.id - b.id);
+}

@@ -1,0 +1,109 @@
+// The steps of which sequences are drawn. A step is the text of a call; a word in capitals stands for a value.
+
+export const ALICE = '0xf39fd6e51aad88f6f4ce6ab8827279cfffb92266';
+/** An address without a key. */
+export const OTHER = `0x${'12'.repeat(20)}`;
+export const WORD = `0x${'ab'.repeat(32)}`;
+const SLOT = `0x${'00'.repeat(32)}`;
+/** An address without a key or a balance. */
+const NEWCOMER = `0x${'34'.repeat(20)}`;
+
+/** A fixed price keeps the sender's balance apart from the base fee. */
+const TRANSFER = { from: ALICE, to: OTHER, value: '0xde0b6b3a7640000', gas: '0x15f90', gasPrice: '0x2540be400' };
+
+/**
+ * Returns the values of the words.
+ * @param {{index: number, snapshots: unknown[], hash?: string, dump?: string, headTime: number}} memory of one node
+ */
+const values = ({ index, snapshots, hash = WORD, dump = '0x00', headTime }) => ({
+  ALICE,
+  OTHER,
+  NEWCOMER,
+  WORD,
+  SLOT,
+  // Adds one to slot 0.
+  CODE: '0x600054600101600055',
+  TRANSFER,
+  FROM_OTHER: { ...TRANSFER, from: OTHER, to: ALICE, value: '0x1' },
+  REVERTING: { ...TRANSFER, to: undefined, data: '0x60006000fd' },
+  LATER: laterTime(index),
+  LATER_MS: (laterTime(index) + 500_000) * 1000,
+  HEAD_TIME: headTime,
+  NEWEST: snapshots.at(-1) ?? '0xff',
+  OLDEST: snapshots[0] ?? '0xff',
+  HASH: hash,
+  DUMP: dump,
+});
+
+/** A time beyond all that earlier steps can reach. */
+const laterTime = (/** @type {number} */ index) => 4_000_000_000 + 1_000_000 * index;
+export const isLaterTime = (/** @type {number} */ time) => time >= laterTime(0) && time % 1_000_000 === 0;
+
+export const TRANSACTIONS = ['TRANSFER', 'FROM_OTHER', 'REVERTING'].map((name) => `eth_sendTransaction(${name})`);
+
+/** A node gets those whose method it has. `miner_` is ganache's switch of automine. */
+export const CHEATS = `
+  evm_addAccount(OTHER,"")
+  evm_increaseTime(1000) evm_increaseTime("0x1000") evm_increaseTime(0)
+  evm_mine() evm_mine(LATER) evm_mine(HEAD_TIME) evm_mine(5) evm_mine({"blocks":3}) evm_mine({"timestamp":LATER})
+  evm_mine_detailed()
+  evm_removeAccount(OTHER,"")
+  evm_revert(NEWEST) evm_revert(OLDEST)
+  evm_setAccountBalance(OTHER,"0xffffffffffffffff")
+  evm_setAccountCode(OTHER,CODE)
+  evm_setAccountNonce(ALICE,"0x20") evm_setAccountNonce(ALICE,"0x0")
+  evm_setAccountStorageAt(OTHER,SLOT,WORD)
+  evm_setAutomine(false) evm_setAutomine(true)
+  evm_setBlockGasLimit("0x1000000") evm_setBlockGasLimit("0x20000")
+  evm_setIntervalMining(600000) evm_setIntervalMining(0) evm_setIntervalMining([600000,700000])
+  evm_setNextBlockTimestamp(LATER) evm_setNextBlockTimestamp(HEAD_TIME) evm_setNextBlockTimestamp(5)
+  evm_setTime(LATER_MS)
+  evm_snapshot()
+  hardhat_addBalance(OTHER,"0x10")
+  hardhat_autoImpersonateAccount(true) hardhat_autoImpersonateAccount(false)
+  hardhat_dealERC20(ALICE,NEWCOMER,"0x1")
+  hardhat_dropAllTransactions()
+  hardhat_dropTransaction(HASH)
+  hardhat_dumpState()
+  hardhat_getAutomine()
+  hardhat_impersonateAccount(OTHER)
+  hardhat_loadState(DUMP)
+  hardhat_metadata()
+  hardhat_mine() hardhat_mine("0x4","0x3e8") hardhat_mine("0x0") hardhat_mine("0x2","0x0") hardhat_mine("0x120")
+  hardhat_reset()
+  hardhat_setBalance(OTHER,"0xffffffffffffffff") hardhat_setBalance(ALICE,"0x0")
+  hardhat_setCode(OTHER,CODE) hardhat_setCode(OTHER,"0x")
+  hardhat_setCoinbase(NEWCOMER)
+  hardhat_setLoggingEnabled(false)
+  hardhat_setMinGasPrice("0x1")
+  hardhat_setNextBlockBaseFeePerGas("0x100000") hardhat_setNextBlockBaseFeePerGas("0x0") hardhat_setNextBlockBaseFeePerGas("0xffffffffff")
+  hardhat_setNonce(ALICE,"0x20") hardhat_setNonce(ALICE,"0x0")
+  hardhat_setPrevRandao(WORD)
+  hardhat_setStorageAt(OTHER,"0x0",WORD) hardhat_setStorageAt(OTHER,"0x0","0x01")
+  hardhat_stopImpersonatingAccount(OTHER)
+  miner_start() miner_stop()
+`
+  .trim()
+  .split(/\s+/);
+
+export const methodOf = (/** @type {string} */ step) => step.split('(')[0];
+
+/** Returns a step as a method and its parameters. */
+export function callOf(/** @type {string} */ step, /** @type {Parameters<typeof values>[0]} */ memory) {
+  const known = values(memory);
+  const list = step.slice(step.indexOf('(') + 1, -1).replace(/\b[A-Z][A-Z_]+\b/g, (word) => JSON.stringify(known[word]));
+  return [methodOf(step), ...JSON.parse(`[${list}]`)];
+}
+
+/**
+ * Returns the sequence of a seed. Consecutive seeds begin with each of `firsts` in turn.
+ * @type {(seed: number, firsts: string[], cheats: string[], length: number) => string[]}
+ */
+export function sequenceOf(seed, firsts, cheats, length) {
+  let state = seed;
+  const below = (/** @type {number} */ count) => Math.floor(((state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0) / 2 ** 32) * count);
+  const often = [...TRANSACTIONS, TRANSACTIONS[0], 'evm_snapshot()', 'evm_revert(NEWEST)'];
+  const draw = (/** @type {string[]} */ list) => list[below(list.length)];
+  below(1);
+  return [firsts[seed % firsts.length], ...Array.from({ length: length - 1 }, () => draw(below(5) < 2 ? often : cheats))];
+}
