@@ -116,7 +116,13 @@ pub(crate) fn fit<'a>(code: &[u8], map: &str, text: impl Fn(u32) -> Option<&'a s
         return unaligned;
     };
     if written.start < chosen.len() {
-        chosen.splice(written.start..written.start, written.map(|_| Entry { span: None, jump: b'-' }));
+        chosen.splice(
+            written.start..written.start,
+            written.map(|_| Entry {
+                span: None,
+                jump: b'-',
+            }),
+        );
     }
     let text = |Entry { span, jump }: &Entry| match span {
         Some((id, bytes)) => format!("{}:{}:{id}:{}", bytes.start, bytes.len(), char::from(*jump)),
@@ -127,10 +133,17 @@ pub(crate) fn fit<'a>(code: &[u8], map: &str, text: impl Fn(u32) -> Option<&'a s
 
 /// Returns the instructions with which an init code writes its immutables. Older versions map all of one immutable as one.
 fn immutables(instructions: &[Mapped]) -> Range<usize> {
-    let blocks = instructions.split_inclusive(|instruction| matches!(instruction.opcode, CODECOPY | JUMP | JUMPI | JUMPDEST | RETURN));
+    let blocks = instructions.split_inclusive(|instruction| {
+        matches!(
+            instruction.opcode,
+            CODECOPY | JUMP | JUMPI | JUMPDEST | RETURN
+        )
+    });
     let mut start = 0_usize;
     for block in blocks {
-        let follows_copy = start.checked_sub(1).is_some_and(|before| instructions[before].opcode == CODECOPY);
+        let follows_copy = start
+            .checked_sub(1)
+            .is_some_and(|before| instructions[before].opcode == CODECOPY);
         if follows_copy && block.last().is_some_and(|last| last.opcode == RETURN) {
             return start..start + block.len() - 1;
         }

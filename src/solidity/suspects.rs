@@ -86,7 +86,9 @@ impl<'a> Review<'a> {
             // Only the span of a call is its own: constants and blocks stand for any statement. Any function but the first
             // may have returned.
             let call = own.filter(|own| own.text().ends_with(')'));
-            let running = stack.iter().rposition(|span| call.is_some_and(|call| call.is_in(span.function)));
+            let running = stack
+                .iter()
+                .rposition(|span| call.is_some_and(|call| call.is_in(span.function)));
             stack.truncate(running.unwrap_or(0) + 1);
             match (stack.last_mut(), call.filter(|_| running.is_some())) {
                 (Some(top), Some(call)) => *top = call.clone(),

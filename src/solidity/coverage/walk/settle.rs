@@ -29,21 +29,56 @@ impl Walk<'_> {
     /// other step of its unit may be meant.
     pub(in super::super) fn stack_at(mut self, reasons: &[usize]) -> Option<Vec<(usize, bool)>> {
         let reason = reasons.iter().find_map(|reason| self.call(*reason))?;
-        let mut callers: Vec<_> = self.chain(reason).filter_map(|pass| self.passes[pass].caller).collect();
-        let seen = |(pass, step): (usize, usize)| self.passes[pass].seen[step - self.passes[pass].unit];
+        let mut callers: Vec<_> = self
+            .chain(reason)
+            .filter_map(|pass| self.passes[pass].caller)
+            .collect();
+        let seen =
+            |(pass, step): (usize, usize)| self.passes[pass].seen[step - self.passes[pass].unit];
         let (mut is_vague, program) = (false, self.program);
         // The IR pipeline moves instructions across calls, so what has run lately does not tell statements with one reason apart.
         if self.marks.build == Build::Ir && seen(*callers.first()?) < Seen::Yes {
-            let leads = |from: usize, to: usize| from == to || program.callers(to).is_some_and(|callers| callers.contains_key(&from));
-            let has_reason = |step: &&Step| step.calls.iter().any(|target| target.units.iter().any(|unit| reasons.contains(unit)));
-            let mut rivals: Vec<_> = program.steps.iter().filter(has_reason).map(|step| step.unit).collect();
-            rivals.retain(|unit| callers.iter().any(|(pass, _)| leads(self.passes[*pass].unit, *unit)));
+            let leads = |from: usize, to: usize| {
+                from == to
+                    || program
+                        .callers(to)
+                        .is_some_and(|callers| callers.contains_key(&from))
+            };
+            let has_reason = |step: &&Step| {
+                step.calls
+                    .iter()
+                    .any(|target| target.units.iter().any(|unit| reasons.contains(unit)))
+            };
+            let mut rivals: Vec<_> = program
+                .steps
+                .iter()
+                .filter(has_reason)
+                .map(|step| step.unit)
+                .collect();
+            rivals.retain(|unit| {
+                callers
+                    .iter()
+                    .any(|(pass, _)| leads(self.passes[*pass].unit, *unit))
+            });
             is_vague = rivals.len() > 1;
-            let is_common = |(pass, _): &(usize, usize)| rivals.iter().all(|unit| leads(self.passes[*pass].unit, *unit));
+            let is_common = |(pass, _): &(usize, usize)| {
+                rivals
+                    .iter()
+                    .all(|unit| leads(self.passes[*pass].unit, *unit))
+            };
             callers.drain(..callers.iter().position(is_common)?);
         }
         let steps = callers.into_iter().enumerate();
-        Some(steps.map(|(depth, site)| (site.1, seen(site) >= Seen::Implied && !(is_vague && depth == 0))).collect())
+        Some(
+            steps
+                .map(|(depth, site)| {
+                    (
+                        site.1,
+                        seen(site) >= Seen::Implied && !(is_vague && depth == 0),
+                    )
+                })
+                .collect(),
+        )
     }
 
     /// Returns how often each step ran in the frame; zero for those that may have run.
