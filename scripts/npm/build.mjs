@@ -22,7 +22,7 @@ if (!out || programs.length === 0 || !programs.every((program) => /^\w+-\w+=./.t
   console.error(
     'usage: node scripts/npm/build.mjs OUT OS-CPU=PROGRAM…\n' +
       'for this machine: node scripts/npm/build.mjs packages ' +
-      `${process.platform}-${process.arch}=target/release/praline && npm i packages/*.tgz`,
+      `${process.platform}-${process.arch}=target/release/praline && npm i ./packages/*.tgz`,
   );
   process.exit(2);
 }

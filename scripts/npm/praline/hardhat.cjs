@@ -24,6 +24,7 @@ extendEnvironment((/** @type {any} */ environment) => (hre = environment));
 const project = () => ({
   root: hre.config.paths.root,
   ...readPluginOptions(hre.userConfig.praline),
+  failure: { name: 'Error', code: undefined },
   decodeLogs: async (/** @type {Buffer[]} */ inputs) =>
     hardhat('internal/hardhat-network/stack-traces/consoleLogger').ConsoleLogger.getDecodedLogs(inputs),
 });

@@ -109,9 +109,11 @@ for (const version of [2, 3]) {
     });
 
     test('a node that does not start fails the test with its reason', async () => {
-      const { code, output } = await project.run(specs('pay'), { settings: { praline: { flags: ['--no-such-flag'] } } });
-      assert.notEqual(code, 0);
-      assert.match(output, /praline cannot start: .*--no-such-flag/);
+      for (const [flag, reason] of [['--no-such-flag', /praline cannot start: .*--no-such-flag/], ['--quiet', /--quiet hides/]]) {
+        const { code, output } = await project.run(specs('pay'), { settings: { praline: { flags: [flag] } } });
+        assert.notEqual(code, 0);
+        assert.match(output, reason);
+      }
     });
 
     test('reports add up the workers, and a minimum fails the run', async () => {

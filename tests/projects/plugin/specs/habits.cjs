@@ -20,6 +20,7 @@ describe('habits', () => {
   it("a failed call has its data, Solidity's frames and those of the test", async () => {
     const error = await till.quote(3).catch((failure) => failure);
     assert.equal(error.message, "VM Exception while processing transaction: reverted with custom error 'TooSmall(3, 10)'");
+    assert.deepEqual([error.name, error.code], chain.hre.network.create ? ['SolidityError', 3] : ['Error', undefined]);
     assert.equal(till.interface.parseError(error.data).name, 'TooSmall');
     assert.match(error.stack, /\n {4}at Till.check \(.*contracts\/Till.sol:13\)\n {4}at Till.quote \(.*contracts\/Till.sol:25\)\n/);
     assert.match(error.stack, /habits.cjs/);

@@ -15,6 +15,7 @@ const { ConsolePrinter, hex, withInnerGas } = require('./traces.cjs');
  * @property {string} root
  * @property {string[]} flags the user's further flags for nodes
  * @property {(inputs: Buffer[]) => Promise<string[]>} decodeLogs Hardhat's decoder of `console.log`
+ * @property {object} [failure] the fields in which a failed execution's error differs from Hardhat 3's
  */
 
 /** Methods that only Hardhat's own tasks call, with their results. The node reads compilations by itself. */
@@ -50,6 +51,7 @@ class HardhatChain extends EventEmitter {
     try {
       return await this.#inTurn(() => this.#answer(method, params));
     } catch (error) {
+      if (error instanceof SolidityError) Object.assign(error, this.#project.failure);
       // Only here the stack has the frames of the test.
       if (error instanceof ChainError) error.retrace();
       throw error;

@@ -47,9 +47,15 @@ function chosenDate(/** @type {Network} */ { initialDate }) {
   return ms >= Math.floor(performance.timeOrigin) - 1000 && ms <= Date.now() ? undefined : Math.floor(ms / 1000);
 }
 
+/** Keys by their mnemonic and path. A derivation takes longer than a branch. */
+const derived = new Map();
+
 function accountsOf(/** @type {Network} */ { accounts }) {
   if (Array.isArray(accounts)) return accounts.map(({ privateKey, balance }) => ({ secretKey: privateKey, balance: BigInt(balance) }));
-  return deriveKeys(accounts).map((secretKey) => ({ secretKey, balance: BigInt(accounts.accountsBalance) }));
+  const { accountsBalance, ...source } = accounts;
+  const key = JSON.stringify(source);
+  if (!derived.has(key)) derived.set(key, deriveKeys(source));
+  return derived.get(key).map((/** @type {string} */ secretKey) => ({ secretKey, balance: BigInt(accountsBalance) }));
 }
 
 /** @param {Record<string, unknown>} entries */
