@@ -43,6 +43,8 @@ struct Instruction<'a> {
     opcode: u8,
     /// The number that it pushes, if that may be a jump's target.
     pushed: Option<u32>,
+    /// Whether it jumps out of a function.
+    is_return: bool,
     /// `None` outside of functions, as for code that the compiler added.
     span: Option<Span<'a>>,
 }
@@ -183,6 +185,7 @@ impl<'a> CodeMap<'a> {
                 pc,
                 opcode,
                 pushed,
+                is_return: jump == b'o',
                 span,
             });
         }
@@ -228,6 +231,7 @@ impl<'a> CodeMap<'a> {
         let mut stack = Vec::new();
         // For each number, the span of its last push, and whether that was in a merged block.
         let mut pushes: HashMap<u32, (Option<&Span<'a>>, bool)> = HashMap::new();
+        let mut has_returned = false;
         for pcs in path {
             let instructions = self.instructions(&pcs);
             let target = instructions.first().and_then(|first| first.span.as_ref());
@@ -246,8 +250,15 @@ impl<'a> CodeMap<'a> {
                         stack.extend(self.unmapped_entry(entry, span));
                     }
                     visit(&mut stack, span, entry);
+                    has_returned = instruction.is_return
+                        && stack.last().is_some_and(|top| top.is_in(span.function));
                 }
             }
+        }
+        // A return into a merged block shows neither the caller nor its statement.
+        if has_returned && let [.., caller, _] = &mut stack[..] {
+            caller.widen();
+            stack.pop();
         }
         stack
     }

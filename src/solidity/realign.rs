@@ -5,7 +5,7 @@
 //! instructions and entries undoes that. An instruction keeps a span only if all pairings that are nearly as cheap agree.
 
 use crate::code_map::{Entry, Mapped, entries, mapped};
-use std::ops::Range;
+use std::{collections::HashSet, ops::Range};
 
 const CODECOPY: u8 = 0x39;
 const JUMP: u8 = 0x56;
@@ -66,6 +66,8 @@ struct Pairing<'a> {
     instructions: &'a [Mapped],
     entries: &'a [Entry],
     texts: Vec<Text>,
+    /// The program counters at which functions begin.
+    starts: HashSet<u32>,
 }
 
 /// Tells how a map fits a code. `text` returns the source with a number.
@@ -107,11 +109,18 @@ pub(crate) fn fit<'a>(code: &[u8], map: &str, text: impl Fn(u32) -> Option<&'a s
     };
     let written = immutables(&instructions);
     instructions.drain(written.clone());
-    let pairing = Pairing {
+    let mut pairing = Pairing {
         instructions: &instructions[..instructions.len().min(entries.len() + SHIFT_MAX)],
         entries: &entries,
         texts: entries.iter().map(text).map(Text::of).collect(),
+        starts: HashSet::new(),
     };
+    // A first pairing finds the calls, whose targets then guide the second.
+    let calls = pairing.chosen().unwrap_or_default().into_iter().skip(1);
+    let calls = calls
+        .zip(pairing.instructions)
+        .filter(|(entry, _)| entry.jump == b'i');
+    pairing.starts = calls.filter_map(|(_, before)| before.pushed).collect();
     let Some(mut chosen) = pairing.chosen() else {
         return unaligned;
     };
@@ -211,6 +220,11 @@ impl Pairing<'_> {
                         || (!goes_on && (reverts || text == Text::Check)),
                 ]
             }
+            JUMPDEST if self.starts.contains(&self.instructions[index].pc) => [
+                continues && own.span.is_some(),
+                text == Text::Check,
+                text == Text::Branching,
+            ],
             JUMPDEST => {
                 let follows_check =
                     before.is_some_and(|before| matches!(before.opcode, REVERT | INVALID));

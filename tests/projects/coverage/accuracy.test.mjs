@@ -104,10 +104,10 @@ for (const name of sets) {
             assert.equal(!failure, !origins[index], `the same calls succeed with and without markers: ${call.data} ${failure?.text}`);
             if (!failure) continue;
             const ran = origins[index].map((/** @type {number[]} */ ids) => ids.map((id) => markers[id]));
-            const verdict = verdictOf(failure.frames[0], ran, markers);
+            const verdict = verdictOf(failure.frames[0], ran, markers, (failure.data ?? '0x') !== '0x');
             frames[verdict] += 1;
             const last = ran.at(-1).at(-1);
-            if (verdict !== 'exact') show(`${verdict} frame, after ${last?.path}:${last?.lines}: ${failure.text.split('\n', 2).join('')}`);
+            if (verdict !== 'exact') show(`${verdict} frame, after ${last?.path}:${last?.lines}: ${failure.text.replaceAll("\n", "")}`);
           }
           const report = await node.call('cluster_coverage', { include: ['dependencies', 'tests'], reset: true });
           assert.deepEqual(report.builds, [NAMES[build]]);

@@ -13,14 +13,21 @@ export function originsOf(/** @type {any} */ frame) {
   return [...(frame.output ? [] : [idsOf(frame)]), ...originsOf(last)];
 }
 
-/** Returns the last statement of each function that may be running after some markers, the innermost last. */
-function stackAfter(/** @type {Marker[]} */ ran) {
+/**
+ * Returns the last statement of each function that may be running after some markers, the innermost last.
+ * @type {(ran: Marker[], markers: Marker[], hasData: boolean) => Marker[]}
+ */
+function stackAfter(ran, markers, hasData) {
   /** @type {Marker[]} */
   const stack = [];
   for (const marker of ran) {
     const depth = stack.findIndex(({ scope }) => scope === marker.scope);
-    stack.splice(depth < 0 ? stack.length : depth, Infinity, marker);
-    if (marker.isFatal) break;
+    // A function's first statement shows a new call, which says nothing about the functions that began since its last one.
+    const isNewCall = markers.find(({ scope }) => scope === marker.scope) === marker;
+    if (depth >= 0) stack.splice(depth, isNewCall ? 1 : Infinity);
+    stack.push(marker);
+    // The arguments of a revert run after its marker, and may fail first.
+    if (marker.isFatal && hasData) break;
   }
   return stack;
 }
@@ -32,12 +39,13 @@ function stackAfter(/** @type {Marker[]} */ ran) {
  * @param {{file?: string, line?: number, function?: string}} top
  * @param {Marker[][]} origins
  * @param {Marker[]} markers
+ * @param {boolean} hasData whether the failure has revert data
  */
-export function verdictOf({ file, line, function: name }, origins, markers) {
+export function verdictOf({ file, line, function: name }, origins, markers, hasData) {
   if (line === undefined) return 'vague';
   const isAt = (/** @type {string} */ path, [first, last] = [0, 0]) => path === file && first <= line && line <= last;
   const verdicts = origins.map((ran) => {
-    const stack = stackAfter(ran);
+    const stack = stackAfter(ran, markers, hasData);
     const failing = stack.at(-1)?.isFatal ? stack.slice(-1) : stack;
     if (failing.some(({ path, lines }) => isAt(path, lines))) return 'exact';
     if (stack.some(({ path, lines, scope }) => isAt(path, lines) || isAt(path, scope?.lines))) return 'vague';

@@ -27,7 +27,17 @@ const YUL = `function hit$(id$) {
   pop(staticcall(id$, 0xc0ffee, 0, 0, 0, 0))
   if size$ { pop(staticcall(gas(), 4, 0x20000, size$, 0, 0)) }
 }`;
-const LIBRARY = `library Marker { function hit(uint256 id) internal view returns (bool) { assembly { ${YUL} hit$(id) } return true; } }`;
+// The function of an operator must stay `pure`, so it calls a `view` function through a variable.
+const LIBRARY = `library Marker {
+  function call(uint256 id) private view { assembly { ${YUL} hit$(id) } }
+  function hit(uint256 id) internal pure returns (bool) {
+    function(uint256) view viewing = call;
+    function(uint256) pure calling;
+    assembly { calling := viewing }
+    calling(id);
+    return true;
+  }
+}`;
 
 /** Returns the first byte of a node of the syntax tree, and the byte after it. */
 function bytesOf(/** @type {any} */ node) {
@@ -102,7 +112,8 @@ function mark(/** @type {string} */ path, /** @type {string} */ text, /** @type 
   forks.sort((a, b) => a.at - b.at).forEach(({ sides }, block) => sides.forEach((side) => Object.assign(side, { block })));
   let from = 0;
   const parts = insertions.sort(([a], [b]) => a - b).map(([at, inserted]) => bytes.subarray(from, (from = at)) + inserted);
-  return `${parts.join('')}${bytes.subarray(from)}\nimport {Marker} from "Marker.sol";\n`.replaceAll(/\bpure\b/g, 'view');
+  const operators = [...text.matchAll(/\busing \{(\w+) as /g)].map(([, name]) => `(?<!function ${name}\\(.*)`).join('');
+  return `${parts.join('')}${bytes.subarray(from)}\nimport {Marker} from "Marker.sol";\n`.replaceAll(new RegExp(`\\b${operators}pure\\b`, 'g'), 'view');
 }
 
 /** Returns the sources with markers, and what each marker stands for. `trees` is the compiler's output. */

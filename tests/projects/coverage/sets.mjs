@@ -24,6 +24,11 @@ const SETS = {
     created: [`${SAMPLES}/core/SenderCreator.sol`, `${SAMPLES}/samples/SimpleAccount.sol`, '@openzeppelin/contracts/proxy/ERC1967/ERC1967Proxy.sol'],
   },
   solady: { file: 'npm/Solady.sol' },
+  morpho: {
+    file: 'npm/Morpho.sol',
+    solc: 'solc-0.8.19',
+    builds: { plain: {}, optimizer: optimized(200), viaIR: { ...optimized(999_999), viaIR: true } },
+  },
 };
 
 /** Returns a set by its name. Any other name is the path of a Solidity file, which has `solc` and its packages beside it. */
