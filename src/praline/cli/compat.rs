@@ -105,6 +105,18 @@ const TABLE: &[CompatFlag] = &[
         Values::None,
         Action::Warn("a fork takes its chain spec from the upstream blocks"),
     ),
+    flag(
+        "fork-state-by-number",
+        Values::None,
+        Action::Warn(
+            "state is requested by the block's hash, and by its number if the upstream node refuses that",
+        ),
+    ),
+    flag(
+        "no-bal",
+        Values::None,
+        Action::Warn("a fork fetches each value when it is needed, and no block access lists"),
+    ),
     flag("lock", Values::None, LOCK),
     flag("passphrase", Values::One, LOCK),
     flag(

@@ -46,10 +46,19 @@ pub struct Persona {
     pub(crate) suggests_genesis_fee: bool,
     /// How much lower the reported snapshot ids are than the chain's, which start at 1.
     pub(crate) snapshot_id_shift: u64,
-    pub(crate) time_offset: OffsetForm,
+    pub(crate) results: Results,
+    pub(crate) mining: MiningModes,
     pub(crate) waiting: Waiting,
     /// Whether a client may not name the parent's timestamp, unless blocks share seconds anyway.
     pub(crate) needs_later_timestamps: bool,
+    /// Whether an estimate without a price accepts a value above the sender's balance.
+    pub(crate) estimates_unfunded: bool,
+    /// Whether the interval of `hardhat_mine` also lies before the first block.
+    pub(crate) interval_leads: bool,
+    /// Whether cheats refuse what could confuse the pool: a lower nonce, or any while transactions wait.
+    pub(crate) guards_pool: bool,
+    /// Whether `evm_setAccount…` and `miner_start` mine a block.
+    pub(crate) mines_changes: bool,
 }
 
 /// What automine does with transactions that are not mined at once.
@@ -63,13 +72,25 @@ pub(crate) enum Waiting {
     Refused,
 }
 
-/// The result of `evm_increaseTime`.
+/// Whose results a cheat has, where the nodes differ.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum OffsetForm {
-    /// The offset of the chain's clock, as a number.
-    Number,
-    /// The same as a decimal string.
-    Decimal,
+pub(crate) enum Results {
+    /// Those of the node that gave the method its name.
+    ByName,
+    Anvil,
+    Ganache,
+    Hardhat,
+}
+
+/// How `evm_setAutomine` and `evm_setIntervalMining` act on each other's mode.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum MiningModes {
+    /// Switching one on switches the other off.
+    Exclusive,
+    /// The same, and an interval of 0 switches both off.
+    Replacing,
+    /// They are two switches, and the interval is in milliseconds.
+    Independent,
 }
 
 /// Praline without `--like`. Hardhat's network helpers accept only client versions that begin with a known name.
@@ -88,9 +109,14 @@ pub(crate) const OWN: Persona = Persona {
     shows_total_difficulty: false,
     suggests_genesis_fee: false,
     snapshot_id_shift: 0,
-    time_offset: OffsetForm::Number,
+    results: Results::ByName,
+    mining: MiningModes::Exclusive,
     waiting: Waiting::Pooled,
     needs_later_timestamps: false,
+    estimates_unfunded: false,
+    interval_leads: true,
+    guards_pool: false,
+    mines_changes: false,
 };
 
 const ANVIL: Persona = Persona {
@@ -111,9 +137,14 @@ const ANVIL: Persona = Persona {
     shows_total_difficulty: true,
     suggests_genesis_fee: true,
     snapshot_id_shift: 1,
-    time_offset: OffsetForm::Number,
+    results: Results::Anvil,
+    mining: MiningModes::Replacing,
     waiting: Waiting::MinedWithAutomine,
     needs_later_timestamps: false,
+    estimates_unfunded: false,
+    interval_leads: true,
+    guards_pool: false,
+    mines_changes: false,
 };
 
 const GANACHE: Persona = Persona {
@@ -141,9 +172,14 @@ const GANACHE: Persona = Persona {
     shows_total_difficulty: true,
     suggests_genesis_fee: false,
     snapshot_id_shift: 0,
-    time_offset: OffsetForm::Number,
+    results: Results::Ganache,
+    mining: MiningModes::Exclusive,
     waiting: Waiting::MinedWithAutomine,
     needs_later_timestamps: false,
+    estimates_unfunded: true,
+    interval_leads: true,
+    guards_pool: false,
+    mines_changes: true,
 };
 
 const HARDHAT: Persona = Persona {
@@ -173,9 +209,14 @@ const HARDHAT: Persona = Persona {
     shows_total_difficulty: true,
     suggests_genesis_fee: false,
     snapshot_id_shift: 0,
-    time_offset: OffsetForm::Decimal,
+    results: Results::Hardhat,
+    mining: MiningModes::Independent,
     waiting: Waiting::Refused,
     needs_later_timestamps: true,
+    estimates_unfunded: true,
+    interval_leads: false,
+    guards_pool: true,
+    mines_changes: false,
 };
 
 impl Like {

@@ -3,7 +3,7 @@
 use super::without_bom;
 use serde::Deserialize;
 use std::{
-    collections::HashMap,
+    collections::{BTreeMap, HashMap},
     env, fs,
     path::{Path, PathBuf},
 };
@@ -79,18 +79,23 @@ impl FoundryConfig {
         variable.or_else(|| Some(self.values(key).next()?.as_str()?.to_owned()))
     }
 
-    /// Returns the URL with a name in `rpc_endpoints`, in which variables are not replaced yet.
-    pub fn endpoint(&self, name: &str) -> Option<&str> {
+    /// Returns the URLs in `rpc_endpoints` by their names. Their variables are not replaced yet.
+    pub fn endpoints(&self) -> BTreeMap<&str, Vec<&str>> {
         const KEY: &str = "rpc_endpoints";
-        let mut tables = self
-            .values(KEY)
-            .chain(self.files.iter().filter_map(|file| file.get(KEY)));
-        let entry = tables.find_map(|table| table.get(name))?;
-        entry
-            .get("endpoint")
-            .or(entry.get("url"))
-            .unwrap_or(entry)
-            .as_str()
+        let outside = self.files.iter().filter_map(|file| file.get(KEY));
+        let tables = self.values(KEY).chain(outside).filter_map(Value::as_table);
+        let mut endpoints = BTreeMap::new();
+        for (name, entry) in tables.flatten() {
+            let mut keys = ["endpoint", "url", "endpoints"].into_iter();
+            let urls = match keys.find_map(|key| entry.get(key)).unwrap_or(entry) {
+                Value::Array(urls) => urls.iter().filter_map(Value::as_str).collect(),
+                url => Vec::from_iter(url.as_str()),
+            };
+            if !urls.is_empty() {
+                endpoints.entry(name.as_str()).or_insert(urls);
+            }
+        }
+        endpoints
     }
 }
 

@@ -150,3 +150,38 @@ async fn all_members_know_a_replayed_transaction_by_the_network_s_hash() {
     assert!(seen.iter().all(|other| *other == seen[0]), "{seen:?}");
     stop(forked).await;
 }
+
+#[tokio::test]
+async fn a_name_from_foundrys_config_is_forked() {
+    let dir = tempfile::tempdir().unwrap();
+    let (_network, port) = start_upstream(dir.path()).await;
+    let config = "[rpc_endpoints]\nstaging = 'http://${STAGING_HOST}:${STAGING_PORT}'\n\
+                  table = { endpoint = '${STAGING_URL}', retries = 3 }";
+    std::fs::write(dir.path().join("foundry.toml"), config).unwrap();
+    std::fs::write(dir.path().join(".env"), "STAGING_HOST=127.0.0.1").unwrap();
+    let inner = dir.path().join("script");
+    std::fs::create_dir(&inner).unwrap();
+    let (number, url) = (port.to_string(), format!("http://127.0.0.1:{port}"));
+    let variables = [("STAGING_PORT", &*number), ("STAGING_URL", &*url)];
+    for (name, block) in [("staging@2", "0x2"), ("table@3", "0x3")] {
+        let flags = [
+            "--ephemeral",
+            "--fork-state-by-number",
+            "--no-bal",
+            "--fork-url",
+            name,
+        ];
+        let (_forked, port) = listening(&[], &inner, 1, &flags, &variables).await;
+        let mut chain = Chain::at(port).await;
+        assert_eq!(chain.call("eth_chainId", json!([])).await, "0x309");
+        assert_eq!(chain.call("eth_blockNumber", json!([])).await, block);
+    }
+    for (name, words) in [
+        ("staging", "needs the variable STAGING_PORT"),
+        ("secret", "which has staging, table"),
+    ] {
+        let ended = crate::harness::run(&inner, ["--fork-url", name]).await;
+        crate::harness::assert_refused(&ended, 2, &[words]);
+        assert!(!ended.stderr.contains("secret"), "{}", ended.stderr);
+    }
+}

@@ -226,3 +226,30 @@ async fn a_deployed_contract_whose_source_was_edited_gets_a_warning() {
     assert!(eventually(async || log().contains(warning)).await);
     assert_eq!(node.stop().await.matches(warning).count(), 1);
 }
+
+#[tokio::test]
+async fn an_estimate_refuses_a_value_that_the_sender_lacks_unless_the_imitated_node_accepts_it() {
+    let dir = tempfile::tempdir().unwrap();
+    let poor = format!("0x{}", "12".repeat(20));
+    let transfer = json!({"from": poor, "to": DEV[0], "value": "0x5"});
+    let creation = json!({"from": poor, "data": "0x00", "value": "0x5"});
+    for (flag, refuses) in [
+        ("--order=fees", true),
+        ("--like=anvil", true),
+        ("--like=ganache", false),
+        ("--like=hardhat", false),
+    ] {
+        let mut node = Running::start(dir.path(), 1, &["--ephemeral", flag]).await;
+        for request in [&transfer, &creation] {
+            for method in ["eth_estimateGas", "eth_fillTransaction"] {
+                let response = node.nodes[0].call(method, json!([request])).await;
+                let message = response.err().map(|error| error.to_string());
+                assert_eq!(message.is_some(), refuses, "{flag} {method}: {message:?}");
+                assert!(message.is_none_or(|message| message.contains("nsufficient funds")));
+            }
+        }
+        // The fee is still not needed.
+        let funded = json!([transfer, "latest", {&poor: {"balance": "0x5"}}]);
+        assert_eq!(node.ask("eth_estimateGas", funded).await, "0x5208");
+    }
+}

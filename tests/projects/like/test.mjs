@@ -73,7 +73,7 @@ for (const name of Object.keys(PEERS)) {
 
     test('each difference of the manual exists', async () => {
       const gone = [];
-      for (const row of rows.filter(({ aspect }) => aspect !== 'interval')) {
+      for (const row of rows) {
         const steps = row.steps.map((pattern) => [...CHEATS, ...TRANSACTIONS].find((step) => fits(pattern, step)) ?? pattern);
         if (!(await compare(name, steps)).differences.some((difference) => explains(row, difference))) gone.push(row);
       }
@@ -90,5 +90,5 @@ test('--like hardhat: the unit of an interval', (t) =>
     await send(peer, ['evm_setIntervalMining', 0]);
     await send(ours, ['evm_setIntervalMining', 600_000]);
     const [{ result: seconds }] = await send(ours, ['anvil_getIntervalMining']);
-    assert.equal(seconds, KNOWN.some((row) => row.name === 'hardhat' && row.aspect === 'interval') ? 600_000 : 600);
+    assert.equal(seconds, 600);
   }));

@@ -6,6 +6,7 @@
 
 #![allow(clippy::doc_markdown, rustdoc::bare_urls)] // comments of fields are printed, not rendered
 
+mod endpoints;
 mod member;
 mod proof;
 mod settings;

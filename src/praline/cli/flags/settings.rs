@@ -56,7 +56,7 @@ const GROUPS: &[(&str, Of, &[Row])] = &[
         ("measure.gas_report", "--gas-report [FILE=gas-report.json]", "Measure the gas of each function, and write it as JSON at the end; an empty FILE writes none [default without a file: gas-report.json]"),
     ]),
     ("Fork", Of::Nodes, &[
-        ("fork.url", "-f --fork-url --rpc-url <URL>...", "Fork the network of this upstream node: http(s):// or ws(s)://…, with @BLOCK at the end for a specific block. PRALINE_FORK_URL keeps an API key out of the process list"),
+        ("fork.url", "-f --fork-url --rpc-url <URL>...", "Fork the network of this upstream node: http(s):// or ws(s)://…, or its name in foundry.toml, with @BLOCK at the end for a specific block. PRALINE_FORK_URL keeps an API key out of the process list"),
         ("fork.block", "--fork-block-number <BLOCK>", "Block of the fork: a number, -N for N blocks before the newest, a hash, safe or finalized [default: latest]"),
         ("fork.transaction", "--fork-transaction-hash <HASH>", "Fork before the block of this transaction, and execute the block up to the transaction"),
         ("fork.url_file", "--fork-url-file <FILE>", "File that contains the upstream URL"),

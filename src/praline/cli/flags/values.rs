@@ -21,6 +21,7 @@ pub(super) fn given(flag: &str, text: &str) -> Result<Given, String> {
         "account" => return accounts(text).map(Given::Value),
         "block-time" => milliseconds(text)?,
         "deterministic" => GANACHE_MNEMONIC.to_owned(),
+        "fork-url" => super::endpoints::resolve(text).map_err(|error| error.to_string())?,
         "mnemonic-random" => random_phrase(text)?,
         "mnemonic-seed-unsafe" => {
             let seed = text

@@ -10,7 +10,7 @@ use crate::{
     protocol::{
         error::RpcError,
         format::{self, BlockBody, Json, Object},
-        like::OffsetForm,
+        like::{MiningModes, Results},
         params::{Anything, Argument, Fields, Input, Number, Seconds},
         response::too_large,
     },
@@ -110,10 +110,13 @@ impl Call {
     }
 }
 
-/// Returns `"0x0"` in all cases, as ganache and anvil do.
+/// Returns zero in all cases.
 async fn mine(call: Call, options: Option<MineOptions>) -> RpcResult {
     mine_blocks(&call, options).await?;
-    Ok(Json::text("0x0"))
+    Ok(Json::text(match call.results() {
+        Results::Hardhat => "0",
+        _ => "0x0",
+    }))
 }
 
 /// Mines, and returns the complete blocks.
@@ -156,15 +159,16 @@ async fn seconds(call: &Call, cheat: Cheat) -> Result<i128, RpcError> {
 /// Returns the total offset of the chain's clock.
 async fn increase_time(call: Call, more: i128) -> RpcResult {
     let offset = seconds(&call, Cheat::IncreaseTime { seconds: more }).await?;
-    Ok(match call.node.persona().time_offset {
-        OffsetForm::Number => Json::number(offset),
-        OffsetForm::Decimal => Json::text(&offset.to_string()),
+    Ok(match call.results() {
+        Results::Hardhat => Json::text(&offset.to_string()),
+        _ => Json::number(offset),
     })
 }
 
 /// The value from which a time is in milliseconds, as in ganache. In seconds it would be in the year 5138.
 const MILLISECONDS_FROM: u64 = 100_000_000_000;
 
+/// Returns the change of the clock's offset; ganache returns the offset.
 async fn set_time(call: Call, Number(time): Number<u64>) -> RpcResult {
     let timestamp = if time >= MILLISECONDS_FROM {
         time / 1000
@@ -172,14 +176,21 @@ async fn set_time(call: Call, Number(time): Number<u64>) -> RpcResult {
         time
     };
     let now_ms = call.backend.now_ms();
-    seconds(&call, Cheat::SetTime { timestamp, now_ms })
-        .await
-        .map(Json::number)
+    let change = seconds(&call, Cheat::SetTime { timestamp, now_ms }).await?;
+    Ok(Json::number(match call.results() {
+        Results::Ganache => i128::from(timestamp) - i128::from(now_ms / 1000),
+        _ => change,
+    }))
 }
 
 async fn set_next_timestamp(call: Call, Number(timestamp): Number<u64>) -> RpcResult {
     check_timestamp(&call, timestamp).await?;
-    call.done(Cheat::SetNextBlockTimestamp { timestamp }).await
+    call.cheat(Cheat::SetNextBlockTimestamp { timestamp })
+        .await?;
+    Ok(match call.results() {
+        Results::Hardhat if call.is_of_evm() => Json::text(&timestamp.to_string()),
+        _ => call.nothing(),
+    })
 }
 
 /// Refuses the parent's own time, if the imitated node does.
@@ -196,35 +207,72 @@ async fn check_timestamp(call: &Call, got: u64) -> Result<(), RpcError> {
     Ok(())
 }
 
+impl Call {
+    /// Returns whether the method's name begins with `evm_`. Its twin in `anvil_` keeps anvil's meaning.
+    pub(super) fn is_of_evm(&self) -> bool {
+        self.method.starts_with("evm_")
+    }
+
+    fn mining_modes(&self) -> MiningModes {
+        match self.node.persona().mining {
+            MiningModes::Independent if !self.is_of_evm() => MiningModes::Exclusive,
+            modes => modes,
+        }
+    }
+}
+
 async fn set_automine(call: Call, enabled: bool) -> RpcResult {
-    call.cheat(Cheat::SetAutomine { enabled }).await?;
+    let interval_ms = match call.mining_modes() {
+        MiningModes::Independent if enabled => call.chain().await?.settings().interval_mining_ms,
+        _ => 0,
+    };
+    let cheat = match interval_ms {
+        0 => Cheat::SetAutomine { enabled },
+        _ => Cheat::SetMixedMining { interval_ms },
+    };
+    call.cheat(cheat).await?;
     if enabled {
         waiting::after_automine(&call).await?;
     }
     Ok(call.nothing())
 }
 
-/// A mining interval. anvil uses seconds, with millisecond precision. Hardhat uses milliseconds under the same method
-/// name; if it passes a range, the lower bound is used.
-struct Interval {
-    ms: u64,
+/// A mining interval.
+enum Interval {
+    /// In thousandths of its unit: anvil's seconds, or Hardhat's milliseconds.
+    Fixed(u64),
+    /// The lower bound of Hardhat's range, in milliseconds.
+    Range(u64),
 }
 
 impl Argument for Interval {
     fn read(json: Input<'_>) -> Result<Self, String> {
         if !json.starts_with('[') {
-            return Seconds::read(json).map(|Seconds(ms)| Self { ms });
+            return Seconds::read(json).map(|Seconds(thousandths)| Self::Fixed(thousandths));
         }
         let range: Vec<Number<u64>> = Vec::read(json)?;
         match range.as_slice() {
-            [Number(lower), _] => Ok(Self { ms: *lower }),
+            [Number(lower), _] => Ok(Self::Range(*lower)),
             _ => Err(format!("{} numbers; a range has two", range.len())),
         }
     }
 }
 
 async fn set_interval_mining(call: Call, interval: Interval) -> RpcResult {
-    let interval_ms = interval.ms;
+    let modes = call.mining_modes();
+    let interval_ms = match (interval, modes) {
+        (Interval::Fixed(thousandths), MiningModes::Independent) => thousandths.div_ceil(1000),
+        (Interval::Fixed(ms) | Interval::Range(ms), _) => ms,
+    };
+    match (modes, interval_ms) {
+        (MiningModes::Independent, 1..) if call.chain().await?.settings().automine => {
+            return call.done(Cheat::SetMixedMining { interval_ms }).await;
+        }
+        (MiningModes::Replacing, 0) => {
+            call.cheat(Cheat::SetAutomine { enabled: false }).await?;
+        }
+        _ => {}
+    }
     call.done(Cheat::SetIntervalMining { interval_ms }).await
 }
 
@@ -240,7 +288,11 @@ async fn set_block_gas_limit(call: Call, Number(gas_limit): Number<u64>) -> RpcR
 
 /// Enables automine (ganache). The number of threads has no effect.
 async fn miner_start(call: Call, _threads: Option<Anything>) -> RpcResult {
+    let was_stopped = !call.chain().await?.settings().automine;
     call.cheat(Cheat::SetAutomine { enabled: true }).await?;
+    if was_stopped && call.node.persona().mines_changes {
+        call.mine(1, None, None).await?;
+    }
     waiting::after_automine(&call).await?;
     Ok(Json::bool(true))
 }

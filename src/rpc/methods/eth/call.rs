@@ -165,12 +165,16 @@ async fn estimate_gas(
 }
 
 async fn estimate(call: &Call, asked: Arc<TracedCall>, id: BlockId) -> RpcResult {
-    let precision = call.node.persona().estimates;
+    let persona = call.node.persona();
     let wants_failure = call.node.errors == ErrorProfile::Ganache;
     let console = call.printer().wants_console();
     let (estimated, failure) = run_at(call, id, move |context| {
         let (request, state, block) = (&asked.request, asked.state.as_ref(), asked.block.as_ref());
-        let estimated = call::estimate_gas_to(precision, context, request, state, block, console);
+        if !persona.estimates_unfunded {
+            persona_gas::check_value(context, request, state)?;
+        }
+        let estimated =
+            call::estimate_gas_to(persona.estimates, context, request, state, block, console);
         let failure = match estimated.result {
             Err(CallError::Reverted { .. } | CallError::Halted(_)) if wants_failure => {
                 call_failure(context, request, state, block)?

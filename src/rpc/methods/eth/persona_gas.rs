@@ -1,4 +1,4 @@
-//! Applies the gas estimate and the gas cap of `--like` to requests.
+//! Applies the gas estimate, its check of the value and the gas cap of `--like` to requests.
 //!
 //! These settings are not part of the chain spec, so an existing chain can start with any persona.
 
@@ -11,12 +11,12 @@ use crate::{
 use alloy::{
     consensus::Transaction as _,
     eips::{BlockId, eip7825::MAX_TX_GAS_LIMIT_OSAKA},
-    rpc::types::TransactionRequest,
+    rpc::types::{TransactionRequest, state::StateOverride},
 };
 use praline_chain::{
     Rejection,
     command::Write,
-    evm::call::{Precision, estimate_gas_to},
+    evm::call::{CallContext, CallError, Precision, estimate_gas_to},
     view::View,
 };
 use std::sync::Arc;
@@ -47,6 +47,32 @@ pub(super) async fn check_call(call: &Call, request: &TransactionRequest) -> Res
         ))),
         None => Ok(()),
     }
+}
+
+/// Rejects the estimate of a value that the sender lacks, as geth does. With a price, the estimate itself does that.
+pub(super) fn check_value(
+    context: &CallContext<'_>,
+    request: &TransactionRequest,
+    overrides: Option<&StateOverride>,
+) -> Result<(), RpcError> {
+    let value = request.value.filter(|value| !value.is_zero());
+    let (Some(want), None) = (value, request.fee_cap()) else {
+        return Ok(());
+    };
+    let address = request.from.unwrap_or_default();
+    let have = match overrides.and_then(|overrides| overrides.get(&address)?.balance) {
+        Some(balance) => balance,
+        None => context.state.account(address)?.unwrap_or_default().balance,
+    };
+    if have < want {
+        return Err(CallError::Rejected(Rejection::InsufficientFundsForCall {
+            address,
+            have,
+            want,
+        })
+        .into());
+    }
+    Ok(())
 }
 
 /// Returns the gas and the hardfork's cap (EIP-7825), if the persona enforces the cap and the gas exceeds it.

@@ -1,6 +1,6 @@
 //! Signs messages, typed data and transactions with the node's keys.
 
-use super::transactions::with_blob_proofs;
+use super::{persona_gas::check_value, transactions::with_blob_proofs};
 use crate::{
     context::{
         call::{Call, RpcResult},
@@ -122,9 +122,13 @@ async fn complete(
     }
     let request = with_blob_proofs(call, request).await?;
     let call_gas = call.node.limits.call_gas.of(call.group());
-    let precision = call.node.persona().estimates;
-    call.run_on_view(move |view| complete_at(view, request, call_gas, precision))
-        .await
+    let persona = call.node.persona();
+    // A signed transaction may be meant for a later time.
+    let checks_value = !persona.estimates_unfunded && call.method == "eth_fillTransaction";
+    call.run_on_view(move |view| {
+        complete_at(view, request, call_gas, persona.estimates, checks_value)
+    })
+    .await
 }
 
 fn complete_at(
@@ -132,6 +136,7 @@ fn complete_at(
     mut request: TransactionRequest,
     call_gas: CallGas,
     precision: Precision,
+    checks_value: bool,
 ) -> Result<(Arc<Chain>, Address, TypedTransaction), RpcError> {
     let chain = view.chain();
     let first = chain.accounts().first().copied();
@@ -142,6 +147,9 @@ fn complete_at(
     let gas = match request.gas {
         Some(gas) => gas,
         None => at(view, BlockId::pending(), call_gas, |context| {
+            if checks_value {
+                check_value(context, &request, None)?;
+            }
             Ok(estimate_gas_to(precision, context, &request, None, None, false).result?)
         })?,
     };
