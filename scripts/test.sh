@@ -2,7 +2,7 @@
 # Runs the tests, in two tiers.
 #
 #   scripts/test.sh                 what shows that the product works: the Rust tests, client libraries, the page, projects
-#   scripts/test.sh --all           also the lints, browser tabs, the npm package, and the upgrade from the last release
+#   scripts/test.sh --all           also the lints, browser tabs, the packages, and the upgrade from the last release
 #   scripts/test.sh STEP…           these steps, after the builds and installs that they need
 #   scripts/test.sh --only STEP…    these steps alone, with whatever is built and installed
 #
@@ -20,12 +20,12 @@ cd "$(dirname "$0")/.." || exit 1
 
 # The schedule. A group's steps run in order; `side_by_side` runs two groups at a time. Steps in two groups must not write to the
 # same directory. The tests in `timed` have tight time limits, so nothing runs beside them.
-installs='clients-install pip recipes-install npm-install projects-install lints proxy browser'
+installs='clients-install pip recipes-install npm-install projects-install peers-install lints proxy browser'
 builds='tab build old check js-tracer'
 timed='rust upgrade machines page tabs web3-own'
 shared=('projects-on-one projects-on-three drop-in' clients-on-three clients-on-one clients-on-two-of-three clients-on-anvil npm
-    clients-on-branch clients-on-three-in-one recipes measured accuracy month)
-second_tier='check lints tab tabs npm npm-install old upgrade'
+    clients-on-branch clients-on-three-in-one recipes wheel plugin like measured accuracy month)
+second_tier='check lints tab tabs npm npm-install wheel old upgrade'
 weekly='js-tracer accuracy clients-on-one clients-on-two-of-three clients-on-three-in-one'
 known="$builds $installs $timed ${shared[*]}"
 
@@ -41,6 +41,8 @@ needs() {
     clients-on-* | web3-own) echo "$program pip" ;;
     recipes) echo "$program pip recipes-install" ;;
     month) echo build ;;
+    wheel) echo "$program" ;;
+    plugin | like) echo "$program projects-install peers-install" ;;
     npm) echo tab build npm-install ;;
     projects-on-* | drop-in | accuracy) echo "$program projects-install" ;;
     measured) echo "$program projects-install pip" ;;
@@ -61,6 +63,7 @@ perform() {
     clients-install) scripts/npm_install.sh tests/clients && node tests/clients/lib/contracts.mjs >/dev/null ;;
     recipes-install | npm-install) scripts/npm_install.sh "tests/${1%-install}" ;;
     projects-install) node tests/projects/install.mjs ;;
+    peers-install) scripts/npm_install.sh tests/projects/plugin && scripts/npm_install.sh tests/projects/like ;;
     pip) python_environment ;;
     proxy) proxy || echo "the tools for the manual's proxy are missing" ;;
     browser) browser ;;
@@ -75,16 +78,18 @@ perform() {
     projects-on-*) node tests/projects/run.mjs "${1#projects-on-}" ;;
     drop-in)
         node tests/projects/alone.mjs drop-in.test.mjs stacks/test.mjs stacks/lines.test.mjs stacks/profile.test.mjs \
-            stacks/remembered.test.mjs coverage/accuracy.test.mjs
+            stacks/remembered.test.mjs stacks/sourcify.test.mjs coverage/accuracy.test.mjs
         ;;
     accuracy)
-        PRALINE_COVERAGE_SETS=sets/Tokens.sol,sets/Governance.sol PRALINE_COVERAGE_BUILDS=plain,optimizer,viaIR \
+        PRALINE_COVERAGE_SETS=tokens,governance,uniswap,accounts,solady,morpho PRALINE_COVERAGE_BUILDS=plain,optimizer,viaIR \
             PRALINE_COVERAGE_ROUNDS=4 node tests/projects/alone.mjs coverage/accuracy.test.mjs
         ;;
-    measured) node tests/projects/alone.mjs measured/test.mjs ;;
+    measured) node tests/projects/alone.mjs measured/test.mjs measured/builds.test.mjs ;;
+    plugin | like) node tests/projects/alone.mjs "$1/test.mjs" ;;
     recipes) node --test tests/recipes/recipes.test.mjs ;;
     month) scripts/bench.sh --month --short ;;
     npm) node tests/npm/run.mjs ;;
+    wheel) tests/python/run.sh ;;
     *) false ;;
     esac
 }

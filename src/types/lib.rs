@@ -12,6 +12,8 @@ mod log;
 mod member;
 mod request;
 pub mod task;
+#[doc(hidden)]
+pub mod volatile;
 
 pub use address::{is_loopback, is_loopback_host, split_address};
 pub use budget::{ByteBudget, Reservation};

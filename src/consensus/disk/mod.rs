@@ -55,6 +55,7 @@ use parking_lot::Mutex;
 use praline_types::{
     failpoint::{self, Failpoint},
     task::{block_in_place, yield_now},
+    volatile::is_volatile,
 };
 use segment::Access;
 use std::{
@@ -194,9 +195,10 @@ impl<RT: AsyncRuntime> DiskLog<RT> {
         self.0.lock.lock().take();
     }
 
-    /// Moves all later writes to a dedicated thread, so that no sync blocks a task of the runtime.
+    /// Moves all later writes to a dedicated thread, so that no sync blocks a task of the runtime. A log that is
+    /// never synced needs none.
     pub fn write_on_own_thread(&self) {
-        self.0.queue.lock().uses_helper = true;
+        self.0.queue.lock().uses_helper = !is_volatile(self.0.dir.path());
     }
 
     /// Returns the first write error. Nothing is written after it.

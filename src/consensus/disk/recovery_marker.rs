@@ -1,6 +1,8 @@
 //! Stores the recovery marker of a member as an empty file beside its log.
 
+use super::system::sync_dir;
 use crate::RecoveryMarker;
+use praline_types::volatile::is_volatile;
 use std::{
     fs::{self, File},
     io,
@@ -32,14 +34,14 @@ impl RecoveryMarker for FileMarker {
     fn set(&self, recovering: bool) -> io::Result<()> {
         let path = self.dir.join(NAME);
         if recovering {
-            File::create(path)?.sync_all()?;
+            let file = File::create(&path)?;
+            if !is_volatile(&path) {
+                file.sync_all()?;
+            }
         } else if path.exists() {
             fs::remove_file(path)?;
         }
-        if cfg!(unix) {
-            File::open(&self.dir)?.sync_all()?;
-        }
-        Ok(())
+        sync_dir(&self.dir)
     }
 }
 

@@ -9,7 +9,7 @@ use super::{
 };
 use crate::payload_of;
 use openraft::AsyncRuntime;
-use praline_types::LogPosition;
+use praline_types::{LogPosition, volatile::is_volatile};
 use std::{
     fs::{self, File, TryLockError},
     io,
@@ -104,7 +104,7 @@ impl Folder for SystemDir {
         let mut options = File::options();
         options.create(true).truncate(true).read(true).write(true);
         let path = self.0.join(name);
-        Ok(Arc::new(DirectFile::new(options.open(&path)?, &path)))
+        Ok(writable(options.open(&path)?, &path))
     }
 
     fn open_to_read(&self, name: &str) -> io::Result<Arc<dyn LogFile>> {
@@ -115,7 +115,7 @@ impl Folder for SystemDir {
         let mut options = File::options();
         let path = self.0.join(name);
         let file = options.read(true).write(true).open(&path)?;
-        Ok(Arc::new(DirectFile::new(file, &path)))
+        Ok(writable(file, &path))
     }
 
     fn rename(&self, from: &str, to: &str) -> io::Result<()> {
@@ -131,9 +131,43 @@ impl Folder for SystemDir {
     }
 }
 
+fn writable(file: File, path: &Path) -> Arc<dyn LogFile> {
+    if is_volatile(path) {
+        Arc::new(Unsynced(file))
+    } else {
+        Arc::new(DirectFile::new(file, path))
+    }
+}
+
+/// A file in a volatile directory.
+#[derive(Debug)]
+struct Unsynced(File);
+
+impl LogFile for Unsynced {
+    fn length(&self) -> io::Result<u64> {
+        self.0.length()
+    }
+
+    fn read_at(&self, bytes: &mut [u8], at: u64) -> io::Result<()> {
+        self.0.read_at(bytes, at)
+    }
+
+    fn write_at(&self, bytes: &[u8], at: u64) -> io::Result<()> {
+        self.0.write_at(bytes, at)
+    }
+
+    fn sync(&self) -> io::Result<()> {
+        Ok(())
+    }
+
+    fn sync_all(&self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
 /// Syncs a directory. Does nothing on Windows, which cannot open a directory as a file.
-fn sync_dir(dir: &Path) -> io::Result<()> {
-    if cfg!(unix) {
+pub(super) fn sync_dir(dir: &Path) -> io::Result<()> {
+    if cfg!(unix) && !is_volatile(dir) {
         File::open(dir)?.sync_all()?;
     }
     Ok(())

@@ -181,6 +181,9 @@ impl<RT: AsyncRuntime> Consensus<RT> {
         } else if let Some(lease) = earlier_lease {
             let (raft, voting) = (consensus.raft.clone(), consensus.voting.clone());
             drop(RT::spawn(wait_for_lease(raft, lease, term, voting)));
+        } else if parts.members.len() == 1 && consensus.others().is_empty() {
+            // The only member need not wait for openraft's timer. A failure shows as a stopped consensus.
+            let _ = consensus.raft.trigger().elect(false).await;
         }
         Ok(consensus)
     }

@@ -118,7 +118,7 @@ pub fn read_key_file(path: &Path) -> Result<SigningKey, Problem> {
 pub fn write_key_file(path: &Path, key: &SigningKey) -> io::Result<()> {
     let mut file = open_private(File::options().write(true).create_new(true), path)?;
     let written = writeln!(file, "{}", hex::encode(key.to_keypair_bytes()));
-    if let Err(error) = written.and_then(|()| file.sync_all()) {
+    if let Err(error) = written.and_then(|()| super::sync_content(&file, path)) {
         // A partly written key file would block later starts, even after the disk has space again.
         let _ = std::fs::remove_file(path);
         return Err(error);

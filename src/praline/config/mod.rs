@@ -29,6 +29,7 @@ mod values;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use durable::sync_content;
 pub use durable::sync_name;
 pub use error::{ConfigError, Place, Problem};
 pub use ether::Ether;

@@ -52,6 +52,9 @@ use tokio::{
 /// The number of log entries that a node without peers keeps before a checkpoint, for `praline replay`.
 const KEPT_ENTRIES_ALONE: u64 = 1000;
 
+/// The heartbeat of a node without peers, which nobody hears. openraft's timer runs five times in each.
+const HEARTBEAT_ALONE_MS: u64 = 10_000;
+
 /// The size of the entries between two checkpoints with `--keep-history`. The log has at most twice as much.
 const PRUNED_PART_BYTES: u64 = 8 << 20;
 
@@ -375,11 +378,24 @@ fn workers(engine: Option<&Handle>) -> Workers {
 fn consensus_config(config: &Config) -> ConsensusConfig {
     let defaults = ConsensusConfig::default();
     let interval = config.storage.snapshot_interval_entries;
+    let timing = &config.timing;
+    let [
+        heartbeat_ms,
+        election_timeout_min_ms,
+        election_timeout_max_ms,
+    ] = match config.members.len() {
+        1 => [1, 3, 6].map(|beats| beats * HEARTBEAT_ALONE_MS),
+        _ => [
+            timing.heartbeat_interval_ms,
+            timing.election_timeout_min_ms,
+            timing.election_timeout_max_ms,
+        ],
+    };
     ConsensusConfig {
         cluster_name: config.name(),
-        heartbeat_ms: config.timing.heartbeat_interval_ms,
-        election_timeout_min_ms: config.timing.election_timeout_min_ms,
-        election_timeout_max_ms: config.timing.election_timeout_max_ms,
+        heartbeat_ms,
+        election_timeout_min_ms,
+        election_timeout_max_ms,
         checkpoint_every_entries: interval,
         // Catching up by snapshot costs the whole chain; catching up by entries costs only what a peer has missed.
         keep_entries: match config.members.len() {

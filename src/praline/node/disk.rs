@@ -108,18 +108,9 @@ fn allocated(metadata: &Metadata) -> u64 {
 }
 
 /// Returns the bytes that the file system has left for this user, and its size.
-#[cfg(unix)]
 fn room(dir: &Path) -> Option<(u64, u64)> {
-    let system = rustix::fs::statvfs(dir).ok()?;
-    let [free, all] =
-        [system.f_bavail, system.f_blocks].map(|blocks| blocks.saturating_mul(system.f_frsize));
-    (all > 0).then_some((free, all))
-}
-
-/// The standard library has no call for it.
-#[cfg(not(unix))]
-fn room(_dir: &Path) -> Option<(u64, u64)> {
-    None
+    let system = fs4::statvfs(dir).ok()?;
+    Some((system.available_space(), system.total_space())).filter(|(_, all)| *all > 0)
 }
 
 #[cfg(test)]
@@ -156,6 +147,6 @@ mod tests {
             "{after:?}"
         );
         assert!(is_news(before, after) && !is_news(after, after));
-        assert_eq!(after.free_bytes.is_some(), cfg!(unix));
+        assert!(after.free_bytes.is_some());
     }
 }

@@ -192,6 +192,7 @@ impl Member {
         ClusterWatch {
             consensus: self.consensus.clone(),
             replica: self.replica.clone(),
+            is_alone: self.net.is_none(),
             timeout,
             remedy,
             printer,

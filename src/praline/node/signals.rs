@@ -17,14 +17,18 @@ pub const STOP_LIMIT: Duration = Duration::from_millis(900);
 /// The time in which further signals repeat the last one. A terminal sends Ctrl-C to all its programs, and `npm run`
 /// passes it on to those that it has started.
 const REPEAT_TIME: Duration = Duration::from_secs(1);
+/// An input that ends within this time was never open. Some parents provide none, and still expect the start to complete.
+const NO_INPUT_TIME: Duration = Duration::from_millis(250);
 
 /// Receives the signals of this process.
 #[derive(Debug)]
 pub struct Signals {
     system: System,
     /// `None`: standard input has no effect, or has ended.
-    input: Option<oneshot::Receiver<()>>,
-    /// Whether the end of standard input counts. Some parents provide no input, and still expect the start to complete.
+    input: Option<oneshot::Receiver<Instant>>,
+    /// Whether the input's end has to wait for the end of the start.
+    is_input_held: bool,
+    caught: Instant,
     has_started: bool,
     /// The time of the last signal that was no repetition.
     last: Option<Instant>,
@@ -39,12 +43,14 @@ impl Signals {
                 .then(end_of_input)
                 .transpose()
                 .map_err(NodeError::Signals)?,
+            is_input_held: false,
+            caught: Instant::now(),
             has_started: false,
             last: None,
         })
     }
 
-    /// Lets the end of standard input count from now on.
+    /// Lets a standard input that was never open count from now on.
     pub fn end_start(&mut self) {
         self.has_started = true;
     }
@@ -61,9 +67,15 @@ impl Signals {
 
     /// Resolves at the next signal.
     async fn received(&mut self) {
-        tokio::select! {
-            () = self.system.received() => {}
-            () = ended(&mut self.input), if self.has_started => {}
+        while !(self.has_started && std::mem::take(&mut self.is_input_held)) {
+            let at = tokio::select! {
+                () = self.system.received() => return,
+                at = ended(&mut self.input) => at,
+            };
+            if at.is_some_and(|at| at > self.caught + NO_INPUT_TIME) {
+                return;
+            }
+            self.is_input_held = true;
         }
     }
 
@@ -87,7 +99,7 @@ fn is_new(last: &mut Option<Instant>) -> bool {
 }
 
 /// Reads standard input to its end on a thread of its own, which may never return and does not delay the exit.
-fn end_of_input() -> io::Result<oneshot::Receiver<()>> {
+fn end_of_input() -> io::Result<oneshot::Receiver<Instant>> {
     let (sender, end) = oneshot::channel();
     std::thread::Builder::new()
         .name("praline-stdin".to_owned())
@@ -102,18 +114,19 @@ fn end_of_input() -> io::Result<oneshot::Receiver<()>> {
                 }
             }
             // The node may have stopped by itself.
-            let _ = sender.send(());
+            let _ = sender.send(Instant::now());
         })?;
     Ok(end)
 }
 
-/// Resolves once, at the end of the input.
-async fn ended(input: &mut Option<oneshot::Receiver<()>>) {
+/// Resolves once, with the time at which the input has ended.
+async fn ended(input: &mut Option<oneshot::Receiver<Instant>>) -> Option<Instant> {
     match input {
         Some(end) => {
             // An error means that the thread has ended.
-            let _ = end.await;
+            let at = end.await.ok();
             *input = None;
+            at
         }
         None => std::future::pending().await,
     }

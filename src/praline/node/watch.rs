@@ -27,6 +27,8 @@ const DIR_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 pub(super) struct ClusterWatch {
     pub(super) consensus: Consensus<Tokio>,
     pub(super) replica: Replica,
+    /// Whether the member has no peers, so that nothing changes once it leads.
+    pub(super) is_alone: bool,
     /// The time limit of a request without a leader.
     pub(super) timeout: Duration,
     /// The remedy for members that do not run.
@@ -69,6 +71,9 @@ impl ClusterWatch {
                     printer.text(&line);
                     printer.json(&json!({ "event": "cluster", "message": line }));
                 }
+            }
+            if self.is_alone && since.is_none() && self.replica.status().leader.is_some() {
+                return std::future::pending().await;
             }
             tokio::time::sleep(CHECK_INTERVAL).await;
         }

@@ -16,7 +16,15 @@ impl Style {
     /// Decides for the current stdout.
     pub fn for_stdout(choice: ColorChoice) -> Self {
         let no_color = env::var_os("NO_COLOR");
-        Self::choose(choice, no_color.as_deref(), std::io::stdout().is_terminal())
+        let is_terminal = std::io::stdout().is_terminal();
+        // An old console of Windows shows the codes, unless it is told to read them.
+        let is_unable = is_terminal && anstyle_query::windows::enable_ansi_colors() == Some(false);
+        let choice = if is_unable && choice == ColorChoice::Auto {
+            ColorChoice::Never
+        } else {
+            choice
+        };
+        Self::choose(choice, no_color.as_deref(), is_terminal)
     }
 
     /// Applies the rule: a flag takes precedence over `NO_COLOR` (set and not empty), which takes precedence over the

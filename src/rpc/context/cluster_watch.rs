@@ -34,8 +34,8 @@ impl ClusterWatch {
     }
 
     /// Reads the state with `read`, if there are subscriptions, and publishes a change. The caller repeats this every
-    /// [`PERIOD`].
-    pub(crate) fn update(&self, read: impl FnOnce() -> Json) {
+    /// [`PERIOD`] while it returns `true`.
+    pub(crate) fn update(&self, read: impl FnOnce() -> Json) -> bool {
         let is_subscribed = Arc::strong_count(&self.subscribed) > 1;
         let state = is_subscribed.then(|| Arc::new(read()));
         self.state.send_if_modified(|known| {
@@ -43,6 +43,7 @@ impl ClusterWatch {
             *known = state;
             is_new
         });
+        is_subscribed
     }
 }
 

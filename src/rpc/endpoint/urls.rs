@@ -53,17 +53,19 @@ impl Urls {
         ))
     }
 
-    /// Sends the cluster's status to its subscribers on all chains, if it has changed.
-    pub(crate) fn publish_status(&self) {
+    /// Sends the cluster's status to its subscribers on all chains, if it has changed. Returns whether there are any.
+    pub(crate) fn publish_status(&self) -> bool {
         let node = self.main.node();
         let is_isolated = node.isolation().is_some();
         node.is_isolated
             .send_if_modified(|known| std::mem::replace(known, is_isolated) != is_isolated);
         // The status counts the branches, so their lock must be free.
         let branches = self.branches.map(|_, _, branch| Arc::clone(branch));
+        let mut is_subscribed = false;
         for chain in branches.iter().chain([self.main.context()]) {
-            chain.cluster.update(|| status_json(chain));
+            is_subscribed |= chain.cluster.update(|| status_json(chain));
         }
+        is_subscribed
     }
 
     /// Removes expired filters, branches and chaos URLs, and frees what subscribers of branches have left.

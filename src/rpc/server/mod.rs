@@ -47,7 +47,7 @@ use tokio::{
     net::{TcpListener, TcpStream},
     sync::{Semaphore, watch},
     task::JoinHandle,
-    time::{MissedTickBehavior, timeout},
+    time::{sleep_until, timeout},
 };
 
 /// The time for open connections to finish when the server stops.
@@ -163,14 +163,7 @@ pub(super) async fn start(
     let connections = Arc::new(Semaphore::new(max_connections as usize));
     let ipc_connections = Arc::new(Semaphore::new(max_connections as usize));
     members::start(&shared, &connections);
-    let status = repeat(
-        cluster_watch::PERIOD,
-        Urls::publish_status,
-        Arc::clone(&urls),
-        stopped.clone(),
-    );
-    tokio::spawn(status);
-    tokio::spawn(repeat(FILTER_TICK, Urls::tick, Arc::clone(&urls), stopped));
+    tokio::spawn(tick(Arc::clone(&urls), stopped));
     let (ipc, file) = start_ipc(config.ipc.as_deref(), &shared, &ipc_connections)?.unzip();
     let accepting = listeners.into_iter().map(|listener| {
         let (shared, connections) = (Arc::clone(&shared), Arc::clone(&connections));
@@ -233,19 +226,22 @@ fn start_ipc(
     }
 }
 
-/// Runs `work` periodically until the server stops.
-async fn repeat(
-    period: Duration,
-    work: fn(&Urls),
-    urls: Arc<Urls>,
-    mut stop: watch::Receiver<bool>,
-) {
-    let mut ticks = tokio::time::interval(period);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+/// Publishes the status, and ends what has expired, until the server stops.
+async fn tick(urls: Arc<Urls>, mut stop: watch::Receiver<bool>) {
+    let mut due = Instant::now();
     loop {
+        if Instant::now() >= due {
+            urls.tick();
+            due = Instant::now() + FILTER_TICK;
+        }
+        let next = if urls.publish_status() {
+            Instant::now() + cluster_watch::PERIOD
+        } else {
+            due
+        };
         tokio::select! {
             () = stopped(&mut stop) => return,
-            _ = ticks.tick() => work(&urls),
+            () = sleep_until(next.into()) => {}
         }
     }
 }

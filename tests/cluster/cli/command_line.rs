@@ -68,6 +68,27 @@ async fn the_end_of_standard_input_can_stop_the_program() {
 }
 
 #[tokio::test]
+async fn the_end_of_standard_input_also_stops_a_start_that_waits() {
+    let dir = tempfile::tempdir().unwrap();
+    let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("http://{}", silent.local_addr().unwrap());
+    // The input ends after a second.
+    let through = ["sh", "-c", "sleep 1 | \"$0\" \"$@\""].map(str::to_owned);
+    let flags = [
+        "--exit-with-stdin",
+        "--nodes=1",
+        "--port=0",
+        "--fork-url",
+        &url,
+    ];
+    let ended = Program::start_through(&through, dir.path(), flags, &[])
+        .ended()
+        .await;
+    assert_eq!(ended.status.code(), Some(0), "{}", ended.stderr);
+    assert!(!ended.stdout.contains("Listening on"), "{}", ended.stdout);
+}
+
+#[tokio::test]
 async fn signals_end_it_with_0_and_quiet_prints_nothing() {
     for signal in ["INT", "TERM"] {
         let (program, _dir, _) = single(&[], &[]).await;

@@ -8,28 +8,14 @@ use serde_json::json;
 use std::{
     fs,
     path::{Path, PathBuf},
-    process::Command,
     time::SystemTime,
 };
 
 const HOUR: i64 = 3_600;
 const DAY: i64 = 24 * HOUR;
 
-/// Builds the library; returns `None` without a C compiler, or if the system cannot preload it.
 fn library(dir: &Path) -> Option<PathBuf> {
-    let source =
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cluster/replication/clock_steps.c");
-    let library = dir.join("clock_steps.so");
-    let built = Command::new("cc")
-        .args(["-shared", "-fPIC", "-O1", "-o"])
-        .arg(&library)
-        .arg(source)
-        .status();
-    if cfg!(target_os = "linux") && built.is_ok_and(|status| status.success()) {
-        return Some(library);
-    }
-    crate::harness::skip("no C compiler for a library that steps clocks");
-    None
+    crate::harness::preloaded("replication/clock_steps.c", dir)
 }
 
 /// Three nodes, each with its own clock.

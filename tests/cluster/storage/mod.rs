@@ -10,4 +10,5 @@ mod replay;
 mod reverts;
 mod snapshots;
 mod starts;
+mod syncs;
 mod transfer;

@@ -14,6 +14,8 @@ mod read;
 mod shrink;
 #[cfg(test)]
 mod tests;
+#[cfg(any(unix, windows))]
+mod unsynced;
 mod write;
 
 pub use errors::OpenError;
@@ -98,6 +100,9 @@ impl ChainStore {
             error,
         })?;
         let file = path.clone();
+        if praline_types::volatile::is_volatile(data_dir) {
+            return Self::open_on(&path, move || unsynced::Unsynced::open(&file));
+        }
         let opener = move || Builder::new().set_cache_size(CACHE_BYTES).create(&file);
         let store = Self::open_with(path, Box::new(opener))?;
         // A new file is durable only when its directory is synced.

@@ -2,7 +2,7 @@
 //!
 //! *Invariant.* The target has its old content or the complete new one. An error leaves no temporary file.
 
-use crate::config::{create_private, sync_name};
+use crate::config::{create_private, sync_content, sync_name};
 use std::{
     fs::{self, File},
     io::{self, Write as _},
@@ -64,7 +64,7 @@ impl TempFile {
 
     /// Syncs the file, renames it, and syncs its directory, so that it survives a power loss.
     pub(crate) fn persist(self, target: &Path) -> io::Result<()> {
-        self.file.sync_all()?;
+        sync_content(&self.file, target)?;
         self.rename(target)?;
         sync_name(target)
     }

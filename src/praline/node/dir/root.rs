@@ -3,6 +3,7 @@
 use super::data_dir::{DataLocation, LOCK_FILE, NodeDir, create_private_dir};
 use crate::node::{NodeError, clock};
 use alloy::primitives::hex;
+use praline_types::volatile::Volatile;
 use std::{
     fs::{self, File},
     io,
@@ -45,11 +46,12 @@ impl DataRoot {
     }
 }
 
-/// A temporary directory with a lock of its own.
+/// A temporary directory with a lock of its own. Nothing in it is synced.
 #[derive(Debug)]
 pub struct TemporaryRoot {
     path: PathBuf,
     _lock: File,
+    _volatile: Volatile,
 }
 
 impl TemporaryRoot {
@@ -62,12 +64,17 @@ impl TemporaryRoot {
     pub fn create_in(parent: &Path) -> Result<Self, NodeError> {
         let random = hex::encode(clock::random_bytes::<8>()?);
         let path = parent.join(format!("{TEMPORARY_PREFIX}{random}"));
+        let volatile = Volatile::new(&path);
         create_private_dir(&path)?;
         remove_leftovers(parent, &path);
         let lock_path = path.join(LOCK_FILE);
         let lock = File::create_new(&lock_path).map_err(NodeError::io("create", &lock_path))?;
         lock.lock().map_err(NodeError::io("lock", lock_path))?;
-        Ok(Self { path, _lock: lock })
+        Ok(Self {
+            path,
+            _lock: lock,
+            _volatile: volatile,
+        })
     }
 
     /// Returns the directory.

@@ -198,7 +198,7 @@ impl StoppedNode {
         if !path.join(FILE_NAME).is_file() {
             return Err(not_a_dir(FILE_NAME));
         }
-        let lock = lock(path)?;
+        let lock = lock(path, File::try_lock_shared)?;
         let spec = initial_spec(&DirSurvey::read(path)?, config)?;
         Ok(Self {
             path: path.to_owned(),
@@ -216,12 +216,9 @@ impl StoppedNode {
 
     /// Closes the log, and returns the chain spec with a lock that keeps all other commands from the directory.
     pub(super) fn into_exclusive(self) -> Result<(Arc<ChainSpec>, Option<File>), ReplayError> {
-        if let Some(lock) = &self.lock
-            && (lock.unlock().is_err() || lock.try_lock().is_err())
-        {
-            return Err(ReplayError::InUse(self.path));
-        }
-        Ok((self.spec, self.lock))
+        // Not all systems let a handle change the kind of its lock.
+        drop(self.lock);
+        Ok((self.spec, lock(&self.path, File::try_lock)?))
     }
 
     /// Returns whether the log reaches back to the first entry.
@@ -352,13 +349,16 @@ pub fn of_backup(
 }
 
 /// Locks the directory; `None`: no node ever used it.
-fn lock(path: &Path) -> Result<Option<File>, ReplayError> {
+fn lock(
+    path: &Path,
+    take: fn(&File) -> Result<(), TryLockError>,
+) -> Result<Option<File>, ReplayError> {
     let unreadable = |source| ReplayError::Io {
         path: path.to_owned(),
         source,
     };
     match File::open(path.join("lock")) {
-        Ok(file) => match file.try_lock_shared() {
+        Ok(file) => match take(&file) {
             Ok(()) => Ok(Some(file)),
             Err(TryLockError::WouldBlock) => Err(ReplayError::InUse(path.to_owned())),
             Err(TryLockError::Error(error)) => Err(unreadable(error)),

@@ -29,7 +29,11 @@ async fn subscribe(call: Call, topic: String, options: Option<Anything>) -> RpcR
         "newPendingTransactions" if read(&call, options)? == Some(true) => Topic::Transactions,
         "newPendingTransactions" => Topic::TransactionHashes,
         "syncing" => Topic::Syncing,
-        "cluster" => Topic::Cluster(call.cluster.subscription()),
+        "cluster" => {
+            let subscription = call.cluster.subscription();
+            call.cluster.update(|| crate::methods::status_json(&call));
+            Topic::Cluster(subscription)
+        }
         "entries" => Topic::Entries,
         _ => {
             return Err(RpcError::method_not_found_in(
