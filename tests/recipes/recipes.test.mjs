@@ -60,10 +60,10 @@ function replaceIn(file, pattern, replacement) {
   writeFileSync(file, text.replace(pattern, replacement));
 }
 
-test("vitest with the package's node", (t) => passes(/8 passed/, projectOf(t, 'docs/branches.md'), process.execPath, VITEST));
+test("vitest with the package's node", (t) => passes(/Tests {2}8 passed \(8\)/, projectOf(t, 'docs/viem.md'), process.execPath, VITEST));
 
 test('vitest with a running node keeps the chain of the failed test alone', async (t) => {
-  const [project, url] = [projectOf(t, 'docs/branches.md'), await startNode(t)];
+  const [project, url] = [projectOf(t, 'docs/viem.md'), await startNode(t)];
   replaceIn(join(project, 'token.test.mjs'), /toBe\(1000n\)/, 'toBe(index === 3 ? 0n : 1000n)');
   const { output } = await run(project, process.execPath, VITEST, { RPC_URL: url });
   assert.match(output, /1 failed \| 7 passed/);
@@ -73,7 +73,7 @@ test('vitest with a running node keeps the chain of the failed test alone', asyn
 });
 
 test('vitest explains a failed test by its own chain, also with the node for debugging', async (t) => {
-  const project = projectOf(t, 'docs/branches.md');
+  const project = projectOf(t, 'docs/viem.md');
   const tests = `const send = async (chain, amount, gas) => {
       const [account, to] = await chain.getAddresses();
       return chain.writeContract({ ...token, account, functionName: 'transfer', args: [to, amount], gas });

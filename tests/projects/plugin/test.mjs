@@ -11,6 +11,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
+import { follow, pageOf, shellOf } from '../guides/reader.mjs';
 import { startNode } from '../node.mjs';
 import { projectOf } from './project.mjs';
 
@@ -167,6 +168,24 @@ for (const version of [2, 3]) {
         const output = await passes(['--config', 'ignition.config.ts', 'ignition', 'deploy', 'ignition/modules/shop.js']);
         assert.match(output, /paying 15 of tea/);
         assert.match(output, /Shop#Till - 0x5FbDB2315678afecb367f032d93F642f64180aa3/);
+      });
+
+      test("the guide's deployment with Ignition goes as printed, and outlives a restart", async (t) => {
+        const shell = await shellOf(t, { cwd: project.folder, variables: { HARDHAT_DISABLE_TELEMETRY_PROMPT: 'true' } });
+        const config = `import ignition from '@nomicfoundation/hardhat-ignition';
+          import base from './hardhat.config.js';
+          const solidity = { profiles: { default: base.solidity, production: base.solidity } };
+          const paths = { artifacts: 'deployed/artifacts', cache: 'deployed/cache' };
+          export default { plugins: [ignition], solidity, paths, networks: { localhost: { type: 'http', url: '${shell.url}' } } };`;
+        writeFileSync(join(project.folder, 'guide.config.ts'), config);
+        const section = pageOf('hardhat.md').split('\n## ').find((text) => text.startsWith('Deploying'));
+        const text = section.replace('npx hardhat', 'node node_modules/hardhat/dist/src/cli.js --config guide.config.ts');
+        for (const _ of ['first start', 'restart']) {
+          const { node, compared } = await follow(shell, text);
+          assert.equal(compared, 1);
+          assert.equal((await shell.run('cast block-number --rpc-url $URL')).output, '1\n');
+          await node.stop();
+        }
       });
 
       test("`--gas-stats` keeps Hardhat's own network, and says so", async () => {
