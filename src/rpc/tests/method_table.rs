@@ -4,6 +4,7 @@
 //! docs/methods.md.
 #![allow(clippy::unwrap_used)]
 
+mod cheats;
 mod own;
 
 use super::bad_input::kinds::signature;
@@ -78,7 +79,8 @@ fn parameters(method: &Method) -> String {
 /// The table with its markers.
 fn table() -> String {
     let (others, methods) = (others(), registry::by_name());
-    let own_parameters = own::parameters();
+    let mut links = cheats::links();
+    links.extend(own::links());
     let own: BTreeSet<&str> = method_names().collect();
     let names: BTreeSet<&str> = others.keys().copied().chain(own.iter().copied()).collect();
     let mut by_namespace: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
@@ -118,8 +120,8 @@ fn table() -> String {
             let ours = if own.contains(name) { "✓" } else { "" };
             let method = methods.get(name);
             let access = method.map_or("", |method| word(method.access));
-            let parameters = match (own_parameters.get(name), method) {
-                (Some(names), _) => format!("[({names})](methods.md#{})", name.to_lowercase()),
+            let parameters = match (links.get(name), method) {
+                (Some(link), _) => link.clone(),
                 (None, Some(method)) => parameters(method),
                 (None, None) => String::new(),
             };

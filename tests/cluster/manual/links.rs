@@ -59,11 +59,11 @@ fn each_link_has_a_target() {
 }
 
 #[test]
-fn the_readme_lists_each_page() {
+fn the_summary_lists_each_page_once() {
     let (readme, docs) = pages();
-    let readme = fs::read_to_string(readme).unwrap();
-    for page in docs {
+    let summary = fs::read_to_string(readme.with_file_name("docs/SUMMARY.md")).unwrap();
+    for page in docs.iter().filter(|page| !page.ends_with("SUMMARY.md")) {
         let name = page.file_name().unwrap().display();
-        assert!(readme.contains(&format!("](docs/{name}) |")), "{name}");
+        assert_eq!(summary.matches(&format!("]({name})")).count(), 1, "{name}");
     }
 }

@@ -1,4 +1,4 @@
-//! Runs the examples of `docs/methods.md`, `docs/mining.md` and `docs/mocks.md` with bash and cast, and compares their results.
+//! Runs the examples of the reference pages with bash and cast, and compares their results.
 //!
 //! Each `##` section gets a new cluster of three nodes, whose leader is `node1`. In its `sh` blocks:
 //!
@@ -7,6 +7,7 @@
 //!   items or fields.
 //! - The default ports stand for free ones, and `https://eth.example` for another node of the test.
 //!
+//! A block before the first section sets variables for all examples.
 //! Before the examples, a `solidity` block is compiled into `out/`, and deployed by the first account.
 
 use super::tools::{client_tools, path_with, read};
@@ -54,6 +55,11 @@ fn blocks<'a>(section: &'a str, language: &str) -> Vec<&'a str> {
     blocks
         .map(|rest| rest.split("```").next().unwrap())
         .collect()
+}
+
+/// Returns whether a line only sets a variable, as in `NAME=value`.
+fn is_assignment(line: &str) -> bool {
+    line.contains('=') && !line.contains(' ')
 }
 
 /// Returns the flags and the examples of a section.
@@ -186,7 +192,10 @@ impl Shell {
             "settings": {"outputSelection": {"*": {"*": ["abi", "metadata", "evm"]}}},
         });
         self.write("input.json", &input.to_string());
-        let output = self.run("solcjs --standard-json < input.json").await;
+        // solcjs ends before it has written a long output to a pipe.
+        let output = self
+            .run("solcjs --standard-json < input.json > output.json; cat output.json")
+            .await;
         let output: Value = serde_json::from_str(&output).unwrap();
         let contract = &output["contracts"][&file][name];
         let metadata: Value = serde_json::from_str(contract["metadata"].as_str().unwrap()).unwrap();
@@ -266,7 +275,12 @@ impl Shell {
 async fn check(page: &str, least: usize) {
     let Some(tools) = client_tools() else { return };
     let (mut count, mut wrong) = (0, Vec::new());
-    for section in read(page).split("\n## ") {
+    let page = read(page);
+    let introduction = page.split("\n## ").next().unwrap();
+    let mut variables = blocks(introduction, "sh");
+    variables.retain(|block| block.lines().all(is_assignment));
+    let variables = variables.concat();
+    for section in page.replacen(&variables, "", 1).split("\n## ") {
         let (flags, examples) = parse(section);
         if examples.is_empty() {
             continue;
@@ -276,7 +290,8 @@ async fn check(page: &str, least: usize) {
             if PROMOTIONS.iter().any(|method| commands.contains(method)) {
                 shell.start_node4().await;
             }
-            let printed = shell.run(&shell.localized(&commands)).await;
+            let script = shell.localized(&format!("{variables}{commands}"));
+            let printed = shell.run(&script).await;
             let actual = serde_json::from_str(&printed).unwrap_or(Value::String(printed));
             count += 1;
             let key = if commands.contains("raft_add") {
@@ -296,6 +311,11 @@ async fn check(page: &str, least: usize) {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_examples_of_own_methods_give_the_shown_results() {
     check("docs/methods.md", 57).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_examples_of_cheats_give_the_shown_results() {
+    check("docs/cheats.md", 55).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -46,7 +46,7 @@ fn own_methods() -> BTreeMap<&'static str, &'static Method> {
 }
 
 /// Returns the entries of the page, each as the method's name and the text below its heading.
-fn entries(page: &str) -> impl Iterator<Item = (&str, &str)> {
+pub(super) fn entries(page: &str) -> impl Iterator<Item = (&str, &str)> {
     let entries = page.split(HEADING).skip(1);
     entries.map(|entry| entry.split_once("\n\n").unwrap())
 }
@@ -71,14 +71,21 @@ fn named_parameters(method: &Method, entry: &str) -> String {
     parameters.collect::<Vec<_>>().join(", ")
 }
 
-/// Returns the named parameters of each own method that has an entry.
-pub(super) fn parameters() -> BTreeMap<&'static str, String> {
+/// Returns a link to its entry for each own method and alias. The link's text is the named parameters.
+pub(super) fn links() -> BTreeMap<String, String> {
     let (page, own) = (fs::read_to_string(path()).unwrap(), own_methods());
-    let named = entries(&page).filter_map(|(name, entry)| {
-        let (name, method) = own.get_key_value(name)?;
-        Some((*name, named_parameters(method, entry)))
-    });
-    named.collect()
+    let mut links = BTreeMap::new();
+    for (name, entry) in entries(&page) {
+        let Some(method) = own.get(name) else {
+            continue;
+        };
+        let parameters = named_parameters(method, entry);
+        let link = format!("[({parameters})](methods.md#{})", name.to_lowercase());
+        for name in method.names {
+            links.insert((*name).to_owned(), link.clone());
+        }
+    }
+    links
 }
 
 fn role(access: Access) -> &'static str {
