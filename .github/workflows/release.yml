@@ -1,4 +1,4 @@
-# A tag `v1.2.3` makes a release: binaries for each system, the npm packages, the wheels, the image. `version` in Cargo.toml
+# A tag `v1.2.3` makes a release: binaries for each system, the npm packages, the wheels, the image, the site. `version` in Cargo.toml
 # must be the tag's. A tag such as `v1.2.3-rc.1` makes a prerelease. Every job can be run again.
 #
 # npm and PyPI trust this workflow, so no token is kept. That trust is set up by hand: for the first two releases,
@@ -163,3 +163,34 @@ jobs:
           IMAGE: ${{ vars.IMAGE }}
           NAME: ${{ vars.USER }}
           TOKEN: ${{ secrets.IMAGE_TOKEN }}
+  site:
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 24
+      - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
+      - run: scripts/site.sh site
+      - uses: actions/upload-pages-artifact@v4
+        with:
+          path: site
+          name: site-${{ github.run_attempt }}
+    outputs:
+      artifact: site-${{ github.run_attempt }}
+  pages:
+    # Pages must have the source "GitHub Actions", and its environment must admit the tags `v*`. A prerelease leaves the site as it is.
+    if: ${{ !contains(github.ref_name, '-') }}
+    needs: [site, publish]
+    runs-on: ubuntu-24.04
+    permissions:
+      pages: write
+      id-token: write
+    environment:
+      name: github-pages
+      url: ${{ steps.deploy.outputs.page_url }}
+    steps:
+      - id: deploy
+        uses: actions/deploy-pages@v4
+        with:
+          artifact_name: ${{ needs.site.outputs.artifact }}
