@@ -7,7 +7,7 @@
 
 import { redraw } from './draw.js';
 import { counted } from './format.js';
-import { peerUrl, place } from './place.js';
+import { peerUrl, place, whereOf } from './place.js';
 import { home, isAttached, nodeAt, via } from './rpc.js';
 import { inTab } from './tabs.js';
 
@@ -114,6 +114,7 @@ function describe(member, own, truth) {
     name: member.name,
     url,
     port: member.rpcAddress?.split(':').at(-1), // a browser tab has none
+    where: whereOf(member, truth.members),
     voter: member.role !== 'learner',
     state: !own && !heard ? 'down' : has('pause') ? 'paused' : alone || !heard ? 'cut' : leads ? 'leader' : member.role === 'learner' ? 'learner' : 'follower',
     believesToLead: own?.role === 'leader',
@@ -169,7 +170,7 @@ export function verdict() {
   }
   if (!sick.length) {
     const spare = voters.length - majority;
-    return { title: `${counted(members.length)} nodes, one chain`, detail: `Tolerates ${counted(spare).toLowerCase()} failure${spare === 1 ? '' : 's'}.` };
+    return { title: `${counted(members.length)} nodes, ${place.chain ? `chain ${place.chain}` : 'one chain'}`, detail: `Tolerates ${counted(spare).toLowerCase()} failure${spare === 1 ? '' : 's'}.` };
   }
   const what = { cut: 'is isolated', paused: 'is paused', down: 'is down' };
   const names = sick.length === 1 ? `${sick[0].name} ${what[sick[0].state]}` : `${counted(sick.length)} nodes are unavailable`;

@@ -45,7 +45,7 @@ export function eventsOf(address) {
     if (!chain.blocks.length) return null;
     const kinds = artifact?.abi.filter(({ type }) => type === 'event') ?? [];
     return html`<section>
-      <h2>Events ${kinds.length > 1 && html`<select class="gap" aria-label="Events" @change=${choose}><option value="">all</option>${kinds.map((item) => html`<option value=${topic(item)}>${item.name}</option>`)}</select>`}</h2>
+      ${kinds.length > 1 && html`<p class="switches"><select class="gap" aria-label="Events" @change=${choose}><option value="">All events</option>${kinds.map((item) => html`<option value=${topic(item)}>${item.name}</option>`)}</select></p>`}
       ${whenLoaded(found(`${chain.blocks[0].hash} ${wanted} ${count} ${reach}`), ({ logs, end, isFull }) => html`
         ${logs.length
           ? html`<ol class="logs dated">${logs.map((log) => keyed(log.blockHash + log.logIndex, html`<li><span>${blockLink(log.blockNumber)} ${log.blockTimestamp && age(log.blockTimestamp)}</span>${txLink(log.transactionHash)}<div>${logLine(log)}</div></li>`))}</ol>`

@@ -3,6 +3,7 @@
 import { html, keyed, redraw } from './draw.js';
 import { checksum, grouped, plural, printable, short } from './format.js';
 import { decoded, nameOf } from './names.js';
+import { fileName, isLibrary } from './source.js';
 
 /**
  * @typedef {object} ProfileNode
@@ -129,7 +130,7 @@ export function flameGraph(profile) {
     const isAbove = bar.depth < zoomed.depth;
     const [left, width] = isAbove ? [0, 100] : [bar.start - zoomed.start, bar.gas].map((gas) => (100 * gas) / (zoomed.gas || 1));
     const label = labelOf(bar);
-    return keyed(bar.id, html`<button class="${bar.kind} ${bar.failed ? 'failed' : ''} ${isAbove ? 'above' : ''}" value=${bar.id}
+    return keyed(bar.id, html`<button class="${bar.kind} ${bar.failed ? 'failed' : ''} ${isAbove ? 'above' : ''} ${isLibrary(bar.file) ? 'library' : ''}" value=${bar.id}
       .style=${`left: ${left}%; width: ${width}%; --depth: ${bar.depth}`} tabindex=${bar === current ? '0' : '-1'} aria-label="${label}, ${shareOf(bar)}"
       @click=${() => set({ zoomed: bar === zoomed ? (bar.parent ?? bar) : bar, current: bar })} @focus=${() => set({ current: bar, pointed: undefined })}
       @mousemove=${() => state.pointed !== bar && set({ pointed: bar })}><span>${label}</span></button>`);
@@ -142,7 +143,7 @@ export function flameGraph(profile) {
       bar.failed && 'failed',
       bar.count > 1 && plural(bar.count, 'time'),
       bar !== root && bar.children.length > 0 && `${grouped(bar.ownGas)} gas of its own`,
-      bar.file && `${printable(bar.file)}:${bar.line}`,
+      bar.file && `${fileName(bar.file)}:${bar.line}`,
     ];
     return html`<p><b>${labelOf(bar)}</b> ${shareOf(bar)}</p><p class="quiet">${notes.filter(Boolean).join(' · ')}</p>`;
   }

@@ -1,17 +1,15 @@
 /** Shows the mocks of an address, and clears them. */
 
-import { selector, signature } from './abi.js';
+import { decode, selector } from './abi.js';
 import { answers, expireAnswers } from './decoder.js';
 import { html } from './draw.js';
-import { checksum, printable } from './format.js';
-import { action, live, rpcUrl } from './parts.js';
+import { checksum } from './format.js';
+import { action, listed, live, results, rpcUrl, shown } from './parts.js';
 import { call } from './rpc.js';
 import { sh } from './shell.js';
+import { reason } from './trace.js';
 
-/** @typedef {{ dataPrefix: string, data: string, reverts: boolean }} Mock */
-
-/** The mark of a result that a mock has given. */
-export const mockedMark = () => html` <small class="kind mocked">mocked</small>`;
+/** @typedef {{ dataPrefix: string, data: string, reverts: boolean, failure?: object }} Mock */
 
 /**
  * Returns a function that gives the present mocks of an address. They are asked for again with each change of the chain.
@@ -20,9 +18,33 @@ export const mockedMark = () => html` <small class="kind mocked">mocked</small>`
  * @returns {() => Mock[]}
  */
 export function mocksOf(address) {
-  const mocks = live(() => call('anvil_mockedCalls', address));
+  /** @type {Map<string, object>} by data; a decoded error belongs to its object */
+  const failures = new Map();
+  /** @param {Mock} mock */
+  const withFailure = (mock) => {
+    if (mock.reverts && !failures.has(mock.data)) failures.set(mock.data, { to: address, input: '0x', output: mock.data, error: 'reverted' });
+    return { ...mock, failure: failures.get(mock.data) };
+  };
+  const mocks = live(async () => (await call('anvil_mockedCalls', address)).map(withFailure));
   return () => mocks(answers.version).value ?? [];
 }
+
+/**
+ * Returns the parameters with their values, if the data has all of them.
+ *
+ * @param {any[] | undefined} params
+ * @param {string} data
+ */
+function valuesIn(params, data) {
+  try {
+    return params && decode(params, data).map((/** @type {unknown} */ value, /** @type {number} */ at) => ({ ...params[at], value }));
+  } catch {
+    return undefined;
+  }
+}
+
+/** @param {string} data */
+const bytes = (data) => shown({ type: 'bytes' }, data);
 
 /**
  * @param {string} address
@@ -30,18 +52,22 @@ export function mocksOf(address) {
  * @param {any[]} [abi]
  */
 export function mockList(address, mocks, abi = []) {
-  const row = (/** @type {Mock} */ { dataPrefix, data, reverts }) => {
+  const row = (/** @type {Mock} */ { dataPrefix, data, reverts, failure }) => {
     const item = abi.find((own) => own.type === 'function' && selector(own) === dataPrefix.slice(0, 10));
-    const calls = item ? `${signature(item)} ${dataPrefix.slice(10)}` : dataPrefix === '0x' ? 'each call' : dataPrefix;
-    return `${printable(calls.trim(), 200)} ${reverts ? 'reverts with' : 'returns'} ${printable(data, 200)}\n`;
+    const [origin, rest] = [{ address, item: item?.name }, `0x${dataPrefix.slice(10)}`];
+    const [given, returned] = [valuesIn(item?.inputs, rest), valuesIn(item?.outputs, data)];
+    const calls = item
+      ? html`<b>${item.name}</b><span class="args">(${given ? listed(given, origin) : html`${rest !== '0x' && bytes(rest)}…`})</span>`
+      : html`<b>${dataPrefix === '0x' ? 'each call' : bytes(dataPrefix)}</b>`;
+    return html`<li>${calls} ${reverts ? html`<em>${reason(failure)}</em>` : html`<span class="returned">${returned?.length ? results(returned, origin) : bytes(data)}</span>`}</li>`;
   };
   return mocks.length > 0 && html`<section class="mocks">
     <h2>Mocks</h2>
-    <pre class="console">${mocks.map(row)}</pre>
+    <ol class="logs">${mocks.map(row)}</ol>
     ${action(`mocks.${address}`, /** @type {any} */ ({
       words: 'Let these calls reach the contract again',
       verb: 'Clear',
-      run: () => call('anvil_clearMockedCalls', address).then(expireAnswers),
+      run: () => call('anvil_clearMockedCalls', address).then(expireAnswers).then(() => ''),
       command: () => sh`cast rpc anvil_clearMockedCalls ${checksum(address)} -r ${rpcUrl()}`,
     }))}
   </section>`;

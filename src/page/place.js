@@ -1,13 +1,17 @@
 /** Says which chain the page's URL names, and at which addresses its viewer reaches the nodes. */
 
-import { home } from './rpc.js';
+/** @typedef {{ rpcAddress?: string, peerAddress?: string }} Member */
 
-/** @typedef {{ rpcAddress?: string }} Member */
+const [, base = '', chain, kind, name, number] = /^(.*?)(?:\/chain\/([\w.-]+))?(?:\/(branch|chaos)\/([\w-]+)|\/(\d+))?\/?$/.exec(location.pathname) ?? [];
 
-const [, before = home.replace(/\/$/, ''), kind, name] = /^(.*)\/(branch|chaos)\/([\w-]+)\/?$/.exec(home) ?? [];
+/** @param {string} path */
+const rootsAt = (path) => ({ main: location.origin + path, root: location.origin + path + (chain ? `/chain/${chain}` : '') });
 
-/** `root` is the URL of the main chain, with the viewer's token. `branch` and `chaos` are the names in the page's URL. */
-export const place = { root: before, branch: kind === 'branch' ? name : undefined, chaos: kind === 'chaos' ? name : undefined };
+/**
+ * `main` is the URL of the main chain, with the viewer's token, and `root` that of the chain to which the page belongs. `chain`,
+ * `branch` and `chaos` are the names in the page's URL.
+ */
+export const place = { ...rootsAt(number && !chain ? `${base}/${number}` : base), chain, branch: kind === 'branch' ? name : undefined, chaos: kind === 'chaos' ? name : undefined };
 
 /**
  * Recognizes the URL of a numbered branch, such as `/1`, which might also be the path of the main chain.
@@ -15,9 +19,7 @@ export const place = { root: before, branch: kind === 'branch' ? name : undefine
  * @param {() => Promise<{ name: string }[]>} listBranches
  */
 export async function findNumberedBranch(listBranches) {
-  const [, root, number] = /^(.*)\/(\d+)\/?$/.exec(location.pathname) ?? [];
-  if (!number || kind || !(await listBranches()).some((branch) => branch.name === number)) return;
-  Object.assign(place, { root: location.origin + root, branch: number });
+  if (number && (await listBranches()).some((branch) => branch.name === number)) Object.assign(place, rootsAt(base), { branch: number });
 }
 
 /** @param {string} host */
@@ -27,6 +29,19 @@ const isLocal = (host) => /^(localhost|127(\.\d+){3}|0\.0\.0\.0|\[::1?\])$/.test
 function addressOf({ rpcAddress }) {
   const [, host = '', port = ''] = /^(.*):(\d+)$/.exec(rpcAddress ?? '') ?? [];
   return { host, port };
+}
+
+/**
+ * Returns where a member listens: its port, and its host too if the members have different ones. A tab has neither.
+ *
+ * @param {Member} member
+ * @param {Member[]} members
+ */
+export function whereOf(member, members) {
+  /** @param {Member} one */
+  const hostOf = (one) => [one.rpcAddress, one.peerAddress].map((rpcAddress) => addressOf({ rpcAddress }).host).find((host) => host && !isLocal(host)) ?? '';
+  const { port } = addressOf(member);
+  return port && `${members.some((other) => other.rpcAddress && hostOf(other) !== hostOf(member)) ? hostOf(member) : ''}:${port}`;
 }
 
 /**

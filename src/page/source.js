@@ -2,9 +2,10 @@
  * Asks the node for lines of Solidity, which it finds by the source maps of its artifacts (`--artifacts`).
  */
 
+import { printable } from './format.js';
 import { call } from './rpc.js';
 
-/** The line to which a frame of a stack trace leads: `{address, file, line}`. */
+/** @type {{ address?: string, file?: string, line?: number }} the line to which a frame of a stack trace leads */
 export const wanted = {};
 
 /** Adds to each inner call of a trace its place in the caller. */
@@ -30,8 +31,8 @@ export async function findPlaces(root, run, block) {
   return root;
 }
 
-/** Returns the lines around a place as `[number, text]`, without their common indentation. */
-export function linesAround({ excerpt: { firstLine, lines } }) {
-  const indent = Math.min(...lines.filter((text) => text.trim()).map((text) => /^\s*/.exec(text)[0].length));
-  return lines.map((text, at) => [firstLine + at, text.slice(indent)]);
-}
+/** Returns whether a source is of a dependency, not the project's own. */
+export const isLibrary = (path) => /^(lib|npm|dependencies|\.\.)\/|^@|(^|\/)node_modules\//.test(path ?? '');
+
+/** A library's directories are long, and say little. */
+export const fileName = (path) => printable(isLibrary(path) ? path.split('/').at(-1) : path);

@@ -1,42 +1,15 @@
-/** Shows amounts of tokens in their units, and who gained and lost which of them in a transaction. */
+/** Shows balances of tokens, and who gained and lost which of them in a transaction. */
 
 import { html } from './draw.js';
-import { ether, grouped, integer, units } from './format.js';
+import { grouped, integer, money, units } from './format.js';
 import { contractAt, decoded } from './names.js';
-import { addressLink } from './parts.js';
+import { addressLink, unitLink } from './parts.js';
 
-/** @typedef {{ address: string, decimals: number, symbol?: string }} Unit */
 /** @typedef {{ token: string, from: string, to: string, amount: bigint, id?: bigint }} Move */
 
 const NOBODY = `0x${'0'.repeat(40)}`;
 const ETHER = 'ETH';
 const ROWS_MAX = 100;
-/** Above this, a number is an allowance without a limit rather than an amount. */
-const AMOUNT_MAX = 2n ** 128n;
-
-/** The functions, events, errors and variables of a token whose numbers are amounts of it. */
-const WITH_AMOUNTS = /^_?(transfer(From)?|approv(e|al)|permit|mint|burn(From)?|(in|de)creaseAllowance|balance(Of|s)?|allowances?|totalSupply|cap|(ERC20)?Insufficient(Balance|Allowance))$/i;
-
-/**
- * Returns the unit of the numbers in an item of a contract, if they are amounts of its token.
- *
- * @param {string | null | undefined} address
- * @param {string} name of the item
- * @returns {Unit | undefined}
- */
-export function unitOf(address, name) {
-  const contract = address && WITH_AMOUNTS.test(name) ? contractAt(address) : undefined;
-  return contract?.decimals === undefined ? undefined : contract;
-}
-
-/**
- * Shows a number, as an amount if it has a unit.
- *
- * @param {bigint} value
- * @param {Unit} [unit]
- */
-export const amount = (value, unit) =>
-  html`<span class="amount" title=${value}>${unit && value < AMOUNT_MAX ? `${units(value, unit.decimals)} ${unit.symbol ?? 'tokens'}` : integer(value)}</span>`;
 
 /**
  * Returns what a log says has moved, by ERC-20, ERC-721, ERC-1155 or wrapped ether.
@@ -111,8 +84,8 @@ export function gainsAndLosses(logs, trace) {
 /** @param {Move} move */
 function asset({ token, amount: change, id }) {
   const [sign, size] = change > 0n ? ['+', change] : ['−', -change];
-  if (token === ETHER) return `${sign}${ether(size, 18)} ETH`;
-  if (id !== undefined) return html`${sign}${size > 1n && `${grouped(size)} `}${addressLink(token)} #${integer(id)}`;
+  if (token === ETHER) return `${sign}${money(size)}`;
+  if (id !== undefined) return html`${sign}${size > 1n && `${grouped(size)} `}${unitLink(token)} #${integer(id)}`;
   return html`${sign}${balance(size, token)}`;
 }
 
@@ -124,5 +97,5 @@ function asset({ token, amount: change, id }) {
  */
 export function balance(value, token) {
   const decimals = contractAt(token)?.decimals;
-  return html`<span title=${value}>${decimals === undefined ? integer(value) : units(value, decimals)}</span> ${addressLink(token)}`;
+  return html`<span title=${value}>${decimals === undefined ? integer(value) : units(value, decimals)}</span> ${unitLink(token)}`;
 }

@@ -51,7 +51,7 @@ async function remove(name) {
 /** @param {Branch} branch */
 const row = ({ name, from, block, head, ttl }) => html`<tr data-row>
   <td><a class="name" href=${urlOf(name)} aria-current=${name === place.branch ? 'page' : null}>${name}</a>${copy(urlOf(name), 'Copy URL')}</td>
-  <td>${from ?? 'main chain'}, block <span class="number">${grouped(block)}</span></td>
+  <td>${from ?? place.chain ?? 'main chain'}, block <span class="number">${grouped(block)}</span></td>
   <td class="right number">${grouped(head)}</td>
   <td class="right">${ttl ? `${duration(ttl)} idle` : 'never'}</td>
   <td class="right">${name !== place.branch && html`<button class="plain" aria-label="Delete ${name}" @click=${() => remove(name)}>Delete</button>`}</td>

@@ -2,6 +2,7 @@
 
 import { html, redraw } from '../draw.js';
 import { grouped, plural, printable } from '../format.js';
+import { listing } from '../listing.js';
 import { live, snippet, trouble, whenLoaded } from '../parts.js';
 import { call } from '../rpc.js';
 import { sh } from '../shell.js';
@@ -12,7 +13,6 @@ import { sh } from '../shell.js';
 /** @typedef {{ contract: string, source?: string, function: string, calls: number, min: number, median: number, max: number }} GasRow */
 
 const ROWS_MAX = 2000;
-const LINES_MAX = 20_000;
 const OPTIONAL = ['dependencies', 'tests', 'scripts'];
 const MEASURES = /** @type {const} */ (['lines', 'functions', 'branches']);
 
@@ -166,12 +166,7 @@ function sourceView(report) {
   if (!file || typeof text !== 'string') {
     return html`<section class="lesson"><h1>Source not found</h1><p>It may have changed since, or be a test or a script, which the node does not show. <a href="#/coverage">Back to all files</a></p></section>`;
   }
-  const [marks, lines] = [marksOf(file), text.replace(/\r?\n$/, '').split(/\r?\n/)];
-  /** @type {(code: string, at: number) => unknown} */
-  const line = (code, at) => {
-    const { kind, count, note } = marks.get(at + 1) ?? {};
-    return html`<span class=${kind}><i>${at + 1}</i><i class="hits">${count}</i>${printable(code.replaceAll('\t', '    '), 1000)}${note && html`<small>${note}</small>`}</span>`;
-  };
+  const marks = marksOf(file);
   return html`
     <header class="subject">
       <p class="crumb"><a href="#/coverage">Coverage</a></p>
@@ -179,9 +174,9 @@ function sourceView(report) {
     </header>
     <p class="switches">${MEASURES.map((measure) => html`<span>${ratio(file[measure])} ${measure}</span>`)}${refreshButton()}</p>
     ${warned(report)}
-    <div class="source covered">
+    <div class="covered">
       <p class="legend"><span class="run">run</span><span class="partly">partly run</span><span class="missed">missed</span></p>
-      <pre tabindex="0" role="group" aria-label="Source, with the number of runs of each line">${lines.slice(0, LINES_MAX).map(line)}</pre>
+      ${listing(text, (line) => marks.get(line) ?? { count: '' }, 'Source, with the number of runs of each line')}
     </div>
-    ${leftOut(lines.length, LINES_MAX, 'line')}${buildNote(builds, [file])}`;
+    ${buildNote(builds, [file])}`;
 }

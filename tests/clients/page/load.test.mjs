@@ -51,7 +51,7 @@ test('artifacts of the node lead to the line that reverted', async () => {
   const transfer = (from, value) => ({ from, to: contractAddress, gas: '0x186a0', data: `0xa9059cbb${word(BOB)}${word(value)}` });
   const { transactionHash } = await rpc(node, 'eth_sendTransactionSync', transfer(ALICE, 9));
   await open(`tx/${transactionHash}`);
-  await heading('COCOA.transfer').waitFor();
+  await heading('Token.transfer').waitFor();
   await page.locator('figure .here', { hasText: 'revert InsufficientBalance(from, b, value)' }).waitFor();
   // What checked arithmetic refuses has no line of its own: that of the sum is shown.
   const mint = { from: ALICE, to: contractAddress, gas: '0x186a0', data: `0x40c10f19${word(BOB)}${'f'.repeat(64)}` };

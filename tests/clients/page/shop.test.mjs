@@ -69,7 +69,9 @@ async function visit(context, url) {
     const calls = [response.request().postDataJSON()].flat();
     // A revert is an answer. The body is gone if the test has ended.
     const errors = [await response.json().catch(() => [])].flat().filter(({ error }) => error && error.code !== 3);
-    return problems.push(...errors.map(({ id, error }) => `${calls.find((call) => call.id === id).method}: ${error.message}`));
+    const found = errors.map(({ id, error }) => `${calls.find((call) => call.id === id).method}: ${error.message}`);
+    // The page asks whether the node has chains.
+    return problems.push(...found.filter((text) => !text.startsWith('chain_list:')));
   });
   context.after(async () => {
     const found = [...problems];
@@ -96,22 +98,23 @@ const shows = async (page, selector, ...texts) => {
 async function tour(context, { at, customer, hashes }, url) {
   const { page, open } = await visit(context, url);
   await open('');
-  await shows(page, '.entry', 'Router.route(amount 250,000,000, bps 30)', 'USDX.transfer(to Account 1, value 1,623.5 USDX)', 'deploy Badge', 'deploy Dollar');
+  await shows(page, '.entry', 'Router.route(amount 250_000_000, bps 30)', 'Dollar.transfer(to Account 1, value 1,623.5 USDX)', 'deploy Badge', 'deploy Dollar');
 
   await open(`tx/${hashes.route}`);
   await shows(page, '.logs li', 'Transfer(from Account 1, to Router, value 250 USDX)', 'Transfer(from zero address, to Account 1, tokenId 1)', /Bank\s*Deposited\(/);
   await shows(page, '.flows tr', /Account 1\s*\+BADGE #1\s*−250 USDX/, /Router\s*\+0\.75 USDX/, /Bank\s*\+249\.25 USDX/);
-  await shows(page, '.trace li', 'routing 250000000', 'Fees.fee(amount 250,000,000, bps 30)');
+  await shows(page, '.trace li', 'routing 250000000', 'Fees.fee(amount 250_000_000, bps 30)');
   assert.equal(await page.locator('.snippet code').textContent(), `cast run ${hashes.route} -r ${url}`);
   await shows(page, '.flame button', 'Router.route', 'Router.say', 'Fees.fee', 'ERC1967Proxy.fallback', 'Bank.deposit', 'ERC20._update', 'ERC721._mint');
 
   await open(`address/${at.Bank}`);
   await shows(page, 'h1', /^Bank ERC1967Proxy$/);
-  await shows(page, '.facts', /Proxy of\s*Bank implementation/, /owner\s*Account 0/, /total\s*249,250,000/);
+  await shows(page, '.facts', /Proxy of\s*Bank \(implementation\)/, /owner\s*Account 0/, /total\s*249_250_000/);
+  await open(`address/${at.Bank}/read`);
   const coins = page.locator('form', { hasText: 'coins(' });
   await coins.locator('input').fill('Account 1');
   await coins.getByRole('button', { name: 'Read' }).click();
-  await shows(page, 'output', '249,250,000');
+  await shows(page, 'output', '249_250_000');
   assert.match(await coins.locator('code').textContent(), new RegExp(`${customer} -r ${url}$`, 'i'));
   return { page, open };
 }
@@ -123,7 +126,7 @@ test('at the plain URL', async (context) => {
   await shows(page, '.facts dd', '998,376.5 USDX');
 
   await open(`tx/${hashes.route}`);
-  await shows(page, '.changes tr', /coins\[Account 1\]\s*0\s*249,250,000/, /_balances\[Router\]\s*0 USDX\s*0\.75 USDX/, /_owners\[1\]\s*0\s*Account 1/);
+  await shows(page, '.changes tr', /coins\[Account 1\]\s*0\s*249_250_000/, /_balances\[Router\]\s*0 USDX\s*0\.75 USDX/, /_owners\[1\]\s*0\s*Account 1/);
   assert.doesNotMatch(await page.locator('.changes').innerText(), /<0\./);
   assert.equal(await page.locator('.hint').count(), 0);
 
@@ -134,7 +137,7 @@ test('at the plain URL', async (context) => {
   await open(`tx/${hashes.tooSmall}`);
   await page.getByRole('link', { name: /^Fees\.fee \(/ }).click();
   await shows(page, 'details .here', 'revert TooSmall(amount, 10)');
-  assert.ok(page.url().endsWith(at.Fees));
+  assert.ok(page.url().endsWith(`${at.Fees}/code`));
 
   await open('contracts');
   await page.locator('optgroup option', { hasText: 'ERC1967Proxy' }).waitFor({ state: 'attached' });
@@ -254,7 +257,7 @@ test('at a branch, to which the main chain leads', async (context) => {
   assert.equal(await main.page.getByRole('link', { name: 'mine', exact: true }).getAttribute('href'), `${url}/branch/mine`);
 
   const { page, open } = await tour(context, foundry, `${url}/branch/mine`);
-  await open(`address/${at.Dollar}`);
+  await open(`address/${at.Dollar}/write`);
   const transfer = page.locator('form', { hasText: 'transfer(' });
   await transfer.getByLabel('to', { exact: true }).fill('Account 2');
   await transfer.getByLabel('value').fill('0.5 USDX');

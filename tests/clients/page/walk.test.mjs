@@ -54,12 +54,13 @@ test('a transaction shows its calls, console and changes by name', async () => {
 });
 
 test('the console reads, writes, and says why not', async () => {
-  await open(`address/${traffic.cocoa.address}`);
+  await open(`address/${traffic.cocoa.address}/read`);
   const balance = form('balanceOf');
   await balance.locator('input').fill(BOB);
   await button('Read', balance).click();
   await balance.locator('output', { hasText: /\d COCOA/ }).waitFor();
 
+  await page.getByRole('link', { name: 'Write' }).click();
   const transfer = form('transfer(');
   await transfer.locator('input').nth(0).fill(BOB);
   await transfer.locator('input').nth(1).fill('1.5e18');
@@ -71,7 +72,7 @@ test('the console reads, writes, and says why not', async () => {
 });
 
 test('a call that was not sent shows what it would do', async () => {
-  await open(`address/${traffic.cocoa.address}`);
+  await open(`address/${traffic.cocoa.address}/write`);
   const transfer = form('transfer(');
   const nonce = await rpc(NODE, 'eth_getTransactionCount', ACCOUNT, 'latest');
   for (const [amount, outcome] of [['1e18', 'event Transfer(from Account 0, to Account 1, value 1 COCOA)'], ['1e30', 'InsufficientBalance']]) {
@@ -84,7 +85,7 @@ test('a call that was not sent shows what it would do', async () => {
 });
 
 test('variables are read as they were at any block, and events by their kind', async () => {
-  await open(`address/${traffic.cocoa.address}`);
+  await open(`address/${traffic.cocoa.address}/storage`);
   const { blockNumber } = await rpc(NODE, 'eth_getTransactionReceipt', traffic.swap);
   const storage = form('at block');
   for (const [place, block, value] of [
@@ -100,6 +101,7 @@ test('variables are read as they were at any block, and events by their kind', a
     await button('Read', storage).click();
     await storage.locator('output', { hasText: value }).waitFor();
   }
+  await page.getByRole('link', { name: 'Events' }).click();
   const events = page.locator('.dated li');
   await events.filter({ hasText: 'Transfer(' }).first().waitFor();
   await page.getByLabel('Events', { exact: true }).selectOption('Approval');

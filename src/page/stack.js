@@ -1,0 +1,73 @@
+/** Shows where in the Solidity a failure began. The project's own lines come first, and those of libraries are folded. */
+
+import { html } from './draw.js';
+import { plural, printable } from './format.js';
+import { listing } from './listing.js';
+import { fileName, isLibrary, wanted } from './source.js';
+
+/** @typedef {{ firstLine: number, lines: string[] }} Excerpt */
+/** @typedef {{ contract?: string, function?: string, file?: string, line?: number, address?: string, mocked?: boolean, excerpt?: Excerpt }} Frame */
+
+const FRAMES_MAX = 50;
+
+/** @param {Frame} [frame] */
+function excerptOf({ file = '', line, excerpt } = {}) {
+  if (!excerpt) return null;
+  const indent = Math.min(...excerpt.lines.filter((text) => text.trim()).map((text) => text.search(/\S/)));
+  const text = excerpt.lines.map((whole) => whole.slice(indent)).join('\n');
+  return html`<figure>
+    <figcaption title=${file}>${fileName(file)}:${line}</figcaption>
+    ${listing(text, (at) => at === line && { kind: 'here' }, 'Source', excerpt.firstLine)}
+  </figure>`;
+}
+
+/** @param {Frame} frame */
+const functionOf = ({ contract, function: name, address = '' }) => printable([contract, name].filter(Boolean).join('.') || address);
+
+/**
+ * A frame leads to its line on the page of its contract.
+ *
+ * @param {Frame} frame
+ */
+function frameRow(frame) {
+  const { file, line, address, mocked } = frame;
+  const text = html`${functionOf(frame)}${file && html` <span class="quiet" title=${file}>(${fileName(file)}:${line})</span>`}`;
+  const link = address ? html`<a href="#/address/${address}/code" @click=${() => Object.assign(wanted, { address, file, line, shown: undefined })}>${text}</a>` : text;
+  return html`<li><i>at</i> ${link}${mocked && html` <small class="kind mocked">mocked</small>`}</li>`;
+}
+
+/**
+ * Shows the innermost line of the project with the lines around it, and the functions that led to it.
+ *
+ * @param {{ frames: Frame[] }} [stack]
+ */
+export function stackTrace(stack) {
+  const frames = stack?.frames.slice(0, FRAMES_MAX) ?? [];
+  const origin = frames.find(({ file }) => file);
+  if (!stack || !origin) return null;
+  const own = frames.find(({ file }) => file && !isLibrary(file));
+  /** @param {Frame} frame */
+  const isFolded = ({ file }) => Boolean(own && isLibrary(file));
+  /** @type {Frame[][]} */
+  const runs = [];
+  frames.forEach((frame, at) => (at && isFolded(frame) && isFolded(frames[at - 1]) ? runs[runs.length - 1].push(frame) : runs.push([frame])));
+  /** @param {Frame[]} run */
+  const folded = (run) => html`<li><details class="quiet">
+    <summary>${functionOf(run[0])}${run.length > 1 && ` and ${plural(run.length - 1, 'more frame')}`} in ${run.length > 1 ? 'libraries' : 'a library'}</summary>
+    <ol>${run.map(frameRow)}</ol>${run.includes(origin) && excerptOf(origin)}
+  </details></li>`;
+  return html`<div class="stack">${excerptOf(own ?? origin)}
+    <ol aria-label="Stack trace">${runs.map((run) => (isFolded(run[0]) ? folded(run) : frameRow(run[0])))}
+      ${stack.frames.length > FRAMES_MAX && html`<li>… ${stack.frames.length - FRAMES_MAX} more</li>`}</ol>
+  </div>`;
+}
+
+/**
+ * Shows a stack trace that the node has written as text.
+ *
+ * @param {string} text
+ */
+export function writtenStack(text) {
+  const frames = Array.from(text.matchAll(/^ +at (.+?)(?: \((.+):(\d+)\))?( \[mocked\])?$/gm), ([, name, file, line, mocked]) => ({ function: name, file, line: Number(line), mocked: Boolean(mocked) }));
+  return stackTrace({ frames }) ?? html`<pre class="console">${text}</pre>`;
+}

@@ -1,0 +1,90 @@
+// The page in a cluster with several chains.
+
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { freePorts, praline, start } from '../lib/serve.mjs';
+import { openBrowser, openPage, rpc } from './browser.mjs';
+
+/** @type {import('playwright-core').Browser} */
+let browser;
+/** @type {import('playwright-core').Page} */
+let page;
+/** @type {string[]} */
+let problems;
+/** @type {ReturnType<typeof start>} */
+let cluster;
+let node = '';
+
+before(async () => {
+  const port = await freePorts(3);
+  node = `http://127.0.0.1:${port}`;
+  cluster = start(praline, ['--port', `${port}`, '--ephemeral']);
+  await cluster.until(/Listening on /g, 3);
+  browser = await openBrowser();
+  ({ page, problems } = await openPage(browser));
+});
+
+after(() => Promise.all([browser?.close(), cluster?.stop()]));
+
+/** @type {(selector: string, hasText: string | RegExp) => Promise<void>} */
+const shows = (selector, hasText) => page.locator(selector, { hasText }).first().waitFor();
+
+/** @param {string | RegExp} name */
+async function choose(name) {
+  await page.getByTitle('Switch chain').click();
+  await page.getByRole('navigation', { name: 'Chains' }).getByRole('link', { name }).click();
+}
+
+test('the switch appears with the first chain, and leads to it and back', async () => {
+  await page.goto(node);
+  await shows('.figures', /Chain ID\s*31337/);
+  assert.equal(await page.getByTitle('Switch chain').count(), 0);
+  await rpc(node, 'chain_create', { name: 'side', chainId: 901 });
+  const [from] = await rpc(node, 'eth_accounts');
+  await choose('side');
+  await shows('.figures', /Chain ID\s*901/);
+  await shows('.snippet', `-r ${node}/chain/side `);
+  await rpc(`${node}/chain/side`, 'eth_sendTransactionSync', { from, to: from, value: '0x1' });
+  await shows('.entry', 'ETH transfer');
+  // Each member reports the head of this chain.
+  await page.locator('.tip .number', { hasText: /^1$/ }).nth(2).waitFor();
+  await choose('main chain');
+  await shows('.figures', /Chain ID\s*31337/);
+  await shows('h2', 'No transactions yet');
+});
+
+test('the list has sizes and ends, and fits a phone', async () => {
+  await rpc(node, 'chain_create', { name: '902', chainId: 902, ttl: 7200 });
+  await page.setViewportSize({ width: 390, height: 844 });
+  await page.goto(`${node}/chain/902`);
+  await shows('.switch', '902');
+  await choose('All 3 chains');
+  await shows('.chains tr', /side\s*901\s*1\s*[\d.]+ [kM]?B/);
+  await shows('.chains tr', /902\s*902\s*0\s*[\d.]+ [kM]?B\s*in (2 h|1 h 59 min)/);
+  assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 390);
+  await page.setViewportSize({ width: 1280, height: 900 });
+});
+
+test('a token stays in the URL, a branch belongs to its chain, and a wallet gets the shown chain', async () => {
+  const { token } = await rpc(node, 'cluster_createToken', { name: 'team', role: 'cheat' });
+  const side = `${node}/t/${token}/chain/side`;
+  await page.addInitScript(() => {
+    globalThis.ethereum = { request: async ({ params }) => (globalThis.added = params[0]) };
+  });
+  await page.goto(`${node}/t/${token}#/branches`);
+  await choose('side');
+  await page.waitForURL(`${side}#/branches`);
+  await page.getByLabel('name', { exact: true }).fill('mine');
+  await page.getByRole('button', { name: 'Create' }).click();
+  await page.getByRole('link', { name: 'Open mine' }).click();
+  await page.waitForURL(`${side}/branch/mine`);
+  await shows('.figures', /Chain ID\s*901/);
+  await page.getByRole('link', { name: 'chain side' }).click();
+  await page.waitForURL(side);
+  await page.getByRole('button', { name: 'Add to wallet' }).click();
+  await shows('.added', 'Praline side');
+  const { chainId, rpcUrls } = await page.evaluate(() => globalThis.added);
+  assert.deepEqual([Number(chainId), rpcUrls], [901, [side]]);
+});
+
+test('nothing went wrong on the way', () => assert.deepEqual(problems, []));
