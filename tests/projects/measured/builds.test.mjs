@@ -93,13 +93,13 @@ test('Foundry’s profiles, base configs and far directories are followed', FORG
     additional_compiler_profiles = [{ name = "small", optimizer = true, optimizer_runs = 1 }]
     compilation_restrictions = [{ paths = "src/Small.sol", optimizer_runs = 1 }]`;
   const cwd = await withForge(t, {
-    'foundry.toml': '\uFEFF[ profile.default ]\nallow_paths = ["../../.."]\n[profile.ci]\n"extends" = "base.toml"',
+    'foundry.toml': '\uFEFF[ profile.default ]\nallow_paths = ["../../.."]\nremappings = ["far/=../../../node_modules/far/"]\n[profile.ci]\n"extends" = "base.toml"',
     'base.toml': base,
     '.env': 'export FOUNDRY_PROFILE="ci"',
     '../../../node_modules/far/Far.sol': `abstract ${box('Far')}`,
     'src/Another.sol': box('Another'),
     'src/Base.sol': `abstract ${box('Base')}`,
-    'src/Near.sol': 'import "../../../../node_modules/far/Far.sol"; contract Near is Far {}',
+    'src/Near.sol': 'import "far/Far.sol"; contract Near is Far {}',
     'src/Small.sol': 'import "./Vault.sol"; contract Small { Vault public vault = new Vault(); }',
     'src/Vault.sol': 'import "./Base.sol"; contract Vault is Base {}',
   });
