@@ -23,6 +23,8 @@ if (!command) {
   console.error('usage: node scripts/smoke.mjs [--no-simulator] COMMAND [ARGUMENT…]');
   process.exit(2);
 }
+// The command may be a Windows program under Wine.
+const isWindows = process.platform === 'win32' || process.env.PRALINE_TEST_SYSTEM === 'windows';
 const folder = mkdtempSync(join(tmpdir(), 'praline-smoke-'));
 const options = { env: { ...process.env, XDG_STATE_HOME: folder }, timeout: LIMIT_MS };
 
@@ -76,7 +78,7 @@ async function withCluster(use) {
   } finally {
     // Windows has no SIGTERM. A wrapper such as npm's does not pass its input on.
     child.stdin.end();
-    if (process.platform !== 'win32') child.kill('SIGTERM');
+    if (!isWindows) child.kill('SIGTERM');
     await ended;
   }
   assert.equal(child.exitCode, 0, 'the cluster stops cleanly');
@@ -102,7 +104,7 @@ try {
   assert.ok(existsSync(dump), 'a stopped instance writes its dump');
 
   if (hasSimulator) assert.match(await run('sim', '--seed', '7', '--steps', '20'), /seed 7/);
-  console.log(`${version} works on ${process.platform}-${process.arch}`);
+  console.log(`${version} works on ${process.env.PRALINE_TEST_SYSTEM ?? `${process.platform}-${process.arch}`}`);
 } finally {
   rmSync(folder, { recursive: true, force: true, maxRetries: 10 });
 }

@@ -6,8 +6,8 @@
 #   scripts/test.sh STEP…           these steps, after the builds and installs that they need
 #   scripts/test.sh --only STEP…    these steps alone, with whatever is built and installed
 #
-#   --weekly    adds the steps of the scheduled workflow: the JavaScript tracers, all of coverage's accuracy, and three more
-#               topologies for the clients
+#   --weekly    adds the steps of the scheduled workflow: the JavaScript tracers, all of coverage's accuracy, three more
+#               topologies for the clients, and the programs for arm64 and Windows, under qemu and Wine
 #   --anvil     adds a run of the clients against anvil, which checks the tests
 #   --list      prints the selected steps instead of running them
 #
@@ -22,11 +22,11 @@ cd "$(dirname "$0")/.." || exit 1
 # same directory. The tests in `timed` have tight time limits, so nothing runs beside them.
 installs='clients-install pip recipes-install npm-install projects-install peers-install lints proxy browser'
 builds='tab build old check js-tracer'
-timed='rust upgrade machines page tabs web3-own'
+timed='rust upgrade machines page tabs web3-own arm64 windows'
 shared=('projects-on-one projects-on-three drop-in' clients-on-three clients-on-one clients-on-two-of-three clients-on-anvil npm
     clients-on-branch clients-on-three-in-one recipes wheel plugin like measured accuracy month)
 second_tier='check lints tab tabs npm npm-install wheel old upgrade'
-weekly='js-tracer accuracy clients-on-one clients-on-two-of-three clients-on-three-in-one'
+weekly='js-tracer accuracy clients-on-one clients-on-two-of-three clients-on-three-in-one arm64 windows'
 known="$builds $installs $timed ${shared[*]}"
 
 # Prints the steps that prepare a step.
@@ -45,7 +45,7 @@ needs() {
     plugin | like) echo "$program projects-install peers-install" ;;
     npm) echo tab build npm-install ;;
     projects-on-* | drop-in | accuracy) echo "$program projects-install" ;;
-    measured) echo "$program projects-install pip" ;;
+    measured | arm64 | windows) echo "$program projects-install pip" ;;
     esac
 }
 
@@ -90,6 +90,9 @@ perform() {
     month) scripts/bench.sh --month --short ;;
     npm) node tests/npm/run.mjs ;;
     wheel) tests/python/run.sh ;;
+    arm64) scripts/test_system.sh arm64 ;;
+    # With both steps, the two systems also exchange a directory.
+    windows) if has "$selected" arm64; then scripts/test_system.sh windows arm64; else scripts/test_system.sh windows; fi ;;
     *) false ;;
     esac
 }

@@ -30,6 +30,8 @@ jobs:
             run: cargo test --locked -p praline-chain -p praline-chain-runs -p praline-rpc --features praline-chain/js-tracer,praline-rpc/js-tracer
           - name: weekly steps
             run: scripts/test.sh js-tracer accuracy clients-on-one clients-on-two-of-three clients-on-three-in-one
+          - name: arm64 and Windows
+            run: scripts/test.sh arm64 windows
           - name: real tools
             run: cargo build --locked && scripts/test_tools.sh
           - name: cargo install

@@ -2,7 +2,7 @@
 // or as a branch.
 
 import { spawn } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
@@ -15,6 +15,15 @@ export const root = fileURLToPath(new URL('../../../', import.meta.url));
 
 /** The program under test. */
 export const praline = process.env.PRALINE ?? join(root, 'target/debug/praline');
+
+/** Whether that program is for Windows. `scripts/test_system.sh` runs it under Wine. */
+export const isWindows = process.platform === 'win32' || process.env.PRALINE_TEST_SYSTEM === 'windows';
+
+/** Notes for `scripts/test.sh` why a test cannot run, and returns the reason. */
+export function skipped(/** @type {string} */ name, /** @type {string} */ reason) {
+  if (process.env.PRALINE_SKIPS) appendFileSync(process.env.PRALINE_SKIPS, `${name}: ${reason}\n`);
+  return reason;
+}
 
 /**
  * The program of an npm package of Foundry for this machine. Those for Linux on x86-64 come with `npm ci`; on another
@@ -92,7 +101,8 @@ export class Program {
   }
 
   async stop() {
-    this.child.kill('SIGTERM');
+    // Wine turns SIGINT into Ctrl-C; SIGTERM would kill.
+    this.child.kill(isWindows ? 'SIGINT' : 'SIGTERM');
     const timer = setTimeout(() => this.child.kill('SIGKILL'), 10_000);
     const end = await this.ended;
     clearTimeout(timer);
@@ -163,6 +173,8 @@ export async function serve(target, { chainId, blockTimeSeconds } = {}) {
       count = 3;
       port = await freePorts(2 * count);
       let config = readFileSync(join(root, 'chain-config/cluster.toml'), 'utf8');
+      // Under Wine or qemu a node can stall for longer than the usual election timeout, so these times are tenfold.
+      if (process.env.PRALINE_TEST_SYSTEM) config = config.replace(/^(heartbeat_interval|election_timeout_m..)_ms = \d+/gm, (line) => `${line}0`);
       if (chainId) config = config.replace(/^chain_id = .*$/m, `chain_id = ${chainId}`);
       if (blockTimeSeconds) {
         config = config.replace(/^automine = true/m, 'automine = false');

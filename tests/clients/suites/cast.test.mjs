@@ -19,7 +19,7 @@ after(() => rmSync(folder, { recursive: true }));
 async function cast(url, ...args) {
   // Without FOUNDRY_OFFLINE, `cast run` asks a public service for the names of selectors.
   const env = { ...process.env, ETH_RPC_URL: url, NO_COLOR: '1', FOUNDRY_OFFLINE: 'true', FOUNDRY_DISABLE_NIGHTLY_WARNING: '1' };
-  const { stdout } = await run(program, args.map(String), { cwd: folder, env, timeout: 60_000 });
+  const { stdout } = await run(program, args.map(String), { cwd: folder, env, timeout: 1000 * Number(env.ETH_RPC_TIMEOUT ?? 60) });
   return stdout.trim();
 }
 const castJson = async (url, ...args) => JSON.parse(await cast(url, ...args, '--json'));

@@ -11,7 +11,7 @@ import { Web3 } from 'web3';
 import { IpcProvider } from 'web3-providers-ipc';
 import { Reverter } from '../lib/contracts.mjs';
 import { pralineOnly } from '../lib/nodes.mjs';
-import { freePorts, praline, start } from '../lib/serve.mjs';
+import { freePorts, isWindows, praline, skipped, start } from '../lib/serve.mjs';
 
 const DETERMINISTIC = '0x4f3edf983ac636a65a842ce7c78d9aa706d3b113bce9c46f30d7d21715b23b1d';
 const folder = mkdtempSync(join(tmpdir(), 'praline-profiles-'));
@@ -24,7 +24,7 @@ before(async () => {
   if (pralineOnly) return;
   const port = await freePorts(3);
   const args = `--nodes 3 --server.port ${port} --wallet.deterministic --chain.vmErrorsOnRPCResponse true --errors ganache
-    --chain.chainId 1337 --miner.blockTime 0 --ephemeral --ipc ${ipcPath(0)} --write-timeout 30000`;
+    --chain.chainId 1337 --miner.blockTime 0 --ephemeral ${isWindows ? '' : `--ipc ${ipcPath(0)}`} --write-timeout 30000`;
   program = start(praline, args.split(/\s+/), { cwd: folder });
   await program.until(/Listening on /g, 3);
   urls = [0, 1, 2].map((step) => `http://127.0.0.1:${port + step}`);
@@ -90,8 +90,10 @@ describe('ganache\'s errors', { skip: pralineOnly }, () => {
   });
 });
 
-describe('the socket file', { skip: pralineOnly || process.platform === 'win32' }, () => {
-  test('ethers sends, waits and subscribes on it, on a follower as on the leader', async () => {
+describe('the socket file', { skip: pralineOnly }, () => {
+  const skip = isWindows && skipped('clients on the socket file', 'Windows has no `--ipc`');
+
+  test('ethers sends, waits and subscribes on it, on a follower as on the leader', { skip }, async () => {
     for (const node of [0, 1, 2]) {
       const provider = new IpcSocketProvider(ipcPath(node));
       assert.equal((await provider.getNetwork()).chainId, 1337n);
@@ -106,7 +108,7 @@ describe('the socket file', { skip: pralineOnly || process.platform === 'win32' 
     }
   });
 
-  test('web3 reads, batches and subscribes on it', async () => {
+  test('web3 reads, batches and subscribes on it', { skip }, async () => {
     const provider = new IpcProvider(ipcPath(1));
     const web3 = new Web3(provider);
     assert.equal(await web3.eth.getChainId(), 1337n);

@@ -5,7 +5,7 @@ import { appendFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { AbiCoder, getCreateAddress } from 'ethers';
-import { freePorts, praline, root } from '../../clients/lib/serve.mjs';
+import { freePorts, isWindows, praline, root, skipped } from '../../clients/lib/serve.mjs';
 import { clientOf } from '../node.mjs';
 import { FORGE, OWNER, measuring, run, withForge, withHardhat } from './projects.mjs';
 
@@ -139,6 +139,7 @@ test('what a factory creates under Hardhat’s overrides is known, and so are a 
 });
 
 test('assembly and an empty catch have their statements and branches', FORGE, async (t) => {
+  if (isWindows) return t.skip(skipped(t.name, 'Windows has no colon in the name of a file'));
   const cwd = await withForge(t, {
     'src/a:b.sol': `contract A { // A comment that a lone CR ends.\r function pick(uint256 x) external pure returns (uint256 y) {
       assembly {
@@ -229,6 +230,7 @@ test('a mock is listed, and marked in traces and for the page', FORGE, async (t)
 });
 
 test('the manual’s script passes, and fails for too little coverage and too much gas', async (t) => {
+  if (isWindows) return t.skip(skipped(t.name, 'on Windows an instance of `--detach` holds the pipe of `$(…)` open'));
   const suite = `const { ethers } = require('ethers');
     const { abi, bytecode } = require('./artifacts/contracts/Box.sol/Box.json');
     new ethers.JsonRpcProvider(process.env.RPC_URL).getSigner().then(async (signer) => {
