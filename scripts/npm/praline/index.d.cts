@@ -178,7 +178,15 @@ export interface ServerListenOptions {
   host?: string;
 }
 
-export interface ClusterOnlyOptions {
+/** Praline's own options: further chains, each at `/chain/NAME`. */
+export interface ChainsOptions {
+  /** A network's name is a fork of it, `NAME@BLOCK` one at that block, and a number an empty chain with that id. */
+  chains?: ReadonlyArray<string | number>;
+  /** The URLs of the networks that chains may fork, by name. */
+  networks?: Readonly<Record<string, string | URL>>;
+}
+
+export interface ClusterOnlyOptions extends ChainsOptions {
   /** The number of nodes, up to 15. Default: 3. */
   nodes?: number;
   /** The consistency of reads of `latest`. Default: `"linearizable"`. */
@@ -227,7 +235,7 @@ export interface LegacyOptions {
   ws?: true;
 }
 
-export interface ProviderOptions extends LegacyOptions {
+export interface ProviderOptions extends LegacyOptions, ChainsOptions {
   flavor?: 'ethereum';
   chain?: ChainOptions;
   contracts?: ContractsOptions;
@@ -312,6 +320,66 @@ export interface FunctionGas {
   readonly max: number;
 }
 
+export interface CreateChainOptions {
+  /** 1 to 64 letters, digits, `-` and `_`. */
+  readonly name: string;
+  /** `network` is a name in the option `networks`. */
+  readonly fork?: { readonly network: string; readonly block?: number };
+  /** The chain to copy: `main`, `NAME` or `NAME/branch/BRANCH`. It excludes `fork` and `hardfork`. */
+  readonly from?: string;
+  /** Default: that of the network or source, else the name if it is a number, else that of the main chain. */
+  readonly chainId?: number;
+  readonly hardfork?: string;
+  /** Seconds between blocks. Default: a block for each transaction. */
+  readonly blockTime?: number;
+  /** The seconds without clients after which the chain is deleted; 0: never. Default: a week. */
+  readonly ttl?: number;
+}
+
+export interface ChainSummary {
+  readonly name: string;
+  readonly url: string;
+  readonly chainId: number;
+  readonly network: string | null;
+  readonly forkBlock: number | null;
+  readonly blockNumber: number;
+  /** The stored size. */
+  readonly bytes: number;
+  /** The Unix time at which it is deleted, unless a client comes. */
+  readonly expiresAt: number | null;
+  /** Whether it is in the option `chains`. */
+  readonly configured: boolean;
+  readonly asleep: boolean;
+}
+
+export interface RefreshOptions {
+  /** Default: the network's latest block. */
+  readonly block?: Quantity;
+  /** Whether it only reports. */
+  readonly dryRun?: boolean;
+}
+
+/** A value that both the fork and its network have changed. All values are `0x…`. */
+export interface ForkConflict {
+  readonly address: string;
+  readonly field: 'balance' | 'nonce' | 'codeHash' | 'storage';
+  readonly slot: string | null;
+  readonly before: string;
+  readonly network: string;
+  readonly kept: string;
+}
+
+export interface RefreshReport {
+  readonly dryRun: boolean;
+  readonly fromBlock: number;
+  readonly toBlock: number;
+  readonly keptAccounts: number;
+  readonly keptSlots: number;
+  readonly droppedBlocks: number;
+  readonly droppedTransactions: number;
+  readonly conflicts: ForkConflict[];
+}
+
 export interface Provider extends EventEmitter {
   request<Result = any>(args: RequestArguments): Promise<Result>;
   request(args: { readonly method: string; readonly params?: unknown }): Promise<any>;
@@ -326,6 +394,17 @@ export interface Provider extends EventEmitter {
   getInitialAccounts(): Record<string, InitialAccount>;
   /** Makes a copy of the chain. */
   branch(options?: BranchOptions): Promise<Branch>;
+  /** Returns a provider for a named chain, or for `main`. */
+  chain(name: string | number): Promise<NamedChain>;
+  /** Creates a named chain. The same call again gives the same chain. */
+  createChain(options: CreateChainOptions): Promise<NamedChain>;
+  listChains(): Promise<ChainSummary[]>;
+  /** Deletes a named chain with its branches, and returns whether it existed. */
+  deleteChain(name: string): Promise<boolean>;
+  /** Moves the clocks of these chains, by default of all, and returns their names. A branch moves those of its set. */
+  increaseTime(seconds: number, names?: readonly string[]): Promise<string[]>;
+  /** Moves a fork to a newer block of its network. Its changes stay, but its own blocks are gone. */
+  refreshFork(options?: RefreshOptions): Promise<RefreshReport>;
   /** Makes the calls of an address whose data begins with the prefix return the result. All three are `0x…`. */
   mockCall(address: string, dataPrefix: string, result: string): Promise<void>;
   /** Makes these calls revert with the data. */
@@ -347,6 +426,13 @@ export interface Provider extends EventEmitter {
   off<Name extends keyof ProviderEvents>(event: Name, listener: (...args: ProviderEvents[Name]) => void): this;
 }
 
+/** A further chain of the node. It stays after `disconnect`. */
+export interface NamedChain extends Provider {
+  readonly name: string;
+  readonly url: string;
+  readonly webSocketUrl: string;
+}
+
 export interface BranchOptions {
   /** 1 to 64 letters, digits, `-` and `_`. Default: a random name. */
   readonly name?: string;
@@ -356,6 +442,8 @@ export interface BranchOptions {
   readonly block?: number | string;
   /** The seconds without use after which the node deletes the branch; 0: never. Default: an hour. */
   readonly ttl?: number;
+  /** Also copies these chains, or all, at the same moment. The set is reset and deleted as one. It excludes `block`. */
+  readonly chains?: boolean | readonly string[];
 }
 
 /** The type of `Symbol.asyncDispose`, where the project's `lib` has it. */
@@ -366,6 +454,10 @@ export interface Branch extends Provider, Record<AsyncDispose, () => Promise<voi
   readonly name: string;
   readonly url: string;
   readonly webSocketUrl: string;
+  /** With the option `chains`, the branches of its set by chain; else empty. */
+  readonly chains: Readonly<Record<string, Branch>>;
+  /** Returns one of `chains`. */
+  chain(name: string | number): Promise<Branch>;
   /** Makes the branch what it was at its beginning. Its subscriptions and filters end. */
   reset(): Promise<void>;
   /** Deletes the branch, as `disconnect` does. */

@@ -1,7 +1,11 @@
+import type { ChainsOptions } from './index.cjs';
+
 /** The node of a run. */
 export interface TestNode {
   /** Its main chain, of which each test gets a copy. */
   url: string;
+  /** The URLs of its chains by name, with `main`. */
+  chains: Record<string, string>;
   /** Ends the node, unless it is that of `RPC_URL`. */
   close(): Promise<void>;
 }
@@ -10,7 +14,7 @@ export interface TestNode {
  * For vitest's `globalSetup`: starts a node with the program's own defaults and these flags. If the variable `RPC_URL` names
  * a running node, it takes that one.
  */
-export function startNode(options?: { flags?: string[] }): Promise<TestNode>;
+export function startNode(options?: ChainsOptions & { flags?: string[] }): Promise<TestNode>;
 
 /**
  * Returns a fixture for `test.extend`: what `connect` makes of the URL of a new branch. The error of a failed test gets the
@@ -19,3 +23,8 @@ export function startNode(options?: { flags?: string[] }): Promise<TestNode>;
 export function branchFixture<Client>(
   connect: (url: string) => Client | Promise<Client>,
 ): (context: { task: { result?: { errors?: { message: string }[] } } }, use: (client: Client) => Promise<void>) => Promise<void>;
+
+/** As `branchFixture`, for all chains of the node at one moment: what `connect` makes of each branch, by the name of its chain. */
+export function chainsFixture<Client>(
+  connect: (url: string, name: string) => Client | Promise<Client>,
+): ReturnType<typeof branchFixture<Record<string, Client>>>;

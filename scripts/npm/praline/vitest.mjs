@@ -16,12 +16,27 @@ async function call(url, method, ...params) {
 }
 
 /** @type {typeof import('./vitest.d.mts').startNode} */
-export async function startNode({ flags = [] } = {}) {
+export async function startNode({ flags = [], chains = [], networks = {} } = {}) {
   const { RPC_URL } = process.env;
-  const node = RPC_URL ? undefined : new NodeProcess(['--nodes', '1', '--port', '0', '--ephemeral', ...flags]);
+  const args = ['--nodes', '1', '--port', '0', '--ephemeral', ...chains.map((chain) => `--chains=${chain}`), ...flags];
+  const urls = Object.entries(networks).map(([name, url]) => {
+    if (!url && !RPC_URL) throw new Error(`praline: the network \`${name}\` has no URL`);
+    return `${name}=${url}`;
+  });
+  // A variable keeps the keys in these URLs out of the process list.
+  const node = RPC_URL ? undefined : new NodeProcess(args, { env: urls.length > 0 ? { PRALINE_NETWORKS: urls.join(',') } : {} });
   const url = (process.env[NODE] = RPC_URL || `http://${await node?.started}`);
   node?.hold(false);
-  return { url, close: async () => void (await node?.stop()) };
+  /** @type {{ name: string, url: string }[]} */
+  const named = await call(url, 'chain_list').catch((error) => {
+    // A running node may be of an earlier version.
+    if (RPC_URL && chains.length === 0) return [];
+    throw error;
+  });
+  const all = Object.fromEntries([['main', url], ...named.map((chain) => [chain.name, chain.url])]);
+  const missing = chains.map((chain) => String(chain).split('@')[0]).filter((name) => !Object.hasOwn(all, name));
+  if (RPC_URL && missing.length > 0) throw new Error(`praline: start the node of RPC_URL with --chains ${chains.join(',')}`);
+  return { url, chains: all, close: async () => void (await node?.stop()) };
 }
 
 /**
@@ -41,24 +56,43 @@ async function failuresOf(url, start) {
   return [...new Set(texts)];
 }
 
-/** @type {typeof import('./vitest.d.mts').branchFixture} */
-export function branchFixture(connect) {
+/**
+ * Returns a fixture that gives a test what `connect` makes of the result of `branch_create`.
+ * @template Value
+ * @param {{ chains?: true }} options
+ * @param {(made: { url: string, chains: Record<string, string> }) => Value | Promise<Value>} connect
+ * @returns {ReturnType<typeof import('./vitest.d.mts').branchFixture<Value>>}
+ */
+function fixture(options, connect) {
   // vitest reads this pattern to find the fixture's needs.
   return async ({ task }, use) => {
     const node = process.env[NODE];
     if (!node) throw new Error("praline: call `startNode` in vitest's `globalSetup`");
-    const { name, url } = await call(node, 'branch_create');
-    const start = Number(await call(url, 'eth_blockNumber'));
+    const made = await call(node, 'branch_create', options);
+    /** @type {[title: string, url: string][]} */
+    const branches = made.chains ? Object.entries(made.chains).map(([name, url]) => [`chain ${name}`, url]) : [['chain', made.url]];
+    const starts = await Promise.all(branches.map(([, url]) => call(url, 'eth_blockNumber')));
     // The errors of earlier attempts stay in the list.
     const earlier = task.result?.errors?.length ?? 0;
-    await use(await connect(url));
+    await use(await connect(made));
     const error = task.result?.errors?.[earlier];
     const stays = error && process.env.RPC_URL;
     if (error) {
-      const failures = await failuresOf(url, start).catch(({ message }) => [message]);
-      if (failures.length > 0) error.message += `\n\nFailures on the chain of this test:\n${failures.join('\n')}`;
-      if (stays) error.message += `\n\nThe chain of this test stays at ${url}`;
+      for (const [index, [title, url]] of branches.entries()) {
+        const failures = await failuresOf(url, Number(starts[index])).catch(({ message }) => [message]);
+        if (failures.length > 0) error.message += `\n\nFailures on the ${title} of this test:\n${failures.join('\n')}`;
+      }
+      if (stays) error.message += `\n${branches.map(([title, url]) => `\nThe ${title} of this test stays at ${url}`).join('')}`;
     }
-    if (!stays) await call(node, 'branch_delete', name);
+    if (!stays) await call(node, 'branch_delete', made.name);
   };
 }
+
+/** @type {typeof import('./vitest.d.mts').branchFixture} */
+export const branchFixture = (connect) => fixture({}, ({ url }) => connect(url));
+
+/** @type {typeof import('./vitest.d.mts').chainsFixture} */
+export const chainsFixture = (connect) =>
+  fixture({ chains: true }, async ({ chains }) =>
+    Object.fromEntries(await Promise.all(Object.entries(chains).map(async ([name, url]) => [name, await connect(url, name)]))),
+  );

@@ -2,11 +2,24 @@
 
 'use strict';
 
-const { DISCONNECTED, Provider } = require('./provider.cjs');
+const { callerOf } = require('./chaos.cjs');
+const { DISCONNECTED, Provider, ProviderRpcError } = require('./provider.cjs');
+
+/**
+ * Calls a chain by HTTP, because an open socket would keep it awake.
+ * @param {string} url
+ * @returns {(method: string, params: unknown[]) => Promise<any>}
+ */
+const requestAt = (url) => (method, params) =>
+  callerOf(url)(method, ...params).catch((error) => {
+    throw error instanceof ProviderRpcError ? error : new ProviderRpcError({ code: DISCONNECTED, message: error.message, data: undefined });
+  });
 
 /** A provider for a branch. `disconnect` deletes the branch. */
 class Branch extends Provider {
   #request;
+  /** @type {Record<string, Branch>} The branches of its set by chain, with this one. */
+  chains = {};
 
   /**
    * @param {Provider} parent the provider whose chain is copied
@@ -17,6 +30,7 @@ class Branch extends Provider {
     super({
       start: async () => url.replace(/^https?:\/\//, ''),
       stop: async () => {
+        await this.#closeSockets();
         // A branch ends with its node.
         await request('branch_delete', [name]).catch((error) => {
           if (error.code !== DISCONNECTED) throw error;
@@ -39,10 +53,23 @@ class Branch extends Provider {
     return makeBranch(this, { from: this.name, ...options }, this.#request);
   }
 
+  /**
+   * Returns another branch of its set. The chain itself would let a test's changes out.
+   * @param {string} name
+   */
+  async chain(name) {
+    if (Object.hasOwn(this.chains, name)) return this.chains[name];
+    throw new Error(`praline: this branch has no chain \`${name}\`; \`branch({ chains: true })\` copies all chains`);
+  }
+
+  #closeSockets() {
+    return Promise.all([...new Set([this, ...Object.values(this.chains)])].map((branch) => branch._closeSocket()));
+  }
+
   /** Makes the branch what it was at its beginning. Its subscriptions and filters end. */
   async reset() {
     // The node would close the socket, perhaps after the next request was sent on it.
-    await this._closeSocket();
+    await this.#closeSockets();
     await this.#request('branch_reset', [this.name]);
   }
 
@@ -65,7 +92,14 @@ class Branch extends Provider {
  * @returns {Promise<Branch>}
  */
 async function makeBranch(parent, options = {}, request = (method, params) => parent.request({ method, params })) {
-  return new Branch(parent, request, await request('branch_create', [options]));
+  const made = await request('branch_create', [options]);
+  const branch = new Branch(parent, request, made);
+  for (const [chain, url] of Object.entries(made.chains ?? {})) {
+    const member = url === made.url ? branch : new Branch(parent, requestAt(url.replace(/\/branch\/[^/]+$/, '')), { name: made.name, url });
+    member.chains = branch.chains;
+    branch.chains[chain] = member;
+  }
+  return branch;
 }
 
 module.exports = { makeBranch };

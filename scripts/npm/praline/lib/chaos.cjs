@@ -98,4 +98,4 @@ async function chaos(node, options = {}) {
   return new Chaos(call, await call('chaos_create', options));
 }
 
-module.exports = { Chaos, chaos };
+module.exports = { Chaos, callerOf, chaos };

@@ -6,6 +6,7 @@ const { EventEmitter } = require('node:events');
 const { writeFileSync } = require('node:fs');
 const net = require('node:net');
 const { join } = require('node:path');
+const { setTimeout: sleep } = require('node:timers/promises');
 const { applyToAccounts, forkProvider, initialAccounts, nested, writeAccountKeys } = require('./chain.cjs');
 const { configText, makeKeys, recall, remember } = require('./config.cjs');
 const { NodeProcess, makeFolder, removeFolder } = require('./node-process.cjs');
@@ -15,6 +16,8 @@ const { Provider } = require('./provider.cjs');
 const NODES_MAX = 15;
 /** The number of attempts with new ports: another process may take a port between its choice and its use. */
 const ATTEMPTS = 3;
+/** The time for which a start waits for the chains of the option `chains`. */
+const CHAINS_LIMIT_MS = 30_000;
 
 /** Finds free ports; all stay bound until the last is found, so that they differ. */
 async function freePorts(count) {
@@ -102,6 +105,18 @@ class Cluster extends EventEmitter {
     // A response of each node proves that it has a leader and has caught up.
     await Promise.all(this.providers.map((provider) => provider.request({ method: 'eth_blockNumber' })));
     await applyToAccounts(this.#nodes[0].address, this.getInitialAccounts(), this.#read.local);
+    await this.#awaitChains();
+  }
+
+  /** Members create the chains of their config in the background, when they have a leader. */
+  async #awaitChains() {
+    let missing = (this.#read.config.cluster?.chains ?? []).map((chain) => chain.split('@')[0]);
+    for (const end = Date.now() + CHAINS_LIMIT_MS; missing.length > 0; ) {
+      if (Date.now() > end) throw new Error(`praline cannot start: it has not created ${missing.join(', ')}; check \`networks\``);
+      const listed = await this.providers[0].listChains();
+      missing = missing.filter((name) => !listed.some((chain) => chain.name === name));
+      if (missing.length > 0) await sleep(20);
+    }
   }
 
   async #startNode(node) {

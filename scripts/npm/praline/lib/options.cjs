@@ -78,6 +78,20 @@ function texts(value, option) {
   throw new OptionError(option, `${show(value)} is not a list`);
 }
 
+/**
+ * Converts the URLs of networks by name to the entries of a config's table.
+ * @type {(value: unknown, option: string) => Record<string, string>}
+ */
+function networks(value, option) {
+  // The message omits the value, which may have a key.
+  if (!value || typeof value !== 'object' || Array.isArray(value)) throw new OptionError(option, 'is not an object with a URL for each name');
+  const entries = Object.entries(value).map(([name, url]) => {
+    if (typeof url !== 'string' && !(url instanceof URL)) throw new OptionError(option, `\`${name}\` has no URL`);
+    return [JSON.stringify(name), String(url)];
+  });
+  return Object.fromEntries(entries);
+}
+
 const ether = (value, option) => {
   if (!/^\d+(\.\d+)?$/.test(String(value))) throw new OptionError(option, `${show(value)} is not an amount of ether`);
   return String(value);
@@ -202,6 +216,8 @@ const TABLE = {
   /** Praline's own options. */
   cluster: {
     nodes: { local: true },
+    chains: { config: 'cluster.chains', as: texts },
+    networks: { config: 'networks', as: networks },
     reads: { config: 'cluster.reads', as: text },
     writeTimeoutMs: { config: 'cluster.write_timeout_ms', as: integer },
     heartbeatIntervalMs: { config: 'cluster.heartbeat_interval_ms', as: integer },
@@ -248,6 +264,8 @@ const LEGACY = {
   fork_block_number: 'fork.blockNumber',
   flags: 'process.flags',
   nodes: 'cluster.nodes',
+  chains: 'cluster.chains',
+  networks: 'cluster.networks',
 };
 
 /** Returns the options as `group.name` → value, with current names. Unknown options are errors. */
@@ -331,6 +349,10 @@ function readOptions(options, { defaults = () => ({}), isCluster = false } = {})
       continue;
     }
     const [section, key] = entry.config.split('.');
+    if (key === undefined) {
+      config[section] = converted;
+      continue;
+    }
     const before = (config[section] ??= {})[key];
     config[section][key] = Array.isArray(before) ? [...before, ...converted] : converted;
   }

@@ -8,6 +8,7 @@
 
 const WebSocket = require('ws');
 const { Emitter } = require('./emitter.cjs');
+const { OptionError } = require('./options.cjs');
 
 /** EIP-1193: disconnected from all chains. */
 const DISCONNECTED = 4900;
@@ -199,6 +200,56 @@ class Provider extends Emitter {
   branch(options) {
     // A branch is a provider, so its module needs this one first.
     return require('./branch.cjs').makeBranch(this, options);
+  }
+
+  /**
+   * Returns a provider for a named chain, or for `main`.
+   * @param {string} name
+   */
+  chain(name) {
+    return require('./named.cjs').findChain(this, name);
+  }
+
+  /**
+   * Creates a named chain, and returns a provider for it.
+   * @param {object} options those of `chain_create`
+   */
+  createChain(options) {
+    return require('./named.cjs').createChain(this, options);
+  }
+
+  /** Returns the named chains. */
+  listChains() {
+    return this.send('chain_list');
+  }
+
+  /**
+   * Deletes a named chain, and returns whether it existed.
+   * @param {string} name
+   */
+  deleteChain(name) {
+    return this.send('chain_delete', [name]);
+  }
+
+  /**
+   * Moves the clocks of these chains, or of all, and returns their names.
+   * @param {number} seconds
+   * @param {string[]} [names]
+   */
+  increaseTime(seconds, names) {
+    return this.send('chain_increaseTime', names === undefined ? [seconds] : [seconds, names]);
+  }
+
+  /**
+   * Moves a fork to a newer block, and keeps its changes.
+   * @param {{block?: number | bigint | string, dryRun?: boolean}} [options]
+   */
+  async refreshFork({ block, dryRun, ...unknown } = {}) {
+    // A misspelled `dryRun` would cost the fork's blocks.
+    const [name] = Object.keys(unknown);
+    if (name) throw new OptionError(name, 'is not known. `refreshFork` has block, dryRun');
+    const blockNumber = typeof block === 'bigint' ? `0x${block.toString(16)}` : block;
+    return this.send('anvil_reset', [{ forking: { blockNumber }, keepChanges: true, dryRun }]);
   }
 
   /** Makes the calls of an address whose data begins with the prefix return the result. */
