@@ -6,7 +6,7 @@
 // PRALINE: the program (default: target/debug/praline). PRALINE_COUNTS: see lib/runner.mjs. Exits with 1 if a test failed or
 // none was run.
 
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -20,9 +20,7 @@ await cluster.until(/Listening on /g, 3);
 
 const env = { PRALINE_PAGE: `http://127.0.0.1:${port}` };
 const here = fileURLToPath(new URL('.', import.meta.url));
-// `chains` needs a node with `chain_create`, and runs only by name.
-const wanted = process.argv.length > 2 ? process.argv.slice(2) : readdirSync(here).map((file) => file.replace('.test.mjs', '')).filter((name) => name !== 'chains');
-const code = await runFolder(here, 'page', { wanted, env });
+const code = await runFolder(here, 'page', { wanted: process.argv.slice(2), env });
 if (code) console.error(`--- what the nodes printed, at the end:\n${cluster.output.slice(-1500)}`);
 await cluster.stop();
 rmSync(folder, { recursive: true, force: true });

@@ -70,8 +70,7 @@ async function visit(context, url) {
     // A revert is an answer. The body is gone if the test has ended.
     const errors = [await response.json().catch(() => [])].flat().filter(({ error }) => error && error.code !== 3);
     const found = errors.map(({ id, error }) => `${calls.find((call) => call.id === id).method}: ${error.message}`);
-    // The page asks whether the node has chains.
-    return problems.push(...found.filter((text) => !text.startsWith('chain_list:')));
+    return problems.push(...found);
   });
   context.after(async () => {
     const found = [...problems];

@@ -160,6 +160,16 @@ test('cheats and all pages work with the tab’s node', async () => {
   assert.deepEqual(tabs[2].problems, []);
 });
 
+test('a tab says that it has one chain', async () => {
+  assert.deepEqual(await rpc(tabs[2], 'chain_list'), []);
+  const create = () => window.ethereum.request({ method: 'chain_create', params: [{ name: 'side' }] }).catch(({ message }) => message);
+  assert.match(await tabs[2].evaluate(create), /this node has one chain.*browser tab/);
+  await tabs[2].show();
+  await tabs[2].evaluate(() => void (location.hash = '/chains'));
+  await tabs[2].until(() => document.querySelector('main').textContent.includes('This cluster has one chain.'));
+  await tabs[2].evaluate(() => void (location.hash = '2'));
+});
+
 test('the provider reports a new chain id', async () => {
   // As a dapp does: first the id, then its changes, of which none may be lost.
   await tabs[1].evaluate(async () => {
