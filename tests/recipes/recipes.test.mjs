@@ -5,9 +5,13 @@
 // Needs `npm ci` here and in ../clients. PRALINE: the program. PRALINE_PYTHON: a Python with web3.py and pytest-xdist.
 
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { json } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { Token } from '../clients/lib/contracts.mjs';
 import { rpc } from '../clients/lib/nodes.mjs';
@@ -22,6 +26,7 @@ function projectOf(t, page) {
   const project = mkdtempSync(join(tmpdir(), 'praline-recipe-'));
   t.after(() => rmSync(project, { recursive: true, force: true }));
   const blocks = readFileSync(join(root, page), 'utf8').matchAll(/^```\w+\n((?:\/\/|#) (\S+\.\w+)\n.*?)^```/gms);
+  mkdirSync(join(project, 'src'));
   for (const [, text, name] of blocks) writeFileSync(join(project, name), text);
   mkdirSync(join(project, 'node_modules'));
   cpSync(join(root, 'scripts/npm/praline'), join(project, 'node_modules/praline-node'), { recursive: true });
@@ -96,6 +101,65 @@ test('vitest explains a failed test by its own chain, also with the node for deb
   }
 });
 
+/**
+ * Starts a network behind a proxy, which notes the requests for state.
+ * @param {import('node:test').TestContext} t
+ * @param {number} chainId
+ */
+async function countedNetwork(t, chainId) {
+  const node = await serve('one', { chainId });
+  t.after(() => node.stop());
+  await rpc(node.urls[0], 'evm_mine');
+  /** @type {string[]} */
+  const facts = [];
+  const proxy = createServer(async (request, response) => {
+    const body = await json(request);
+    for (const { method, params } of [body].flat()) {
+      if (/^eth_get(Balance|Code|TransactionCount|StorageAt|Proof|Account)/.test(method)) facts.push(`${method} ${JSON.stringify(params)}`);
+    }
+    const answer = await fetch(node.urls[0], { method: 'POST', body: JSON.stringify(body) });
+    response.writeHead(answer.status, { 'content-type': 'application/json' }).end(await answer.text());
+  });
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => proxy.close().closeAllConnections());
+  return { url: `http://127.0.0.1:${proxy.address().port}`, facts };
+}
+
+/**
+ * Creates the project of the guide for bridges, and its two networks.
+ * @param {import('node:test').TestContext} t
+ */
+async function bridgeOf(t) {
+  const project = projectOf(t, 'docs/bridge.md');
+  const sources = { 'src/Bridge.sol': { content: readFileSync(join(project, 'src/Bridge.sol'), 'utf8') } };
+  const input = { language: 'Solidity', sources, settings: { outputSelection: { '*': { '*': ['abi', 'evm.bytecode.object'] } } } };
+  const solc = createRequire(join(root, 'tests/clients/package.json'))('solc');
+  const { abi, evm } = JSON.parse(solc.compile(JSON.stringify(input))).contracts['src/Bridge.sol'].Bridge;
+  mkdirSync(join(project, 'out/Bridge.sol'));
+  writeFileSync(join(project, 'out/Bridge.sol/Bridge.json'), JSON.stringify({ abi, bytecode: { object: `0x${evm.bytecode.object}` } }));
+  const networks = await Promise.all([1, 8453].map((chainId) => countedNetwork(t, chainId)));
+  return { project, networks, variables: { MAINNET_URL: networks[0].url, BASE_URL: networks[1].url, XDG_CACHE_HOME: join(project, 'cache') } };
+}
+
+test('eight workers relay deposits between two forks, and each fact is fetched once', async (t) => {
+  const { project, networks, variables } = await bridgeOf(t);
+  for (let copy = 1; copy < 8; copy++) cpSync(join(project, 'bridge.test.mjs'), join(project, `bridge${copy}.test.mjs`));
+  await passes(/Tests {2}16 passed \(16\)/, project, process.execPath, [...VITEST, '--maxWorkers=8', '--testTimeout=60000'], variables);
+  for (const { facts } of networks) {
+    // Only the branches read this account.
+    assert.ok(facts.some((fact) => /0a11ce"/i.test(fact)), facts.join('\n'));
+    assert.deepEqual(facts, [...new Set(facts)]);
+  }
+});
+
+test("a bridge's failed test names the chain that refused", async (t) => {
+  const { project, variables } = await bridgeOf(t);
+  replaceIn(join(project, 'bridge.test.mjs'), /25 \* 3600/, "here === 'base' ? 25 * 3600 : 3600");
+  const { output } = await run(project, process.execPath, [...VITEST, '--testTimeout=60000'], variables);
+  assert.match(output, /1 failed \| 1 passed/);
+  assert.deepEqual([...output.matchAll(/Failures on the chain (\w+) of this test:\n.*too early/g)].map(([, name]) => name), ['base'], output);
+});
+
 test('pytest-xdist', { skip: !python && 'needs PRALINE_PYTHON' }, async (t) => {
   const [project, url] = [projectOf(t, 'docs/branches.md'), await startNode(t)];
   cpSync(join(here, 'pytest'), project, { recursive: true });
@@ -125,6 +189,7 @@ test('the indexer passes, and fails if it asks for a range', async (t) => {
 test("the examples of the package's README", async (t) => {
   const project = projectOf(t, 'scripts/npm/praline/README.md');
   await passes(/# pass 1/, project, process.execPath, ['--test', '--test-reporter=tap']);
+  await passes(/\/chain\/copy\/branch\//, project, process.execPath, ['chains.mjs']);
   await passes(/\/chaos\//, project, process.execPath, ['chaos.mjs']);
   await passes(/http:/, project, process.execPath, ['failover.mjs']);
 });
